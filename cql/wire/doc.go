@@ -1,0 +1,11 @@
+// Package wire is Cassandra's native protocol, versions 4 and 5: what clients
+// and a node say to each other, as types and as bytes.
+//
+// A frame is one message: a header of nine bytes and a body. (The specification
+// of version 5 calls it an envelope.) After the handshake of version 5, frames
+// travel in segments, which have checksums.
+//
+// Requests are decoded in place: their slices point into the body. No length
+// or count that a client sends is believed before it is held against the bytes
+// that are there.
+package wire
