@@ -11,7 +11,7 @@ import (
 // layers and its own children. A child that is not listed belongs to its parent,
 // and is imported by its family alone. testLayer packages are imported by tests only.
 var layerOf = map[string]int{
-	"token": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
+	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
