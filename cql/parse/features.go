@@ -1,0 +1,67 @@
+package parse
+
+import "github.com/dunlindb/dunlin/cql/wire"
+
+// feature is a part of CQL that Dunlin lacks. A test keeps docs/cql.md equal to their table.
+type feature int
+
+const (
+	conditions feature = iota
+	counters
+	indexes
+	likes
+	views
+	functions
+	triggers
+	vectors
+	masks
+	customTypes
+	compactStorage
+	droppedAt
+	roleOptions
+	networkRights
+	identities
+	otherPermissions
+	otherResources
+)
+
+var features = [...]struct {
+	name    string // a plural
+	later   bool   // else it is not planned
+	instead string
+}{
+	conditions:       {"Conditional writes", true, "nothing was written; without IF the last write wins"},
+	counters:         {"Counters", true, "write a row for each step, and read their sum()"},
+	indexes:          {"Secondary indexes", true, "write a second table with that key, or use ALLOW FILTERING"},
+	likes:            {"LIKE and custom index expressions", false, "a prefix is a range, as in c >= 'ab' AND c < 'ac'"},
+	views:            {"Materialized views", false, "write both tables in a logged batch"},
+	functions:        {"User-defined functions and aggregates", false, "compute that in the application"},
+	triggers:         {"Triggers", false, "write what follows from a change in one logged batch with it"},
+	vectors:          {"Vectors", false, "frozen<list<float>> stores the same numbers"},
+	masks:            {"Column masks", false, "put such columns into a table with permissions of its own"},
+	customTypes:      {"Custom types", false, "use a type of CQL, such as blob"},
+	compactStorage:   {"COMPACT STORAGE tables", false, "leave that out"},
+	droppedAt:        {"Timestamps of dropped columns", false, "leave USING out, since their cells never come back"},
+	roleOptions:      {"Custom options of roles", false, "leave OPTIONS out"},
+	networkRights:    {"Roles for some datacenters or networks", false, "use a firewall"},
+	identities:       {"Identities", false, "log in with a password"},
+	otherPermissions: {"AUTHORIZE, DESCRIBE, EXECUTE, UNMASK and SELECT_MASKED", false, "only superusers manage roles"},
+	otherResources:   {"Permissions on roles, functions, MBeans and ALL TABLES", false, "name a table, a keyspace or ALL KEYSPACES"},
+}
+
+func (f feature) refusal() error {
+	yet := ""
+	if features[f].later {
+		yet = " yet"
+	}
+	return wire.Invalidf("%s are not supported by Dunlin%s: %s", features[f].name, yet, features[f].instead)
+}
+
+// lacks refuses the statement if one of the words comes next. What follows it is not looked at.
+func (p *parser) lacks(f feature, words ...string) {
+	for _, word := range words {
+		if p.tok.is(word) {
+			p.fail(f.refusal())
+		}
+	}
+}
