@@ -57,7 +57,7 @@ type Request struct {
 	Batch     []Statement
 
 	Consistency  Consistency
-	Serial       Consistency // Serial or LocalSerial
+	Serial       Consistency // for conditions; Serial if the client names none
 	SkipMetadata bool
 	PageSize     int    // 0: no pages
 	PagingState  []byte // nil: the first page
@@ -66,4 +66,6 @@ type Request struct {
 	Timestamp    int64 // the client's default, in microseconds
 	HasNow       bool
 	Now          int32 // version 5: the second that the client wants taken for the present
+
+	values []Value // of all statements
 }

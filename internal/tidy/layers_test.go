@@ -16,7 +16,7 @@ var layerOf = map[string]int{
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
 	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
-	"rows": 5, "cql/parse": 5,
+	"rows": 5, "cql/parse": 5, "cql/driver": 5,
 	"httpapi": 6, "cql": 6, "admin": 6,
 	"node": 7, "bench": 7,
 	"config":     8,
@@ -26,6 +26,8 @@ var layerOf = map[string]int{
 	"internal/sim":  testLayer,
 	"internal/e2e":  testLayer,
 	"internal/tidy": testLayer,
+
+	"internal/conformance": testLayer,
 }
 
 const testLayer = 10

@@ -1,0 +1,48 @@
+package wire
+
+// Framing is how frames travel, once STARTUP is answered. Until then it is the zero value.
+type Framing struct {
+	Segments    bool // version 5
+	Compression Compression
+}
+
+// compressFrom is the length from which a body is worth compressing.
+const compressFrom = 256
+
+// Append appends whole frames as they travel.
+func (f Framing) Append(b, frames []byte) []byte {
+	for len(frames) > 0 {
+		h := parseHeader(frames)
+		n := headerBytes + h.Length
+		switch {
+		case f.Segments && n > payloadMax:
+			for at := 0; at < n; at += payloadMax {
+				b = appendSegment(b, frames[at:min(at+payloadMax, n)], false, f.Compression)
+			}
+		case f.Segments:
+			n = fitting(frames)
+			b = appendSegment(b, frames[:n], true, f.Compression)
+		case f.Compression != Uncompressed && h.Length >= compressFrom:
+			h.Flags |= FlagCompressed
+			b = endFrame(f.Compression.appendBody(h.Append(b), frames[headerBytes:n]), len(b))
+		default:
+			b = append(b, frames[:n]...)
+		}
+		frames = frames[n:]
+	}
+	return b
+}
+
+// fitting is the length of the first frames that one segment holds.
+func fitting(frames []byte) (n int) {
+	if len(frames) <= payloadMax {
+		return len(frames)
+	}
+	for {
+		next := n + headerBytes + parseHeader(frames[n:]).Length
+		if next > payloadMax {
+			return n
+		}
+		n = next
+	}
+}
