@@ -17,8 +17,8 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -259,7 +259,7 @@ func withColumn(name string) func(document.Document) (document.Document, error) 
 		if d.Schema.Table(schema.KVTable).ColumnNamed(name) != nil {
 			return d, document.ErrUnchanged
 		}
-		add := schema.Alteration{Add: []schema.Column{{Name: name, Kind: record.Blob, Role: schema.Regular}}}
+		add := schema.Alteration{Add: []schema.Column{{Name: name, Type: types.Blob, Role: schema.Regular}}}
 		var err error
 		d.Schema, err = schema.AlterTable(schema.BuiltinKeyspace, "kv", add)(d.Schema)
 		return d, err

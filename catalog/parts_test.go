@@ -13,16 +13,16 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // table is one to be created.
 func table(name string) schema.Table {
 	return schema.Table{Keyspace: "ks", Name: name, Columns: []schema.Column{
-		{Name: "a", Kind: record.Int, Role: schema.Partition}, {Name: "b", Kind: record.Int, Role: schema.Clustering},
-		{Name: "c", Kind: record.Text, Role: schema.Regular}, {Name: "d", Kind: record.Blob, Role: schema.Regular},
+		{Name: "a", Type: types.Int, Role: schema.Partition}, {Name: "b", Type: types.Int, Role: schema.Clustering},
+		{Name: "c", Type: types.Text, Role: schema.Regular}, {Name: "d", Type: types.Blob, Role: schema.Regular},
 	}}
 }
 

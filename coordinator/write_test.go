@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -438,7 +439,7 @@ func TestAddRefuses(t *testing.T) {
 	table := w.View().Table(kit.Rows.ID)
 	windowed := &schema.TableView{
 		Table: &schema.Table{ID: 101, Keyspace: "k", Name: "w"},
-		Shape: record.Shape{Table: 101, Window: 24 * time.Hour, Clustering: []record.Component{{Kind: record.Timestamp}}},
+		Shape: record.Shape{Table: 101, Window: 24 * time.Hour, Clustering: []record.Component{{Type: types.Timestamp}}},
 	}
 	var large *TooLargeError
 	if _, err := w.Add(table, 0, make([]byte, 50), make([]byte, 51)); !errors.As(err, &large) || large.Bytes != 101 {

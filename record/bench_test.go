@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/types"
 )
 
 // eventRow is a row as the event store writes it: two cells, 200 bytes of data.
@@ -128,7 +130,7 @@ func BenchmarkMergeRangeTombstones(b *testing.B) {
 }
 
 func BenchmarkAppendRowKey(b *testing.B) {
-	s := Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []Component{{Kind: TimeUUID}}}
+	s := Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []Component{{Type: types.TimeUUID}}}
 	id := unhex(b, "2a92d750d8dc11e6a2decf8ecd4cf053")
 	stream := []byte("logs/web-server-17/access")
 	var suffix, key []byte

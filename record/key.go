@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // Space is the part of a table that a key lies in.
@@ -27,7 +28,7 @@ type Shape struct {
 
 // Component is one clustering column.
 type Component struct {
-	Kind Kind
+	Type *types.Type
 	Desc bool
 }
 

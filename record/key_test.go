@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 func unhex(t testing.TB, s string) []byte {
@@ -28,33 +29,33 @@ func unhex(t testing.TB, s string) []byte {
 // TestComparableVectors are the examples of Cassandra's description of OSS41.
 func TestComparableVectors(t *testing.T) {
 	for _, tc := range []struct {
-		kinds  []Kind
+		kinds  []*types.Type
 		values []string
 		want   string
 	}{
-		{[]Kind{Smallint, Float}, []string{"0001", "3F800000"}, "40·8001·40·BF800000·38"},
-		{[]Kind{Smallint}, []string{"FFFF"}, "40·7FFF·38"},
-		{[]Kind{Float}, []string{"BF800000"}, "40·407FFFFF·38"},
-		{[]Kind{Double}, []string{"FFF0000000000000"}, "40·000FFFFFFFFFFFFF·38"},
-		{[]Kind{Blob, Smallint}, []string{"22", "0000"}, "40·2200·40·8000·38"},
-		{[]Kind{Blob}, []string{"2200"}, "40·2200FE·38"},
-		{[]Kind{Blob}, []string{"22000033"}, "40·2200FEFF3300·38"},
-		{[]Kind{Blob}, []string{"220011"}, "40·2200FF1100·38"},
-		{[]Kind{Blob}, []string{"220000"}, "40·2200FEFE·38"},
-		{[]Kind{Int}, []string{"00000001"}, "40·80000001·38"},
-		{[]Kind{Int}, []string{"7FFFFFFF"}, "40·FFFFFFFF·38"},
-		{[]Kind{Tinyint}, []string{"00"}, "40·80·38"},
-		{[]Kind{Bigint}, []string{"8000000000000000"}, "40·0000000000000000·38"},
-		{[]Kind{Float}, []string{"80000000"}, "40·7FFFFFFF·38"},
-		{[]Kind{Double}, []string{"3FF0000000000000"}, "40·BFF0000000000000·38"},
-		{[]Kind{Double}, []string{"7FF8000000000000"}, "40·FFF8000000000000·38"},
-		{[]Kind{UUID}, []string{"cc520882950744fb8fc9b349ecdee658"}, "40·4cc52088295074fb8fc9b349ecdee658·38"},
-		{[]Kind{UUID}, []string{"2a92d750d8dc11e6a2decf8ecd4cf053"}, "40·11e6d8dc2a92d750a2decf8ecd4cf053·38"},
+		{[]*types.Type{types.Smallint, types.Float}, []string{"0001", "3F800000"}, "40·8001·40·BF800000·38"},
+		{[]*types.Type{types.Smallint}, []string{"FFFF"}, "40·7FFF·38"},
+		{[]*types.Type{types.Float}, []string{"BF800000"}, "40·407FFFFF·38"},
+		{[]*types.Type{types.Double}, []string{"FFF0000000000000"}, "40·000FFFFFFFFFFFFF·38"},
+		{[]*types.Type{types.Blob, types.Smallint}, []string{"22", "0000"}, "40·2200·40·8000·38"},
+		{[]*types.Type{types.Blob}, []string{"2200"}, "40·2200FE·38"},
+		{[]*types.Type{types.Blob}, []string{"22000033"}, "40·2200FEFF3300·38"},
+		{[]*types.Type{types.Blob}, []string{"220011"}, "40·2200FF1100·38"},
+		{[]*types.Type{types.Blob}, []string{"220000"}, "40·2200FEFE·38"},
+		{[]*types.Type{types.Int}, []string{"00000001"}, "40·80000001·38"},
+		{[]*types.Type{types.Int}, []string{"7FFFFFFF"}, "40·FFFFFFFF·38"},
+		{[]*types.Type{types.Tinyint}, []string{"00"}, "40·80·38"},
+		{[]*types.Type{types.Bigint}, []string{"8000000000000000"}, "40·0000000000000000·38"},
+		{[]*types.Type{types.Float}, []string{"80000000"}, "40·7FFFFFFF·38"},
+		{[]*types.Type{types.Double}, []string{"3FF0000000000000"}, "40·BFF0000000000000·38"},
+		{[]*types.Type{types.Double}, []string{"7FF8000000000000"}, "40·FFF8000000000000·38"},
+		{[]*types.Type{types.UUID}, []string{"cc520882950744fb8fc9b349ecdee658"}, "40·4cc52088295074fb8fc9b349ecdee658·38"},
+		{[]*types.Type{types.UUID}, []string{"2a92d750d8dc11e6a2decf8ecd4cf053"}, "40·11e6d8dc2a92d750a2decf8ecd4cf053·38"},
 	} {
 		var s Shape
 		var values [][]byte
 		for i, k := range tc.kinds {
-			s.Clustering = append(s.Clustering, Component{Kind: k})
+			s.Clustering = append(s.Clustering, Component{Type: k})
 			values = append(values, unhex(t, tc.values[i]))
 		}
 		got, err := s.AppendSuffix(nil, values...)
@@ -64,28 +65,34 @@ func TestComparableVectors(t *testing.T) {
 	}
 }
 
-func genValue(t *rapid.T, k Kind, label string) []byte {
+func genValue(t *rapid.T, k *types.Type, label string) []byte {
+	if rapid.IntRange(0, 7).Draw(t, label+"empty") == 7 {
+		return []byte{}
+	}
 	switch k {
-	case Text, ASCII:
+	case types.Text, types.ASCII:
 		return []byte(rapid.StringOfN(rapid.RuneFrom([]rune{0, 1, 'a', 'b'}), 0, 4, -1).Draw(t, label))
-	case Blob:
+	case types.Blob:
 		return rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0xfe, 0xff}), 0, 5).Draw(t, label)
-	case Boolean:
+	case types.Boolean:
 		return []byte{rapid.SampledFrom([]byte{0, 1}).Draw(t, label)}
-	case Inet:
+	case types.Inet:
 		n := rapid.SampledFrom([]int{4, 16}).Draw(t, label+"n")
 		return rapid.SliceOfN(rapid.Byte(), n, n).Draw(t, label)
-	case TimeUUID:
+	case types.TimeUUID:
 		u := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x7f, 0x80, 0xff}), 16, 16).Draw(t, label)
-		u[6], u[8] = u[6]&0x0f|0x10, u[8]&0x3f|0x80
+		u[6] = u[6]&0x0f | 0x10
 		return u
 	default:
-		return rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x7f, 0x80, 0xff}), kinds[k].size, kinds[k].size).Draw(t, label)
+		return rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x7f, 0x80, 0xff}), k.Size(), k.Size()).Draw(t, label)
 	}
 }
 
 // compareValues orders two values as CQL does, written independently of the encoding.
-func compareValues(k Kind, a, b []byte) int {
+func compareValues(k *types.Type, a, b []byte) int {
+	if len(a) == 0 || len(b) == 0 {
+		return cmp.Compare(len(a), len(b))
+	}
 	signed := func(v []byte) int64 {
 		n := int64(int8(v[0]))
 		for _, x := range v[1:] {
@@ -94,25 +101,25 @@ func compareValues(k Kind, a, b []byte) int {
 		return n
 	}
 	switch k {
-	case Tinyint, Smallint, Int, Bigint, Timestamp:
+	case types.Tinyint, types.Smallint, types.Int, types.Bigint, types.Timestamp:
 		return cmp.Compare(signed(a), signed(b))
-	case Float:
+	case types.Float:
 		return compareFloats(float64(math.Float32frombits(binary.BigEndian.Uint32(a))), float64(math.Float32frombits(binary.BigEndian.Uint32(b))), signed(a), signed(b))
-	case Double:
+	case types.Double:
 		return compareFloats(math.Float64frombits(binary.BigEndian.Uint64(a)), math.Float64frombits(binary.BigEndian.Uint64(b)), signed(a), signed(b))
-	case UUID:
+	case types.UUID:
 		if d := cmp.Compare(a[6]>>4, b[6]>>4); d != 0 {
 			return d
 		}
 		if a[6]>>4 == 1 {
-			if d := cmp.Compare(uuidTicks(a), uuidTicks(b)); d != 0 {
+			if d := types.TimeUUID.Instant(a).Compare(types.TimeUUID.Instant(b)); d != 0 {
 				return d
 			}
 			return bytes.Compare(a[8:], b[8:])
 		}
 		return bytes.Compare(a, b)
-	case TimeUUID:
-		if d := cmp.Compare(uuidTicks(a), uuidTicks(b)); d != 0 {
+	case types.TimeUUID:
+		if d := types.TimeUUID.Instant(a).Compare(types.TimeUUID.Instant(b)); d != 0 {
 			return d
 		}
 		for i := 8; i < 16; i++ {
@@ -140,17 +147,17 @@ func compareFloats(a, b float64, abits, bbits int64) int {
 // TestByteOrderIsCQLOrder for every kind, ASC and DESC, alone and as the first
 // of two columns; and every suffix decodes to what went in.
 func TestByteOrderIsCQLOrder(t *testing.T) {
-	ordered := []Kind{Text, ASCII, Blob, Boolean, Tinyint, Smallint, Int, Bigint, Float, Double, Timestamp, Date, Time, UUID, TimeUUID, Inet}
+	ordered := []*types.Type{types.Text, types.ASCII, types.Blob, types.Boolean, types.Tinyint, types.Smallint, types.Int, types.Bigint, types.Float, types.Double, types.Timestamp, types.Date, types.Time, types.UUID, types.TimeUUID, types.Inet}
 	rapid.Check(t, func(t *rapid.T) {
 		s := Shape{Clustering: []Component{
-			{Kind: rapid.SampledFrom(ordered).Draw(t, "first"), Desc: rapid.Bool().Draw(t, "desc1")},
-			{Kind: rapid.SampledFrom(ordered).Draw(t, "second"), Desc: rapid.Bool().Draw(t, "desc2")},
+			{Type: rapid.SampledFrom(ordered).Draw(t, "first"), Desc: rapid.Bool().Draw(t, "desc1")},
+			{Type: rapid.SampledFrom(ordered).Draw(t, "second"), Desc: rapid.Bool().Draw(t, "desc2")},
 		}}
 		var rows [2][][]byte
 		var suffixes [2][]byte
 		for i := range rows {
 			for j, c := range s.Clustering {
-				rows[i] = append(rows[i], genValue(t, c.Kind, string(rune('a'+2*i+j))))
+				rows[i] = append(rows[i], genValue(t, c.Type, string(rune('a'+2*i+j))))
 			}
 			var err error
 			if suffixes[i], err = s.AppendSuffix(nil, rows[i]...); err != nil {
@@ -164,7 +171,7 @@ func TestByteOrderIsCQLOrder(t *testing.T) {
 		want := 0
 		for j, c := range s.Clustering {
 			if want == 0 {
-				want = compareValues(c.Kind, rows[0][j], rows[1][j])
+				want = compareValues(c.Type, rows[0][j], rows[1][j])
 				if c.Desc {
 					want = -want
 				}
@@ -181,7 +188,7 @@ func TestByteOrderIsCQLOrder(t *testing.T) {
 			t.Fatal(err)
 		}
 		inside := bytes.Compare(AppendBoundBelow(bytes.Clone(prefix)), suffixes[1]) <= 0 && bytes.Compare(suffixes[1], AppendBoundAbove(bytes.Clone(prefix))) < 0
-		if inside != (compareValues(s.Clustering[0].Kind, rows[0][0], rows[1][0]) == 0) {
+		if inside != (compareValues(s.Clustering[0].Type, rows[0][0], rows[1][0]) == 0) {
 			t.Fatalf("bounds of the prefix %x and the suffix %x: inside %v", prefix, suffixes[1], inside)
 		}
 	})
@@ -189,7 +196,7 @@ func TestByteOrderIsCQLOrder(t *testing.T) {
 
 func TestKeysRoundTripAndSort(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		s := Shape{Table: rapid.Uint32().Draw(t, "table"), Clustering: []Component{{Kind: Timestamp}}}
+		s := Shape{Table: rapid.Uint32().Draw(t, "table"), Clustering: []Component{{Type: types.Timestamp}}}
 		if rapid.Bool().Draw(t, "windowed") {
 			s.Window = 7 * 24 * time.Hour
 		}
@@ -243,7 +250,7 @@ func TestKeysRoundTripAndSort(t *testing.T) {
 }
 
 func TestWindowsRefuseOtherTimes(t *testing.T) {
-	s := Shape{Window: time.Hour, Clustering: []Component{{Kind: Timestamp}}}
+	s := Shape{Window: time.Hour, Clustering: []Component{{Type: types.Timestamp}}}
 	for _, at := range []time.Time{time.UnixMilli(-1), time.Unix(secondsMax, 0)} {
 		suffix, err := s.AppendSuffix(nil, binary.BigEndian.AppendUint64(nil, uint64(at.UnixMilli())))
 		if err != nil {
@@ -257,46 +264,24 @@ func TestWindowsRefuseOtherTimes(t *testing.T) {
 
 func TestValuesAreChecked(t *testing.T) {
 	for _, tc := range []struct {
-		kind  Kind
+		kind  *types.Type
 		value []byte
 	}{
-		{Int, []byte{1}}, {Text, []byte{0xff}}, {ASCII, []byte{0x80}}, {Inet, []byte{1}},
-		{Boolean, []byte{2}}, {Boolean, nil}, {Double, make([]byte, 7)}, {Timestamp, nil}, {UUID, make([]byte, 15)},
-		{TimeUUID, make([]byte, 16)}, {Kind(0), nil}, {Kind(200), nil},
+		{types.Int, []byte{1}}, {types.Text, []byte{0xff}}, {types.ASCII, []byte{0x80}}, {types.Inet, []byte{1}},
+		{types.Boolean, []byte{0, 1}}, {types.Double, make([]byte, 7)}, {types.UUID, make([]byte, 15)},
+		{types.TimeUUID, make([]byte, 16)},
 	} {
-		s := Shape{Clustering: []Component{{Kind: tc.kind}}}
+		s := Shape{Clustering: []Component{{Type: tc.kind}}}
 		if _, err := s.AppendSuffix(nil, tc.value); err == nil {
 			t.Errorf("%s: %x was accepted", tc.kind, tc.value)
 		}
 	}
 }
 
-func TestKindsAreNamedAsInCQL(t *testing.T) {
-	for k := Kind(1); k.Known(); k++ {
-		text, err := k.MarshalText()
-		if err != nil {
-			t.Fatal(err)
-		}
-		var back Kind
-		if err := back.UnmarshalText(text); err != nil || back != k {
-			t.Errorf("%s came back as %s (%v)", text, back, err)
-		}
-	}
-	var k Kind
-	for _, bad := range []string{"", "Text", "varint", "kind(3)"} {
-		if err := k.UnmarshalText([]byte(bad)); err == nil {
-			t.Errorf("%q was accepted as %s", bad, k)
-		}
-	}
-	if _, err := Kind(200).MarshalText(); err == nil {
-		t.Error("an unknown kind was written")
-	}
-}
-
 // TestSuffixesHaveOneForm: bytes that no value encodes to are refused, since
 // the same row would have two keys.
 func TestSuffixesHaveOneForm(t *testing.T) {
-	blob, desc, uuid := Component{Kind: Blob}, Component{Kind: Blob, Desc: true}, Component{Kind: TimeUUID}
+	blob, desc, uuid := Component{Type: types.Blob}, Component{Type: types.Blob, Desc: true}, Component{Type: types.TimeUUID}
 	for _, tc := range []struct {
 		component Component
 		suffix    string
@@ -310,9 +295,9 @@ func TestSuffixesHaveOneForm(t *testing.T) {
 		{blob, "3F·38"},              // clustering columns have no null
 		{desc, "40·FF00FF·38"},
 		{uuid, "40·21e6d8dc2a92d7502222cf8ecd4cf053·38"}, // version 2
-		{Component{Kind: Boolean}, "40·02·38"},
-		{Component{Kind: Int}, "40·800000·38"},
-		{Component{Kind: Text}, "40·C000·38"}, // not UTF-8
+		{Component{Type: types.Boolean}, "40·02·38"},
+		{Component{Type: types.Int}, "40·800000·38"},
+		{Component{Type: types.Text}, "40·C000·38"}, // not UTF-8
 	} {
 		s := Shape{Clustering: []Component{tc.component}}
 		if got, err := s.DecodeSuffix(unhex(t, tc.suffix)); !errors.Is(err, ErrCorrupt) {
@@ -326,7 +311,7 @@ func TestSuffixesHaveOneForm(t *testing.T) {
 func TestKeysArePrefixFree(t *testing.T) {
 	short := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 0x38, 0x40}), 0, 3)
 	rapid.Check(t, func(t *rapid.T) {
-		s := Shape{Table: 1, Clustering: []Component{{Kind: Blob, Desc: rapid.Bool().Draw(t, "desc")}, {Kind: Blob}}}
+		s := Shape{Table: 1, Clustering: []Component{{Type: types.Blob, Desc: rapid.Bool().Draw(t, "desc")}, {Type: types.Blob}}}
 		var keys [2][]byte
 		for i := range keys {
 			pk := short.Draw(t, "pk")
@@ -363,7 +348,7 @@ func TestLongPartitionKeysAreRefused(t *testing.T) {
 func TestWindowBoundsHoldTheSlice(t *testing.T) {
 	ms := rapid.Int64Range(0, 40*24*3600*1000)
 	rapid.Check(t, func(t *rapid.T) {
-		s := Shape{Window: 7 * 24 * time.Hour, Clustering: []Component{{Kind: Timestamp, Desc: rapid.Bool().Draw(t, "desc")}, {Kind: Int}}}
+		s := Shape{Window: 7 * 24 * time.Hour, Clustering: []Component{{Type: types.Timestamp, Desc: rapid.Bool().Draw(t, "desc")}, {Type: types.Int}}}
 		suffix := func(label string) []byte {
 			b, err := s.AppendSuffix(nil, binary.BigEndian.AppendUint64(nil, uint64(ms.Draw(t, label))))
 			if err != nil {
@@ -390,7 +375,7 @@ func TestWindowBoundsHoldTheSlice(t *testing.T) {
 }
 
 func FuzzParseKey(f *testing.F) {
-	s := Shape{Table: 1, Window: time.Hour, Clustering: []Component{{Kind: Blob}, {Kind: Text, Desc: true}, {Kind: TimeUUID}}}
+	s := Shape{Table: 1, Window: time.Hour, Clustering: []Component{{Type: types.Blob}, {Type: types.Text, Desc: true}, {Type: types.TimeUUID}}}
 	f.Add(s.AppendHeadKey(nil, 5, []byte("pk")))
 	f.Add(s.AppendPartitionPrefix(nil, 7, 5, []byte("pk")))
 	f.Add(unhex(f, "40·00FF00·40·FFFF·40·11e6d8dc2a92d750a2decf8ecd4cf053·38"))

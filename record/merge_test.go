@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	"github.com/dunlindb/dunlin/types"
 )
 
 // Few distinct values, so that ties are common.
@@ -246,7 +248,7 @@ func TestMergingAllocatesNothing(t *testing.T) {
 	var dst []byte
 	var row Row
 	var d Digester
-	s := Shape{Table: 1, Window: time.Hour, Clustering: []Component{{Kind: TimeUUID}}}
+	s := Shape{Table: 1, Window: time.Hour, Clustering: []Component{{Type: types.TimeUUID}}}
 	suffix, err := s.AppendSuffix(nil, unhex(t, "2a92d750d8dc11e6a2decf8ecd4cf053"))
 	if err != nil {
 		t.Fatal(err)

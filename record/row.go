@@ -7,7 +7,13 @@ import "encoding/binary"
 type Liveness struct {
 	Timestamp int64
 	TTL       uint32
+	atZero    bool // tells the timestamp 0 without a TTL from none
 	Expiry    int64
+}
+
+// Live returns a liveness, also of the timestamp 0.
+func Live(timestamp int64, ttl uint32, expiry int64) Liveness {
+	return Liveness{Timestamp: timestamp, TTL: ttl, Expiry: expiry, atZero: timestamp == 0 && ttl == 0}
 }
 
 // Deletion hides everything with a timestamp at or below its own. The zero
@@ -202,7 +208,7 @@ func takeHeader(b []byte, version, known byte) (rest []byte, flags byte, err err
 
 func (r *Row) takeFixed(b []byte, flags byte, base int64) (rest []byte, err error) {
 	if flags&rowLive != 0 {
-		r.Liveness.Timestamp = base
+		r.Liveness = Liveness{Timestamp: base, atZero: base == 0 && flags&rowExpiring == 0}
 		if flags&rowExpiring != 0 {
 			if r.Liveness.TTL, r.Liveness.Expiry, b, err = takeExpiry(b); err != nil {
 				return nil, err
@@ -223,9 +229,6 @@ func (r *Row) takeFixed(b []byte, flags byte, base int64) (rest []byte, err erro
 		if r.Deletion.IsZero() {
 			return nil, ErrCorrupt
 		}
-	}
-	if flags&rowLive != 0 && r.Liveness.IsZero() {
-		return nil, ErrCorrupt
 	}
 	return b, nil
 }

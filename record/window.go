@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/dunlindb/dunlin/types"
 )
 
 // windowOffset makes window numbers unsigned: window = floor(unix / width) + 2^31.
@@ -15,10 +17,7 @@ var (
 	errNoWindow   = errors.New("record: the table has no windows")
 )
 
-const (
-	secondsMax = 7258118400 // 2200-01-01, in Unix seconds
-	ticksMax   = secondsMax * 10_000_000
-)
+const secondsMax = 7258118400 // 2200-01-01, in Unix seconds
 
 // WindowAt returns the window that holds a time.
 func (s *Shape) WindowAt(t time.Time) (uint32, error) {
@@ -84,23 +83,16 @@ func (s *Shape) suffixTime(suffix []byte) (time.Time, error) {
 		return time.Time{}, errNoWindow
 	}
 	c := s.Clustering[0]
-	if c.Kind != TimeUUID && c.Kind != Timestamp {
+	if c.Type.Kind != types.KindTimeUUID && c.Type.Kind != types.KindTimestamp {
 		return time.Time{}, errNoWindow
 	}
-	if len(suffix) == 0 || suffix[0] != separator {
-		return time.Time{}, fmt.Errorf("record: window: %w", ErrCorrupt)
-	}
 	var buffer [16]byte
-	value := buffer[:kinds[c.Kind].size]
-	if _, err := takeFixed(value, suffix[1:], c); err != nil {
-		return time.Time{}, fmt.Errorf("record: window: %w", err)
-	}
-	if c.Kind == Timestamp {
-		return timestampTime(value), nil
-	}
-	ticks := uuidTicks(value)
-	if ticks < 0 || ticks >= ticksMax {
+	value, _, ok := c.Type.TakeKey(buffer[:0], suffix, c.Desc)
+	switch {
+	case !ok:
+		return time.Time{}, fmt.Errorf("record: window: %w", ErrCorrupt)
+	case len(value) == 0:
 		return time.Time{}, errWindowTime
 	}
-	return time.Unix(ticks/1e7, ticks%1e7*100), nil
+	return c.Type.Instant(value), nil
 }

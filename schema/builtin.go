@@ -3,8 +3,8 @@ package schema
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // BuiltinKeyspace is the name of the built-in keyspace.
@@ -38,18 +38,18 @@ func Builtin(replicationFactor int, datacenter string) Schema {
 			{
 				ID: EventsTable, Keyspace: BuiltinKeyspace, Name: "events", Window: Seconds(EventsWindow), AppendOnly: true, NextColumn: 5,
 				Columns: []Column{
-					{ID: 1, Name: "stream", Kind: record.Text, Role: Partition},
-					{ID: 2, Name: "id", Kind: record.TimeUUID, Role: Clustering},
-					{ID: EventsType, Name: "type", Kind: record.Text, Role: Regular},
-					{ID: EventsData, Name: "data", Kind: record.Text, Role: Regular},
+					{ID: 1, Name: "stream", Type: types.Text, Role: Partition},
+					{ID: 2, Name: "id", Type: types.TimeUUID, Role: Clustering},
+					{ID: EventsType, Name: "type", Type: types.Text, Role: Regular},
+					{ID: EventsData, Name: "data", Type: types.Text, Role: Regular},
 				},
 			},
 			{
 				ID: KVTable, Keyspace: BuiltinKeyspace, Name: "kv", NextColumn: 4,
 				Columns: []Column{
-					{ID: 1, Name: "bucket", Kind: record.Text, Role: Partition, Position: 0},
-					{ID: 2, Name: "key", Kind: record.Text, Role: Partition, Position: 1},
-					{ID: KVValue, Name: "value", Kind: record.Blob, Role: Regular},
+					{ID: 1, Name: "bucket", Type: types.Text, Role: Partition, Position: 0},
+					{ID: 2, Name: "key", Type: types.Text, Role: Partition, Position: 1},
+					{ID: KVValue, Name: "value", Type: types.Blob, Role: Regular},
 				},
 			},
 		},

@@ -68,7 +68,7 @@ func (t *Table) same(o *Table) bool {
 	return t.ID == o.ID && t.Keyspace == o.Keyspace && t.Name == o.Name && t.NextColumn == o.NextColumn &&
 		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
-		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.Equal(t.Columns, o.Columns))
+		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.EqualFunc(t.Columns, o.Columns, Column.equal))
 }
 
 func (t *Table) checkChange(next *Table) error {
@@ -107,5 +107,11 @@ func (c *Column) isKey() bool { return c.Role == Partition || c.Role == Clusteri
 // column may be renamed.
 func (c *Column) keepsMeaning(next Column) bool {
 	next.Name = c.Name
-	return *c == next
+	return c.equal(next)
+}
+
+func (c Column) equal(o Column) bool {
+	same := c.Type.Equal(o.Type)
+	c.Type = o.Type
+	return same && c == o
 }

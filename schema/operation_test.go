@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/types"
 )
 
 var (
 	twice = ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 2}}
 	notes = Table{Keyspace: "ks", Name: "notes", Columns: []Column{
-		{Name: "a", Kind: record.Text, Role: Partition}, {Name: "b", Kind: record.Int, Role: Partition},
-		{Name: "c", Kind: record.Int, Role: Clustering, Desc: true}, {Name: "d", Kind: record.Text, Role: Regular},
+		{Name: "a", Type: types.Text, Role: Partition}, {Name: "b", Type: types.Int, Role: Partition},
+		{Name: "c", Type: types.Int, Role: Clustering, Desc: true}, {Name: "d", Type: types.Text, Role: Regular},
 	}}
 )
 
@@ -43,9 +43,9 @@ func TestOperations(t *testing.T) {
 		t.Errorf("made: %+v", made)
 	}
 	s = follows(t, s, AlterTable("ks", "notes", Alteration{
-		Drop: []string{"d"}, Rename: map[string]string{"c": "at"}, Add: []Column{{Name: "d", Kind: record.Blob, Role: Regular}},
+		Drop: []string{"d"}, Rename: map[string]string{"c": "at"}, Add: []Column{{Name: "d", Type: types.Blob, Role: Regular}},
 	}))
-	if d := s.TableNamed("ks", "notes").ColumnNamed("d"); d.ID != 5 || d.Kind != record.Blob || s.Table(3).Column(3).Name != "at" {
+	if d := s.TableNamed("ks", "notes").ColumnNamed("d"); d.ID != 5 || d.Type != types.Blob || s.Table(3).Column(3).Name != "at" {
 		t.Errorf("altered: %+v", s.Table(3))
 	}
 	s = follows(t, s, DropTable("ks", "notes"), CreateTable(notes), DropKeyspace("ks"))

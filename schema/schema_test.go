@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/types"
 )
 
 func TestBuiltinIsValidAndSurvivesJSON(t *testing.T) {
@@ -48,7 +49,7 @@ func TestBuiltinIdsMeanWhatTheConstantsSay(t *testing.T) {
 	} {
 		table := s.Table(tc.table)
 		c := table.Column(tc.column)
-		if got := fmt.Sprint(table.FullName(), " ", c.Name, " ", c.Kind, " ", c.Role); got != tc.want {
+		if got := fmt.Sprint(table.FullName(), " ", c.Name, " ", c.Type, " ", c.Role); got != tc.want {
 			t.Errorf("column %d of table %d is %s, want %s", tc.column, tc.table, got, tc.want)
 		}
 	}
@@ -56,7 +57,7 @@ func TestBuiltinIdsMeanWhatTheConstantsSay(t *testing.T) {
 	if len(kv) != 2 || kv[0].Name != "bucket" || kv[1].Name != "key" {
 		t.Errorf("partition key of dunlin.kv: %+v", kv)
 	}
-	want := record.Shape{Table: EventsTable, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Kind: record.TimeUUID}}}
+	want := record.Shape{Table: EventsTable, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.TimeUUID}}}
 	if !reflect.DeepEqual(events, want) {
 		t.Errorf("shape of dunlin.events: %+v", events)
 	}
@@ -80,7 +81,7 @@ func TestValidateNamesTheFault(t *testing.T) {
 		{"no partition key", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[2:] }},
 		{"key column key is at position 3, not 1", func(s *Schema) { s.Tables[1].Columns[1].Position = 3 }},
 		{"only key columns have positions", func(s *Schema) { s.Tables[1].Columns[2].Position = 3 }},
-		{"column type has an unknown type", func(s *Schema) { s.Tables[0].Columns[2].Kind = 99 }},
+		{"column type has an unknown type", func(s *Schema) { s.Tables[0].Columns[2].Type = nil }},
 		{"column type has id 77, but", func(s *Schema) { s.Tables[0].Columns[2].ID = 77 }},
 		{"ids must ascend, 2 follows 2", func(s *Schema) { s.Tables[0].Columns[2].ID = 2 }},
 		{"column data is listed twice", func(s *Schema) { s.Tables[0].Columns[2].Name = "data" }},
@@ -89,7 +90,7 @@ func TestValidateNamesTheFault(t *testing.T) {
 		{"only clustering columns descend", func(s *Schema) { s.Tables[0].Columns[2].Desc = true }},
 		{"a windowed table has none", func(s *Schema) { s.Tables[0].Columns[2].Role = Static }},
 		{"one row a partition", func(s *Schema) { s.Tables[1].Columns[2].Role = Static }},
-		{"timeuuid or timestamp", func(s *Schema) { s.Tables[0].Columns[1].Kind = record.Text }},
+		{"timeuuid or timestamp", func(s *Schema) { s.Tables[0].Columns[1].Type = types.Text }},
 		{"whole seconds, 1h0m0s or more", func(s *Schema) { s.Tables[0].Window = Seconds(time.Second) }},
 		{"whole seconds, 1h0m0s or more", func(s *Schema) { s.Tables[0].Window++ }},
 		{"more than 4096 windows", func(s *Schema) { s.Tables[0].Retention = Seconds(5000 * EventsWindow) }},
@@ -125,7 +126,7 @@ func TestChangesThatMayNotFollow(t *testing.T) {
 		{"windows are 168h0m0s wide for ever", func(s *Schema) { s.Tables[0].Window *= 2 }},
 		{"the floor cannot fall", func(s *Schema) { s.Tables[0].Floor = 1 }},
 		{"next column id cannot fall", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[:2]; s.Tables[1].NextColumn = 3 }},
-		{"fixed when a column is made", func(s *Schema) { s.Tables[1].Columns[2].Kind = record.Text }},
+		{"fixed when a column is made", func(s *Schema) { s.Tables[1].Columns[2].Type = types.Text }},
 		{"fixed when a column is made", func(s *Schema) { s.Tables[0].Columns[1].Desc = true }},
 		{"primary key is fixed", func(s *Schema) { addColumn(s, 4, Clustering); s.Tables[1].NextColumn = 5 }},
 		{"primary key is fixed", func(s *Schema) { s.Tables[1].Columns = append(s.Tables[1].Columns[:1:1], s.Tables[1].Columns[2:]...) }},
@@ -241,7 +242,7 @@ func TestDropped(t *testing.T) {
 
 func addColumn(s *Schema, id uint16, role Role) {
 	t := s.Tables[1]
-	t.Columns = append(t.Columns, Column{ID: id, Name: "new", Kind: record.Text, Role: role})
+	t.Columns = append(t.Columns, Column{ID: id, Name: "new", Type: types.Text, Role: role})
 }
 
 func TestRetentionAndFloors(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // Role is a column's part in its table, by CQL's names.
@@ -27,7 +28,7 @@ const (
 type Column struct {
 	ID       uint16      `json:"id"` // in cells; of key columns too, so that all differ
 	Name     string      `json:"name"`
-	Kind     record.Kind `json:"type"`
+	Type     *types.Type `json:"type"`
 	Role     Role        `json:"role"`
 	Position int         `json:"position,omitempty"` // among the key columns of its role, from 0
 	Desc     bool        `json:"descending,omitempty"`
@@ -126,7 +127,7 @@ func (t *Table) Key(role Role) []Column {
 func (t *Table) Shape() record.Shape {
 	s := record.Shape{Table: t.ID, Window: t.Window.Duration()}
 	for _, c := range t.Key(Clustering) {
-		s.Clustering = append(s.Clustering, record.Component{Kind: c.Kind, Desc: c.Desc})
+		s.Clustering = append(s.Clustering, record.Component{Type: c.Type, Desc: c.Desc})
 	}
 	return s
 }
@@ -166,7 +167,7 @@ func (t *Table) validateColumns() error {
 			return fmt.Errorf("column %s has id %d, but ids lie from 1 to below the next, %d", c.Name, c.ID, t.NextColumn)
 		case i > 0 && t.Columns[i-1].ID >= c.ID:
 			return fmt.Errorf("column %s: ids must ascend, %d follows %d", c.Name, c.ID, t.Columns[i-1].ID)
-		case !c.Kind.Known():
+		case c.Type.Validate() != nil:
 			return fmt.Errorf("column %s has an unknown type", c.Name)
 		case c.Desc && c.Role != Clustering:
 			return fmt.Errorf("column %s: only clustering columns descend", c.Name)

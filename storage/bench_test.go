@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // benchEngine is an engine on the real file system.
@@ -102,7 +103,7 @@ func BenchmarkSlice(b *testing.B) {
 	if err := e.rows.Flush(); err != nil {
 		b.Fatal(err)
 	}
-	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Kind: record.TimeUUID}}}
+	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.TimeUUID}}}
 	for _, rows := range []int{1, 20, 100} {
 		b.Run(fmt.Sprintf("rows=%d", rows), func(b *testing.B) {
 			b.ReportAllocs()

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // changesSince reads a slice whole, some rows at a time: key and last place of each.
@@ -125,7 +126,7 @@ func TestChangesSkipNothing(t *testing.T) {
 // operation is a row; only reading is measured.
 func BenchmarkFollow(b *testing.B) {
 	e := benchEngine(b)
-	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Kind: record.TimeUUID}}}
+	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.TimeUUID}}}
 	random := rand.New(rand.NewPCG(1, 7))
 	data := make([]byte, 256)
 	write := func(rows int) (last int64) {

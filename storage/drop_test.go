@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // TestReclaim: the files of a table that was deleted go though nothing more is written, and
@@ -21,7 +22,7 @@ func TestReclaim(t *testing.T) {
 		for i := range 600 {
 			for _, table := range []uint32{7, 8} {
 				_, _ = noise.Read(row.Cells[0].Value) // it never fails
-				put(t, e, rowKey(t, &record.Shape{Table: table, Clustering: []record.Component{{Kind: record.Int}}}, []byte("p"), i), row.Append(nil))
+				put(t, e, rowKey(t, &record.Shape{Table: table, Clustering: []record.Component{{Type: types.Int}}}, []byte("p"), i), row.Append(nil))
 			}
 		}
 		if err := e.rows.Flush(); err != nil {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 func testEnv(fs FS) Env {
@@ -167,7 +168,7 @@ func crashRun(t *testing.T, cfg Config, seed uint64, keep int) (acked, lost int)
 	t.Helper()
 	fs := vfs.NewCrashableMem()
 	e := mustOpen(t, cfg, fs)
-	shape := record.Shape{Table: 9, Clustering: []record.Component{{Kind: record.Int}}}
+	shape := record.Shape{Table: 9, Clustering: []record.Component{{Type: types.Int}}}
 	random := rand.New(rand.NewPCG(seed, 1))
 	const writers, crashAfter = 6, 1500
 	var total atomic.Int64

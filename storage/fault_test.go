@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // faultyFS passes every operation by inject once it is armed. Pebble's errorfs
@@ -57,7 +58,7 @@ func isSync(op errorfs.Op) bool {
 	return op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData || op.Kind == errorfs.OpFileSyncTo
 }
 
-var plainShape = record.Shape{Table: 9, Clustering: []record.Component{{Kind: record.Int}}}
+var plainShape = record.Shape{Table: 9, Clustering: []record.Component{{Type: types.Int}}}
 
 func liveRow(ts int64) []byte {
 	row := record.Row{Liveness: record.Liveness{Timestamp: ts}}

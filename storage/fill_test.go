@@ -19,6 +19,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 var (
@@ -92,7 +93,7 @@ func benchFill(b *testing.B, way, others string) {
 
 // fillRange makes the pages of a range.
 func fillRange(id token.RangeID, count int) (pages [][][2][]byte) {
-	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Kind: record.Timestamp}}}
+	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.Timestamp}}}
 	text := fillText()
 	for number := 0; len(pages) < count; {
 		var page [][2][]byte

@@ -17,6 +17,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 var (
@@ -70,7 +71,7 @@ const (
 // markGroups gives each writer its groups of rows: events of 1,000 streams, as
 // httpapi writes them, sorted by key.
 func markGroups(seed uint64, writer int) func(n int) [][2][]byte {
-	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Kind: record.TimeUUID}}}
+	shape := record.Shape{Table: 1, Window: 7 * 24 * time.Hour, Clustering: []record.Component{{Type: types.TimeUUID}}}
 	random := rand.New(rand.NewPCG(seed, uint64(writer)))
 	data := make([]byte, 256)
 	for i := range data {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -81,7 +82,7 @@ func (m *model) all(t *rapid.T, now int64, floor uint32) []found {
 const modelEpoch = 1_700_000_000 // Unix seconds
 
 func genShape(t *rapid.T) record.Shape {
-	s := record.Shape{Table: 9, Clustering: []record.Component{{Kind: record.Timestamp, Desc: rapid.Bool().Draw(t, "desc")}}}
+	s := record.Shape{Table: 9, Clustering: []record.Component{{Type: types.Timestamp, Desc: rapid.Bool().Draw(t, "desc")}}}
 	if rapid.Bool().Draw(t, "windowed") {
 		s.Window = time.Hour
 	}
@@ -262,7 +263,7 @@ func entriesOf(t *rapid.T, rows []found, q *SliceRequest, page *Slice, all *[]st
 // the set of windows survives a restart.
 func TestExcise(t *testing.T) {
 	e := openTest(t)
-	shape := record.Shape{Table: 9, Window: time.Hour, Clustering: []record.Component{{Kind: record.Timestamp}}}
+	shape := record.Shape{Table: 9, Window: time.Hour, Clustering: []record.Component{{Type: types.Timestamp}}}
 	write := func(hour int) {
 		suffix, err := shape.AppendSuffix(nil, binary.BigEndian.AppendUint64(nil, uint64(modelEpoch+hour*3600)*1000))
 		if err != nil {
@@ -309,7 +310,7 @@ func TestExcise(t *testing.T) {
 
 func TestUndecodableRowsAreNotServed(t *testing.T) {
 	e := openTest(t)
-	shape := record.Shape{Table: 9, Clustering: []record.Component{{Kind: record.Int}}}
+	shape := record.Shape{Table: 9, Clustering: []record.Component{{Type: types.Int}}}
 	key := rowKey(t, &shape, []byte("p"), 1)
 	put(t, e, key, []byte{77, 1, 2})
 	q := SliceRequest{Shape: &shape, Token: token.Of([]byte("p")), Partition: []byte("p"), MaxRows: 10, MaxBytes: 1 << 20}

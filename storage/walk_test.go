@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // walked is what a walk shows of a key.
@@ -166,7 +167,7 @@ func sameLeaf(key []byte, l record.Leaf) bool { at, _ := record.LeafOf(key); ret
 
 // TestWalkReportsDamage: what cannot be decoded is corrupt, in rows and heads.
 func TestWalkReportsDamage(t *testing.T) {
-	shape := record.Shape{Table: 5, Clustering: []record.Component{{Kind: record.Int}}}
+	shape := record.Shape{Table: 5, Clustering: []record.Component{{Type: types.Int}}}
 	pk := []byte("p")
 	head := shape.AppendHeadKey(nil, token.Of(pk), pk)
 	for _, bad := range [][]byte{head, rowKey(t, &shape, pk, 1)} {

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 var (
@@ -174,7 +175,7 @@ func FuzzDecode(f *testing.F) {
 // unreadable, are refused whole.
 func TestPeerIsNotBelieved(t *testing.T) {
 	key := func(table uint32, number byte) []byte {
-		shape := record.Shape{Table: table, Clustering: []record.Component{{Kind: record.Blob}}}
+		shape := record.Shape{Table: table, Clustering: []record.Component{{Type: types.Blob}}}
 		suffix, err := shape.AppendSuffix(nil, []byte{number})
 		if err != nil {
 			t.Fatal(err)

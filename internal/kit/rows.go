@@ -7,6 +7,7 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // Table is a table with a partition column, a clustering column and a text, which is Column.
@@ -17,17 +18,17 @@ const Column uint16 = 3
 
 // The tables. Rows are clustered by a number, Days by a day, each of which has a window.
 var (
-	Rows = table(3, "rows", record.Int, 0)
-	Days = table(4, "days", record.Timestamp, 24*time.Hour)
+	Rows = table(3, "rows", types.Int, 0)
+	Days = table(4, "days", types.Timestamp, 24*time.Hour)
 )
 
-func table(id uint32, name string, clustering record.Kind, window time.Duration) Table {
+func table(id uint32, name string, clustering *types.Type, window time.Duration) Table {
 	return Table{schema.Table{
 		ID: id, Keyspace: schema.BuiltinKeyspace, Name: name, Window: schema.Seconds(window), Retention: schema.Seconds(window), NextColumn: Column + 1,
 		Columns: []schema.Column{
-			{ID: 1, Name: "p", Kind: record.Text, Role: schema.Partition},
-			{ID: 2, Name: "c", Kind: clustering, Role: schema.Clustering},
-			{ID: Column, Name: "v", Kind: record.Text, Role: schema.Regular},
+			{ID: 1, Name: "p", Type: types.Text, Role: schema.Partition},
+			{ID: 2, Name: "c", Type: clustering, Role: schema.Clustering},
+			{ID: Column, Name: "v", Type: types.Text, Role: schema.Regular},
 		},
 	}}
 }

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // startAstray cuts the power of all machines of a fault and starts them again, one after
@@ -56,7 +56,7 @@ func (c *Cluster) changeTables(i int, while time.Duration) {
 func tableChanges(name string) []schema.Change {
 	const keyspace = "made"
 	column := func(name string, role schema.Role) schema.Column {
-		return schema.Column{Name: name, Kind: record.Text, Role: role}
+		return schema.Column{Name: name, Type: types.Text, Role: role}
 	}
 	return []schema.Change{
 		schema.CreateKeyspace(keyspace, ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 3}}),
