@@ -40,11 +40,11 @@ join_count: 1
 replication_factor: 3
 
 # Failure zone of this node (rack, availability zone). Replicas go to distinct zones first.
-# Empty: the one that it is a member in, z1 for a new node.
+# Empty: the one that it is a member in, rack1 for a new node (z1 in a cluster that has that).
 # --zone, DUNLIN_ZONE
 zone: ""
 
-# Datacenter of this node. Empty: the one that it is a member in, dc1 for a new node.
+# Datacenter of this node. Empty: the one that it is a member in, datacenter1 for a new node (dc1 in a cluster that has that).
 # --datacenter, DUNLIN_DATACENTER
 datacenter: ""
 

@@ -223,7 +223,7 @@ func (a *AntiEntropy) walk(ctx context.Context, urgent bool, s tree.Span, f tree
 	if f.Expired > 0 {
 		limits.Purgeable = purgeableMax
 	}
-	f.Now = a.env.Clock.Confirmed().Seconds()
+	f.Now, f.Dropped = a.env.Clock.Confirmed().Seconds(), droppedColumns(a.env.Replica.View(), s.Leaf)
 	s.Gap = a.gap(s, f.Past)
 	read := 0
 	at, err := w.Walk(s, f, limits, func(key, fragment []byte, sum record.Digest, counts bool) bool {

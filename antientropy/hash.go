@@ -100,6 +100,7 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		h.current, h.after, h.sweep = &record.LeafCut{Leaf: leaf, Ticket: ticket}, nil, sweep{}
 		h.current.Oldest, h.current.Expires, h.begun = record.Never, record.Never, time.Now()
 		h.form = tree.Form{PurgeForm: a.purgeForm(v, leaf)}
+		h.current.Dropped = uint64(len(h.form.Dropped))
 	}
 	if len(h.sweep.heads) > 0 {
 		err = a.sweepPiece(ctx)

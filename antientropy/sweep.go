@@ -23,7 +23,15 @@ type sweep struct {
 
 // purgeForm says what may go of a leaf at present.
 func (a *AntiEntropy) purgeForm(v *schema.View, l record.Leaf) record.PurgeForm {
-	return record.PurgeForm{Horizon: a.purge.Horizon(l.Range), Expired: a.purge.Expired()}
+	return record.PurgeForm{Horizon: a.purge.Horizon(l.Range), Expired: a.purge.Expired(), Dropped: droppedColumns(v, l)}
+}
+
+// droppedColumns are those of a leaf's table, as far as a view knows.
+func droppedColumns(v *schema.View, l record.Leaf) record.Columns {
+	if t := v.Table(l.Table); t != nil {
+		return t.Dropped
+	}
+	return nil
 }
 
 // purgeable reports whether clean leaves of a range have something that may go.

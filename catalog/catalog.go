@@ -67,6 +67,8 @@ type Env struct {
 	// Open: the node begins with View. When it fails the document is adopted
 	// again at the next occasion.
 	OnAdopt func(*schema.View) error
+	// Alive reports whether another member can be expected to answer. It may be nil: all can.
+	Alive func(ring.NodeID) bool
 	// OnGone hears, once, that this node is no member any more, with a *document.GoneError. It
 	// must not wait for the catalog. It may be nil.
 	OnGone func(error)
@@ -146,6 +148,9 @@ type Catalog struct {
 	recovering slot // guards the decision on a recovery
 	acceptor   acceptorRecord
 
+	refreshing shared // looks for the newest version
+	publishing shared // tells the others of a definition
+
 	peers    *peers
 	news     chan news                     // newer documents that were heard of
 	announce chan struct{}                 // a document was decided here: tell the others
@@ -167,9 +172,13 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	if env.OnJoin == nil {
 		env.OnJoin = func(ring.Member, error) {}
 	}
+	if env.Alive == nil {
+		env.Alive = func(ring.NodeID) bool { return true }
+	}
 	c := &Catalog{
 		cfg: cfg, env: env, log: env.Logger, rand: env.Rand,
 		proposing: newSlot(), adopting: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
 		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1), entered: make(chan struct{}),
 	}
@@ -179,7 +188,6 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	c.cfg.Zone, c.cfg.Datacenter = cmp.Or(c.cfg.Zone, "z1"), cmp.Or(c.cfg.Datacenter, "dc1")
 	c.metrics = newMetrics(env.Registerer)
 	if e := c.current.Load(); e != nil {
 		c.metrics.serve(e)
@@ -377,17 +385,18 @@ func (c *Catalog) identity() Identity {
 // member is this node as it wants to be a member.
 func (c *Catalog) member() ring.Member {
 	return ring.Member{
-		ID: c.self, Key: c.env.Key, Addresses: c.cfg.Addresses, Zone: c.cfg.Zone, Datacenter: c.cfg.Datacenter,
-		State: ring.Normal, Voter: true,
+		ID: c.self, Key: c.env.Key, Addresses: c.cfg.Addresses, State: ring.Normal, Voter: true,
+		Zone: cmp.Or(c.cfg.Zone, document.DefaultZone), Datacenter: cmp.Or(c.cfg.Datacenter, document.DefaultDatacenter),
 	}
 }
 
 // Run learns newer documents, tells others of those decided here, keeps this node's
-// addresses up to date, takes back that it is to be replaced, and has the gossip key changed
-// that a node knows which is gone, until ctx ends. It returns when its goroutines have.
+// addresses up to date, takes back that it is to be replaced, has the gossip key changed
+// that a node knows which is gone, and finds out when all members are upgraded, until ctx ends.
+// It returns when its goroutines have.
 func (c *Catalog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys} {
+	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade} {
 		wg.Go(func() { loop(ctx) })
 	}
 	wg.Wait()
@@ -408,6 +417,8 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 		return c.handleParts(from, body)
 	case callPull:
 		return c.handlePull(from, body)
+	case callStanding:
+		return c.handleStanding(ctx, from)
 	case callLearn:
 		return nil, c.handleLearn(ctx, from, body)
 	case CallJoin:

@@ -81,7 +81,7 @@ func TestZoneIsRemembered(t *testing.T) {
 		}
 		join()
 		for i, n := range nodes {
-			zone, datacenter := "z1", "dc1"
+			zone, datacenter := "rack1", "datacenter1"
 			if n == far {
 				zone, datacenter = "z9", "dc2"
 			}
@@ -595,7 +595,7 @@ func TestOpenRefuses(t *testing.T) {
 				maps.Copy(n.meta.values, strangers[0].meta.copy().values)
 				n.meta.values[nodeKey] = self
 			}, "does not have this node"},
-			{"another zone", func(n *node) { n.config = func(c *Config) { c.Zone = "z9" } }, `is a member in zone "z1" of "dc1": set zone and datacenter to that, or change`},
+			{"another zone", func(n *node) { n.config = func(c *Config) { c.Zone = "z9" } }, `is a member in zone "rack1" of "datacenter1": set zone and datacenter to that, or change`},
 			{"another datacenter", func(n *node) { n.config = func(c *Config) { c.Datacenter = "dc9" } }, "a member stays in its datacenter"},
 			{"a long zone", func(n *node) { n.config = func(c *Config) { c.Zone = strings.Repeat("z", 999) } }, "zone has 999 bytes"},
 			{"garbage as acceptor", func(n *node) { n.meta.values[acceptorKey] = []byte("1") }, "acceptor on disk"},

@@ -12,17 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// ChangeSchema has a change of the schema decided, together with others that wait.
-func (c *Catalog) ChangeSchema(ctx context.Context, change schema.Change) error {
-	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
-		next, err := change(d.Schema)
-		if err == nil {
-			d.Schema = next
-		}
-		return d, err
-	})
-}
-
 // SetTable changes settings of a table, "keyspace.table". What a retention has
 // retired stays so.
 func (c *Catalog) SetTable(ctx context.Context, table string, change schema.Settings) error {

@@ -29,7 +29,7 @@ func (c *Catalog) Found(ctx context.Context, seeds []string, first func(document
 	}
 	defer c.founding.Store(false)
 	for _, seed := range seeds {
-		err := c.joinAt(ctx, seed, &joinRequest{Member: c.member(), Together: c.cfg.Together})
+		err := c.joinAt(ctx, seed, c.joinRequest())
 		switch kind := wire.RefusalKind(err); {
 		case err == nil:
 			return false, nil
@@ -47,10 +47,10 @@ func (c *Catalog) Found(ctx context.Context, seeds []string, first func(document
 
 func (c *Catalog) found(ctx context.Context, first func(document.Document) (document.Document, error)) (founded bool, err error) {
 	d := &document.Document{
-		Name: c.cfg.Name, Version: schema.Version{Number: 1},
+		Format: document.Format, Name: c.cfg.Name, Version: schema.Version{Number: 1},
 		Settings: document.Settings{ReplicationFactor: c.cfg.ReplicationFactor},
 		Layout:   ring.Bootstrap(c.member(), 1),
-		Schema:   schema.Builtin(c.cfg.ReplicationFactor, c.cfg.Datacenter),
+		Schema:   schema.Builtin(c.cfg.ReplicationFactor, c.member().Datacenter),
 	}
 	if first != nil {
 		if *d, err = first(*d); err != nil {

@@ -30,7 +30,7 @@ func (c *Catalog) Join(ctx context.Context, seeds []string) error {
 			return err
 		}
 	}
-	req := joinRequest{Member: c.member(), Together: c.cfg.Together}
+	req := c.joinRequest()
 	asked := slices.Clone(seeds)
 	if c.was != nil {
 		req.Was, req.Only = new(c.was.at()), len(seeds) == 0
@@ -46,7 +46,26 @@ func (c *Catalog) Join(ctx context.Context, seeds []string) error {
 	if _, err := c.secret(); err != nil {
 		return err
 	}
-	return c.joinAtAny(ctx, asked, &req)
+	return c.joinAtAny(ctx, asked, req)
+}
+
+func (c *Catalog) joinRequest() *joinRequest {
+	req := &joinRequest{
+		Member: c.member(), Together: c.cfg.Together, Format: document.Format,
+		AnyZone: c.cfg.Zone == "", AnyDatacenter: c.cfg.Datacenter == "",
+	}
+	req.place(document.FormerZone, document.FormerDatacenter)
+	return req
+}
+
+// place fills in what a node leaves to the cluster.
+func (r *joinRequest) place(zone, datacenter string) {
+	if r.AnyZone {
+		r.Member.Zone = zone
+	}
+	if r.AnyDatacenter {
+		r.Member.Datacenter = datacenter
+	}
 }
 
 func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRequest) error {

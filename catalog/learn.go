@@ -237,10 +237,15 @@ func (c *Catalog) runAnnouncer(ctx context.Context) {
 
 // Tell tells all members of the adopted document, and returns those that may not have it.
 func (c *Catalog) Tell(ctx context.Context) (unreached []ring.Member) {
+	return c.tell(ctx, c.others(ring.NodeID{}), c.previous.Load())
+}
+
+// tell is Tell for some members, and for those that only a document before has, which may be nil.
+func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decided) (unreached []ring.Member) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
-	e, others := c.current.Load(), c.others(ring.NodeID{})
+	e := c.current.Load()
 	tell := func(m ring.Member, kind string, body []byte) bool {
 		_, err := c.control(ctx, m, kind, body)
 		if err != nil {
@@ -252,7 +257,7 @@ func (c *Catalog) Tell(ctx context.Context) (unreached []ring.Member) {
 	for i, m := range others {
 		wg.Go(func() { told[i] = tell(m, callLearn, e.raw) })
 	}
-	if before := c.previous.Load(); before != nil {
+	if before != nil {
 		for _, m := range before.doc.Layout.Members {
 			if _, stays := e.doc.Member(m.ID); !stays { // it hears of that, but has no right to the document
 				wg.Go(func() { tell(m, callGone, nil) })

@@ -15,14 +15,15 @@ import (
 // Kinds of the control calls that Handle answers. Bodies are JSON: they are rare,
 // later versions may add fields, and people read them in captures.
 const (
-	callPrepare = "catalog.prepare" // ballotRequest → ballotAnswer
-	callAccept  = "catalog.accept"  // ballotRequest → ballotAnswer
-	callPull    = "catalog.pull"    // the schema.Version that the asking node has → pullAnswer
-	callParts   = "catalog.parts"   // partsRequest → partsAnswer
-	callLearn   = "catalog.learn"   // a document's bundle → nothing
-	callGone    = "catalog.gone"    // nothing → nothing; to a node that may be no member any more, which asks the others
-	callKnows   = "catalog.knows"   // knowsRequest → knowsAnswer
-	callRecover = "catalog.recover" // the bundle of a document of a later generation → nothing; to the survivor with the smallest id
+	callPrepare  = "catalog.prepare"  // ballotRequest → ballotAnswer
+	callAccept   = "catalog.accept"   // ballotRequest → ballotAnswer
+	callPull     = "catalog.pull"     // the schema.Version that the asking node has → pullAnswer
+	callStanding = "catalog.standing" // nothing → standing
+	callParts    = "catalog.parts"    // partsRequest → partsAnswer
+	callLearn    = "catalog.learn"    // a document's bundle → nothing
+	callGone     = "catalog.gone"     // nothing → nothing; to a node that may be no member any more, which asks the others
+	callKnows    = "catalog.knows"    // knowsRequest → knowsAnswer
+	callRecover  = "catalog.recover"  // the bundle of a document of a later generation → nothing; to the survivor with the smallest id
 )
 
 // CallJoin is the control call of a node that wants to join.
@@ -63,6 +64,15 @@ type pullAnswer struct {
 	Document []byte   `json:"document,omitempty"` // a bundle; empty: none is newer
 }
 
+// standing is how far a node is.
+type standing struct {
+	Self   Identity       `json:"self"`
+	Has    schema.Version `json:"has"`
+	Voted  bool           `json:"voted,omitempty"` // for a document that is to follow
+	Format int            `json:"format"`          // the newest that it reads
+	CQL    string         `json:"cql,omitempty"`   // its address
+}
+
 // partsRequest asks for parts of the document that a node has.
 type partsRequest struct {
 	Parts []document.Hash `json:"parts"`
@@ -77,6 +87,11 @@ type joinRequest struct {
 	Proof    []byte      `json:"proof,omitempty"`    // that the node knows a join token
 	Together int         `json:"together,omitempty"` // so many nodes join in one step
 	Exposed  string      `json:"exposed,omitempty"`  // its Config.Exposed
+	Format   int         `json:"format,omitempty"`   // the newest that it reads
+	// AnyZone and AnyDatacenter leave those to the cluster. Member has the former names then, for
+	// members that do not know of this.
+	AnyZone       bool `json:"any_zone,omitempty"`
+	AnyDatacenter bool `json:"any_datacenter,omitempty"`
 	// Was is the document by which the node was joining when it stopped. It may have been
 	// dropped since; with Only it does not want to join anew.
 	Was  *schema.Version `json:"was,omitempty"`

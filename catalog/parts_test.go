@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -58,7 +59,7 @@ func TestPartsReachEverybody(t *testing.T) {
 		defer func() { stopAll(nodes) }()
 		change := func(c schema.Change) {
 			t.Helper()
-			if err := nodes[0].catalog.ChangeSchema(within(t, time.Minute), c); err != nil {
+			if err := define(within(t, time.Minute), nodes[0].catalog, c); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -98,7 +99,7 @@ func TestWaitingChangesAreDecidedTogether(t *testing.T) {
 		nodes := f.cluster(3)
 		defer func() { stopAll(nodes) }()
 		c := nodes[0].catalog
-		if err := c.ChangeSchema(within(t, time.Minute), tables(1)); err != nil {
+		if err := define(within(t, time.Minute), c, tables(1)); err != nil {
 			t.Fatal(err)
 		}
 		before := c.Version()
@@ -106,11 +107,11 @@ func TestWaitingChangesAreDecidedTogether(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range errs {
 			name := fmt.Sprint("t", i/2) // each twice, and t0 exists
-			wg.Go(func() { errs[i] = c.ChangeSchema(within(t, time.Minute), schema.CreateTable(table(name))) })
+			wg.Go(func() { errs[i] = define(within(t, time.Minute), c, schema.CreateTable(table(name))) })
 		}
 		var nowhere error // no document that has it can be served by
 		wg.Go(func() {
-			nowhere = c.ChangeSchema(within(t, time.Minute), schema.CreateKeyspace("nowhere",
+			nowhere = define(within(t, time.Minute), c, schema.CreateKeyspace("nowhere",
 				ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{"moon": 3}}))
 		})
 		wg.Wait()
@@ -142,7 +143,7 @@ func TestDropIsMadeOnce(t *testing.T) {
 		f := newFabric(t, 7)
 		nodes := f.cluster(3)
 		defer func() { stopAll(nodes) }()
-		if err := nodes[0].catalog.ChangeSchema(within(t, time.Minute), tables(1)); err != nil {
+		if err := define(within(t, time.Minute), nodes[0].catalog, tables(1)); err != nil {
 			t.Fatal(err)
 		}
 		f.settle(nodes)
@@ -155,11 +156,11 @@ func TestDropIsMadeOnce(t *testing.T) {
 		})
 		dropped := make(chan error, 1)
 		go func() {
-			dropped <- nodes[0].catalog.ChangeSchema(within(t, time.Minute), schema.DropTable("ks", "t0"))
+			dropped <- define(within(t, time.Minute), nodes[0].catalog, schema.DropTable("ks", "t0"))
 		}()
 		time.Sleep(time.Second)
 		for _, name := range []string{"t1", "t0"} { // with the first, the drop is found and decided
-			if err := nodes[1].catalog.ChangeSchema(within(t, time.Minute), schema.CreateTable(table(name))); err != nil {
+			if err := define(within(t, time.Minute), nodes[1].catalog, schema.CreateTable(table(name))); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -193,7 +194,7 @@ func BenchmarkCreateTable(b *testing.B) {
 			n.meta.file = file
 			n.meta.mu.Unlock()
 		}
-		if err := clusters[i][0].catalog.ChangeSchema(b.Context(), tables(n)); err != nil {
+		if err := define(b.Context(), clusters[i][0].catalog, tables(n)); err != nil {
 			b.Fatal(err)
 		}
 		f.settle(clusters[i])
@@ -204,7 +205,7 @@ func BenchmarkCreateTable(b *testing.B) {
 		for i, nodes := range clusters {
 			start, before := time.Now(), processorTime(b)
 			for _, c := range []schema.Change{schema.CreateTable(table("new")), schema.DropTable("ks", "new")} {
-				if err := nodes[0].catalog.ChangeSchema(b.Context(), c); err != nil {
+				if err := define(b.Context(), nodes[0].catalog, c); err != nil {
 					b.Fatal(err)
 				}
 			}
@@ -232,4 +233,9 @@ func processorTime(b *testing.B) time.Duration {
 		b.Fatal(err)
 	}
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+func define(ctx context.Context, c *Catalog, change schema.Change) error {
+	_, err := c.Define(ctx, change)
+	return err
 }

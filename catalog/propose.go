@@ -35,7 +35,11 @@ func (c *Catalog) Propose(ctx context.Context, change func(document.Document) (d
 // proposeAt is Propose for a change that is right only once a time has passed: *document.ClockError
 // if that is not so by the clocks of most voters.
 func (c *Catalog) proposeAt(ctx context.Context, passed hlc.Timestamp, change func(document.Document) (document.Document, error)) error {
-	err := c.propose(ctx, passed, change)
+	return c.counted(c.propose(ctx, newProposal(passed, change)))
+}
+
+// counted counts how a proposal has ended, and returns its error if it has failed.
+func (c *Catalog) counted(err error) error {
 	outcome := "decided"
 	switch {
 	case errors.Is(err, document.ErrUnchanged):
@@ -59,7 +63,14 @@ type proposal struct {
 	version uint64
 }
 
-// missed returns ErrUnchanged if the change was decided already, unknown to this node. Made once more it
+func newProposal(passed hlc.Timestamp, change func(document.Document) (document.Document, error)) *proposal {
+	return &proposal{change: change, passed: passed, done: make(chan error, 1)}
+}
+
+// errMade is the ErrUnchanged of a change that was decided by the ballot of another node.
+var errMade = fmt.Errorf("%w: it was made", document.ErrUnchanged)
+
+// missed returns errMade if the change was decided already, unknown to this node. Made once more it
 // could undo what others have built on it: drop a table that has the name by now.
 func (p *proposal) missed(cur *document.Document) error {
 	drafted := func(id uuid.UUID) bool { return slices.Contains(p.drafts, id) }
@@ -67,7 +78,7 @@ func (p *proposal) missed(cur *document.Document) error {
 	case len(p.drafts) == 0 || cur.Number < p.version:
 		return nil
 	case drafted(cur.Proposal) || slices.ContainsFunc(cur.Earlier, drafted):
-		return document.ErrUnchanged
+		return errMade
 	case cur.Number > p.version+document.EarlierMax:
 		return document.Conflictf("it is not known whether the change was made, since many others were meanwhile: look, and repeat it if not")
 	}
@@ -83,10 +94,9 @@ func (p *proposal) drafted(d *document.Document) {
 // togetherMax bounds the changes that are decided together.
 const togetherMax = 64
 
-func (c *Catalog) propose(ctx context.Context, passed hlc.Timestamp, change func(document.Document) (document.Document, error)) error {
+func (c *Catalog) propose(ctx context.Context, p *proposal) error {
 	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
-	p := &proposal{change: change, passed: passed, done: make(chan error, 1)}
 	c.waiting.add(p)
 	defer c.waiting.remove(p)
 	select {

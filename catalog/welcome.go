@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -57,7 +58,7 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 		c.env.OnJoin(req.Member, err)
 		return nil, err
 	}
-	if err := cur.doc.CheckExposed(req.Exposed); err != nil {
+	if err := cmp.Or(cur.doc.CheckReader(from.Node, req.Format), cur.doc.CheckExposed(req.Exposed)); err != nil {
 		return nil, err
 	}
 	if !known {
@@ -75,6 +76,7 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 
 // welcome makes a node a member that has been invited.
 func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
+	req.place(c.Document().DefaultPlace())
 	start, joiner := time.Now(), req.Member
 	if err := c.identify(ctx, joiner); err != nil {
 		return err
@@ -82,7 +84,7 @@ func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
 	if err := c.checkReplaced(ctx, c.current.Load().doc); err != nil {
 		return err
 	}
-	if err := c.takeIn(ctx, joiner, req.Together); err != nil {
+	if err := c.takeIn(ctx, req); err != nil {
 		return err
 	}
 	c.env.OnJoin(joiner, nil)
@@ -135,12 +137,17 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 
 // takeIn proposes a member. While ranges move for another change it waits for its turn, for
 // as long as a call takes: then the joiner asks again.
-func (c *Catalog) takeIn(ctx context.Context, joiner ring.Member, together int) error {
+func (c *Catalog) takeIn(ctx context.Context, req *joinRequest) error {
 	turn, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
 	for {
-		err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return document.WithMember(d, joiner, together) })
-		if !errors.Is(err, ring.ErrChanging) || !c.await(turn, func(d *document.Document) bool { return d.Layout.Change == nil }) {
+		err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
+			if err := d.CheckReader(req.Member.ID, req.Format); err != nil { // the cluster may be upgraded by now
+				return d, err
+			}
+			return document.WithMember(d, req.Member, req.Together)
+		})
+		if !errors.Is(err, ring.ErrChanging) || !c.awaitTurn(turn) {
 			return err
 		}
 	}

@@ -121,7 +121,7 @@ func (r *ChangeRequest) Missing(planned bool) (field, detail string) {
 			return "keyspace", "give the keyspace"
 		}
 		if len(r.Factors) == 0 {
-			return "factors", `give replicas by datacenter, such as {"dc1": 3}`
+			return "factors", `give replicas by datacenter, such as {"datacenter1": 3}`
 		}
 		for _, factor := range r.Factors {
 			if factor < 1 {

@@ -72,9 +72,9 @@ func identitySettings() []setting {
 			field: func(c *Config) any { return &c.Node.JoinCount }},
 		{key: "replication_factor", kind: kindInt, help: "Replicas of every row of the built-in keyspace. Read at bootstrap only.",
 			field: func(c *Config) any { return &c.Node.ReplicationFactor }},
-		{key: "zone", kind: kindText, help: "Failure zone of this node (rack, availability zone). Replicas go to distinct zones first.\nEmpty: the one that it is a member in, z1 for a new node.",
+		{key: "zone", kind: kindText, help: "Failure zone of this node (rack, availability zone). Replicas go to distinct zones first.\nEmpty: the one that it is a member in, rack1 for a new node (z1 in a cluster that has that).",
 			field: func(c *Config) any { return &c.Node.Zone }},
-		{key: "datacenter", kind: kindText, help: "Datacenter of this node. Empty: the one that it is a member in, dc1 for a new node.",
+		{key: "datacenter", kind: kindText, help: "Datacenter of this node. Empty: the one that it is a member in, datacenter1 for a new node (dc1 in a cluster that has that).",
 			field: func(c *Config) any { return &c.Node.Datacenter }},
 	}
 }

@@ -51,7 +51,7 @@ func (a *API) getEvents(w *answer, r *http.Request) error {
 // read reads rows, and takes memory for them until the client has read the answer.
 func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*coordinator.ReadResult, error) {
 	each := &a.eventSize
-	if req.Table.ID == schema.KVTable {
+	if req.Table.Identity() == schema.KVTable {
 		each = &a.valueSize
 	}
 	if err := w.holdPage(r.Context(), req.MaxRows, each); err != nil {

@@ -133,10 +133,11 @@ func (a *API) getErased(w *answer, r *http.Request) error {
 	if err != nil || at < 1 {
 		return problem.BadInput("at", "must be the timestamp that the deletion was answered with")
 	}
-	if _, err := rows.Table(a.env.View(), schema.EventsTable); err != nil {
+	t, err := rows.Table(a.env.View(), schema.EventsTable)
+	if err != nil {
 		return err
 	}
-	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: schema.EventsTable, Partition: rows.StreamPartition(q.stream), At: hlc.Timestamp(at)})
+	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: hlc.Timestamp(at)})
 	if err != nil {
 		return err
 	}

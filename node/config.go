@@ -16,8 +16,8 @@ import (
 type Config struct {
 	ClusterName       string        // given at bootstrap; a label, the UUID is the identity
 	DataDir           string        // holds the three stores
-	Zone              string        // failure zone (rack, availability zone); empty: as before, or z1
-	Datacenter        string        // datacenter of NetworkTopologyStrategy; empty: as before, or dc1
+	Zone              string        // failure zone (rack, availability zone); empty: as before, or rack1
+	Datacenter        string        // datacenter of NetworkTopologyStrategy; empty: as before, or datacenter1
 	Bootstrap         bool          // found a new cluster when the data directory is empty
 	Join              []string      // members to ask for membership, host[:7481]
 	JoinToken         string        // proves that this node may join; of the founder: the first invitation

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/scrub"
 	"github.com/dunlindb/dunlin/storage"
@@ -99,7 +100,11 @@ func (n *Node) answerSurvey(ctx context.Context, from wire.Hello, body []byte) (
 
 // HeaviestStreams lists streams that are written most, or of which most is stored, first.
 func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error) {
-	found, err := n.survey.Heaviest(ctx, survey.Heavy{Table: schema.EventsTable, Written: written, Most: most})
+	t, err := rows.Table(n.View(), schema.EventsTable)
+	if err != nil {
+		return nil, err
+	}
+	found, err := n.survey.Heaviest(ctx, survey.Heavy{Table: t.ID, Written: written, Most: most})
 	all := make([]client.HeavyStream, len(found))
 	for i, w := range found {
 		all[i] = client.HeavyStream{Name: string(w.Partition), Events: w.Rows, Bytes: w.Bytes}

@@ -188,7 +188,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.token,
+		Token:  n.token, Alive: liveness{n}.Reachable,
 		Logger: n.log, Registerer: n.env.Registry,
 	})
 	if err != nil {

@@ -172,7 +172,8 @@ func keyspaceLayout(r *ring.Ring, placement int) admin.KeyspaceLayout {
 
 // ChangeSchema has a change of keyspaces or tables decided.
 func (n *Node) ChangeSchema(ctx context.Context, change schema.Change) error {
-	return n.catalog.ChangeSchema(ctx, change)
+	_, err := n.catalog.Define(ctx, change)
+	return err
 }
 
 // SetTable changes settings of a table, and drops at once what a new retention no

@@ -20,6 +20,9 @@ type Canon struct {
 	// Expired lets values of cells go that expired at or before it, in Unix seconds,
 	// up to their hashes; 0: none. It changes no digest.
 	Expired int64
+	// Dropped are columns whose cells do not count. They need no horizon: who brings them back
+	// brings cells of a dropped column.
+	Dropped Columns
 	// Now is that of a Digester.
 	Now int64
 	// Oldest is the smallest deletion or expiry that was counted: a horizon

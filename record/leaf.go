@@ -167,6 +167,8 @@ type LeafContent struct {
 	// Oldest: a horizon from there on changes Sum; Never if none does. Expires:
 	// values of cells have expired from there on; Never if none do. Not compared.
 	Oldest, Expires int64
+	// Dropped is how many of its columns the table had lost when this was hashed. Not compared.
+	Dropped uint64
 }
 
 // Equal reports whether two replicas' leaves hold the same.

@@ -2,9 +2,12 @@ package record
 
 import "slices"
 
-// PurgeForm says what may go of stored data: Canon's Horizon and Expired, and rows as if
+// PurgeForm says what may go of stored data: Canon's Horizon, Expired and Dropped, and rows as if
 // their partitions had been deleted at Deleted, in Unix seconds; 0: they were not.
-type PurgeForm struct{ Horizon, Expired, Deleted int64 }
+type PurgeForm struct {
+	Horizon, Expired, Deleted int64
+	Dropped                   Columns
+}
 
 // Purged counts what a purge has dropped.
 type Purged struct{ Keys, Bytes int }
@@ -90,8 +93,10 @@ func (c *Canon) purgeHead() {
 	h.Ranges = slices.DeleteFunc(h.Ranges, func(r RangeTombstone) bool { return r.Deletion.Seconds <= c.Horizon })
 }
 
-// purgeRow drops the deletions and the expired data that the horizon has passed.
+// purgeRow drops the deletions and the expired data that the horizon has passed, and the
+// cells of dropped columns.
 func (c *Canon) purgeRow(r *Row) {
+	c.Dropped.Strip(r)
 	if c.Horizon <= 0 {
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -32,7 +33,11 @@ func appendCleanRecord(dst []byte, c *record.LeafContent) []byte {
 	dst = append(append(dst, leafVersion, leafClean), c.Sum[:]...)
 	dst = binary.AppendUvarint(dst, c.Keys)
 	dst = binary.AppendUvarint(dst, c.Bytes)
-	return binary.AppendVarint(binary.AppendVarint(dst, c.Oldest), c.Expires)
+	dst = binary.AppendVarint(binary.AppendVarint(dst, c.Oldest), c.Expires)
+	if c.Dropped > 0 {
+		dst = binary.AppendUvarint(dst, c.Dropped)
+	}
+	return dst
 }
 
 // parseCleanRecord reads the content of a clean leaf. false: it is dirty, or
@@ -56,7 +61,18 @@ func parseCleanRecord(b []byte) (c record.LeafContent, clean bool) {
 		}
 		*field, b = v, b[n:]
 	}
-	return c, len(b) == 0
+	dropped, n := binary.Uvarint(b) // 0 of no bytes
+	c.Dropped = dropped
+	return c, n == len(b)
+}
+
+// outdated reports whether a column was dropped since a clean leaf was hashed.
+func outdated(v *schema.View, s *record.LeafState) bool {
+	if v == nil {
+		return false
+	}
+	t := v.Table(s.Table)
+	return t != nil && uint64(len(t.Dropped)) != s.Dropped
 }
 
 // LeafRange tells of a range, at the cost of two loads, how often the records of
@@ -90,7 +106,9 @@ func (r *Replica) Leaves(_ context.Context, id token.RangeID) (states []record.L
 			return nil, errors.Join(err, cursor.Close())
 		}
 		s := record.LeafState{Leaf: leaf, Recent: marks.wasWritten(leaf)}
-		s.LeafContent, s.Clean = parseCleanRecord(value)
+		if s.LeafContent, s.Clean = parseCleanRecord(value); s.Clean && outdated(r.adopted.Load(), &s) {
+			s.Oldest = 0 // it looks different at any horizon, and so is purged and hashed again
+		}
 		states = append(states, s)
 	}
 	return states, errors.Join(cursor.Err(), cursor.Close())

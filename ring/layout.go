@@ -20,6 +20,7 @@ type Addresses struct {
 	Gossip    string `json:"gossip"`
 	HTTP      string `json:"http"`
 	Admin     string `json:"admin"`
+	CQL       string `json:"cql,omitempty"` // empty: it does not serve CQL
 }
 
 // State is a member's part in the layout.

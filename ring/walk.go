@@ -37,6 +37,15 @@ func (p Placement) After() Placement {
 	return p
 }
 
+// WithoutZeros is a copy without the datacenters that are to have no replicas: CQL may name them,
+// and means the same as if it did not. If all are such they stay, for Validate to refuse.
+func (p Placement) WithoutZeros() Placement {
+	if p.Factors = maps.Clone(p.Factors); p.Factor() != 0 {
+		maps.DeleteFunc(p.Factors, func(_ string, n int) bool { return n == 0 })
+	}
+	return p
+}
+
 // Validate reports a placement that cannot be.
 func (p Placement) Validate() error {
 	if p.Strategy != SimpleStrategy && p.Strategy != NetworkTopologyStrategy {

@@ -71,7 +71,7 @@ func Table(v *schema.View, id uint32) (*schema.TableView, error) {
 	if v == nil {
 		return nil, coordinator.ErrNoCatalog
 	}
-	t := v.Table(id)
+	t := v.Builtin(id)
 	if t == nil {
 		return nil, &quorum.UnknownTableError{Table: id}
 	}

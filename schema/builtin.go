@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/dunlindb/dunlin/ring"
@@ -10,11 +11,21 @@ import (
 // BuiltinKeyspace is the name of the built-in keyspace.
 const BuiltinKeyspace = "dunlin"
 
-// The built-in tables.
+// The built-in tables, by Table.Identity. View.Builtin finds them.
 const (
 	EventsTable uint32 = 1 // dunlin.events (stream, id, type, data), windowed, append only
 	KVTable     uint32 = 2 // dunlin.kv ((bucket, key), value)
 )
+
+var builtinNames = map[uint32]string{EventsTable: "events", KVTable: "kv"}
+
+func (t *Table) builtin() bool {
+	return t.Keyspace == BuiltinKeyspace && builtinNames[t.Identity()] == t.Name
+}
+
+func (t *Table) refuseBuiltin(why string) error {
+	return fmt.Errorf("schema: table %s is built in: %s", t.FullName(), why)
+}
 
 // The columns of the built-in tables that rows have cells of.
 const (

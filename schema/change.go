@@ -2,6 +2,7 @@ package schema
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -68,12 +69,13 @@ func (t *Table) same(o *Table) bool {
 	return t.ID == o.ID && t.Keyspace == o.Keyspace && t.Name == o.Name && t.NextColumn == o.NextColumn &&
 		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
+		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) &&
 		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.EqualFunc(t.Columns, o.Columns, Column.equal))
 }
 
 func (t *Table) checkChange(next *Table) error {
 	switch {
-	case next.FullName() != t.FullName():
+	case next.FullName() != t.FullName() || next.FirstID != t.FirstID:
 		return fmt.Errorf("id %d belongs to %s", t.ID, t.FullName())
 	case next.Window != t.Window:
 		return fmt.Errorf("windows are %s wide for ever", t.Window)
@@ -104,10 +106,12 @@ func (t *Table) checkChange(next *Table) error {
 func (c *Column) isKey() bool { return c.Role == Partition || c.Role == Clustering }
 
 // keepsMeaning reports whether values written as c may be read as next; a
-// column may be renamed.
+// column may be renamed, and its user-defined types altered. Those of a partition key get no more
+// fields: the same value would have other bytes, and so another token.
 func (c *Column) keepsMeaning(next Column) bool {
-	next.Name = c.Name
-	return c.equal(next)
+	reads := readsAs(c.Type, next.Type, c.Role != Partition)
+	next.Name, next.Type = c.Name, c.Type
+	return reads && *c == next
 }
 
 func (c Column) equal(o Column) bool {

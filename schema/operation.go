@@ -1,18 +1,18 @@
 package schema
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
-
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // ErrUnchanged is returned by a change that finds what it wants already.
 var ErrUnchanged = errors.New("schema: nothing to change")
 
-// ExistsError names a keyspace or table that is there already.
+// ExistsError names a keyspace, table or type that is there already.
 type ExistsError struct{ Name string }
 
 // Error says so.
@@ -35,40 +35,21 @@ func (c Change) IfNeeded() Change {
 	}
 }
 
-// CreateKeyspace adds a keyspace.
-func CreateKeyspace(name string, r ring.Placement) Change {
+// Then is c and after it another change, decided as one. One of them may find nothing to do.
+func (c Change) Then(other Change) Change {
 	return func(s Schema) (Schema, error) {
-		if s.Keyspace(name) != nil {
-			return s, &ExistsError{Name: "keyspace " + name}
-		}
-		k := Keyspace{Name: name, Replication: r}
-		k.Replication.Factors = maps.Clone(r.Factors)
-		if err := k.validate(); err != nil {
+		first, err := c(s)
+		switch {
+		case errors.Is(err, ErrUnchanged):
+			return other(s)
+		case err != nil:
 			return s, err
 		}
-		next := s.Clone()
-		next.Keyspaces = append(next.Keyspaces, k)
-		return next, next.checkSize()
-	}
-}
-
-// DropKeyspace drops a keyspace with all its tables.
-func DropKeyspace(name string) Change {
-	return func(s Schema) (next Schema, err error) {
-		switch {
-		case s.Keyspace(name) == nil:
-			return s, &NotFoundError{Keyspace: name}
-		case name == BuiltinKeyspace:
-			return s, fmt.Errorf("schema: keyspace %s is built in: it cannot be dropped", name)
+		second, err := other(first)
+		if errors.Is(err, ErrUnchanged) {
+			return first, nil
 		}
-		next = s.Clone()
-		next.Keyspaces = slices.DeleteFunc(next.Keyspaces, func(k Keyspace) bool { return k.Name == name })
-		for _, t := range s.Tables {
-			if t.Keyspace == name && err == nil {
-				next, err = next.WithoutTable(name, t.Name)
-			}
-		}
-		return next, err
+		return second, err
 	}
 }
 
@@ -83,6 +64,7 @@ func CreateTable(t Table) Change {
 			return s, &ExistsError{Name: "table " + t.FullName()}
 		}
 		next, made := s.Clone(), t
+		made.FirstID, made.Options = 0, maps.Clone(t.Options)
 		made.ID, made.NextColumn, made.Columns, made.Floor = next.NextTable, 1, nil, 0
 		position := map[Role]int{}
 		for _, c := range t.Columns {
@@ -90,13 +72,15 @@ func CreateTable(t Table) Change {
 				c.Position = position[c.Role]
 				position[c.Role]++
 			}
-			made.addColumn(c)
+			if err := s.addColumn(&made, c); err != nil {
+				return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
+			}
 		}
 		if err := made.validate(); err != nil {
 			return s, err
 		}
 		next.Tables, next.NextTable = append(next.Tables, &made), next.NextTable+1
-		return next, next.checkSize()
+		return next, next.checkGrowth()
 	}
 }
 
@@ -105,10 +89,10 @@ func CreateTable(t Table) Change {
 type Alteration struct {
 	Add    []Column // static or regular
 	Drop   []string
-	Rename map[string]string // old names to new ones
+	Rename map[string]string // old names to new ones, all at once
 }
 
-// AlterTable changes a table's columns; WithSettings changes what else may be changed.
+// AlterTable changes a table's columns; SetTable changes what else may be changed.
 func AlterTable(keyspace, table string, a Alteration) Change {
 	return func(s Schema) (Schema, error) {
 		next := s.Clone()
@@ -116,14 +100,20 @@ func AlterTable(keyspace, table string, a Alteration) Change {
 		if t == nil {
 			return s, &NotFoundError{Table: keyspace + "." + table}
 		}
-		if err := t.alter(&a); err != nil {
+		switch {
+		case len(a.Add)+len(a.Drop)+len(a.Rename) == 0:
+			return s, ErrUnchanged
+		case t.builtin():
+			return s, t.refuseBuiltin("its columns are those of the HTTP API, and cannot be changed")
+		}
+		if err := s.alter(t, &a); err != nil {
 			return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}
-		return next, t.validate()
+		return next, cmp.Or(t.validate(), next.checkGrowth())
 	}
 }
 
-func (t *Table) alter(a *Alteration) error {
+func (s *Schema) alter(t *Table, a *Alteration) error {
 	t.Columns = slices.Clone(t.Columns)
 	for _, name := range a.Drop {
 		c := t.ColumnNamed(name)
@@ -135,41 +125,62 @@ func (t *Table) alter(a *Alteration) error {
 		}
 		t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.Name == name })
 	}
+	before := Table{Columns: slices.Clone(t.Columns)}
 	for _, name := range slices.Sorted(maps.Keys(a.Rename)) {
-		c := t.ColumnNamed(name)
+		c := before.ColumnNamed(name)
 		if c == nil {
 			return fmt.Errorf("there is no column %s", name)
 		}
-		c.Name = a.Rename[name]
+		t.Column(c.ID).Name = a.Rename[name]
 	}
 	for _, c := range a.Add {
 		if c.isKey() {
 			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
 		}
-		t.addColumn(c)
+		if err := s.addColumn(t, c); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
-func (t *Table) addColumn(c Column) {
+func (s *Schema) addColumn(t *Table, c Column) (err error) {
+	switch {
+	case len(t.Columns) >= ColumnsMax:
+		return fmt.Errorf("too many columns, at most %d", ColumnsMax)
+	case t.NextColumn == math.MaxUint16:
+		return fmt.Errorf("it has had %d columns, and there are no ids for more: make a new table", t.NextColumn-1)
+	}
+	if c.Type, err = s.resolve(t.Keyspace, c.Type); err != nil {
+		return fmt.Errorf("column %s: %w", c.Name, err)
+	}
 	c.ID = t.NextColumn
 	t.Columns, t.NextColumn = append(t.Columns, c), t.NextColumn+1
+	return nil
 }
 
 // DropTable drops a table. Its rows go for good.
 func DropTable(keyspace, table string) Change {
 	return func(s Schema) (Schema, error) {
-		if t := s.TableNamed(keyspace, table); t != nil && (t.ID == EventsTable || t.ID == KVTable) {
-			return s, fmt.Errorf("schema: table %s is built in: it cannot be dropped", t.FullName())
+		if t := s.TableNamed(keyspace, table); t != nil && t.builtin() {
+			return s, t.refuseBuiltin("it cannot be dropped")
 		}
 		return s.WithoutTable(keyspace, table)
 	}
 }
 
-// checkSize refuses more keyspaces and tables than there may be.
-func (s *Schema) checkSize() error {
-	if len(s.Keyspaces) > KeyspacesMax || len(s.Tables) > TablesMax {
-		return fmt.Errorf("schema: %d keyspaces and %d tables: at most %d and %d", len(s.Keyspaces), len(s.Tables), KeyspacesMax, TablesMax)
+// Truncate empties a table by giving it a new id, and dropping the old one. Whatever has rows of
+// that, such as a hint or a node that is down, has rows of a dropped table.
+func Truncate(keyspace, table string) Change {
+	return func(s Schema) (Schema, error) {
+		next, err := s.WithoutTable(keyspace, table)
+		if err != nil {
+			return s, err
+		}
+		t := *s.TableNamed(keyspace, table)
+		t.FirstID = t.Identity()
+		t.ID = next.NextTable
+		next.Tables, next.NextTable = append(next.Tables, &t), next.NextTable+1
+		return next, nil
 	}
-	return nil
 }

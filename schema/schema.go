@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // The bounds of a schema.
@@ -15,26 +16,25 @@ const (
 	TablesMax    = 1024
 	ColumnsMax   = 1024 // of one table
 	NameMax      = 48   // bytes of a keyspace's or table's name, as in Cassandra
+
+	// IdentifierMax bounds the names of columns, types and fields: CQL's protocol has no longer ones.
+	IdentifierMax = 1<<16 - 1
 )
 
 // Schema is all keyspaces and tables of a cluster. The zero value has none.
 type Schema struct {
-	Keyspaces []Keyspace `json:"keyspaces"`
-	Tables    []*Table   `json:"tables"` // sorted by id; schemas share them, so they do not change
-	NextTable uint32     `json:"next_table"`
-	Dropped   Dropped    `json:"dropped,omitempty"`
-}
-
-// Keyspace is a group of tables whose rows are placed alike.
-type Keyspace struct {
-	Name        string         `json:"name"`
-	Replication ring.Placement `json:"replication"`
+	Keyspaces []Keyspace    `json:"keyspaces"`
+	Tables    []*Table      `json:"tables"` // sorted by id; schemas share them, so they do not change
+	NextTable uint32        `json:"next_table"`
+	Dropped   Dropped       `json:"dropped,omitempty"`
+	Types     []*types.Type `json:"types,omitempty"` // the user-defined ones, by keyspace and name
 }
 
 // Clone copies a schema, so that a change cannot reach the original. Tables are shared: who
 // changes one has edit copy it, so that a change costs no more with a thousand tables.
 func (s Schema) Clone() Schema {
 	s.Keyspaces, s.Tables, s.Dropped = cloneKeyspaces(s.Keyspaces), slices.Clone(s.Tables), slices.Clone(s.Dropped)
+	s.Types = slices.Clone(s.Types)
 	return s
 }
 
@@ -114,12 +114,15 @@ func (s *Schema) Placements() []ring.Placement {
 	return placements
 }
 
-// NotFoundError names a table, or else a keyspace, that does not exist.
-type NotFoundError struct{ Table, Keyspace string }
+// NotFoundError names a table, a type or a keyspace that does not exist.
+type NotFoundError struct{ Table, Type, Keyspace string }
 
 // Error says so.
 func (e *NotFoundError) Error() string {
-	if e.Table == "" {
+	switch {
+	case e.Type != "":
+		return "there is no type " + e.Type
+	case e.Table == "":
 		return "there is no keyspace " + e.Keyspace
 	}
 	return "there is no table " + e.Table
@@ -155,16 +158,6 @@ func (s *Schema) validate(from, made int) error {
 		return fmt.Errorf("schema: table %s has id %d, but the next to be given out is %d", t.FullName(), t.ID, s.NextTable)
 	}
 	return s.Dropped.validate(s)
-}
-
-func (k *Keyspace) validate() error {
-	if err := checkName(k.Name); err != nil {
-		return fmt.Errorf("schema: keyspace %q: %w", k.Name, err)
-	}
-	if err := k.Replication.Validate(); err != nil {
-		return fmt.Errorf("schema: keyspace %s: %w", k.Name, err)
-	}
-	return nil
 }
 
 // checkName accepts what Cassandra accepts: 1 to NameMax letters, digits and

@@ -49,6 +49,24 @@ type Table struct {
 	Sloppy     bool     `json:"sloppy,omitempty"`            // other nodes may hold writes for replicas that are not alive, and count towards W
 	ReadRepair Repair   `json:"read_repair,omitempty"`       // what reads do about replicas that are behind; "": RepairBlocking
 	ChangedAt  uint64   `json:"changed_at,omitempty"`        // the catalog version that changed anything of it last; 0: none since the first
+
+	FirstID    uint32            `json:"first_id,omitempty"`    // its id before it was ever truncated; 0: it was not
+	DefaultTTL uint32            `json:"default_ttl,omitempty"` // seconds, of writes that name none; 0: for ever
+	Options    map[string]string `json:"options,omitempty"`     // of CQL, that are stored and shown and change nothing
+}
+
+// Identity names a table for its whole life. ID names its rows, and changes when it is truncated.
+func (t *Table) Identity() uint32 { return cmp.Or(t.FirstID, t.ID) }
+
+// dropped lists the columns that are gone. One that a later version adds is not among them: its
+// id is not given out yet.
+func (t *Table) dropped() (gone record.Columns) {
+	for id := uint16(1); id < t.NextColumn; id++ {
+		if t.Column(id) == nil {
+			gone = append(gone, id)
+		}
+	}
+	return gone
 }
 
 // Repair says what a read does when it finds replicas behind.
@@ -139,6 +157,9 @@ func (t *Table) validate() error {
 	if t.ID == 0 {
 		return fmt.Errorf("schema: table %s has no id", t.FullName())
 	}
+	if t.DefaultTTL > TTLMax {
+		return fmt.Errorf("schema: table %s: a default TTL of %d seconds: give up to %d", t.FullName(), t.DefaultTTL, TTLMax)
+	}
 	switch t.ReadRepair {
 	case "", RepairBlocking, RepairAsync, RepairOff:
 	default:
@@ -159,8 +180,8 @@ func (t *Table) validateColumns() error {
 	names := make(map[string]bool, len(t.Columns))
 	for i, c := range t.Columns {
 		switch {
-		case c.Name == "" || len(c.Name) > NameMax:
-			return fmt.Errorf("column %d: a name has 1 to %d bytes", c.ID, NameMax)
+		case c.Name == "" || len(c.Name) > IdentifierMax:
+			return fmt.Errorf("column %d: a name has 1 to %d bytes", c.ID, IdentifierMax)
 		case names[c.Name]:
 			return fmt.Errorf("column %s is listed twice", c.Name)
 		case c.ID == 0 || c.ID >= t.NextColumn:

@@ -3,8 +3,8 @@ package schema
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/google/uuid"
 
@@ -26,20 +26,22 @@ type View struct {
 	Ring    *ring.Ring
 	Dropped Dropped // tables
 
-	placements map[string]int // by keyspace
-	used       []int          // how many tables each placement has
-	listed     []*Table       // as the schema has them
-	tables     []*TableView   // by id, as listed
-	byName     []*TableView   // by keyspace and name
-	layout     *ring.Layout
-	keyspaces  []Keyspace
+	keyspaces map[string]int // by name: where the schema has them
+	used      []int          // how many tables each placement has
+	tables    []*TableView   // by id, as the schema has them
+	byName    []*TableView   // by keyspace and name
+	layout    *ring.Layout
+	schema    Schema
+
+	schemaVersion func() uuid.UUID
 }
 
 // TableView is a table with what is derived from it.
 type TableView struct {
 	*Table
 	Shape     record.Shape
-	Placement int // the index that ring.Ring's methods take; keyspaces that are placed alike share it
+	Dropped   record.Columns // rows may still have cells of them, which count for nothing
+	Placement int            // the index that ring.Ring's methods take; keyspaces that are placed alike share it
 }
 
 // generationShift leaves the rest of a change's number for its id.
@@ -71,15 +73,21 @@ func NewView(at Origin, l *ring.Layout, s *Schema) (*View, error) {
 
 // Next is NewView for a document that follows v's, if v is not nil: what has not changed since is v's.
 func (v *View) Next(at Origin, l *ring.Layout, s *Schema) (next *View, err error) {
-	next = &View{Origin: at, Dropped: s.Dropped, layout: l, keyspaces: s.Keyspaces, listed: s.Tables}
+	next = &View{Origin: at, Dropped: s.Dropped, layout: l, schema: *s}
+	next.schemaVersion = sync.OnceValue(next.hashSchema)
 	if !v.placesLike(next) {
 		v = &View{}
 	}
-	from, gone, made := apart(v.listed, s.Tables)
+	if !slices.Equal(v.schema.Types, s.Types) {
+		if err := s.validateTypes(); err != nil {
+			return nil, err
+		}
+	}
+	from, gone, made := apart(v.schema.Tables, s.Tables)
 	if err := s.validate(from, len(made)); err != nil {
 		return nil, err
 	}
-	if next.Ring, next.placements, next.used = v.Ring, v.placements, slices.Clone(v.used); next.Ring == nil {
+	if next.Ring, next.keyspaces, next.used = v.Ring, v.keyspaces, slices.Clone(v.used); next.Ring == nil {
 		if err := next.place(s.Placements()); err != nil {
 			return nil, fmt.Errorf("schema: view of catalog version %s: %w", at.Version, err)
 		}
@@ -104,8 +112,9 @@ func (v *View) Next(at Origin, l *ring.Layout, s *Schema) (next *View, err error
 // a layout in the same memory is the same.
 func (v *View) placesLike(next *View) bool {
 	l := next.layout
+	alike := func(a, b Keyspace) bool { return a.Name == b.Name && a.Replication.Equal(b.Replication) }
 	return v != nil && len(l.Owners) > 0 && &l.Owners[0] == &v.layout.Owners[0] && &l.Members[0] == &v.layout.Members[0] &&
-		l.Change == v.layout.Change && reflect.DeepEqual(next.keyspaces, v.keyspaces)
+		l.Change == v.layout.Change && slices.EqualFunc(next.schema.Keyspaces, v.schema.Keyspaces, alike)
 }
 
 // place works out the ring, and where each keyspace is in it.
@@ -113,16 +122,16 @@ func (v *View) place(all []ring.Placement) (err error) {
 	if v.Ring, err = ring.New(v.layout, v.Version.Number, all); err != nil {
 		return err
 	}
-	v.placements, v.used = make(map[string]int, len(all)), make([]int, v.Ring.Placements())
-	for i, k := range v.keyspaces {
-		v.placements[k.Name] = v.Ring.PlacementOf(i)
+	v.keyspaces, v.used = make(map[string]int, len(all)), make([]int, v.Ring.Placements())
+	for i, k := range v.schema.Keyspaces {
+		v.keyspaces[k.Name] = i
 	}
 	return nil
 }
 
 // add lists a table by its name.
 func (v *View) add(t *Table) (*TableView, error) {
-	placement, ok := v.placements[t.Keyspace]
+	placement, ok := v.PlacementOf(t.Keyspace)
 	if !ok {
 		return nil, fmt.Errorf("schema: table %s: there is no keyspace %q", t.FullName(), t.Keyspace)
 	}
@@ -130,7 +139,7 @@ func (v *View) add(t *Table) (*TableView, error) {
 	if twice {
 		return nil, fmt.Errorf("schema: table %s is listed twice", t.FullName())
 	}
-	tv := &TableView{Table: t, Shape: t.Shape(), Placement: placement}
+	tv := &TableView{Table: t, Shape: t.Shape(), Dropped: t.dropped(), Placement: placement}
 	v.byName = slices.Insert(v.byName, at, tv)
 	v.used[placement]++
 	return tv, nil
@@ -145,8 +154,11 @@ func (v *View) named(keyspace, table string) (at int, ok bool) {
 
 // PlacementOf finds the placement of a keyspace.
 func (v *View) PlacementOf(keyspace string) (placement int, ok bool) {
-	placement, ok = v.placements[keyspace]
-	return placement, ok
+	i, ok := v.keyspaces[keyspace]
+	if !ok {
+		return 0, false
+	}
+	return v.Ring.PlacementOf(i), true
 }
 
 // HasTables reports whether a placement has any.

@@ -115,7 +115,7 @@ func TestNextView(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !reflect.DeepEqual(next.tables, whole.tables) || !reflect.DeepEqual(next.byName, whole.byName) ||
-			!reflect.DeepEqual(next.placements, whole.placements) || !reflect.DeepEqual(next.used, whole.used) {
+			!reflect.DeepEqual(next.keyspaces, whole.keyspaces) || !reflect.DeepEqual(next.used, whole.used) {
 			t.Errorf("change %d: %+v, not %+v", i, next, whole)
 		}
 		if shared := i < 3; (next.Table(KVTable) == v.Table(KVTable)) != shared || (next.Ring == v.Ring) != shared {

@@ -47,7 +47,7 @@ func NewWalker(e *Engine) *Walker { return &Walker{engine: e} }
 // Begin begins a walk, which End has to end if there is no error.
 func (w *Walker) Begin(q WalkRequest) (err error) {
 	w.q, w.rows, w.heads, w.began, w.err, w.partition = q, nil, headFinder{}, false, nil, w.partition[:0]
-	w.canon.Horizon, w.canon.Expired, w.canon.Now = q.Horizon, q.Expired, q.Now
+	w.canon.Horizon, w.canon.Expired, w.canon.Now, w.canon.Dropped = q.Horizon, q.Expired, q.Now, q.Dropped
 	w.canon.Oldest, w.canon.Expires = record.Never, record.Never
 	if q.Span.Lower == nil && q.Span.Upper == nil {
 		w.q.Span.Lower, w.q.Span.Upper = q.Leaf.Bounds()

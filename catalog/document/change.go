@@ -76,6 +76,34 @@ func (d Document) withJoiner(joiner ring.Member, together int) (Document, error)
 	return d, err
 }
 
+// Where a node is that is not told. Drivers and frameworks expect these names.
+const (
+	DefaultZone       = "rack1"
+	DefaultDatacenter = "datacenter1"
+)
+
+// Where such a node was in the versions without CQL.
+const (
+	FormerZone       = "z1"
+	FormerDatacenter = "dc1"
+)
+
+// DefaultPlace is where a node joins that is not told: a cluster that has the former names goes
+// on with them.
+func (d *Document) DefaultPlace() (zone, datacenter string) {
+	zones, datacenters := map[string]bool{}, map[string]bool{}
+	for _, m := range d.Layout.Members {
+		zones[m.Zone], datacenters[m.Datacenter] = true, true
+	}
+	choose := func(used map[string]bool, name, former string) string {
+		if !d.Upgraded() || used[former] && !used[name] {
+			return former
+		}
+		return name
+	}
+	return choose(zones, DefaultZone, FormerZone), choose(datacenters, DefaultDatacenter, FormerDatacenter)
+}
+
 // CheckFree refuses an address that another member has which is not dead.
 func CheckFree(d *Document, m ring.Member) error {
 	for _, other := range d.Layout.Members {

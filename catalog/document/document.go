@@ -16,22 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// Format is the newest format of documents that this version reads. What older versions may
-// ignore does not change it, and they keep it; what they must not ignore raises the format of
-// the documents that say it.
-const Format = 5
-
-// formatOpen is the oldest one. It has no users, and no protection.
-const formatOpen = 4
-
-// OldestFormat is the oldest format that says all of the document. That one is written.
-func (d *Document) OldestFormat() int {
-	if d.Protected() || len(d.Users) > 0 {
-		return Format
-	}
-	return formatOpen
-}
-
 // GossipKeyBytes is the length of the key that encrypts gossip (AES-256).
 const GossipKeyBytes = 32
 
@@ -219,6 +203,8 @@ func (d *Document) CheckSuccessor(next *Document) error {
 		return Invalidf("document %s of cluster %s does not follow document %s of %s", next.Version, next.Cluster, d.Version, d.Cluster)
 	case d.Protected() && !next.Protected():
 		return Invalidf("a protected cluster cannot be opened")
+	case d.Upgraded() && !next.Upgraded():
+		return Invalidf("an upgrade cannot be taken back")
 	}
 	if err := d.checkLayout(next); err != nil {
 		return err
@@ -266,11 +252,14 @@ func (d *Document) checkLayout(next *Document) error {
 // NameMax bounds the names of clusters, zones and datacenters, in bytes.
 const NameMax = 255
 
-// CheckAddresses wants host:port in each address.
+// CheckAddresses wants host:port in each address. That for CQL may be missing.
 func CheckAddresses(a ring.Addresses) error {
 	for _, s := range []struct{ what, address string }{
-		{"internode", a.Internode}, {"gossip", a.Gossip}, {"http", a.HTTP}, {"admin", a.Admin},
+		{"internode", a.Internode}, {"gossip", a.Gossip}, {"http", a.HTTP}, {"admin", a.Admin}, {"cql", a.CQL},
 	} {
+		if s.what == "cql" && s.address == "" {
+			continue
+		}
 		host, port, err := net.SplitHostPort(s.address)
 		if err != nil || host == "" || port == "" || len(s.address) > NameMax {
 			return fmt.Errorf("%s address is %q: give host:port", s.what, s.address)

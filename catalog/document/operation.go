@@ -192,7 +192,7 @@ func (d Document) replicate(keyspace string, factors map[string]int) (Document, 
 	if k == nil {
 		return d, Conflictf("there is no keyspace %q", keyspace)
 	}
-	next, on := ring.Placement{Strategy: k.Replication.Strategy, Factors: factors}, k.Replication.Next
+	next, on := ring.Placement{Strategy: k.Replication.Strategy, Factors: factors}.WithoutZeros(), k.Replication.Next
 	switch err := next.Validate(); {
 	case err != nil:
 		return d, Invalidf("%v", err)

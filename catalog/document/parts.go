@@ -11,9 +11,10 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
 )
 
-// Encoded is a document in bytes. The layout, the users and each table are parts of their own, tables
+// Encoded is a document in bytes. The layout, the users, the types and each table are parts of their own, tables
 // are listed in groups, and the root has all else and names the layout and the groups, each
 // by its hash. So what does not change is encoded, sent and stored once, and a change of one
 // table among a thousand costs little more than among two.
@@ -24,15 +25,17 @@ type Encoded struct {
 	later  bool // the root has fields that this version does not know
 	layout *Part
 	users  *Part // nil: there are none
+	types  *Part // likewise
 	groups []*Part
 }
 
-// Part is a layout, the users, a table, or a group of tables. It does not change.
+// Part is a layout, the users, the user-defined types, a table, or a group of tables. It does not change.
 type Part struct {
 	Raw    []byte
 	Hash   Hash
 	layout *ring.Layout
 	users  *access.Users
+	types  *[]*types.Type
 	table  *schema.Table
 	tables []*Part // of a group
 	later  bool    // as Encoded.later
@@ -52,6 +55,7 @@ type root struct {
 type outline struct {
 	*schema.Schema
 	Tables []Hash `json:"tables"` // of groups
+	Types  Hash   `json:"types,omitzero"`
 }
 
 // LackingError: parts of a document are neither with it nor known here.
@@ -75,12 +79,15 @@ func Encode(d *Document, before *Encoded) (e *Encoded, err error) {
 	if e.users, err = encodeUsers(d.Users, before.users); err != nil {
 		return nil, err
 	}
+	if e.types, err = encodeTypes(d.Schema.Types, before.types); err != nil {
+		return nil, err
+	}
 	for rest := d.Schema.Tables; len(rest) > 0; {
 		n := 1
 		for n < len(rest) && groupOf(rest[n]) == groupOf(rest[0]) {
 			n++
 		}
-		group, err := encodeGroup(rest[:n], before.group(groupOf(rest[0])))
+		group, err := encodeGroup(rest[:n], before)
 		if err != nil {
 			return nil, err
 		}
@@ -94,7 +101,7 @@ func Encode(d *Document, before *Encoded) (e *Encoded, err error) {
 }
 
 func (e *Encoded) root() *root {
-	r := &root{Document: e.Doc, Layout: e.layout.Hash, Users: e.UsersHash(), Schema: outline{Schema: &e.Doc.Schema, Tables: []Hash{}}}
+	r := &root{Document: e.Doc, Layout: e.layout.Hash, Users: e.UsersHash(), Schema: outline{Schema: &e.Doc.Schema, Tables: []Hash{}, Types: e.types.hash()}}
 	for _, g := range e.groups {
 		r.Schema.Tables = append(r.Schema.Tables, g.Hash)
 	}
@@ -102,11 +109,25 @@ func (e *Encoded) root() *root {
 }
 
 // UsersHash changes when the users do. Without any it is zero.
-func (e *Encoded) UsersHash() Hash {
-	if e.users == nil {
+func (e *Encoded) UsersHash() Hash { return e.users.hash() }
+
+// hash is zero for nil.
+func (p *Part) hash() Hash {
+	if p == nil {
 		return Hash{}
 	}
-	return e.users.Hash
+	return p.Hash
+}
+
+// encodeTypes encodes types, unless they are the very ones of before.
+func encodeTypes(all []*types.Type, was *Part) (*Part, error) {
+	switch {
+	case len(all) == 0:
+		return nil, nil
+	case was != nil && slices.Equal(all, *was.types):
+		return was, nil
+	}
+	return encodePart(&Part{types: &all}, was)
 }
 
 // encodeUsers encodes users, unless they are the very ones of before.
@@ -129,8 +150,21 @@ func (e *Encoded) group(number uint32) *Part {
 	return e.groups[at]
 }
 
-// encodeGroup encodes tables. was is their group before, or nil.
-func encodeGroup(tables []*schema.Table, was *Part) (*Part, error) {
+// table finds a table by its identity; nil if there is none.
+func (e *Encoded) table(identity uint32) *Part {
+	for _, g := range e.groups {
+		for _, p := range g.tables {
+			if p.table.Identity() == identity {
+				return p
+			}
+		}
+	}
+	return nil
+}
+
+// encodeGroup encodes the tables of a group.
+func encodeGroup(tables []*schema.Table, before *Encoded) (*Part, error) {
+	was := before.group(groupOf(tables[0]))
 	if was == nil {
 		was = &Part{}
 	}
@@ -141,11 +175,7 @@ func encodeGroup(tables []*schema.Table, was *Part) (*Part, error) {
 			g.tables = append(g.tables, was.tables[at])
 			continue
 		}
-		var before *Part
-		if known {
-			before = was.tables[at]
-		}
-		p, err := encodePart(&Part{table: t}, before)
+		p, err := encodePart(&Part{table: t}, before.table(t.Identity()))
 		if err != nil {
 			return nil, err
 		}
@@ -161,7 +191,7 @@ func encodeGroup(tables []*schema.Table, was *Part) (*Part, error) {
 	return g, nil
 }
 
-// encodePart encodes a layout, users or a table. was is what it was before, or nil.
+// encodePart encodes a layout, users, types or a table. was is what it was before, or nil.
 func encodePart(p, was *Part) (_ *Part, err error) {
 	if p.Raw, err = encode(p.value()); err == nil && was != nil && was.later {
 		p.later = true
@@ -177,6 +207,8 @@ func (p *Part) value() any {
 		return p.layout
 	case p.users != nil:
 		return p.users
+	case p.types != nil:
+		return p.types
 	}
 	return p.table
 }
@@ -199,6 +231,9 @@ func (e *Encoded) Part(hash Hash) *Part {
 	}
 	if e.UsersHash() == hash {
 		return e.users
+	}
+	if e.types.hash() == hash {
+		return e.types
 	}
 	for _, g := range e.groups {
 		if g.Hash == hash {
@@ -236,6 +271,9 @@ func (e *Encoded) Without(other *Encoded) (parts []*Part) {
 	}
 	if e.users != nil && other.UsersHash() != e.users.Hash {
 		parts = append(parts, e.users)
+	}
+	if e.types != nil && other.types.hash() != e.types.Hash {
+		parts = append(parts, e.types)
 	}
 	for _, g := range e.groups {
 		theirs := other.group(groupOf(g.tables[0].table))
@@ -292,156 +330,4 @@ func PartHash(raw []byte) Hash { return sha256.Sum256(raw) }
 func HashOf(bundle []byte) Hash {
 	text, _, _ := cutPiece(bundle)
 	return sha256.Sum256(text)
-}
-
-// Decode reads a bundle, and refuses a document of a format that this version cannot serve
-// by. Parts that are not with it are looked up in other documents, which may be nil; if any
-// is lacking the error is a *LackingError.
-func Decode(bundle []byte, known ...*Encoded) (*Encoded, error) {
-	text, rest, err := cutPiece(bundle)
-	if err != nil {
-		return nil, err
-	}
-	r, later, err := decode[root](text)
-	if err != nil || r.Document == nil || r.Schema.Schema == nil || r.Format > Format {
-		return nil, unreadable(text, err)
-	}
-	s := source{given: map[Hash][]byte{}, known: known}
-	for len(rest) > 0 {
-		var raw []byte
-		if raw, rest, err = cutPiece(rest); err != nil {
-			return nil, err
-		}
-		s.given[PartHash(raw)] = raw
-	}
-	r.Document.Schema = *r.Schema.Schema
-	e := &Encoded{Doc: r.Document, Root: text, Hash: sha256.Sum256(text), later: later}
-	if err := e.resolve(r, &s); err != nil {
-		return nil, err
-	}
-	return e, e.Doc.validate()
-}
-
-// unreadable says why a root cannot be read, which a newer format need not even allow.
-func unreadable(root []byte, err error) error {
-	var head struct {
-		Format int `json:"format"`
-	}
-	if json.Unmarshal(root, &head) == nil {
-		if head.Format > Format {
-			return &FormatError{Format: head.Format}
-		}
-		if head.Format > 0 && head.Format < formatOpen {
-			return Invalidf("the document has format %d, which is too old for this version: start with an empty directory", head.Format)
-		}
-	}
-	return Invalidf("the document cannot be read: %v", err)
-}
-
-// source is where the parts of a document are.
-type source struct {
-	given   map[Hash][]byte // with the document
-	known   []*Encoded
-	lacking []Hash
-}
-
-// part finds a part, or reads it; nil if it is lacking.
-func (s *source) part(hash Hash, read func(*Part) error) (*Part, error) {
-	raw, ok := s.given[hash]
-	if !ok { // what is with a document is new mostly: all known tables would be looked at in vain
-		for _, e := range s.known {
-			if p := e.Part(hash); p != nil {
-				return p, nil
-			}
-		}
-		s.lacking = append(s.lacking, hash)
-		return nil, nil
-	}
-	p := &Part{Raw: raw, Hash: hash}
-	if err := read(p); err != nil {
-		return nil, Invalidf("a part of the document cannot be read: %v", err)
-	}
-	return p, nil
-}
-
-// resolve finds the parts that a root names.
-func (e *Encoded) resolve(r *root, s *source) (err error) {
-	e.layout, err = s.part(r.Layout, func(p *Part) (err error) {
-		p.layout, p.later, err = decode[ring.Layout](p.Raw)
-		return err
-	})
-	if err := cmp.Or(err, e.resolveUsers(r.Users, s)); err != nil {
-		return err
-	}
-	for _, hash := range r.Schema.Tables {
-		g, err := s.part(hash, func(p *Part) error { return s.readGroup(p) })
-		if err != nil {
-			return err
-		}
-		if g == nil {
-			continue
-		}
-		if len(g.tables) == 0 && len(s.lacking) == 0 {
-			return Invalidf("the document names a group of no tables")
-		}
-		e.groups = append(e.groups, g)
-	}
-	if len(s.lacking) > 0 {
-		return &LackingError{Parts: s.lacking}
-	}
-	count := 0
-	for _, g := range e.groups {
-		count += len(g.tables)
-	}
-	e.Doc.Schema.Tables = make([]*schema.Table, 0, count)
-	for _, g := range e.groups {
-		for _, t := range g.tables {
-			e.Doc.Schema.Tables = append(e.Doc.Schema.Tables, t.table)
-		}
-	}
-	if e.layout.layout == nil {
-		return Invalidf("the document names something else as its layout")
-	}
-	e.Doc.Layout = *e.layout.layout
-	return nil
-}
-
-func (e *Encoded) resolveUsers(hash Hash, s *source) (err error) {
-	if hash == (Hash{}) {
-		return nil
-	}
-	e.users, err = s.part(hash, func(p *Part) (err error) {
-		p.users, p.later, err = decode[access.Users](p.Raw)
-		return err
-	})
-	switch {
-	case e.users == nil:
-		return err
-	case e.users.users == nil:
-		return Invalidf("the document names something else as its users")
-	}
-	e.Doc.Users = *e.users.users
-	return nil
-}
-
-// readGroup reads the hashes of a group's tables, and finds those.
-func (s *source) readGroup(g *Part) error {
-	for hash := range slices.Chunk(g.Raw, len(g.Hash)) {
-		if len(hash) < len(g.Hash) {
-			return Invalidf("a table is named by %d bytes", len(hash))
-		}
-		t, err := s.part(Hash(hash), func(p *Part) (err error) {
-			p.table, p.later, err = decode[schema.Table](p.Raw)
-			return err
-		})
-		switch {
-		case err != nil:
-			return err
-		case t != nil && t.table == nil:
-			return Invalidf("a group names something else as a table")
-		case t != nil:
-			g.tables = append(g.tables, t)
-		}
-	}
-	return nil
 }

@@ -39,7 +39,7 @@ Undo it with "dunlin layout abort" until reads ask the new replicas; after that,
 with the same command and the old numbers.
 There may be more replicas than nodes: the rest comes as nodes join, and until then
 levels that need more replicas than there are fail.`,
-		Example: "  dunlin keyspace replication dunlin 3 --dry-run\n  dunlin keyspace replication dunlin dc1=3,dc2=2 --wait",
+		Example: "  dunlin keyspace replication dunlin 3 --dry-run\n  dunlin keyspace replication dunlin datacenter1=3,datacenter2=2 --wait",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return flags.run(cmd, operation{request: func(ctx context.Context, c *client.Admin, s admin.Status) (client.ChangeRequest, error) {

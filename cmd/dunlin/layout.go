@@ -22,7 +22,7 @@ func newLayoutCommand() *cobra.Command {
 		Use:     "layout",
 		Short:   "Show the owner table; plan, follow and abort changes of it",
 		Long:    "Show the owner table: ranges and replicas per node, and how even they are.",
-		Example: "  dunlin layout -o json\n  dunlin layout plan --add z1\n  dunlin layout status --watch",
+		Example: "  dunlin layout -o json\n  dunlin layout plan --add rack1\n  dunlin layout status --watch",
 	}, (*client.Admin).Layout, printLayout)
 	cmd.AddCommand(newLayoutPlanCommand(), newLayoutStatusCommand(), newLayoutAbortCommand())
 	return cmd
@@ -52,7 +52,7 @@ func newLayoutPlanCommand() *cobra.Command {
 		Long: `Say how many ranges would change replicas, and who would copy how much, if nodes
 joined in the given zones, or members left. Nothing happens; the plan of the change
 itself may differ a little, since the cluster may have changed by then.`,
-		Example: "  dunlin layout plan --add z1                # one more node in zone z1\n  dunlin layout plan --add z1 --add z2\n  dunlin layout plan --remove 461eee54",
+		Example: "  dunlin layout plan --add rack1             # one more node in zone rack1\n  dunlin layout plan --add rack1 --add rack2\n  dunlin layout plan --remove 461eee54",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(add)+len(remove) == 0 {

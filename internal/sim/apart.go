@@ -40,7 +40,7 @@ func (c *Cluster) separate(clients []*client) {
 	one, other := datacenters(len(c.machines))
 	for i, machines := range [][]int{one, other} {
 		for _, m := range machines {
-			c.machines[m].datacenter = fmt.Sprint("dc", i+1)
+			c.machines[m].datacenter = fmt.Sprint("datacenter", i+1)
 		}
 		for k, x := range clients {
 			if k%2 == i {
@@ -61,7 +61,7 @@ func (c *Cluster) separate(clients []*client) {
 func (m *mover) otherDatacenters(n operated) map[string]int {
 	v := n.View()
 	now := v.Ring.Factors(v.TableNamed(schema.BuiltinKeyspace, "events").Placement)
-	factors := map[string]int{"dc1": 3, "dc2": 3}
+	factors := map[string]int{"datacenter1": 3, "datacenter2": 3}
 	if len(now) > 1 {
 		delete(factors, now[m.rand.IntN(2)].Datacenter)
 	}

@@ -78,7 +78,7 @@ func (f *follower) step(ctx context.Context) {
 	if !ok || !able {
 		return
 	}
-	q := coordinator.ChangesRequest{Table: h.View().Table(schema.EventsTable), Ranges: token.AllRanges(), After: f.mark(), MaxRows: 1 + f.draw.IntN(200)}
+	q := coordinator.ChangesRequest{Table: h.View().Builtin(schema.EventsTable), Ranges: token.AllRanges(), After: f.mark(), MaxRows: 1 + f.draw.IntN(200)}
 	var came []string
 	mark := hlc.Timestamp(0)
 	for more := true; more; more = q.From != nil {

@@ -138,7 +138,7 @@ func TestFactorGrowsUnderLoad(t *testing.T) {
 		o.write()
 		for _, factor := range []int{2, 1, 3, 5} {
 			if err := o.command(func(ctx context.Context) error {
-				return replicate(ctx, o.node(0), map[string]int{"dc1": factor})
+				return replicate(ctx, o.node(0), map[string]int{"datacenter1": factor})
 			}); err != nil {
 				t.Fatal(err)
 			}

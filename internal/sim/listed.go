@@ -23,7 +23,7 @@ func (c *Cluster) unlisted(x *client) string {
 		return ""
 	}
 	for _, h := range up {
-		t := h.View().Table(schema.EventsTable)
+		t := h.View().Builtin(schema.EventsTable)
 		for id := range token.RangeID(token.Ranges) {
 			if err := visible(h, t, id, streams); err != nil {
 				return err.Error()

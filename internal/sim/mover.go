@@ -150,7 +150,7 @@ func (m *mover) change(ctx context.Context) {
 			return err
 		})
 	case draw < 16 || m.apart && draw < 50:
-		factors := map[string]int{"dc1": 3 + m.rand.IntN(2)}
+		factors := map[string]int{"datacenter1": 3 + m.rand.IntN(2)}
 		if m.apart {
 			factors = m.otherDatacenters(n)
 		}

@@ -52,7 +52,7 @@ func TestTwoDatacenters(t *testing.T) {
 				time.Sleep(50 * time.Millisecond)
 			}
 		}
-		both := map[string]int{"dc1": 3, "dc2": 3}
+		both := map[string]int{"datacenter1": 3, "datacenter2": 3}
 		one, other := datacenters(nodes)
 		cut, mend := o.c.blocks(append(o.c.between(one, other), o.c.between(other, one)...))
 
@@ -61,7 +61,7 @@ func TestTwoDatacenters(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		replicated(both)
 		time.Sleep(2 * time.Second)
-		replicated(map[string]int{"dc1": 3})
+		replicated(map[string]int{"datacenter1": 3})
 		time.Sleep(2 * time.Second)
 		replicated(both)
 		for _, op := range w.history.Ops() {
@@ -83,11 +83,11 @@ func TestTwoDatacenters(t *testing.T) {
 			}
 			time.Sleep(5 * time.Second)
 		}
-		for _, goes := range []string{"dc1", "dc2"} {
+		for _, goes := range []string{"datacenter1", "datacenter2"} {
 			cut()
 			time.Sleep(15 * time.Second)
 			mend()
-			rest := map[string]int{"dc1": 3, "dc2": 3}
+			rest := map[string]int{"datacenter1": 3, "datacenter2": 3}
 			delete(rest, goes)
 			replicated(rest)
 			time.Sleep(3 * time.Second)

@@ -190,7 +190,7 @@ func TestFactorGrowsWhileWriting(t *testing.T) {
 		replicate := func(factor int) {
 			t.Helper()
 			if err := o.command(func(ctx context.Context) error {
-				return replicate(ctx, o.node(0), map[string]int{"dc1": factor})
+				return replicate(ctx, o.node(0), map[string]int{"datacenter1": factor})
 			}); err != nil {
 				t.Fatal(err)
 			}

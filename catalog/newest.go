@@ -1,0 +1,184 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+const (
+	refreshMax = time.Second            // bounds Refresh
+	voteMax    = 250 * time.Millisecond // is left to the proposer of a vote that is on its way
+)
+
+// Refresh adopts all that was decided before the call, if most voters answer soon, and else the
+// newest version of those who do. It is for who is about to say that a name is unknown.
+func (c *Catalog) Refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, refreshMax)
+	defer cancel()
+	if err := c.newest(ctx); err != nil {
+		c.log.Debug("there may be a newer catalog", "error", err)
+	}
+}
+
+// awaitNewest is newest with the patience of a proposal.
+func (c *Catalog) awaitNewest(ctx context.Context) error {
+	var wait backoff
+	for begun := time.Now(); ; {
+		if err := c.newest(ctx); err == nil || time.Since(begun) >= loneMax || !c.pause(ctx, &wait) {
+			return err
+		}
+	}
+}
+
+// newest adopts all that was decided before the call. Of any majority of voters, one has voted
+// for that or has adopted it. Unless a vote was left open, nothing is written.
+func (c *Catalog) newest(ctx context.Context) error {
+	if c.current.Load() == nil {
+		return ErrNoCatalog
+	}
+	return c.refreshing.do(ctx, func() error {
+		for {
+			voters := c.Document().Layout.Voters()
+			furthest, few := c.furthest(ctx, voters)
+			if err := c.reach(ctx, news{furthest.Self.Node, furthest.Has}); err != nil {
+				return err
+			}
+			if few == nil && furthest.Voted {
+				if err := c.closeVote(ctx, furthest); err != nil {
+					return err
+				}
+			}
+			if slices.Equal(voters, c.Document().Layout.Voters()) { // else others may have decided more
+				return few
+			}
+		}
+	})
+}
+
+// closeVote adopts the version that a node has voted on. If its proposer does not tell of it, only
+// another ballot finds out whether it was decided.
+func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
+	over := func(d *document.Document) bool { return d.Version.After(s.Has) }
+	soon, cancel := context.WithTimeout(ctx, voteMax)
+	defer cancel()
+	if c.await(soon, over) {
+		return nil
+	}
+	return c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if over(&d) {
+			return d, document.ErrUnchanged
+		}
+		return d, nil
+	})
+}
+
+// furthest asks voters until most have answered, and returns the standing of who is furthest: also
+// with the error, which says that they were too few.
+func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*standing, error) {
+	type result struct {
+		*standing
+		err error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	results := make(chan result, len(voters))
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	for _, v := range voters {
+		wg.Go(func() {
+			s, err := c.standingOf(ctx, v)
+			results <- result{s, err}
+		})
+	}
+	best, r := &standing{}, round{voters: len(voters)}
+	for range voters {
+		got := <-results
+		if got.err != nil {
+			r.cause = got.err
+			continue
+		}
+		if got.Has.After(best.Has) || got.Has == best.Has && got.Voted {
+			best = got.standing
+		}
+		if r.alive++; r.alive > r.voters/2 {
+			return best, nil
+		}
+	}
+	return best, r.failure(nil)
+}
+
+// standingOf asks a member, which may be this node.
+func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, error) {
+	if m.ID == c.self {
+		return c.standing(ctx)
+	}
+	if !c.env.Alive(m.ID) {
+		return nil, fmt.Errorf("catalog: node %s is not alive", m.ID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
+	defer cancel()
+	text, err := c.control(ctx, m, callStanding, nil)
+	if err != nil {
+		return nil, fmt.Errorf("catalog: %s at node %s: %w", callStanding, m.ID, err)
+	}
+	s := &standing{}
+	if err := parse(callStanding, text, s); err != nil {
+		return nil, err
+	}
+	return s, c.checkAnswer(m.ID, s.Self)
+}
+
+func (c *Catalog) handleStanding(ctx context.Context, from wire.Hello) ([]byte, error) {
+	if err := c.Admit(from); err != nil {
+		return nil, err
+	}
+	s, err := c.standing(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(s)
+}
+
+func (c *Catalog) standing(ctx context.Context) (*standing, error) {
+	if err := c.voting.acquire(ctx); err != nil {
+		return nil, err
+	}
+	defer c.voting.release()
+	s := &standing{Self: c.identity(), Has: c.durable.Load().at(), Format: document.Format, CQL: c.cfg.Addresses.CQL}
+	s.Voted = c.acceptor.Version.After(s.Has) && len(c.acceptor.State.Value) > 0
+	return s, nil
+}
+
+// shared is work that many callers want done, each at some time after its call.
+type shared struct {
+	turn  slot
+	begun atomic.Uint64 // how many runs have
+	good  uint64        // the last one that succeeded; guarded by turn
+}
+
+// do runs work, unless a run succeeds that another caller begins meanwhile.
+func (s *shared) do(ctx context.Context, work func() error) error {
+	early := s.begun.Load()
+	if err := s.turn.acquire(ctx); err != nil {
+		return err
+	}
+	defer s.turn.release()
+	if s.good > early {
+		return nil
+	}
+	run := s.begun.Add(1)
+	if err := work(); err != nil {
+		return err
+	}
+	s.good = run
+	return nil
+}

@@ -1,0 +1,19 @@
+package record
+
+import "slices"
+
+// Columns are ids of columns, in order.
+type Columns []uint16
+
+// Has reports whether a column is among them.
+func (c Columns) Has(id uint16) bool {
+	_, found := slices.BinarySearch(c, id)
+	return found
+}
+
+// Strip takes the cells of these columns out of a row, their deletions too.
+func (c Columns) Strip(r *Row) {
+	if len(c) > 0 {
+		r.Cells = slices.DeleteFunc(r.Cells, func(cell Cell) bool { return c.Has(cell.Column) })
+	}
+}
