@@ -16,10 +16,11 @@ const (
 	Read   Right = iota + 1
 	Append       // add events, stamped by the node
 	Write        // add, overwrite and delete
+	Define       // create, alter and drop keyspaces, tables and types
 	Admin        // use the admin port
 )
 
-var rightNames = [...]string{Read: "read", Append: "append", Write: "write", Admin: "admin"}
+var rightNames = [...]string{Read: "read", Append: "append", Write: "write", Define: "define", Admin: "admin"}
 
 // String names the right.
 func (r Right) String() string { return rightNames[r] }
@@ -31,7 +32,7 @@ func (r Right) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Right) UnmarshalText(text []byte) error {
 	i := slices.Index(rightNames[:], string(text))
 	if i < 1 {
-		return fmt.Errorf("%q is no right: give read, append, write or admin", text)
+		return fmt.Errorf("%q is no right: give read, append, write, define or admin", text)
 	}
 	*r = Right(i)
 	return nil

@@ -23,6 +23,9 @@ func NewPolicy(users Users, protected bool) *Policy {
 		}
 		p.roles[u.Name] = role
 	}
+	for _, role := range p.roles {
+		p.inherit(role)
+	}
 	return p
 }
 
@@ -33,6 +36,7 @@ func (p *Policy) Role(name string) *Role { return p.roles[name] }
 type Role struct {
 	User
 	reach [Admin + 1]reach // by right
+	all   []*Role          // whose rights it has: itself first
 }
 
 // reach is where a user has a right.
@@ -67,7 +71,15 @@ func reachOf(grants []Grant, right Right) (r reach) {
 
 // May reports whether the user has a right on all of a scope.
 func (r *Role) May(g *Grant) bool {
-	reach, on := &r.reach[g.Right], &g.On
+	for _, role := range r.all {
+		if role.reach[g.Right].covers(&g.On) {
+			return true
+		}
+	}
+	return false
+}
+
+func (reach *reach) covers(on *Scope) bool {
 	for i := range reach.whole {
 		if w := &reach.whole[i]; w.Keyspace == "*" || w.Keyspace == on.Keyspace && (w.Table == "" || w.Table == on.Table) {
 			return true
@@ -82,7 +94,8 @@ func (r *Role) May(g *Grant) bool {
 
 // MaySome reports whether the user has a right on any stream.
 func (r *Role) MaySome(right Right) bool {
-	return len(r.reach[right].prefixes)+len(r.reach[right].streams) > 0 || r.May(&Grant{right, Streams("")})
+	some := func(o *Role) bool { return len(o.reach[right].prefixes)+len(o.reach[right].streams) > 0 }
+	return slices.ContainsFunc(r.all, some) || r.May(&Grant{right, Streams("")})
 }
 
 // DeniedError says which right a user lacks.
@@ -106,7 +119,7 @@ func (r *Role) Deny(g Grant) *DeniedError {
 func (e *DeniedError) Error() string {
 	what := "is no administrator"
 	if e.Lacks.Right != Admin {
-		what = "may not " + [...]string{Read: "read ", Append: "append to ", Write: "write to "}[e.Lacks.Right] + e.Lacks.On.words()
+		what = "may not " + [...]string{Read: "read ", Append: "append to ", Write: "write to ", Define: "define "}[e.Lacks.Right] + e.Lacks.On.words()
 	}
 	if e.Part != "" {
 		what += fmt.Sprintf(", but those with the prefix %q", e.Part)

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"golang.org/x/crypto/bcrypt"
@@ -21,6 +22,9 @@ type Hash struct {
 
 // secretMax is how many bytes of a secret bcrypt looks at.
 const secretMax = 72
+
+// ErrPassword refuses a secret that cannot be chosen.
+var ErrPassword = fmt.Errorf("a password has 1 to %d bytes, none of them zero", secretMax)
 
 // Generate makes a secret of 128 random bits.
 func Generate() (secret string, h Hash) {
@@ -42,11 +46,17 @@ func salted(salt, secret string) [sha256.Size]byte {
 // Choose is the slow hash of a secret.
 func Choose(secret string) (Hash, error) {
 	if !choosable(secret) {
-		return Hash{}, fmt.Errorf("a password has 1 to %d bytes, none of them zero", secretMax)
+		return Hash{}, ErrPassword
 	}
 	sum, err := bcrypt.GenerateFromPassword([]byte(secret), bcrypt.DefaultCost)
 	return Hash{Bcrypt: string(sum)}, err
 }
+
+// imported bounds the cost, since anybody can have a node compute it.
+var imported = regexp.MustCompile(`^\$2[aby]\$(0[4-9]|1[0-2])\$[./A-Za-z0-9]{53}$`)
+
+// Import takes a slow hash that was made elsewhere, by bcrypt at a cost of at most 12.
+func Import(hash string) (h Hash, ok bool) { return Hash{Bcrypt: hash}, imported.MatchString(hash) }
 
 // choosable reports whether bcrypt tells a secret from all others.
 func choosable(secret string) bool {

@@ -9,11 +9,13 @@ import (
 	"strings"
 )
 
-// User is somebody who may log in.
+// User is somebody who may log in, or a role that gives its rights to others. CQL calls both roles.
 type User struct {
-	Name    string  `json:"name"`
-	Secrets []Hash  `json:"secrets"` // one or two; the newest last
-	Grants  []Grant `json:"grants,omitempty"`
+	Name    string   `json:"name"`
+	Secrets []Hash   `json:"secrets"` // at most two; the newest last
+	Grants  []Grant  `json:"grants,omitempty"`
+	Roles   []string `json:"roles,omitempty"` // whose rights it has too, in order
+	NoLogin bool     `json:"no_login,omitempty"`
 }
 
 // Users are all of a cluster, in the order of their names.
@@ -74,13 +76,16 @@ func (c *Change) validate() error {
 	case !userName.MatchString(c.Name):
 		return fmt.Errorf("%.70q is no name of a user: give up to 64 letters, digits and _ . @ -", c.Name)
 	case ofGrants && len(c.Grants) == 0:
-		return fmt.Errorf("there is nothing to %s: give --read, --append, --write or --administrator", c.Kind)
+		return fmt.Errorf("there is nothing to %s: give --read, --append, --write, --define or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:
 		return fmt.Errorf("rights do not go with %q", c.Kind)
 	}
 	for _, g := range c.Grants {
 		if g.Right == 0 || g.On == (Scope{}) || g.Right == Admin && g != Administer() {
 			return fmt.Errorf("a grant has a right, and what it is on; admin is on %s", Everything())
+		}
+		if g.Right == Define && g.On.Stream != "" {
+			return fmt.Errorf("%.70q is a stream: define is on table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)
 		}
 	}
 	return nil
@@ -101,7 +106,7 @@ func (c *Change) Apply(before Users) (Users, error) {
 	case !found:
 		return nil, conflictf(`there is no user %s: "dunlin user list" shows all`, c.Name)
 	case c.Kind == DropUser:
-		return slices.Delete(all, at, at+1), nil
+		return all.Without(c.Name), nil
 	}
 	if err := c.edit(&all[at]); err != nil {
 		return nil, err
@@ -145,11 +150,13 @@ func (c *Change) edit(u *User) error {
 // checkBounds leaves secrets out, so that there is always room for a new one.
 func (all Users) checkBounds() error {
 	var grants []Grant
+	roles := 0
 	for _, u := range all {
 		grants = append(grants, u.Grants...)
+		roles += len(u.Roles)
 	}
 	text, err := json.Marshal(grants)
-	if len(all) > usersMax || len(grants) > grantsMax || len(text) > bytesMax {
+	if len(all) > usersMax || len(grants)+roles > grantsMax || len(text) > bytesMax {
 		return conflictf("a cluster has at most %d users, and %d grants of %d KiB in all: drop some, or grant a prefix in the place of its streams", usersMax, grantsMax, bytesMax>>10)
 	}
 	return err

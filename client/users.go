@@ -13,6 +13,8 @@ type User struct {
 	Name    string         `json:"name"`
 	Secrets []string       `json:"secrets"` // "generated" or "chosen"; the newest last
 	Grants  []access.Grant `json:"grants"`
+	Roles   []string       `json:"roles,omitempty"` // whose rights it has too
+	NoLogin bool           `json:"no_login,omitempty"`
 }
 
 // UserChange asks for a change of a user.

@@ -84,7 +84,7 @@ func (l *Logins) Anonymous(from string) Caller { return Caller{From: from, login
 func (c *Caller) Login(ctx context.Context, name, secret string) (err error) {
 	policy := c.logins.env.Policy()
 	role := policy.Role(name)
-	if role == nil {
+	if role == nil || role.NoLogin {
 		return c.Refuse("login", "", ErrWrong)
 	}
 	hash, open := c.logins.recall(role, secret)
@@ -149,7 +149,7 @@ func (l *Logins) remember(c chosen, secret string) {
 
 // roleBy finds a user that still has a secret.
 func roleBy(p *access.Policy, name string, secret *access.Hash) *access.Role {
-	if role := p.Role(name); role != nil && secret != nil && slices.ContainsFunc(role.Secrets, secret.Equal) {
+	if role := p.Role(name); role != nil && !role.NoLogin && secret != nil && slices.ContainsFunc(role.Secrets, secret.Equal) {
 		return role
 	}
 	return nil

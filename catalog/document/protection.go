@@ -22,7 +22,7 @@ func (d Document) Protect(a certs.Authority, secret access.Hash) (Document, erro
 		return d, ErrUnchanged
 	}
 	d.Authorities = certs.Authorities{a}
-	if slices.ContainsFunc(d.Users, func(u access.User) bool { return slices.Contains(u.Grants, access.Administer()) }) {
+	if slices.ContainsFunc(d.Users, access.User.Administrator) {
 		return d, nil
 	}
 	add := access.Change{Kind: access.AddUser, Name: FirstAdministrator, Grants: []access.Grant{access.Administer()}, Secret: secret}
@@ -41,14 +41,15 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 		return d, err
 	}
 	for _, g := range c.Grants {
-		if c.Kind != access.RevokeGrants && !d.has(g.On) {
+		if c.Kind != access.RevokeGrants && !d.Has(g.On) {
 			return d, Conflictf(`there is no %s: "dunlin status" lists the tables`, g.On)
 		}
 	}
 	return d, nil
 }
 
-func (d *Document) has(s access.Scope) bool {
+// Has reports whether the keyspace or table of a scope exists.
+func (d *Document) Has(s access.Scope) bool {
 	if s.Table == "" {
 		return s == access.Everything() || slices.ContainsFunc(d.Schema.Keyspaces, func(k schema.Keyspace) bool { return k.Name == s.Keyspace })
 	}

@@ -51,6 +51,7 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		f.StringArrayVar(&flags.on[access.Read], "read", nil, "read, list and follow `WHAT`")
 		f.StringArrayVar(&flags.on[access.Append], "append", nil, "add events to `WHAT`")
 		f.StringArrayVar(&flags.on[access.Write], "write", nil, "add, overwrite and delete in `WHAT`")
+		f.StringArrayVar(&flags.on[access.Define], "define", nil, "create, alter and drop `WHAT`, and the tables and types in it")
 		f.BoolVar(&flags.administrator, "administrator", false, "all of that on everything, and the admin port")
 	}
 	if kind == access.AddUser || kind == access.AddSecret {
@@ -124,7 +125,16 @@ func printUserChange(cmd *cobra.Command, c *client.UserChange, done *client.Acce
 	}
 }
 
-func rights(u *client.User) string { return cmp.Or(access.Flags(u.Grants), "none") }
+func rights(u *client.User) string {
+	all := cmp.Or(access.Flags(u.Grants), "none")
+	if len(u.Roles) > 0 {
+		all += " of its own, and those of " + strings.Join(u.Roles, ", ")
+	}
+	if u.NoLogin {
+		all += " (may not log in)"
+	}
+	return all
+}
 
 func printUnreached(out io.Writer, hosts []string, meanwhile string) {
 	for _, host := range hosts {

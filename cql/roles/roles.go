@@ -1,0 +1,105 @@
+package roles
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// Catalog is where users are kept.
+type Catalog interface {
+	Document() *document.Document
+	Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error
+	Tell(ctx context.Context) (unreached []ring.Member)
+}
+
+// Env is what Roles uses of the node around it.
+type Env struct{ Catalog Catalog }
+
+// Roles runs statements. It is safe for concurrent use.
+type Roles struct{ env Env }
+
+// New makes one.
+func New(env Env) *Roles { return &Roles{env} }
+
+// Handles reports whether a statement is for Do.
+func Handles(stmt parse.Statement) bool {
+	switch stmt.(type) {
+	case *parse.CreateRole, *parse.AlterRole, *parse.DropRole, *parse.Grant, *parse.GrantRole, *parse.ListRoles, *parse.ListPermissions:
+		return true
+	}
+	return false
+}
+
+// tellMax is how long an answer waits until all nodes know of a change.
+const tellMax = time.Second
+
+// Do runs a statement. keyspace is that of the connection. An error that is no *wire.Error is
+// that of a proposal, a *bounds.FullError, or why ctx ended.
+func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, stmt parse.Statement) (wire.Result, error) {
+	did, on := audited(stmt, keyspace)
+	me := caller.Role()
+	if err := authorize(me, stmt); err != nil {
+		return nil, caller.Refuse(did, on, err)
+	}
+	switch s := stmt.(type) {
+	case *parse.ListRoles:
+		return newRequest(r.env.Catalog.Document(), keyspace).listRoles(s, me)
+	case *parse.ListPermissions:
+		return newRequest(r.env.Catalog.Document(), keyspace).listPermissions(s)
+	}
+	err := r.change(ctx, *caller, keyspace, stmt)
+	if caller.Audit(did, on, err); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, tellMax)
+	defer cancel()
+	r.env.Catalog.Tell(ctx)
+	return nil, nil
+}
+
+// change has a copy of the caller, since a proposal may be drafted by another goroutine.
+func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string, stmt parse.Statement) (err error) {
+	var secret access.Hash
+	switch s := stmt.(type) {
+	case *parse.CreateRole:
+		secret, err = hash(ctx, &caller, s.Role, s.RoleOptions)
+	case *parse.AlterRole:
+		secret, err = hash(ctx, &caller, s.Role, s.RoleOptions)
+	}
+	if err != nil {
+		return err
+	}
+	return r.env.Catalog.Propose(ctx, func(d document.Document) (_ document.Document, err error) {
+		req := newRequest(&d, keyspace)
+		if err = authorize(caller.RoleIn(req.policy), stmt); err == nil {
+			d.Users, err = req.apply(stmt, secret)
+		}
+		return d, err
+	})
+}
+
+func hash(ctx context.Context, caller *login.Caller, role string, o parse.RoleOptions) (access.Hash, error) {
+	if o.Password == nil {
+		return access.Hash{}, nil
+	}
+	if o.Hashed {
+		h, ok := access.Import(*o.Password)
+		if !ok {
+			return h, wire.Invalidf("Invalid hashed password value. Please use jBcrypt, with a cost of at most 12.")
+		}
+		return h, nil
+	}
+	h, err := caller.Choose(ctx, role, *o.Password)
+	if errors.Is(err, access.ErrPassword) {
+		err = wire.Invalidf("Invalid password: %v", err)
+	}
+	return h, err
+}
