@@ -18,9 +18,15 @@ func (t *Type) Check(v []byte) error {
 	if t.IsScalar() || v == nil {
 		return t.checkScalar(v)
 	}
-	// Fields that are left out cost the client nothing, and us a null each.
-	omissions := 4 * (PartsMax + len(v))
+	omissions := omissionsMax(v)
 	return t.check(v, &omissions)
+}
+
+// omissionsMax bounds the fields that are left out: they cost a client nothing, and us a null each.
+func omissionsMax(v []byte) int { return 1<<16 + len(v) }
+
+func (t *Type) tooSparse() error {
+	return refuse("Too many fields of %s are left out: give them as null", t)
 }
 
 func (t *Type) check(v []byte, omissions *int) error {
@@ -33,7 +39,7 @@ func (t *Type) check(v []byte, omissions *int) error {
 	}
 	if !t.IsCollection() {
 		if *omissions -= len(t.Of) - n; *omissions < 0 {
-			return refuse("Too many fields of %s are left out: give them as null", t)
+			return t.tooSparse()
 		}
 	}
 	rest := t.body(v)

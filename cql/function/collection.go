@@ -1,0 +1,51 @@
+package function
+
+import "github.com/dunlindb/dunlin/types"
+
+func (r registry) addCollections() {
+	r.addGeneric("map_keys", func(t *types.Type) *Function { return half(t, 0, types.SetOf) })
+	r.addGeneric("map_values", func(t *types.Type) *Function { return half(t, 1, types.ListOf) })
+	r.addGeneric("collection_count", func(t *types.Type) *Function {
+		if !t.IsCollection() {
+			return nil
+		}
+		return unary(t, types.Int, func(v []byte) ([]byte, error) { return v[:4:4], nil }) // it begins with its count
+	})
+	all := func(*types.Type) bool { return true }
+	r.addGeneric("collection_min", overElements(all, newMin))
+	r.addGeneric("collection_max", overElements(all, newMax))
+	r.addGeneric("collection_sum", overElements((*types.Type).IsNumber, newSum))
+	r.addGeneric("collection_avg", overElements((*types.Type).IsNumber, newAverage))
+}
+
+// half makes the function that collects the keys (0) or the values (1) of a map.
+func half(t *types.Type, which int, collection func(*types.Type) *types.Type) *Function {
+	if t.Kind != types.KindMap {
+		return nil
+	}
+	returns := collection(t.Of[which]).Freeze()
+	return unary(t, returns, func(v []byte) ([]byte, error) {
+		parts, err := t.Split(v)
+		for i := range len(parts) / 2 {
+			parts[i] = parts[2*i+which]
+		}
+		return returns.Join(parts[:len(parts)/2]), err
+	})
+}
+
+// overElements makes an aggregate a function of lists and sets.
+func overElements(takes func(*types.Type) bool, begin func(*types.Type) Aggregator) func(*types.Type) *Function {
+	return func(t *types.Type) *Function {
+		if t.Kind != types.KindList && t.Kind != types.KindSet || !takes(t.Of[0]) {
+			return nil
+		}
+		return unary(t, t.Of[0], func(v []byte) ([]byte, error) {
+			a := begin(t.Of[0])
+			parts, err := t.Split(v)
+			for i := 0; err == nil && i < len(parts); i++ {
+				err = a.Add(parts[i])
+			}
+			return a.Result(), err
+		})
+	}
+}

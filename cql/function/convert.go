@@ -1,0 +1,105 @@
+package function
+
+import (
+	"math"
+
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/types"
+)
+
+func (r registry) addConversions() {
+	for _, t := range types.Scalars() {
+		if t.Kind != types.KindBlob {
+			r.addBlobs(t.String(), t)
+		}
+	}
+	r.addBlobs("varchar", types.Text)
+	r.addGeneric("to_json", func(t *types.Type) *Function {
+		return &Function{Args: []*types.Type{t}, Returns: types.Text, Call: func(_ *Env, v [][]byte) ([]byte, error) {
+			if text := t.AppendJSON(nil, v[0]); len(text) <= types.TextMax {
+				return text, nil
+			}
+			return nil, types.ErrTextMax
+		}}
+	})
+	r.family("from_json").generic = func(_, receiver *types.Type) *Function {
+		if receiver == nil {
+			return nil
+		}
+		return unary(types.Text, receiver, receiver.ParseJSON)
+	}
+}
+
+func (r registry) addBlobs(name string, t *types.Type) {
+	r.add(name+"_as_blob", &Function{Args: []*types.Type{t}, Returns: types.Blob,
+		Call: func(_ *Env, v [][]byte) ([]byte, error) { return v[0], nil }})
+	r.add("blob_as_"+name, unary(types.Blob, t, func(v []byte) ([]byte, error) {
+		if t.Check(v) != nil {
+			return nil, wire.Invalidf("In call to function system.blob_as_%s, value 0x%.40x is not a valid binary representation for type %s", name, v, t)
+		}
+		return v, nil
+	}))
+}
+
+// Cast returns the function of CAST(from AS to), or nil if there is none.
+func Cast(from, to *types.Type) *Function {
+	var call func(v []byte) ([]byte, error)
+	switch {
+	case from.Equal(to):
+		call = func(v []byte) ([]byte, error) { return v, nil }
+	case from.IsNumber() && to.IsNumber():
+		call = func(v []byte) ([]byte, error) { return convert(from, to, v) }
+	case (isCalendar(from) || from.Kind == types.KindTimeUUID) && isCalendar(to):
+		return timeAs(from, to).named("cast_as_" + to.String())
+	case to.IsText() && from.IsScalar() && from.Kind != types.KindText && from.Kind != types.KindBlob:
+		call = func(v []byte) ([]byte, error) { return from.AppendPlain([]byte{}, v), nil }
+	default:
+		return nil
+	}
+	return unary(from, to, call).named("cast_as_" + to.String())
+}
+
+func isFloat(t *types.Type) bool { return t.Kind == types.KindFloat || t.Kind == types.KindDouble }
+
+// isBig reports whether a type of numbers is varint or decimal.
+func isBig(t *types.Type) bool { return t.Size() == 0 }
+
+// convert gives a number another type.
+func convert(from, to *types.Type, v []byte) ([]byte, error) {
+	switch {
+	case from.Kind == to.Kind:
+		return v, nil
+	case isFloat(from) && !isBig(to):
+		return fromFloat(to, types.Float64(v)), nil
+	case isFloat(to): // by its digits, so that it is rounded once
+		return to.Parse(string(from.AppendPlain(nil, v)))
+	case isFloat(from): // 0.1 is to stay 0.1
+		d, err := types.Decimal.Parse(string(from.AppendPlain(nil, v)))
+		if err != nil {
+			return nil, fail("A %s cannot be %s", to, from.AppendPlain(nil, v))
+		}
+		return convert(types.Decimal, to, d)
+	case from.IsInteger() && !isBig(to):
+		return types.FromInt64(to, types.Int64(v)), nil
+	default:
+		return decimalOf(from, v).value(to)
+	}
+}
+
+// fromFloat makes a number of a fixed size.
+func fromFloat(to *types.Type, f float64) []byte {
+	most := int64(math.MaxInt32) // smaller integers are cut from an int
+	if to.Kind == types.KindBigint {
+		most = math.MaxInt64
+	}
+	switch {
+	case isFloat(to):
+		return types.FromFloat64(to, f)
+	case math.IsNaN(f):
+		return types.FromInt64(to, 0)
+	case f >= float64(most):
+		return types.FromInt64(to, most)
+	default:
+		return types.FromInt64(to, int64(max(f, float64(-most-1))))
+	}
+}

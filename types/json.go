@@ -1,0 +1,174 @@
+package types
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// AppendJSON appends a value as SELECT JSON writes it. JSON has no NaN and no infinity: they are null.
+func (t *Type) AppendJSON(dst, v []byte) []byte {
+	switch {
+	case v == nil, (t.Kind == KindFloat || t.Kind == KindDouble) && !finite(Float64(v)):
+		return append(dst, "null"...)
+	case t.IsText():
+		return appendString(dst, v)
+	case len(v) > 0 && (t.IsNumber() || t.Kind == KindBoolean):
+		return t.AppendPlain(dst, v)
+	case len(v) > 0 && t.Kind == KindTimestamp:
+		return t.Instant(v).AppendFormat(dst, `"2006-01-02 15:04:05.000Z"`)
+	case t.IsScalar():
+		return append(t.AppendPlain(append(dst, '"'), v), '"')
+	case t.Kind == KindMap || t.Kind == KindUDT:
+		return t.appendEach(dst, v, "{}", t.appendJSONPart)
+	default:
+		return t.appendEach(dst, v, "[]", t.appendJSONPart)
+	}
+}
+
+func finite(f float64) bool { return math.Abs(f) <= math.MaxFloat64 }
+
+func (t *Type) appendJSONPart(dst []byte, i int, part []byte) []byte {
+	if t.Kind == KindUDT {
+		dst = append(appendString(dst, []byte(JSONName(t.Fields[i]))), ": "...)
+	}
+	at := len(dst)
+	dst = t.Part(i).AppendJSON(dst, part)
+	if t.Kind == KindMap && i%2 == 0 && dst[at] != '"' && len(dst) <= TextMax {
+		return appendString(dst[:at], bytes.Clone(dst[at:])) // a key is a string
+	}
+	return dst
+}
+
+func appendString(dst, text []byte) []byte {
+	dst = append(dst, '"')
+	for _, c := range text {
+		if c >= ' ' && c != '"' && c != '\\' {
+			dst = append(dst, c)
+		} else if len(dst) > TextMax {
+			break
+		} else if i := strings.IndexByte("\"\\\b\f\n\r\t", c); i >= 0 {
+			dst = append(dst, '\\', `"\bfnrt`[i])
+		} else {
+			dst = fmt.Appendf(dst, `\u%04X`, c)
+		}
+	}
+	return append(dst, '"')
+}
+
+// ParseJSON reads a value as INSERT JSON does, and normalizes it. A string may stand for
+// any value: it holds the literal of a scalar, or the JSON of another.
+func (t *Type) ParseJSON(raw []byte) ([]byte, error) {
+	tree, err := decodeJSON(raw)
+	if err != nil {
+		return nil, err
+	}
+	r := jsonReader{fields: omissionsMax(raw)}
+	v, err := r.value(t, tree)
+	if err != nil {
+		return nil, err
+	}
+	return t.Normalize(v)
+}
+
+func decodeJSON(raw []byte) (tree any, err error) {
+	d := json.NewDecoder(bytes.NewReader(raw))
+	d.UseNumber()
+	if err := d.Decode(&tree); err != nil {
+		return nil, refuse("Could not decode JSON string '%.80s': %v", raw, err)
+	}
+	if _, err := d.Token(); err != io.EOF {
+		return nil, refuse("Could not decode JSON string '%.80s': there is more after its end", raw)
+	}
+	return tree, nil
+}
+
+// jsonReader makes values of decoded JSON.
+type jsonReader struct {
+	fields int // how many more of user-defined types it may make
+}
+
+func (r *jsonReader) value(t *Type, tree any) (v []byte, err error) {
+	if text, ok := tree.(string); ok && !t.IsScalar() {
+		if tree, err = decodeJSON([]byte(text)); err != nil {
+			return nil, err
+		}
+	}
+	if tree == nil {
+		return nil, nil
+	} else if t.IsScalar() {
+		return t.scalarOfJSON(tree)
+	}
+	trees, err := r.parts(t, tree)
+	if err != nil {
+		return nil, err
+	}
+	parts := make([][]byte, len(trees))
+	for i := range trees {
+		if parts[i], err = r.value(t.Part(i), trees[i]); err != nil {
+			return nil, err
+		}
+	}
+	return t.Join(parts), nil
+}
+
+func (t *Type) scalarOfJSON(tree any) ([]byte, error) {
+	switch x := tree.(type) {
+	case string:
+		if t.Kind == KindBlob && !hasHexPrefix(x) {
+			return nil, refuse("String representation of blob is missing 0x prefix: %.80s", x)
+		}
+		return t.Parse(x)
+	case json.Number:
+		if t.IsNumber() || t.Kind == KindTimestamp {
+			return t.Parse(x.String())
+		}
+	case bool:
+		if t.Kind == KindBoolean {
+			return t.Parse(strconv.FormatBool(x))
+		}
+	}
+	return nil, t.unexpected(tree)
+}
+
+// parts returns the parts of an array or object in the order of Split.
+func (r *jsonReader) parts(t *Type, tree any) ([]any, error) {
+	array, isArray := tree.([]any)
+	object, isObject := tree.(map[string]any)
+	switch {
+	case isObject && t.Kind == KindMap:
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			array = append(array, key, object[key])
+		}
+	case isObject && t.Kind == KindUDT:
+		if r.fields -= len(t.Of); r.fields < 0 {
+			return nil, t.tooSparse()
+		}
+		array = make([]any, len(t.Of))
+		for _, key := range slices.Sorted(maps.Keys(object)) {
+			i := slices.Index(t.Fields, FromJSONName(key))
+			if i < 0 {
+				return nil, refuse("Unknown field '%.80s' in value of user defined type %s", key, t.Name)
+			}
+			array[i] = object[key]
+		}
+	case !isArray || t.Kind == KindMap || t.Kind == KindUDT:
+		return nil, t.unexpected(tree)
+	case t.Kind == KindTuple && len(array) > len(t.Of):
+		return nil, refuse("Tuple contains extra items (expected %d)", len(t.Of))
+	case t.Kind == KindTuple && len(array) < len(t.Of):
+		return nil, refuse("Tuple is missing items (expected %d)", len(t.Of))
+	}
+	return array, nil
+}
+
+func (t *Type) unexpected(tree any) error {
+	text, _ := json.Marshal(tree) // it was JSON
+	return refuse("Expected a value of type %s, but got %.80s", t, text)
+}
