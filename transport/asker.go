@@ -249,7 +249,7 @@ func (s *asker) Done(tag uint32, v wire.Verdict) { s.answer(tag, v) }
 
 // answer settles a request with a verdict alone.
 func (s *asker) answer(id uint32, v wire.Verdict) {
-	if v.Code > wire.Failed {
+	if v.Code > wire.Late {
 		v.Code = wire.Failed // Timeout and Unreachable are the asker's to say
 	}
 	if len(v.Detail) > wire.DetailMax {
