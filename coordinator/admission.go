@@ -97,6 +97,14 @@ func (a *admission) refusal(bytes int64) error {
 	return nil
 }
 
+// CancelWrite forgets an admitted write that is not sent.
+func (a *admission) CancelWrite(bytes int64) {
+	a.mu.Lock()
+	a.inFlight -= bytes
+	a.close(1)
+	a.mu.Unlock()
+}
+
 // AnswerWrites moves admitted writes from in flight to straggling.
 func (a *admission) AnswerWrites(w *openWrites, now time.Time) {
 	a.mu.Lock()

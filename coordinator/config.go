@@ -18,10 +18,12 @@ type Config struct {
 	StragglerBytes int64
 	// Reads bounds the reads and listings in flight.
 	Reads int
-	// GroupBytes is the largest group of more than one row.
+	// GroupBytes is the largest group of more than one row, or mutation.
 	GroupBytes int
 	// RowBytes is the largest row, key and fragment.
 	RowBytes int
+	// MutationBytes is the largest mutation (WriteOptions.Whole), and the largest logged batch.
+	MutationBytes int
 	// PageRows and PageBytes bound the answer to one read or page of names.
 	PageRows, PageBytes int
 	// HedgeDelay is how long a read waits before it asks a spare replica, until
@@ -44,6 +46,7 @@ func DefaultConfig() Config {
 		Reads:          2048,
 		GroupBytes:     64 << 10,
 		RowBytes:       2 << 20,
+		MutationBytes:  4 << 20,
 		PageRows:       10_000,
 		PageBytes:      4 << 20,
 		HedgeDelay:     50 * time.Millisecond,
@@ -63,6 +66,7 @@ func (c Config) Validate() (err error) {
 		{"HedgeDelay", int64(c.HedgeDelay)}, {"HedgeMin", int64(c.HedgeMin)}, {"Reads", int64(c.Reads)},
 		{"InFlightBytes", c.InFlightBytes}, {"StragglerBytes", c.StragglerBytes}, {"GroupBytes", int64(c.GroupBytes)},
 		{"RowBytes", int64(c.RowBytes)}, {"PageRows", int64(c.PageRows)}, {"PageBytes", int64(c.PageBytes)},
+		{"MutationBytes", int64(c.MutationBytes)},
 	} {
 		if bound.value < 1 {
 			err = errors.Join(err, fmt.Errorf("coordinator: %s is %d: give at least 1", bound.name, bound.value))

@@ -56,12 +56,15 @@ func (p rowRef) compare(o rowRef) int {
 }
 
 // takeDelivery returns an empty delivery from the pool.
-func (c *Coordinator) takeDelivery() *delivery {
+func (c *Coordinator) takeDelivery(t terms) *delivery {
 	d, ok := c.deliveries.Get().(*delivery)
 	if !ok {
 		d = &delivery{c: c}
 		d.open.waiter = (*straggler)(d)
 	}
+	members := t.view.Ring.Members()
+	d.terms, d.members = t, slices.Grow(d.members, members)[:members]
+	clear(d.members)
 	d.users.Store(1)
 	return d
 }
@@ -99,15 +102,21 @@ func (d *delivery) load() {
 			d.order = append(d.order, p)
 		}
 	}
-	if !sorted {
+	cut := d.cut
+	switch {
+	case d.terms.whole && d.open.bytes > int64(d.c.cfg.GroupBytes): // else no home is cut
+		slices.SortFunc(d.order, rowRef.comparePartitions)
+		cut = d.cutWhole
+	case !sorted:
 		slices.SortFunc(d.order, rowRef.compare)
 	}
-	for _, p := range d.order {
-		r := p.at()
-		d.entries = append(d.entries, p.w.added[r.start:r.end]...)
-	}
+	d.entries = slices.Grow(d.entries, int(d.open.bytes))
 	for first, at := 0, 0; first < len(d.order); {
-		next, size := d.cut(first)
+		next, size := cut(first)
+		for _, p := range d.order[first:next] {
+			r := p.at()
+			d.entries = append(d.entries, p.w.added[r.start:r.end]...)
+		}
 		d.groups = append(d.groups, group{first: first, next: next})
 		d.groups[len(d.groups)-1].fill(d, d.entries[at:at+size:at+size])
 		first, at = next, at+size
@@ -159,8 +168,6 @@ func (d *delivery) share() {
 // what the others miss to hints.
 func (d *delivery) send() {
 	r := d.terms.view.Ring
-	d.members = slices.Grow(d.members[:0], r.Members())[:r.Members()]
-	clear(d.members)
 	for i := range d.groups {
 		var asked int
 		g := &d.groups[i]
@@ -198,16 +205,15 @@ func (d *delivery) part() {
 	d.writes = d.writes[:0]
 }
 
-// prepare finds out who can be asked and sets up the group's quorum; asked is how many
-// nodes will be. The error is that its level cannot be reached now.
-func (d *delivery) prepare(g *group) (asked int, err error) {
+// reach finds out which of a group's replicas can be asked, or held for. The error is that
+// its level cannot be reached now.
+func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 	g.sets, err = d.terms.level.Writes(g.room[:], &quorum.Place{
 		Ring: d.terms.view.Ring, Placement: g.placement, Range: g.token.Range(), Self: d.c.env.Self,
 	})
 	if err != nil {
 		return 0, d.impossible(g, err)
 	}
-	var can quorum.Replicas
 	for tag, member := range g.members {
 		if d.alive(member) {
 			can.Add(tag)
@@ -218,6 +224,15 @@ func (d *delivery) prepare(g *group) (asked int, err error) {
 	}
 	if err := g.sets.Unavailable(can); err != nil {
 		err.Sent = d.terms.retried
+		return 0, err
+	}
+	return can, nil
+}
+
+// prepare sets up the group's quorum; asked is how many nodes will be. The error is reach's.
+func (d *delivery) prepare(g *group) (asked int, err error) {
+	can, err := d.reach(g)
+	if err != nil {
 		return 0, err
 	}
 	g.tracker = quorum.NewTracker(g.sets, can)

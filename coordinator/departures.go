@@ -58,8 +58,7 @@ func (c *Coordinator) deliver(w *Write) {
 // depart sends the first of some writes with those of the same terms, up to
 // Config.GroupBytes. It returns the others, in the same array.
 func (c *Coordinator) depart(writes []*Write) (rest []*Write) {
-	d := c.takeDelivery()
-	d.terms = writes[0].terms
+	d := c.takeDelivery(writes[0].terms)
 	bytes := 0
 	rest = writes[:0]
 	for _, w := range writes {

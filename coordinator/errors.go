@@ -31,12 +31,15 @@ func (e *SkewedError) Error() string {
 // Unwrap returns the clock's error.
 func (e *SkewedError) Unwrap() error { return e.Err }
 
-// TooLargeError: a row is larger than a replica would accept.
-type TooLargeError struct{ Bytes, Max int }
+// TooLargeError: something is larger than another node would accept.
+type TooLargeError struct {
+	What       string // "row", "mutation" (what a write adds to one partition) or "batch"
+	Bytes, Max int
+}
 
 // Error describes the error for people.
 func (e *TooLargeError) Error() string {
-	return fmt.Sprintf("coordinator: the row has %d bytes, at most %d are accepted", e.Bytes, e.Max)
+	return fmt.Sprintf("coordinator: the %s has %d bytes, at most %d are accepted", e.What, e.Bytes, e.Max)
 }
 
 // RetiredError: a row lies below its table's retention floor.
@@ -49,3 +52,16 @@ type RetiredError struct {
 func (e *RetiredError) Error() string {
 	return fmt.Sprintf("coordinator: %s keeps nothing from before %s", e.Table, e.Floor.UTC().Format(time.RFC3339))
 }
+
+// LogError: too few holders have said that they have a batch. The coordinator has applied nothing
+// of it; a holder that has it all the same will apply all of it.
+type LogError struct {
+	Err    error  // *quorum.TimeoutError or *quorum.OverloadedError
+	Detail string // why the last holder has failed
+}
+
+// Error describes the error for people.
+func (e *LogError) Error() string { return fmt.Sprintf("%v (batch log: %s)", e.Err, e.Detail) }
+
+// Unwrap returns the cause.
+func (e *LogError) Unwrap() error { return e.Err }

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -44,16 +45,21 @@ const (
 	codeHinted  int16 = -4 // a node holds the group for it, durably
 )
 
+// locate finds the replicas of a group by its first row.
+func (g *group) locate(d *delivery, r *row) {
+	g.d, g.table, g.token, g.placement = d, r.table, r.token, r.placement
+	g.members = d.terms.view.Ring.Writers(r.placement, r.token.Range())
+}
+
 // fill makes a group of its rows, encoded in entries.
 func (g *group) fill(d *delivery, entries []byte) {
 	r, view := d.order[g.first].at(), d.terms.view
-	g.d, g.table, g.token, g.placement = d, r.table, r.token, r.placement
-	g.members = view.Ring.Writers(r.placement, r.token.Range())
+	g.locate(d, r)
 	g.wire = wire.Group{Born: d.born, Count: g.next - g.first, Entries: entries}
 	table := view.Table(r.table)
 	for _, p := range d.order[g.first:g.next] {
 		g.wire.Version = max(g.wire.Version, view.ChangedAt(table, p.at().token.Range()))
-		if appends(table, r) && (g.wire.Place == 0 || p.w.place < g.wire.Place) {
+		if p.at().appends && (g.wire.Place == 0 || p.w.place < g.wire.Place) {
 			g.wire.Place = p.w.place
 		}
 	}
@@ -105,7 +111,9 @@ func (g *group) result() GroupResult {
 	if g.err != nil {
 		return GroupResult{Err: g.err, Replicas: len(g.members)}
 	}
-	return GroupResult{Err: g.tracker.Err(true, g.table, g.detail), Acks: g.tracker.Acks.Len(), Replicas: len(g.members)}
+	err := g.tracker.Err(true, g.table, g.detail)
+	fenced := err != nil && slices.Contains(g.codes, int16(wire.Fenced))
+	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced}
 }
 
 // outcomes is how each replica has answered by now.

@@ -38,6 +38,7 @@ type metrics struct {
 	dead        prometheus.Counter
 	deliveries  prometheus.Counter
 	lateGroups  prometheus.Counter
+	batches     *prometheus.CounterVec
 	rowsWritten prometheus.Counter
 	rowsRead    prometheus.Counter
 	mismatches  prometheus.Counter
@@ -66,6 +67,7 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	missed := counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason; it is behind until repaired.", "reason")
 	m.rowsWritten = counter("rows_written_total", "Rows of writes that were sent.")
 	m.lateGroups = counter("late_groups_total", "Groups of appends that were written again, since readers had closed the past before they came.")
+	m.batches = counters("logged_batches_total", "Batches for the batch log, by outcome: done, left to their holders, or not_logged.", "outcome")
 	m.deliveries = counter("deliveries_total", "Deliveries of writes to their replicas; writes that come at the same moment share one.")
 	m.rowsRead = counter("rows_read_total", "Rows returned by reads.")
 	m.mismatches = counter("digest_mismatches_total", "Reads whose replicas disagreed.")
@@ -76,7 +78,7 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.repairedRows = counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
 	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs left to anti-entropy because too many were open.")
 	for _, c := range []prometheus.Collector{
-		m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed,
+		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed,
 		duration, m.errors, m.retries, m.hedges, missed, m.deliveries, m.lateGroups, m.rowsWritten, m.rowsRead, m.mismatches, m.shortReads,
 		gauge("writes_in_flight_bytes", "Bytes of writes that are not answered yet.", func() float64 {
 			n, _, _ := a.Load()

@@ -34,6 +34,8 @@ type GroupResult struct {
 	Acks, Replicas int
 	// Receipt is there if it was asked for.
 	Receipt *Receipt
+
+	fenced bool // it has failed, and a replica will never take it
 }
 
 // Result is the outcome of a write. It is valid until the write's Release.

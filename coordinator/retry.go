@@ -86,9 +86,8 @@ func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (num
 	for i := range w.rows {
 		r := &w.rows[i]
 		if t := view.Table(r.table); stale.groups[r.group] && t != nil {
-			start := len(again.added)
-			again.added = append(again.added, w.added[r.start:r.end]...)
-			again.addRow(t, r.token, start, w.added[r.key[0]:r.key[1]], r.home.frees())
+			key, fragment, _, _ := record.NextEntry(w.added[r.start:r.end]) // addRow has made it
+			again.addRow(t, r.token, key, fragment)
 			numbers = append(numbers, i)
 		}
 	}
@@ -119,8 +118,7 @@ const placeAfter = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 // placeAnew moves all appends to a place of now. Their timestamps stay: which write wins, and
 // what deletions hide, does not change.
 func (w *Write) placeAnew(ctx context.Context) error {
-	appended := func(r row) bool { return appends(w.terms.view.Table(r.table), &r) }
-	if !slices.ContainsFunc(w.rows, appended) {
+	if !slices.ContainsFunc(w.rows, func(r row) bool { return r.appends }) {
 		return nil
 	}
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)
@@ -133,7 +131,7 @@ func (w *Write) placeAnew(ctx context.Context) error {
 	for i := range w.rows {
 		r := &w.rows[i]
 		entry := w.added[r.start:r.end]
-		if appended(*r) {
+		if r.appends {
 			key, fragment, _, err := record.NextEntry(entry)
 			if err != nil {
 				return err
@@ -153,6 +151,3 @@ func (w *Write) placeAnew(ctx context.Context) error {
 
 // placedMore is how much longer a row gets by a place.
 const placedMore = 14
-
-// appends reports whether a row is one that those get who follow the table.
-func appends(t *schema.TableView, r *row) bool { return t != nil && t.AppendOnly && !r.home.frees() }

@@ -27,6 +27,10 @@ type WriteOptions struct {
 	Sloppy bool
 	// Receipt asks for receipts.
 	Receipt bool
+	// Whole makes one mutation of what is added to one partition of a table: a replica stores
+	// all of it at once, or nothing, and all its rows have the same result. It may have
+	// Config.MutationBytes.
+	Whole bool
 }
 
 // Write is one client write of any number of rows: NewWrite, Add for each row,
@@ -42,7 +46,8 @@ type Write struct {
 	start, deadline time.Time
 
 	rows   []row
-	added  []byte // the rows' entries
+	added  []byte            // the rows' entries
+	sizes  map[partition]int // of the mutations; nil while all together are small enough for one
 	result Result
 
 	delivery  *delivery     // what takes the rows to their replicas
@@ -61,13 +66,16 @@ type terms struct {
 	timeout time.Duration
 	sloppy  bool
 	strict  bool // nobody holds them for a replica, whatever the table says
-	retried bool // they were sent before, by an older catalog
+	whole   bool
+	retried bool   // they were sent before: by an older catalog, or to the batch log
+	batch   uint64 // that a holder finishes. It goes alone: a fence that refuses another must not refuse it
 }
 
 // row is one row's place in Write.added and among the groups.
 type row struct {
 	home       home
 	group      int32 // index into Write.groups and Result.groups
+	appends    bool  // those get it who follow its table
 	start, end int   // its entry
 	key        [2]int
 	table      uint32
@@ -89,6 +97,9 @@ func homeOf(table uint32, set uint16, frees bool) home {
 
 func (h home) frees() bool { return h&1 != 0 }
 
+// taking is the home of the rows beside h's that do not only delete.
+func (h home) taking() home { return h &^ 1 }
+
 // NewWrite stamps a write. Errors: ErrNoCatalog, ErrStopping, *SkewedError, hlc.ErrCeiling.
 func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, error) {
 	start := time.Now()
@@ -105,7 +116,7 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 		return nil, c.metrics.failed(opWrite, err)
 	}
 	w := c.takeWrite()
-	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy}
+	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt, w.timestamp, w.place, w.born = opts.Receipt, timestamp, place, min(place, c.env.Clock.Begun())
 	w.start, w.deadline = start, start.Add(timeout)
 	return w, nil
@@ -175,28 +186,48 @@ func (w *Write) Born() hlc.Timestamp { return w.born }
 // Errors: *TooLargeError, *RetiredError; the write can go on without the row.
 func (w *Write) Add(t *schema.TableView, tok token.Token, key, value []byte) (int, error) {
 	if n := len(key) + len(value); n > w.c.cfg.RowBytes {
-		return 0, &TooLargeError{Bytes: n, Max: w.c.cfg.RowBytes}
+		return 0, &TooLargeError{What: "row", Bytes: n, Max: w.c.cfg.RowBytes}
 	}
 	if t.Floor > 0 {
 		if err := checkFloor(t, key); err != nil {
 			return 0, err
 		}
 	}
+	number := len(w.rows)
+	w.addRow(t, tok, key, value)
+	if w.terms.whole {
+		if err := w.weigh(); err != nil {
+			w.Truncate(number)
+			return 0, err
+		}
+	}
+	return number, nil
+}
+
+// Truncate takes back what was added after so many rows. It is for before Commit.
+func (w *Write) Truncate(rows int) {
+	if rows >= len(w.rows) {
+		return
+	}
+	for i := rows; i < len(w.rows) && w.sizes != nil; i++ {
+		w.sizes[w.rows[i].partition()] -= w.rows[i].size()
+	}
+	w.added, w.rows = w.added[:w.rows[rows].start], w.rows[:rows]
+}
+
+// addRow is Add for a row that is known to be acceptable.
+func (w *Write) addRow(t *schema.TableView, tok token.Token, key, value []byte) {
 	start := len(w.added)
 	w.added = record.AppendEntry(w.added, key, value)
 	space, _ := record.KeySpace(key)
-	w.addRow(t, tok, start, key, record.Frees(space, value))
-	return len(w.rows) - 1, nil
-}
-
-// addRow notes the entry that was just appended at start.
-func (w *Write) addRow(t *schema.TableView, tok token.Token, start int, key []byte, frees bool) {
+	frees := record.Frees(space, value)
 	keyStart := start + uvarintLen(len(key))
 	w.rows = append(w.rows, row{
 		home:  homeOf(t.ID, w.terms.view.Ring.SetOf(t.Placement, tok.Range()), frees),
 		start: start, end: len(w.added),
 		key:   [2]int{keyStart, keyStart + len(key)},
 		table: t.ID, placement: t.Placement, token: tok,
+		appends: t.AppendOnly && !frees && space != record.SpaceHeads,
 	})
 }
 
@@ -226,29 +257,46 @@ func uvarintLen(n int) int {
 // when nothing was sent: ErrStopping or *OverloadedError with Local, after which it
 // may be called again. What became of each row is in the result.
 func (c *Coordinator) Commit(ctx context.Context, w *Write) (*Result, error) {
-	w.result.rows = w.rows
 	if len(w.rows) > 0 {
-		if w.c.env.Clock.Last()-w.place > placeAfter {
-			if err := w.placeAnew(ctx); err != nil {
-				return nil, c.metrics.failed(opWrite, err)
-			}
-		}
-		if err := c.admission.BeginWrite(int64(len(w.added)), w.start); err != nil {
+		if err := w.admit(ctx); err != nil {
 			return nil, c.metrics.failed(opWrite, err)
 		}
-		w.users.Add(1)
-		c.deliver(w)
-		w.wait(ctx)
-		stale := w.report()
-		w.delivery.Answered()
-		w.delivery, w.groups = nil, w.groups[:0]
-		w.retry(ctx, &stale)
-		if w.tries == 0 {
-			w.observe()
+		w.send(ctx)
+	}
+	return w.answer(), nil
+}
+
+// admit counts the write as in flight, if there is room.
+func (w *Write) admit(ctx context.Context) error {
+	if w.c.env.Clock.Last()-w.place > placeAfter {
+		if err := w.placeAnew(ctx); err != nil {
+			return err
 		}
 	}
-	w.result.Clock = max(c.Clock(), w.timestamp)
-	return &w.result, nil
+	return w.c.admission.BeginWrite(int64(len(w.added)), w.start)
+}
+
+// send delivers an admitted write, and finds out what becomes of its rows.
+func (w *Write) send(ctx context.Context) {
+	if w.terms.whole {
+		w.unite()
+	}
+	w.users.Add(1)
+	w.c.deliver(w)
+	w.wait(ctx)
+	stale := w.report()
+	w.delivery.Answered()
+	w.delivery, w.groups = nil, w.groups[:0]
+	w.retry(ctx, &stale)
+	if w.tries == 0 {
+		w.observe()
+	}
+}
+
+// answer completes the result.
+func (w *Write) answer() *Result {
+	w.result.rows, w.result.Clock = w.rows, max(w.c.Clock(), w.timestamp)
+	return &w.result
 }
 
 // wait returns when every group is decided, at the deadline, or when ctx ends; but not
@@ -340,6 +388,6 @@ func (w *Write) recycle() {
 	}
 	clear(w.result.groups)
 	w.rows, w.added, w.result = w.rows[:0], w.added[:0], Result{groups: w.result.groups[:0]}
-	w.terms, w.tries = terms{}, 0
+	w.terms, w.tries, w.sizes = terms{}, 0, nil
 	w.c.writes.Put(w)
 }

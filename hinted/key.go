@@ -26,7 +26,8 @@ func (c Class) String() string {
 
 // Keys are class u8 | target | sequence u64 for hints, spaceSummaries | the first
 // hint's key for the summary of a segment, and keyPromised; all big endian. A sequence
-// is the time of keeping in unix microseconds, or the last one plus 1.
+// is the time of keeping in unix microseconds, or the last one plus 1. Keys that begin with 5 and 6
+// are the batch log's.
 const (
 	spaceSummaries = 3
 	spaceFacts     = 4

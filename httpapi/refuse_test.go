@@ -249,7 +249,7 @@ func TestProblemsGolden(t *testing.T) {
 		{"stopping", coordinator.ErrStopping},
 		{"clock ceiling", fmt.Errorf("coordinator: stamp the write: %w", hlc.ErrCeiling)},
 		{"unknown table", &quorum.UnknownTableError{Table: 1}},
-		{"row too large", &coordinator.TooLargeError{Bytes: 3 << 20, Max: 2 << 20}},
+		{"row too large", &coordinator.TooLargeError{What: "row", Bytes: 3 << 20, Max: 2 << 20}},
 		{"canceled", context.Canceled},
 		{"unexpected", errors.New("secret path /var/lib")},
 	} {

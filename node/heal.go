@@ -25,7 +25,8 @@ import (
 
 // openHealing builds what makes replicas equal again, one way or the other.
 func (n *Node) openHealing() error {
-	if err := n.openHints(); err != nil {
+	store := n.engine.Hints()
+	if err := errors.Join(n.openHints(store), n.openBatchLog(store)); err != nil {
 		return err
 	}
 	return errors.Join(n.openAntiEntropy(), n.openScrub(), n.openSurvey())
@@ -39,11 +40,8 @@ func (n *Node) openAntiEntropy() error {
 	env := antientropy.Env{
 		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica, Purger: n.replica, Gaps: n.replica, Past: n.replica, Engine: n.engine, Clock: n.clock,
 		Call: n.transport.ControlTo, Alive: liveness{n}.Alive, OnCorrupt: n.replica.Quarantine,
-		Pace:   n.pace,
+		Pace: n.pace, Hints: holdings{n},
 		Logger: n.log, Registerer: n.env.Registry,
-	}
-	if n.hints != nil {
-		env.Hints = n.hints
 	}
 	var err error
 	n.antientropy, err = antientropy.New(n.cfg.antientropy(), env)
@@ -113,12 +111,12 @@ func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]c
 }
 
 // openHints finds what is kept for replicas that missed writes.
-func (n *Node) openHints() (err error) {
+func (n *Node) openHints(store *storage.Hints) (err error) {
 	if !n.cfg.Hints.Enabled {
 		return nil
 	}
 	n.hints, err = hinted.New(n.cfg.hints(), hinted.Env{
-		Hints: n.engine.Hints(), Self: n.catalog.Self(), View: n.catalog.View, Alive: liveness{n}.Alive,
+		Hints: store, Self: n.catalog.Self(), View: n.catalog.View, Alive: liveness{n}.Alive,
 		Apply: func(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
 			n.transport.Apply(to, g, deadline, sink, tag)
 		},
@@ -141,7 +139,7 @@ func (n *Node) hold(g wire.Group, sink wire.Sink, tag uint32) {
 		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("node %s is no member", target)})
 		return
 	}
-	if me, ok := v.Ring.Index(n.Self()); !ok || v.Ring.Member(me).State != ring.Normal {
+	if !n.mayHold() {
 		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: errHolding.Error()})
 		return
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/antientropy"
+	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hinted"
@@ -49,7 +50,8 @@ type Node struct {
 	catalog     *catalog.Catalog
 	replica     *replica.Replica
 	coordinator *coordinator.Coordinator
-	hints       *hinted.Handoff          // nil: switched off
+	hints       *hinted.Handoff // nil: switched off
+	batches     *batchlog.Log
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
@@ -231,13 +233,16 @@ type server struct {
 	node             *Node
 }
 
-// Apply stores a group here, or holds it for another replica that is not alive.
+// Apply stores a group here, or holds it: for another replica that is not alive, or as a logged batch.
 func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
-	if g.Target == (ring.NodeID{}) {
+	switch {
+	case g.Batch.ID != 0:
+		s.node.holdBatch(g, deadline, sink, tag)
+	case g.Target != ring.NodeID{}:
+		s.node.hold(g, sink, tag)
+	default:
 		s.Replica.Apply(from, g, deadline, sink, tag)
-		return
 	}
-	s.node.hold(g, sink, tag)
 }
 
 // Control answers rare calls: anti-entropy's and the catalog's.

@@ -49,10 +49,11 @@ func (n *Node) pace() float64 {
 
 // held counts the hints that this node has to hand over before it may leave: those
 // that made an acknowledgement true and can be read, and those that their targets could
-// take now.
+// take now. Logged batches count as such hints.
 func (n *Node) held() (hints int64) {
+	hints = int64(n.batches.Held())
 	if n.hints == nil {
-		return 0
+		return hints
 	}
 	for _, s := range n.hints.Status() {
 		hints += s.Counted.Hints - s.Counted.Damaged
@@ -94,7 +95,7 @@ func (n *Node) awaitGone(ctx context.Context) error {
 }
 
 // errHolding refuses hints on a node that is on its way out.
-var errHolding = errors.New("this node is joining or leaving and holds no hints")
+var errHolding = errors.New("this node is joining or leaving and holds nothing for others")
 
 // errStill refuses changes where nothing can be moved.
 var errStill = errors.New("node: anti-entropy is switched off (antientropy.enabled), so nothing can be moved")

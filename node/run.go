@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/ring"
@@ -44,6 +45,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		n.setPeers(v)
 	}
 	n.awaitReserve(ctx)
+	g.start("batch log", n.batches.Run)
 	g.start("transport", n.transport.Run)
 	g.start("catalog", n.catalog.Run)
 	g.start("membership of the cluster", n.awaitGone)
@@ -87,6 +89,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
 	g.start("coordinator", n.coordinator.Run)
+	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("http", n.doors.runHTTP)
 	n.serving.Store(true)
 	v := n.View()

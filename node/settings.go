@@ -56,6 +56,7 @@ func (c Config) coordinator() coordinator.Config {
 	s.WriteTimeout, s.ReadTimeout = c.Timeouts.Write, c.Timeouts.Read
 	s.InFlightBytes, s.StragglerBytes = c.inFlightBytes(), c.inFlightBytes()
 	s.RowBytes = c.rowBytes()
+	s.MutationBytes = max(s.MutationBytes, s.RowBytes+1<<10)
 	s.DrainTimeout = c.StopTimeout
 	return s
 }
@@ -67,7 +68,7 @@ func (c Config) rowBytes() int {
 
 func (c Config) transport() transport.Config {
 	s := transport.DefaultConfig()
-	s.RequestBytes = max(s.RequestBytes, c.rowBytes()+64<<10)
+	s.RequestBytes = max(s.RequestBytes, c.coordinator().MutationBytes+63<<10)
 	s.QueueBytes = max(s.QueueBytes, int(2*c.inFlightBytes())) + s.RequestBytes // stragglers too
 	s.LargeBytes = max(s.LargeBytes, 2*s.RequestBytes)
 	return s

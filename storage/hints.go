@@ -18,7 +18,7 @@ type Hints struct {
 // HintPair is one key and value.
 type HintPair struct{ Key, Value []byte }
 
-// Hints returns the engine's hint store. It is asked for once, by the one that uses it.
+// Hints returns the engine's hint store. It is asked for once: those that use it share it.
 func (e *Engine) Hints() *Hints {
 	return &Hints{
 		engine: e, turn: make(chan struct{}, 1),
@@ -44,6 +44,16 @@ func (h *Hints) Write(pairs []HintPair, sync bool) error {
 // Delete removes the keys in [from, to), without a sync: a crash may bring them back.
 func (h *Hints) Delete(from, to []byte) error {
 	return h.write("delete hints", false, func(b *pebble.Batch) error { return b.DeleteRange(from, to, nil) })
+}
+
+// Remove is Delete for single keys.
+func (h *Hints) Remove(keys [][]byte) error {
+	return h.write("remove hints", false, func(b *pebble.Batch) error {
+		for _, key := range keys {
+			_ = b.Delete(key, nil) // a batch that is open takes everything
+		}
+		return nil
+	})
 }
 
 // Sync returns when everything written before is on disk.

@@ -25,14 +25,23 @@ type Group struct {
 	// Target is the replica that the receiver shall hold the group for, durably, as
 	// a hint; zero: the receiver is a replica itself.
 	Target ring.NodeID
+	// Batch, unless it is zero, makes the group a whole write, of any tables and replicas and in any
+	// order, that the receiver shall hold in its batch log. Without entries: it may forget that one.
+	Batch Batch
 	// Copy is the ticket of the copy of leaves that the group is part of; 0: of none. It does
 	// not travel.
 	Copy uint64
 	// Count is the number of entries.
 	Count int
 	// Entries are record entries (key and fragment) sorted by key; at most
-	// 64 KiB unless the group is one row.
+	// 64 KiB unless the group is one row, or one partition's mutation.
 	Entries []byte
+}
+
+// Batch is what the holders of a logged batch know besides its rows.
+type Batch struct {
+	ID    uint64 // not 0; tells it from others that were born at the same time
+	Level uint8  // the quorum.Level that its client has asked for
 }
 
 // Code says how a request ended.

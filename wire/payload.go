@@ -22,6 +22,7 @@ const groupHeaderSize = 21 // without an owner
 const (
 	flagTarget    = 1 << 0 // group
 	flagPlace     = 1 << 1 // group
+	flagBatch     = 1 << 2 // group
 	flagReverse   = 1 << 0 // read
 	flagDigest    = 1 << 1 // read
 	flagStart     = 1 << 2 // read: Start is not nil
@@ -43,22 +44,28 @@ func GroupSize(g *Group) int {
 	if g.Place > 0 {
 		n += 8
 	}
+	if g.Batch.ID != 0 {
+		n += 8 + 1
+	}
 	return n
 }
 
 // AppendGroup appends version u64 | born i64 | count u32 | flags u8 | target? |
-// place i64? | entries.
+// place i64? | (batch u64, level u8)? | entries.
 func AppendGroup(dst []byte, g *Group) []byte {
 	held := g.Target != (ring.NodeID{})
 	dst = binary.BigEndian.AppendUint64(dst, g.Version)
 	dst = binary.BigEndian.AppendUint64(dst, uint64(g.Born))
 	dst = binary.BigEndian.AppendUint32(dst, uint32(g.Count))
-	dst = append(dst, flag(held, flagTarget)|flag(g.Place > 0, flagPlace))
+	dst = append(dst, flag(held, flagTarget)|flag(g.Place > 0, flagPlace)|flag(g.Batch.ID != 0, flagBatch))
 	if held {
 		dst = append(dst, g.Target[:]...)
 	}
 	if g.Place > 0 {
 		dst = binary.BigEndian.AppendUint64(dst, uint64(g.Place))
+	}
+	if g.Batch.ID != 0 {
+		dst = append(binary.BigEndian.AppendUint64(dst, g.Batch.ID), g.Batch.Level)
 	}
 	return append(dst, g.Entries...)
 }
@@ -67,7 +74,7 @@ func AppendGroup(dst []byte, g *Group) []byte {
 func DecodeGroup(b []byte) (Group, error) {
 	d := Decoder{B: b}
 	g := Group{Version: d.Uint64(), Born: hlc.Timestamp(d.Uint64()), Count: int(d.Uint32())}
-	f := d.Flags(flagTarget | flagPlace)
+	f := d.Flags(flagTarget | flagPlace | flagBatch)
 	if f&flagTarget != 0 {
 		copy(g.Target[:], d.Take(len(g.Target)))
 		d.Require(g.Target != (ring.NodeID{}))
@@ -76,9 +83,14 @@ func DecodeGroup(b []byte) (Group, error) {
 		g.Place = hlc.Timestamp(d.Uint64())
 		d.Require(g.Place > 0)
 	}
+	if f&flagBatch != 0 {
+		g.Batch = Batch{ID: d.Uint64(), Level: d.Uint8()}
+		d.Require(g.Batch.ID != 0 && f == flagBatch)
+	}
 	g.Entries = d.B
+	forgets := g.Batch.ID != 0 && len(g.Entries) == 0
 	// An entry has at least its two lengths.
-	if d.Bad || g.Count == 0 || g.Count > len(g.Entries)/2 {
+	if d.Bad || g.Count == 0 && !forgets || g.Count > len(g.Entries)/2 {
 		return Group{}, ErrPayload
 	}
 	return g, nil

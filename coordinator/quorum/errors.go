@@ -75,6 +75,9 @@ func (e *OverloadedError) Error() string {
 // LevelError: a level that is unknown or does not fit the keyspace.
 type LevelError struct {
 	Level, Reason string
+	// Need is how many replicas the level asks for, if the fault is that the keyspace has only
+	// Factor; else 0.
+	Need, Factor int
 }
 
 // Error describes the error for people.

@@ -183,7 +183,8 @@ func (l Level) Need(factor int) (int, error) {
 	case l == Any, l == LocalOne:
 		return 1, nil
 	case int(l) > factor:
-		return 0, &LevelError{Level: l.String(), Reason: fmt.Sprintf("asks for more replicas than the keyspace's replication factor %d", factor)}
+		reason := fmt.Sprintf("asks for more replicas than the keyspace's replication factor %d", factor)
+		return 0, &LevelError{Level: l.String(), Reason: reason, Need: int(l), Factor: factor}
 	}
 	return int(l), nil
 }

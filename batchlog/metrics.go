@@ -1,0 +1,60 @@
+package batchlog
+
+import (
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+)
+
+// outcome is why a batch is held no more.
+type outcome uint8
+
+const (
+	forgotten outcome = iota
+	finished
+	givenUp
+	outcomes
+)
+
+// metrics are the package's counters.
+type metrics struct {
+	ended    [outcomes]prometheus.Counter
+	refused  *prometheus.CounterVec
+	failures prometheus.Counter
+}
+
+func newMetrics(r prometheus.Registerer, l *Log) *metrics {
+	with := promauto.With(r)
+	m := &metrics{
+		refused: with.NewCounterVec(prometheus.CounterOpts{
+			Name: "dunlin_batchlog_refused_batches_total", Help: "Batches that this node did not take, by verdict.",
+		}, []string{"code"}),
+		failures: with.NewCounter(prometheus.CounterOpts{
+			Name: "dunlin_batchlog_finish_failures_total", Help: "Tries to finish a batch after which it is still held.",
+		}),
+	}
+	all := with.NewCounterVec(prometheus.CounterOpts{
+		Name: "dunlin_batchlog_batches_total", Help: "Batches that were held, by outcome: forgotten at their coordinator's word, finished here, or given_up.",
+	}, []string{"outcome"})
+	for o, label := range [outcomes]string{forgotten: "forgotten", finished: "finished", givenUp: "given_up"} {
+		m.ended[o] = all.WithLabelValues(label)
+	}
+	gauge := func(name, help string, value func() float64) {
+		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_batchlog_" + name, Help: help}, func() float64 {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			return value()
+		})
+	}
+	gauge("held_batches", "Batches that this node holds.", func() float64 { return float64(len(l.held)) })
+	gauge("held_bytes", "Bytes of the batches that this node holds.", func() float64 { return float64(l.bytes) })
+	gauge("oldest_age_seconds", "For how long the oldest batch has been held, since the start at most.", func() (age float64) {
+		now := time.Now()
+		for _, b := range l.held {
+			age = max(age, now.Sub(b.since).Seconds())
+		}
+		return age
+	})
+	return m
+}

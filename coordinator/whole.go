@@ -1,0 +1,90 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dunlindb/dunlin/token"
+)
+
+// A mutation is what a write with WriteOptions.Whole adds to one partition of a table. It is
+// never divided among groups. That is all it takes: a replica's committer stores the rows that a
+// group has of a range at once, and retries and hints are made of whole groups.
+
+// partition names a mutation within its write. Partitions with the same token count as one.
+type partition struct {
+	table uint32
+	token token.Token
+}
+
+func (r *row) partition() partition { return partition{r.table, r.token} }
+
+// size is the most that a row takes in a group: it may get a place yet.
+func (r *row) size() int {
+	if r.appends {
+		return r.end - r.start + placedMore
+	}
+	return r.end - r.start
+}
+
+// weigh counts the last row to its mutation. The error is that this has become too large.
+func (w *Write) weigh() error {
+	limit, last := w.c.cfg.MutationBytes, len(w.rows)-1
+	if w.sizes == nil {
+		if len(w.added)+len(w.rows)*placedMore <= limit {
+			return nil
+		}
+		w.sizes = map[partition]int{}
+		for i := range w.rows[:last] {
+			w.sizes[w.rows[i].partition()] += w.rows[i].size()
+		}
+	}
+	p := w.rows[last].partition()
+	if w.sizes[p] += w.rows[last].size(); w.sizes[p] > limit {
+		return &TooLargeError{What: "mutation", Bytes: w.sizes[p], Max: limit}
+	}
+	return nil
+}
+
+// unite gives all rows of a mutation one home: its deletions go with what it writes.
+func (w *Write) unite() {
+	if !slices.ContainsFunc(w.rows, func(r row) bool { return r.home.frees() }) {
+		return
+	}
+	written := map[partition]bool{}
+	for i := range w.rows {
+		if r := &w.rows[i]; !r.home.frees() {
+			written[r.partition()] = true
+		}
+	}
+	for i := range w.rows {
+		if r := &w.rows[i]; written[r.partition()] {
+			r.home = r.home.taking()
+		}
+	}
+}
+
+// comparePartitions orders rows by home and partition. By their keys, a partition's head and its
+// windows lie apart.
+func (p rowRef) comparePartitions(o rowRef) int {
+	return cmp.Or(cmp.Compare(p.at().home, o.at().home), cmp.Compare(p.at().token, o.at().token))
+}
+
+// cutWhole is cut for rows in the order of comparePartitions: a group has whole mutations up to
+// Config.GroupBytes, but at least one. It puts the group's rows in the order of their keys.
+func (d *delivery) cutWhole(first int) (next, size int) {
+	home := d.order[first].at().home
+	for next = first; next < len(d.order) && d.order[next].at().home == home; {
+		end, n := next, 0
+		for ; end < len(d.order) && d.order[end].comparePartitions(d.order[next]) == 0; end++ {
+			r := d.order[end].at()
+			n += r.end - r.start
+		}
+		if next > first && size+n > d.c.cfg.GroupBytes {
+			break
+		}
+		next, size = end, size+n
+	}
+	slices.SortFunc(d.order[first:next], rowRef.compare)
+	return next, size
+}

@@ -1,0 +1,67 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/batchlog"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// openBatchLog finds the logged batches that this node holds. It does so with hints switched off too.
+func (n *Node) openBatchLog(store *storage.Hints) (err error) {
+	n.batches, err = batchlog.New(batchlog.DefaultConfig(), batchlog.Env{
+		Store:  store,
+		Finish: func(ctx context.Context, g *wire.Group) error { return n.coordinator.Finish(ctx, g) },
+		Logger: n.log, Registerer: n.env.Registry,
+	})
+	return err
+}
+
+// holdBatch keeps a logged batch, and acknowledges it once it is on disk; or forgets it.
+func (n *Node) holdBatch(g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
+	switch {
+	case g.Count == 0:
+		n.batches.Forget(&g)
+		sink.Done(tag, wire.Verdict{})
+	case !n.mayHold():
+		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: errHolding.Error()})
+	default:
+		n.batches.Hold(&g, deadline, sink, tag)
+	}
+}
+
+// mayHold reports whether this node is a member that neither joins nor leaves.
+func (n *Node) mayHold() bool {
+	v := n.View()
+	if v == nil {
+		return false
+	}
+	me, ok := v.Ring.Index(n.Self())
+	return ok && v.Ring.Member(me).State == ring.Normal
+}
+
+// holdings is all that this node keeps for others, and that fences must not refuse: hints and
+// logged batches.
+type holdings struct{ n *Node }
+
+// Promise is what both promise.
+func (h holdings) Promise(limit hlc.Timestamp) (hlc.Timestamp, error) {
+	batches, err := h.n.batches.Promise(limit)
+	if err != nil || h.n.hints == nil {
+		return batches, err
+	}
+	hints, err := h.n.hints.Promise(limit)
+	return min(batches, hints), err
+}
+
+// Oldest is when the oldest hint for a node was born.
+func (h holdings) Oldest(target ring.NodeID) (born hlc.Timestamp, ok bool) {
+	if h.n.hints == nil {
+		return 0, false
+	}
+	return h.n.hints.Oldest(target)
+}
