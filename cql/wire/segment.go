@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"slices"
 )
 
 // A segment is a header, its CRC24, a payload, and its CRC32, all little endian. The header has 17
@@ -67,7 +68,7 @@ func parseSegmentHeader(b []byte, c Compression) (length, expanded int, err erro
 // appendSegment appends a segment of whole frames, or of a part of one.
 func appendSegment(b, payload []byte, whole bool, c Compression) []byte {
 	start, body := len(b), len(b)+segmentHeaderBytes(c)
-	b = append(b, make([]byte, body-start)...)
+	b = slices.Grow(b, body-start)[:body]
 	bits, wholeBit := uint64(0), uint64(1)<<lengthBits
 	if c == LZ4 {
 		b = appendLZ4(b, payload)
