@@ -35,6 +35,7 @@ type Bound struct {
 	size     int64
 	patience time.Duration // 0: any
 	places   bool          // of whole requests
+	strict   bool          // also with a holder that is alone
 
 	mu      sync.Mutex // guards the fields below
 	used    int64
@@ -209,7 +210,7 @@ func (b *Bound) dequeue(w *waiter) bool {
 // fits reports whether a holder may have n more now. A holder may have more than
 // the size if it is alone.
 func (b *Bound) fits(h *Holder, n int64) bool {
-	return (b.used+n <= b.size || b.used == b.holders[h]) && !b.barred(h.party, n)
+	return (b.used+n <= b.size || b.used == b.holders[h] && !b.strict) && !b.barred(h.party, n)
 }
 
 // barred reports whether a party would have more than half while others wait.

@@ -24,7 +24,13 @@ func (k *Keeper) Listen(l net.Listener, protocols ...string) net.Listener {
 
 // Encrypted reports whether a request came over TLS, to a listener of Listen.
 func Encrypted(r *http.Request) bool {
-	a, ok := r.Context().Value(http.LocalAddrContextKey).(localAddr)
+	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	return EncryptedAt(local)
+}
+
+// EncryptedAt is Encrypted for a connection that has been read from, by its local address.
+func EncryptedAt(local net.Addr) bool {
+	a, ok := local.(localAddr)
 	return ok && a.of.tls.Load() != nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/subtle"
 	"net/http"
-	"strings"
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/certs"
@@ -23,8 +22,7 @@ func ConnContext(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lastKey{}, new(atomic.Pointer[last]))
 }
 
-// Basic logs the caller in by a request's header. Without TLS that is refused, unless the
-// request has crossed no network, or Env.Plain allows it.
+// Basic logs the caller in by a request's header.
 func (c *Caller) Basic(r *http.Request) error {
 	conn, ok := r.Context().Value(lastKey{}).(*atomic.Pointer[last])
 	header := r.Header["Authorization"]
@@ -44,9 +42,8 @@ func (c *Caller) Basic(r *http.Request) error {
 }
 
 func (c *Caller) basic(r *http.Request) error {
-	loopback := strings.HasPrefix(c.From, "127.") || strings.HasPrefix(c.From, "[::1]:")
-	if !loopback && !c.logins.env.Plain && !certs.Encrypted(r) {
-		return c.Refuse("login", "", ErrPlain)
+	if err := c.CheckChannel(certs.Encrypted(r)); err != nil {
+		return err
 	}
 	name, secret, given := r.BasicAuth()
 	if !given {

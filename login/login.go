@@ -8,6 +8,7 @@ import (
 	"net"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -79,6 +80,21 @@ type Caller struct {
 
 // Anonymous is a caller that has not logged in.
 func (l *Logins) Anonymous(from string) Caller { return Caller{From: from, logins: l} }
+
+// CheckChannel refuses a login without TLS by ErrPlain, unless it crosses no network, or Env.Plain allows it.
+func (c *Caller) CheckChannel(encrypted bool) error {
+	loopback := strings.HasPrefix(c.From, "127.") || strings.HasPrefix(c.From, "[::1]:")
+	if !loopback && !c.logins.env.Plain && !encrypted {
+		return c.Refuse("login", "", ErrPlain)
+	}
+	return nil
+}
+
+// Welcome reports whether the caller's login still holds, or none is needed.
+func (c *Caller) Welcome() bool {
+	c.refresh()
+	return !c.policy.Protected || c.role != nil
+}
 
 // Login checks a name and a secret. The errors are ErrWrong, *bounds.FullError, and why ctx ended.
 func (c *Caller) Login(ctx context.Context, name, secret string) (err error) {
