@@ -31,6 +31,7 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.Schema, err = change(before); err != nil {
 		return d, err
 	}
+	d.Users = d.Users.Forget(d.missing()) // or they would have rights on the next of that name
 	moves := false
 	for _, k := range d.Schema.Keyspaces {
 		if was := before.Keyspace(k.Name); was != nil && was.Replication.Equal(k.Replication) {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/certs"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // FirstAdministrator is the user that a protected cluster begins with.
@@ -40,8 +39,12 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if d.Users, err = c.Apply(d.Users); err != nil {
 		return d, err
 	}
+	if !d.Upgraded() && d.Users.NeedCQL() {
+		return d, Conflictf("the right to define can be granted once all members run this version of dunlin: upgrade the others")
+	}
+	missing := d.missing()
 	for _, g := range c.Grants {
-		if c.Kind != access.RevokeGrants && !d.Has(g.On) {
+		if c.Kind != access.RevokeGrants && missing(g.On) {
 			return d, Conflictf(`there is no %s: "dunlin status" lists the tables`, g.On)
 		}
 	}
@@ -49,11 +52,18 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 }
 
 // Has reports whether the keyspace or table of a scope exists.
-func (d *Document) Has(s access.Scope) bool {
-	if s.Table == "" {
-		return s == access.Everything() || slices.ContainsFunc(d.Schema.Keyspaces, func(k schema.Keyspace) bool { return k.Name == s.Keyspace })
+func (d *Document) Has(s access.Scope) bool { return !d.missing()(s) }
+
+// missing returns the opposite of Has, for many scopes.
+func (d *Document) missing() func(access.Scope) bool {
+	exists := map[access.Scope]bool{access.Everything(): true}
+	for _, k := range d.Schema.Keyspaces {
+		exists[access.Scope{Keyspace: k.Name}] = true
 	}
-	return slices.ContainsFunc(d.Schema.Tables, func(t *schema.Table) bool { return t.Keyspace == s.Keyspace && t.Name == s.Table })
+	for _, t := range d.Schema.Tables {
+		exists[access.Scope{Keyspace: t.Keyspace, Table: t.Name}] = true
+	}
+	return func(s access.Scope) bool { return !exists[access.Scope{Keyspace: s.Keyspace, Table: s.Table}] }
 }
 
 // CheckExposed refuses a node that would serve an open cluster to its network unasked. exposed

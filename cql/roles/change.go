@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // request is what a statement meets: one version of the catalog, which it does not change.
@@ -35,6 +36,8 @@ func (r request) scope(on parse.Resource) (access.Scope, error) {
 		return s, wire.Invalidf("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
 	case on.Keyspace == access.Everything().Keyspace:
 		return s, wire.Invalidf("Resource <keyspace %s> doesn't exist", on.Keyspace)
+	case schema.Reserved(s.Keyspace) && !r.doc.Has(s):
+		return s, wire.Invalidf("System keyspaces take no permissions in Dunlin: every role reads what drivers need of them")
 	case !r.doc.Has(s):
 		return s, wire.Invalidf("Resource %s doesn't exist", resource(s))
 	}
