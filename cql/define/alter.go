@@ -1,0 +1,97 @@
+package define
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+func (p *planner) alterTable(stmt *parse.AlterTable) schema.Change {
+	n := p.about(wire.Updated, wire.TargetTable, stmt.Table)
+	p.warnOfOptions(stmt.Properties)
+	return func(s schema.Schema) (schema.Schema, error) {
+		t := s.TableNamed(n.Keyspace, n.Name)
+		switch {
+		case t == nil:
+			return s, unless(stmt.IfExists, noTable(n))
+		case len(stmt.Properties) > 0:
+			return alterOptions(s, *t, stmt.Properties)
+		}
+		if err := checkCount(len(stmt.Add)+len(stmt.Drop)+len(stmt.Rename), "columns"); err != nil {
+			return s, err
+		}
+		add, errAdd := added(*t, stmt, &s)
+		drop, errDrop := dropped(t, stmt)
+		rename, errRename := renamed(t, stmt)
+		if err := cmp.Or(errAdd, errDrop, errRename); err != nil {
+			return s, err
+		}
+		if len(add)+len(drop)+len(rename) == 0 {
+			return s, schema.ErrUnchanged
+		}
+		return schema.AlterTable(n.Keyspace, n.Name, schema.Alteration{Add: add, Drop: drop, Rename: rename})(s)
+	}
+}
+
+func alterOptions(s schema.Schema, t schema.Table, all []parse.Property) (schema.Schema, error) {
+	if err := setOptions(&t, all); err != nil {
+		return s, err
+	}
+	return schema.SetTable(t.Keyspace, t.Name, schema.Settings{
+		Retention: new(t.Retention.Duration()), Sloppy: &t.Sloppy, ReadRepair: &t.ReadRepair, DefaultTTL: &t.DefaultTTL, Options: t.Options,
+	})(s)
+}
+
+func added(t schema.Table, stmt *parse.AlterTable, known UserTypes) ([]schema.Column, error) {
+	old := len(t.Columns)
+	t.Columns = slices.Clone(t.Columns)
+	for _, def := range stmt.Add {
+		switch c, err := column(def, t.Keyspace, known); {
+		case err != nil:
+			return nil, err
+		case t.ColumnNamed(c.Name) == nil:
+			t.Columns = append(t.Columns, c)
+		case !stmt.IfColumn:
+			return nil, wire.Invalidf("Column with name '%s' already exists", c.Name)
+		}
+	}
+	return t.Columns[old:], checkColumns(&t)
+}
+
+func dropped(t *schema.Table, stmt *parse.AlterTable) (names []string, err error) {
+	for _, name := range stmt.Drop {
+		switch c := t.ColumnNamed(name); {
+		case c == nil && stmt.IfColumn, slices.Contains(names, name):
+		case c == nil:
+			return nil, wire.Invalidf("Column %s was not found in table '%s'", name, t.FullName())
+		case isKey(*c):
+			return nil, wire.Invalidf("Cannot drop PRIMARY KEY column %s", name)
+		default:
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+func renamed(t *schema.Table, stmt *parse.AlterTable) (map[string]string, error) {
+	names, taken := map[string]string{}, map[string]bool{}
+	for _, r := range stmt.Rename {
+		switch c := t.ColumnNamed(r.From); {
+		case c == nil && stmt.IfColumn:
+		case c == nil:
+			return nil, wire.Invalidf("Column %s was not found in table %s", r.From, t.FullName())
+		case !isKey(*c):
+			return nil, wire.Invalidf("Cannot rename non PRIMARY KEY column %s", r.From)
+		case names[r.From] != "":
+			return nil, wire.Invalidf("Cannot rename column %s twice", r.From)
+		case t.ColumnNamed(r.To) != nil || taken[r.To]:
+			return nil, wire.Invalidf("Cannot rename column %s to %s in table '%s'; another column with that name already exists", r.From, r.To, t.FullName())
+		default:
+			names[r.From], taken[r.To] = r.To, true
+		}
+	}
+	return names, nil
+}

@@ -1,0 +1,7 @@
+// Package define turns CREATE, ALTER, DROP and TRUNCATE into changes of the schema, by
+// Cassandra's rules and with its error texts.
+//
+// It does no I/O. All that depends on the schema is checked within the change, against the
+// very schema that the catalog applies it to: so statements that come to several nodes at
+// once end as if one had come after the other.
+package define

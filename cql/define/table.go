@@ -1,0 +1,167 @@
+package define
+
+import (
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+func (p *planner) createTable(stmt *parse.CreateTable) schema.Change {
+	n := p.about(wire.Created, wire.TargetTable, stmt.Table)
+	if p.view.TableNamed(n.Keyspace, n.Name) == nil {
+		p.warnOfOptions(stmt.Properties)
+	}
+	return func(s schema.Schema) (schema.Schema, error) {
+		switch {
+		case s.Keyspace(n.Keyspace) == nil:
+			return s, noKeyspace(n.Keyspace)
+		case s.TableNamed(n.Keyspace, n.Name) != nil:
+			exists := wire.Errorf(wire.CodeAlreadyExists, "Cannot add already existing table %q to keyspace %q", n.Name, n.Keyspace)
+			exists.Keyspace, exists.Table = n.Keyspace, n.Name
+			return s, unless(stmt.IfNotExists, exists)
+		}
+		t, err := Table(stmt, n.Keyspace, &s)
+		if err != nil {
+			return s, err
+		}
+		return schema.CreateTable(t)(s)
+	}
+}
+
+// Table is the table that a statement makes, without ids. Its key columns come first, in their
+// order, then the others as they were declared.
+func Table(stmt *parse.CreateTable, keyspace string, known UserTypes) (t schema.Table, err error) {
+	t = schema.Table{Keyspace: keyspace, Name: stmt.Table.Name}
+	if !validName.MatchString(t.Name) {
+		return t, wire.Configf("%s: Table "+badName+" (got \"%s\")", t.FullName(), schema.NameMax, t.Name)
+	}
+	if err := checkCount(len(stmt.Columns), "columns"); err != nil {
+		return t, err
+	}
+	for _, def := range stmt.Columns {
+		if t.ColumnNamed(def.Name) != nil {
+			return t, wire.Invalidf("Duplicate column '%s' declaration for table '%s'", def.Name, t.FullName())
+		}
+		c, err := column(def, keyspace, known)
+		if err != nil {
+			return t, err
+		}
+		t.Columns = append(t.Columns, c)
+	}
+	if err := setKey(&t, stmt.Partition, stmt.Clustering); err != nil {
+		return t, err
+	}
+	if err := setOrder(&t, stmt.Clustering, stmt.Order); err != nil {
+		return t, err
+	}
+	if err := checkColumns(&t); err != nil {
+		return t, err
+	}
+	err = setOptions(&t, stmt.Properties)
+	return t, err
+}
+
+func column(def parse.ColumnDef, keyspace string, known UserTypes) (c schema.Column, err error) {
+	if c = (schema.Column{Name: def.Name, Role: schema.Regular}); def.Static {
+		c.Role = schema.Static
+	}
+	c.Type, err = Type(def.Type, keyspace, known)
+	return c, err
+}
+
+func isKey(c schema.Column) bool { return c.Role == schema.Partition || c.Role == schema.Clustering }
+
+func setKey(t *schema.Table, partition, clustering []string) error {
+	var key []schema.Column
+	for i, name := range slices.Concat(partition, clustering) {
+		c := t.ColumnNamed(name)
+		switch {
+		case c == nil:
+			return wire.Invalidf("Unknown column '%s' referenced in PRIMARY KEY for table '%s'", name, t.Name)
+		case isKey(*c):
+			return wire.Invalidf("Duplicate column '%s' in PRIMARY KEY clause for table '%s'", name, t.Name)
+		case c.Role == schema.Static:
+			return wire.Invalidf("Static column '%s' cannot be part of the PRIMARY KEY", name)
+		case i < len(partition):
+			c.Role, c.Position = schema.Partition, i
+		default:
+			c.Role, c.Position = schema.Clustering, i-len(partition)
+		}
+		key = append(key, *c)
+	}
+	t.Columns = append(key, slices.DeleteFunc(t.Columns, isKey)...)
+	return nil
+}
+
+func setOrder(t *schema.Table, clustering []string, order []parse.Ordering) error {
+	named := map[string]bool{}
+	for _, o := range order {
+		switch {
+		case named[o.Column]:
+			return wire.Invalidf("Duplicate column '%s' in CLUSTERING ORDER BY clause for table '%s'", o.Column, t.FullName())
+		case !slices.Contains(clustering, o.Column):
+			return wire.Invalidf("Only clustering key columns can be defined in CLUSTERING ORDER directive: [%s] are not clustering columns", o.Column)
+		}
+		named[o.Column] = true
+	}
+	for i, o := range order {
+		switch due := clustering[i]; {
+		case !named[due]:
+			return wire.Invalidf("Missing CLUSTERING ORDER for column %s", due)
+		case o.Column != due:
+			return wire.Invalidf("The order of columns in the CLUSTERING ORDER directive must match that of the clustering columns (%s must appear before %s)", due, o.Column)
+		}
+		t.ColumnNamed(o.Column).Desc = o.Descending
+	}
+	return nil
+}
+
+// checkColumns has the rules of types and roles. They hold after each ALTER too, or what
+// DESCRIBE shows could not be made again.
+func checkColumns(t *schema.Table) error {
+	clustered := len(t.Key(schema.Clustering)) > 0
+	for _, c := range t.Columns {
+		switch cells := c.Type.MultiCell(); {
+		case cells && slices.ContainsFunc(c.Type.Of, (*types.Type).MultiCell):
+			return wire.Invalidf("Non-frozen UDTs with nested non-frozen collections are not supported for column %s", c.Name)
+		case isKey(c) && cells && c.Type.IsCollection():
+			return wire.Invalidf("Invalid non-frozen collection type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
+		case isKey(c) && cells:
+			return wire.Invalidf("Invalid non-frozen user-defined type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
+		case isKey(c) && c.Type.Has(types.KindDuration):
+			return wire.Invalidf("duration type is not supported for PRIMARY KEY column '%s'", c.Name)
+		case c.Role == schema.Static && !clustered:
+			return wire.Invalidf("Static columns are only useful (and thus allowed) if the table has at least one clustering column")
+		}
+	}
+	return nil
+}
+
+func noTable(n parse.Name) error { return wire.Invalidf("Table '%s' doesn't exist", n) }
+
+func (p *planner) dropTable(stmt *parse.DropTable) schema.Change {
+	n := p.about(wire.Dropped, wire.TargetTable, stmt.Table)
+	return func(s schema.Schema) (schema.Schema, error) {
+		if s.TableNamed(n.Keyspace, n.Name) == nil {
+			return s, unless(stmt.IfExists, noTable(n))
+		}
+		return schema.DropTable(n.Keyspace, n.Name)(s)
+	}
+}
+
+func (p *planner) truncate(stmt *parse.Truncate) schema.Change {
+	n := p.about("truncated", wire.TargetTable, stmt.Table)
+	p.Result = nil // to clients the schema stays as it is
+	return func(s schema.Schema) (schema.Schema, error) {
+		switch {
+		case s.Keyspace(n.Keyspace) == nil:
+			return s, wire.Invalidf("keyspace %s does not exist", n.Keyspace)
+		case s.TableNamed(n.Keyspace, n.Name) == nil:
+			return s, wire.Invalidf("unconfigured table %[1]s: table %[1]s does not exist", n.Name)
+		}
+		return schema.Truncate(n.Keyspace, n.Name)(s)
+	}
+}

@@ -1,0 +1,124 @@
+package system
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// The statements that DESCRIBE shows are laid out as Cassandra's, since people compare them.
+
+func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+func fullName(keyspace, name string) string { return types.Quote(keyspace) + "." + types.Quote(name) }
+
+// ifBuiltIn lets a whole schema be run in a new cluster, which has these already.
+func ifBuiltIn(is bool) string {
+	if is {
+		return "IF NOT EXISTS "
+	}
+	return ""
+}
+
+func forReference(kind, name, structure string) string {
+	return fmt.Sprintf("/*\nWarning: %s %s is a virtual %s and cannot be recreated with CQL.\nStructure, for reference:\nVIRTUAL %s %[2]s%[5]s\n*/",
+		kind, name, strings.ToLower(kind), strings.ToUpper(kind), structure)
+}
+
+func createKeyspace(v *schema.View, k *schema.Keyspace) string {
+	if virtual(k.Name) {
+		return forReference("Keyspace", k.Name, ";")
+	}
+	factors := define.Replication(v, k)
+	class := factors["class"]
+	delete(factors, "class")
+	replication := append([]string{"'class': " + quoted(class[strings.LastIndex(class, ".")+1:])}, entries(factors, quoted)...)
+	text := fmt.Sprintf("CREATE KEYSPACE %s%s WITH replication = {%s}  AND durable_writes = %t",
+		ifBuiltIn(k.Name == schema.BuiltinKeyspace), types.Quote(k.Name), strings.Join(replication, ", "), !k.NotDurable)
+	if k.StampHere {
+		text += " AND timestamps = 'server'"
+	}
+	return text + ";"
+}
+
+func entries(m map[string]string, literal func(string) string) (all []string) {
+	for _, key := range slices.Sorted(maps.Keys(m)) {
+		all = append(all, quoted(key)+": "+literal(m[key]))
+	}
+	return all
+}
+
+func block(lines []string) string { return " (\n    " + strings.Join(lines, ",\n    ") + "\n)" }
+
+func createType(t *types.Type) string {
+	lines := make([]string, len(t.Fields))
+	for i, name := range t.Fields {
+		lines[i] = types.Quote(name) + " " + t.Of[i].String()
+	}
+	return "CREATE TYPE " + fullName(t.Keyspace, t.Name) + block(lines) + ";"
+}
+
+func createTable(v *schema.View, t *schema.Table, internals bool) string {
+	var with, orders []string
+	if internals && !virtual(t.Keyspace) {
+		with = append(with, "ID = "+v.TableUUID(t).String())
+	}
+	for _, c := range t.Key(schema.Clustering) {
+		orders = append(orders, types.Quote(c.Name)+" "+strings.ToUpper(order(c)))
+	}
+	if len(orders) > 0 {
+		with = append(with, "CLUSTERING ORDER BY ("+strings.Join(orders, ", ")+")")
+	}
+	options := define.Options(t)
+	for _, name := range slices.Sorted(maps.Keys(options)) {
+		if name == "comment" || !virtual(t.Keyspace) {
+			with = append(with, name+" = "+optionLiteral(name, options[name]))
+		}
+	}
+	name, structure := fullName(t.Keyspace, t.Name), block(columnLines(t))+" WITH "+strings.Join(with, "\n    AND ")+";"
+	if virtual(t.Keyspace) {
+		return forReference("Table", name, structure)
+	}
+	return "CREATE TABLE " + ifBuiltIn(t.Identity() == schema.EventsTable || t.Identity() == schema.KVTable) + name + structure
+}
+
+func optionLiteral(name string, o define.Option) string {
+	switch c := Table("system_schema", "tables").ColumnNamed(name); {
+	case name == "extensions":
+		return "{" + strings.Join(entries(o.Map, func(blob string) string { return blob }), ", ") + "}"
+	case o.Map != nil:
+		return "{" + strings.Join(entries(o.Map, quoted), ", ") + "}"
+	case c != nil && c.Type.IsText():
+		return quoted(o.Text)
+	}
+	return o.Text
+}
+
+func columnLines(t *schema.Table) (lines []string) {
+	roles := []schema.Role{schema.Partition, schema.Clustering, schema.Static, schema.Regular}
+	columns := slices.SortedFunc(slices.Values(t.Columns), func(a, b schema.Column) int {
+		return cmp.Or(slices.Index(roles, a.Role)-slices.Index(roles, b.Role), a.Position-b.Position, cmp.Compare(a.Name, b.Name))
+	})
+	names := map[schema.Role][]string{}
+	for _, c := range columns {
+		line := types.Quote(c.Name) + " " + c.Type.String()
+		if c.Role == schema.Static {
+			line += " static"
+		}
+		lines, names[c.Role] = append(lines, line), append(names[c.Role], types.Quote(c.Name))
+	}
+	key := names[schema.Partition]
+	if len(key) > 1 {
+		key = []string{"(" + strings.Join(key, ", ") + ")"}
+	} else if len(names[schema.Clustering]) == 0 {
+		lines[0] += " PRIMARY KEY"
+		return lines
+	}
+	return append(lines, "PRIMARY KEY ("+strings.Join(append(key, names[schema.Clustering]...), ", ")+")")
+}

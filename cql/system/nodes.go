@@ -1,0 +1,101 @@
+package system
+
+import (
+	"context"
+	"math"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/token"
+)
+
+const partitioner = "Murmur3Partitioner"
+
+func decimal(t token.Token) string { return strconv.FormatInt(int64(t), 10) }
+
+// addNode ends a row with what is said of every node. All are shown with this node's version
+// of the schema: one that is behind fetches the newest before it calls a name unknown, and
+// drivers would wait in vain for one that is down.
+func (q *query) addNode(p Peer, first ...any) {
+	tokens := make([]string, len(p.Tokens))
+	for i, t := range p.Tokens {
+		tokens[i] = decimal(t)
+	}
+	q.add(append(first, p.Datacenter, p.Zone, p.ID, ReleaseVersion, q.view.SchemaVersion(), tokens)...)
+}
+
+func (p *Peer) internodePort() int {
+	_, port := split(p.Internode)
+	return int(port)
+}
+
+func (q *query) local(ctx context.Context) error {
+	i, ok := q.view.Ring.Index(q.env.Self)
+	if !ok {
+		return wire.Errorf(wire.CodeBootstrapping, "This node is no member of its cluster: ask another")
+	}
+	self := everybody(q.view.Ring)[i]
+	at := q.Locate(ctx, self.CQL)
+	if !at.IsValid() {
+		return wire.Errorf(wire.CodeServer, "This node cannot find the IP address of %q, where it is said to be: see its advertise.host", self.CQL)
+	}
+	state := "COMPLETED"
+	if len(self.Tokens) == 0 {
+		state = "IN_PROGRESS"
+	}
+	q.addNode(self, "local", state, q.env.Cluster(), q.env.Started.Unix(),
+		CQLVersion, "5", "org.apache.cassandra.dht."+partitioner, nil,
+		at.Addr(), self.internodePort(), at.Addr(), self.internodePort(), at.Addr(), int(at.Port()))
+	return nil
+}
+
+// peers has one row for an address, which is its key: nodes that differ in their ports alone
+// are told apart by peers_v2 only.
+func (q *query) peers(ctx context.Context) error {
+	seen := map[netip.Addr]bool{}
+	for _, p := range q.others(ctx, q.view) {
+		if ip := p.at.Addr(); !seen[ip] {
+			seen[ip] = true
+			q.addNode(p.Peer, ip, ip, ip)
+		}
+	}
+	return nil
+}
+
+func (q *query) peersV2(ctx context.Context) error {
+	for _, p := range q.others(ctx, q.view) {
+		ip := p.at.Addr()
+		q.addNode(p.Peer, ip, p.internodePort(), ip, p.internodePort(), ip, int(p.at.Port()))
+	}
+	return nil
+}
+
+// sizes has a row for each token of this node and each table that is not empty here. Tokens are
+// hashes, so every range is taken to hold as much as the others.
+func (q *query) sizes(ctx context.Context) error {
+	r := q.view.Ring
+	own := slices.DeleteFunc(runs(r), func(run run) bool { return r.Member(run.owner).ID != q.env.Self })
+	for _, t := range q.view.Tables() {
+		if !q.wants(t.Keyspace) {
+			continue
+		}
+		size, err := q.env.Size(ctx, q.view, t)
+		if err != nil {
+			return err
+		}
+		if size.Partitions == 0 {
+			continue
+		}
+		var ranges, told int64 // so far: what rounding leaves over goes to the next row
+		for _, run := range own {
+			ranges += int64(run.last-run.first) + 1
+			count := int64(math.Round(size.Partitions*float64(ranges))) - told
+			told += count
+			after := max(run.first.First(), token.Min+1) - 1
+			q.add(t.Keyspace, t.Name, decimal(after), decimal(run.last.Last()), int64(size.Bytes/size.Partitions), count)
+		}
+	}
+	return nil
+}
