@@ -1,0 +1,57 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// The bounds of a census. So many partitions give their density to some 6 %.
+const (
+	censusPartitions = 256
+	censusRows       = 16 // of each
+	censusBytes      = 4 << 20
+)
+
+// Census counts the first partitions of a table. Tokens are hashes, so these are a fair sample.
+type Census struct {
+	Partitions int
+	Bytes      int         // of their first rows
+	Until      token.Token // how far it came
+}
+
+// Census takes one of a table, or of one window if it has windows. Deleted rows count until
+// they are purged.
+func (e *Engine) Census(shape *record.Shape, window uint32) (found Census, err error) {
+	lower := record.AppendSpacePrefix(nil, shape.Table, shape.Space())
+	upper := record.AppendSpacePrefix(nil, shape.Table, shape.Space()+1)
+	if shape.Window > 0 {
+		lower = record.AppendWindowPrefix(nil, shape.Table, window)
+	}
+	c, err := e.Cursor(lower, upper)
+	if err != nil {
+		return found, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	var prefix []byte
+	for more := c.Seek(lower); more && bytes.HasPrefix(c.Key(), lower); more = c.Seek(append(prefix, partitionEnd)) {
+		k, err := record.ParseKey(c.Key())
+		if err != nil || found.Partitions == censusPartitions || found.Bytes >= censusBytes {
+			found.Until = k.Token
+			return found, err
+		}
+		found.Partitions++
+		prefix = shape.AppendPartitionPrefix(prefix[:0], window, k.Token, k.Partition)
+		for rows := 0; more && rows < censusRows && bytes.HasPrefix(c.Key(), prefix); rows, more = rows+1, c.Next() {
+			value, err := c.Value()
+			if err != nil {
+				return found, err
+			}
+			found.Bytes += len(c.Key()) + len(value)
+		}
+	}
+	found.Until = token.Max
+	return found, c.Err()
+}
