@@ -18,9 +18,9 @@ func genRow(t *rapid.T, label string) Row {
 	var r Row
 	small := func(name string, n int) int64 { return rapid.Int64Range(0, int64(n)).Draw(t, label+name) }
 	if small("live", 1) == 1 {
-		r.Liveness = Liveness{Timestamp: 1 + small("lts", 4)}
+		r.Liveness = Live(small("lts", 5), 0, 0)
 		if small("lexp", 1) == 1 {
-			r.Liveness.TTL, r.Liveness.Expiry = uint32(1+small("lttl", 2)), 100+small("lexpiry", 2)
+			r.Liveness = Live(r.Liveness.Timestamp, uint32(1+small("lttl", 2)), 100+small("lexpiry", 2))
 		}
 	}
 	if small("deleted", 3) == 0 {
