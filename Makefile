@@ -61,6 +61,12 @@ planted: ## plant bugs into the nodes, one at a time: the simulator must find ea
 chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event
 	$(GO) test ./internal/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS)
 
+.PHONY: upgrade
+upgrade: ## upgrade a real cluster from the last commit without CQL, node by node, while clients write
+	rm -rf bin/before && mkdir -p bin/before && git archive 0b70c33 | tar -x -C bin/before
+	cd bin/before && $(GO) build -o ../dunlin-before ./cmd/dunlin && cd .. && rm -rf before
+	$(GO) test ./internal/e2e -run TestRollingUpgrade -count=1 -v -timeout 20m -args -before ../../bin/dunlin-before
+
 .PHONY: senders
 senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs
 	bash scripts/senders/get.sh

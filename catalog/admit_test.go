@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -259,15 +260,16 @@ func withColumn(name string) func(document.Document) (document.Document, error) 
 		if d.Schema.Table(schema.KVTable).ColumnNamed(name) != nil {
 			return d, document.ErrUnchanged
 		}
-		add := schema.Alteration{Add: []schema.Column{{Name: name, Type: types.Blob, Role: schema.Regular}}}
-		var err error
-		d.Schema, err = schema.AlterTable(schema.BuiltinKeyspace, "kv", add)(d.Schema)
-		return d, err
+		kv := *d.Schema.Table(schema.KVTable)
+		kv.Columns = append(slices.Clone(kv.Columns), schema.Column{ID: kv.NextColumn, Name: name, Type: types.Blob, Role: schema.Regular})
+		kv.NextColumn++
+		d.Schema.Tables[1] = &kv
+		return d, nil
 	}
 }
 
 func FuzzHandle(f *testing.F) {
-	kinds := []string{callPrepare, callAccept, callPull, callLearn, CallJoin, "catalog.other"}
+	kinds := []string{callPrepare, callAccept, callPull, callLearn, CallJoin, callStanding, "catalog.other"}
 	for i := range kinds {
 		f.Add(uint8(i), []byte(`{}`))
 		f.Add(uint8(i), []byte(`{"version":2,"ballot":{"round":1},"value":"e30=","format":1,"member":{"id":"x"}}`))

@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"strings"
 	"sync"
@@ -588,7 +589,7 @@ func TestOpenRefuses(t *testing.T) {
 			want   string
 		}{
 			{"newer format", func(n *node) {
-				n.meta.values[documentKey] = []byte(strings.Replace(string(raw), `"format":4`, `"format":9,"layout2":{}`, 1))
+				n.meta.values[documentKey] = []byte(strings.Replace(string(raw), fmt.Sprint(`"format":`, document.Format), `"format":9,"layout2":{}`, 1))
 			}, "start a newer version"},
 			{"garbage", func(n *node) { n.meta.values[documentKey] = []byte("{") }, "cannot be read"},
 			{"somebody else's document", func(n *node) {

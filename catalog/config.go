@@ -26,6 +26,8 @@ type Config struct {
 	Zone, Datacenter string
 	// Together is how many nodes join a loaded cluster in one step with this one.
 	Together int
+	// Still says that this node cannot move rows: it runs without anti-entropy.
+	Still bool
 
 	// CallTimeout bounds one call to one node.
 	CallTimeout time.Duration

@@ -26,6 +26,9 @@ func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed boo
 	defer cancel()
 	p := newProposal(0, func(d document.Document) (document.Document, error) {
 		next, err := d.Define(change)
+		if err == nil && c.cfg.Still && next.Layout.Change != d.Layout.Change {
+			err = document.Conflictf("rows move to other replicas by anti-entropy: set antientropy.enabled on all nodes")
+		}
 		if err != nil {
 			return d, &declinedError{err}
 		}

@@ -111,6 +111,8 @@ type node struct {
 	stop    context.CancelFunc     // of Run; nil while down
 	token   string                 // that it was given; empty: the one that all share
 
+	older bool // it answers and joins as the version without CQL does; guarded by f.mu
+
 	catalog *Catalog
 	adopt   func(*schema.View) error
 	done    chan struct{}
@@ -164,6 +166,7 @@ func (n *node) open() (*Catalog, error) {
 			n.f.adopted(d.Generation, d.Version, d.Previous, sha256.Sum256(raw))
 			return nil
 		},
+		Alive:      n.f.runs,
 		Token:      n.given,
 		Logger:     slog.New(slog.NewTextHandler(io.Discard, nil)),
 		Registerer: prometheus.NewRegistry(),
@@ -202,6 +205,18 @@ func (f *fabric) at(address string) *Catalog {
 		return n.catalog
 	}
 	return nil
+}
+
+// runs reports whether a node is started, whoever can reach it.
+func (f *fabric) runs(id ring.NodeID) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, n := range f.nodes {
+		if n.catalog != nil && n.catalog.Self() == id {
+			return true
+		}
+	}
+	return false
 }
 
 var errLost = errors.New("no answer")
@@ -282,6 +297,14 @@ func (r *run) Control(ctx context.Context, address, kind string, body []byte) (a
 		}
 		if refuse := r.f.refuse; refuse != nil && refuse(r.address, address) {
 			return wire.Refuse(kindGone, "not any more")
+		}
+		var olderHere, olderThere bool
+		r.f.set(func() { olderHere, olderThere = r.older, r.f.nodes[address].older })
+		if kind == callStanding && (olderHere || olderThere) {
+			return wire.Refuse(kindInvalid, "there is no such call")
+		}
+		if kind == CallJoin && olderHere {
+			body = bytes.Replace(body, []byte(`"format"`), []byte(`"nothing"`), 1)
 		}
 		handle := to.Handle
 		if member, ok := to.MemberOf(h.Key); !ok || member != h.Node {

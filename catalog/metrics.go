@@ -9,6 +9,7 @@ import (
 type metrics struct {
 	generation prometheus.Gauge
 	version    prometheus.Gauge
+	format     prometheus.Gauge
 	members    prometheus.Gauge
 	replacing  prometheus.Gauge
 	adoptions  prometheus.Counter
@@ -36,6 +37,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 	return &metrics{
 		generation: gauge("generation", "Generation of the catalog document that this node serves by."),
 		version:    gauge("version", "Version of the catalog document that this node serves by; 0: none."),
+		format:     gauge("format", "Format of that document. From 6 on all members run a version with CQL, and it is served."),
 		members:    gauge("members", "Members of the cluster, by this node's document."),
 		replacing:  gauge("replacing", "1 when the next node that joins takes the place of a dead one."),
 		adoptions:  counter("adoptions_total", "Catalog documents that this node adopted."),
@@ -54,6 +56,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 func (m *metrics) serve(e *decided) {
 	m.generation.Set(float64(e.doc.Generation))
 	m.version.Set(float64(e.doc.Number))
+	m.format.Set(float64(e.doc.Format))
 	m.members.Set(float64(len(e.doc.Layout.Members)))
 	m.replacing.Set(0)
 	if e.doc.Replacing != nil {

@@ -19,8 +19,8 @@ const (
 	voteMax    = 250 * time.Millisecond // is left to the proposer of a vote that is on its way
 )
 
-// Refresh adopts all that was decided before the call, if most voters answer soon, and else the
-// newest version of those who do. It is for who is about to say that a name is unknown.
+// Refresh adopts all that was decided before the call, if most voters answer soon. It is for
+// who is about to say that a name is unknown.
 func (c *Catalog) Refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
@@ -116,13 +116,11 @@ func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*standing
 	return best, r.failure(nil)
 }
 
-// standingOf asks a member, which may be this node.
+// standingOf asks a member, which may be this node. Also one that does not count as alive: to a
+// node that has just started none does.
 func (c *Catalog) standingOf(ctx context.Context, m ring.Member) (*standing, error) {
 	if m.ID == c.self {
 		return c.standing(ctx)
-	}
-	if !c.env.Alive(m.ID) {
-		return nil, fmt.Errorf("catalog: node %s is not alive", m.ID)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
@@ -162,23 +160,24 @@ func (c *Catalog) standing(ctx context.Context) (*standing, error) {
 type shared struct {
 	turn  slot
 	begun atomic.Uint64 // how many runs have
-	good  uint64        // the last one that succeeded; guarded by turn
+	ended uint64        // the last one that its caller has not given up; guarded by turn
+	err   error         // of that one
 }
 
-// do runs work, unless a run succeeds that another caller begins meanwhile.
+// do runs work, or has the result of a run that another caller begins meanwhile.
 func (s *shared) do(ctx context.Context, work func() error) error {
 	early := s.begun.Load()
 	if err := s.turn.acquire(ctx); err != nil {
 		return err
 	}
 	defer s.turn.release()
-	if s.good > early {
-		return nil
+	if s.ended > early {
+		return s.err
 	}
 	run := s.begun.Add(1)
-	if err := work(); err != nil {
-		return err
+	err := work()
+	if ctx.Err() == nil {
+		s.ended, s.err = run, err
 	}
-	s.good = run
-	return nil
+	return err
 }

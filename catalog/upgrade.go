@@ -22,11 +22,6 @@ func (c *Catalog) Upgraded() bool {
 	return d != nil && d.Upgraded()
 }
 
-// AwaitUpgraded returns true once Upgraded does, and false when ctx ends before.
-func (c *Catalog) AwaitUpgraded(ctx context.Context) bool {
-	return c.await(ctx, (*document.Document).Upgraded)
-}
-
 // runUpgrade has the document say so when all members run this version. They are asked each
 // time, and nothing is remembered: until then any of them may go back to the version before.
 func (c *Catalog) runUpgrade(ctx context.Context) {

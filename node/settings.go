@@ -86,6 +86,7 @@ func (c Config) catalog() catalog.Config {
 	s := catalog.DefaultConfig()
 	s.Name, s.ReplicationFactor = c.ClusterName, c.ReplicationFactor
 	s.Zone, s.Datacenter, s.Together = c.Zone, c.Datacenter, c.JoinCount
+	s.Still = !c.AntiEntropy.Enabled
 	s.Exposed = c.exposed()
 	s.Addresses = ring.Addresses{
 		Internode: c.advertiseAddress(c.Listen.InternodePort),

@@ -1,4 +1,4 @@
-// Package schema defines keyspaces, tables and columns: the part of the catalog
+// Package schema defines keyspaces, types, tables and columns: the part of the catalog
 // that says what bytes mean, and the view that a node serves by.
 //
 // A Schema is a document that the nodes agree on. It is a value: every change

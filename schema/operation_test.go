@@ -107,6 +107,8 @@ func TestSameSeesEveryField(t *testing.T) {
 			f.SetString(f.String() + "x")
 		case reflect.Slice:
 			b.Columns[1].Desc = true
+		case reflect.Map:
+			b.Options = map[string]string{"comment": ""}
 		case reflect.Int64:
 			f.SetInt(f.Int() + 1)
 		default:

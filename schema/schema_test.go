@@ -85,7 +85,7 @@ func TestValidateNamesTheFault(t *testing.T) {
 		{"column type has id 77, but", func(s *Schema) { s.Tables[0].Columns[2].ID = 77 }},
 		{"ids must ascend, 2 follows 2", func(s *Schema) { s.Tables[0].Columns[2].ID = 2 }},
 		{"column data is listed twice", func(s *Schema) { s.Tables[0].Columns[2].Name = "data" }},
-		{"a name has 1 to 48 bytes", func(s *Schema) { s.Tables[0].Columns[2].Name = "" }},
+		{"a name has 1 to 65535 bytes", func(s *Schema) { s.Tables[0].Columns[2].Name = "" }},
 		{`unknown role "index"`, func(s *Schema) { s.Tables[0].Columns[2].Role = "index" }},
 		{"only clustering columns descend", func(s *Schema) { s.Tables[0].Columns[2].Desc = true }},
 		{"a windowed table has none", func(s *Schema) { s.Tables[0].Columns[2].Role = Static }},

@@ -141,3 +141,14 @@ plant 'followers: the past is closed beyond the ceiling' replica/changes.go '' \
 
 plant 'followers: late appends count' replica/changes.go '' \
   's/return place <= closed/return false/'
+
+scenario=TestDefinitionsSeeWhatWasDecided package=./catalog
+plant 'definitions: what is there is judged by an old version' catalog/define.go '' \
+  's/err := c.awaitNewest(ctx)/err := ctx.Err()/'
+
+plant 'definitions: a vote that was left open is overlooked' catalog/newest.go '' \
+  's/if few == nil \&\& furthest.Voted {/if false {/'
+
+scenario=TestDroppedColumnsArePurged package=./internal/sim
+plant 'definitions: clean leaves keep dropped columns' replica/leaves.go '' \
+  's/s.Oldest = 0 /_ = 0 /'

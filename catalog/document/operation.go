@@ -192,7 +192,10 @@ func (d Document) replicate(keyspace string, factors map[string]int) (Document, 
 	if k == nil {
 		return d, Conflictf("there is no keyspace %q", keyspace)
 	}
-	next, on := ring.Placement{Strategy: k.Replication.Strategy, Factors: factors}.WithoutZeros(), k.Replication.Next
+	next, on := ring.Placement{Strategy: k.Replication.Strategy, Factors: factors}, k.Replication.Next
+	if next.Strategy == ring.SimpleStrategy && len(factors) == 1 { // it knows no datacenters
+		next.Factors = map[string]int{"": next.Factor()}
+	}
 	switch err := next.Validate(); {
 	case err != nil:
 		return d, Invalidf("%v", err)

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -69,15 +70,16 @@ func (b *buffer) String() string {
 
 // node is one node, running or not.
 type node struct {
-	t     *testing.T
-	host  string
-	dir   string
-	args  []string
-	env   []string     // besides that of the tests
-	login client.Login // of an administrator, once it is protected
-	cmd   *exec.Cmd
-	log   *buffer
-	done  chan struct{} // closed when the process has ended
+	t       *testing.T
+	host    string
+	dir     string
+	program string // empty: the one under test
+	args    []string
+	env     []string     // besides that of the tests
+	login   client.Login // of an administrator, once it is protected
+	cmd     *exec.Cmd
+	log     *buffer
+	done    chan struct{} // closed when the process has ended
 }
 
 // newNodes lays out a cluster on 127.0.77.first and the addresses after it.
@@ -113,7 +115,7 @@ func startNodes(t *testing.T, first, count int) []*node {
 func (n *node) start() {
 	n.t.Helper()
 	n.log = &buffer{}
-	n.cmd = exec.Command(binary, n.args...)
+	n.cmd = exec.Command(cmp.Or(n.program, binary), n.args...)
 	n.cmd.Env = append(os.Environ(), n.env...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	n.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
