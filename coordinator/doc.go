@@ -15,6 +15,8 @@
 // Invariants:
 //   - An answered write was acknowledged by as many replicas as its level needs
 //     of the configured replication factor, counted per group.
+//   - A mutation is in one group (whole). No row of a logged batch is sent before its
+//     holders have all of it on disk (logged).
 //   - Answers are merged answers, whether the replicas agree or not.
 //   - A write hears what it would hear if it were alone, and as soon.
 //   - A level that cannot be reached is refused at once, with need and alive; one

@@ -17,7 +17,7 @@ func TestApplyCarriesGroupAndVerdict(t *testing.T) {
 		a, b := x.pair()
 		verdicts := []wire.Verdict{
 			{}, {Code: wire.StaleCatalog, Version: 9}, {Code: wire.UnknownTable, Detail: "table 7"}, {Code: wire.Overloaded, Detail: "committer"},
-			{Code: wire.Fenced}, {Code: wire.Quarantined}, {Code: wire.Expired}, {Code: wire.Failed, Detail: "disk full"},
+			{Code: wire.Fenced}, {Code: wire.Quarantined}, {Code: wire.Expired}, {Code: wire.Failed, Detail: "disk full"}, {Code: wire.Late},
 		}
 		var got []served
 		b.handler.apply = func(s served) {

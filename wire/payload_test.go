@@ -121,6 +121,8 @@ func TestGroupRoundTrip(t *testing.T) {
 		{Count: 1, Target: ring.NodeID{1, 15: 2}, Entries: []byte("four")},
 		{Count: 1, Place: 7, Entries: []byte("four")},
 		{Count: 1, Place: 7, Target: ring.NodeID{1}, Entries: []byte("four")},
+		{Count: 1, Batch: Batch{ID: 1 << 63, Level: 17}, Entries: []byte("four")},
+		{Born: 5, Batch: Batch{ID: 1}, Entries: []byte{}},
 	} {
 		b := AppendGroup(nil, &g)
 		if len(b) != GroupSize(&g) {
@@ -135,7 +137,10 @@ func TestGroupRoundTrip(t *testing.T) {
 	if _, err := DecodeGroup(nobody); err == nil {
 		t.Error("a group held for nobody was accepted")
 	}
-	for _, bad := range []Group{{Entries: []byte("no count")}, {Count: 3, Entries: []byte("four")}, {Count: 1 << 31, Entries: []byte("many")}} {
+	for _, bad := range []Group{
+		{}, {Entries: []byte("no count")}, {Count: 3, Entries: []byte("four")}, {Count: 1 << 31, Entries: []byte("many")},
+		{Batch: Batch{ID: 1}, Entries: []byte("no count")}, {Batch: Batch{ID: 1}, Target: ring.NodeID{1}},
+	} {
 		if _, err := DecodeGroup(AppendGroup(nil, &bad)); err == nil {
 			t.Errorf("group of %d entries in %d bytes was accepted", bad.Count, len(bad.Entries))
 		}

@@ -27,7 +27,7 @@ type Status struct {
 // Reasons why a node blocks purging.
 const (
 	silent    = "does not answer"
-	holding   = "holds hints that were not replayed"
+	holding   = "holds hints that were not replayed, or logged batches that are not finished"
 	comparing = "has not verified all of its ranges with its peers"
 	apart     = "does not hear from node %s, which others hear from: look at the network between the two"
 )
