@@ -8,7 +8,9 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -21,7 +23,7 @@ func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
-		Size: n.rangeSize, Clients: clients, Hints: n.hintQueues, Repair: n.tableRepairs,
+		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.hintQueues, Repair: n.tableRepairs,
 	})
 }
 
@@ -55,38 +57,44 @@ func (n *Node) tableRepairs() (all []system.Repair) {
 	return all
 }
 
+// estimator tells from what one node has how large tables are.
+type estimator struct {
+	engine *storage.Engine
+	self   ring.NodeID
+}
+
 // rangeSize estimates what a range holds of a table. Its bytes are the larger of two figures
 // that are both too small: files are compressed and lack the newest rows, and a census reads
 // only the beginnings of partitions.
-func (n *Node) rangeSize(ctx context.Context, v *schema.View, t *schema.TableView) (size system.Size, err error) {
+func (e estimator) rangeSize(ctx context.Context, v *schema.View, t *schema.TableView) (size system.Size, err error) {
 	windows := []uint32{0}
 	if t.Windowed() {
-		windows = n.engine.Windows(t.ID)
+		windows = e.engine.Windows(t.ID)
 		windows = windows[max(0, len(windows)-2):] // the newest may have only begun
 	}
 	for _, w := range windows {
-		found, err := n.engine.Census(&t.Shape, w)
+		found, err := e.engine.Census(&t.Shape, w)
 		if err != nil {
 			return size, err
 		}
-		if ranges := n.rangesHeld(v, t, found.Until); ranges > 0 {
+		if ranges := e.rangesHeld(v, t, found.Until); ranges > 0 {
 			size.Partitions = max(size.Partitions, float64(found.Partitions)/ranges)
 			size.Bytes += float64(found.Bytes) / ranges
 		}
 	}
 	if size.Partitions > 0 {
-		stats, err := n.engine.Stats([]uint32{t.ID})
+		stats, err := e.engine.Stats([]uint32{t.ID})
 		if err != nil {
 			return size, err
 		}
-		size.Bytes = max(size.Bytes, float64(stats.Tables[t.ID].Bytes)/n.rangesHeld(v, t, token.Max))
+		size.Bytes = max(size.Bytes, float64(stats.Tables[t.ID].Bytes)/e.rangesHeld(v, t, token.Max))
 	}
 	return size, ctx.Err()
 }
 
 // rangesHeld counts the ranges of a table that this node holds up to a token, the last in part.
-func (n *Node) rangesHeld(v *schema.View, t *schema.TableView, until token.Token) (ranges float64) {
-	self, member := v.Ring.Index(n.Self())
+func (e estimator) rangesHeld(v *schema.View, t *schema.TableView, until token.Token) (ranges float64) {
+	self, member := v.Ring.Index(e.self)
 	for id := range until.Range() + 1 {
 		if member && v.Ring.Holds(t.Placement, id, self) {
 			ranges += float64(min(until, id.Last())-id.First()) / float64(id.Last()-id.First())

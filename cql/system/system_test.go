@@ -1,0 +1,226 @@
+package system
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
+)
+
+func members(n int) []ring.Member {
+	all := kit.Members(n)
+	for i := range all {
+		all[i].CQL = fmt.Sprintf("10.0.0.%d:9042", i+1)
+	}
+	return all
+}
+
+func testEnv(t *testing.T) Env {
+	_, hash := access.Generate()
+	return Env{
+		Self: kit.Node(1), Cluster: func() string { return "harbour" },
+		Users: func() access.Users {
+			return access.Users{{Name: "ann", Secrets: []access.Hash{hash}, Roles: []string{"crew"}, Grants: kit.Grants(t, "write ships/*", "read ships/*")}}
+		},
+		Size: func(context.Context, *schema.View, *schema.TableView) (Size, error) { return Size{0.125, 12.5}, nil },
+		Clients: func() []Client {
+			return []Client{{Address: netip.MustParseAddrPort("[::ffff:10.1.1.1]:5"), Options: map[string]string{"DRIVER_NAME": "\xff"}}}
+		},
+		Hints:  func() []Hints { return []Hints{{Target: kit.Node(2), Oldest: kit.Day(1)}} },
+		Repair: func() []Repair { return []Repair{{Keyspace: "dunlin", Table: "kv"}} },
+	}
+}
+
+// shown lists some columns of all rows of a table.
+func shown(t *testing.T, tables *Tables, v *schema.View, name string, columns ...string) (lines []string) {
+	t.Helper()
+	keyspace, name, _ := strings.Cut(name, ".")
+	table := Table(keyspace, name)
+	rows, err := tables.Rows(t.Context(), v, table, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, row := range rows {
+		var line []byte
+		for _, name := range columns {
+			c := table.ColumnNamed(name)
+			line = c.Type.AppendLiteral(append(line, ' '), row[c.ID-1])
+		}
+		lines = append(lines, strings.ReplaceAll(string(line[1:]), "'", ""))
+	}
+	return lines
+}
+
+func same(t *testing.T, got []string, want ...string) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestRowsFitTheirTables(t *testing.T) {
+	c := kit.Cluster(t, members(3), 2)
+	v := c.WithSchema(schema.CreateType(types.UserType("dunlin", "u", []string{"a"}, []*types.Type{types.Int}))(c.Schema)).View()
+	tables := New(testEnv(t))
+	for _, table := range declared() {
+		rows, err := tables.Rows(t.Context(), v, table, nil)
+		if empty := strings.HasPrefix(table.Options["comment"], "empty"); err != nil || empty != (len(rows) == 0) || !schema.Reserved(table.Keyspace) {
+			t.Fatalf("%s: %d rows, %v", table.FullName(), len(rows), err)
+		}
+		keys, partitions := map[string]bool{}, map[string][][][]byte{"none such": nil}
+		for _, row := range rows {
+			key := fmt.Sprintf("%q", row[:1+len(table.Shape.Clustering)])
+			if len(row) != len(table.Columns) || keys[key] {
+				t.Fatalf("%s: row %s is short, or there twice", table.FullName(), key)
+			}
+			keys[key], partitions[string(row[0])] = true, append(partitions[string(row[0])], row)
+			for i, c := range table.Columns {
+				if row[i] == nil && (!Public(table) || c.Name == "truncated_at") {
+					continue
+				}
+				if normal, err := c.Type.Normalize(row[i]); row[i] == nil || err != nil || !bytes.Equal(normal, row[i]) {
+					t.Fatalf("%s: %s is %#v: %v", table.FullName(), c.Name, row[i], err)
+				}
+			}
+		}
+		for key, want := range partitions {
+			if got, _ := tables.Rows(t.Context(), v, table, []byte(key)); !reflect.DeepEqual(got, want) {
+				t.Errorf("%s: partition %q alone has %d rows, else %d", table.FullName(), key, len(got), len(want))
+			}
+		}
+	}
+}
+
+func TestTokensAreOfTheOwnersThatReadsUse(t *testing.T) {
+	all := members(4)
+	c := kit.Cluster(t, all[:3], 1).Announce(ring.Plan{Join: all[3:]})
+	for _, listed := range []int{3, 3, 4, 4} { // announced, streaming, flipped, over
+		v := c.View()
+		peers, owners := Peers(v), map[token.Token]ring.NodeID{}
+		if len(peers) != listed {
+			t.Fatalf("version %s: %d peers, want %d", v.Version, len(peers), listed)
+		}
+		for _, p := range peers {
+			for _, at := range p.Tokens {
+				owners[at] = p.ID
+			}
+		}
+		var next ring.NodeID // who has the next token
+		for id := token.RangeID(token.Ranges - 1); id < token.Ranges; id-- {
+			if o, ok := owners[id.Last()]; ok && o == next {
+				t.Fatalf("version %s: range %d has a token within a run", v.Version, id)
+			} else if ok {
+				next = o
+			}
+			if read := v.Ring.Member(v.Ring.Replicas(0, id)[0]).ID; read != next {
+				t.Fatalf("version %s: range %d is read from %s, but drivers ask %s", v.Version, id, read, next)
+			}
+		}
+		if c.Layout.Change != nil {
+			c = c.Advance()
+		}
+	}
+}
+
+func TestZonesAndReplicationChangeWithTheFlip(t *testing.T) {
+	c := kit.Cluster(t, members(2), 1)
+	two := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{"dc1": 2}}
+	c = c.WithSchema(schema.AlterKeyspace("dunlin", schema.KeyspaceSettings{Replication: &two})(c.Schema))
+	c = c.Announce(ring.Plan{Zones: map[ring.NodeID]string{kit.Node(2): "z2"}})
+	var got []string
+	for before := c.View(); c.Layout.Change != nil; before = c.View() {
+		c = c.Advance()
+		v := c.View()
+		got = append(got, fmt.Sprintf("%s %s %v", Peers(v)[1].Zone, define.Replication(v, v.Keyspace("dunlin"))["dc1"], define.Changes(before, v)))
+	}
+	same(t, got, "z1 1 []", "z2 2 [{UPDATED KEYSPACE dunlin }]", "z2 2 []")
+}
+
+func TestHostNames(t *testing.T) {
+	all := members(3)
+	all[0].CQL, all[1].CQL, all[2].CQL = "one:9042", "two:9043", "three:9044"
+	v := kit.Cluster(t, all, 1).View()
+	synctest.Test(t, func(t *testing.T) {
+		dns := map[string]string{"two": "::1 10.0.0.9 0.0.0.0 ::ffff:10.0.0.2"}
+		env := testEnv(t)
+		env.Lookup = func(ctx context.Context, host string) (found []netip.Addr, _ error) {
+			if dns[host] == "" {
+				<-ctx.Done()
+				return nil, errors.New("no answer")
+			}
+			for _, ip := range strings.Fields(dns[host]) {
+				found = append(found, netip.MustParseAddr(ip))
+			}
+			return found, nil
+		}
+		tables := New(env)
+		peers := func() []string {
+			time.Sleep(lookupKept)
+			return shown(t, tables, v, "system.peers_v2", "native_address", "native_port")
+		}
+		same(t, peers(), "10.0.0.2 9043")
+		if _, err := tables.Rows(t.Context(), v, Table("system", "local"), nil); !strings.Contains(fmt.Sprint(err), "advertise.host") {
+			t.Errorf("without an address of its own: %v", err)
+		}
+
+		dns = map[string]string{"one": "10.0.0.1", "three": "10.0.0.3"}
+		same(t, peers(), "10.0.0.2 9043", "10.0.0.3 9044")
+		same(t, shown(t, tables, v, "system.local", "rpc_address", "broadcast_address"), "10.0.0.1 10.0.0.1")
+
+		dns["two"] = "10.0.0.3"
+		same(t, peers(), "10.0.0.3 9043", "10.0.0.3 9044")
+		same(t, shown(t, tables, v, "system.peers", "peer"), "10.0.0.3")
+	})
+}
+
+func TestEstimatesOfAllNodesCoverTheRing(t *testing.T) {
+	v := kit.Cluster(t, members(3), 2).View()
+	ends, sum := map[token.Token]token.Token{}, 0
+	for _, m := range members(3) {
+		env := testEnv(t)
+		env.Self = m.ID
+		for _, line := range shown(t, New(env), v, "system.size_estimates", "table_name", "mean_partition_size", "range_start", "range_end", "partitions_count") {
+			var start, end token.Token
+			var count int
+			if _, err := fmt.Sscanf(line, "kv 100 %d %d %d", &start, &end, &count); err == nil {
+				ends[start], sum = end, sum+count
+			}
+		}
+	}
+	at := token.Min
+	for range len(ends) {
+		at = ends[at]
+	}
+	if at != token.Max || sum < 127 || sum > 129 {
+		t.Errorf("%d partitions up to token %d, want 128 up to the last", sum, at)
+	}
+}
+
+func TestDescribeClusterTellsWhoHoldsTheKeyspace(t *testing.T) {
+	rows, err := New(testEnv(t)).Describe(t.Context(), &parse.Describe{What: parse.DescribeCluster}, "dunlin", kit.Cluster(t, members(1), 1).View())
+	if err != nil {
+		t.Fatal(err)
+	}
+	var got []string
+	for i, c := range rows.Columns {
+		got = append(got, string(c.Type.AppendLiteral([]byte(c.Name+" "), rows.Values[i])))
+	}
+	same(t, got, "cluster 'harbour'", "partitioner 'Murmur3Partitioner'", "snitch 'GossipingPropertyFileSnitch'",
+		"range_ownership {'9223372036854775807': ['10.0.0.1:7481']}")
+}
