@@ -31,7 +31,7 @@ type ChangesRequest struct {
 	To hlc.Timestamp
 	// From is where the last page of the same slice ended, whose Mark is To then; nil: this is
 	// the first one.
-	From  *Position
+	From  *Bookmark
 	Level quorum.Level
 	// MaxRows and MaxBytes bound the page; 0 is Config.PageRows and PageBytes, which also are
 	// the most.
@@ -40,8 +40,8 @@ type ChangesRequest struct {
 	Timeout time.Duration
 }
 
-// Position is a place in the middle of a slice. Any node goes on from it.
-type Position struct {
+// Bookmark is a place in the middle of a slice. Any node goes on from it.
+type Bookmark struct {
 	// Key is what was looked at last. Only this package knows what it means, and checks it.
 	Key []byte
 }
@@ -62,7 +62,7 @@ type ChangesPage struct {
 	// earlier than on the first: the smallest one counts. After: nothing can be told yet.
 	Mark hlc.Timestamp
 	// Next is where the next page begins; nil: the slice is over.
-	Next *Position
+	Next *Bookmark
 	// Standing are ranges of which too few replicas have answered, with those that have not.
 	// They are still where the request began, so who goes on with the slice leaves them out.
 	Standing map[token.RangeID][]ring.NodeID
@@ -234,7 +234,7 @@ func (s *slice) join(shares []*share) error {
 		}
 	}
 	if s.page.Mark = max(s.q.After, mark); end != nil {
-		s.page.Next = &Position{Key: end}
+		s.page.Next = &Bookmark{Key: end}
 	}
 	for _, x := range shares {
 		for i := range x.rows {

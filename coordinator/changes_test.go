@@ -186,7 +186,7 @@ func TestNoCursorOfOtherPartitions(t *testing.T) {
 		table := c.env.View().Table(schema.EventsTable)
 		for name, allowed := range map[string]bool{"": true, "mine": true, "guess": false} {
 			for _, q := range []ChangesRequest{{Prefix: []byte("mi")}, {Partition: []byte("mine")}} {
-				q.Table, q.Ranges, q.From = table, token.AllRanges(), &Position{Key: table.Shape.AppendPartitionPrefix(nil, 1, 0, []byte(name))}
+				q.Table, q.Ranges, q.From = table, token.AllRanges(), &Bookmark{Key: table.Shape.AppendPartitionPrefix(nil, 1, 0, []byte(name))}
 				if _, err := c.Changes(t.Context(), &q); (err == nil) != allowed {
 					t.Errorf("from %q: %v", name, err)
 				}

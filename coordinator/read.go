@@ -30,7 +30,10 @@ type ReadRequest struct {
 	// Start (inclusive) and End (exclusive) are encoded clustering suffix bounds;
 	// nil is open.
 	Start, End []byte
-	Reverse    bool
+	// Spans are the only parts of that which are wanted, sorted and disjoint; nil: all. A
+	// replica reads them, and the static row, at one moment.
+	Spans   []record.Span
+	Reverse bool
 	// MaxRows and MaxBytes bound the page; 0 is Config.PageRows and PageBytes,
 	// which also are the most.
 	MaxRows, MaxBytes int
@@ -44,6 +47,8 @@ type Row = page.Row
 // level asks for, visible rows only.
 type ReadResult struct {
 	Rows []Row // in walk order
+	// Static has the visible cells of the partition's static row.
+	Static record.Row
 	// More: the page ended at a limit, or had taken half of its time, and rows may
 	// remain after the suffix End. Where much was deleted it may have no rows.
 	More bool
@@ -141,7 +146,7 @@ func (r *reader) result(req *ReadRequest, start time.Time) *ReadResult {
 		result.Clock = max(result.Clock, newest)
 	}
 	result.Rows, result.More = r.page.Rows()
-	result.End, result.Deleted = r.page.End(), r.page.Deleted()
+	result.End, result.Deleted, result.Static = r.page.End(), r.page.Deleted(), r.page.Static()
 	if req.Options.Receipt {
 		result.Receipt = r.receipt(r.view.Version.Number, start)
 		result.Receipt.Repaired = r.repaired

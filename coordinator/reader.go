@@ -53,7 +53,7 @@ func (c *Coordinator) newReader(ctx context.Context, view *schema.View, req *Rea
 		view:   view, most: c.cfg.PageRows, token: tok, born: c.env.Clock.Begun(), enough: halfway(time.Now(), deadline),
 		wire: wire.ReadRequest{
 			Version: view.ChangedAt(view.Table(req.Table.ID), tok.Range()), Table: req.Table.ID, Partition: req.Partition, Start: req.Start, End: req.End,
-			Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes, Now: now,
+			Spans: req.Spans, Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes, Now: now,
 		},
 		page: page.New(page.Config{
 			Sets: sets, Sources: len(candidates), Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes,

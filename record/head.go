@@ -194,6 +194,15 @@ func (h *Head) ShadowAt(suffix []byte) int64 {
 // StaticShadow is the deletion that covers the static row.
 func (h *Head) StaticShadow() int64 { return h.Deletion.shadow() }
 
+// StaticAt returns the cells of the static row that a reader may see at now (Unix seconds).
+func (h *Head) StaticAt(now int64) Row {
+	static := Row{Deletion: h.Static.Deletion, Cells: slices.Clone(h.Static.Cells)}
+	if !static.Visible(h.StaticShadow(), now) {
+		return Row{}
+	}
+	return static
+}
+
 // canonical reports whether ranges are as normalize would leave them.
 func canonical(ranges []RangeTombstone, partition Deletion) bool {
 	for i, r := range ranges {

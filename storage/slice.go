@@ -21,6 +21,7 @@ type SliceRequest struct {
 	Token      token.Token
 	Partition  []byte
 	Start, End []byte
+	Spans      []record.Span // sorted and disjoint: only these parts of Start to End; nil: all
 	Reverse    bool
 	MaxRows    int   // rows visible at Now; at least 1
 	MaxBytes   int   // the slice ends once it has so many; at least 1
@@ -33,6 +34,8 @@ type SliceRequest struct {
 	Digest *record.Digester
 	Counts bool // only the numbers of Slice are wanted
 	Gaps   Gaps // ErrGap: the slice would come by one
+	// Dropped tells the columns whose cells are left out; nil: there are none.
+	Dropped func(column uint16) bool
 }
 
 // Slice is rows of one partition with their deletions, of one moment.
@@ -104,13 +107,13 @@ func (s *Slices) Close() error {
 	return s.slicer.done()
 }
 
-// windowsOf lists the windows that a slice crosses, in walk order; a table without
+// windowsOf lists the windows that a span of a slice crosses, in walk order; a table without
 // windows has one, whose number does not matter.
-func (e *Engine) windowsOf(q *SliceRequest) []uint32 {
+func (e *Engine) windowsOf(q *SliceRequest, span record.Span) []uint32 {
 	if q.Shape.Window == 0 {
 		return []uint32{0}
 	}
-	first, last := q.Shape.WindowBounds(q.Start, q.End)
+	first, last := q.Shape.WindowBounds(span.Start, span.End)
 	all := cmp.Or(q.Windows, e.windows).between(q.Shape.Table, first, last, q.Floor)
 	if q.Shape.Clustering[0].Desc != q.Reverse {
 		all = slices.Clone(all)
@@ -129,6 +132,7 @@ type slicer struct {
 	iter  *pebble.Iterator
 	kept  bool // for the next slice, which is of the same moment
 	state visibility
+	trim  trimmer
 	lower []byte
 	upper []byte
 	last  []byte // suffix of the last row, if the head hides it
@@ -137,6 +141,7 @@ type slicer struct {
 }
 
 func (s *slicer) read(e *Engine) error {
+	s.trim.dropped = s.q.Dropped
 	err := s.head(e)
 	if d := s.q.Digest; err == nil && d != nil {
 		d.Reset()
@@ -222,7 +227,9 @@ func (s *slicer) head(e *Engine) error {
 		if err != nil {
 			return corruptedAt("storage: slice", s.lower, err)
 		}
-		s.out.Head = append(s.out.Head[:0], value...)
+		if s.out.Head, err = s.trim.appendHead(s.out.Head[:0], value); err != nil {
+			return err
+		}
 	}
 	if err := s.iter.Error(); err != nil {
 		return corruptedAt("storage: slice", s.lower, err)
@@ -238,28 +245,55 @@ var errFull = errors.New("the slice is full")
 
 func (s *slicer) rows(e *Engine) error {
 	s.last, s.end = s.last[:0], s.end[:0]
-	for _, w := range e.windowsOf(s.q) {
+	if err := s.spans(e); !errors.Is(err, errFull) {
+		return err
+	}
+	s.out.More = true
+	if len(s.last) > 0 {
+		s.keep(s.last, emptyRow, new(record.Row))
+	}
+	if s.q.Digest != nil {
+		s.q.Digest.AddEnd(s.end)
+	}
+	return nil
+}
+
+// spans walks the wanted parts of the partition.
+func (s *slicer) spans(e *Engine) error {
+	all := record.Span{Start: s.q.Start, End: s.q.End}
+	if s.q.Spans == nil {
+		return s.span(e, all)
+	}
+	for i := range s.q.Spans {
+		if s.q.Reverse {
+			i = len(s.q.Spans) - 1 - i
+		}
+		if err := s.span(e, all.Both(s.q.Spans[i])); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// span walks one part of the partition, window by window.
+func (s *slicer) span(e *Engine, span record.Span) error {
+	if span.Empty() {
+		return nil
+	}
+	for _, w := range e.windowsOf(s.q, span) {
 		s.lower = s.q.Shape.AppendPartitionPrefix(s.lower[:0], w, s.q.Token, s.q.Partition)
 		prefix := len(s.lower)
 		s.upper = append(s.upper[:0], s.lower...)
-		s.lower = append(s.lower, s.q.Start...)
-		if s.q.End != nil {
-			s.upper = append(s.upper, s.q.End...)
-		} else {
+		s.lower = append(s.lower, span.Start...)
+		switch {
+		case len(s.q.Shape.Clustering) == 0: // its only row is asked for by its key
+			s.upper = append(s.upper, 0)
+		case span.End == nil:
 			s.upper = append(s.upper, partitionEnd)
+		default:
+			s.upper = append(s.upper, span.End...)
 		}
-		err := s.beside(e, prefix)
-		if errors.Is(err, errFull) {
-			s.out.More = true
-			if len(s.last) > 0 {
-				s.keep(s.last, emptyRow, new(record.Row))
-			}
-			if s.q.Digest != nil {
-				s.q.Digest.AddEnd(s.end)
-			}
-			return nil
-		}
-		if err != nil {
+		if err := s.beside(e, prefix); err != nil {
 			return err
 		}
 	}
@@ -337,6 +371,9 @@ func (s *slicer) walk(prefix int) error {
 		fragment, err := s.iter.ValueAndErr()
 		if err != nil {
 			return corruptedAt("storage: slice", s.iter.Key(), err)
+		}
+		if fragment, err = s.trim.row(fragment); err != nil {
+			return err
 		}
 		suffix := s.iter.Key()[prefix:]
 		s.at = append(s.at[:0], suffix...)

@@ -69,7 +69,7 @@ func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	for _, w := range e.windowsOf(q) {
+	for _, w := range e.windowsOf(q, record.Span{Start: q.Start, End: q.End}) {
 		lower := q.Shape.AppendPartitionPrefix(nil, w, q.Token, q.Partition)
 		upper := append(slices.Clone(lower), partitionEnd)
 		levels, err := e.rows.SSTables(pebble.WithProperties(), pebble.WithKeyRangeFilter(lower, upper), pebble.WithApproximateSpanBytes())

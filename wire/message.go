@@ -156,7 +156,9 @@ type ReadRequest struct {
 	// Start (inclusive) and End (exclusive) bound the encoded clustering
 	// suffix; nil is open, and differs from empty.
 	Start, End []byte
-	Reverse    bool
+	// Spans are the only parts of that which are wanted, sorted and disjoint; nil: all.
+	Spans   []record.Span
+	Reverse bool
 	// Digest asks for the digest of the answer instead of its rows.
 	Digest            bool
 	MaxRows, MaxBytes int

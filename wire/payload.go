@@ -27,6 +27,7 @@ const (
 	flagDigest    = 1 << 1 // read
 	flagStart     = 1 << 2 // read: Start is not nil
 	flagEnd       = 1 << 3 // read: End is not nil
+	flagSpans     = 1 << 4 // read, scan: Spans is not nil
 	flagUnread    = 1 << 1 // list
 	flagDetails   = 1 << 0 // list
 	flagMore      = 1 << 0 // answers
@@ -142,12 +143,12 @@ func flag(on bool, bit byte) byte {
 }
 
 // AppendReadRequest appends version u64 | table u32 | flags u8 | rows u32 |
-// bytes u32 | now i64 | partition | start? | end?.
+// bytes u32 | now i64 | partition | start? | end? | spans?.
 func AppendReadRequest(dst []byte, q *ReadRequest) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, q.Version)
 	dst = binary.BigEndian.AppendUint32(dst, q.Table)
 	dst = append(dst, flag(q.Reverse, flagReverse)|flag(q.Digest, flagDigest)|
-		flag(q.Start != nil, flagStart)|flag(q.End != nil, flagEnd))
+		flag(q.Start != nil, flagStart)|flag(q.End != nil, flagEnd)|flag(q.Spans != nil, flagSpans))
 	dst = binary.BigEndian.AppendUint32(dst, count32(q.MaxRows))
 	dst = binary.BigEndian.AppendUint32(dst, count32(q.MaxBytes))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.Now))
@@ -158,12 +159,47 @@ func AppendReadRequest(dst []byte, q *ReadRequest) []byte {
 	if q.End != nil {
 		dst = AppendBytes(dst, q.End)
 	}
+	return appendSpans(dst, q.Spans)
+}
+
+// appendSpans appends count uvarint | for each: start | optional end. Of nil it appends nothing.
+func appendSpans(dst []byte, spans []record.Span) []byte {
+	if spans == nil {
+		return dst
+	}
+	dst = binary.AppendUvarint(dst, uint64(len(spans)))
+	for _, s := range spans {
+		dst = appendOptional(AppendBytes(dst, s.Start), s.End)
+	}
 	return dst
+}
+
+func (d *Decoder) spans() []record.Span {
+	spans := make([]record.Span, d.Count(2))
+	for i := range spans {
+		spans[i] = record.Span{Start: d.Bytes(), End: d.optional()}
+	}
+	return spans
+}
+
+// appendOptional appends bytes of which nil differs from empty: 0, or 1 and the bytes.
+func appendOptional(dst, b []byte) []byte {
+	if b == nil {
+		return append(dst, 0)
+	}
+	return AppendBytes(append(dst, 1), b)
+}
+
+func (d *Decoder) optional() []byte {
+	if d.Flags(1) == 0 {
+		return nil
+	}
+	return d.Bytes()
 }
 
 // ReadRequestSize is the length of what AppendReadRequest appends.
 func ReadRequestSize(q *ReadRequest) int {
-	n := 29 + BytesSize(q.Partition)
+	n := 29 + BytesSize(q.Partition) + len(appendSpans(nil, q.Spans))
 	if q.Start != nil {
 		n += BytesSize(q.Start)
 	}
@@ -177,7 +213,7 @@ func ReadRequestSize(q *ReadRequest) int {
 func DecodeReadRequest(b []byte, q *ReadRequest) error {
 	d := Decoder{B: b}
 	q.Version, q.Table = d.Uint64(), d.Uint32()
-	f := d.Flags(flagReverse | flagDigest | flagStart | flagEnd)
+	f := d.Flags(flagReverse | flagDigest | flagStart | flagEnd | flagSpans)
 	q.Reverse, q.Digest = f&flagReverse != 0, f&flagDigest != 0
 	q.MaxRows, q.MaxBytes = d.count(), d.count()
 	q.Now = int64(d.Uint64())
@@ -187,6 +223,9 @@ func DecodeReadRequest(b []byte, q *ReadRequest) error {
 	}
 	if f&flagEnd != 0 {
 		q.End = d.Bytes()
+	}
+	if f&flagSpans != 0 {
+		q.Spans = d.spans()
 	}
 	return d.end()
 }

@@ -119,9 +119,9 @@ func (p *Page) Take(i int, a *wire.ReadAnswer) error {
 			return err
 		}
 	}
-	record.MergeHead(&p.head, &d.head)
-	s.head = a.Head
-	if !p.ahead(i) {
+	if !p.ahead(i) { // else its rows are not needed, and its head must not come without them
+		record.MergeHead(&p.head, &d.head)
+		s.head = a.Head
 		s.gap = s.gap || p.position != nil && (!s.started && !s.agreed || p.compare(s.end, p.position) < 0)
 		s.rows, s.end, s.whole, s.started = d.rows, d.last(), !a.More, true
 		for p.position != nil && len(s.rows) > 0 && p.compare(s.rows[0].Suffix, p.position) <= 0 {
@@ -178,6 +178,9 @@ func (p *Page) End() []byte { return p.last }
 
 // Deleted returns the deletions of spans of the partition.
 func (p *Page) Deleted() []record.RangeTombstone { return p.head.Ranges }
+
+// Static returns the visible cells of the static row.
+func (p *Page) Static() record.Row { return p.head.StaticAt(p.cfg.Now) }
 
 func (p *Page) mergeAs(sets quorum.Sets) {
 	for !p.done {

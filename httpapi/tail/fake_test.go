@@ -133,7 +133,7 @@ func (s *source) Changes(ctx context.Context, q *coordinator.ChangesRequest) (*c
 		}
 		page.Rows = append(page.Rows, all[0].row)
 		if size += 200; size >= q.MaxBytes && len(all) > 1 {
-			page.Next = &coordinator.Position{Key: []byte(all[0].key)}
+			page.Next = &coordinator.Bookmark{Key: []byte(all[0].key)}
 			break
 		}
 	}

@@ -252,7 +252,7 @@ func (d *reader) page(ctx context.Context, i int, to hlc.Timestamp) error {
 		q.Partition = rows.StreamPartition(d.q.Stream)
 	}
 	if s.Half != nil {
-		q.To, q.From = s.Half.To, &coordinator.Position{Key: s.Half.Key}
+		q.To, q.From = s.Half.To, &coordinator.Bookmark{Key: s.Half.Key}
 	}
 	page, b, err := d.t.read(ctx, &q)
 	if err != nil {
