@@ -85,3 +85,32 @@ func BenchmarkRead(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkSmallTable holds a scan of a table of three partitions against a read of one of them.
+func BenchmarkSmallTable(b *testing.B) {
+	for _, nodes := range []int{3, 5} {
+		r := newReplicas(b, nodes, 3, nil)
+		r.fill(b, 3, 1)
+		c, table := r.nodes[0].coordinator, r.current().Table(kit.Rows.ID)
+		for _, level := range []quorum.Level{quorum.One, quorum.Quorum} {
+			b.Run(fmt.Sprintf("nodes=%d/level=%s/read", nodes, level), func(b *testing.B) {
+				req := &ReadRequest{Table: table, Partition: []byte("p0"), Options: ReadOptions{Level: level}}
+				b.ReportAllocs()
+				for b.Loop() {
+					if result, err := c.Read(b.Context(), req); err != nil || len(result.Rows) != 1 {
+						b.Fatal(err)
+					}
+				}
+			})
+			b.Run(fmt.Sprintf("nodes=%d/level=%s/scan", nodes, level), func(b *testing.B) {
+				req := r.everything(level)
+				b.ReportAllocs()
+				for b.Loop() {
+					if result, err := c.Scan(b.Context(), &req); err != nil || result.Count != 3 {
+						b.Fatal(err)
+					}
+				}
+			})
+		}
+	}
+}

@@ -258,6 +258,10 @@ func (n *started) Read(ctx context.Context, to ring.NodeID, q *wire.ReadRequest)
 }
 
 // List implements Peers.
+func (n *started) Scan(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error) {
+	return wire.ScanAnswer{}, wire.Verdict{Code: wire.Failed, Detail: "not expected"}.Err()
+}
+
 func (n *started) List(context.Context, ring.NodeID, *wire.ListRequest) (wire.ListAnswer, error) {
 	return wire.ListAnswer{}, errors.New("not expected")
 }

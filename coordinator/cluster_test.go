@@ -382,6 +382,11 @@ func (cl *cluster) List(ctx context.Context, to ring.NodeID, q *wire.ListRequest
 	return a, nil
 }
 
+// Scan implements Peers: only real replicas scan.
+func (cl *cluster) Scan(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error) {
+	return wire.ScanAnswer{}, wire.Verdict{Code: wire.Failed, Detail: "not expected"}.Err()
+}
+
 // Changes implements Peers: only real replicas close the past.
 func (cl *cluster) Changes(context.Context, ring.NodeID, *wire.ChangesRequest) (wire.ChangesAnswer, error) {
 	return wire.ChangesAnswer{}, errors.New("not expected")

@@ -26,6 +26,7 @@ type Peers interface {
 	GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32)
 	Read(ctx context.Context, to ring.NodeID, r *wire.ReadRequest) (wire.ReadAnswer, error)
 	List(ctx context.Context, to ring.NodeID, r *wire.ListRequest) (wire.ListAnswer, error)
+	Scan(ctx context.Context, to ring.NodeID, r *wire.ScanRequest) (wire.ScanAnswer, error)
 	Changes(ctx context.Context, to ring.NodeID, r *wire.ChangesRequest) (wire.ChangesAnswer, error)
 }
 
@@ -89,6 +90,7 @@ type Coordinator struct {
 	latencies  *latencies
 	pacer      *pace.Pacer
 	departures departures
+	densities  densities
 	delays     hlc.Longest // of appends, from their stamp to replicas
 	writes     sync.Pool   // of *Write
 	deliveries sync.Pool   // of *delivery

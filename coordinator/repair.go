@@ -40,29 +40,33 @@ func (r *reader) repair(t *schema.TableView) (repaired bool, err error) {
 	if r.sets.Single() || t.ReadRepair == schema.RepairOff {
 		return false, nil
 	}
-	p := r.planRepair(t)
+	return r.planRepair(t).send(r.ctx, t)
+}
+
+// send sends the groups, and waits for them if the table says so.
+func (p *repair) send(ctx context.Context, t *schema.TableView) (repaired bool, err error) {
 	if len(p.groups) == 0 {
 		return false, nil
 	}
 	mode := cmp.Or(t.ReadRepair, schema.RepairBlocking)
-	r.c.metrics.repairs.WithLabelValues(string(mode)).Inc()
-	if mode == schema.RepairAsync && !r.c.admission.MayRepair() {
-		r.c.metrics.repairsShed.Inc()
+	p.c.metrics.repairs.WithLabelValues(string(mode)).Inc()
+	if mode == schema.RepairAsync && !p.c.admission.MayRepair() {
+		p.c.metrics.repairsShed.Inc()
 		return false, nil
 	}
-	deadline, _ := r.ctx.Deadline()
+	deadline, _ := ctx.Deadline()
 	for range p.groups {
-		r.c.admission.BeginTask()
+		p.c.admission.BeginTask()
 	}
 	for i := range p.groups {
 		g := &p.groups[i]
-		r.c.metrics.repairedRows.Add(float64(g.wire.Count))
-		r.c.env.Peers.Apply(g.target, &g.wire, deadline, p, uint32(i))
+		p.c.metrics.repairedRows.Add(float64(g.wire.Count))
+		p.c.env.Peers.Apply(g.target, &g.wire, deadline, p, uint32(i))
 	}
 	if mode == schema.RepairAsync {
 		return false, nil
 	}
-	return true, p.wait(r.ctx)
+	return true, p.wait(ctx)
 }
 
 // planRepair finds out who lacks what, and cuts it into groups.

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -31,17 +30,22 @@ type replicas struct {
 
 func newReplicas(tb testing.TB, nodes, factor int, change func(*replica.Config)) *replicas {
 	tb.Helper()
+	return newReplicasOf(tb, kit.Cluster(tb, kit.Members(nodes), factor, kit.Rows, kit.Days).View(), change)
+}
+
+func newReplicasOf(tb testing.TB, view *schema.View, change func(*replica.Config)) *replicas {
+	tb.Helper()
 	cfg := replica.DefaultConfig()
 	if change != nil {
 		change(&cfg)
 	}
 	r := &replicas{by: map[ring.NodeID]*replica.Replica{}}
-	r.cluster = newCluster(tb, nodes, factor, func(cfg *Config, env *Env) { env.Peers = r })
+	r.cluster = newClusterOf(tb, view, func(cfg *Config, env *Env) { env.Peers = r })
 	for _, n := range r.nodes {
 		var err error
 		clock := hlc.New(time.Now, 0, 5*time.Second)
 		r.by[n.id], err = replica.New(cfg, replica.Env{
-			Engine: kit.Engine(tb), Self: n.id, View: r.current, Clock: clock, Logger: kit.Logger(), Registerer: prometheus.NewRegistry(),
+			Engine: kit.Engine(tb), Self: n.id, View: r.current, Clock: clock, Logger: kit.Logger(), Registerer: n.metrics,
 			CatchUp: func(ctx context.Context, _ ring.NodeID, _ uint64) error { return r.by[n.id].Adopt(ctx, r.current()) },
 		})
 		if err != nil {
@@ -67,6 +71,14 @@ func (r *replicas) Read(ctx context.Context, to ring.NodeID, q *wire.ReadRequest
 func (r *replicas) List(ctx context.Context, to ring.NodeID, q *wire.ListRequest) (wire.ListAnswer, error) {
 	time.Sleep(r.delay)
 	a := r.by[to].List(ctx, r.nodes[0].id, q)
+	return a, a.Verdict.Err()
+}
+
+func (r *replicas) Scan(ctx context.Context, to ring.NodeID, q *wire.ScanRequest) (wire.ScanAnswer, error) {
+	if err := r.node(to).arrive(ctx); err != nil {
+		return wire.ScanAnswer{}, err
+	}
+	a := r.by[to].Scan(ctx, r.nodes[0].id, q)
 	return a, a.Verdict.Err()
 }
 

@@ -46,6 +46,10 @@ func (nullPeers) Read(context.Context, ring.NodeID, *wire.ReadRequest) (wire.Rea
 	return wire.ReadAnswer{}, nil
 }
 
+func (nullPeers) Scan(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error) {
+	return wire.ScanAnswer{}, wire.Verdict{Code: wire.Failed, Detail: "not expected"}.Err()
+}
+
 func (nullPeers) List(context.Context, ring.NodeID, *wire.ListRequest) (wire.ListAnswer, error) {
 	return wire.ListAnswer{}, nil
 }

@@ -38,6 +38,11 @@ func (d *Digester) Reset() {
 		d.sum = sha256.New()
 	}
 	d.sum.Reset()
+	d.forgetHead()
+}
+
+func (d *Digester) forgetHead() {
+	d.hashes = d.hashes[:0]
 	d.head = Head{Ranges: d.head.Ranges[:0], Static: Row{Cells: d.head.Static.Cells[:0]}}
 }
 
@@ -57,6 +62,13 @@ func (d *Digester) AddHead(fragment []byte) error {
 	}
 	d.add(nil, d.scratch)
 	return nil
+}
+
+// AddPartition is AddHead for the digest of several partitions, each with its rows behind it.
+func (d *Digester) AddPartition(key, head []byte) error {
+	d.forgetHead()
+	d.add(key, nil)
+	return d.AddHead(head)
 }
 
 // AddRow adds a row of the partition. The errors are ErrPoison and ErrCorrupt.

@@ -123,6 +123,11 @@ func AppendPartition(dst []byte, t token.Token, partition []byte) []byte {
 	return appendPartition(dst, t, partition)
 }
 
+// SplitPartition is the inverse of AppendPartition.
+func SplitPartition(b []byte) (t token.Token, partition []byte) {
+	return token.FromOrdinal(binary.BigEndian.Uint64(b)), b[tokenSize+pkLenSize:]
+}
+
 func appendPartition(dst []byte, t token.Token, partition []byte) []byte {
 	dst = AppendTokenPrefix(dst, t)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(len(partition)))

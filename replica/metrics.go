@@ -27,6 +27,7 @@ type metrics struct {
 	read          prometheus.Observer
 	digest        prometheus.Observer
 	list          prometheus.Observer
+	scan          prometheus.Observer
 	entries       prometheus.Counter
 	staleEntries  prometheus.Counter
 	changes       prometheus.Observer
@@ -70,7 +71,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_replica_request_duration_seconds",
-		Help:                            "Time that reads, digests, listings and questions for changes took on this replica, waiting for the catalog included.",
+		Help:                            "Time that reads, digests, scans, listings and questions for changes took on this replica, waiting for the catalog included.",
 		Buckets:                         []float64{.00002, .00005, .0001, .0002, .0005, .001, .002, .005, .01, .05, .1, .5, 1, 5},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,
@@ -87,6 +88,6 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		m.refusedGroups[code] = refused.WithLabelValues(wire.Code(code).String())
 	}
 	m.read, m.digest, m.list = duration.WithLabelValues("read"), duration.WithLabelValues("digest"), duration.WithLabelValues("list")
-	m.changes = duration.WithLabelValues("changes")
+	m.changes, m.scan = duration.WithLabelValues("changes"), duration.WithLabelValues("scan")
 	return m, nil
 }

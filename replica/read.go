@@ -10,7 +10,6 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -53,7 +52,7 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	request := storage.SliceRequest{
 		Shape: &t.Shape, Token: tok, Partition: q.Partition, Start: q.Start, End: q.End, Spans: q.Spans, Reverse: q.Reverse,
 		MaxRows: wire.AtMost(q.MaxRows, r.cfg.MaxRows), MaxBytes: wire.AtMost(q.MaxBytes, r.cfg.MaxBytes),
-		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: droppedIn(t),
+		MaxLooked: r.cfg.MaxLooked, Now: q.Now, Floor: t.Floor, Windows: &leaves.windows, Heads: &leaves.heads, Dropped: t.Dropped,
 	}
 	if q.Digest {
 		b.digester.Now, request.Digest = q.Now, &b.digester
@@ -69,14 +68,6 @@ func (r *Replica) read(ctx context.Context, from ring.NodeID, q *wire.ReadReques
 	// the read.
 	_, verdict = tableOf(r.adopted.Load(), t.ID, tok.Range(), q.Version)
 	return verdict
-}
-
-// droppedIn tells which columns a table has had and has no more; nil: there are none.
-func droppedIn(t *schema.TableView) func(column uint16) bool {
-	if len(t.Columns) == int(t.NextColumn)-1 {
-		return nil
-	}
-	return func(column uint16) bool { return t.Column(column) == nil }
 }
 
 // growStack makes room on the stack for a read. Its goroutine is often new, and there is

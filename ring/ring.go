@@ -27,12 +27,13 @@ type Ring struct {
 // same.
 type table struct {
 	name                 string
-	factors, nextFactors Factors    // configured, and after the change on its way
-	current, next        [][]uint16 // replicas per range, in walk order; equal lists share their slice
-	reads, writes        [][]uint16 // who is asked: current or next; and current with those that only next has
-	leaving              [][]uint16 // once flipped: those of current that are not in next and are waited for; else nil
-	setOf                []uint16   // per range: index into sets
-	sets                 [][]uint16 // distinct sets of writes, each sorted
+	factors, nextFactors Factors     // configured, and after the change on its way
+	current, next        [][]uint16  // replicas per range, in walk order; equal lists share their slice
+	reads, writes        [][]uint16  // who is asked: current or next; and current with those that only next has
+	leaving              [][]uint16  // once flipped: those of current that are not in next and are waited for; else nil
+	setOf                []uint16    // per range: index into sets
+	sets                 [][]uint16  // distinct sets of writes, each sorted
+	alike                []token.Set // per set: its ranges
 }
 
 // New derives the table of a layout. replications are those of the keyspaces.
@@ -160,9 +161,10 @@ func (t *table) number() {
 		if !ok {
 			set = uint16(len(t.sets))
 			sets[string(key)] = set
-			t.sets = append(t.sets, slices.Clone(sorted))
+			t.sets, t.alike = append(t.sets, slices.Clone(sorted)), append(t.alike, token.Set{})
 		}
 		t.setOf[rng] = set
+		t.alike[set].Add(token.RangeID(rng))
 	}
 }
 
@@ -261,6 +263,11 @@ func (r *Ring) Changes(placement int, rng token.RangeID) bool {
 // numbers have the same Writers, Now and Target, though perhaps in another order.
 func (r *Ring) SetOf(placement int, rng token.RangeID) uint16 {
 	return r.tables[placement].setOf[rng]
+}
+
+// Alike returns the ranges that have the same SetOf as one.
+func (r *Ring) Alike(placement int, rng token.RangeID) token.Set {
+	return r.tables[placement].alike[r.SetOf(placement, rng)]
 }
 
 // Sets is how many distinct replica sets a placement has.

@@ -34,8 +34,8 @@ type SliceRequest struct {
 	Digest *record.Digester
 	Counts bool // only the numbers of Slice are wanted
 	Gaps   Gaps // ErrGap: the slice would come by one
-	// Dropped tells the columns whose cells are left out; nil: there are none.
-	Dropped func(column uint16) bool
+	// Dropped are the columns whose cells are left out.
+	Dropped record.Columns
 }
 
 // Slice is rows of one partition with their deletions, of one moment.

@@ -16,6 +16,26 @@ func AllRanges() (s Set) {
 	return s
 }
 
+// Between returns the ranges from first to last, both included.
+func Between(first, last RangeID) (s Set) {
+	for i := first / 64; i <= last/64; i++ {
+		s[i] = 1<<64 - 1
+	}
+	s[first/64] &^= 1<<(first%64) - 1
+	s[last/64] &= 2<<(last%64) - 1
+	return s
+}
+
+// From returns the first range of the set that is not before r, which may be Ranges.
+func (s *Set) From(r RangeID) (first RangeID, ok bool) {
+	for ; r < Ranges; r = (r/64 + 1) * 64 {
+		if word := s[r/64] >> (r % 64); word != 0 {
+			return r + RangeID(bits.TrailingZeros64(word)), true
+		}
+	}
+	return 0, false
+}
+
 // Add adds a range.
 func (s *Set) Add(r RangeID) { s[r/64] |= 1 << (r % 64) }
 

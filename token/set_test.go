@@ -42,3 +42,17 @@ func TestSetIsASet(t *testing.T) {
 		same(t, "all", AllRanges(), func(RangeID) bool { return true })
 	})
 }
+
+func TestBetweenAndFrom(t *testing.T) {
+	edges := []RangeID{0, 1, 63, 64, 65, 500, Ranges - 1}
+	for i, first := range edges {
+		for _, last := range edges[i:] {
+			s := Between(first, last)
+			for r := range RangeID(Ranges + 1) {
+				if got, ok := s.From(r); ok != (r <= last) || ok && got != max(r, first) {
+					t.Fatalf("%d to %d, from %d: %d, %v", first, last, r, got, ok)
+				}
+			}
+		}
+	}
+}

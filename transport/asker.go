@@ -68,7 +68,7 @@ func (t *Transport) newAsker(c *conn, from wire.Hello) *asker {
 
 // isQuick and isCall tell what may be asked on the two lines of a peer.
 func isQuick(k wire.Kind) bool {
-	return k == wire.KindApply || k == wire.KindRead || k == wire.KindList
+	return k == wire.KindApply || k == wire.KindRead || k == wire.KindList || k == wire.KindScan
 }
 func isCall(k wire.Kind) bool { return k == wire.KindCall || k == wire.KindGiveUp }
 

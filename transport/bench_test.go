@@ -40,6 +40,10 @@ func (quietHandler) Read(context.Context, ring.NodeID, *wire.ReadRequest) wire.R
 	return wire.ReadAnswer{Rows: make([]byte, 256)}
 }
 
+func (quietHandler) Scan(context.Context, ring.NodeID, *wire.ScanRequest) wire.ScanAnswer {
+	return wire.ScanAnswer{}
+}
+
 func (quietHandler) List(context.Context, ring.NodeID, *wire.ListRequest) wire.ListAnswer {
 	return wire.ListAnswer{}
 }

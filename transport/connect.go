@@ -254,7 +254,7 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 		}
 	case wire.KindEnd:
 		return endedError(it.Payload)
-	case wire.KindReadAnswer, wire.KindListAnswer, wire.KindCallAnswer:
+	case wire.KindReadAnswer, wire.KindListAnswer, wire.KindCallAnswer, wire.KindScanAnswer:
 		want := wire.KindRead + it.Kind - wire.KindReadAnswer
 		// The caller owns its answer, while the frame goes back to the pool.
 		own := append(make([]byte, 0, len(it.Payload)), it.Payload...)

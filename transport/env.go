@@ -26,6 +26,8 @@ type Handler interface {
 	Read(ctx context.Context, from ring.NodeID, r *wire.ReadRequest) wire.ReadAnswer
 	// List answers with names of partitions, under the rules of Read.
 	List(ctx context.Context, from ring.NodeID, r *wire.ListRequest) wire.ListAnswer
+	// Scan answers with rows of many partitions, under the rules of Read.
+	Scan(ctx context.Context, from ring.NodeID, r *wire.ScanRequest) wire.ScanAnswer
 	// Control answers a rare call of a member. It may keep the body.
 	Control(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error)
 	// Stranger answers a rare call of a node that has shown a key which belongs to no member:

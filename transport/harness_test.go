@@ -53,6 +53,14 @@ func (h *handler) Read(ctx context.Context, from ring.NodeID, r *wire.ReadReques
 	return h.read(ctx, from, r)
 }
 
+// Scan answers with where it was asked to begin, and refuses what names no table.
+func (h *handler) Scan(_ context.Context, _ ring.NodeID, r *wire.ScanRequest) wire.ScanAnswer {
+	if r.Table == 0 {
+		return wire.ScanAnswer{Verdict: wire.Verdict{Code: wire.UnknownTable}}
+	}
+	return wire.ScanAnswer{Open: r.Ranges, Parts: []wire.ScanPart{{End: r.After}}}
+}
+
 func (h *handler) List(ctx context.Context, from ring.NodeID, r *wire.ListRequest) wire.ListAnswer {
 	return h.list(ctx, from, r)
 }

@@ -12,8 +12,8 @@ import (
 // from the peers when it is asked for.
 type metrics struct {
 	// Time to the answer, by operation.
-	applySeconds, readSeconds, listSeconds, callSeconds prometheus.Observer
-	requestItems, answerItems                           prometheus.Observer
+	applySeconds, readSeconds, listSeconds, scanSeconds, callSeconds prometheus.Observer
+	requestItems, answerItems                                        prometheus.Observer
 
 	sentBytes, receivedBytes prometheus.Counter
 	timeouts, overloads      prometheus.Counter
@@ -36,6 +36,8 @@ func (m *metrics) answerSeconds(kind wire.Kind) prometheus.Observer {
 		return m.readSeconds
 	case wire.KindList:
 		return m.listSeconds
+	case wire.KindScan:
+		return m.scanSeconds
 	case wire.KindCall:
 		return m.callSeconds
 	}
@@ -70,6 +72,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		applySeconds:       answers.WithLabelValues("apply"),
 		readSeconds:        answers.WithLabelValues("read"),
+		scanSeconds:        answers.WithLabelValues("scan"),
 		listSeconds:        answers.WithLabelValues("list"),
 		callSeconds:        answers.WithLabelValues("control"),
 		requestItems:       items.WithLabelValues("request"),

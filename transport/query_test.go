@@ -64,6 +64,22 @@ func TestReadAndListRoundTrip(t *testing.T) {
 	})
 }
 
+func TestScanRoundTrip(t *testing.T) {
+	cluster(t, func(x *fixture) {
+		a, _ := x.pair()
+		q := wire.ScanRequest{Table: 1, Ranges: token.Set{5}, After: wire.ScanPosition{Partition: []byte("p"), Suffix: []byte{}, Taken: 2}}
+		for _, to := range []byte{1, 2} {
+			got, err := a.Scan(within(x.T, time.Second), id(to), &q)
+			if err != nil || got.Open != q.Ranges || len(got.Parts) != 1 || !reflect.DeepEqual(got.Parts[0].End, q.After) {
+				x.Errorf("scan at %d: %+v, error %v", to, got, err)
+			}
+			if got, err := a.Scan(within(x.T, time.Second), id(to), new(wire.ScanRequest)); err == nil || got.Verdict.Code != wire.UnknownTable {
+				x.Errorf("a refusal at %d: %+v, error %v", to, got, err)
+			}
+		}
+	})
+}
+
 func TestReadVerdictsAreErrors(t *testing.T) {
 	cluster(t, func(x *fixture) {
 		a, b := x.pair()

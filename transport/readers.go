@@ -109,6 +109,9 @@ func (q *query) ask(ctx context.Context) (wire.Kind, wire.Verdict, []byte) {
 		from.Version = q.version
 		body, err := h.Control(ctx, from, r.Call.Kind, bytes.Clone(r.Call.Body)) // which the handler may keep
 		return wire.KindCallAnswer, wire.Verdict{}, q.asker.t.encodeAnswer(body, err)
+	case r.Scan != nil:
+		a := h.Scan(ctx, from.Node, r.Scan)
+		return wire.KindScanAnswer, a.Verdict, wire.AppendScanAnswer(make([]byte, 0, wire.ScanAnswerRoom(&a)), &a)
 	case r.List != nil:
 		a := h.List(ctx, from.Node, r.List)
 		if a.Verdict.Code != wire.OK {

@@ -93,6 +93,32 @@ func (t *Transport) List(ctx context.Context, to ring.NodeID, r *wire.ListReques
 	return a, nil
 }
 
+// Scan asks a node for rows of many partitions, under the rules of Read.
+func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanRequest) (wire.ScanAnswer, error) {
+	p := t.peer(to)
+	if p == nil {
+		v := notPeer(to)
+		return wire.ScanAnswer{Verdict: v}, v.Err()
+	}
+	ctx, cancel := t.withDeadline(ctx)
+	defer cancel()
+	if p.local {
+		a := t.env.Handler.Scan(ctx, t.env.Self, r)
+		return a, a.Verdict.Err()
+	}
+	request := wire.AppendScanRequest(make([]byte, 0, 512), r)
+	verdict, payload, err := p.requests.ask(ctx, wire.KindScan, len(request), func(b []byte) []byte { return append(b, request...) })
+	if err != nil {
+		return wire.ScanAnswer{Verdict: verdict}, err
+	}
+	var a wire.ScanAnswer
+	if err := wire.DecodeScanAnswer(payload, &a); err != nil {
+		v := wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+		return wire.ScanAnswer{Verdict: v}, v.Err()
+	}
+	return a, nil
+}
+
 // ask sends a query and waits for its answer, at most until ctx ends.
 func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {
 	deadline, _ := ctx.Deadline()

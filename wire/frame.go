@@ -13,7 +13,7 @@ import (
 //	item:    kind u8 | id u32 | argument u32 | length u32 | payload
 //
 // The layout is fixed: encoding and decoding an item cost nanoseconds, and
-// nothing is generated. New kinds come with a feature bit in the hello; an
+// nothing is generated. New kinds are sent once all members know them; an
 // unknown kind ends the connection.
 const (
 	// LengthSize is the length of the length with which hellos and frames begin,
@@ -35,6 +35,7 @@ const (
 	KindRead  Kind = 2 // ReadRequest
 	KindList  Kind = 3 // ListRequest
 	KindCall  Kind = 4 // Call
+	KindScan  Kind = 5 // ScanRequest
 
 	KindGiveUp Kind = 15 // nobody waits for the answer to the request of this id any more
 
@@ -43,14 +44,15 @@ const (
 	KindReadAnswer Kind = 18
 	KindListAnswer Kind = 19
 	KindCallAnswer Kind = 20
+	KindScanAnswer Kind = 21
 	KindEnd        Kind = 31 // the answering end closes the connection; payload: why
 )
 
 // IsRequest reports whether a kind travels from the node that asks.
-func (k Kind) IsRequest() bool { return k >= KindApply && k <= KindCall || k == KindGiveUp }
+func (k Kind) IsRequest() bool { return k >= KindApply && k <= KindScan || k == KindGiveUp }
 
 // IsAnswer reports whether a kind travels to the node that asks.
-func (k Kind) IsAnswer() bool { return k >= KindAcks && k <= KindCallAnswer || k == KindEnd }
+func (k Kind) IsAnswer() bool { return k >= KindAcks && k <= KindScanAnswer || k == KindEnd }
 
 // Header is what every frame says of its sender.
 type Header struct {

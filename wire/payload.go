@@ -340,15 +340,19 @@ func (d *Decoder) set() (s token.Set) {
 type Query struct {
 	Read *ReadRequest
 	List *ListRequest
+	Scan *ScanRequest
 	Call *Call
 }
 
-// DecodeQuery decodes the payload of a KindRead, KindList or KindCall item.
+// DecodeQuery decodes the payload of a KindRead, KindList, KindScan or KindCall item.
 func DecodeQuery(kind Kind, payload []byte) (Query, error) {
 	switch kind {
 	case KindList:
 		q := new(ListRequest)
 		return Query{List: q}, DecodeListRequest(payload, q)
+	case KindScan:
+		q := new(ScanRequest)
+		return Query{Scan: q}, DecodeScanRequest(payload, q)
 	case KindCall:
 		q := new(Call)
 		return Query{Call: q}, DecodeCall(payload, q)

@@ -241,6 +241,9 @@ func FuzzPayload(f *testing.F) {
 	f.Add(uint8(KindListAnswer), AppendListAnswer(nil, &ListAnswer{Names: []byte("r"), Missing: token.Set{1}}))
 	f.Add(uint8(KindListAnswer), append([]byte{flagMissing}, make([]byte, 130)...))  // no ranges, said twice
 	f.Add(uint8(KindReadAnswer), append([]byte{flagHasDigest}, make([]byte, 24)...)) // no digest, said twice
+	f.Add(uint8(KindRead), AppendReadRequest(nil, &ReadRequest{Spans: someScan.Spans}))
+	f.Add(uint8(KindScan), AppendScanRequest(nil, &someScan))
+	f.Add(uint8(KindScanAnswer), AppendScanAnswer(nil, &someScanAnswer))
 	f.Add(uint8(KindCall), AppendCall(nil, &Call{Kind: "k", Body: []byte("b")}))
 	f.Add(uint8(KindCallAnswer), AppendCallAnswer(nil, nil, &ControlError{Kind: "k", Text: "t"}))
 	f.Add(uint8(KindVerdict), AppendVerdict(nil, Verdict{Detail: "d"}))
@@ -268,6 +271,14 @@ func FuzzPayload(f *testing.F) {
 			var a ListAnswer
 			err = DecodeListAnswer(b, &a)
 			again = AppendListAnswer(nil, &a)
+		case KindScan:
+			var q ScanRequest
+			err = DecodeScanRequest(b, &q)
+			again = AppendScanRequest(nil, &q)
+		case KindScanAnswer:
+			var a ScanAnswer
+			err = DecodeScanAnswer(b, &a)
+			again = AppendScanAnswer(nil, &a)
 		case KindVerdict:
 			var v Verdict
 			v, err = DecodeVerdict(uint32(Failed), b)

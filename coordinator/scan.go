@@ -1,0 +1,115 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// ScanRequest asks for rows of many partitions, in the order of their tokens.
+type ScanRequest struct {
+	Table       *schema.TableView
+	First, Last token.Token // inclusive
+	After       Position
+	// Spans are the parts of each partition that are wanted, sorted and disjoint; nil: all.
+	Spans []record.Span
+	// Columns are those whose cells are wanted; nil: all. A row comes also if it has none of them.
+	Columns []uint16
+	// Filter is what a row has to meet, all of it.
+	Filter []schema.Condition
+	// PerPartition bounds the rows of each partition in this page; 0: nothing does.
+	PerPartition int
+	// Count asks for the number of rows in their place. Then only time ends a page.
+	Count bool
+	// MaxRows and MaxBytes bound the page; 0 is Config.PageRows and PageBytes, which also are
+	// the most.
+	MaxRows, MaxBytes int
+	Options           ReadOptions // there are no receipts
+}
+
+// Position is where a scan goes on. Any node takes it.
+type Position struct {
+	Partition []byte // nil: at the beginning
+	Suffix    []byte // after this row; nil: after all of the partition
+	// Bare: no row of the partition has come up to Suffix, so its static row may yet come alone.
+	Bare bool
+}
+
+// Partition is what a page has of one partition. Without Rows it stands for one row, of a
+// partition that has only its static row. That comes unless the request has Spans, or a
+// condition on a clustering or regular column.
+type Partition struct {
+	Key    []byte
+	Static record.Row // its visible cells
+	Rows   []Row
+}
+
+// ScanResult is one page of a scan: the visible rows that pass the filter, merged over as many
+// replicas as the level asks for.
+type ScanResult struct {
+	Partitions []Partition
+	Count      int64 // rows
+	// More: the page ended at a limit, or had taken half of its time, and rows may remain after
+	// End. Where much was deleted or filtered it may have no rows.
+	More bool
+	End  Position
+}
+
+// Scan returns a page of a table. Errors: those of Read, and *CursorError.
+func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
+	start := time.Now()
+	result, err := c.scan(ctx, req, start)
+	c.metrics.observe(opScan, req.Options.Level, time.Since(start))
+	if err != nil {
+		return nil, c.metrics.failed(opScan, err)
+	}
+	if !req.Count {
+		c.metrics.rowsRead.Add(float64(result.Count))
+	}
+	return result, nil
+}
+
+func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Time) (*ScanResult, error) {
+	if err := c.env.Clock.CheckClient(req.Options.Session); err != nil {
+		return nil, &SkewedError{Client: true, Field: "session", Err: err}
+	}
+	if record.CheckPartition(req.After.Partition) != nil {
+		return nil, &CursorError{Reason: "its place is in no row of the table"}
+	}
+	view := c.env.View()
+	if view == nil {
+		return nil, ErrNoCatalog
+	}
+	if err := c.admission.BeginRead(); err != nil {
+		return nil, err
+	}
+	defer c.admission.EndRead()
+	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	// A page may take long enough for several steps of a change. Each try has a newer view.
+	for {
+		t := view.Table(req.Table.ID)
+		if t == nil {
+			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
+		}
+		result, err := c.newScanner(view, t, req).run(ctx, halfway(start, deadline))
+		if err == nil {
+			return result, nil
+		}
+		var stale *staleError
+		if !errors.As(err, &stale) {
+			return nil, err
+		}
+		var ok bool
+		if view, ok = c.newer(ctx, view, stale.from, stale.version); !ok {
+			return nil, stale.err
+		}
+		c.metrics.retries.WithLabelValues(opNames[opScan]).Inc()
+	}
+}

@@ -1,0 +1,88 @@
+package schema
+
+import (
+	"slices"
+
+	"github.com/dunlindb/dunlin/types"
+)
+
+// Op is how a Condition compares. The numbers travel between nodes.
+type Op uint8
+
+// The operators.
+const (
+	Equal Op = iota
+	NotEqual
+	Less
+	LessOrEqual
+	Greater
+	GreaterOrEqual
+	In          // equal to one of the values
+	Contains    // an element of a list or set, or a value of a map
+	ContainsKey // a key of a map
+	Entry       // the value that a map has for Key
+)
+
+// Condition is what a filter asks of one column, which may be part of the key.
+type Condition struct {
+	Column uint16
+	Op     Op
+	Key    []byte   // of Entry
+	Values [][]byte // what is compared with: one, or any number for In
+}
+
+// Holds reports whether a value of the column, whose type is t, meets the condition. Null
+// meets none, on either side.
+func (c Condition) Holds(t *types.Type, value []byte) bool {
+	return value != nil && slices.ContainsFunc(c.Values, func(operand []byte) bool {
+		switch {
+		case operand == nil:
+			return false
+		case c.Op >= Contains:
+			return c.finds(t, value, operand)
+		}
+		return c.Op.accepts(t.Compare(value, operand))
+	})
+}
+
+// accepts reports whether the result of a comparison is what the operator asks for.
+func (o Op) accepts(order int) bool {
+	switch o {
+	case NotEqual:
+		return order != 0
+	case Less:
+		return order < 0
+	case LessOrEqual:
+		return order <= 0
+	case Greater:
+		return order > 0
+	case GreaterOrEqual:
+		return order >= 0
+	}
+	return order == 0
+}
+
+// finds looks for the operand in a collection.
+func (c Condition) finds(t *types.Type, collection, operand []byte) bool {
+	if !t.IsCollection() || c.Op != Contains && t.Kind != types.KindMap {
+		return false
+	}
+	parts, err := t.Split(collection)
+	if err != nil {
+		return false
+	}
+	width := len(t.Of) // parts of an element: a map has a key and a value
+	at := width - 1
+	if c.Op == ContainsKey {
+		at = 0
+	}
+	for element := range slices.Chunk(parts, width) {
+		if c.Op == Entry && (c.Key == nil || t.Of[0].Compare(element[0], c.Key) != 0) {
+			continue
+		}
+		if t.Of[at].Compare(element[at], operand) == 0 {
+			return true
+		}
+	}
+	return false
+}
