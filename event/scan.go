@@ -76,6 +76,17 @@ func Scan(text []byte, ev *Event) error {
 	return nil
 }
 
+// CheckData refuses what Scan would not take as an event's data. The error is a *FieldError.
+func CheckData(text []byte) error {
+	s := scanner{text: text}
+	s.space()
+	err := s.value(0)
+	if s.space(); err != nil || s.at < len(text) {
+		return &FieldError{Field: "data", Reason: fmt.Sprintf("must be one JSON value, and is wrong at byte %d", s.at)}
+	}
+	return nil
+}
+
 // scanner walks one JSON text.
 type scanner struct {
 	text []byte

@@ -1,13 +1,17 @@
 package rows
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"time"
 	"unicode/utf8"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -56,11 +60,31 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 	case !ev.HasID:
 		id = ids.Next(now)
 	}
+	return id, l.checkAhead(id, now)
+}
+
+func (l *Limits) checkAhead(id event.ID, now time.Time) error {
 	if ahead := id.Time().Sub(now); ahead > l.MaxFuture {
-		return id, &event.FieldError{Field: "time", Reason: fmt.Sprintf("lies %s ahead: at most %s is accepted",
+		return &event.FieldError{Field: "time", Reason: fmt.Sprintf("lies %s ahead: at most %s is accepted",
 			ahead.Round(time.Millisecond), l.MaxFuture)}
 	}
-	return id, nil
+	return nil
+}
+
+// CheckRow checks an event that comes as a row of its table.
+func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *record.Row, now time.Time) error {
+	id, err := EventID(t, suffix)
+	if err != nil || uuid.UUID(id).Variant() != uuid.RFC4122 {
+		return &event.FieldError{Field: "id", Reason: "is no timeuuid of RFC 4122"}
+	}
+	data := Cell(row, schema.EventsData)
+	if len(data)+len(Cell(row, schema.EventsType)) > l.EventBytes {
+		return &TooLargeError{Field: "event", Limit: l.EventBytes}
+	}
+	if data != nil {
+		err = event.CheckData(data)
+	}
+	return cmp.Or(err, l.CheckName("stream", stream), l.checkAhead(id, now))
 }
 
 // Scan reads the JSON of one event.

@@ -1,0 +1,88 @@
+package exec
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/rows"
+)
+
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
+}
+
+// tell maps every error to what the client is told. Drivers decide by the code, and by the numbers
+// that go with it, whether they try again.
+func (c *call) tell(err error) *wire.Error {
+	if told, ok := errors.AsType[*wire.Error](err); ok {
+		return told
+	}
+	told := &wire.Error{Message: err.Error(), Consistency: c.request.Consistency, WriteType: c.writing}
+	if is[*coordinator.LogError](err) {
+		told.WriteType = wire.WriteBatchLog
+	}
+	switch {
+	case c.tellOfReplicas(told, err):
+	case c.sent: // whatever went wrong: only a timeout says that a write may be stored
+		c.timedOut(told, 1, 0)
+	case is[*quorum.OverloadedError](err), is[*bounds.FullError](err), errors.Is(err, hlc.ErrCeiling):
+		told.Code = wire.CodeOverloaded
+	case is[*coordinator.SkewedError](err), errors.Is(err, coordinator.ErrNoCatalog), errors.Is(err, coordinator.ErrStopping):
+		told.Code = wire.CodeBootstrapping // drivers go to the next node, whatever the statement
+	case is[*document.DatacenterError](err):
+		told.Code = wire.CodeConfig
+	case is[*quorum.LevelError](err), is[*coordinator.TooLargeError](err), is[*coordinator.RetiredError](err),
+		is[*rows.TooLargeError](err), is[*event.FieldError](err),
+		is[*document.InvalidError](err), is[*document.ConflictError](err), errors.Is(err, ring.ErrChanging):
+		told.Code = wire.CodeInvalid
+	case gone(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
+		c.timedOut(told, 1, 0)
+	default:
+		c.env.Logger.Error("a statement has failed", "kind", kindNames[c.kind], "error", err)
+		told.Code = wire.CodeServer
+	}
+	return told
+}
+
+// tellOfReplicas fills in an error if it is that too few nodes have answered.
+func (c *call) tellOfReplicas(told *wire.Error, err error) bool {
+	if e, ok := errors.AsType[*quorum.TimeoutError](err); ok {
+		c.timedOut(told, e.Need, e.Got)
+	} else if e, ok := errors.AsType[*quorum.UnavailableError](err); ok && c.sent {
+		c.timedOut(told, e.Need, 0) // after Unavailable, drivers take it that nothing was written
+	} else if ok {
+		unavailable(told, e.Need, e.Alive)
+	} else if e, ok := errors.AsType[*quorum.LevelError](err); ok && e.Need > 0 {
+		unavailable(told, e.Need, e.Factor)
+	} else if e, ok := errors.AsType[*document.NoMajorityError](err); ok {
+		told.Consistency = wire.Quorum
+		unavailable(told, e.Need, e.Alive)
+	} else {
+		return false
+	}
+	return true
+}
+
+func unavailable(told *wire.Error, need, alive int) {
+	told.Code, told.Required, told.Alive = wire.CodeUnavailable, need, alive
+	told.Message = fmt.Sprintf("Cannot achieve consistency level %s (%s)", told.Consistency, told.Message)
+}
+
+func (c *call) timedOut(told *wire.Error, need, got int) {
+	told.Code, told.Required, told.Received, told.DataPresent = wire.CodeReadTimeout, need, got, got > 0
+	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s)", got, told.Message)
+	if c.writing != "" || c.kind == kindDefinition || c.kind == kindRole {
+		told.Code, told.WriteType = wire.CodeWriteTimeout, cmp.Or(told.WriteType, wire.WriteSimple)
+	}
+}

@@ -1,0 +1,299 @@
+package exec
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"runtime/debug"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/cql/function"
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/roles"
+	"github.com/dunlindb/dunlin/cql/system"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// Coordinator reads and writes rows: *coordinator.Coordinator.
+type Coordinator interface {
+	rows.Coordinator
+	CommitLogged(context.Context, *coordinator.Write) (*coordinator.Result, error)
+	Scan(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error)
+}
+
+// Catalog has the schema: *catalog.Catalog.
+type Catalog interface {
+	View() *schema.View
+	Define(context.Context, schema.Change) (changed bool, err error)
+	Refresh(context.Context)
+}
+
+// Env is what an Executor uses of the node around it. Every field is needed.
+type Env struct {
+	// Timeout is how long replicas are waited for, each time that they are asked.
+	Timeout time.Duration
+	// LongTimeout bounds a definition, and a read that has to ask again and again for one page.
+	LongTimeout time.Duration
+	MaxSkew     time.Duration
+	Limits      rows.Limits // of dunlin.events, as over HTTP
+
+	Self        ring.NodeID
+	Coordinator Coordinator
+	Catalog     Catalog
+	System      *system.Tables
+	Roles       *roles.Roles
+	Clock       *hlc.Clock
+	IDs         *event.IDs
+	Seed        [32]byte // of uuid()
+	Logger      *slog.Logger
+	Registerer  prometheus.Registerer
+}
+
+// Session is what a connection adds to its requests. It belongs to one goroutine.
+type Session struct {
+	Keyspace string
+	Caller   login.Caller
+	Version  int // of the protocol
+}
+
+// Answer is what a client is told: Err, or else Result.
+type Answer struct {
+	Result   wire.Result
+	Err      *wire.Error
+	Warnings []string
+}
+
+// Executor runs statements. It is safe for concurrent use.
+type Executor struct {
+	env       Env
+	functions function.Env
+	prepared  cache
+	large     chan struct{} // places of requests that need much memory
+	writers   sync.Pool     // of *writer
+	metrics   *metrics
+
+	mu     sync.Mutex // guards random
+	random *rand.ChaCha8
+}
+
+// Few requests at once may have long texts, large pages or many mutations.
+const (
+	largePlaces = 8
+	largeText   = 16 << 10
+	largeBytes  = 256 << 10
+)
+
+// New registers metrics.
+func New(env Env) (_ *Executor, err error) {
+	if env.Timeout <= 0 || env.LongTimeout <= 0 {
+		return nil, fmt.Errorf("cql: the timeouts are %s and %s: give more than 0", env.Timeout, env.LongTimeout)
+	}
+	e := &Executor{env: env, large: make(chan struct{}, largePlaces), random: rand.NewChaCha8(env.Seed)}
+	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
+	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
+	return e, err
+}
+
+func (e *Executor) timeUUID() [16]byte { return e.env.IDs.Next(e.env.Clock.Physical()) }
+
+func (e *Executor) uuid() [16]byte {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return uuid.Must(uuid.NewRandomFromReader(e.random))
+}
+
+// call is one request on its way.
+type call struct {
+	*Executor
+	ctx      context.Context
+	session  *Session
+	request  *wire.Request
+	kind     kind
+	writing  wire.WriteType // empty: it has not got that far
+	sent     bool           // some of it may be stored
+	warnings []string
+	grown    bool // it has one of the large places
+}
+
+// Do runs a request. The answer may alias it.
+func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answer) {
+	c, began := call{Executor: e, ctx: ctx, session: s, request: r}, time.Now()
+	defer c.shrink()
+	defer func() { // drivers would take the statement from node to node
+		if bug := recover(); bug != nil {
+			e.env.Logger.Error("a statement has panicked", "panic", bug, "stack", string(debug.Stack()))
+			a = c.answer(nil, wire.Errorf(wire.CodeServer, "An unexpected error was logged by this node"), time.Since(began))
+		}
+	}()
+	result, err := c.do()
+	if gone(err) && c.kind != kindBatch { // truncated or dropped meanwhile, with all that this has written
+		e.env.Catalog.Refresh(ctx)
+		result, err = c.do()
+	}
+	return c.answer(result, err, time.Since(began))
+}
+
+func gone(err error) bool { return is[*quorum.UnknownTableError](err) }
+
+func (c *call) answer(result wire.Result, err error, took time.Duration) Answer {
+	if c.metrics.seconds[c.kind].Observe(took.Seconds()); err == nil {
+		return Answer{Result: result, Warnings: c.warnings}
+	}
+	told := c.tell(err)
+	c.metrics.errors.WithLabelValues(kindNames[c.kind], told.Code.String()).Inc()
+	return Answer{Err: told}
+}
+
+func (c *call) do() (wire.Result, error) {
+	if c.request.HasNow {
+		return nil, wire.Invalidf("now_in_seconds is not supported: no client's clock decides what has expired")
+	}
+	switch c.request.Op {
+	case wire.OpPrepare:
+		return c.prepare()
+	case wire.OpBatch:
+		return nil, c.batch()
+	}
+	b, err := c.bind(&c.request.Statement)
+	switch {
+	case err != nil:
+		return nil, err
+	case b.Select != nil:
+		return c.read(&b)
+	case b.Batch || b.Writes != nil:
+		return nil, c.write([]bound{b}, b.Logged)
+	}
+	return c.other(b.statement)
+}
+
+// other runs a statement that has no plan.
+func (c *call) other(s *statement) (wire.Result, error) {
+	ctx, cancel := context.WithTimeout(c.ctx, c.env.LongTimeout)
+	defer cancel()
+	switch ast := s.ast.(type) {
+	case *parse.Use:
+		return fresh(c, func(v *schema.View) (wire.Result, error) {
+			if v.Keyspace(ast.Keyspace) == nil && !system.IsKeyspace(ast.Keyspace) {
+				return nil, wire.Invalidf("Keyspace '%s' does not exist", ast.Keyspace)
+			}
+			return wire.SetKeyspace(ast.Keyspace), nil
+		})
+	case *parse.Describe:
+		if err := c.grow(); err != nil {
+			return nil, err
+		}
+		return fresh(c, func(v *schema.View) (wire.Result, error) { return c.env.System.Describe(ctx, ast, s.keyspace, v) })
+	}
+	if roles.Handles(s.ast) {
+		return c.env.Roles.Do(ctx, &c.session.Caller, s.keyspace, s.ast)
+	}
+	return c.define(ctx, s)
+}
+
+func (c *call) define(ctx context.Context, s *statement) (wire.Result, error) {
+	d, err := fresh(c, func(v *schema.View) (*define.Definition, error) { return define.Plan(s.ast, s.keyspace, v) })
+	if err != nil {
+		return nil, err
+	}
+	needs := roles.ToDefine(d.Needs)
+	if _, truncates := s.ast.(*parse.Truncate); truncates {
+		needs.Right = access.Write
+	}
+	if err := roles.Check(&c.session.Caller, &needs); err != nil {
+		return nil, err
+	}
+	changed, err := c.env.Catalog.Define(ctx, d.Change)
+	if changed || err != nil {
+		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
+	}
+	if c.warnings = d.Warnings; !changed || err != nil {
+		return nil, err
+	}
+	return d.Result, nil
+}
+
+// fresh works something out by the present catalog. If that fails it tries the newest one that
+// other nodes have: drivers are told that all nodes agree on the schema.
+func fresh[T any](c *call, by func(*schema.View) (T, error)) (result T, err error) {
+	v := c.env.Catalog.View()
+	if v == nil {
+		return result, coordinator.ErrNoCatalog
+	}
+	if result, err = by(v); err != nil {
+		if c.env.Catalog.Refresh(c.ctx); c.env.Catalog.View() != v {
+			return by(c.env.Catalog.View())
+		}
+	}
+	return result, err
+}
+
+// grow takes one of the large places, unless the call has one.
+func (c *call) grow() error {
+	if c.grown {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, c.env.Timeout/2)
+	defer cancel()
+	select {
+	case c.large <- struct{}{}:
+		c.grown = true
+		return nil
+	case <-ctx.Done():
+		return &bounds.FullError{What: "large statements", Size: largePlaces}
+	}
+}
+
+func (c *call) shrink() {
+	if c.grown {
+		<-c.large
+	}
+}
+
+// warn adds a warning, once.
+func (c *call) warn(format string, args ...any) {
+	const most = 8
+	if text := fmt.Sprintf(format, args...); len(c.warnings) < most && !slices.Contains(c.warnings, text) {
+		c.warnings = append(c.warnings, text)
+	}
+}
+
+// may checks a right on a partition, or with nil on all of a table.
+func (c *call) may(right access.Right, t *schema.TableView, partition []byte) error {
+	g := access.Grant{Right: right, On: access.Scope{Keyspace: t.Keyspace, Table: t.Name}}
+	if isEvents(t) {
+		g.On.Stream = string(partition)
+	}
+	return roles.Check(&c.session.Caller, &g)
+}
+
+func isEvents(t *schema.TableView) bool { return t.AppendOnly && t.Identity() == schema.EventsTable }
+
+var levels = map[wire.Consistency]quorum.Level{
+	wire.Any: quorum.Any, wire.One: quorum.One, wire.Two: quorum.Two, wire.Three: quorum.Three, wire.Quorum: quorum.Quorum,
+	wire.All: quorum.All, wire.LocalOne: quorum.LocalOne, wire.LocalQuorum: quorum.LocalQuorum, wire.EachQuorum: quorum.EachQuorum,
+}
+
+func levelOf(c wire.Consistency) (quorum.Level, error) {
+	level, ok := levels[c]
+	if !ok {
+		return 0, wire.Invalidf("Consistency level %s is for conditional writes, which Dunlin does not support yet", c)
+	}
+	return level, nil
+}

@@ -1,0 +1,85 @@
+package exec
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"testing"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/wire"
+)
+
+// FuzzPaging: a state is read only if it is what would have been written, for that very statement.
+func FuzzPaging(f *testing.F) {
+	state := encodePaging(plan.Position{Partition: []byte("p"), Suffix: []byte("s"), Given: 9, Taken: 2}, id{1}, 3)
+	f.Add(state[:len(state)-crc32.Size])
+	f.Fuzz(func(t *testing.T, body []byte) {
+		state := binary.BigEndian.AppendUint32(slices.Clip(body), pagingSum(body, id{1}, 3)) // as a forger would
+		at, err := decodePaging(state, id{1}, 3)
+		if err != nil {
+			return
+		}
+		if !bytes.Equal(encodePaging(at, id{1}, 3), state) || at.Taken < 0 || at.Given < at.Taken {
+			t.Fatalf("%x is read as %+v", state, at)
+		}
+		_, ofStatement := decodePaging(state, id{2}, 3)
+		if _, ofTable := decodePaging(state, id{1}, 4); ofStatement == nil || ofTable == nil {
+			t.Fatalf("another statement: %v, another table: %v", ofStatement, ofTable)
+		}
+	})
+}
+
+func TestStatementsThatAreUsedOutliveAFlood(t *testing.T) {
+	var c cache
+	put := func(n int) []byte {
+		s := &statement{id: id{byte(n), byte(n >> 8)}, textSize: 10_000}
+		s.last.Store(&planned{Plan: new(plan.Plan)})
+		if err := c.put(s); err != nil || c.bytes > cacheBytes {
+			t.Fatal(c.bytes, err)
+		}
+		return s.id[:]
+	}
+	used, idle := put(0), put(1)
+	for n := 2; n < 1000; n++ {
+		if put(n); c.get(used) == nil {
+			t.Fatalf("gone after %d others", n)
+		}
+	}
+	if c.get(idle) != nil {
+		t.Error("the idle one is still there")
+	}
+}
+
+// Drivers send a write again after some codes, whether or not it is idempotent.
+func TestErrorsSayWhetherAWriteMayBeStored(t *testing.T) {
+	few, late := &quorum.UnavailableError{Need: 2, Alive: 1}, &quorum.TimeoutError{Need: 2, Got: 1}
+	for _, test := range []struct {
+		call call
+		err  error
+		want string
+	}{
+		{call{}, late, "read_timeout  2 1"},
+		{call{}, &quorum.LevelError{Need: 3, Factor: 1}, "unavailable  3 1"},
+		{call{writing: wire.WriteSimple}, few, "unavailable SIMPLE 2 1"},
+		{call{writing: wire.WriteSimple, sent: true}, few, "write_timeout SIMPLE 2 0"},
+		{call{writing: wire.WriteSimple}, coordinator.ErrStopping, "bootstrapping SIMPLE 0 0"},
+		{call{writing: wire.WriteSimple, sent: true}, coordinator.ErrStopping, "write_timeout SIMPLE 1 0"},
+		{call{writing: wire.WriteSimple}, &quorum.OverloadedError{Local: true}, "overloaded SIMPLE 0 0"},
+		{call{writing: wire.WriteSimple, sent: true}, &quorum.OverloadedError{}, "write_timeout SIMPLE 1 0"},
+		{call{writing: wire.WriteBatch}, &coordinator.LogError{Err: late}, "write_timeout BATCH_LOG 2 1"},
+		{call{writing: wire.WriteBatch, sent: true}, late, "write_timeout BATCH 2 1"},
+		{call{kind: kindDefinition}, &document.NoMajorityError{Need: 2, Alive: 1}, "unavailable  2 1"},
+	} {
+		test.call.request = &wire.Request{}
+		e := test.call.tell(test.err)
+		if got := fmt.Sprintf("%s %s %d %d", e.Code, e.WriteType, e.Required, e.Alive+e.Received); got != test.want {
+			t.Errorf("%v: %s, want %s", test.err, got, test.want)
+		}
+	}
+}

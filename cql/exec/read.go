@@ -1,0 +1,270 @@
+package exec
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/system"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// From these on a partition is warned of.
+const (
+	manyRows   = 100_000
+	manyRanges = 1000
+)
+
+// readsAtOnce is how many partitions of an IN are read together.
+const readsAtOnce = 8
+
+// reading fills one page.
+type reading struct {
+	*call
+	table   *schema.TableView
+	page    *plan.Page
+	from    plan.Position
+	options coordinator.ReadOptions
+	began   time.Time
+}
+
+func (c *call) read(b *bound) (_ wire.Result, err error) {
+	r := reading{call: c, table: b.Select.Table, began: time.Now()}
+	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b.id, r.table.Identity()); err != nil {
+		return nil, err
+	}
+	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix()}
+	if r.page, err = b.Select.Page(run, max(c.request.PageSize, 0), r.from); err != nil {
+		return nil, err
+	}
+	if err := r.fill(b); err != nil {
+		return nil, err
+	}
+	values, at, more, err := r.page.End()
+	if err != nil {
+		return nil, err
+	}
+	result := &wire.Rows{Columns: b.columns, Values: values}
+	if more {
+		result.PagingState = encodePaging(at, b.id, r.table.Identity())
+	}
+	if r.from.Partition == nil {
+		c.warnings = append(c.warnings, b.Select.Warnings...)
+	}
+	switch {
+	case c.request.Op != wire.OpExecute:
+	case c.session.Version < 5: // it cannot be told that the columns have changed, only shown
+		result.NoMetadata = c.request.SkipMetadata && !b.shifts
+	case bytes.Equal(c.request.MetadataID, b.metadata[:]):
+		result.NoMetadata = c.request.SkipMetadata
+	default:
+		result.NewMetadataID = b.metadata[:]
+	}
+	return result, nil
+}
+
+func (c *call) readOptions() (coordinator.ReadOptions, error) {
+	level, err := levelOf(c.request.Consistency)
+	if level == quorum.Any {
+		err = wire.Invalidf("ANY ConsistencyLevel is only supported for writes")
+	}
+	return coordinator.ReadOptions{Level: level, Timeout: c.env.Timeout}, err
+}
+
+func (r *reading) fill(b *bound) (err error) {
+	if system.IsKeyspace(r.table.Keyspace) {
+		return r.virtual()
+	}
+	if r.options, err = r.readOptions(); err != nil {
+		return err
+	}
+	if b.Select.Scans() {
+		return r.scan()
+	}
+	for _, key := range r.page.Partitions {
+		if err := r.may(access.Read, r.table, key); err != nil {
+			return err
+		}
+		r.routed(b, r.env.Catalog.View(), r.table.ID, token.Of(key))
+	}
+	for keys := range slices.Chunk(r.page.Partitions, readsAtOnce) {
+		if goOn, err := r.goOn(); !goOn {
+			return err
+		}
+		if err := r.partitions(keys); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// goOn is asked before replicas are. A page that has had its share of time or memory ends early if it can.
+func (r *reading) goOn() (bool, error) {
+	took := time.Since(r.began)
+	if took > r.env.Timeout/2 {
+		r.page.Hurry()
+	}
+	if !r.page.Done() && r.page.Bytes() > largeBytes {
+		if err := r.grow(); err != nil {
+			if r.page.Hurry(); !r.page.Done() {
+				return false, err
+			}
+		}
+	}
+	if !r.page.Done() && took > r.env.LongTimeout {
+		return false, fmt.Errorf("no page after %s of reading: narrow the query, for example by token(): %w", r.env.LongTimeout, context.DeadlineExceeded)
+	}
+	return !r.page.Done(), nil
+}
+
+func (r *reading) virtual() error {
+	if !system.Public(r.table) {
+		if err := r.may(access.Read, r.table, nil); err != nil {
+			return err
+		}
+	}
+	var only []byte
+	if len(r.page.Partitions) == 1 {
+		only = r.page.Partitions[0]
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, r.env.Timeout)
+	defer cancel()
+	all, err := r.env.System.Rows(ctx, r.env.Catalog.View(), r.table, only)
+	if err != nil {
+		return err
+	}
+	return r.page.AddAll(all)
+}
+
+func (r *reading) scan() error {
+	if err := r.may(access.Read, r.table, nil); err != nil {
+		return err
+	}
+	after := coordinator.Position{Partition: r.from.Partition, Suffix: r.from.Suffix}
+	for {
+		if goOn, err := r.goOn(); !goOn {
+			return err
+		}
+		request := coordinator.ScanRequest{After: after, MaxBytes: largeBytes, Options: r.options}
+		r.page.Narrow(&request)
+		result, err := r.env.Coordinator.Scan(r.ctx, &request)
+		if err != nil {
+			return err
+		}
+		if request.Count {
+			r.page.Count(result.Count)
+		}
+		for i := range result.Partitions {
+			p := &result.Partitions[i]
+			if err := r.page.Add(p.Key, &p.Static, p.Rows); err != nil {
+				return err
+			}
+		}
+		if after = result.End; !result.More {
+			return nil
+		}
+		if r.page.Sated(after.Partition) {
+			after = coordinator.Position{Partition: after.Partition}
+		}
+	}
+}
+
+// partitions asks for the beginnings of some partitions at once, and then reads each to its end.
+func (r *reading) partitions(keys [][]byte) error {
+	var (
+		first [readsAtOnce]*coordinator.ReadResult
+		errs  [readsAtOnce]error
+		all   sync.WaitGroup
+	)
+	ask := func(i int) { first[i], errs[i] = r.ask(keys[i], r.resumed(keys[i]).Suffix, largeBytes/len(keys)) }
+	for i := 1; i < len(keys); i++ {
+		all.Go(func() { ask(i) })
+	}
+	ask(0)
+	all.Wait()
+	for i := 0; i < len(keys) && !r.page.Done(); i++ {
+		if errs[i] != nil {
+			return errs[i]
+		}
+		if err := r.partition(keys[i], first[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// resumed is where the page before has ended, if that is in this partition.
+func (r *reading) resumed(key []byte) plan.Position {
+	if bytes.Equal(key, r.from.Partition) {
+		return r.from
+	}
+	return plan.Position{}
+}
+
+// ask reads rows of a partition after a suffix; nil is from the beginning.
+func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult, error) {
+	request := &coordinator.ReadRequest{Table: r.table, Partition: key, Reverse: r.page.Reverse, MaxBytes: maxBytes, Options: r.options}
+	if all, each := r.page.Wants(); !r.page.Filters() {
+		request.MaxRows = min(cmp.Or(all, each), cmp.Or(each, all))
+	}
+	var span record.Span
+	if after != nil && r.page.Reverse {
+		span.End = after
+	} else if after != nil {
+		span.Start = rows.Beyond(after)
+	}
+	if n := len(r.page.Spans); n > 0 {
+		if span = span.Both(record.Span{Start: r.page.Spans[0].Start, End: r.page.Spans[n-1].End}); n > 1 {
+			request.Spans = r.page.Spans
+		}
+	}
+	if request.Start, request.End = span.Start, span.End; span.Empty() {
+		return &coordinator.ReadResult{}, nil
+	}
+	return r.env.Coordinator.Read(r.ctx, request)
+}
+
+func (r *reading) partition(key []byte, result *coordinator.ReadResult) (err error) {
+	for seen := r.resumed(key).Taken; ; {
+		r.warnOfPartition(seen, result)
+		if seen += len(result.Rows); len(result.Rows) > 0 || seen == 0 && !result.More {
+			if err := r.page.Add(key, &result.Static, result.Rows); err != nil {
+				return err
+			}
+		}
+		more, after := result.More, slices.Clone(result.End)
+		if !r.page.Keeps() {
+			result.Release()
+		}
+		if !more || len(after) == 0 || r.page.Sated(key) {
+			return nil
+		}
+		if goOn, err := r.goOn(); !goOn {
+			return err
+		}
+		if result, err = r.ask(key, after, largeBytes); err != nil {
+			return err
+		}
+	}
+}
+
+func (r *reading) warnOfPartition(seen int, result *coordinator.ReadResult) {
+	if seen <= manyRows && seen+len(result.Rows) > manyRows {
+		r.warn("A partition of %s has more than %d rows, all on the same nodes: add a bucket, such as the day, to its key", r.table.FullName(), manyRows)
+	}
+	if seen == 0 && len(result.Deleted) >= manyRanges {
+		r.warn("A partition of %s has %d range deletions, which each read of it carries: delete fewer and wider ranges", r.table.FullName(), len(result.Deleted))
+	}
+}

@@ -1,0 +1,117 @@
+package exec
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// Blind reports whether a request only writes, and can do so without waiting for anything but replicas.
+func (e *Executor) Blind(r *wire.Request) bool {
+	_, ok := e.blind(r, e.env.Catalog.View())
+	return ok
+}
+
+func (e *Executor) blind(r *wire.Request, v *schema.View) (b bound, ok bool) {
+	if r.Op != wire.OpExecute || len(r.Names) > 0 || r.HasNow {
+		return b, false
+	}
+	if b.statement = e.prepared.get(r.ID); b.statement == nil {
+		return b, false
+	}
+	b.planned, b.values = b.last.Load(), r.Values
+	return b, b.version == v.Version && !b.Batch && len(b.Writes) == 1 && !b.Writes[0].Reads && len(b.values) == b.markers
+}
+
+// errAlone says that a request needs a write of its own.
+var errAlone = errors.New("cql: the request does not fit into a shared write")
+
+// share is a request's part in a shared write.
+type share struct {
+	call
+	answer   *Answer
+	from, to int // its rows
+	err      error
+}
+
+// DoAll runs blind requests. Those of one level are one write of the coordinator, as far as they
+// fit, which costs little more than one of them. Each succeeds or fails by itself.
+func (e *Executor) DoAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
+	shares := make([]share, len(requests))
+	for i, r := range requests {
+		shares[i] = share{call: call{Executor: e, ctx: ctx, session: s, request: r, writing: wire.WriteSimple}, answer: &answers[i]}
+	}
+	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(a.request.Consistency, b.request.Consistency) })
+	began := time.Now()
+	e.writeShares(ctx, shares)
+	took := time.Since(began)
+	var alone errgroup.Group
+	alone.SetLimit(readsAtOnce)
+	for i := range shares {
+		if sh := &shares[i]; errors.Is(sh.err, errAlone) || gone(sh.err) {
+			own := *s
+			alone.Go(func() error { *sh.answer = e.Do(ctx, &own, sh.request); return nil })
+		} else {
+			*sh.answer = sh.call.answer(nil, sh.err, took)
+		}
+	}
+	_ = alone.Wait() // errors are in the answers
+}
+
+func (e *Executor) writeShares(ctx context.Context, shares []share) {
+	var others errgroup.Group
+	others.SetLimit(readsAtOnce)
+	defer others.Wait()
+	for len(shares) > 0 {
+		w, err := e.newWriter(ctx, shares[0].request.Consistency)
+		if err != nil {
+			shares[0].err, shares = err, shares[1:]
+			continue
+		}
+		taken := w.take(shares)
+		if shares = shares[len(taken):]; len(shares) == 0 {
+			w.commitShares(ctx, taken)
+		} else {
+			others.Go(func() error { w.commitShares(ctx, taken); return nil })
+		}
+	}
+}
+
+// take adds the first of some shares, and returns those.
+func (w *writer) take(shares []share) []share {
+	w.shared = true
+	for i := range shares {
+		s := &shares[i]
+		if s.request.Consistency != shares[0].request.Consistency || w.bytes > largeBytes/2 {
+			return shares[:i]
+		}
+		s.from, s.err = w.write.Rows(), errAlone
+		if b, ok := w.blind(s.request, w.write.View()); ok {
+			s.kind, s.err = b.kind, w.add(&s.call, []bound{b})
+		}
+		if s.err != nil {
+			w.write.Truncate(s.from)
+		}
+		s.to = w.write.Rows()
+	}
+	return shares
+}
+
+func (w *writer) commitShares(ctx context.Context, shares []share) {
+	defer w.release()
+	result, err := w.commit(ctx)
+	for i := range shares {
+		if s := &shares[i]; s.err == nil {
+			if s.err = err; err == nil {
+				s.err = s.outcome(result, s.from, s.to)
+			}
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package exec
+
+import (
+	"math"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/record"
+)
+
+// stamps is what the statements of one request share.
+type stamps struct {
+	ours   int64 // 0: none was needed yet
+	warned bool
+}
+
+// stamp decides on the timestamp of a statement: its own, or the driver's, or ours.
+func (w *writer) stamp(write *plan.Write, s *stamps) (int64, error) {
+	timestamp, given, err := write.Timestamp(&w.run)
+	now, skew, r := int64(w.write.Timestamp()), w.env.MaxSkew.Microseconds(), w.call.request
+	switch {
+	case err != nil:
+		return 0, err
+	case given && timestamp > now+skew:
+		return 0, wire.Invalidf("The timestamp %d is more than %s ahead of now, %d, and would hide all later writes: the unit is microseconds since 1970", timestamp, w.env.MaxSkew, now)
+	case given:
+		return inBounds(timestamp)
+	case write.Table.AppendOnly:
+		return now, nil // which is its place
+	case write.StampedHere || !r.HasTimestamp:
+	case r.Timestamp > now+skew:
+		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write has the node's timestamp")
+	case r.Timestamp < now-skew:
+		w.skewed(s, w.metrics.behind, "behind the cluster's: the write may lose against earlier ones")
+		fallthrough
+	default:
+		return inBounds(r.Timestamp)
+	}
+	if s.ours == 0 { // not now: requests that share a write must not tie
+		s.ours, err = w.Tick()
+	}
+	return s.ours, err
+}
+
+func inBounds(timestamp int64) (int64, error) {
+	if timestamp == record.NoShadow {
+		return 0, wire.Invalidf("Out of bound timestamp, must be in [%d, %d]", timestamp+1, int64(math.MaxInt64))
+	}
+	return timestamp, nil
+}
+
+func (w *writer) skewed(s *stamps, count prometheus.Counter, how string) {
+	if !s.warned {
+		s.warned = true
+		count.Inc()
+		w.call.warn("The client's clock is more than %s %s", w.env.MaxSkew, how)
+	}
+}

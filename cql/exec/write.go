@@ -1,0 +1,258 @@
+package exec
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/token"
+)
+
+const (
+	requestBytes   = 8 << 20 // of mutations that one request makes
+	manyPartitions = 10      // a batch over more is warned of
+)
+
+func (c *call) batch() error {
+	if c.kind = kindBatch; c.request.BatchKind == wire.BatchCounter {
+		return wire.Invalidf("Counter batches are not supported yet")
+	}
+	all, weight := make([]bound, len(c.request.Batch)), 0
+	for i := range all {
+		var err error
+		if all[i], err = c.bind(&c.request.Batch[i]); err != nil {
+			return err
+		}
+		if all[i].Batch || all[i].Writes == nil {
+			return wire.Invalidf("Invalid statement in batch: only UPDATE, INSERT and DELETE statements are allowed.")
+		}
+		if c.request.Batch[i].ID == nil {
+			weight += weigh(all[i].statement)
+		}
+		if err := c.hold(weight, cacheBytes); err != nil {
+			return err
+		}
+	}
+	return c.write(all, c.request.BatchKind == wire.BatchLogged)
+}
+
+// hold lets a write have so many bytes.
+func (c *call) hold(bytes, most int) error {
+	switch {
+	case bytes > most:
+		return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", most>>20)
+	case bytes > largeBytes:
+		return c.grow()
+	}
+	return nil
+}
+
+// write runs the statements of one request as one write.
+func (c *call) write(all []bound, logged bool) error {
+	w, err := c.newWriter(c.ctx, c.request.Consistency)
+	if err != nil {
+		return err
+	}
+	defer w.release()
+	if err := w.add(c, all); err != nil {
+		return err
+	}
+	c.writing = wire.WriteSimple
+	several := len(w.partitions) > 1
+	if several {
+		c.writing = wire.WriteUnloggedBatch
+	}
+	if len(w.partitions) > manyPartitions && c.kind == kindBatch {
+		c.warn("This batch covers more than %d partitions, which one node has to wait for. Unless all or none must be written, single statements are faster", manyPartitions)
+	}
+	var result *coordinator.Result
+	if logged && several {
+		c.writing = wire.WriteBatch
+		result, err = c.env.Coordinator.CommitLogged(c.ctx, w.write)
+		c.sent = err == nil
+	} else {
+		result, err = w.commit(c.ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return c.outcome(result, 0, result.Rows())
+}
+
+// outcome is the first error of some rows. It notes whether any may be stored.
+func (c *call) outcome(result *coordinator.Result, from, to int) (first error) {
+	for i := from; i < to; i++ {
+		err := result.Row(i).Err
+		few, _ := errors.AsType[*quorum.UnavailableError](err)
+		c.sent, first = c.sent || few != nil && few.Sent || few == nil && !is[*quorum.LevelError](err), cmp.Or(first, err)
+	}
+	return first
+}
+
+// writer adds the mutations of requests to a write of the coordinator. It is plan's Store.
+type writer struct {
+	*Executor
+	write *coordinator.Write
+	run   plan.Run
+	bytes int
+
+	call       *call
+	partitions []partition // of the call: the first few
+	shared     bool        // other calls wait, so this one must not
+
+	key, fragment []byte
+	cells         []record.Cell
+	place         [8]byte
+}
+
+// partition tells one from others, but for a collision of two hashes.
+type partition struct {
+	table, sum uint32
+	token      token.Token
+}
+
+func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency) (*writer, error) {
+	level, err := levelOf(consistency)
+	if err != nil {
+		return nil, err
+	}
+	write, err := e.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: level, Timeout: e.env.Timeout, Whole: true})
+	if err != nil {
+		return nil, err
+	}
+	w, ok := e.writers.Get().(*writer)
+	if !ok {
+		w = &writer{Executor: e, run: plan.Run{Functions: &e.functions}}
+	}
+	w.write, w.run.Now, w.bytes, w.shared = write, write.Born().Seconds(), 0, false
+	return w, nil
+}
+
+func (w *writer) commit(ctx context.Context) (*coordinator.Result, error) {
+	return rows.Commit(ctx, w.env.Coordinator, w.write, w.env.Timeout, func() {})
+}
+
+func (w *writer) release() {
+	w.write.Release()
+	if w.write, w.call, w.run.Values = nil, nil, nil; w.bytes <= largeBytes {
+		w.writers.Put(w)
+	}
+}
+
+// add adds the statements of a call.
+func (w *writer) add(c *call, all []bound) error {
+	w.call, w.partitions = c, w.partitions[:0]
+	var clock stamps
+	for i := range all {
+		w.run.Values = all[i].values
+		for _, write := range all[i].Writes {
+			timestamp, err := w.stamp(write, &clock)
+			if err != nil {
+				return err
+			}
+			if err := write.Mutate(&w.run, timestamp, w); err != nil {
+				return err
+			}
+		}
+	}
+	if len(w.partitions) == 1 {
+		c.routed(&all[0], w.write.View(), w.partitions[0].table, w.partitions[0].token)
+	}
+	return nil
+}
+
+// Put implements plan.Store.
+func (w *writer) Put(of *plan.Write, m *plan.Mutation) (err error) {
+	t, tok := w.write.View().Table(of.Table.ID), token.Of(m.Partition)
+	if t == nil {
+		return &quorum.UnknownTableError{Table: of.Table.ID}
+	}
+	if err := w.admit(of, m); err != nil {
+		return err
+	}
+	if m.Head != nil {
+		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, m.Partition), m.Head.Append(w.fragment[:0])
+	} else if w.key, err = t.Shape.AppendRowKey(w.key[:0], tok, m.Partition, m.Suffix); err != nil {
+		return wire.Invalidf("Invalid clustering key for %s: %v", t.FullName(), err)
+	} else {
+		w.fragment = m.Row.Append(w.fragment[:0])
+	}
+	if w.bytes += len(w.key) + len(w.fragment); !w.shared {
+		err = w.call.hold(w.bytes, requestBytes)
+	} else if w.bytes > largeBytes {
+		err = errAlone
+	}
+	if err != nil {
+		return err
+	}
+	if p := (partition{t.ID, crc32.ChecksumIEEE(m.Partition), tok}); len(w.partitions) <= manyPartitions && !slices.Contains(w.partitions, p) {
+		w.partitions = append(w.partitions, p)
+	}
+	_, err = w.write.Add(t, tok, w.key, w.fragment)
+	return err
+}
+
+// admit checks the caller's right. It makes of an event what HTTP would have.
+func (w *writer) admit(of *plan.Write, m *plan.Mutation) error {
+	row, right := &m.Row, access.Write
+	if isEvents(of.Table) && of.Verb == plan.Insert && row.Liveness.TTL == 0 {
+		right = access.Append
+	}
+	if err := w.call.may(right, of.Table, m.Partition); err != nil || !isEvents(of.Table) {
+		return err
+	}
+	if i := slices.IndexFunc(row.Cells, func(c record.Cell) bool { return !c.Tombstone }); i >= 0 {
+		row.Liveness = record.Live(row.Cells[i].Timestamp, row.Cells[i].TTL, row.Cells[i].Expiry) // an UPDATE appends too
+	}
+	if row.Liveness.IsZero() {
+		return nil
+	}
+	w.cells = append(append(w.cells[:0], record.PlaceCell(w.place[:], int64(w.write.Place()), row.Liveness)), row.Cells...)
+	row.Cells = w.cells
+	return w.env.Limits.CheckRow(of.Table, m.Partition, m.Suffix, row, w.write.Born().Time())
+}
+
+// Get implements plan.Store.
+func (w *writer) Get(of *plan.Write, partition, suffix []byte, static bool) (*record.Row, error) {
+	options, err := w.call.readOptions()
+	if err := cmp.Or(w.call.may(access.Write, of.Table, partition), err); err != nil {
+		return nil, err
+	}
+	if options.Timeout -= w.env.Clock.Physical().Sub(w.write.Born().Time()); options.Timeout <= 0 {
+		return nil, fmt.Errorf("the lists that the statement changes were not all read in time: %w", context.DeadlineExceeded)
+	}
+	request := &coordinator.ReadRequest{Table: of.Table, Partition: slices.Clone(partition), MaxRows: 1, Options: options}
+	if len(suffix) > 0 {
+		request.Start, request.End = slices.Clone(suffix), rows.Beyond(suffix)
+	}
+	switch result, err := w.env.Coordinator.Read(w.call.ctx, request); {
+	case err != nil:
+		return nil, err
+	case static:
+		return &result.Static, nil
+	case len(result.Rows) > 0:
+		return &result.Rows[0].Row, nil
+	}
+	return &record.Row{}, nil
+}
+
+// Tick implements plan.Store.
+func (w *writer) Tick() (int64, error) {
+	now, err := w.env.Clock.Now()
+	if err != nil {
+		ctx, cancel := context.WithTimeout(w.call.ctx, w.env.Timeout)
+		defer cancel()
+		now, err = w.env.Clock.Stamp(ctx)
+	}
+	return int64(now), err
+}

@@ -1,0 +1,70 @@
+package plan
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// asJSON is the one column of SELECT JSON.
+func asJSON(columns []wire.Column, outputs []term) term {
+	keys := make([][]byte, len(columns))
+	for i, c := range columns {
+		keys[i] = append(types.Text.AppendJSON(nil, []byte(types.JSONName(c.Name))), ": "...)
+	}
+	return term{typ: types.Text, eval: func(r *Run) []byte {
+		text := []byte{'{'}
+		for i, value := range evalAll(r, outputs) {
+			if i > 0 {
+				text = append(text, ", "...)
+			}
+			if text = outputs[i].typ.AppendJSON(append(text, keys[i]...), value); len(text) > types.TextMax {
+				refuse("%v", types.ErrTextMax)
+			}
+		}
+		return append(text, '}')
+	}}
+}
+
+// fieldsOfJSON reads the text of INSERT JSON: what it has for which column.
+func fieldsOfJSON(text []byte, t *schema.TableView) map[string]json.RawMessage {
+	var written map[string]json.RawMessage
+	if err := json.Unmarshal(text, &written); text != nil && err != nil {
+		refuse("Could not decode JSON string as a map: %v. (String was: %.200s)", err, text)
+	}
+	if written == nil {
+		refuse("Got null for INSERT JSON values")
+	}
+	fields := make(map[string]json.RawMessage, len(written))
+	for _, key := range slices.Sorted(maps.Keys(written)) {
+		name := types.FromJSONName(key)
+		switch {
+		case t.ColumnNamed(name) == nil:
+			refuse("JSON values map contains unrecognized column: %s", name)
+		case fields[name] != nil:
+			refuse("JSON values map contains column %s twice", name)
+		}
+		fields[name] = written[key]
+	}
+	return fields
+}
+
+// fromJSON is a column's value in INSERT JSON.
+func fromJSON(c *schema.Column, defaultUnset bool) term {
+	unset := func(r *Run) bool { return defaultUnset && r.fields[c.Name] == nil }
+	return term{typ: c.Type, unset: unset, eval: func(r *Run) []byte {
+		if r.fields[c.Name] == nil {
+			return nil
+		}
+		value, err := c.Type.ParseJSON(r.fields[c.Name])
+		if err != nil {
+			refuse("Error decoding JSON value for %s: %v", c.Name, err)
+		}
+		r.spend(len(value))
+		return into(c).take(value)
+	}}
+}

@@ -1,0 +1,227 @@
+package plan
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// operation is what a statement does to one column.
+type operation func(*edit)
+
+// with is an operation on a value, which does nothing if that is unset.
+func with(value term, do func(e *edit, value []byte)) operation {
+	return func(e *edit) {
+		if !value.absent(e.Run) {
+			do(e, value.eval(e.Run))
+		}
+	}
+}
+
+func (a *analysis) assignments(w *Write, all []parse.Assignment) {
+	replaced := map[*schema.Column]bool{}
+	for _, s := range all {
+		c := a.base(s.Target)
+		if isKey(c) {
+			refuse("PRIMARY KEY part %s found in SET part", c.Name)
+		}
+		op, whole := a.assignment(w, c, s)
+		if before, twice := replaced[c]; twice && (before || whole) {
+			check(wire.Syntaxf("Multiple incompatible setting of column %s", c.Name))
+		}
+		replaced[c] = whole
+		w.add(c, op)
+	}
+}
+
+// assignment also reports whether the column is replaced whole.
+func (a *analysis) assignment(w *Write, c *schema.Column, s parse.Assignment) (_ operation, whole bool) {
+	what := fmt.Sprintf("operation (%s)", s)
+	if !isColumn(s.Target) {
+		if _, element := s.Target.(*parse.Element); element && c.Type.Kind == types.KindSet && c.Type.MultiCell() {
+			refuse("Invalid %s for set column %s", what, c.Name)
+		}
+		path, to := a.path(w, c, s.Target, what)
+		return with(a.term(s.Value, to), func(e *edit, value []byte) { e.put(c, path(e), value) }), false
+	}
+	b, _ := s.Value.(*parse.Binary)
+	switch {
+	case b == nil || !isColumn(b.Left) && !isColumn(b.Right):
+		return set(c, a.term(s.Value, into(c))), true
+	case isColumn(b.Right) && c.Type.Kind != types.KindList:
+		refuse("Invalid %s for non list column %s", what, c.Name)
+	case !c.Type.IsCollection():
+		refuse("Invalid %s for non counter column %s", what, c.Name)
+	case !c.Type.MultiCell():
+		refuse("Invalid %s for frozen collection column %s", what, c.Name)
+	case isColumn(b.Right):
+		return with(a.term(b.Left, into(c)), func(e *edit, value []byte) { e.putParts(c, value, prepended) }), false
+	case b.Op == '+':
+		return with(a.term(b.Right, into(c)), func(e *edit, value []byte) { e.putParts(c, value, appended) }), false
+	}
+	return a.subtraction(w, c, b.Right), false
+}
+
+func isColumn(e parse.Expr) bool {
+	_, ok := e.(*parse.Column)
+	return ok
+}
+
+// set replaces a column. What a collection had is deleted a microsecond before.
+func set(c *schema.Column, value term) operation {
+	if !c.Type.MultiCell() {
+		return with(value, func(e *edit, value []byte) { e.put(c, nil, value) })
+	}
+	return with(value, func(e *edit, value []byte) {
+		e.put(c, nil, nil)
+		e.cells[len(e.cells)-1].Timestamp--
+		e.putParts(c, value, assigned)
+	})
+}
+
+// section is where in a list new elements go.
+type section byte
+
+const (
+	prepended section = iota + 1
+	assigned
+	appended
+)
+
+// putParts adds a cell for each element or field of a value.
+func (e *edit) putParts(c *schema.Column, value []byte, where section) {
+	switch parts := split(c.Type, value); c.Type.Kind {
+	case types.KindList:
+		prefix := slices.Clip(e.listPath(value, where))
+		for i, element := range parts {
+			e.put(c, binary.BigEndian.AppendUint32(prefix, uint32(i)), element)
+		}
+	case types.KindSet:
+		for _, element := range parts {
+			e.put(c, record.AppendPath(nil, c.Type.Of[0], element), []byte{})
+		}
+	case types.KindMap:
+		for entry := range slices.Chunk(parts, 2) {
+			e.put(c, record.AppendPath(nil, c.Type.Of[0], entry[0]), entry[1])
+		}
+	default:
+		for i, field := range parts {
+			if field != nil {
+				e.put(c, record.AppendFieldPath(nil, i), field)
+			}
+		}
+	}
+}
+
+// listPath is what the paths of a list's new elements begin with: their section, a time, and what
+// tells two writes of that time apart. Those of an assignment follow from the request alone,
+// so a driver that sends it again doubles nothing.
+func (e *edit) listPath(value []byte, where section) []byte {
+	at, unique := e.timestamp, crc32.ChecksumIEEE(value)
+	if where != assigned {
+		random := e.Functions.UUID()
+		at, unique = must(e.store.Tick()), binary.BigEndian.Uint32(random[:])
+	}
+	if where == prepended {
+		at = ^at
+	}
+	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{byte(where)}, uint64(at)), unique)
+}
+
+func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) operation {
+	t := c.Type.Of[0]
+	if c.Type.Kind != types.KindList {
+		keys := a.term(what, receiver{c.Name, types.SetOf(t)})
+		return with(keys, func(e *edit, value []byte) {
+			for _, key := range split(keys.typ, value) {
+				e.put(c, record.AppendPath(nil, t, key), nil)
+			}
+		})
+	}
+	w.Reads = true
+	return with(a.term(what, into(c)), func(e *edit, value []byte) {
+		gone := split(c.Type, value)
+		slices.SortFunc(gone, t.Compare)
+		for _, cell := range e.elements(c) {
+			e.spend(1)
+			if _, found := slices.BinarySearchFunc(gone, cell.Value, t.Compare); found {
+				e.put(c, cell.Path, nil)
+			}
+		}
+	})
+}
+
+// removal is a column, element or field after DELETE.
+func (a *analysis) removal(w *Write, target parse.Expr) {
+	c := a.base(target)
+	if isKey(c) {
+		refuse("Invalid identifier %s for deletion (should not be a PRIMARY KEY part)", c.Name)
+	}
+	path := func(*edit) []byte { return nil }
+	if a.step(); !isColumn(target) {
+		path, _ = a.path(w, c, target, "deletion operation")
+	}
+	w.add(c, func(e *edit) { e.put(c, path(e), nil) })
+}
+
+// path finds the cell of an element or field, and the receiver of its value.
+func (a *analysis) path(w *Write, c *schema.Column, target parse.Expr, what string) (func(*edit) []byte, receiver) {
+	element, ok := target.(*parse.Element)
+	switch {
+	case !ok:
+		return fieldPath(c, target.(*parse.Field).Name, what)
+	case !c.Type.IsCollection():
+		refuse("Invalid %s for non collection column %s", what, c.Name)
+	case !c.Type.MultiCell():
+		refuse("Invalid %s for frozen collection column %s", what, c.Name)
+	case c.Type.Kind == types.KindList:
+		w.Reads = true
+		index := a.term(element.Key, receiver{"idx(" + c.Name + ")", types.Int})
+		return func(e *edit) []byte { return e.pathAt(c, index.eval(e.Run)) }, into(c).part(1)
+	}
+	key := a.term(element.Key, into(c).part(0))
+	return func(e *edit) []byte {
+		value := key.eval(e.Run)
+		if value == nil {
+			refuse("Invalid null %s key", c.Type.Kind)
+		}
+		return record.AppendPath(nil, key.typ, value)
+	}, into(c).part(1)
+}
+
+func fieldPath(c *schema.Column, name, what string) (func(*edit) []byte, receiver) {
+	at := slices.Index(c.Type.Fields, name)
+	switch {
+	case c.Type.Kind != types.KindUDT:
+		refuse("Invalid %s for non-UDT column %s", what, c.Name)
+	case !c.Type.MultiCell():
+		refuse("Invalid %s for frozen UDT column %s", what, c.Name)
+	case at < 0:
+		refuse("UDT column %s does not have a field named %s", c.Name, name)
+	}
+	path := record.AppendFieldPath(nil, at)
+	return func(*edit) []byte { return path }, into(c).part(at)
+}
+
+func (e *edit) pathAt(c *schema.Column, index []byte) []byte {
+	if len(index) == 0 {
+		refuse("Invalid null value for list index")
+	}
+	i, list := int(types.Int64(index)), e.elements(c)
+	switch {
+	case len(list) == 0 && e.write.Verb == Delete:
+		refuse("Attempted to delete an element from a list which is null")
+	case len(list) == 0:
+		refuse("Attempted to set an element on a list which is null")
+	case i < 0 || i >= len(list):
+		refuse("List index %d out of bound, list has size %d", i, len(list))
+	}
+	return list[i].Path
+}

@@ -1,0 +1,161 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/system"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// Plan is a statement that fits a schema: a Select, or else Writes.
+type Plan struct {
+	Markers      []wire.Column
+	PartitionKey []uint16 // the marker of each of its columns, if all have one
+
+	Select *Select
+	Writes []*Write
+	Batch  bool
+	Logged bool
+
+	Terms int // how large the plan is
+}
+
+// Handles reports whether a statement is one that reads or writes rows.
+func Handles(s parse.Statement) bool {
+	switch s.(type) {
+	case *parse.Select, *parse.Insert, *parse.Update, *parse.Delete, *parse.Batch:
+		return true
+	}
+	return false
+}
+
+// New analyses a statement with so many markers. keyspace is for tables that are named without one.
+func New(s parse.Statement, markers int, keyspace string, v *schema.View) (_ *Plan, err error) {
+	defer catch(&err)
+	a := &analysis{view: v, keyspace: keyspace, plan: &Plan{Markers: make([]wire.Column, markers)}}
+	switch s := s.(type) {
+	case *parse.Select:
+		a.plan.Select = a.query(s)
+	case *parse.Batch:
+		a.batch(s)
+	default:
+		a.plan.Writes = []*Write{a.write(s)}
+	}
+	return a.plan, nil
+}
+
+// analysis is one statement on its way to a plan.
+type analysis struct {
+	view     *schema.View
+	keyspace string
+	plan     *Plan
+
+	table                 *schema.TableView
+	partition, clustering []*schema.Column
+
+	used       []*schema.Column // by selectors
+	aggregates []aggregate
+	selecting  bool // aggregates may stand here
+}
+
+// termsMax bounds a plan, which may be far larger than its text: INSERT JSON names all columns.
+const termsMax = 50_000
+
+func (a *analysis) step() {
+	if a.plan.Terms++; a.plan.Terms > termsMax {
+		refuse("The statement has more than %d terms: split it, or bind collections as values", termsMax)
+	}
+}
+
+// open finds the statement's table.
+func (a *analysis) open(name parse.Name) {
+	keyspace := cmp.Or(name.Keyspace, a.keyspace)
+	switch {
+	case keyspace == "":
+		refuse("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
+	case system.IsKeyspace(keyspace):
+		a.table = system.Table(keyspace, name.Name)
+	case a.view.Keyspace(keyspace) == nil:
+		refuse("keyspace %s does not exist", keyspace)
+	default:
+		a.table = a.view.TableNamed(keyspace, name.Name)
+	}
+	if a.table == nil {
+		refuse("unconfigured table %[1]s: table %[1]s does not exist", name.Name) // applications look for either
+	}
+	a.partition, a.clustering = columnsOf(a.table, schema.Partition), columnsOf(a.table, schema.Clustering)
+}
+
+// columnsOf returns the columns of a role as SELECT * has them: keys by position, others by name.
+func columnsOf(t *schema.TableView, role schema.Role) (columns []*schema.Column) {
+	for i := range t.Columns {
+		if t.Columns[i].Role == role {
+			columns = append(columns, &t.Columns[i])
+		}
+	}
+	slices.SortFunc(columns, func(a, b *schema.Column) int {
+		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Name, b.Name))
+	})
+	return columns
+}
+
+func (a *analysis) column(name string) *schema.Column {
+	c := a.table.ColumnNamed(name)
+	if c == nil {
+		refuse("Undefined column name %s in table %s", types.Quote(name), a.table.FullName())
+	}
+	return c
+}
+
+func (a *analysis) describe(name string, t *types.Type) wire.Column {
+	return wire.Column{Keyspace: a.table.Keyspace, Table: a.table.Name, Name: name, Type: t}
+}
+
+func isKey(c *schema.Column) bool { return c.Role == schema.Partition || c.Role == schema.Clustering }
+
+func names(columns []*schema.Column, between string) string {
+	all := make([]string, len(columns))
+	for i, c := range columns {
+		all[i] = c.Name
+	}
+	return strings.Join(all, between)
+}
+
+// refusal is what the package panics with.
+type refusal struct{ err error }
+
+func refuse(format string, args ...any) { check(wire.Invalidf(format, args...)) }
+
+func check(err error) {
+	if err != nil {
+		panic(refusal{err})
+	}
+}
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
+
+// valid is must for what a client's value may make fail.
+func valid[T any](v T, err error) T {
+	if err != nil {
+		refuse("%v", err)
+	}
+	return v
+}
+
+func catch(err *error) {
+	switch r := recover().(type) {
+	case nil:
+	case refusal:
+		*err = r.err
+	default:
+		panic(r)
+	}
+}

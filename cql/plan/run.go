@@ -1,0 +1,87 @@
+package plan
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/function"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// Run is what a request brings to a plan. It belongs to one goroutine, and may serve one
+// statement after another: then it allocates next to nothing.
+type Run struct {
+	Values    []wire.Value // one for each marker
+	Functions *function.Env
+	Now       int64 // Unix seconds, for what expires
+
+	row        *source               // that selectors look at
+	aggregates []function.Aggregator // of the group at hand
+	fields     map[string]json.RawMessage
+	made       int // bytes that were computed for the row at hand
+
+	edit              edit
+	mutation          Mutation
+	parts             [][]byte
+	partition, suffix []byte
+}
+
+// madeMax bounds what is computed for a row: a short expression can double a value many times.
+const madeMax = 16 << 20
+
+func (r *Run) spend(bytes int) {
+	if r.made += bytes; r.made > madeMax {
+		refuse("The statement makes more than %d MiB of values for one row", madeMax>>20)
+	}
+}
+
+// source is a row that was read.
+type source struct {
+	table         *schema.TableView
+	composite     bool
+	key, suffix   []byte
+	static, cells *record.Row
+	virtual       [][]byte // of a system table: its values in the order of the columns
+
+	partition, clustering [][]byte // decoded when first asked for
+}
+
+func (s *source) value(c *schema.Column) []byte {
+	switch {
+	case s.virtual != nil:
+		return s.virtual[slices.IndexFunc(s.table.Columns, func(o schema.Column) bool { return o.ID == c.ID })]
+	case c.Role == schema.Partition && !s.composite:
+		return s.key
+	case c.Role == schema.Partition:
+		if s.partition == nil {
+			s.partition = must(record.DecodeCompositeKey(s.key))
+		}
+		return s.partition[c.Position]
+	case c.Role == schema.Clustering && len(s.suffix) == 0:
+		return nil // it has only static columns
+	case c.Role == schema.Clustering:
+		if s.clustering == nil {
+			s.clustering = must(s.table.Shape.DecodeSuffix(s.suffix))
+		}
+		return s.clustering[c.Position]
+	case hasMedia(s.table, c.ID) && s.cells.Cell(c.ID) != nil:
+		_, data, err := rows.Value(s.cells)
+		return must(data, err)
+	}
+	return s.rowOf(c).Value(c.ID, c.Type)
+}
+
+// hasMedia reports the one column whose cells have more than its value: HTTP's Content-Type.
+func hasMedia(t *schema.TableView, column uint16) bool {
+	return column == schema.KVValue && t.Keyspace == schema.BuiltinKeyspace && t.Identity() == schema.KVTable
+}
+
+func (s *source) rowOf(c *schema.Column) *record.Row {
+	if c.Role == schema.Static {
+		return s.static
+	}
+	return s.cells
+}

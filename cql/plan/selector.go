@@ -1,0 +1,178 @@
+package plan
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// selected is the value of a column in the row at hand.
+func (a *analysis) selected(c *schema.Column) term {
+	a.used = append(a.used, c)
+	return term{typ: c.Type, eval: func(r *Run) []byte { return r.row.value(c) }}
+}
+
+func (a *analysis) field(e *parse.Field) term {
+	of := a.term(e.Of, receiver{})
+	at := fieldOf(e, of.typ)
+	return term{typ: of.typ.Of[at], eval: func(r *Run) []byte {
+		if fields := r.split(of); at < len(fields) {
+			return fields[at]
+		}
+		return nil
+	}}
+}
+
+func (r *Run) split(t term) [][]byte {
+	value := t.eval(r)
+	r.spend(len(value))
+	return split(t.typ, value)
+}
+
+func fieldOf(e *parse.Field, t *types.Type) int {
+	at := slices.Index(t.Fields, e.Name)
+	switch {
+	case t.Kind != types.KindUDT:
+		refuse("Invalid field selection: %s of type %s is not a user type", e.Of, t)
+	case at < 0:
+		refuse("%s of type %s has no field %s", e.Of, t, e.Name)
+	}
+	return at
+}
+
+// keyed analyses a set or map of which a part is selected, and returns the receiver of its keys.
+func (a *analysis) keyed(e parse.Expr, what string) (term, receiver) {
+	of := a.term(e, receiver{})
+	switch {
+	case !of.typ.IsCollection():
+		refuse("Invalid %s selection: %s is of type %s is not a collection", strings.ToLower(what), e, of.typ)
+	case of.typ.Kind == types.KindList:
+		refuse("%s selection is only allowed on sets and maps, but %s is a list", what, e)
+	}
+	return of, receiver{e.String(), of.typ}.part(0)
+}
+
+func (a *analysis) element(e *parse.Element) term {
+	of, keys := a.keyed(e.Of, "Element")
+	key, width := a.term(e.Key, keys), len(of.typ.Of)
+	return term{typ: of.typ.Of[width-1], eval: func(r *Run) []byte {
+		wanted := keyOf(r, key, e.Of)
+		for entry := range slices.Chunk(r.split(of), width) {
+			if keys.typ.Compare(entry[0], wanted) == 0 {
+				return entry[width-1]
+			}
+		}
+		return nil
+	}}
+}
+
+func keyOf(r *Run, key term, of parse.Expr) []byte {
+	value := key.eval(r)
+	if value == nil {
+		refuse("Invalid null value for element selection on %s", of)
+	}
+	return value
+}
+
+func (a *analysis) slice(e *parse.Slice) term {
+	of, keys := a.keyed(e.Of, "Slice")
+	from, to := a.term(e.From, keys), a.term(e.To, keys)
+	return term{typ: of.typ, eval: func(r *Run) []byte {
+		var kept [][]byte
+		all := r.split(of)
+		for entry := range slices.Chunk(all, len(of.typ.Of)) {
+			if (from.absent(r) || keys.typ.Compare(entry[0], keyOf(r, from, e.Of)) >= 0) &&
+				(to.absent(r) || keys.typ.Compare(entry[0], keyOf(r, to, e.Of)) <= 0) {
+				kept = append(kept, entry...)
+			}
+		}
+		if all == nil || kept == nil && of.typ.MultiCell() {
+			return nil
+		}
+		return of.typ.Join(kept)
+	}}
+}
+
+// ofCells is writetime, maxwritetime or ttl. Of a column with a cell for each part, it is a list.
+func (a *analysis) ofCells(c *parse.Call) term {
+	if len(c.Args) != 1 || !a.selecting {
+		refuse("%s takes one column, and is for the selection clause", c.Name)
+	}
+	cells, many := a.cells(c.Args[0], c.Name)
+	t, of := types.Bigint, func(_ *Run, c *record.Cell) []byte { return types.FromInt64(types.Bigint, c.Timestamp) }
+	if c.Name == "ttl" {
+		t, of = types.Int, timeToLive
+	}
+	if many = many && c.Name != "maxwritetime"; many {
+		t = types.ListOf(t)
+	}
+	return term{typ: t, eval: func(r *Run) []byte {
+		var each [][]byte
+		for _, cell := range cells(r) {
+			each = append(each, of(r, &cell))
+		}
+		switch r.spend(8 * len(each)); {
+		case each == nil:
+			return nil
+		case many:
+			return t.Join(each)
+		}
+		return slices.MaxFunc(each, t.Compare)
+	}}
+}
+
+func timeToLive(r *Run, c *record.Cell) []byte {
+	if c.TTL == 0 {
+		return nil
+	}
+	return types.FromInt64(types.Int, max(c.Expiry-r.Now, 1)) // it was alive when it was read
+}
+
+// cells finds those of a column, or the one of an element or field.
+func (a *analysis) cells(e parse.Expr, asker string) (_ func(*Run) []record.Cell, many bool) {
+	c := a.base(e)
+	if isKey(c) {
+		refuse("Cannot use selection function %s on PRIMARY KEY part %s", asker, c.Name)
+	}
+	value := a.term(e, receiver{})
+	var path func(*Run) []byte
+	switch e := e.(type) {
+	case *parse.Field:
+		path = func(*Run) []byte { return record.AppendFieldPath(nil, fieldOf(e, c.Type)) }
+	case *parse.Element:
+		key := a.term(e.Key, into(c).part(0))
+		path = func(r *Run) []byte { return record.AppendPath(nil, key.typ, key.eval(r)) }
+	}
+	return func(r *Run) []record.Cell {
+		all := r.row.rowOf(c).CellsOf(c.ID)
+		switch {
+		case path != nil && value.eval(r) == nil:
+			return nil
+		case path == nil || !c.Type.MultiCell():
+			return all
+		}
+		wanted := path(r)
+		return slices.DeleteFunc(slices.Clone(all), func(c record.Cell) bool { return !bytes.Equal(c.Path, wanted) })
+	}, path == nil && c.Type.MultiCell()
+}
+
+// base is the column that an expression is, or is an element or field of.
+func (a *analysis) base(e parse.Expr) *schema.Column {
+	of := e
+	switch e := e.(type) {
+	case *parse.Field:
+		of = e.Of
+	case *parse.Element:
+		of = e.Of
+	}
+	c, ok := of.(*parse.Column)
+	if !ok {
+		refuse("%s is not supported here: name a column, or one of its elements or fields", e)
+	}
+	return a.column(c.Name)
+}
