@@ -24,6 +24,11 @@ type Peers interface {
 	// returned, lets it hear of a timeout now.
 	Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) (id uint32)
 	GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32)
+	Readers
+}
+
+// Readers is the part of Peers that asks, and waits for the answer.
+type Readers interface {
 	Read(ctx context.Context, to ring.NodeID, r *wire.ReadRequest) (wire.ReadAnswer, error)
 	List(ctx context.Context, to ring.NodeID, r *wire.ListRequest) (wire.ListAnswer, error)
 	Scan(ctx context.Context, to ring.NodeID, r *wire.ScanRequest) (wire.ScanAnswer, error)
