@@ -11,7 +11,7 @@ const (
 	none = -1 // end of a list of slots
 
 	// Kinds is how many kinds of requests there are; a kind is below it.
-	Kinds = 5
+	Kinds = 6
 )
 
 // Index is the index in an id: below the table's limit.
