@@ -6,6 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // adopt takes a decided document that came from an address, unless this node has it or a
@@ -60,6 +61,11 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 	c.log.Info("catalog adopted", "version", next.doc.Number, "generation", next.doc.Generation,
 		"hash", next.hash.String(), "members", len(next.doc.Layout.Members))
 	return nil
+}
+
+// AwaitOther returns true once this node serves by another view than v, and false when ctx ends before.
+func (c *Catalog) AwaitOther(ctx context.Context, v *schema.View) bool {
+	return c.await(ctx, func(*document.Document) bool { return c.View() != v })
 }
 
 // await returns true once this node serves by a document that is as wanted, and false when

@@ -91,6 +91,8 @@ func listenSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Listen.GossipPort }},
 		{key: "listen.admin_port", kind: kindInt, help: "Port for health, metrics and operations.",
 			field: func(c *Config) any { return &c.Node.Listen.AdminPort }},
+		{key: "listen.cql_port", kind: kindInt, help: "Port for Cassandra's drivers. Give all nodes the same: some drivers know only one.",
+			field: func(c *Config) any { return &c.Node.Listen.CQLPort }},
 		{key: "advertise.host", kind: kindText, help: "Address at which others reach this node. Empty: listen.host.",
 			field: func(c *Config) any { return &c.Node.Advertise.Host }},
 		{key: "http.hosts", kind: kindList, help: "Names by which clients may call this node, beside addresses, localhost, advertise.host and\nthe machine's own name. Others are refused, so that no web page can pass for one of the node's.\nThey are in its certificate; name further addresses for that too.",
@@ -112,7 +114,7 @@ func storageSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Storage.SyncInterval }},
 		{key: "storage.committers", kind: kindInt, help: "Goroutines that commit writes. 0: one per four cores.",
 			field: func(c *Config) any { return &c.Node.Storage.Committers }},
-		{key: "memory.budget", kind: kindBytes, help: "Memory of the node: memtables, block cache, frames, admission and the Go heap share it.\nThe heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.\nAn eighth of the budget is for bodies and\nanswers of HTTP requests on their way, and it bounds connections: one for each 64 KiB.",
+		{key: "memory.budget", kind: kindBytes, help: "Memory of the node: memtables, block cache, frames, admission and the Go heap share it.\nThe heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.\nAn eighth of the budget is for bodies and\nanswers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.",
 			field: func(c *Config) any { return &c.Node.Storage.MemoryBudget }},
 	}
 }
@@ -159,6 +161,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Timeouts.Write }},
 		{key: "timeouts.read", kind: kindDuration, help: "Deadline of a read that names none (timeout=).",
 			field: func(c *Config) any { return &c.Node.Timeouts.Read }},
+		{key: "timeouts.cql", kind: kindDuration, help: "Deadline of a CQL read or write. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.",
+			field: func(c *Config) any { return &c.Node.Timeouts.CQL }},
 		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop may wait for requests in flight.",
 			field: func(c *Config) any { return &c.Node.StopTimeout }},
 	}

@@ -42,13 +42,14 @@ type Config struct {
 	Version string // of the binary, for /v1/status
 }
 
-// Listen is where a node listens: one host, four ports.
+// Listen is where a node listens: one host, five ports.
 type Listen struct {
 	Host          string
 	HTTPPort      int
 	InternodePort int
 	GossipPort    int // TCP and UDP
 	AdminPort     int
+	CQLPort       int
 }
 
 // Advertise is how other nodes and clients reach this node.
@@ -117,6 +118,7 @@ type Limits struct {
 type Timeouts struct {
 	Write time.Duration
 	Read  time.Duration
+	CQL   time.Duration // of a statement: less than drivers wait
 }
 
 // DefaultConfig returns the settings of a node that is told nothing else.
@@ -128,7 +130,7 @@ func DefaultConfig() Config {
 		JoinCount:         1,
 		StopTimeout:       15 * time.Second,
 		Listen: Listen{
-			Host: "127.0.0.1", HTTPPort: 7480, InternodePort: 7481, GossipPort: 7482, AdminPort: 7483,
+			Host: "127.0.0.1", HTTPPort: 7480, InternodePort: 7481, GossipPort: 7482, AdminPort: 7483, CQLPort: 9042,
 		},
 		Storage: Storage{Durability: "sync", SyncInterval: 5 * time.Millisecond, MemoryBudget: 160 << 20},
 		Clock:   Clock{MaxSkew: 5 * time.Second},
@@ -137,7 +139,7 @@ func DefaultConfig() Config {
 		Rebalance:   Rebalance{GiveUp: 10 * time.Minute, BytesPerSecond: 64 << 20, LatencyPercent: 200},
 		AntiEntropy: AntiEntropy{Enabled: true, CPUPercent: 3, PurgeLag: 5 * time.Minute, PurgePace: 10 * time.Minute, ScrubPass: 7 * 24 * time.Hour},
 		Limits:      Limits{EventBytes: 1 << 20, ValueBytes: 1 << 20, KeyBytes: 1 << 10, EventsMaxFuture: time.Hour},
-		Timeouts:    Timeouts{Write: 5 * time.Second, Read: 10 * time.Second},
+		Timeouts:    Timeouts{Write: 5 * time.Second, Read: 10 * time.Second, CQL: 1800 * time.Millisecond},
 	}
 }
 
@@ -216,7 +218,7 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 		port int
 	}{
 		{"listen.http_port", c.Listen.HTTPPort}, {"listen.internode_port", c.Listen.InternodePort},
-		{"listen.gossip_port", c.Listen.GossipPort}, {"listen.admin_port", c.Listen.AdminPort},
+		{"listen.gossip_port", c.Listen.GossipPort}, {"listen.admin_port", c.Listen.AdminPort}, {"listen.cql_port", c.Listen.CQLPort},
 	} {
 		if p.port < 1 || p.port > 65535 {
 			bad(p.key, "is %d: give 1 to 65535", p.port)
@@ -250,8 +252,8 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 	if p := c.AntiEntropy.CPUPercent; p < 1 || p > 100 {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core", p)
 	}
-	if lag, least := c.AntiEntropy.PurgeLag, max(2*c.Clock.MaxSkew, 2*c.Timeouts.Write); lag < least || lag > 24*time.Hour {
-		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew and timeouts.write) to 24h", lag, least)
+	if lag, least := c.AntiEntropy.PurgeLag, max(2*c.Clock.MaxSkew, 2*c.Timeouts.Write, 2*c.Timeouts.CQL); lag < least || lag > 24*time.Hour {
+		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew, timeouts.write and timeouts.cql) to 24h", lag, least)
 	}
 	if c.Storage.Committers < 0 || c.Storage.Committers > 64 {
 		bad("storage.committers", "is %d: give 0 (one per four cores) to 64", c.Storage.Committers)
@@ -270,6 +272,7 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 		{"events.max_future", c.Limits.EventsMaxFuture, 365 * 24 * time.Hour},
 		{"timeouts.write", c.Timeouts.Write, 10 * time.Minute},
 		{"timeouts.read", c.Timeouts.Read, 10 * time.Minute},
+		{"timeouts.cql", c.Timeouts.CQL, 10 * time.Minute},
 		{"stop_timeout", c.StopTimeout, 10 * time.Minute},
 	} {
 		if d.value <= 0 || d.value > d.most {

@@ -18,7 +18,7 @@
 //	 7  jobs         background steps, hints,          4
 //	                 anti-entropy
 //	 8  coordinator  stragglers drain here             3
-//	 9  http         clients are served                2
+//	 9  http, cql    clients are served                2
 //	10  ready        /readyz answers 200               1
 //
 // A Group owns every goroutine started here and waits for it. The network, the

@@ -25,6 +25,7 @@ type frontDoors struct {
 	admin         *admin.Server
 	httpListener  net.Listener
 	adminListener net.Listener
+	keeper        *certs.Keeper
 	key           string // of the admin port, for this start
 }
 
@@ -59,7 +60,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &frontDoors{api: api, admin: ops, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), key: key}, nil
+	return &frontDoors{api: api, admin: ops, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
 }
 
 // openProtection builds what all front doors share: logins, and a certificate for some names.
@@ -79,10 +80,10 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	if _, err := io.ReadFull(n.env.Entropy, incarnation[:]); err != nil {
 		return nil, fmt.Errorf("node: draw an incarnation: %w", err)
 	}
-	ids := event.NewIDs(uint32(incarnation[0])<<24 | uint32(incarnation[1])<<16 | uint32(incarnation[2])<<8 | uint32(incarnation[3]))
+	n.ids = event.NewIDs(uint32(incarnation[0])<<24 | uint32(incarnation[1])<<16 | uint32(incarnation[2])<<8 | uint32(incarnation[3]))
 	return httpapi.New(cfg, httpapi.Env{
 		Coordinator: n.coordinator, Changes: n.coordinator, Erasure: n.survey, View: n.catalog.View, Physical: n.wall.Now,
-		Logins: n.logins, IDs: ids, Logger: n.log, Registerer: n.env.Registry,
+		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,
 	})
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/login"
@@ -57,7 +58,9 @@ type Node struct {
 	survey      *survey.Surveyor
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
 	logins      *login.Logins
+	ids         *event.IDs // of all doors
 	doors       *frontDoors
+	cql         *cqlDoor
 	listeners   []net.Listener
 
 	mu         sync.Mutex // guards membership, which exists once the node is a member
@@ -133,7 +136,10 @@ func (n *Node) build() error {
 		return err
 	}
 	n.watch()
-	n.doors, err = n.openFrontDoors()
+	if n.doors, err = n.openFrontDoors(); err != nil {
+		return err
+	}
+	n.cql, err = n.openCQL(n.doors.keeper)
 	return err
 }
 
@@ -254,6 +260,9 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.node.answerSurvey(ctx, from, body)
+	case kind == callCQLAccepts || kind == callCQLCloses:
+		s.node.cql.ports.hear(from, kind == callCQLCloses)
+		return nil, nil
 	case kind == wire.ChangesKind:
 		return s.node.changes(ctx, from, body)
 	}

@@ -20,7 +20,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g := newGroup()
 	err := n.start(g.until(ctx), g)
 	if err == nil {
-		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "took", time.Since(n.started).Round(time.Millisecond))
+		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "cql", n.cfg.listenAddress(n.cfg.Listen.CQLPort), "took", time.Since(n.started).Round(time.Millisecond))
 		g.wait(ctx)
 	}
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
@@ -91,6 +91,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("coordinator", n.coordinator.Run)
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("http", n.doors.runHTTP)
+	n.cql.start(g)
 	n.serving.Store(true)
 	v := n.View()
 	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)

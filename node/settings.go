@@ -6,6 +6,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/cql"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/membership"
@@ -22,7 +23,7 @@ const (
 	budgetParts   = 16
 	storageParts  = 8 // memtables and block cache
 	inFlightParts = 1 // writes admitted and not answered; as much again for stragglers
-	bodiesParts   = 2 // bodies on their way in, and answers until clients have read them
+	bodiesParts   = 2 // bodies on their way in, and answers until clients have read them: for each door
 	otherParts    = 1 // what neither knows of: stacks, the C heap's own
 )
 
@@ -93,6 +94,7 @@ func (c Config) catalog() catalog.Config {
 		Gossip:    c.advertiseAddress(c.Listen.GossipPort),
 		HTTP:      c.advertiseAddress(c.Listen.HTTPPort),
 		Admin:     c.advertiseAddress(c.Listen.AdminPort),
+		CQL:       c.advertiseAddress(c.Listen.CQLPort),
 	}
 	return s
 }
@@ -133,6 +135,16 @@ func (c Config) membership() membership.Config {
 	return s
 }
 
+func (c Config) cql() cql.Config {
+	s := cql.DefaultConfig()
+	s.Connections = min(places(2), int(c.Storage.MemoryBudget/connectionBytes))
+	s.MemoryBytes = c.Storage.MemoryBudget / budgetParts * bodiesParts
+	s.Statements = max(s.Statements, int(c.Storage.MemoryBudget>>20))
+	s.FrameBytes = max(s.FrameBytes, c.rowBytes())
+	s.StopTimeout = c.StopTimeout
+	return s
+}
+
 func (c Config) httpapi() httpapi.Config {
 	s := httpapi.DefaultConfig()
 	s.Version = c.Version
@@ -142,7 +154,7 @@ func (c Config) httpapi() httpapi.Config {
 	}
 	s.EventBytes, s.ValueBytes, s.KeyBytes = c.Limits.EventBytes, c.Limits.ValueBytes, c.Limits.KeyBytes
 	s.MaxFuture, s.WriteTimeout, s.StopTimeout = c.Limits.EventsMaxFuture, c.Timeouts.Write, c.StopTimeout
-	s.Connections = min(places(6), int(c.Storage.MemoryBudget/connectionBytes))
+	s.Connections = min(places(4), int(c.Storage.MemoryBudget/connectionBytes))
 	s.MemoryBytes = c.Storage.MemoryBudget / budgetParts * bodiesParts
 	s.Tail.KeptBytes = min(s.Tail.KeptBytes, c.Storage.MemoryBudget/budgetParts/2)
 	return s

@@ -10,7 +10,7 @@ import (
 
 func newDevCommand() *cobra.Command {
 	opts := dev.Options{
-		Ports: dev.Ports{HTTP: defaultHTTPPort, Internode: defaultInternodePort, Gossip: defaultGossipPort, Admin: defaultAdminPort},
+		Ports: dev.Ports{HTTP: defaultHTTPPort, Internode: defaultInternodePort, Gossip: defaultGossipPort, Admin: defaultAdminPort, CQL: defaultCQLPort},
 	}
 	var sample, add bool
 	var remove string

@@ -36,6 +36,7 @@ const (
 	defaultInternodePort = 7481
 	defaultGossipPort    = 7482
 	defaultAdminPort     = 7483
+	defaultCQLPort       = 9042
 )
 
 func main() {

@@ -46,6 +46,7 @@ type Env struct {
 	Zone      string
 
 	Datacenter string // empty: the first one
+	Replicas   int    // of the built-in keyspace; 0: as usual
 }
 
 // Node is one boot of a node.

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/rand/v2"
 	"net/netip"
@@ -21,6 +22,7 @@ func nodeConfig(e Env) node.Config {
 	cfg.Listen.Host = e.Host.Address().String()
 	cfg.Insecure = true // its addresses are not loopback
 	cfg.Bootstrap = e.Bootstrap
+	cfg.ReplicationFactor = cmp.Or(e.Replicas, cfg.ReplicationFactor)
 	for _, a := range e.Join {
 		cfg.Join = append(cfg.Join, netip.AddrPortFrom(a, internodePort).String())
 	}

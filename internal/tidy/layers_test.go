@@ -90,7 +90,7 @@ func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 			case !ok:
 				t.Errorf("%s: imports %s, which is not in the table of layers", f.path, other)
 			case parent == own:
-			case parent != other:
+			case parent != other && (own != "node" || parent != "cql"): // node puts the parts of that door together
 				t.Errorf("%s: imports %s, which is %s's own", f.path, other, parent)
 			case layerOf[parent] >= layerOf[own]:
 				t.Errorf("%s: package %s (layer %d) imports %s (layer %d)", f.path, f.pkg, layerOf[own], other, layerOf[parent])

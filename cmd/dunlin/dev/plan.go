@@ -17,7 +17,7 @@ import (
 )
 
 // Ports are those of a node.
-type Ports struct{ HTTP, Internode, Gossip, Admin int }
+type Ports struct{ HTTP, Internode, Gossip, Admin, CQL int }
 
 // Options are the flags of `dunlin dev`.
 type Options struct {
@@ -82,7 +82,7 @@ func (o Options) node(number int, goos string) node {
 	} else {
 		n.usual = i == 0
 		n.ports.HTTP, n.ports.Internode = n.ports.HTTP+10*i, n.ports.Internode+10*i
-		n.ports.Gossip, n.ports.Admin = n.ports.Gossip+10*i, n.ports.Admin+10*i
+		n.ports.Gossip, n.ports.Admin, n.ports.CQL = n.ports.Gossip+10*i, n.ports.Admin+10*i, n.ports.CQL+10*i
 	}
 	n.dir = filepath.Join(o.Dir, n.name)
 	return n
@@ -108,7 +108,8 @@ func (n node) args() []string {
 	if !n.usual {
 		args = append(args,
 			"--listen-http-port", strconv.Itoa(n.ports.HTTP), "--listen-internode-port", strconv.Itoa(n.ports.Internode),
-			"--listen-gossip-port", strconv.Itoa(n.ports.Gossip), "--listen-admin-port", strconv.Itoa(n.ports.Admin))
+			"--listen-gossip-port", strconv.Itoa(n.ports.Gossip), "--listen-admin-port", strconv.Itoa(n.ports.Admin),
+			"--listen-cql-port", strconv.Itoa(n.ports.CQL))
 	}
 	if n.seed == "" {
 		return args
@@ -218,7 +219,7 @@ func wipe(plan []node) error {
 // be taken for the new nodes'.
 func checkPorts(plan []node) error {
 	for _, n := range plan {
-		for _, port := range []int{n.ports.HTTP, n.ports.Internode, n.ports.Gossip, n.ports.Admin} {
+		for _, port := range []int{n.ports.HTTP, n.ports.Internode, n.ports.Gossip, n.ports.Admin, n.ports.CQL} {
 			l, err := net.Listen("tcp", n.address(port))
 			if err != nil {
 				return fmt.Errorf("dev: %s cannot be used (%w); is another cluster running there, or a node that was started by hand? Stop it, or choose other addresses with --base", n.name, err)

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-var usual = Ports{HTTP: 7480, Internode: 7481, Gossip: 7482, Admin: 7483}
+var usual = Ports{HTTP: 7480, Internode: 7481, Gossip: 7482, Admin: 7483, CQL: 9042}
 
 func TestPlan(t *testing.T) {
 	dir := t.TempDir()
@@ -28,7 +28,7 @@ func TestPlan(t *testing.T) {
 		}
 	}
 	elsewhere, err := Options{Nodes: 2, Base: "127.0.0.1", Dir: dir, Ports: usual}.plan("darwin")
-	if err != nil || elsewhere[1].host != "127.0.0.1" || elsewhere[1].ports.HTTP != 7490 || !slices.Contains(elsewhere[1].args(), "7490") {
+	if err != nil || elsewhere[1].host != "127.0.0.1" || elsewhere[1].ports.HTTP != 7490 || !slices.Contains(elsewhere[1].args(), "7490") || !slices.Contains(elsewhere[1].args(), "9052") {
 		t.Errorf("without loopback addresses: %+v %v", elsewhere, err)
 	}
 }

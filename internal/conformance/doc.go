@@ -1,0 +1,25 @@
+// Package conformance says in text files what CQL statements answer. Each file
+// in testdata gets a simulated node of its own, in virtual time that begins at
+// 2026-01-01T00:00Z, and a connection that uses the keyspace ks.
+//
+//	go test ./internal/conformance -run TestFiles/NAME [-rewrite]
+//
+// The directives:
+//
+//	cql              statements, each ended by ";"
+//	bind             one statement, then a line for each execution, with values between " | ":
+//	                 JSON, null, unset, empty, or 0x and any bytes
+//	prepare          statements, of which markers, partition key and columns are shown
+//	events           what the connection was told since it was last asked
+//	sleep 10s        time passes
+//	cluster nodes=3  as the first one: more nodes, and up to three replicas of ks
+//	stop 2, kill 2, start 2, join
+//	protect          logins are needed from now on; it goes on as the administrator
+//	login user=NAME password=SECRET, or login alone for the administrator
+//
+// cql and bind take level=ONE, timestamp=N (the driver's default), node=2, v4,
+// types (show those of the columns) and once.
+//
+// Unless once is given, each SELECT also runs prepared, and in pages of one and of two rows.
+// It must give the same, in pages that are neither too long nor, before the last, empty.
+package conformance
