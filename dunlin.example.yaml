@@ -70,6 +70,10 @@ listen:
   # --listen-admin-port, DUNLIN_LISTEN_ADMIN_PORT
   admin_port: 7483
 
+  # Port for Cassandra's drivers. Give all nodes the same: some drivers know only one.
+  # --listen-cql-port, DUNLIN_LISTEN_CQL_PORT
+  cql_port: 9042
+
 advertise:
   # Address at which others reach this node. Empty: listen.host.
   # --advertise-host, DUNLIN_ADVERTISE_HOST
@@ -116,7 +120,7 @@ memory:
   # Memory of the node: memtables, block cache, frames, admission and the Go heap share it.
   # The heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.
   # An eighth of the budget is for bodies and
-  # answers of HTTP requests on their way, and it bounds connections: one for each 64 KiB.
+  # answers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.
   # --memory-budget, DUNLIN_MEMORY_BUDGET
   budget: 160MiB
 
@@ -212,6 +216,10 @@ timeouts:
   # Deadline of a read that names none (timeout=).
   # --timeouts-read, DUNLIN_TIMEOUTS_READ
   read: 10s
+
+  # Deadline of a CQL read or write. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.
+  # --timeouts-cql, DUNLIN_TIMEOUTS_CQL
+  cql: 1.8s
 
 # How long a graceful stop may wait for requests in flight.
 # --stop-timeout, DUNLIN_STOP_TIMEOUT
