@@ -17,7 +17,7 @@ import (
 // Config holds the front door's bounds.
 type Config struct {
 	Connections int // open at once
-	Statements  int // that run at once; writes that run together are one
+	Statements  int // that run at once; writes that run together are one, a large page is several
 	FrameBytes  int // the body of one request
 	// MemoryBytes is for requests until they are answered, and for answers until
 	// their clients have read them.

@@ -8,6 +8,7 @@ import (
 	"net/netip"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
@@ -25,6 +26,7 @@ type conn struct {
 	abort  context.CancelFunc // gives up all that is unanswered
 	jobs   sync.WaitGroup
 	out    outbox
+	page   atomic.Int64 // bytes that the next answer is expected to have
 
 	// These are set by the handshake.
 	version int // 0: there was no STARTUP yet
@@ -46,6 +48,7 @@ func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
 	c := &conn{server: s, socket: socket, out: outbox{filled: make(chan struct{}, 1)}}
 	c.ctx, c.abort = context.WithCancel(ctx)
 	c.session.Caller = s.env.Logins.Anonymous(socket.RemoteAddr().String())
+	c.page.Store(firstPageBytes)
 	socket.SetDeadline(time.Now().Add(s.cfg.LoginTimeout))
 	return c
 }

@@ -23,6 +23,20 @@ var errUnread = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state.
 
 const untraced = "Dunlin does not trace requests: this one ran without a trace"
 
+// A page is made before its size is known. So a statement takes a place for each placeBytes
+// that the answers of its connection had lately.
+const (
+	placeBytes     = 64 << 10
+	firstPageBytes = 256 << 10
+)
+
+func (c *conn) places(j *job) int64 {
+	if j.blind {
+		return 1
+	}
+	return 1 + min(c.page.Load()/placeBytes, int64(c.server.cfg.Statements-1)/16)
+}
+
 // begin counts a job as running, and gives it the session as it is now.
 func (c *conn) begin(j *job) (refusal *wire.Error) {
 	c.checkLogin()
@@ -63,6 +77,9 @@ func (c *conn) run(j *job) {
 		}
 		return nil
 	})
+	if !j.blind {
+		c.page.Store(max(int64(len(out.bytes)), c.page.Load()/4*3))
+	}
 	switch {
 	case err != nil:
 		c.refuse(errBug, j.calls...)

@@ -249,20 +249,21 @@ func (r *reader) startGathered() {
 	r.gathered = r.gathered[:0]
 }
 
-// start has a job run as soon as it has a place.
+// start has a job run as soon as it has its places.
 func (r *reader) start(j *job) {
-	if !r.take(r.server.statements, 1, r.arrived.Add(bounds.Patience)) {
+	places := r.places(j)
+	if !r.take(r.server.statements, places, r.arrived.Add(bounds.Patience)) {
 		r.refuse(errNoPlace, j.calls...)
 		return
 	}
 	if refusal := r.begin(j); refusal != nil {
-		r.server.statements.Give(r.traffic, 1)
+		r.server.statements.Give(r.traffic, places)
 		r.refuse(refusal, j.calls...)
 		return
 	}
 	r.jobs.Go(func() {
 		r.run(j)
-		r.server.statements.Give(r.traffic, 1)
+		r.server.statements.Give(r.traffic, places)
 		r.end()
 	})
 }

@@ -186,6 +186,7 @@ func TestABadRequestCostsOnlyItself(t *testing.T) {
 			want(t, "then", d.ask(c, "who"), "@")
 		}
 		want(t, "panics", d.metric("panics_total"), 3)
+		time.Sleep(time.Second)
 		want(t, "held", d.metric("bound_used"), 3)
 	})
 }
@@ -255,6 +256,18 @@ func TestSilentClientsKeepNothingFromOthers(t *testing.T) {
 			want(t, name+", ended", d.metric("bound_ended_total"), 1)
 		})
 	}
+}
+
+func TestFewerRunWherePagesAreLarge(t *testing.T) {
+	withDoor(t, nil, func(t *testing.T, d *door) {
+		c := d.connect(driver.Options{})
+		d.ask(c, "bytes 1000000")
+		want(t, "after a large page", d.crowd(c, 100, "sleep 1m")["ok"], 16)
+		for range 10 {
+			d.ask(c, "who")
+		}
+		want(t, "after small ones", d.crowd(c, 100, "sleep 1m")["ok"], 100)
+	})
 }
 
 func TestASlowReaderIsNotSilent(t *testing.T) {

@@ -2,9 +2,11 @@ package conformance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"net/netip"
 	"testing"
 	"time"
@@ -102,8 +104,8 @@ func (c *cluster) start(number int) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		if err := launched.Run(ctx); err != nil {
-			c.t.Logf("node %d: %v", number, err)
+		if err := launched.Run(ctx); err != nil && !errors.Is(err, net.ErrClosed) { // else it was killed
+			c.t.Errorf("node %d: %v", number, err)
 		}
 	}()
 	m.stop = func() {
