@@ -224,3 +224,26 @@ func TestDescribeClusterTellsWhoHoldsTheKeyspace(t *testing.T) {
 	same(t, got, "cluster 'harbour'", "partitioner 'Murmur3Partitioner'", "snitch 'GossipingPropertyFileSnitch'",
 		"range_ownership {'9223372036854775807': ['10.0.0.1:7481']}")
 }
+
+// BenchmarkLargeSchema makes what a driver reads when it connects: 1,000 tables of ten columns.
+func BenchmarkLargeSchema(b *testing.B) {
+	c := kit.Cluster(b, members(3), 3)
+	for i := range 1000 {
+		t, err := declare(fmt.Sprintf("CREATE TABLE dunlin.t%d (k int PRIMARY KEY, a int, b int, c int, d int, e text, f text, g text, h text, i set<text>)", i))
+		if err != nil {
+			b.Fatal(err)
+		}
+		c = c.WithSchema(schema.CreateTable(*t)(c.Schema))
+	}
+	v, tables := c.View(), New(Env{})
+	for _, name := range []string{"tables", "columns"} {
+		b.Run(name, func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				if _, err := tables.Rows(b.Context(), v, Table("system_schema", name), nil); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}
