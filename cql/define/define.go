@@ -86,7 +86,7 @@ func (p *planner) about(change, target string, n parse.Name) parse.Name {
 	n.Keyspace = cmp.Or(n.Keyspace, p.keyspace)
 	p.keyspace, p.Needs = n.Keyspace, access.Scope{Keyspace: n.Keyspace}
 	switch {
-	case target == wire.TargetKeyspace && change == wire.Created:
+	case target == wire.TargetKeyspace && change == wire.Created && p.view.Keyspace(n.Keyspace) == nil: // migrations begin with IF NOT EXISTS
 		p.Needs = access.Everything()
 	case target == wire.TargetTable && change != wire.Created:
 		p.Needs.Table = n.Name

@@ -239,7 +239,7 @@ func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult,
 func (r *reading) partition(key []byte, result *coordinator.ReadResult) (err error) {
 	for seen := r.resumed(key).Taken; ; {
 		r.warnOfPartition(seen, result)
-		if seen += len(result.Rows); len(result.Rows) > 0 || seen == 0 && !result.More {
+		if seen += len(result.Rows); len(result.Rows) > 0 || seen == 0 && !result.More && len(result.Static.Cells) > 0 {
 			if err := r.page.Add(key, &result.Static, result.Rows); err != nil {
 				return err
 			}

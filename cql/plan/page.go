@@ -176,11 +176,12 @@ func (p *Page) Hurry() {
 	}
 }
 
-// Add takes rows of a partition. Without rows it stands for a partition that has none at all.
+// Add takes rows of a partition. Without rows it stands for a partition that has only static values,
+// of which a scan brings no more than are needed: maybe none.
 func (p *Page) Add(key []byte, static *record.Row, rows []coordinator.Row) (err error) {
 	defer catch(&err)
 	p.row = source{table: p.s.Table, composite: p.s.composite, key: key, static: static}
-	if len(rows) == 0 && len(static.Cells) > 0 && !p.s.where.restricts(schema.Clustering, schema.Regular) {
+	if len(rows) == 0 && !p.s.where.restricts(schema.Clustering, schema.Regular) {
 		p.row.cells = new(record.Row)
 		p.offer()
 	}

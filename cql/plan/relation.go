@@ -214,12 +214,19 @@ func notNull(value []byte, c *schema.Column) []byte {
 
 // conditions returns the relation as a filter.
 func (r *relation) conditions(run *Run) (all []schema.Condition) {
+	if r.op == schema.Entry {
+		key, value := r.key.eval(run), r.values[0].eval(run)
+		switch {
+		case key == nil:
+			refuse("Unsupported null map key for column %s", r.columns[0].Name)
+		case value == nil:
+			refuse("Unsupported null map value for column %s", r.columns[0].Name)
+		}
+		return []schema.Condition{{Column: r.columns[0].ID, Op: r.op, Key: slices.Clone(key), Values: [][]byte{slices.Clone(value)}}}
+	}
 	c := schema.Condition{Column: r.columns[0].ID, Op: r.op, Values: r.choices(run)}
 	for i, v := range c.Values {
 		c.Values[i] = slices.Clone(v) // a slow replica may be asked after the request has gone
-	}
-	if r.op == schema.Entry {
-		c.Key = slices.Clone(notNull(r.key.eval(run), r.columns[0]))
 	}
 	if r.tuple == nil {
 		return []schema.Condition{c}

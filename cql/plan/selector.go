@@ -133,39 +133,57 @@ func timeToLive(r *Run, c *record.Cell) []byte {
 	return types.FromInt64(types.Int, max(c.Expiry-r.Now, 1)) // it was alive when it was read
 }
 
-// cells finds those of a column, or the one of an element or field.
+// cells finds those of a column, or of a part of it.
 func (a *analysis) cells(e parse.Expr, asker string) (_ func(*Run) []record.Cell, many bool) {
 	c := a.base(e)
 	if isKey(c) {
 		refuse("Cannot use selection function %s on PRIMARY KEY part %s", asker, c.Name)
 	}
 	value := a.term(e, receiver{})
-	var path func(*Run) []byte
-	switch e := e.(type) {
-	case *parse.Field:
-		path = func(*Run) []byte { return record.AppendFieldPath(nil, fieldOf(e, c.Type)) }
-	case *parse.Element:
-		key := a.term(e.Key, into(c).part(0))
-		path = func(r *Run) []byte { return record.AppendPath(nil, key.typ, key.eval(r)) }
-	}
+	paths, many := a.paths(e, c, value)
 	return func(r *Run) []record.Cell {
 		all := r.row.rowOf(c).CellsOf(c.ID)
 		switch {
-		case path != nil && value.eval(r) == nil:
+		case paths != nil && value.eval(r) == nil:
 			return nil
-		case path == nil || !c.Type.MultiCell():
+		case paths == nil || !c.Type.MultiCell():
 			return all
 		}
-		wanted := path(r)
-		return slices.DeleteFunc(slices.Clone(all), func(c record.Cell) bool { return !bytes.Equal(c.Path, wanted) })
-	}, path == nil && c.Type.MultiCell()
+		first, last := paths(r)
+		return slices.DeleteFunc(slices.Clone(all), func(c record.Cell) bool {
+			return bytes.Compare(c.Path, first) < 0 || bytes.Compare(c.Path, last) > 0
+		})
+	}, many && c.Type.MultiCell()
 }
 
-// base is the column that an expression is, or is an element or field of.
+// paths finds where a part of a column lies among its cells, if its value is not null. It is nil for a whole column.
+func (a *analysis) paths(e parse.Expr, c *schema.Column, value term) (_ func(*Run) (first, last []byte), many bool) {
+	only := func(path []byte) (first, last []byte) { return path, path }
+	of := func(key []byte) []byte { return record.AppendPath(nil, c.Type.Of[0], key) }
+	switch e := e.(type) {
+	case *parse.Field:
+		return func(*Run) (_, _ []byte) { return only(record.AppendFieldPath(nil, fieldOf(e, c.Type))) }, false
+	case *parse.Element:
+		key := a.term(e.Key, into(c).part(0))
+		return func(r *Run) (_, _ []byte) { return only(of(key.eval(r))) }, false
+	case *parse.Slice:
+		return func(r *Run) (_, _ []byte) {
+			if parts := r.split(value); len(parts) > 0 {
+				return of(parts[0]), of(parts[len(parts)-len(c.Type.Of)])
+			}
+			return nil, nil
+		}, true
+	}
+	return nil, true
+}
+
+// base is the column that an expression is, or is a part of.
 func (a *analysis) base(e parse.Expr) *schema.Column {
 	of := e
 	switch e := e.(type) {
 	case *parse.Field:
+		of = e.Of
+	case *parse.Slice:
 		of = e.Of
 	case *parse.Element:
 		of = e.Of
