@@ -10,7 +10,8 @@
 // that other nodes hold for replicas (handoff). A read asks the nearest replica for
 // data and enough others for digests; when they differ, the rows of all are merged,
 // asked on for until the merged page is exact, and what a replica lacks of it is
-// sent to it (repair).
+// sent to it (repair). A scan does the same for many partitions, round after round: each
+// asks a node once about all ranges that it wants of it (ADR 41).
 //
 // Invariants:
 //   - An answered write was acknowledged by as many replicas as its level needs
@@ -29,7 +30,7 @@
 //     requests are refused as overloaded here.
 //
 // Counting (quorum) and the merging of pages (page) are pure, in packages of their own;
-// the I/O is in delivery, handoff, gather, repair and list.
+// the I/O is in delivery, handoff, gather, repair, round and list.
 //
 // Goroutines: writes have none of their own (acknowledgements arrive on the
 // transport's), reads one for each replica asked. All are counted as

@@ -26,6 +26,10 @@ type repair struct {
 	decided bool
 }
 
+// repairBytes is up to which size the repair of a partition is one group: its head and its
+// rows are seen together.
+const repairBytes = 1 << 20
+
 // repairGroup is one group for one candidate.
 type repairGroup struct {
 	candidate int
@@ -93,7 +97,7 @@ func (r *reader) planRepair(t *schema.TableView) *repair {
 func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.Lack, head []byte) (groups []repairGroup) {
 	add := func(key, value []byte) {
 		n := len(groups)
-		if n == 0 || len(groups[n-1].wire.Entries)+len(key)+len(value) > r.c.cfg.GroupBytes {
+		if n == 0 || len(groups[n-1].wire.Entries)+len(key)+len(value) > repairBytes {
 			groups = append(groups, repairGroup{
 				candidate: candidate, target: r.candidates[candidate].id,
 				wire: wire.Group{Version: r.wire.Version, Born: r.born},

@@ -60,7 +60,7 @@ func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears
 }
 
 // groupLen is how many of some rows go into the next group, of about so many bytes. It does not
-// end inside a partition, unless that is larger than a round merges.
+// end inside a partition, but at repairBytes.
 func groupLen(rows []owed, most int) int {
 	size := 0
 	for i, row := range rows {
@@ -68,7 +68,7 @@ func groupLen(rows []owed, most int) int {
 			continue
 		}
 		before, _ := record.KeyToken(rows[i-1].key)
-		if t, _ := record.KeyToken(row.key); t != before || size > rawBytes {
+		if t, _ := record.KeyToken(row.key); t != before || size > repairBytes {
 			return i
 		}
 	}

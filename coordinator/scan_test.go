@@ -2,11 +2,13 @@ package coordinator
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -215,6 +218,17 @@ func TestScanPassesMissedDeletionsQuickly(t *testing.T) {
 	})
 }
 
+// writingBetween writes before each round of a scan.
+type writingBetween struct {
+	*replicas
+	write func()
+}
+
+func (w writingBetween) Scan(ctx context.Context, to ring.NodeID, q *wire.ScanRequest) (wire.ScanAnswer, error) {
+	w.write()
+	return w.replicas.Scan(ctx, to, q)
+}
+
 // TestPartitionsAreOfOneMoment: while mutations set the static row and all rows of a partition
 // to one value, no answer has two, though rounds end inside partitions.
 func TestPartitionsAreOfOneMoment(t *testing.T) {
@@ -229,12 +243,14 @@ func TestPartitionsAreOfOneMoment(t *testing.T) {
 		}
 		r.store(t, 0, entries...)
 	}
-	mutate(1)
+	c, q := r.nodes[0].coordinator, r.everything(quorum.One)
+	var clock atomic.Int64
+	write := func() { mutate(clock.Add(1)) }
+	c.env.Peers = writingBetween{r, write}
 	var writing sync.WaitGroup
 	defer writing.Wait()
-	c, q := r.nodes[0].coordinator, r.everything(quorum.One)
-	for at := range int64(100) {
-		writing.Go(func() { mutate(at + 2) })
+	for range 30 {
+		writing.Go(write)
 		page, err := c.Scan(t.Context(), &q)
 		read, failed := c.Read(t.Context(), &ReadRequest{Table: q.Table, Partition: []byte("a"), Spans: []record.Span{{End: kit.Rows.Suffix(1)}, {Start: kit.Rows.Suffix(2)}}})
 		if err := errors.Join(err, failed); err != nil {
@@ -245,5 +261,17 @@ func TestPartitionsAreOfOneMoment(t *testing.T) {
 				t.Fatalf("%+v", p)
 			}
 		}
+	}
+}
+
+// TestAPartitionIsRepairedInOneGroup, though it is larger than others.
+func TestAPartitionIsRepairedInOneGroup(t *testing.T) {
+	cl := newCluster(t, 2, 2, func(c *Config, _ *Env) { c.GroupBytes = 1 })
+	cl.nodes[0].apply(append(kit.Rows.Entry("p", 1, 1, "v"), kit.Rows.Entry("p", 2, 1, "v")...))
+	if _, err := cl.nodes[0].read(t, quorum.All, "p"); err != nil || cl.nodes[1].applies != 1 {
+		t.Errorf("a read: %d groups, %v", cl.nodes[1].applies, err)
+	}
+	if n := groupLen([]owed{{key: kit.Rows.HeadKey("p")}, {key: kit.Rows.Key("p", 1)}, {key: kit.Rows.Key("q", 1)}}, 1); n != 2 {
+		t.Errorf("a scan: %d entries in the first group", n)
 	}
 }

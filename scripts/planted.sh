@@ -132,6 +132,16 @@ scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'
 
+scenario=TestScansAndReadsAgainstModel package=./coordinator
+plant 'scans: digests leave out rows that may not pass' sieve/sieve.go '' \
+  's/s.digester.AddDecoded(.*/if s.row.LiveAt(shadow, s.q.Now) \&\& !s.filter.ofRows() { & }/'
+
+plant 'scans: a merge goes beyond the shortest answer' sieve/merge.go '' \
+  's/Compare(&f.End, m.until) < 0/Compare(\&f.End, m.until) > 0/'
+
+plant 'scans: the next page forgets that no row has come' coordinator/scanner.go '' \
+  's/Bare: after.Bare/Bare: false/'
+
 scenario=TestWhatWasClosedStaysClosed package=./replica
 plant 'followers: a start forgets what was closed' replica/replica.go '' \
   's/r.closeTo(r.ctx, env.Clock.Ceiling())/r.closeTo(r.ctx, 0)/'

@@ -107,7 +107,7 @@ func (m *merge) NextPartition() bool {
 	}
 	head, differ := m.join(record.SpaceHeads)
 	m.token, m.partition, m.head, m.decoded = token.Of(key), key, head, record.Head{}
-	if differ {
+	if m.fail(record.CheckPartition(key)); differ {
 		m.compare(m.shape.AppendHeadKey(nil, m.token, key), head, m.canon.Head)
 	}
 	if m.fail(m.canon.SetHead(head)); len(head) > 0 {
