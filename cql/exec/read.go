@@ -65,10 +65,10 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	}
 	switch {
 	case c.request.Op != wire.OpExecute:
-	case c.session.Version < 5: // it cannot be told that the columns have changed, only shown
+	case c.session.Version < 5 || bytes.Equal(c.request.MetadataID, b.metadata[:]):
+		// Version 4 cannot be told that the columns have changed, only shown. In version 5 the Java
+		// driver reads rows by the columns that it heard of last, perhaps from another node meanwhile.
 		result.NoMetadata = c.request.SkipMetadata && !b.shifts
-	case bytes.Equal(c.request.MetadataID, b.metadata[:]):
-		result.NoMetadata = c.request.SkipMetadata
 	default:
 		result.NewMetadataID = b.metadata[:]
 	}
