@@ -60,9 +60,14 @@ func (l *Login) Transport() (*http.Transport, error) {
 	return t, nil
 }
 
+// NeedsTLS reports whether there is a secret that must not go to a host in the clear.
+func (l *Login) NeedsTLS(host string) bool {
+	return l.User != "" && !l.Insecure && host != "localhost" && !net.ParseIP(host).IsLoopback()
+}
+
 // check refuses a URL by which the secret would cross the network in the clear.
 func (l *Login) check(u *url.URL) error {
-	if host := u.Hostname(); l.User != "" && !l.Insecure && u.Scheme == "http" && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+	if u.Scheme == "http" && l.NeedsTLS(u.Hostname()) {
 		return fmt.Errorf("client: the secret would go to %[1]s without TLS: give https://%[1]s, or set DUNLIN_INSECURE=true if that is meant", u.Host)
 	}
 	return nil

@@ -89,6 +89,8 @@ func advice(cmd *cobra.Command, err error) string {
 	switch {
 	case refused && cmd.Flags().Lookup("http") != nil:
 		return fmt.Sprintf(nobody, "http")
+	case refused && cmd.Flags().Lookup("host") != nil:
+		return fmt.Sprintf(nobody, "host")
 	case refused && cmd.Flags().Lookup("admin") != nil:
 		return fmt.Sprintf(nobody, "admin") + "\nA node on this machine is found by --data-dir, if you may read that."
 	case untrusted && os.Getenv(client.CAVariable) == "":
@@ -120,7 +122,7 @@ reads and writes tuned per request, last write wins, over a Pebble LSM store.`,
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newHintsCommand(), newRepairCommand(),
-		newEventCommand(), newStreamCommand(), newKVCommand(), newBenchCommand(),
+		newEventCommand(), newStreamCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
 		newVersionCommand(),
 	)
 	checkArguments(root)

@@ -96,7 +96,10 @@ func statusAt(h *http.Client, url string) (s admin.Status) {
 }
 
 // screen is a terminal on which a command runs: what it shows, and its log.
-type screen struct{ out, log buffer }
+type screen struct {
+	out, log buffer
+	keyboard *os.File
+}
 
 // typeLine runs a line in a shell, on a machine of its own: with a directory and a terminal.
 func typeLine(t *testing.T, line string) *screen {
@@ -116,7 +119,7 @@ func typeLine(t *testing.T, line string) *screen {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &screen{}
+	s := &screen{keyboard: keyboard}
 	cmd := exec.Command("sh")
 	cmd.Dir = t.TempDir()
 	cmd.Env = append(os.Environ(), "DUNLIN_JOIN_TOKEN=", "PATH="+filepath.Dir(binary)+":"+os.Getenv("PATH"))

@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
+)
+
+func newCQLCommand() *cobra.Command {
+	var hosts, keyspace, statements, file, history string
+	if home, err := os.UserHomeDir(); err == nil {
+		history = filepath.Join(home, ".dunlin_history")
+	}
+	cmd := &cobra.Command{
+		Use:   "cql",
+		Short: "Run CQL: in a shell, from the command line, or from a file",
+		Long: shell.Help + `
+
+A script (-e, -f, or standard input) ends at its first error, with exit code 1.
+The login is DUNLIN_USER and DUNLIN_PASSWORD. TLS is used with DUNLIN_CA, and whenever the
+secret leaves this machine.`,
+		Example: `  dunlin cql
+  dunlin cql -e "SELECT JSON * FROM dunlin.kv LIMIT 10"
+  dunlin cql --host 10.0.0.1,10.0.0.2 -k harbour -f migration.cql`,
+		Args: cobra.NoArgs,
+	}
+	f := cmd.Flags()
+	f.StringVar(&hosts, "host", "127.0.0.1", "nodes to talk to: HOST or HOST:PORT, comma separated; the first that answers is used")
+	f.StringVarP(&keyspace, "keyspace", "k", "", "the keyspace to begin in")
+	f.StringVarP(&statements, "execute", "e", "", "run these `STATEMENTS`")
+	f.StringVarP(&file, "file", "f", "-", "run the statements in `FILE`; - is standard input")
+	f.StringVar(&history, "history", history, "keep what is typed in `FILE`, but for statements with the word password; empty: nowhere")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		login, err := client.LoginFromEnvironment()
+		if f.Changed("execute") && f.Changed("file") {
+			err = errors.New("give --execute or --file, not both")
+		}
+		if err != nil {
+			return &usageError{err}
+		}
+		nodes := shell.Nodes{Hosts: strings.Split(hosts, ","), Port: defaultCQLPort, Login: login}
+		s := shell.New(nodes.Dial, keyspace, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		defer s.Close()
+		switch {
+		case f.Changed("execute"):
+			return s.Run(cmd.Context(), statements+"\n;")
+		case file == "-" && term.IsTerminal(int(os.Stdin.Fd())):
+			return talk(cmd.Context(), s, history)
+		}
+		script, err := readScript(cmd.InOrStdin(), file)
+		if err != nil {
+			return err
+		}
+		return s.Run(cmd.Context(), string(script))
+	}
+	return cmd
+}
+
+func readScript(in io.Reader, file string) ([]byte, error) {
+	if file == "-" {
+		return io.ReadAll(in)
+	}
+	return os.ReadFile(file)
+}
+
+// talk runs a shell on this process's terminal.
+func talk(ctx context.Context, s *shell.Shell, history string) (err error) {
+	if !outIsTerminal() {
+		return &usageError{errors.New("the shell needs a terminal to write to: give --execute or --file")}
+	}
+	fd := int(os.Stdin.Fd())
+	before, err := term.MakeRaw(fd)
+	if err != nil {
+		return fmt.Errorf("set up the terminal: %w", err)
+	}
+	defer func() { err = errors.Join(err, term.Restore(fd, before)) }()
+	return s.Talk(ctx, shell.Terminal{Reader: os.Stdin, Writer: os.Stdout, Size: func() (int, int, error) { return term.GetSize(fd) }}, history)
+}

@@ -1,0 +1,144 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/cql/parse"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// Rows of a page.
+const (
+	scriptPage = 5000
+	screenPage = 100
+)
+
+// Shell runs statements one after the other.
+type Shell struct {
+	dial      func(context.Context) (*driver.Conn, error)
+	out, loud io.Writer   // results; all else
+	more      func() bool // whether the next page is wanted
+
+	conn     *driver.Conn
+	keyspace string
+	level    wire.Consistency
+	page     int // 0: PAGING OFF
+}
+
+// New makes a Shell that is not connected yet.
+func New(dial func(context.Context) (*driver.Conn, error), keyspace string, out, loud io.Writer) *Shell {
+	return &Shell{dial: dial, out: out, loud: loud, more: func() bool { return true }, keyspace: keyspace, level: wire.Quorum}
+}
+
+// Close ends the connection, if there is one.
+func (s *Shell) Close() {
+	if s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
+	}
+}
+
+// connect makes sure that there is a connection, in the keyspace.
+func (s *Shell) connect(ctx context.Context) (err error) {
+	if s.conn != nil {
+		select {
+		case <-s.conn.Events(): // none were asked for: it has ended
+		default:
+			return nil
+		}
+	}
+	if s.conn, err = s.dial(ctx); err != nil || s.keyspace == "" {
+		return err
+	}
+	if _, err = s.conn.Do(ctx, driver.Query("USE "+types.Quote(s.keyspace))); err != nil {
+		s.Close()
+		s.keyspace = ""
+	}
+	return err
+}
+
+// Run runs a script up to its first error. Nothing of one is run that breaks off: half a
+// DELETE may delete more than the whole.
+func (s *Shell) Run(ctx context.Context, script string) error {
+	statements, rest := parse.Split(strings.TrimPrefix(script, "\ufeff"))
+	if rest != "" {
+		return errors.New("nothing was run: the last statement lacks a semicolon, a closing quote or APPLY BATCH")
+	}
+	if err := s.runAll(ctx, statements); !errors.Is(err, errExit) {
+		return err
+	}
+	return nil
+}
+
+func (s *Shell) runAll(ctx context.Context, statements []string) error {
+	for i, statement := range statements {
+		err := s.run(ctx, statement)
+		if refusal, ok := errors.AsType[*wire.Error](err); ok {
+			err = fmt.Errorf("%w (%s)", err, refusal.Code)
+		}
+		if err != nil && len(statements) > 1 {
+			err = fmt.Errorf("statement %d of %d: %w", i+1, len(statements), err)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Shell) run(ctx context.Context, statement string) error {
+	verb, rest := firstWord(statement)
+	if command := commands[verb]; command != nil {
+		return command(s, strings.ToUpper(rest))
+	}
+	if err := s.connect(ctx); err != nil {
+		return err
+	}
+	request := driver.Query(statement)
+	request.Consistency, request.PageSize = s.level, scriptPage
+	if s.page > 0 {
+		request.PageSize = s.page
+	}
+	for count := 0; ; {
+		rows, err := s.ask(ctx, request)
+		if rows == nil {
+			return err
+		}
+		if err := show(s.out, rows, verb != "SELECT"); err != nil {
+			return err
+		}
+		count, request.PagingState = count+rows.Len(), rows.PagingState
+		if rows.PagingState == nil && verb == "SELECT" {
+			fmt.Fprintf(s.loud, "(%s)\n", text.Count(count, "row", "rows"))
+		}
+		if rows.PagingState == nil || s.page > 0 && !s.more() {
+			return nil
+		}
+	}
+}
+
+// ask sends one request, and returns its rows if it has any.
+func (s *Shell) ask(ctx context.Context, request *wire.Request) (*wire.Rows, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerTimeout)
+	defer cancel()
+	answer, err := s.conn.Do(ctx, request)
+	if err != nil && answer.Err == nil {
+		s.Close()
+		return nil, fmt.Errorf("no answer, though the statement may have been run: %w", err)
+	}
+	for _, warning := range answer.Warnings {
+		fmt.Fprintln(s.loud, "warning:", warning)
+	}
+	if keyspace, ok := answer.Result.(wire.SetKeyspace); ok {
+		s.keyspace = string(keyspace)
+	}
+	rows, _ := answer.Result.(*wire.Rows)
+	return rows, err
+}
