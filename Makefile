@@ -11,7 +11,7 @@ CHAOS   ?= 2m
 
 .PHONY: help
 help: ## list the targets
-	@awk -F':.*## ' '/^[a-z-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build bin/dunlin
@@ -71,6 +71,23 @@ upgrade: ## upgrade a real cluster from the last commit without CQL, node by nod
 senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs
 	bash scripts/senders/get.sh
 	$(GO) test ./internal/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../bin/senders
+
+.PHONY: drivers
+drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
+	bash scripts/drivers/get.sh
+	$(GO) test ./internal/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../bin/drivers
+
+.PHONY: gocql gocql-v4
+gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
+gocql-v4: ## the same with protocol v4, no compression, one node
+gocql gocql-v4:
+	bash scripts/drivers/get.sh gocql-tests
+	$(GO) test ./internal/e2e -run TestGocql/$(if $(filter gocql,$@),v5,v4) -count=1 -v -timeout 30m -args -drivers ../../bin/drivers
+
+.PHONY: spark
+spark: ## write and read a table with Spark's connector (needs Java 17)
+	bash scripts/drivers/get.sh spark
+	$(GO) test ./internal/e2e -run TestSpark -count=1 -v -args -drivers ../../bin/drivers
 
 .PHONY: fuzz
 fuzz: ## each fuzz target for 20 seconds
