@@ -34,6 +34,9 @@ func (n *Node) holdBatch(g wire.Group, deadline time.Time, sink wire.Sink, tag u
 	}
 }
 
+// Batches is how many logged batches this node holds for their coordinators.
+func (n *Node) Batches() int { return n.batches.Held() }
+
 // mayHold reports whether this node is a member that neither joins nor leaves.
 func (n *Node) mayHold() bool {
 	v := n.View()

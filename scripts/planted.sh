@@ -112,6 +112,39 @@ scenario=TestHeldEventsAreFollowed
 plant 'followers: what was held keeps its first place' hinted/replay.go '' \
   's/if len(groups) == 0 {/if len(groups) >= 0 {/'
 
+scenario=TestMutationsAreSeenWhole
+plant 'batches: a mutation is cut like other rows' coordinator/delivery.go '' \
+  's/cut = d.cutWhole/cut = d.cut/'
+
+plant "batches: a mutation's deletions go by themselves" coordinator/whole.go '' \
+  's/r.home = r.home.taking()/_ = r/'
+
+scenario=TestHoldersFinishABatch
+plant 'batches: forgotten though a part has failed' coordinator/logged.go '' \
+  's/if w.result.Err() == nil {/if true {/'
+
+plant 'batches: the log is not synced' batchlog/store.go '' \
+  's/Write(pairs, true)/Write(pairs, false)/'
+
+scenario=TestBatchWhoseLogFails
+plant 'batches: written before they are held' coordinator/logged.go '' \
+  's/case <-ctx.Done():/default:\n\t\t\treturn nil\n\t\t&/'
+
+plant 'batches: what holders append keeps its first place' coordinator/logged.go '' \
+  's/err := w.placeAnew(ctx); err/err := ctx.Err(); err/'
+
+scenario=TestFencesWaitForABatch
+plant 'batches: fences pass what is held' batchlog/log.go '' \
+  's/limit = min(limit, n.born-1)/_ = n/'
+
+scenario=TestHolderLeaves
+plant 'batches: a holder leaves with them' node/rebalance.go '' \
+  's/hints = int64(n.batches.Held())/hints = 0/'
+
+scenario=TestFollowedWhileCQLWrites
+plant "batches: events have their driver's timestamp" cql/exec/stamp.go '' \
+  's/case write.Table.AppendOnly:/case false:/'
+
 scenario=TestUsersUnderPartitions
 plant 'users: one that is dropped stays in the policy' catalog/decided.go '' \
   's/has.UsersHash() == e.UsersHash()/len(has.Doc.Users) >= len(e.Doc.Users)/'

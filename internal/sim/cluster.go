@@ -27,6 +27,7 @@ const (
 	httpPort      = 7480
 	internodePort = 7481
 	adminPort     = 7483
+	cqlPort       = 9042
 )
 
 // Env is what one boot of a node gets of its simulated machine.

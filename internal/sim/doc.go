@@ -21,6 +21,8 @@
 //   - quorum reads never go back; a client's writes are stamped in order;
 //   - who follows all streams from node to node has every event up to the mark that it was
 //     told, also those that are acknowledged later;
+//   - all of a logged batch of CQL is there or nothing, and its event was followed, whatever
+//     timestamp its driver gave it;
 //   - with two datacenters, what a majority in one has acknowledged or shown, each later
 //     majority in it shows; so does every one after each_quorum;
 //   - replicas become equal by themselves, at the larger of their horizons, and

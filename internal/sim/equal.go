@@ -105,12 +105,15 @@ func (c *Cluster) differences() (differing []string) {
 	return differing
 }
 
-// awaitDrained waits until no node keeps hints, at most for a patience. It returns
+// awaitDrained waits until no node keeps hints or logged batches, at most for a patience. It returns
 // what is left.
 func (c *Cluster) awaitDrained(patience time.Duration) (left string) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		left = ""
 		for _, h := range c.holders() {
+			if n, ok := h.(interface{ Batches() int }); ok && n.Batches() > 0 {
+				left = fmt.Sprintf("node %s holds %d logged batches", h.Self(), n.Batches())
+			}
 			for _, t := range h.Hints().Targets {
 				if n := t.Plain.Hints + t.Counted.Hints; n > 0 {
 					left = fmt.Sprintf("node %s keeps %d hints for node %s: %+v", h.Self(), n, t.Node, t)

@@ -62,6 +62,7 @@ func DefaultOptions(seed uint64, launch Launch) Options {
 type Report struct {
 	Plan       []Fault
 	Ops        [6][3]int // by OpKind and Result
+	Batches    [3]int    // by Result
 	Boots      int
 	Fatals     int
 	Lossy      int           // crashes that lost something that was written to a log
@@ -96,7 +97,7 @@ func (r Report) String() string {
 	for k, n := range r.Ops {
 		s += fmt.Sprintf("  %-6s %6d ok %6d refused %6d unknown\n", OpKind(k), n[OK], n[Refused], n[Unknown])
 	}
-	return s
+	return s + fmt.Sprintf("  batch  %6d ok %6d refused %6d unknown\n", r.Batches[OK], r.Batches[Refused], r.Batches[Unknown])
 }
 
 // readyPatience is how long a whole cluster may take until every node serves.
@@ -131,7 +132,7 @@ func Run(o Options) Report {
 	operator := &mover{c: c, rand: rand.New(rand.NewPCG(o.Seed, 0x0b5e55ed)), losses: o.Losses, apart: o.Apart}
 	clients := c.newClients(&o, rots)
 	own := clients[o.Clients]
-	tail := newFollower(c, &o)
+	tail, batches := newFollower(c, &o), newBatcher(c, &o, w.losses)
 	beating := c.heartbeat(o.Beat)
 
 	c.each(c.Start)
@@ -142,8 +143,10 @@ func Run(o Options) Report {
 		if !o.Plain {
 			w.retain = c.keepEvents(o.Length / 2)
 		}
+		batches.prepare()
 		c.load(w, clients[:o.Clients], r.Plan, func(ctx context.Context) {
 			defer tail.start(ctx)()
+			defer batches.start(ctx)()
 			if o.Spare > 0 {
 				operator.run(ctx)
 			}
@@ -157,6 +160,7 @@ func Run(o Options) Report {
 				c.awaitWhole(&r, own)
 			}
 			w.finish(context.Background(), o.Clients, own)
+			batches.finish(&r, tail)
 		}
 	}
 	for _, x := range clients {
@@ -169,11 +173,7 @@ func Run(o Options) Report {
 	for _, fault := range operator.seen.Faults() {
 		r.Violations = append(r.Violations, Violation{LayoutsAgree, "layout", fault})
 	}
-	for _, m := range c.machines {
-		r.Boots += m.boots
-		r.Lossy += m.disk.Lossy()
-		r.Rotten += m.rotten
-	}
+	r.count(c.machines)
 	r.Taken, r.Fenced, r.Remade = int(c.late.Load()), int(c.counts[fenced]), int(c.remade.Load())
 	if n := c.counts[conflicts]; n > 0 {
 		r.Violations = append(r.Violations, Violation{LayoutsAgree, "catalog", fmt.Sprint(n, " documents contradicted others")})
@@ -184,6 +184,15 @@ func Run(o Options) Report {
 	}
 	r.Violations = append(append(r.Violations, Check(ops)...), tail.check(ops)...)
 	return r
+}
+
+// count adds what has happened to machines.
+func (r *Report) count(machines []*machine) {
+	for _, m := range machines {
+		r.Boots += m.boots
+		r.Lossy += m.disk.Lossy()
+		r.Rotten += m.rotten
+	}
 }
 
 // newClients makes those of a run. One more is the run's own.
