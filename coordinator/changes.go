@@ -181,6 +181,10 @@ func (s *slice) shares() (all []*share) {
 func (s *slice) run(ctx context.Context) error {
 	if s.q.From != nil {
 		s.from = s.q.From.Key
+		if table, _ := record.KeyTable(s.from); s.view.Dropped.Has(table) { // truncated: the same place in what it is now
+			s.from = bytes.Clone(s.from)
+			copy(s.from, record.AppendSpacePrefix(nil, s.table.ID, s.table.Shape.Space()))
+		}
 		k, err := record.ParseKey(s.from)
 		if err != nil || k.Table != s.table.ID || k.Space != s.table.Shape.Space() {
 			return &CursorError{Reason: "its place is in no row of the table"}

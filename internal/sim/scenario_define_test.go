@@ -116,6 +116,34 @@ func TestTruncateIsForGood(t *testing.T) {
 	})
 }
 
+// TestFollowersOutliveTruncate, also one that is in the middle of a slice.
+func TestFollowersOutliveTruncate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		o.clean()
+		n := o.node(0)
+		q := coordinator.ChangesRequest{Ranges: token.AllRanges(), After: n.Coordinator().Clock(), MaxRows: 1}
+		next := func(rows int) *coordinator.ChangesPage {
+			t.Helper()
+			time.Sleep(10 * time.Second)
+			q.Table = n.View().Builtin(schema.EventsTable)
+			page, err := n.Coordinator().Changes(t.Context(), &q)
+			if err != nil || len(page.Rows) != rows {
+				t.Fatalf("want %d rows: %+v, %v", rows, page, err)
+			}
+			return page
+		}
+		o.write()
+		half := next(1)
+		o.define(1, schema.Truncate("dunlin", "events"))
+		o.write()
+		q.To, q.From = half.Mark, half.Next
+		q.After, q.To, q.From, q.MaxRows = next(0).Mark, 0, nil, 100
+		next(outageStreams)
+	})
+}
+
 func simply(replicas int) ring.Placement {
 	return ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": replicas}}
 }
