@@ -74,12 +74,12 @@ func (c *conn) run(j *job) {
 				deadline = time.Now().Add(rowsPatience)
 			}
 			out.bytes = c.appendAnswer(out.bytes, j.calls[i], a)
+			if !j.blind && a.Err == nil { // large pages that time out must not make room for more
+				c.page.Store(max(int64(len(out.bytes)), c.page.Load()/4*3))
+			}
 		}
 		return nil
 	})
-	if !j.blind {
-		c.page.Store(max(int64(len(out.bytes)), c.page.Load()/4*3))
-	}
 	switch {
 	case err != nil:
 		c.refuse(errBug, j.calls...)
