@@ -2,10 +2,7 @@ package record
 
 import (
 	"errors"
-	"fmt"
 	"time"
-
-	"github.com/dunlindb/dunlin/types"
 )
 
 // windowOffset makes window numbers unsigned: window = floor(unix / width) + 2^31.
@@ -44,12 +41,12 @@ func (s *Shape) WindowEnd(window uint32) time.Time {
 // WindowOf returns the window of a row from its encoded clustering columns: a
 // pure function of the first, so that last-write-wins is untouched.
 func (s *Shape) WindowOf(suffix []byte) (uint32, error) {
-	if s.Window <= 0 {
+	if s.Window <= 0 || len(s.Clustering) == 0 {
 		return 0, errNoWindow
 	}
-	t, err := s.suffixTime(suffix)
-	if err != nil {
-		return 0, err
+	t, ok := s.Clustering[0].Type.KeyInstant(suffix, s.Clustering[0].Desc)
+	if !ok {
+		return 0, errWindowTime
 	}
 	return s.WindowAt(t)
 }
@@ -75,24 +72,4 @@ func (s *Shape) WindowBounds(start, end []byte) (first, last uint32) {
 		}
 	}
 	return first, last
-}
-
-// suffixTime reads the time of the first clustering column.
-func (s *Shape) suffixTime(suffix []byte) (time.Time, error) {
-	if len(s.Clustering) == 0 {
-		return time.Time{}, errNoWindow
-	}
-	c := s.Clustering[0]
-	if c.Type.Kind != types.KindTimeUUID && c.Type.Kind != types.KindTimestamp {
-		return time.Time{}, errNoWindow
-	}
-	var buffer [16]byte
-	value, _, ok := c.Type.TakeKey(buffer[:0], suffix, c.Desc)
-	switch {
-	case !ok:
-		return time.Time{}, fmt.Errorf("record: window: %w", ErrCorrupt)
-	case len(value) == 0:
-		return time.Time{}, errWindowTime
-	}
-	return c.Type.Instant(value), nil
 }

@@ -130,6 +130,9 @@ func TestKeysAreOrderedAsValues(t *testing.T) {
 			if bytes.Compare(x, y) != cmp.Or(sign*want, -1) || bytes.HasPrefix(x, y) || bytes.HasPrefix(y, x) {
 				t.Fatalf("%s: %x and %x have the keys %x and %x, want %d", typ, a, b, x, y, sign*want)
 			}
+			if at, ok := typ.KeyInstant(x, desc); ok != (len(a) > 0 && (typ == TimeUUID || typ == Timestamp)) || ok && !at.Equal(typ.Instant(a)) {
+				t.Fatalf("%s: the key of %x has the time %s (%v)", typ, a, at, ok)
+			}
 			back, rest, ok := typ.TakeKey(nil, x, desc)
 			if !ok || len(rest) != 1 || typ.Check(back) != nil || order(typ, a, back) != 0 {
 				t.Fatalf("%s: %x came back from %x as %x, %x left (%v)", typ, a, x, back, rest, ok)

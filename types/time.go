@@ -21,11 +21,32 @@ func (t *Type) Instant(v []byte) time.Time {
 		return time.Unix((int64(uint32(Int64(v)))-epochDay)*secondsADay, 0).UTC()
 	case KindTimeUUID:
 		hi := uint64(Int64(v[:len(v)/2]))
-		ticks := int64(hi&0xfff<<48 | hi<<16&0xffff00000000 | hi>>32)
-		return time.Unix(ticks/ticksASecond-uuidEpoch, ticks%ticksASecond*100).UTC()
+		return tickTime(hi<<48 | hi<<16&0xffff00000000 | hi>>32)
 	default:
 		return time.UnixMilli(Int64(v)).UTC()
 	}
+}
+
+// KeyInstant is Instant for the key of a timestamp or timeuuid. Every event needs it, so
+// it reads no more than the time.
+func (t *Type) KeyInstant(key []byte, desc bool) (at time.Time, ok bool) {
+	if len(key) <= max(8, t.Size()) || key[0] != markValue {
+		return time.Time{}, false
+	}
+	head := binary.BigEndian.Uint64(key[1:])
+	if desc {
+		head = ^head
+	}
+	if t.Kind == KindTimeUUID {
+		return tickTime(head), head>>uuidTicksBits == 1
+	}
+	return time.UnixMilli(int64(head ^ 1<<63)).UTC(), t.Kind == KindTimestamp
+}
+
+// tickTime returns the time of a timeuuid's version and ticks.
+func tickTime(head uint64) time.Time {
+	ticks := int64(head & (1<<uuidTicksBits - 1))
+	return time.Unix(ticks/ticksASecond-uuidEpoch, ticks%ticksASecond*100).UTC()
 }
 
 // FromInstant makes the date, or else the timestamp, in which a time lies.

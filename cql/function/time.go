@@ -32,7 +32,9 @@ func (r registry) addClocks() {
 
 func (r registry) addTimes() {
 	for name, bound := range map[string]func(int64) []byte{"min_timeuuid": types.MinTimeUUID, "max_timeuuid": types.MaxTimeUUID} {
-		r.add(name, unary(types.Timestamp, types.TimeUUID, func(v []byte) ([]byte, error) { return bound(types.Int64(v)), nil }))
+		for _, t := range []*types.Type{types.Timestamp, types.Date} {
+			r.add(name, unary(t, types.TimeUUID, func(v []byte) ([]byte, error) { return bound(t.Instant(v).UnixMilli()), nil }))
+		}
 	}
 	r.add("dateof", timeAs(types.TimeUUID, types.Timestamp))
 	r.add("unixtimestampof", timeAs(types.TimeUUID, types.Bigint))

@@ -87,6 +87,8 @@ func choose(c *parse.Call, all []*function.Function, known []*types.Type, want *
 	switch {
 	case len(all) == 1 && len(all[0].Args) != len(c.Args):
 		refuse("Invalid number of arguments in call to function system.%s: %d required but %d provided", c.Name, len(all[0].Args), len(c.Args))
+	case len(all) == 0 && loose(c) && want == nil:
+		refuse("%s() cannot be used in the selection clause of a SELECT statement", c.Name)
 	case best == nil:
 		refuse("Invalid call to function system.%s, none of its type signatures match %s%s", c.Name, c, signatures(all))
 	case tie:
@@ -222,7 +224,7 @@ func (a *analysis) operand(e parse.Expr, to receiver, other *types.Type) term {
 		to.typ = types.Duration
 	case other.Kind == types.KindDuration:
 		to.typ = cmp.Or(to.typ, types.Timestamp)
-	case isMarker(e) || to.typ != nil && isMoment(to.typ):
+	case isMarker(e) || other.Kind == types.KindDecimal || to.typ != nil && isMoment(to.typ):
 		to.typ = other
 	}
 	if to.typ != nil && (!loose(e) || !fits(e, to.typ)) {
