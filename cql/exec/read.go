@@ -135,13 +135,19 @@ func (r *reading) virtual() error {
 			return err
 		}
 	}
+	v := r.env.Catalog.View()
+	if system.Large(v, r.table) {
+		if err := r.grow(); err != nil {
+			return err
+		}
+	}
 	var only []byte
 	if len(r.page.Partitions) == 1 {
 		only = r.page.Partitions[0]
 	}
 	ctx, cancel := context.WithTimeout(r.ctx, r.env.Timeout)
 	defer cancel()
-	all, err := r.env.System.Rows(ctx, r.env.Catalog.View(), r.table, only)
+	all, err := r.env.System.Rows(ctx, v, r.table, only)
 	if err != nil {
 		return err
 	}

@@ -225,17 +225,35 @@ func TestDescribeClusterTellsWhoHoldsTheKeyspace(t *testing.T) {
 		"range_ownership {'9223372036854775807': ['10.0.0.1:7481']}")
 }
 
-// BenchmarkLargeSchema makes what a driver reads when it connects: 1,000 tables of ten columns.
-func BenchmarkLargeSchema(b *testing.B) {
-	c := kit.Cluster(b, members(3), 3)
-	for i := range 1000 {
+// withTables has so many of ten columns.
+func withTables(tb testing.TB, n int) *schema.View {
+	c := kit.Cluster(tb, members(1), 1)
+	for i := range n {
 		t, err := declare(fmt.Sprintf("CREATE TABLE dunlin.t%d (k int PRIMARY KEY, a int, b int, c int, d int, e text, f text, g text, h text, i set<text>)", i))
 		if err != nil {
-			b.Fatal(err)
+			tb.Fatal(err)
 		}
 		c = c.WithSchema(schema.CreateTable(*t)(c.Schema))
 	}
-	v, tables := c.View(), New(Env{})
+	return c.View()
+}
+
+func TestWhatIsLarge(t *testing.T) {
+	large := func(v *schema.View) (names []string) {
+		for _, table := range declared() {
+			if Public(table) && Large(v, table) {
+				names = append(names, table.Name)
+			}
+		}
+		return names
+	}
+	same(t, large(withTables(t, 100)), "size_estimates")
+	same(t, large(withTables(t, 200)), "size_estimates", "keyspaces", "tables", "columns", "types")
+}
+
+// BenchmarkLargeSchema makes what a driver reads when it connects.
+func BenchmarkLargeSchema(b *testing.B) {
+	v, tables := withTables(b, 1000), New(Env{})
 	for _, name := range []string{"tables", "columns"} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -54,6 +54,25 @@ func Public(t *schema.TableView) bool {
 	return IsKeyspace(t.Keyspace) && t.Keyspace != "system_auth" && t.Keyspace != "system_views"
 }
 
+// Large reports whether making the rows of a system table may take megabytes. What drivers read
+// when they connect does not, unless the schema is large.
+func Large(v *schema.View, t *schema.TableView) bool {
+	if t.Keyspace != "system_schema" || sources[t.FullName()] == nil {
+		return !Public(t) || t.Name == "size_estimates"
+	}
+	const tableRows, rowsMax = 16, 4096 // the options of a table cost as much as 16 columns
+	rows := 0
+	for _, t := range v.Tables() {
+		rows += tableRows + len(t.Columns)
+	}
+	for _, k := range v.Keyspaces() {
+		for _, t := range v.TypesOf(k.Name) {
+			rows += len(t.Fields)
+		}
+	}
+	return rows > rowsMax
+}
+
 // Table finds a system table; nil if there is none.
 func Table(keyspace, name string) *schema.TableView {
 	if IsKeyspace(keyspace) {
