@@ -120,9 +120,6 @@ plant "batches: a mutation's deletions go by themselves" coordinator/whole.go ''
   's/r.home = r.home.taking()/_ = r/'
 
 scenario=TestHoldersFinishABatch
-plant 'batches: forgotten though a part has failed' coordinator/logged.go '' \
-  's/if w.result.Err() == nil {/if true {/'
-
 plant 'batches: the log is not synced' batchlog/store.go '' \
   's/Write(pairs, true)/Write(pairs, false)/'
 
@@ -138,12 +135,18 @@ plant 'batches: fences pass what is held' batchlog/log.go '' \
   's/limit = min(limit, n.born-1)/_ = n/'
 
 scenario=TestHolderLeaves
+plant 'batches: forgotten though a part has failed' coordinator/logged.go '' \
+  's/if w.result.Err() == nil {/if true {/'
+
 plant 'batches: a holder leaves with them' node/rebalance.go '' \
   's/hints = int64(n.batches.Held())/hints = 0/'
 
 scenario=TestFollowedWhileCQLWrites
 plant "batches: events have their driver's timestamp" cql/exec/stamp.go '' \
-  's/case write.Table.AppendOnly:/case false:/'
+  's/return now, nil/return min(now, r.Timestamp), nil/'
+
+plant "batches: events have their driver's timestamp as their place" cql/exec/write.go '' \
+  's/int64(w.write.Place())/min(&, w.call.request.Timestamp)/'
 
 scenario=TestUsersUnderPartitions
 plant 'users: one that is dropped stays in the policy' catalog/decided.go '' \

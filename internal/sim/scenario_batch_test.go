@@ -233,7 +233,7 @@ func TestHolderLeaves(t *testing.T) {
 }
 
 // TestMutationsAreSeenWhole: a batch in one partition, as large as many groups, sets the static
-// row, deletes a row and writes others. One replica's disk is full, and takes deletions alone; then it is
+// row, deletes a row and writes others. One replica's disk is full; later it is
 // given hints, slowly. Who reads there sees all of the batch or nothing.
 func TestMutationsAreSeenWhole(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -254,6 +254,46 @@ func TestMutationsAreSeenWhole(t *testing.T) {
 		}
 		if want := []string{"1 0 1", "2 1 25"}; !slices.Equal(seen, want) {
 			t.Errorf("seen %q, want %q", seen, want)
+		}
+	})
+}
+
+// TestLargestBatches: the largest batch that a coordinator accepts, holders and replicas take too.
+func TestLargestBatches(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newCQLStory(t, 3, 3, everyday)
+		defer s.end()
+		value := []byte(strings.Repeat("v", 1<<20-100))
+		for _, partitions := range []string{"aaaa", "abcd", "aaaaa", "abcde"} {
+			var all []*wire.Request
+			for c, p := range partitions {
+				all = append(all, driver.Query(fmt.Sprintf("INSERT INTO ks.a (p, c, v) VALUES ('%c', %d, ?)", p, c), value))
+			}
+			_, err := s.cql.do(t.Context(), 0, wire.All, driver.Batch(wire.BatchLogged, all...))
+			if len(all) == 4 && err != nil || len(all) == 5 && !strings.Contains(fmt.Sprint(err), "at most 4194304") {
+				t.Errorf("a MiB for each of %s: %v", partitions, err)
+			}
+		}
+	})
+}
+
+// TestHalfBatchesAreFound: the checker of batches sees a part that is missing, a batch that was
+// refused, and an event that no follower got.
+func TestHalfBatchesAreFound(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		b := newBatcher(o.c, &Options{}, true)
+		b.prepare()
+		for range 3 {
+			b.step(t.Context())
+		}
+		b.sent[0].parts++
+		b.sent[1].result = Refused
+		var r Report
+		b.finish(&r, newFollower(o.c, &Options{}))
+		if !slices.EqualFunc(r.Violations, []string{AllOrNothing, NothingMadeUp, Followed}, func(v Violation, want string) bool { return v.Promise == want }) {
+			t.Errorf("found %v", r.Violations)
 		}
 	})
 }
