@@ -181,7 +181,7 @@ func (m *Membership) memberlistConfig() *memberlist.Config {
 	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = true, true
 	c.EnableCompression = false // twice the CPU for packets that fit a datagram anyway
 	c.RequireNodeNames = true
-	c.DeadNodeReclaimTime = 30 * time.Second // a node may come back at another address
+	c.DeadNodeReclaimTime = time.Millisecond // a dead node may come back at another address at once; 0 would be never
 	c.TCPTimeout = streamTimeout
 	c.Delegate = delegate{m}
 	c.Events = m.table

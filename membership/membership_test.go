@@ -2,6 +2,7 @@ package membership_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -72,6 +73,7 @@ func nodeID(i int) uuid.UUID { return uuid.NewSHA1(cluster, []byte{byte(i)}) }
 type options struct {
 	cluster uuid.UUID
 	key     []byte
+	id      uuid.UUID
 }
 
 func start(t *testing.T, n *network.Network, i int, o options) *node {
@@ -83,7 +85,7 @@ func start(t *testing.T, n *network.Network, i int, o options) *node {
 		o.key = key
 	}
 	x := &node{
-		id: nodeID(i), address: hostAddress(i), host: n.Boot(hostAddress(i)),
+		id: cmp.Or(o.id, nodeID(i)), address: hostAddress(i), host: n.Boot(hostAddress(i)),
 		reg: prometheus.NewRegistry(), logs: &lockedBuffer{}, done: make(chan error, 1),
 		notices: make(map[uuid.UUID]membership.Notice),
 	}
@@ -215,6 +217,21 @@ func TestKillIsDetectedAndReturnIsSeen(t *testing.T) {
 			t.Errorf("alive_nodes is %v, want 5", got)
 		}
 		stopAll(t, nodes)
+	})
+}
+
+func TestTheDeadReturnAtAnotherAddress(t *testing.T) {
+	bubble(t, func(t *testing.T) {
+		n := network.New(1, network.LAN())
+		nodes := gossip(t, n, 3)
+		defer func() { stopAll(t, nodes) }()
+		eventually(t, 10*time.Second, "all see all", see(nodes, nodes, true))
+		nodes[2].host.PowerOff()
+		eventually(t, 15*time.Second, "the survivors see the dead", see(nodes[:2], nodes[2:], false))
+		nodes[2].stop(t)
+		nodes[2] = start(t, n, 9, options{id: nodeID(2)})
+		nodes[2].member.SetPeers(peers(3))
+		eventually(t, 5*time.Second, "all see it again", see(nodes, nodes, true))
 	})
 }
 
