@@ -162,8 +162,14 @@ func (h *harbour) routed(t *testing.T, p *program, steps int) (replica []int, ot
 	replica = make([]int, len(h.nodes))
 	count := func(sign int) {
 		for i, n := range h.nodes {
-			replica[i] += sign * int(metric(n, `dunlin_cql_routed_total{to="replica"}`))
-			other += sign * int(metric(n, `dunlin_cql_routed_total{to="other"}`))
+			var toOther, toReplica float64
+			await(t, readyDeadline, "the metrics of "+n.host, func() bool {
+				_, page := get(n.admin() + "/metrics")
+				_, page, _ = strings.Cut(page, `dunlin_cql_routed_total{to="other"}`)
+				_, err := fmt.Sscanf(page, "%g\ndunlin_cql_routed_total{to=\"replica\"} %g", &toOther, &toReplica)
+				return err == nil
+			})
+			replica[i], other = replica[i]+sign*int(toReplica), other+sign*int(toOther)
 		}
 	}
 	count(-1)
@@ -264,7 +270,20 @@ func (h *harbour) move(t *testing.T) {
 		n.start()
 		h.awaitMembers(t)
 	})
+	h.renew(t, "node") // it reads tokens only when it starts
 	h.route(t)
+}
+
+// renew gives new sessions to drivers that cannot be told of other tokens. The old ones work, with more hops.
+func (h *harbour) renew(t *testing.T, names ...string) {
+	t.Helper()
+	for _, p := range h.apps {
+		if slices.Contains(names, p.name) {
+			replica, other := h.routed(t, p, 8)
+			t.Logf("%s, in its old session: %v requests at replicas, %d at other nodes", p.name, replica, other)
+			p.must(t, "connect "+h.nodes[0].host)
+		}
+	}
 }
 
 func (h *harbour) join(t *testing.T) {
@@ -273,8 +292,9 @@ func (h *harbour) join(t *testing.T) {
 		h.nodes = append(h.nodes, h.spare)
 		h.awaitMembers(t)
 	})
-	h.route(t)
 	h.allThere(t)
+	h.renew(t, "node", "go") // gocql keeps the tokens that a node had at first
+	h.route(t)
 }
 
 func (h *harbour) login(t *testing.T) {
