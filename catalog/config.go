@@ -22,7 +22,7 @@ type Config struct {
 	// Addresses at which others reach this node.
 	Addresses ring.Addresses
 	// Zone and Datacenter of this node; fixed once it is a member. Empty: where it is a
-	// member already, else by document.DefaultPlace.
+	// member already, else by document.DefaultLocation.
 	Zone, Datacenter string
 	// Together is how many nodes join a loaded cluster in one step with this one.
 	Together int

@@ -76,7 +76,7 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 
 // welcome makes a node a member that has been invited.
 func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
-	req.place(c.Document().DefaultPlace())
+	req.place(c.Document().DefaultLocation())
 	start, joiner := time.Now(), req.Member
 	if err := c.identify(ctx, joiner); err != nil {
 		return err

@@ -10,7 +10,7 @@
 // that other nodes hold for replicas (handoff). A read asks the nearest replica for
 // data and enough others for digests; when they differ, the rows of all are merged,
 // asked on for until the merged page is exact, and what a replica lacks of it is
-// sent to it (repair). A scan does the same for many partitions, round after round: each
+// sent to it (repair). A scan does the same for many partitions, leg after leg: each
 // asks a node once about all ranges that it wants of it (ADR 41).
 //
 // Invariants:
@@ -30,7 +30,7 @@
 //     requests are refused as overloaded here.
 //
 // Counting (quorum) and the merging of pages (page) are pure, in packages of their own;
-// the I/O is in delivery, handoff, gather, repair, round and list.
+// the I/O is in delivery, handoff, gather, repair, leg and list.
 //
 // Goroutines: writes have none of their own (acknowledgements arrive on the
 // transport's), reads one for each replica asked. All are counted as

@@ -44,8 +44,8 @@ type metrics struct {
 	rowsRead    prometheus.Counter
 	mismatches  prometheus.Counter
 	shortReads  prometheus.Counter
-	scanRounds  prometheus.Counter
-	rawRounds   prometheus.Counter
+	scanLegs    prometheus.Counter
+	rawLegs     prometheus.Counter
 	conflicts   prometheus.Counter
 
 	repairs        *prometheus.CounterVec
@@ -75,15 +75,15 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.rowsRead = counter("rows_read_total", "Rows returned by reads.")
 	m.mismatches = counter("digest_mismatches_total", "Reads whose replicas disagreed.")
 	m.shortReads = counter("short_read_requests_total", "Further requests to replicas whose rows did not fill a merged page.")
-	m.scanRounds = counter("scan_rounds_total", "Rounds of scans, each of which asks a node once. A page takes one or more.")
-	m.rawRounds = counter("scan_raw_rounds_total", "Rounds of scans that were merged and filtered here, because replicas disagreed.")
+	m.scanLegs = counter("scan_legs_total", "Legs of scans, each of which asks a node once. A page takes one or more.")
+	m.rawLegs = counter("scan_raw_legs_total", "Legs of scans that were merged and filtered here, because replicas disagreed.")
 	m.conflicts = counter("conflicts_total", "Rows read of append-only tables that have two payloads for one id.")
 	m.repairs = counters("read_repairs_total", "Reads that found replicas behind and repaired them, by mode.", "mode")
 	m.repairFailures = counters("read_repair_failures_total", "Groups of read repairs that a replica did not acknowledge, by reason.", "reason")
 	m.repairedRows = counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
 	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs left to anti-entropy because too many were open.")
 	for _, c := range []prometheus.Collector{
-		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanRounds, m.rawRounds,
+		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanLegs, m.rawLegs,
 		duration, m.errors, m.retries, m.hedges, missed, m.deliveries, m.lateGroups, m.rowsWritten, m.rowsRead, m.mismatches, m.shortReads,
 		gauge("writes_in_flight_bytes", "Bytes of writes that are not answered yet.", func() float64 {
 			n, _, _ := a.Load()

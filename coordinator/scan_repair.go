@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// arrears is what the replicas of a round lack of what it has merged.
+// arrears is what the replicas of a leg lack of what it has merged.
 type arrears []debt
 
 // debt is what one replica lacks of a panel's ranges.

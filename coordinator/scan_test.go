@@ -114,9 +114,9 @@ func TestPagingReadsLittleInVain(t *testing.T) {
 			q := r.everything(quorum.Quorum)
 			q.MaxRows = 200
 			pages := float64(r.scanAll(t, q, rows))
-			times, rounds := r.total(t, "dunlin_replica_read_rows_total")/(2*rows), r.total(t, "dunlin_coordinator_scan_rounds_total")/pages
-			t.Logf("%d partitions: a row is read %.2f times as often as the level needs, in %.1f rounds a page", partitions, times, rounds)
-			if times > 2 || rounds > 6 || r.total(t, "dunlin_coordinator_scan_raw_rounds_total") > 0 {
+			times, legs := r.total(t, "dunlin_replica_read_rows_total")/(2*rows), r.total(t, "dunlin_coordinator_scan_legs_total")/pages
+			t.Logf("%d partitions: a row is read %.2f times as often as the level needs, in %.1f legs a page", partitions, times, legs)
+			if times > 2 || legs > 6 || r.total(t, "dunlin_coordinator_scan_raw_legs_total") > 0 {
 				t.Error("that is too much, or equal replicas were merged")
 			}
 		})
@@ -199,7 +199,7 @@ func TestScanOfNothingEndsInTime(t *testing.T) {
 	})
 }
 
-// TestScanPassesMissedDeletionsQuickly: a page of one row does not take a round for each row
+// TestScanPassesMissedDeletionsQuickly: a page of one row does not take a leg for each row
 // that one replica still has.
 func TestScanPassesMissedDeletionsQuickly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -213,12 +213,12 @@ func TestScanPassesMissedDeletionsQuickly(t *testing.T) {
 		q := r.everything(quorum.All)
 		q.MaxRows = 1
 		if r.scanAll(t, q, 1); r.nodes[0].reads > 4 {
-			t.Errorf("%d rounds", r.nodes[0].reads)
+			t.Errorf("%d legs", r.nodes[0].reads)
 		}
 	})
 }
 
-// writingBetween writes before each round of a scan.
+// writingBetween writes before each leg of a scan.
 type writingBetween struct {
 	*replicas
 	write func()
@@ -230,7 +230,7 @@ func (w writingBetween) Scan(ctx context.Context, to ring.NodeID, q *wire.ScanRe
 }
 
 // TestPartitionsAreOfOneMoment: while mutations set the static row and all rows of a partition
-// to one value, no answer has two, though rounds end inside partitions.
+// to one value, no answer has two, though legs end inside partitions.
 func TestPartitionsAreOfOneMoment(t *testing.T) {
 	r := newReplicas(t, 1, 1, func(c *replica.Config) { c.MaxLooked = 8 })
 	mutate := func(at int64) {

@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// scanLooks bounds the work of a round.
+	// scanLooks bounds the work of a leg.
 	scanLooks = 20_000
-	// rawBytes bounds what a round merges: its repairs must fit into the queues to the replicas.
+	// rawBytes bounds what a leg merges: its repairs must fit into the queues to the replicas.
 	rawBytes = 1 << 20
 )
 
-// scanner is one page of a scan under one catalog view, round after round. While replicas agree
-// they sift. Where they do not, rounds are raw: what they have stored is merged and sifted here.
+// scanner is one page of a scan under one catalog view, leg after leg. While replicas agree
+// they sift. Where they do not, legs are raw: what they have stored is merged and sifted here.
 type scanner struct {
 	c     *Coordinator
 	view  *schema.View
@@ -34,8 +34,8 @@ type scanner struct {
 	done    bool // nothing is left
 	density density
 
-	disputed wire.ScanPosition // rounds are raw up to here, and as long as they find differences
-	rawLooks int               // doubled each time, so that many deleted rows take few rounds
+	disputed wire.ScanPosition // legs are raw up to here, and as long as they find differences
+	rawLooks int               // doubled each time, so that many deleted rows take few legs
 }
 
 func (c *Coordinator) newScanner(view *schema.View, t *schema.TableView, req *ScanRequest) *scanner {
@@ -65,7 +65,7 @@ func (s *scanner) moveTo(p wire.ScanPosition) {
 func (s *scanner) run(ctx context.Context, enough time.Time) (*ScanResult, error) {
 	for !s.done {
 		before, at := s.next.After, &s.next.After
-		if err := s.round(ctx); err != nil {
+		if err := s.leg(ctx); err != nil {
 			return nil, err
 		}
 		if s.done {
@@ -75,7 +75,7 @@ func (s *scanner) run(ctx context.Context, enough time.Time) (*ScanResult, error
 			s.page.More, s.page.End = true, Position{Partition: at.Partition, Suffix: at.Suffix, Bare: at.Bare && at.Suffix != nil}
 			break
 		}
-		// A partition is read at one moment if one round can hold it. So the one that a round
+		// A partition is read at one moment if one leg can hold it. So the one that a leg
 		// has ended in is read again, with all of the limit.
 		if at.Suffix != nil && !bytes.Equal(at.Partition, before.Partition) {
 			s.page.takeBack(at)
@@ -90,7 +90,7 @@ func (s *scanner) room() wire.ScanCost {
 	return wire.ScanCost{Rows: s.page.rows, Bytes: s.page.bytes, Looks: scanLooks}
 }
 
-// request is that of the next round.
+// request is that of the next leg.
 func (s *scanner) request() wire.ScanRequest {
 	q := s.next
 	if q.Limit = s.room(); q.Raw {
@@ -108,30 +108,30 @@ func (s *scanner) request() wire.ScanRequest {
 	return q
 }
 
-// round asks the replicas, takes what they have answered as far as it is certain, and repairs them.
-func (s *scanner) round(ctx context.Context) error {
-	r, born := &round{c: s.c, wire: s.request()}, s.c.env.Clock.Begun()
-	if s.c.metrics.scanRounds.Inc(); r.wire.Raw {
-		s.c.metrics.rawRounds.Inc()
+// leg asks the replicas, takes what they have answered as far as it is certain, and repairs them.
+func (s *scanner) leg(ctx context.Context) error {
+	l, born := &leg{c: s.c, wire: s.request()}, s.c.env.Clock.Begun()
+	if s.c.metrics.scanLegs.Inc(); l.wire.Raw {
+		s.c.metrics.rawLegs.Inc()
 	}
-	if err := r.run(ctx, s.level, quorum.Place{Ring: s.view.Ring, Placement: s.table.Placement, Self: s.c.env.Self}); err != nil {
+	if err := l.run(ctx, s.level, quorum.Place{Ring: s.view.Ring, Placement: s.table.Placement, Self: s.c.env.Self}); err != nil {
 		return err
 	}
 	var lacking arrears
-	cost, err := s.take(ctx, r, &lacking)
+	cost, err := s.take(ctx, l, &lacking)
 	if err != nil {
 		if ctx.Err() != nil {
-			return r.panels[0].sets.Timeout(r.panels[0].tracker.Acks, false)
+			return l.panels[0].sets.Timeout(l.panels[0].tracker.Acks, false)
 		}
 		return fmt.Errorf("coordinator: scan %s: a replica's answer cannot be read: %w", s.table.FullName(), err)
 	}
-	if disputed := s.next.Raw && !r.wire.Raw; !disputed && !s.done {
-		s.learn(r.wire.First, cost)
+	if disputed := s.next.Raw && !l.wire.Raw; !disputed && !s.done {
+		s.learn(l.wire.First, cost)
 	}
-	if r.wire.Raw && len(lacking) == 0 && (sieve.Compare(&s.next.After, &s.disputed) >= 0 || s.next.First > token.Of(s.disputed.Partition)) {
+	if l.wire.Raw && len(lacking) == 0 && (sieve.Compare(&s.next.After, &s.disputed) >= 0 || s.next.First > token.Of(s.disputed.Partition)) {
 		s.next.Raw = false
 	}
-	return s.c.settle(ctx, s.table, lacking, wire.Group{Version: r.wire.Version, Born: born})
+	return s.c.settle(ctx, s.table, lacking, wire.Group{Version: l.wire.Version, Born: born})
 }
 
 // learn notes what it has cost to come here from a token.
@@ -143,24 +143,24 @@ func (s *scanner) learn(from token.Token, cost wire.ScanCost) {
 	s.c.densities.keep(s.density)
 }
 
-// take adds the ranges of a round to the page, up to the first that it cannot finish.
-func (s *scanner) take(ctx context.Context, r *round, lacking *arrears) (cost wire.ScanCost, err error) {
+// take adds the ranges of a leg to the page, up to the first that it cannot finish.
+func (s *scanner) take(ctx context.Context, l *leg, lacking *arrears) (cost wire.ScanCost, err error) {
 	var f findings
-	for id := range r.busy().All() {
+	for id := range l.busy().All() {
 		if s.next.First = max(s.next.First, id.First()); s.page.full() {
 			return cost, nil
 		}
-		r.look(id, &f)
+		l.look(id, &f)
 		cost.Add(f.cost())
 		found, whole := f.data, true
 		switch {
-		case r.wire.Raw:
+		case l.wire.Raw:
 			s.next.Limit = s.room()
 			found, err = sieve.Merge(ctx, s.table, s.next, f.found, func(i int, key, fragment []byte) {
 				lacking.add(f.panel, f.from[i], owed{key, fragment})
 			})
 		case f.agree():
-		case f.open() && id != r.wire.First.Range():
+		case f.open() && id != l.wire.First.Range():
 			return cost, nil // they came to the range with more or less left of their limits
 		default:
 			s.c.metrics.mismatches.Inc()
@@ -176,8 +176,8 @@ func (s *scanner) take(ctx context.Context, r *round, lacking *arrears) (cost wi
 			return cost, err
 		}
 	}
-	if s.done = r.wire.Last == s.next.Last; !s.done {
-		s.next.First = r.wire.Last + 1
+	if s.done = l.wire.Last == s.next.Last; !s.done {
+		s.next.First = l.wire.Last + 1
 	}
 	return cost, nil
 }

@@ -200,7 +200,7 @@ func TestMutationLimit(t *testing.T) {
 		for i := range rapid.IntRange(0, 40).Draw(t, "steps") {
 			if rapid.IntRange(0, 6).Draw(t, "step") == 6 {
 				rows := rapid.IntRange(0, len(names)).Draw(t, "rows")
-				w.Truncate(rows)
+				w.TakeBack(rows)
 				names, entries = names[:rows], entries[:rows]
 			}
 			name := rapid.SampledFrom([]string{"a", "b"}).Draw(t, "partition")

@@ -197,15 +197,15 @@ func (w *Write) Add(t *schema.TableView, tok token.Token, key, value []byte) (in
 	w.addRow(t, tok, key, value)
 	if w.terms.whole {
 		if err := w.weigh(); err != nil {
-			w.Truncate(number)
+			w.TakeBack(number)
 			return 0, err
 		}
 	}
 	return number, nil
 }
 
-// Truncate takes back what was added after so many rows. It is for before Commit.
-func (w *Write) Truncate(rows int) {
+// TakeBack removes what was added after so many rows. It is for before Commit.
+func (w *Write) TakeBack(rows int) {
 	if rows >= len(w.rows) {
 		return
 	}

@@ -88,9 +88,9 @@ const (
 	FormerDatacenter = "dc1"
 )
 
-// DefaultPlace is where a node joins that is not told: a cluster that has the former names goes
+// DefaultLocation is where a node joins that is not told: a cluster that has the former names goes
 // on with them.
-func (d *Document) DefaultPlace() (zone, datacenter string) {
+func (d *Document) DefaultLocation() (zone, datacenter string) {
 	zones, datacenters := map[string]bool{}, map[string]bool{}
 	for _, m := range d.Layout.Members {
 		zones[m.Zone], datacenters[m.Datacenter] = true, true

@@ -97,7 +97,7 @@ func (w *writer) take(shares []share) []share {
 			s.kind, s.err = b.kind, w.add(&s.call, []bound{b})
 		}
 		if s.err != nil {
-			w.write.Truncate(s.from)
+			w.write.TakeBack(s.from)
 		}
 		s.to = w.write.Rows()
 	}

@@ -172,20 +172,20 @@ func (w *writer) add(c *call, all []bound) error {
 }
 
 // Put implements plan.Store.
-func (w *writer) Put(of *plan.Write, m *plan.Mutation) (err error) {
-	t, tok := w.write.View().Table(of.Table.ID), token.Of(m.Partition)
+func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
+	t, tok := w.write.View().Table(of.Table.ID), token.Of(f.Partition)
 	if t == nil {
 		return &quorum.UnknownTableError{Table: of.Table.ID}
 	}
-	if err := w.admit(of, m); err != nil {
+	if err := w.admit(of, f); err != nil {
 		return err
 	}
-	if m.Head != nil {
-		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, m.Partition), m.Head.Append(w.fragment[:0])
-	} else if w.key, err = t.Shape.AppendRowKey(w.key[:0], tok, m.Partition, m.Suffix); err != nil {
+	if f.Head != nil {
+		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, f.Partition), f.Head.Append(w.fragment[:0])
+	} else if w.key, err = t.Shape.AppendRowKey(w.key[:0], tok, f.Partition, f.Suffix); err != nil {
 		return wire.Invalidf("Invalid clustering key for %s: %v", t.FullName(), err)
 	} else {
-		w.fragment = m.Row.Append(w.fragment[:0])
+		w.fragment = f.Row.Append(w.fragment[:0])
 	}
 	if w.bytes += len(w.key) + len(w.fragment); !w.shared {
 		err = w.call.hold(w.bytes, requestBytes)
@@ -195,7 +195,7 @@ func (w *writer) Put(of *plan.Write, m *plan.Mutation) (err error) {
 	if err != nil {
 		return err
 	}
-	if p := (partition{t.ID, crc32.ChecksumIEEE(m.Partition), tok}); len(w.partitions) <= manyPartitions && !slices.Contains(w.partitions, p) {
+	if p := (partition{t.ID, crc32.ChecksumIEEE(f.Partition), tok}); len(w.partitions) <= manyPartitions && !slices.Contains(w.partitions, p) {
 		w.partitions = append(w.partitions, p)
 	}
 	_, err = w.write.Add(t, tok, w.key, w.fragment)
@@ -203,12 +203,12 @@ func (w *writer) Put(of *plan.Write, m *plan.Mutation) (err error) {
 }
 
 // admit checks the caller's right. It makes of an event what HTTP would have.
-func (w *writer) admit(of *plan.Write, m *plan.Mutation) error {
-	row, right := &m.Row, access.Write
+func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
+	row, right := &f.Row, access.Write
 	if isEvents(of.Table) && of.Verb == plan.Insert && row.Liveness.TTL == 0 {
 		right = access.Append
 	}
-	if err := w.call.may(right, of.Table, m.Partition); err != nil || !isEvents(of.Table) {
+	if err := w.call.may(right, of.Table, f.Partition); err != nil || !isEvents(of.Table) {
 		return err
 	}
 	if i := slices.IndexFunc(row.Cells, func(c record.Cell) bool { return !c.Tombstone }); i >= 0 {
@@ -219,7 +219,7 @@ func (w *writer) admit(of *plan.Write, m *plan.Mutation) error {
 	}
 	w.cells = append(append(w.cells[:0], record.PlaceCell(w.place[:], int64(w.write.Place()), row.Liveness)), row.Cells...)
 	row.Cells = w.cells
-	return w.env.Limits.CheckRow(of.Table, m.Partition, m.Suffix, row, w.write.Born().Time())
+	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time())
 }
 
 // Get implements plan.Store.

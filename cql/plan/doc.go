@@ -2,7 +2,7 @@
 // schema to a Plan, by Cassandra's rules and with its words for what is refused.
 //
 // A Plan is made once and never changes. With the values of one request, a Run, a Write gives
-// the mutations to store, and a Select gives a Page, which says what to read and makes the
+// the fragments to store, and a Select gives a Page, which says what to read and makes the
 // result of it. Expressions become closures, so a request walks no tree and looks up no name.
 //
 // There are over a hundred reasons to refuse, deep in recursion. Inside the package a refusal

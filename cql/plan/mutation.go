@@ -7,8 +7,8 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-// Mutation is what a statement says of one row, or of the head of one partition.
-type Mutation struct {
+// Fragment is what a statement says of one row, or of the head of one partition.
+type Fragment struct {
 	Partition []byte
 	Head      *record.Head // nil: it is of a row
 	Suffix    []byte
@@ -17,8 +17,8 @@ type Mutation struct {
 
 // Store is where a Write goes.
 type Store interface {
-	// Put takes a mutation, which it may change but not keep.
-	Put(w *Write, m *Mutation) error
+	// Put takes a fragment, which it may change but not keep.
+	Put(w *Write, f *Fragment) error
 	// Get returns the visible cells of a row, or the static ones.
 	Get(w *Write, partition, suffix []byte, static bool) (*record.Row, error)
 	// Tick returns a time that is later than all before.
@@ -63,7 +63,7 @@ func (w *Write) timeToLive(r *Run) uint32 {
 	return uint32(ttl)
 }
 
-// Mutate hands the statement's mutations to a store. After an error, none of them may be written.
+// Mutate hands the statement's fragments to a store. After an error, none of them may be written.
 func (w *Write) Mutate(r *Run, timestamp int64, to Store) (err error) {
 	defer catch(&err)
 	r.made = 0
@@ -104,7 +104,7 @@ type edit struct {
 	timestamp, expiry int64
 	ttl               uint32
 	cells             []record.Cell
-	stored            *record.Row // of the mutation at hand, once it was asked for
+	stored            *record.Row // of the fragment at hand, once it was asked for
 }
 
 func (e *edit) mutateAll() {
@@ -133,7 +133,7 @@ func (e *edit) mutateHead(partition []byte) {
 		return
 	}
 	head := new(record.Head)
-	e.mutation = Mutation{Partition: partition, Head: head}
+	e.fragment = Fragment{Partition: partition, Head: head}
 	switch {
 	case w.static != nil:
 		head.Static.Cells = e.apply(w.static)
@@ -145,21 +145,21 @@ func (e *edit) mutateHead(partition []byte) {
 		head.Deletion = e.deletion()
 	}
 	if !head.IsZero() {
-		check(e.store.Put(w, &e.mutation))
+		check(e.store.Put(w, &e.fragment))
 	}
 }
 
 func (e *edit) mutateRow(partition, suffix []byte) {
-	w, m := e.write, &e.mutation
-	*m = Mutation{Partition: partition, Suffix: suffix}
-	switch m.Row.Cells = e.apply(w.regular); {
+	w, f := e.write, &e.fragment
+	*f = Fragment{Partition: partition, Suffix: suffix}
+	switch f.Row.Cells = e.apply(w.regular); {
 	case w.Verb == Insert:
-		m.Row.Liveness = record.Live(e.timestamp, e.ttl, e.expiry)
+		f.Row.Liveness = record.Live(e.timestamp, e.ttl, e.expiry)
 	case w.regular == nil:
-		m.Row.Deletion = e.deletion()
+		f.Row.Deletion = e.deletion()
 	}
-	if !m.Row.IsZero() {
-		check(e.store.Put(w, m))
+	if !f.Row.IsZero() {
+		check(e.store.Put(w, f))
 	}
 }
 
@@ -188,8 +188,8 @@ func (e *edit) put(c *schema.Column, path, value []byte) {
 
 // elements returns the cells of a list as it is stored.
 func (e *edit) elements(c *schema.Column) []record.Cell {
-	if m := &e.mutation; e.stored == nil {
-		e.stored = must(e.store.Get(e.write, m.Partition, m.Suffix, m.Head != nil))
+	if f := &e.fragment; e.stored == nil {
+		e.stored = must(e.store.Get(e.write, f.Partition, f.Suffix, f.Head != nil))
 	}
 	return e.stored.CellsOf(c.ID)
 }

@@ -46,7 +46,7 @@ func newRun(values ...wire.Value) *Run {
 	return &Run{Values: values, Now: 1, Functions: &function.Env{Now: func() time.Time { return kit.Day(1) }, UUID: id, TimeUUID: id}}
 }
 
-// oneRow is a store of one row, whatever its key. It wants mutations that can be read again.
+// oneRow is a store of one row, whatever its key. It wants fragments that can be read again.
 type oneRow struct {
 	key    []byte
 	static record.Row
@@ -57,7 +57,7 @@ func (o *oneRow) Tick() (int64, error) { return 1, nil }
 
 func (o *oneRow) Get(*Write, []byte, []byte, bool) (*record.Row, error) { return &o.row.Row, nil }
 
-func (o *oneRow) Put(_ *Write, m *Mutation) (err error) {
+func (o *oneRow) Put(_ *Write, m *Fragment) (err error) {
 	var head record.Head
 	var row record.Row
 	if o.key = slices.Clone(m.Partition); m.Head != nil {
@@ -210,7 +210,7 @@ type encoder struct {
 	fragment []byte
 }
 
-func (e *encoder) Put(_ *Write, m *Mutation) error {
+func (e *encoder) Put(_ *Write, m *Fragment) error {
 	e.fragment = m.Row.Append(e.fragment[:0])
 	return nil
 }

@@ -24,7 +24,7 @@ type Run struct {
 	made       int // bytes that were computed for the row at hand
 
 	edit              edit
-	mutation          Mutation
+	fragment          Fragment
 	parts             [][]byte
 	partition, suffix []byte
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// round is the I/O of a scan: it asks each node once about all ranges that it wants of it, and
+// leg is one step of a scan: it asks each node once about all ranges that it wants of it, and
 // others in the place of those that fail or are slow, until each range has its level. It belongs
 // to the goroutine of the request; one more for each question ends with the answer or with ctx.
-type round struct {
+type leg struct {
 	c       *Coordinator
 	wire    wire.ScanRequest // what all questions share; ranges and limit are divided among them
 	panels  []*panel
@@ -50,49 +50,49 @@ type question struct {
 }
 
 // run returns when all ranges have their level; the error is why one has not.
-func (r *round) run(ctx context.Context, level quorum.Level, at quorum.Place) error {
-	if err := r.convene(level, at); err != nil {
+func (l *leg) run(ctx context.Context, level quorum.Level, at quorum.Place) error {
+	if err := l.convene(level, at); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer r.noteSlow()
+	defer l.noteSlow()
 	// The delay is not learned as that of reads is: one scan is a thousand times another's work.
-	timer := time.NewTimer(r.c.cfg.HedgeDelay)
+	timer := time.NewTimer(l.c.cfg.HedgeDelay)
 	defer timer.Stop()
-	r.replies = make(chan *question)
+	l.replies = make(chan *question)
 	for why := answered; ; {
-		open := slices.IndexFunc(r.panels, func(p *panel) bool { return !p.reached() })
+		open := slices.IndexFunc(l.panels, func(p *panel) bool { return !p.reached() })
 		if open < 0 {
 			return nil
 		}
-		for _, p := range r.panels[open:] {
-			if err := r.plan(p); err != nil {
+		for _, p := range l.panels[open:] {
+			if err := l.plan(p); err != nil {
 				return err
 			}
 		}
-		r.send(ctx, why)
+		l.send(ctx, why)
 		select {
-		case q := <-r.replies:
-			r.hear(q)
+		case q := <-l.replies:
+			l.hear(q)
 			why = failed
 		case <-timer.C:
-			for _, p := range r.panels {
+			for _, p := range l.panels {
 				p.slow = p.asked &^ p.tracker.Acks
 			}
-			timer.Reset(r.c.cfg.HedgeDelay)
+			timer.Reset(l.c.cfg.HedgeDelay)
 			why = slow
 		case <-ctx.Done():
-			return r.panels[open].sets.Timeout(r.panels[open].tracker.Acks, false)
+			return l.panels[open].sets.Timeout(l.panels[open].tracker.Acks, false)
 		}
 	}
 }
 
 // convene groups the ranges by their replicas.
-func (r *round) convene(level quorum.Level, at quorum.Place) error {
-	for left := r.wire.Ranges; !left.Empty(); {
+func (l *leg) convene(level quorum.Level, at quorum.Place) error {
+	for left := l.wire.Ranges; !left.Empty(); {
 		at.Range, _ = left.From(0)
-		candidates, sets, err := r.c.candidates(level, &at)
+		candidates, sets, err := l.c.candidates(level, &at)
 		if err != nil {
 			return err
 		}
@@ -100,7 +100,7 @@ func (r *round) convene(level quorum.Level, at quorum.Place) error {
 			ranges: left.And(at.Ring.Alike(at.Placement, at.Range)), candidates: candidates, questions: make([]*question, len(candidates)),
 			sets: sets, tracker: quorum.NewTracker(sets, quorum.First(len(candidates))),
 		}
-		r.panels, left = append(r.panels, p), left.Without(p.ranges)
+		l.panels, left = append(l.panels, p), left.Without(p.ranges)
 	}
 	return nil
 }
@@ -110,9 +110,9 @@ func (p *panel) reached() bool { return p.tracker.Outcome() == quorum.Reached }
 // plan adds a panel's ranges to the questions for those candidates that it still needs. At first
 // the nearest is asked for data and the others for digests. Spares are asked for data, so that
 // whoever reaches the level has some.
-func (r *round) plan(p *panel) error {
+func (l *leg) plan(p *panel) error {
 	if p.tracker.Outcome() != quorum.Open {
-		err := p.tracker.Err(false, r.wire.Table, p.detail)
+		err := p.tracker.Err(false, l.wire.Table, p.detail)
 		if p.stale.err = err; p.tracker.Retry() {
 			return &p.stale
 		}
@@ -123,13 +123,13 @@ func (r *round) plan(p *panel) error {
 	if spare {
 		chosen = p.sets.Fewest(usable, chosen) & p.sets.Lacking(chosen&usable)
 	} else {
-		chosen = p.sets.Fewest(p.sets.Fewest(usable, r.handy(p)), 0)
+		chosen = p.sets.Fewest(p.sets.Fewest(usable, l.handy(p)), 0)
 	}
 	for i := range chosen.All() {
-		q := r.question(p.candidates[i].id)
+		q := l.question(p.candidates[i].id)
 		if q == nil {
-			q = &question{ScanRequest: r.wire, to: p.candidates[i].id}
-			q.Ranges, r.unsent = token.Set{}, append(r.unsent, q)
+			q = &question{ScanRequest: l.wire, to: p.candidates[i].id}
+			q.Ranges, l.unsent = token.Set{}, append(l.unsent, q)
 		}
 		q.Ranges, q.Digest = q.Ranges.Or(p.ranges), q.Digest || !q.Raw && !p.sets.Single()
 		if spare || p.asked == 0 || q.Raw {
@@ -142,9 +142,9 @@ func (r *round) plan(p *panel) error {
 }
 
 // handy returns the candidates that cost no further request.
-func (r *round) handy(p *panel) (all quorum.Replicas) {
+func (l *leg) handy(p *panel) (all quorum.Replicas) {
 	for i, c := range p.candidates {
-		if !c.far() && (c.id == r.c.env.Self || r.question(c.id) != nil) {
+		if !c.far() && (c.id == l.c.env.Self || l.question(c.id) != nil) {
 			all.Add(i)
 		}
 	}
@@ -152,51 +152,51 @@ func (r *round) handy(p *panel) (all quorum.Replicas) {
 }
 
 // question finds what a node is about to be asked; nil: nothing.
-func (r *round) question(to ring.NodeID) *question {
-	if i := slices.IndexFunc(r.unsent, func(q *question) bool { return q.to == to }); i >= 0 {
-		return r.unsent[i]
+func (l *leg) question(to ring.NodeID) *question {
+	if i := slices.IndexFunc(l.unsent, func(q *question) bool { return q.to == to }); i >= 0 {
+		return l.unsent[i]
 	}
 	return nil
 }
 
 // send sends what was planned. Each node gets its part of the limit. Those that have the first
-// range get the same, so that they end at the same row of it: then a round always gets somewhere.
-func (r *round) send(ctx context.Context, why event) {
-	first := r.wire.First.Range()
-	for _, q := range r.unsent {
-		q.Limit = portion(r.wire.Limit, q.Ranges.Len(), r.wire.Ranges.Len())
-		if why == answered && q.Ranges.Has(first) && q.Limit.Bytes >= r.opening.Bytes {
-			r.opening = q.Limit
+// range get the same, so that they end at the same row of it: then a leg always gets somewhere.
+func (l *leg) send(ctx context.Context, why event) {
+	first := l.wire.First.Range()
+	for _, q := range l.unsent {
+		q.Limit = portion(l.wire.Limit, q.Ranges.Len(), l.wire.Ranges.Len())
+		if why == answered && q.Ranges.Has(first) && q.Limit.Bytes >= l.opening.Bytes {
+			l.opening = q.Limit
 		}
 	}
-	for _, q := range r.unsent {
+	for _, q := range l.unsent {
 		if q.asked = time.Now(); q.Ranges.Has(first) {
-			q.Limit = r.opening
+			q.Limit = l.opening
 		}
 		if why != answered {
-			r.c.metrics.hedges.WithLabelValues(opNames[opScan], eventNames[why]).Inc()
+			l.c.metrics.hedges.WithLabelValues(opNames[opScan], eventNames[why]).Inc()
 		}
-		r.c.admission.BeginTask()
+		l.c.admission.BeginTask()
 		go func() {
-			defer r.c.admission.EndTask()
-			q.answer, q.err = r.c.env.Peers.Scan(ctx, q.to, &q.ScanRequest)
+			defer l.c.admission.EndTask()
+			q.answer, q.err = l.c.env.Peers.Scan(ctx, q.to, &q.ScanRequest)
 			select {
-			case r.replies <- q:
+			case l.replies <- q:
 			case <-ctx.Done():
 			}
 		}()
 	}
-	r.sent, r.unsent = append(r.sent, r.unsent...), r.unsent[:0]
+	l.sent, l.unsent = append(l.sent, l.unsent...), l.unsent[:0]
 }
 
 // hear takes up an answer. Ranges that it does not speak for become a panel of their own.
-func (r *round) hear(q *question) {
+func (l *leg) hear(q *question) {
 	var v wire.Verdict
 	if q.heard = true; q.err != nil {
 		v = verdictOf(q.err)
-		r.c.latencies.Refused(q.to, time.Now())
+		l.c.latencies.Refused(q.to, time.Now())
 	}
-	for _, p := range r.panels {
+	for _, p := range l.panels {
 		i := slices.Index(p.questions, q)
 		if i < 0 || p.reached() {
 			continue
@@ -210,7 +210,7 @@ func (r *round) hear(q *question) {
 			rest := *p
 			rest.ranges, rest.questions, p.ranges = p.ranges.Without(missing), slices.Clone(p.questions), missing
 			rest.hear(i, v)
-			r.panels = append(r.panels, &rest)
+			l.panels = append(l.panels, &rest)
 		}
 		p.hear(i, wire.Verdict{Code: wire.Quarantined, Detail: "a range is in quarantine on a replica: something of the table cannot be read"})
 	}
@@ -226,18 +226,18 @@ func (p *panel) hear(i int, v wire.Verdict) {
 	}
 }
 
-// noteSlow lets the next round prefer others to those that this one has waited for in vain.
-func (r *round) noteSlow() {
-	for _, q := range r.sent {
-		if !q.heard && time.Since(q.asked) >= r.c.cfg.HedgeDelay {
-			r.c.latencies.Refused(q.to, time.Now())
+// noteSlow lets the next leg prefer others to those that this one has waited for in vain.
+func (l *leg) noteSlow() {
+	for _, q := range l.sent {
+		if !q.heard && time.Since(q.asked) >= l.c.cfg.HedgeDelay {
+			l.c.latencies.Refused(q.to, time.Now())
 		}
 	}
 }
 
 // busy returns the ranges that are not known to be empty.
-func (r *round) busy() (all token.Set) {
-	for _, q := range r.sent {
+func (l *leg) busy() (all token.Set) {
+	for _, q := range l.sent {
 		if !q.heard {
 			continue
 		}
@@ -246,7 +246,7 @@ func (r *round) busy() (all token.Set) {
 			all.Add(q.answer.Parts[i].Range)
 		}
 	}
-	return all.And(r.wire.Ranges)
+	return all.And(l.wire.Ranges)
 }
 
 // findings are what a quorum has answered of a range.
@@ -258,8 +258,8 @@ type findings struct {
 }
 
 // look puts the findings of a range into f, whose memory it reuses.
-func (r *round) look(id token.RangeID, f *findings) {
-	p := r.panels[slices.IndexFunc(r.panels, func(p *panel) bool { return p.ranges.Has(id) })]
+func (l *leg) look(id token.RangeID, f *findings) {
+	p := l.panels[slices.IndexFunc(l.panels, func(p *panel) bool { return p.ranges.Has(id) })]
 	*f = findings{panel: p, from: f.from[:0], found: f.found[:0]}
 	for i := range p.sets.Fewest(p.tracker.Acks, 0).All() {
 		q := p.questions[i]
