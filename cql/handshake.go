@@ -75,7 +75,7 @@ func (c *conn) say(frame []byte) error {
 }
 
 func (r *reader) greet(h wire.Header, reply wire.Reply) error {
-	body, err := r.smallBody(h)
+	body, err := r.in.Plain(h, handshakeFrameBytes)
 	switch {
 	case err != nil:
 		return err
@@ -89,22 +89,6 @@ func (r *reader) greet(h wire.Header, reply wire.Reply) error {
 		return r.login(h, body, reply)
 	}
 	return wire.Protocolf("Unexpected message with opcode %d, expecting AUTH_RESPONSE", h.Op)
-}
-
-func (r *reader) smallBody(h wire.Header) ([]byte, error) {
-	if h.Length > handshakeFrameBytes {
-		return nil, errEarlyBulk
-	}
-	body := make([]byte, h.Length)
-	if err := r.in.Body(body); err != nil || !r.in.Compressed(h) {
-		return body, err
-	}
-	n, err := r.in.Compression.ExpandedLen(body)
-	if err != nil || n > handshakeFrameBytes {
-		return nil, cmp.Or(err, error(errEarlyBulk))
-	}
-	expanded := make([]byte, n)
-	return expanded, r.in.Compression.Expand(expanded, body)
 }
 
 // negotiate checks the options of a STARTUP.

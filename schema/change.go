@@ -89,21 +89,19 @@ func (t *Table) checkChange(next *Table) error {
 		switch {
 		case before == nil && c.ID < t.NextColumn:
 			return fmt.Errorf("column %s: id %d was given out before", c.Name, c.ID)
-		case before == nil && c.isKey():
+		case before == nil && c.IsKey():
 			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
 		case before != nil && !before.keepsMeaning(c):
 			return fmt.Errorf("column %s: type, role and order are fixed when a column is made", c.Name)
 		}
 	}
 	for _, c := range t.Columns {
-		if c.isKey() && next.Column(c.ID) == nil {
+		if c.IsKey() && next.Column(c.ID) == nil {
 			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
 		}
 	}
 	return nil
 }
-
-func (c *Column) isKey() bool { return c.Role == Partition || c.Role == Clustering }
 
 // keepsMeaning reports whether values written as c may be read as next; a
 // column may be renamed, and its user-defined types altered. Those of a partition key get no more

@@ -68,7 +68,7 @@ func CreateTable(t Table) Change {
 		made.ID, made.NextColumn, made.Columns, made.Floor = next.NextTable, 1, nil, 0
 		position := map[Role]int{}
 		for _, c := range t.Columns {
-			if c.isKey() {
+			if c.IsKey() {
 				c.Position = position[c.Role]
 				position[c.Role]++
 			}
@@ -120,7 +120,7 @@ func (s *Schema) alter(t *Table, a *Alteration) error {
 		switch {
 		case c == nil:
 			return fmt.Errorf("there is no column %s", name)
-		case c.isKey():
+		case c.IsKey():
 			return fmt.Errorf("column %s is part of the primary key: it cannot be dropped", name)
 		}
 		t.Columns = slices.DeleteFunc(t.Columns, func(c Column) bool { return c.Name == name })
@@ -134,7 +134,7 @@ func (s *Schema) alter(t *Table, a *Alteration) error {
 		t.Column(c.ID).Name = a.Rename[name]
 	}
 	for _, c := range a.Add {
-		if c.isKey() {
+		if c.IsKey() {
 			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
 		}
 		if err := s.addColumn(t, c); err != nil {

@@ -63,7 +63,7 @@ func (s *Schema) bytes() (n size) {
 			c := &t.Columns[i]
 			n.add(columnBytes, c.Name)
 			n.addType(c.Type)
-			if c.isKey() {
+			if c.IsKey() {
 				n += keyBytes
 			}
 		}

@@ -34,6 +34,9 @@ type Column struct {
 	Desc     bool        `json:"descending,omitempty"`
 }
 
+// IsKey reports whether the column is part of the primary key.
+func (c Column) IsKey() bool { return c.Role == Partition || c.Role == Clustering }
+
 // Table is one table. Window, Retention and Floor are about time windows: rows
 // are kept by the week, say, and leave a whole window at a time.
 type Table struct {

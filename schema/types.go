@@ -104,7 +104,7 @@ func (s *Schema) addField(t *types.Type, f Field) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("schema: type %s.%s: field %s: %w", t.Keyspace, t.Name, f.Name, err)
-	case uses(of, t):
+	case of.Uses(t):
 		return fmt.Errorf("schema: type %s.%s: with field %s it would contain itself", t.Keyspace, t.Name, f.Name)
 	}
 	t.Fields, t.Of = append(t.Fields, f.Name), append(t.Of, of)
@@ -171,7 +171,7 @@ func DropType(keyspace, name string) Change {
 		}
 		udt, used := s.Types[at], &InUseError{Name: keyspace + "." + name}
 		for _, t := range s.TypesOf(keyspace) {
-			if t != udt && uses(t, udt) {
+			if t != udt && t.Uses(udt) {
 				used.Types = append(used.Types, t.Name)
 			}
 		}
@@ -229,13 +229,8 @@ func replace(t *types.Type, put func(udt *types.Type) *types.Type) *types.Type {
 
 func sameName(t, o *types.Type) bool { return t.Name == o.Name && t.Keyspace == o.Keyspace }
 
-// uses reports whether t is a user-defined type, or has it at any depth.
-func uses(t, udt *types.Type) bool {
-	return sameName(t, udt) || slices.ContainsFunc(t.Of, func(part *types.Type) bool { return uses(part, udt) })
-}
-
 func (t *Table) uses(udt *types.Type) bool {
-	return t.Keyspace == udt.Keyspace && slices.ContainsFunc(t.Columns, func(c Column) bool { return uses(c.Type, udt) })
+	return t.Keyspace == udt.Keyspace && slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Uses(udt) })
 }
 
 // readsAs reports whether values of t mean the same as values of next. Fields of user-defined

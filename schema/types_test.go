@@ -132,7 +132,7 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 			of = rapid.SampledFrom([]*types.Type{types.TupleOf(of, of), types.UserType(text(), text(), []string{text()}, []*types.Type{of}).Freeze()}).Draw(t, "type")
 		}
 		column := Column{ID: math.MaxUint16, Name: text(), Type: of, Role: rapid.SampledFrom([]Role{Partition, Clustering, Regular}).Draw(t, "role")}
-		if column.isKey() {
+		if column.IsKey() {
 			column.Position, column.Desc = ColumnsMax, true
 		}
 		table := &Table{

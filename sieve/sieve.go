@@ -247,10 +247,7 @@ func (s *Sieve) add(kind Kind, key []byte, r *record.Row) {
 		return
 	}
 	if s.q.Columns != nil {
-		r.Cells = slices.DeleteFunc(r.Cells, func(c record.Cell) bool {
-			_, wanted := slices.BinarySearch(s.q.Columns, c.Column)
-			return !wanted
-		})
+		r.Cells = slices.DeleteFunc(r.Cells, func(c record.Cell) bool { return !s.q.Columns.Has(c.Column) })
 	}
 	if s.spend(wire.ScanCost{Bytes: Size(key, r)}); !s.data {
 		return

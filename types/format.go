@@ -115,7 +115,7 @@ func (t *Type) AppendLiteral(dst, v []byte) []byte {
 		return append(dst, "null"...)
 	case t.IsText():
 		return fmt.Appendf(dst, "'%s'", bytes.ReplaceAll(v, []byte("'"), []byte("''")))
-	case t.Kind == KindTimestamp || t.Kind == KindDate || t.Kind == KindTime || t.Kind == KindInet:
+	case t.IsCalendar() || t.Kind == KindTime || t.Kind == KindInet:
 		return append(t.AppendPlain(append(dst, '\''), v), '\'')
 	case t.IsScalar() && len(v) == 0 && t.Kind != KindBlob:
 		return fmt.Appendf(dst, "blob_as_%s(0x)", t)

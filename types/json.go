@@ -15,7 +15,7 @@ import (
 // AppendJSON appends a value as SELECT JSON writes it. JSON has no NaN and no infinity: they are null.
 func (t *Type) AppendJSON(dst, v []byte) []byte {
 	switch {
-	case v == nil, (t.Kind == KindFloat || t.Kind == KindDouble) && !finite(Float64(v)):
+	case v == nil, t.IsFloat() && !finite(Float64(v)):
 		return append(dst, "null"...)
 	case t.IsText():
 		return appendString(dst, v)

@@ -160,10 +160,14 @@ func (t *Type) IsInteger() bool {
 	return t.Kind >= KindTinyint && t.Kind <= KindBigint || t.Kind == KindVarint
 }
 
+// IsFloat reports whether it is float or double.
+func (t *Type) IsFloat() bool { return t.Kind == KindFloat || t.Kind == KindDouble }
+
 // IsNumber reports whether its values are numbers.
-func (t *Type) IsNumber() bool {
-	return t.IsInteger() || t.Kind == KindFloat || t.Kind == KindDouble || t.Kind == KindDecimal
-}
+func (t *Type) IsNumber() bool { return t.IsInteger() || t.IsFloat() || t.Kind == KindDecimal }
+
+// IsCalendar reports whether it is timestamp or date.
+func (t *Type) IsCalendar() bool { return t.Kind == KindTimestamp || t.Kind == KindDate }
 
 // Size returns how many bytes all values but the empty one have, or 0 if that varies.
 func (t *Type) Size() int { return kinds[t.Kind].size }
@@ -174,6 +178,11 @@ func (t *Type) Part(i int) *Type { return t.Of[i%len(t.Of)] }
 // Has reports whether the type, or any part of it, is of the kind.
 func (t *Type) Has(kind Kind) bool {
 	return t.Kind == kind || slices.ContainsFunc(t.Of, func(p *Type) bool { return p.Has(kind) })
+}
+
+// Uses reports whether the type, or any part of it, has the name of a user-defined type.
+func (t *Type) Uses(udt *Type) bool {
+	return t.Keyspace == udt.Keyspace && t.Name == udt.Name || slices.ContainsFunc(t.Of, func(p *Type) bool { return p.Uses(udt) })
 }
 
 // Equal reports whether both are the same in all, also in what is frozen. Either may be nil.

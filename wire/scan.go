@@ -17,8 +17,8 @@ type ScanRequest struct {
 	First, Last token.Token // inclusive
 	After       ScanPosition
 
-	Spans        []record.Span // of each partition; nil: all
-	Columns      []uint16      // sorted; nil: all
+	Spans        []record.Span  // of each partition; nil: all
+	Columns      record.Columns // nil: all
 	Filter       []Condition
 	PerPartition int // 0: no limit
 

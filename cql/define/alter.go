@@ -67,7 +67,7 @@ func dropped(t *schema.Table, stmt *parse.AlterTable) (names []string, err error
 		case c == nil && stmt.IfColumn, slices.Contains(names, name):
 		case c == nil:
 			return nil, wire.Invalidf("Column %s was not found in table '%s'", name, t.FullName())
-		case isKey(*c):
+		case c.IsKey():
 			return nil, wire.Invalidf("Cannot drop PRIMARY KEY column %s", name)
 		default:
 			names = append(names, name)
@@ -83,7 +83,7 @@ func renamed(t *schema.Table, stmt *parse.AlterTable) (map[string]string, error)
 		case c == nil && stmt.IfColumn:
 		case c == nil:
 			return nil, wire.Invalidf("Column %s was not found in table %s", r.From, t.FullName())
-		case !isKey(*c):
+		case !c.IsKey():
 			return nil, wire.Invalidf("Cannot rename non PRIMARY KEY column %s", r.From)
 		case names[r.From] != "":
 			return nil, wire.Invalidf("Cannot rename column %s twice", r.From)

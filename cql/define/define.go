@@ -58,7 +58,7 @@ func Plan(stmt parse.Statement, keyspace string, v *schema.View) (*Definition, e
 	}
 	switch {
 	case p.keyspace == "":
-		return nil, wire.Invalidf("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
+		return nil, wire.ErrNoKeyspace
 	case schema.Reserved(p.keyspace):
 		return nil, wire.Unauthorizedf("%s keyspace is not user-modifiable.", p.keyspace)
 	}

@@ -72,8 +72,6 @@ func column(def parse.ColumnDef, keyspace string, known UserTypes) (c schema.Col
 	return c, err
 }
 
-func isKey(c schema.Column) bool { return c.Role == schema.Partition || c.Role == schema.Clustering }
-
 func setKey(t *schema.Table, partition, clustering []string) error {
 	var key []schema.Column
 	for i, name := range slices.Concat(partition, clustering) {
@@ -81,7 +79,7 @@ func setKey(t *schema.Table, partition, clustering []string) error {
 		switch {
 		case c == nil:
 			return wire.Invalidf("Unknown column '%s' referenced in PRIMARY KEY for table '%s'", name, t.Name)
-		case isKey(*c):
+		case c.IsKey():
 			return wire.Invalidf("Duplicate column '%s' in PRIMARY KEY clause for table '%s'", name, t.Name)
 		case c.Role == schema.Static:
 			return wire.Invalidf("Static column '%s' cannot be part of the PRIMARY KEY", name)
@@ -92,7 +90,7 @@ func setKey(t *schema.Table, partition, clustering []string) error {
 		}
 		key = append(key, *c)
 	}
-	t.Columns = append(key, slices.DeleteFunc(t.Columns, isKey)...)
+	t.Columns = append(key, slices.DeleteFunc(t.Columns, schema.Column.IsKey)...)
 	return nil
 }
 
@@ -127,11 +125,11 @@ func checkColumns(t *schema.Table) error {
 		switch cells := c.Type.MultiCell(); {
 		case cells && slices.ContainsFunc(c.Type.Of, (*types.Type).MultiCell):
 			return wire.Invalidf("Non-frozen UDTs with nested non-frozen collections are not supported for column %s", c.Name)
-		case isKey(c) && cells && c.Type.IsCollection():
+		case c.IsKey() && cells && c.Type.IsCollection():
 			return wire.Invalidf("Invalid non-frozen collection type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
-		case isKey(c) && cells:
+		case c.IsKey() && cells:
 			return wire.Invalidf("Invalid non-frozen user-defined type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
-		case isKey(c) && c.Type.Has(types.KindDuration):
+		case c.IsKey() && c.Type.Has(types.KindDuration):
 			return wire.Invalidf("duration type is not supported for PRIMARY KEY column '%s'", c.Name)
 		case c.Role == schema.Static && !clustered:
 			return wire.Invalidf("Static columns are only useful (and thus allowed) if the table has at least one clustering column")

@@ -72,7 +72,7 @@ func addField(s schema.Schema, to *types.Type, stmt *parse.AlterType) (schema.Sc
 		return s, err
 	case slices.Contains(to.Fields, name):
 		return s, unless(stmt.IfField, wire.Invalidf("Cannot add field %s to type %s.%s: a field with name %[1]s already exists", name, to.Keyspace, to.Name))
-	case uses(t, to):
+	case t.Uses(to):
 		return s, wire.Invalidf(cannot+"it would create a circular reference", name, t, to.Keyspace, to.Name)
 	case len(keyed) > 0:
 		return s, wire.Invalidf(cannot+"the type is being used in partition key by the following tables: %s", name, t, to.Keyspace, to.Name, strings.Join(keyed, ", "))
@@ -89,16 +89,11 @@ func addField(s schema.Schema, to *types.Type, stmt *parse.AlterType) (schema.Sc
 	return next, err
 }
 
-// uses reports whether a type is or has a user-defined one.
-func uses(t, user *types.Type) bool {
-	return t.Keyspace == user.Keyspace && t.Name == user.Name || slices.ContainsFunc(t.Of, func(part *types.Type) bool { return uses(part, user) })
-}
-
 // partitionedBy lists the tables that have a type in their partition key. With another field
 // its values would have other tokens.
 func partitionedBy(s *schema.Schema, user *types.Type) (tables []string) {
 	for _, t := range s.Tables {
-		if slices.ContainsFunc(t.Columns, func(c schema.Column) bool { return c.Role == schema.Partition && uses(c.Type, user) }) {
+		if slices.ContainsFunc(t.Columns, func(c schema.Column) bool { return c.Role == schema.Partition && c.Type.Uses(user) }) {
 			tables = append(tables, t.FullName())
 		}
 	}

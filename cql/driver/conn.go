@@ -104,24 +104,11 @@ func (c *Conn) receive() (stream int16, r wire.Response, err error) {
 	if err != nil {
 		return 0, r, err
 	}
-	body, err := c.body(h)
+	body, err := c.in.Plain(h, bodyMax)
 	if err == nil {
 		r, err = wire.DecodeResponse(h, body)
 	}
 	return h.Stream, r, err
-}
-
-func (c *Conn) body(h wire.Header) ([]byte, error) {
-	body := make([]byte, h.Length)
-	if err := c.in.Body(body); err != nil || !c.in.Compressed(h) {
-		return body, err
-	}
-	n, err := c.in.Compression.ExpandedLen(body)
-	if err != nil || n > bodyMax {
-		return nil, cmp.Or(err, fmt.Errorf("an answer has %d bytes", n))
-	}
-	expanded := make([]byte, n)
-	return expanded, c.in.Compression.Expand(expanded, body)
 }
 
 // read hands out what comes, until the connection fails.

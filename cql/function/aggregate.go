@@ -28,7 +28,7 @@ func newSum(t *types.Type) Aggregator     { return newTotal(t, false) }
 func newAverage(t *types.Type) Aggregator { return newTotal(t, true) }
 
 func newTotal(t *types.Type, average bool) Aggregator {
-	if isFloat(t) {
+	if t.IsFloat() {
 		return &floatTotal{t: t, average: average}
 	}
 	return &exactTotal{t: t, average: average, sum: whole(0)}

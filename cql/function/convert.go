@@ -49,7 +49,7 @@ func Cast(from, to *types.Type) *Function {
 		call = func(v []byte) ([]byte, error) { return v, nil }
 	case from.IsNumber() && to.IsNumber():
 		call = func(v []byte) ([]byte, error) { return convert(from, to, v) }
-	case (isCalendar(from) || from.Kind == types.KindTimeUUID) && isCalendar(to):
+	case (from.IsCalendar() || from.Kind == types.KindTimeUUID) && to.IsCalendar():
 		return timeAs(from, to).named("cast_as_" + to.String())
 	case to.IsText() && from.IsScalar() && from.Kind != types.KindText && from.Kind != types.KindBlob:
 		call = func(v []byte) ([]byte, error) { return from.AppendPlain([]byte{}, v), nil }
@@ -59,8 +59,6 @@ func Cast(from, to *types.Type) *Function {
 	return unary(from, to, call).named("cast_as_" + to.String())
 }
 
-func isFloat(t *types.Type) bool { return t.Kind == types.KindFloat || t.Kind == types.KindDouble }
-
 // isBig reports whether a type of numbers is varint or decimal.
 func isBig(t *types.Type) bool { return t.Size() == 0 }
 
@@ -69,11 +67,11 @@ func convert(from, to *types.Type, v []byte) ([]byte, error) {
 	switch {
 	case from.Kind == to.Kind:
 		return v, nil
-	case isFloat(from) && !isBig(to):
+	case from.IsFloat() && !isBig(to):
 		return fromFloat(to, types.Float64(v)), nil
-	case isFloat(to): // by its digits, so that it is rounded once
+	case to.IsFloat(): // by its digits, so that it is rounded once
 		return to.Parse(string(from.AppendPlain(nil, v)))
-	case isFloat(from): // 0.1 is to stay 0.1
+	case from.IsFloat(): // 0.1 is to stay 0.1
 		d, err := types.Decimal.Parse(string(from.AppendPlain(nil, v)))
 		if err != nil {
 			return nil, fail("A %s cannot be %s", to, from.AppendPlain(nil, v))
@@ -93,7 +91,7 @@ func fromFloat(to *types.Type, f float64) []byte {
 		most = math.MaxInt64
 	}
 	switch {
-	case isFloat(to):
+	case to.IsFloat():
 		return types.FromFloat64(to, f)
 	case math.IsNaN(f):
 		return types.FromInt64(to, 0)

@@ -29,7 +29,7 @@ func log10(f float64) float64 {
 
 // exact makes a function of a number that loses no digits.
 func exact(t *types.Type, ofFloat func(float64) float64, ofOthers func(decimal) (decimal, error)) *Function {
-	if isFloat(t) {
+	if t.IsFloat() {
 		return approximate(t, ofFloat)
 	}
 	return unary(t, t, func(v []byte) ([]byte, error) {

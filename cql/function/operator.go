@@ -26,7 +26,7 @@ func Operator(op byte, a, b *types.Type) *Function {
 			}
 			return arithmetic(op, t, x, y)
 		}).named(name)
-	case (op == '+' || op == '-') && isCalendar(a) && b.Kind == types.KindDuration:
+	case (op == '+' || op == '-') && a.IsCalendar() && b.Kind == types.KindDuration:
 		return strict(args, a, func(v [][]byte) ([]byte, error) { return move(op, a, v[0], types.PeriodOf(v[1])) }).named(name)
 	case op == '+' && a.IsText() && b.IsText():
 		if a.Kind != b.Kind {
@@ -65,7 +65,7 @@ func wider(a, b *types.Type) *types.Type {
 
 func arithmetic(op byte, t *types.Type, a, b []byte) ([]byte, error) {
 	switch {
-	case isFloat(t):
+	case t.IsFloat():
 		return types.FromFloat64(t, compute(op, types.Float64(a), types.Float64(b), math.Mod)), nil
 	case isBig(t):
 		return bigArithmetic(op, t, decimalOf(t, a), decimalOf(t, b))

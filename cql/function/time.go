@@ -13,8 +13,6 @@ const (
 	millisAMonth = 365.2425 / 12 * millisADay // on average
 )
 
-func isCalendar(t *types.Type) bool { return t.Kind == types.KindTimestamp || t.Kind == types.KindDate }
-
 func (r registry) addClocks() {
 	add := func(name string, t *types.Type, call func(env *Env) ([]byte, error)) {
 		r.add(name, &Function{Returns: t, Volatile: true, Call: func(env *Env, _ [][]byte) ([]byte, error) { return call(env) }})

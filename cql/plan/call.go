@@ -220,11 +220,11 @@ func isMarker(e parse.Expr) bool {
 func (a *analysis) operand(e parse.Expr, to receiver, other *types.Type) term {
 	switch {
 	case other == nil:
-	case isMoment(other):
+	case other.IsCalendar():
 		to.typ = types.Duration
 	case other.Kind == types.KindDuration:
 		to.typ = cmp.Or(to.typ, types.Timestamp)
-	case isMarker(e) || other.Kind == types.KindDecimal || to.typ != nil && isMoment(to.typ):
+	case isMarker(e) || other.Kind == types.KindDecimal || to.typ != nil && to.typ.IsCalendar():
 		to.typ = other
 	}
 	if to.typ != nil && (!loose(e) || !fits(e, to.typ)) {

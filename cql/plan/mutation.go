@@ -42,9 +42,6 @@ func (w *Write) Timestamp(r *Run) (timestamp int64, given bool, err error) {
 	return types.Int64(value), true, nil
 }
 
-// ttlMax is twenty years, as in Cassandra.
-const ttlMax = 20 * 365 * 24 * 60 * 60
-
 func (w *Write) timeToLive(r *Run) uint32 {
 	if w.ttl.absent(r) {
 		return w.Table.DefaultTTL
@@ -57,8 +54,8 @@ func (w *Write) timeToLive(r *Run) uint32 {
 	switch {
 	case ttl < 0:
 		refuse("A TTL must be greater or equal to 0, but was %d", ttl)
-	case ttl > ttlMax:
-		refuse("ttl is too large. requested (%d) maximum (%d)", ttl, ttlMax)
+	case ttl > schema.TTLMax:
+		refuse("ttl is too large. requested (%d) maximum (%d)", ttl, schema.TTLMax)
 	}
 	return uint32(ttl)
 }

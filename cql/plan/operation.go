@@ -29,7 +29,7 @@ func (a *analysis) assignments(w *Write, all []parse.Assignment) {
 	replaced := map[*schema.Column]bool{}
 	for _, s := range all {
 		c := a.base(s.Target)
-		if isKey(c) {
+		if c.IsKey() {
 			refuse("PRIMARY KEY part %s found in SET part", c.Name)
 		}
 		op, whole := a.assignment(w, c, s)
@@ -161,7 +161,7 @@ func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) oper
 // removal is a column, element or field after DELETE.
 func (a *analysis) removal(w *Write, target parse.Expr) {
 	c := a.base(target)
-	if isKey(c) {
+	if c.IsKey() {
 		refuse("Invalid identifier %s for deletion (should not be a PRIMARY KEY part)", c.Name)
 	}
 	path := func(*edit) []byte { return nil }

@@ -77,7 +77,7 @@ func (a *analysis) open(name parse.Name) {
 	keyspace := cmp.Or(name.Keyspace, a.keyspace)
 	switch {
 	case keyspace == "":
-		refuse("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
+		check(wire.ErrNoKeyspace)
 	case system.IsKeyspace(keyspace):
 		a.table = system.Table(keyspace, name.Name)
 	case a.view.Keyspace(keyspace) == nil:
@@ -115,8 +115,6 @@ func (a *analysis) column(name string) *schema.Column {
 func (a *analysis) describe(name string, t *types.Type) wire.Column {
 	return wire.Column{Keyspace: a.table.Keyspace, Table: a.table.Name, Name: name, Type: t}
 }
-
-func isKey(c *schema.Column) bool { return c.Role == schema.Partition || c.Role == schema.Clustering }
 
 func names(columns []*schema.Column, between string) string {
 	all := make([]string, len(columns))

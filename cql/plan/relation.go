@@ -204,7 +204,7 @@ func (r *relation) parts(choice []byte) [][]byte {
 
 func notNull(value []byte, c *schema.Column) []byte {
 	switch {
-	case value == nil && isKey(c):
+	case value == nil && c.IsKey():
 		refuse("Invalid null value in condition for column %s", c.Name)
 	case value == nil:
 		refuse("Unsupported null value for column %s", c.Name)

@@ -54,7 +54,7 @@ func (a *analysis) query(p *parse.Select) *Select {
 		a.used = append(a.used, r.columns...)
 	}
 	s.needs = []uint16{}
-	for _, c := range slices.DeleteFunc(a.used, isKey) {
+	for _, c := range slices.DeleteFunc(a.used, (*schema.Column).IsKey) {
 		s.needs = append(s.needs, c.ID)
 	}
 	slices.Sort(s.needs)
@@ -174,7 +174,7 @@ func (a *analysis) groupBy(s *Select, by []parse.Expr) {
 		switch {
 		case len(a.used) != before+1 || !plain && (call == nil || call.Name != "floor"):
 			refuse("Only columns and monotonic functions of one, such as floor, are supported in the GROUP BY clause. Got: %s", e)
-		case !isKey(a.used[before]):
+		case !a.used[before].IsKey():
 			refuse("Group by is currently only supported on the columns of the PRIMARY KEY, got %s", a.used[before].Name)
 		case !plain && (i < len(by)-1 || a.used[before].Role == schema.Partition):
 			refuse("Functions are only supported on the last element of the GROUP BY clause, and not on the partition key")

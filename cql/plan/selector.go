@@ -136,7 +136,7 @@ func timeToLive(r *Run, c *record.Cell) []byte {
 // cells finds those of a column, or of a part of it.
 func (a *analysis) cells(e parse.Expr, asker string) (_ func(*Run) []record.Cell, many bool) {
 	c := a.base(e)
-	if isKey(c) {
+	if c.IsKey() {
 		refuse("Cannot use selection function %s on PRIMARY KEY part %s", asker, c.Name)
 	}
 	value := a.term(e, receiver{})

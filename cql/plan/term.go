@@ -147,7 +147,7 @@ func literal(l *parse.Literal, to receiver) term {
 
 // spells reports whether values of a type may be written as a kind of literal.
 func spells(kind parse.Kind, t *types.Type) bool {
-	ofTime := isMoment(t) || t.Kind == types.KindTime || t.Kind == types.KindDuration
+	ofTime := t.IsCalendar() || t.Kind == types.KindTime || t.Kind == types.KindDuration
 	switch kind {
 	case parse.String:
 		return t.IsText() || t.Kind == types.KindInet || ofTime
@@ -164,8 +164,6 @@ func spells(kind parse.Kind, t *types.Type) bool {
 	}
 	return t.Kind == types.KindDuration
 }
-
-func isMoment(t *types.Type) bool { return t.Kind == types.KindTimestamp || t.Kind == types.KindDate }
 
 // natural is the type of a literal for which nothing asks another.
 func natural(l *parse.Literal) *types.Type {
@@ -214,7 +212,7 @@ func fits(e parse.Expr, t *types.Type) bool {
 	case *parse.Negation:
 		return t.IsNumber() && fits(e.Expr, t)
 	case *parse.Binary:
-		return fits(e.Left, t) && (isMoment(t) || fits(e.Right, t))
+		return fits(e.Left, t) && (t.IsCalendar() || fits(e.Right, t))
 	}
 	return true
 }

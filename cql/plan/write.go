@@ -117,7 +117,7 @@ func (a *analysis) insert(w *Write, s *parse.Insert) {
 			a.step()
 			value, given = fromJSON(c, s.DefaultUnset), true
 		}
-		if given && isKey(c) {
+		if given && c.IsKey() {
 			w.where.all = append(w.where.all, &relation{columns: []*schema.Column{c}, op: schema.Equal, values: []term{value}})
 		} else if given {
 			w.add(c, set(c, value))
@@ -138,7 +138,7 @@ func (a *analysis) checkKeys(w *Write) {
 	}
 	for _, r := range w.where.all {
 		switch {
-		case !isKey(r.columns[0]):
+		case !r.columns[0].IsKey():
 			refuse("Non PRIMARY KEY columns found in where clause: %s", r.columns[0].Name)
 		case !r.exact() && !r.bound():
 			refuse("Cannot use %s with CONTAINS", w.Verb)

@@ -33,7 +33,7 @@ func (r request) scope(on parse.Resource) (access.Scope, error) {
 	s := scopeOf(on, r.keyspace)
 	switch {
 	case s.Keyspace == "":
-		return s, wire.Invalidf("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
+		return s, wire.ErrNoKeyspace
 	case on.Keyspace == access.Everything().Keyspace:
 		return s, wire.Invalidf("Resource <keyspace %s> doesn't exist", on.Keyspace)
 	case schema.Reserved(s.Keyspace) && !r.doc.Has(s):

@@ -14,7 +14,7 @@ import (
 
 // The statements that DESCRIBE shows are laid out as Cassandra's, since people compare them.
 
-func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+func quoted(text string) string { return string(types.Text.AppendLiteral(nil, []byte(text))) }
 
 func fullName(keyspace, name string) string { return types.Quote(keyspace) + "." + types.Quote(name) }
 

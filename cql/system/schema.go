@@ -66,7 +66,7 @@ func (q *query) columns(context.Context) error {
 		keyspace, table := any([]byte(t.Keyspace)), any([]byte(t.Name))
 		for _, c := range t.Columns {
 			name, position := []byte(c.Name), c.Position
-			if c.Role == schema.Static || c.Role == schema.Regular {
+			if !c.IsKey() {
 				position = -1
 			}
 			q.add(keyspace, table, name, order(c), name, string(c.Role), position, c.Type.String())

@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"slices"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/ring"
@@ -15,7 +14,7 @@ func (q *query) roles(context.Context) error {
 		if len(u.Roles) > 0 {
 			memberOf = u.Roles
 		}
-		q.add(u.Name, !u.NoLogin, slices.Contains(u.Grants, access.Administer()), memberOf, nil)
+		q.add(u.Name, !u.NoLogin, u.Administrator(), memberOf, nil)
 	}
 	return nil
 }
@@ -33,7 +32,7 @@ func (q *query) permissions(context.Context) error {
 	for _, u := range q.env.Users() {
 		granted := map[string][]string{}
 		for _, g := range u.Grants {
-			if on := resource(g.On); g.Right != access.Admin {
+			if on := g.On.Resource(); g.Right != access.Admin {
 				granted[on] = append(granted[on], g.Right.Permissions()...)
 			}
 		}
@@ -42,19 +41,6 @@ func (q *query) permissions(context.Context) error {
 		}
 	}
 	return nil
-}
-
-// resource names a scope as Cassandra stores it. Streams are one step below their table.
-func resource(s access.Scope) string {
-	switch {
-	case s == access.Everything():
-		return "data"
-	case s.Table == "":
-		return "data/" + s.Keyspace
-	case s.Stream == "":
-		return "data/" + s.Keyspace + "/" + s.Table
-	}
-	return "data/" + s.Keyspace + "/" + s.Table + "/" + s.String()
 }
 
 func (q *query) clients(context.Context) error {

@@ -81,6 +81,9 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
+// ErrNoKeyspace refuses a name without a keyspace, on a connection that has none.
+var ErrNoKeyspace = Invalidf("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")
+
 // Errorf makes an Error with a code and a message.
 func Errorf(code Code, format string, args ...any) *Error {
 	return &Error{Code: code, Message: fmt.Sprintf(format, args...)}

@@ -10,7 +10,7 @@ import (
 // bufferBytes is the most that one read of a connection brings.
 const bufferBytes = 16 << 10
 
-// Reader reads frames: Next, and then Body or Skip. After an error it cannot
+// Reader reads frames: Next, and then Body, Plain or Skip. After an error it cannot
 // go on. If that is an *Error, the other side is at fault and should be told.
 type Reader struct {
 	Framing
@@ -76,6 +76,27 @@ func (r *Reader) Body(dst []byte) error {
 		dst = dst[copy(dst, part):]
 	}
 	return nil
+}
+
+// Plain returns a body in memory of its own, expanded. It refuses one that has more than limit bytes, before or after.
+func (r *Reader) Plain(h Header, limit int) ([]byte, error) {
+	const tooLong = "A frame has %d bytes, where at most %d are accepted"
+	if h.Length > limit {
+		return nil, Protocolf(tooLong, h.Length, limit)
+	}
+	body := make([]byte, h.Length)
+	if err := r.Body(body); err != nil || !r.Compressed(h) {
+		return body, err
+	}
+	n, err := r.Compression.ExpandedLen(body)
+	if err != nil {
+		return nil, err
+	}
+	if n > limit {
+		return nil, Protocolf(tooLong, n, limit)
+	}
+	expanded := make([]byte, n)
+	return expanded, r.Compression.Expand(expanded, body)
 }
 
 // Skip drops a body.

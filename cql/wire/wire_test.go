@@ -184,23 +184,14 @@ func readAll(f Framing, from io.Reader) (frames []byte, err error) {
 	r.Framing = f
 	for {
 		h, err := r.Next()
-		if err != nil || h.Length > 1<<20 {
+		if err != nil {
 			return frames, err
 		}
-		body := make([]byte, h.Length)
-		if err := r.Body(body); err != nil {
+		body, err := r.Plain(h, 1<<20)
+		if err != nil {
 			return frames, err
 		}
-		if r.Compressed(h) {
-			if h.Length, err = f.Compression.ExpandedLen(body); err != nil {
-				return frames, err
-			}
-			expanded := make([]byte, h.Length)
-			if err := f.Compression.Expand(expanded, body); err != nil {
-				return frames, err
-			}
-			body, h.Flags = expanded, h.Flags&^FlagCompressed
-		}
+		h.Length, h.Flags = len(body), h.Flags&^FlagCompressed
 		frames = append(h.Append(frames), body...)
 	}
 }
