@@ -60,7 +60,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 	env := exec.Env{
 		Timeout: n.cfg.Timeouts.CQL, LongTimeout: max(longTimeout, n.cfg.Timeouts.CQL), MaxSkew: n.cfg.Clock.MaxSkew,
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
-		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(roles.Env{Catalog: n.catalog}),
+		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
 		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,
 	}
 	if _, err := io.ReadFull(n.env.Entropy, env.Seed[:]); err != nil {

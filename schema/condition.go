@@ -12,7 +12,6 @@ type Op uint8
 // The operators.
 const (
 	Equal Op = iota
-	NotEqual
 	Less
 	LessOrEqual
 	Greater
@@ -48,8 +47,6 @@ func (c Condition) Holds(t *types.Type, value []byte) bool {
 // accepts reports whether the result of a comparison is what the operator asks for.
 func (o Op) accepts(order int) bool {
 	switch o {
-	case NotEqual:
-		return order != 0
 	case Less:
 		return order < 0
 	case LessOrEqual:

@@ -9,7 +9,7 @@ import (
 func TestConditionHolds(t *testing.T) {
 	minus, one, two := []byte{0xff, 0xff, 0xff, 0xff}, []byte{0, 0, 0, 1}, []byte{0, 0, 0, 2}
 	for op, want := range map[Op][4]bool{
-		Equal: {1: true}, NotEqual: {0: true, 2: true}, Less: {0: true}, LessOrEqual: {true, true},
+		Equal: {1: true}, Less: {0: true}, LessOrEqual: {true, true},
 		Greater: {2: true}, GreaterOrEqual: {1: true, 2: true}, In: {1: true}, Contains: {},
 	} {
 		for i, value := range [][]byte{minus, one, two, nil} {

@@ -106,7 +106,7 @@ func told(events []wire.SchemaChange, besides wire.Result) (lines []string) {
 
 // describe returns the last column.
 func (c *cluster) describe(stmt *parse.Describe) (all []string, err error) {
-	rows, err := system.New(system.Env{Cluster: func() string { return "test" }}).Describe(c.tb.Context(), stmt, c.keyspace, c.view)
+	rows, err := system.New(system.Env{Cluster: func() string { return "test" }}).Describe(stmt, c.keyspace, c.view)
 	for i := 0; err == nil && i < rows.Len(); i++ {
 		all = append(all, string(rows.Row(i)[len(rows.Columns)-1]))
 	}

@@ -199,7 +199,7 @@ func (c *call) other(s *statement) (wire.Result, error) {
 		if err := c.grow(); err != nil {
 			return nil, err
 		}
-		return fresh(c, func(v *schema.View) (wire.Result, error) { return c.env.System.Describe(ctx, ast, s.keyspace, v) })
+		return fresh(c, func(v *schema.View) (wire.Result, error) { return c.env.System.Describe(ast, s.keyspace, v) })
 	}
 	if roles.Handles(s.ast) {
 		return c.env.Roles.Do(ctx, &c.session.Caller, s.keyspace, s.ast)
@@ -212,7 +212,7 @@ func (c *call) define(ctx context.Context, s *statement) (wire.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	needs := roles.ToDefine(d.Needs)
+	needs := access.Grant{Right: access.Define, On: d.Needs}
 	if _, truncates := s.ast.(*parse.Truncate); truncates {
 		needs.Right = access.Write
 	}

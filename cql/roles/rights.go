@@ -11,9 +11,6 @@ import (
 	"github.com/dunlindb/dunlin/login"
 )
 
-// ToDefine is what it takes to create, alter or drop something.
-func ToDefine(on access.Scope) access.Grant { return access.Grant{Right: access.Define, On: on} }
-
 // Check is [login.Caller.Check], with the error that a client of CQL expects.
 func Check(caller *login.Caller, g *access.Grant) error {
 	switch err := caller.Check(g); {

@@ -20,14 +20,11 @@ type Catalog interface {
 	Tell(ctx context.Context) (unreached []ring.Member)
 }
 
-// Env is what Roles uses of the node around it.
-type Env struct{ Catalog Catalog }
-
 // Roles runs statements. It is safe for concurrent use.
-type Roles struct{ env Env }
+type Roles struct{ catalog Catalog }
 
-// New makes one.
-func New(env Env) *Roles { return &Roles{env} }
+// New returns the roles of a catalog.
+func New(catalog Catalog) *Roles { return &Roles{catalog} }
 
 // Handles reports whether a statement is for Do.
 func Handles(stmt parse.Statement) bool {
@@ -51,9 +48,9 @@ func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, s
 	}
 	switch s := stmt.(type) {
 	case *parse.ListRoles:
-		return newRequest(r.env.Catalog.Document(), keyspace).listRoles(s, me)
+		return newRequest(r.catalog.Document(), keyspace).listRoles(s, me)
 	case *parse.ListPermissions:
-		return newRequest(r.env.Catalog.Document(), keyspace).listPermissions(s)
+		return newRequest(r.catalog.Document(), keyspace).listPermissions(s)
 	}
 	err := r.change(ctx, *caller, keyspace, stmt)
 	if caller.Audit(did, on, err); err != nil {
@@ -61,7 +58,7 @@ func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, s
 	}
 	ctx, cancel := context.WithTimeout(ctx, tellMax)
 	defer cancel()
-	r.env.Catalog.Tell(ctx)
+	r.catalog.Tell(ctx)
 	return nil, nil
 }
 
@@ -77,7 +74,7 @@ func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string
 	if err != nil {
 		return err
 	}
-	return r.env.Catalog.Propose(ctx, func(d document.Document) (_ document.Document, err error) {
+	return r.catalog.Propose(ctx, func(d document.Document) (_ document.Document, err error) {
 		req := newRequest(&d, keyspace)
 		if err = authorize(caller.RoleIn(req.policy), stmt); err == nil {
 			d.Users, err = req.apply(stmt, secret)

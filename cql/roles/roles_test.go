@@ -71,7 +71,7 @@ func (n *node) do(c *login.Caller, text, want string) {
 	n.t.Helper()
 	stmt, _, err := parse.Parse(text)
 	if err == nil {
-		_, err = New(Env{n}).Do(n.t.Context(), c, "", stmt)
+		_, err = New(n).Do(n.t.Context(), c, "", stmt)
 	}
 	if (err == nil) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 		n.t.Errorf("%s: %v, want %q", text, err, want)
@@ -131,7 +131,7 @@ func TestAuditHasAllButPasswords(t *testing.T) {
 }
 
 func TestOlderVersionsNeverMeetTheRightToDefine(t *testing.T) {
-	add := &access.Change{Kind: access.AddUser, Name: "app", Grants: []access.Grant{ToDefine(access.Everything())}}
+	add := &access.Change{Kind: access.AddUser, Name: "app", Grants: []access.Grant{{Right: access.Define, On: access.Everything()}}}
 	for _, d := range []document.Document{{Format: 5}, {Format: document.Format}} {
 		if _, err := d.ChangeUser(add); (err == nil) != d.Upgraded() {
 			t.Errorf("format %d: %v", d.Format, err)

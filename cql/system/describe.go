@@ -2,7 +2,6 @@ package system
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 
@@ -21,7 +20,7 @@ type element struct {
 }
 
 // Describe answers DESCRIBE, in one page. keyspace is that of the connection, if it has one.
-func (t *Tables) Describe(_ context.Context, stmt *parse.Describe, keyspace string, v *schema.View) (*wire.Rows, error) {
+func (t *Tables) Describe(stmt *parse.Describe, keyspace string, v *schema.View) (*wire.Rows, error) {
 	all := elements(v, stmt.Internals)
 	switch stmt.What {
 	case parse.DescribeCluster:

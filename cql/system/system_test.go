@@ -213,7 +213,7 @@ func TestEstimatesOfAllNodesCoverTheRing(t *testing.T) {
 }
 
 func TestDescribeClusterTellsWhoHoldsTheKeyspace(t *testing.T) {
-	rows, err := New(testEnv(t)).Describe(t.Context(), &parse.Describe{What: parse.DescribeCluster}, "dunlin", kit.Cluster(t, members(1), 1).View())
+	rows, err := New(testEnv(t)).Describe(&parse.Describe{What: parse.DescribeCluster}, "dunlin", kit.Cluster(t, members(1), 1).View())
 	if err != nil {
 		t.Fatal(err)
 	}

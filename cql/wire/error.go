@@ -2,13 +2,12 @@ package wire
 
 import (
 	"fmt"
-	"net/netip"
 )
 
 // Code is the class of an Error. Drivers decide by it whether to try again, and where.
 type Code int32
 
-// The codes of the protocol.
+// The codes of the protocol that a node sends.
 const (
 	CodeServer          Code = 0x0000
 	CodeProtocol        Code = 0x000A
@@ -16,12 +15,9 @@ const (
 	CodeUnavailable     Code = 0x1000
 	CodeOverloaded      Code = 0x1001
 	CodeBootstrapping   Code = 0x1002
-	CodeTruncate        Code = 0x1003
 	CodeWriteTimeout    Code = 0x1100
 	CodeReadTimeout     Code = 0x1200
-	CodeReadFailure     Code = 0x1300
 	CodeFunctionFailure Code = 0x1400
-	CodeWriteFailure    Code = 0x1500
 	CodeSyntax          Code = 0x2000
 	CodeUnauthorized    Code = 0x2100
 	CodeInvalid         Code = 0x2200
@@ -32,9 +28,8 @@ const (
 
 var codeNames = map[Code]string{
 	CodeServer: "server", CodeProtocol: "protocol", CodeBadCredentials: "bad_credentials",
-	CodeUnavailable: "unavailable", CodeOverloaded: "overloaded", CodeBootstrapping: "bootstrapping", CodeTruncate: "truncate",
-	CodeWriteTimeout: "write_timeout", CodeReadTimeout: "read_timeout",
-	CodeReadFailure: "read_failure", CodeFunctionFailure: "function_failure", CodeWriteFailure: "write_failure",
+	CodeUnavailable: "unavailable", CodeOverloaded: "overloaded", CodeBootstrapping: "bootstrapping",
+	CodeWriteTimeout: "write_timeout", CodeReadTimeout: "read_timeout", CodeFunctionFailure: "function_failure",
 	CodeSyntax: "syntax", CodeUnauthorized: "unauthorized", CodeInvalid: "invalid", CodeConfig: "config",
 	CodeAlreadyExists: "already_exists", CodeUnprepared: "unprepared",
 }
@@ -47,7 +42,7 @@ func (c Code) String() string {
 	return fmt.Sprintf("%#04x", int32(c))
 }
 
-// WriteType says which kind of write has failed or run out of time.
+// WriteType says which kind of write has run out of time.
 type WriteType string
 
 // The kinds of writes. Drivers repeat only WriteBatchLog by themselves.
@@ -63,14 +58,13 @@ type Error struct {
 	Code    Code
 	Message string
 
-	// Of CodeUnavailable, timeouts and failures.
+	// Of CodeUnavailable and timeouts.
 	Consistency Consistency
 	Required    int
-	Alive       int          // CodeUnavailable
-	Received    int          // timeouts and failures
-	Failed      []netip.Addr // failures: the replicas
-	WriteType   WriteType    // of writes
-	DataPresent bool         // of reads
+	Alive       int       // CodeUnavailable
+	Received    int       // timeouts
+	WriteType   WriteType // of writes
+	DataPresent bool      // of reads
 
 	Keyspace  string   // CodeAlreadyExists, CodeFunctionFailure
 	Table     string   // CodeAlreadyExists; empty if it is the keyspace that exists

@@ -58,14 +58,14 @@ func (r Reply) AppendError(b []byte, e *Error) []byte {
 	switch e.Code {
 	case CodeUnavailable:
 		frame = appendInt(appendInt(appendShort(frame, int(e.Consistency)), e.Required), e.Alive)
-	case CodeWriteTimeout, CodeWriteFailure:
-		frame = appendString(e.appendReplicas(frame, r.Version), string(e.WriteType))
-	case CodeReadTimeout, CodeReadFailure:
+	case CodeWriteTimeout:
+		frame = appendString(e.appendReplicas(frame), string(e.WriteType))
+	case CodeReadTimeout:
 		present := byte(0)
 		if e.DataPresent {
 			present = 1
 		}
-		frame = append(e.appendReplicas(frame, r.Version), present)
+		frame = append(e.appendReplicas(frame), present)
 	case CodeFunctionFailure:
 		frame = appendStrings(appendString(appendString(frame, e.Keyspace), e.Function), e.Arguments)
 	case CodeAlreadyExists:
@@ -76,18 +76,7 @@ func (r Reply) AppendError(b []byte, e *Error) []byte {
 	return endFrame(frame, len(b))
 }
 
-// appendReplicas says how the replicas have answered.
-func (e *Error) appendReplicas(b []byte, version int) []byte {
-	b = appendInt(appendInt(appendShort(b, int(e.Consistency)), e.Received), e.Required)
-	if e.Code == CodeWriteTimeout || e.Code == CodeReadTimeout {
-		return b
-	}
-	b = appendInt(b, len(e.Failed))
-	if version >= V5 {
-		const unknownReason = 0
-		for _, a := range e.Failed {
-			b = appendShort(appendAddress(b, a), unknownReason)
-		}
-	}
-	return b
+// appendReplicas says how many replicas have answered.
+func (e *Error) appendReplicas(b []byte) []byte {
+	return appendInt(appendInt(appendShort(b, int(e.Consistency)), e.Received), e.Required)
 }

@@ -28,7 +28,7 @@ func DecodeResponse(h Header, body []byte) (Response, error) {
 	case OpResult:
 		r.Result = d.result(h.Version)
 	case OpError:
-		r.Err = d.error(h.Version)
+		r.Err = d.error()
 	case OpEvent:
 		r.Event = d.event()
 	case OpSupported:
@@ -83,16 +83,16 @@ func (d *decoder) schemaChange() *SchemaChange {
 	return c
 }
 
-func (d *decoder) error(version int) *Error {
+func (d *decoder) error() *Error {
 	e := &Error{Code: Code(d.int()), Message: d.string()}
 	switch e.Code {
 	case CodeUnavailable:
 		e.Consistency, e.Required, e.Alive = d.consistency(), d.int(), d.int()
-	case CodeWriteTimeout, CodeWriteFailure:
-		d.replicas(e, version)
+	case CodeWriteTimeout:
+		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
 		e.WriteType = WriteType(d.string())
-	case CodeReadTimeout, CodeReadFailure:
-		d.replicas(e, version)
+	case CodeReadTimeout:
+		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
 		e.DataPresent = d.byte() != 0
 	case CodeFunctionFailure:
 		e.Keyspace, e.Function, e.Arguments = d.string(), d.string(), d.strings()
@@ -102,18 +102,6 @@ func (d *decoder) error(version int) *Error {
 		e.ID = d.shortBytes()
 	}
 	return e
-}
-
-func (d *decoder) replicas(e *Error, version int) {
-	e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
-	if e.Code == CodeWriteTimeout || e.Code == CodeReadTimeout {
-		return
-	}
-	e.Failed = make([]netip.Addr, d.upTo(math.MaxUint16))
-	for i := 0; version >= V5 && i < len(e.Failed); i++ {
-		e.Failed[i] = d.address()
-		d.short() // the reason
-	}
 }
 
 func (d *decoder) result(version int) Result {

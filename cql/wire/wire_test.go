@@ -45,7 +45,6 @@ func answers() []struct {
 } {
 	point := types.UserType("k", "p", []string{"x"}, []*types.Type{types.TupleOf(types.Int, types.Text)})
 	one := []Column{{"k", "t", "a", types.Int}}
-	failure := &Error{Code: CodeWriteFailure, Message: "m", Consistency: All, Received: 2, Required: 3, Failed: []netip.Addr{netip.MustParseAddr("10.0.0.1")}, WriteType: WriteSimple}
 	return []struct {
 		version int
 		of      any
@@ -66,8 +65,6 @@ func answers() []struct {
 		{V4, &Error{Code: CodeUnavailable, Message: "m", Consistency: Quorum, Required: 2, Alive: 1}, "00001000 'm' 0004 00000002 00000001"},
 		{V5, &Error{Code: CodeWriteTimeout, Message: "m", Consistency: One, Required: 1, WriteType: WriteBatchLog}, "00001100 'm' 0001 00000000 00000001 'BATCH_LOG'"},
 		{V4, &Error{Code: CodeReadTimeout, Message: "m", Consistency: Two, Received: 1, Required: 2, DataPresent: true}, "00001200 'm' 0002 00000001 00000002 01"},
-		{V4, failure, "00001500 'm' 0005 00000002 00000003 00000001 'SIMPLE'"},
-		{V5, failure, "00001500 'm' 0005 00000002 00000003 00000001 040a000001 0000 'SIMPLE'"},
 		{V4, &Error{Code: CodeFunctionFailure, Message: "m", Keyspace: "k", Function: "f", Arguments: []string{"int"}}, "00001400 'm' 'k' 'f' 0001 'int'"},
 		{V4, &Error{Code: CodeAlreadyExists, Message: "m", Keyspace: "k"}, "00002400 'm' 'k' ''"},
 		{V4, &Error{Code: CodeUnprepared, Message: "m", ID: []byte{9}}, "00002500 'm' 000109"},
