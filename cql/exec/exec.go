@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
@@ -88,6 +89,7 @@ type Executor struct {
 	large     chan struct{} // places of requests that need much memory
 	writers   sync.Pool     // of *writer
 	metrics   *metrics
+	spare     *semaphore.Weighted // reads, for INs
 
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
@@ -106,6 +108,7 @@ func New(env Env) (_ *Executor, err error) {
 		return nil, fmt.Errorf("cql: the timeouts are %s and %s: give more than 0", env.Timeout, env.LongTimeout)
 	}
 	e := &Executor{env: env, large: make(chan struct{}, largePlaces), random: rand.NewChaCha8(env.Seed)}
+	e.spare = semaphore.NewWeighted(spareReads)
 	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
 	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
 	return e, err

@@ -27,8 +27,13 @@ const (
 	manyRanges = 1000
 )
 
-// readsAtOnce is how many partitions of an IN are read together.
-const readsAtOnce = 8
+// The partitions of an IN are read together: a few, which may fill the page, then more. All but one
+// of a statement's reads are of the node's spare ones, so that many INs overrun no replica's queue.
+const (
+	readsAtOnce    = 8
+	readsAtOnceMax = 128
+	spareReads     = 256
+)
 
 // reading fills one page.
 type reading struct {
@@ -62,6 +67,9 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	}
 	if r.from.Partition == nil {
 		c.warnings = append(c.warnings, b.Select.Warnings...)
+		if more && result.Len() < c.request.PageSize {
+			c.warn("This page ends after %d rows, because they are large, and more follow: fetch the next page, or ask for smaller ones", result.Len())
+		}
 	}
 	switch {
 	case c.request.Op != wire.OpExecute:
@@ -99,15 +107,35 @@ func (r *reading) fill(b *bound) (err error) {
 		}
 		r.routed(b, r.env.Catalog.View(), r.table.ID, token.Of(key))
 	}
-	for keys := range slices.Chunk(r.page.Partitions, readsAtOnce) {
+	for keys, most := r.page.Partitions, readsAtOnce; len(keys) > 0; most = min(4*most, readsAtOnceMax) {
 		if goOn, err := r.goOn(); !goOn {
 			return err
 		}
-		if err := r.partitions(keys); err != nil {
+		if keys, err = r.some(keys, most); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// some reads the first partitions, as many as there are spare reads for.
+func (r *reading) some(keys [][]byte, most int) (rest [][]byte, err error) {
+	n := 1
+	for n < min(most, len(keys)) && r.spare.TryAcquire(1) {
+		n++
+	}
+	if n > 1 {
+		defer r.spare.Release(int64(n - 1))
+	}
+	return keys[n:], r.partitions(keys[:n])
+}
+
+// step is how many bytes are asked for at once. Who has a large place is to keep it for few round trips.
+func (r *reading) step() int {
+	if r.grown {
+		return 4 * largeBytes
+	}
+	return largeBytes
 }
 
 // goOn is asked before replicas are. A page that has had its share of time or memory ends early if it can.
@@ -163,7 +191,7 @@ func (r *reading) scan() error {
 		if goOn, err := r.goOn(); !goOn {
 			return err
 		}
-		request := coordinator.ScanRequest{After: after, MaxBytes: largeBytes, Options: r.options}
+		request := coordinator.ScanRequest{After: after, MaxBytes: r.step(), Options: r.options}
 		r.page.Narrow(&request)
 		result, err := r.env.Coordinator.Scan(r.ctx, &request)
 		if err != nil {
@@ -190,11 +218,12 @@ func (r *reading) scan() error {
 // partitions asks for the beginnings of some partitions at once, and then reads each to its end.
 func (r *reading) partitions(keys [][]byte) error {
 	var (
-		first [readsAtOnce]*coordinator.ReadResult
-		errs  [readsAtOnce]error
+		first = make([]*coordinator.ReadResult, len(keys))
+		errs  = make([]error, len(keys))
+		each  = largeBytes / min(len(keys), readsAtOnce)
 		all   sync.WaitGroup
 	)
-	ask := func(i int) { first[i], errs[i] = r.ask(keys[i], r.resumed(keys[i]).Suffix, largeBytes/len(keys)) }
+	ask := func(i int) { first[i], errs[i] = r.ask(keys[i], r.resumed(keys[i]).Suffix, each) }
 	for i := 1; i < len(keys); i++ {
 		all.Go(func() { ask(i) })
 	}
@@ -260,7 +289,7 @@ func (r *reading) partition(key []byte, result *coordinator.ReadResult) (err err
 		if goOn, err := r.goOn(); !goOn {
 			return err
 		}
-		if result, err = r.ask(key, after, largeBytes); err != nil {
+		if result, err = r.ask(key, after, r.step()); err != nil {
 			return err
 		}
 	}

@@ -168,8 +168,9 @@ func (p *Page) Narrow(scan *coordinator.ScanRequest) {
 func (p *Page) Count(rows int64) { p.counted += rows }
 
 // Hurry ends the page as soon as it has a row: drivers take an empty page for the last.
+// A first page is not hurried: who expects fewer rows than a page has never asks for a second.
 func (p *Page) Hurry() {
-	if p.size > 0 && !p.s.total() {
+	if later := p.at.Given > p.rows; later && p.size > 0 && !p.s.total() {
 		if p.size = 1; p.rows > 0 && !p.open && !p.done {
 			p.done, p.more = true, true
 		}

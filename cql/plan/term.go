@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/dunlindb/dunlin/cql/define"
 	"github.com/dunlindb/dunlin/cql/parse"
@@ -141,6 +142,9 @@ func literal(l *parse.Literal, to receiver) term {
 	}
 	if !spells(l.Kind, t) {
 		refuse(`Invalid %s constant (%s) for "%s" of type %s`, l.Kind, l.Text, to.name, t)
+	}
+	if t.Kind == types.KindTimestamp && strings.EqualFold(l.Text, "now") {
+		return term{typ: t, eval: func(r *Run) []byte { return types.FromInt64(t, r.Functions.Now().UnixMilli()) }}
 	}
 	return constant(t, valid(t.Parse(l.Text)))
 }
