@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
 )
 
 // ErrNoCatalog means that this node does not belong to a cluster yet.
@@ -56,7 +58,7 @@ func (e *RetiredError) Error() string {
 // LogError: too few holders have said that they have a batch. The coordinator has applied nothing
 // of it; a holder that has it all the same will apply all of it.
 type LogError struct {
-	Err    error  // *quorum.TimeoutError or *quorum.OverloadedError
+	Err    *quorum.TimeoutError
 	Detail string // why the last holder has failed
 }
 

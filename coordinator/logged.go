@@ -127,13 +127,9 @@ func (b *batch) hold(ctx context.Context, deadline time.Time) error {
 	return nil
 }
 
-// logError calls every failure but overload a timeout: that is what drivers try again.
+// logError calls every failure a timeout, overload too: another holder may have the batch, and will apply it.
 func logError(need, got int, last wire.Verdict) error {
-	err := &LogError{Err: &quorum.TimeoutError{Need: need, Got: got, Write: true}, Detail: last.Err().Error()}
-	if last.Code == wire.Overloaded {
-		err.Err = &quorum.OverloadedError{Detail: "a holder has no room", RetryAfter: quorum.RetryAfter}
-	}
-	return err
+	return &LogError{Err: &quorum.TimeoutError{Need: need, Got: got, Write: true}, Detail: last.Err().Error()}
 }
 
 // forget tells the holders that the batch is done. Nobody waits for their answers: one that does

@@ -69,7 +69,7 @@ func TestCommitLogged(t *testing.T) {
 		"no room here":          {nodes: 3, busy: true, err: "*quorum.OverloadedError"},
 		"a spare holder":        {nodes: 4, answer: first(1, "H", wire.Failed), story: "HHHwFFF"},
 		"no spare holder":       {nodes: 3, answer: first(1, "H", wire.Unreachable), story: "HH", err: "log: *quorum.TimeoutError"},
-		"a holder has no room":  {nodes: 3, answer: first(1, "H", wire.Overloaded), story: "HH", err: "log: *quorum.OverloadedError"},
+		"a holder has no room":  {nodes: 3, answer: first(1, "H", wire.Overloaded), story: "HH", err: "log: *quorum.TimeoutError"},
 		"a holder hangs":        {nodes: 3, answer: first(1, "H", wire.Timeout), story: "HH", err: "log: *quorum.TimeoutError"},
 		"one table is refused":  {nodes: 3, answer: first(2, "w", wire.Expired), story: "HHw", err: "row: *quorum.TimeoutError"},
 		"one mutation":          {nodes: 3, entries: [][]byte{kit.Days.Entry("p", 1, 1, "v"), kit.Days.Entry("p", 2, 1, "v")}, story: "w"},
