@@ -94,15 +94,13 @@ func (c *conn) linger() {
 	}
 }
 
-var errBug = wire.Errorf(wire.CodeServer, "This request ran into a bug of Dunlin's. The node's log says where: please report it")
-
-// guard makes a panic errBug: one client's request must not end the node.
+// guard makes a panic exec.ErrBug: one client's request must not end the node.
 func (c *conn) guard(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			c.server.metrics.panics.Inc()
 			c.server.env.Logger.Error("a CQL request ran into a bug", "from", c.socket.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
-			err = errBug
+			err = exec.ErrBug
 		}
 	}()
 	return f()

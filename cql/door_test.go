@@ -51,6 +51,8 @@ func (p *puppet) Do(ctx context.Context, s *exec.Session, r *wire.Request) exec.
 		return exec.Answer{Result: wire.SetKeyspace(rest)}
 	case "who":
 		return cell([]byte(s.Caller.Name + "@" + s.Keyspace))
+	case "recovered":
+		return exec.Answer{Err: exec.ErrBug}
 	case "panic":
 		panic("planted")
 	}

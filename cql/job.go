@@ -73,6 +73,9 @@ func (c *conn) run(j *job) {
 			case *wire.Rows, *wire.Prepared: // nothing was changed, so the client may be told to ask again
 				deadline = time.Now().Add(rowsPatience)
 			}
+			if a.Err == exec.ErrBug {
+				c.server.metrics.panics.Inc()
+			}
 			out.bytes = c.appendAnswer(out.bytes, j.calls[i], a)
 			if !j.blind && a.Err == nil { // large pages that time out must not make room for more
 				c.page.Store(max(int64(len(out.bytes)), c.page.Load()/4*3))
@@ -82,7 +85,7 @@ func (c *conn) run(j *job) {
 	})
 	switch {
 	case err != nil:
-		c.refuse(errBug, j.calls...)
+		c.refuse(exec.ErrBug, j.calls...)
 	case !c.send(out, deadline) && c.ctx.Err() == nil:
 		c.refuse(errUnread, j.calls...)
 	default:

@@ -180,12 +180,13 @@ func TestABadRequestCostsOnlyItself(t *testing.T) {
 		for _, o := range []driver.Options{{}, {Version: 4}, {Version: 4, Compression: wire.LZ4}} {
 			c := d.connect(o)
 			want(t, "a bug", d.ask(c, "panic"), "server")
+			want(t, "one that the executor has caught", d.ask(c, "recovered"), "server")
 			want(t, "too large", d.ask(c, "echo", make([]byte, 200<<10)), "invalid")
 			want(t, "no UTF-8", d.ask(c, "\xff"), "protocol")
 			want(t, "STARTUP again", outcome(c.Do(t.Context(), wire.Startup{})), "protocol")
 			want(t, "then", d.ask(c, "who"), "@")
 		}
-		want(t, "panics", d.metric("panics_total"), 3)
+		want(t, "panics", d.metric("panics_total"), 6)
 		time.Sleep(time.Second)
 		want(t, "held", d.metric("bound_used"), 3)
 	})

@@ -17,6 +17,9 @@ import (
 	"github.com/dunlindb/dunlin/rows"
 )
 
+// ErrBug answers a request that has panicked.
+var ErrBug = wire.Errorf(wire.CodeServer, "This request ran into a bug of Dunlin's. The node's log says where: please report it")
+
 func is[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
 	return ok

@@ -142,7 +142,7 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	defer func() { // drivers would take the statement from node to node
 		if bug := recover(); bug != nil {
 			e.env.Logger.Error("a statement has panicked", "panic", bug, "stack", string(debug.Stack()))
-			a = c.answer(nil, wire.Errorf(wire.CodeServer, "An unexpected error was logged by this node"), time.Since(began))
+			a = c.answer(nil, ErrBug, time.Since(began))
 		}
 	}()
 	result, err := c.do()
