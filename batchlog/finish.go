@@ -22,7 +22,7 @@ const (
 	atOnce   = 32              // batches that are being finished
 )
 
-// Step finishes the batches that are due. There is nothing left to do then: those that fail are
+// Step finishes the batches that are due. It always reports idle: those that fail are
 // due again later.
 func (l *Log) Step(ctx context.Context) (idle bool, err error) {
 	var failure error

@@ -58,7 +58,7 @@ type Log struct {
 type batch struct {
 	name
 	bytes int
-	since time.Time     // it is held, or was found
+	since time.Time     // when it arrived, or was found at the start
 	due   time.Time     // when it is to be finished; Step's to change
 	pause time.Duration // after the last try
 	state state

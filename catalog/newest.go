@@ -19,8 +19,8 @@ const (
 	voteMax    = 250 * time.Millisecond // is left to the proposer of a vote that is on its way
 )
 
-// Refresh adopts all that was decided before the call, if most voters answer soon. It is for
-// who is about to say that a name is unknown.
+// Refresh adopts all that was decided before the call, if most voters answer soon. Call it
+// before saying that a name is unknown.
 func (c *Catalog) Refresh(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
@@ -159,8 +159,8 @@ func (c *Catalog) standing(ctx context.Context) (*standing, error) {
 // shared is work that many callers want done, each at some time after its call.
 type shared struct {
 	turn  slot
-	begun atomic.Uint64 // how many runs have
-	ended uint64        // the last one that its caller has not given up; guarded by turn
+	begun atomic.Uint64 // how many runs have begun
+	ended uint64        // the last run that was not cancelled; guarded by turn
 	err   error         // of that one
 }
 

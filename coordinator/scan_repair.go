@@ -32,8 +32,8 @@ func (a *arrears) add(p *panel, to ring.NodeID, row owed) {
 	(*a)[i].rows = append((*a)[i].rows, row)
 }
 
-// settle repairs the replicas, in groups like that one. No more of them were merged than the
-// level needs, so a repair that blocks waits for all: they count as one candidate.
+// settle sends replicas what they lack, in groups with the version and birth of like. Only as many
+// replicas were merged as the level needs, so a blocking repair waits for all, as if they were one.
 func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears, like wire.Group) error {
 	if len(a) == 0 || t.ReadRepair == schema.RepairOff {
 		return nil
@@ -59,8 +59,8 @@ func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears
 	return nil
 }
 
-// groupLen is how many of some rows go into the next group, of about so many bytes. It does not
-// end inside a partition, but at repairBytes.
+// groupLen is how many of some rows go into the next group, of about so many bytes. A partition is
+// divided only beyond repairBytes.
 func groupLen(rows []owed, most int) int {
 	size := 0
 	for i, row := range rows {

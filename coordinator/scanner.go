@@ -61,7 +61,7 @@ func (s *scanner) moveTo(p wire.ScanPosition) {
 	s.next.After, s.next.First = p, max(s.next.First, token.Of(p.Partition))
 }
 
-// run fills the page. From the time enough on it ends wherever it has come to.
+// run fills the page. Once the time enough has passed, the page ends with the next leg that makes progress.
 func (s *scanner) run(ctx context.Context, enough time.Time) (*ScanResult, error) {
 	for !s.done {
 		before, at := s.next.After, &s.next.After

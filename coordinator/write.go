@@ -68,14 +68,14 @@ type terms struct {
 	strict  bool // nobody holds them for a replica, whatever the table says
 	whole   bool
 	retried bool   // they were sent before: by an older catalog, or to the batch log
-	batch   uint64 // that a holder finishes. It goes alone: a fence that refuses another must not refuse it
+	batch   uint64 // the id of a batch that its holder finishes: it shares no group, or a fence could refuse it with an older one
 }
 
 // row is one row's place in Write.added and among the groups.
 type row struct {
 	home       home
 	group      int32 // index into Write.groups and Result.groups
-	appends    bool  // those get it who follow its table
+	appends    bool  // followers of its table get it, so it has a place
 	start, end int   // its entry
 	key        [2]int
 	table      uint32
@@ -97,7 +97,7 @@ func homeOf(table uint32, set uint16, frees bool) home {
 
 func (h home) frees() bool { return h&1 != 0 }
 
-// taking is the home of the rows beside h's that do not only delete.
+// taking is h for rows that take room: the opposite of frees.
 func (h home) taking() home { return h &^ 1 }
 
 // NewWrite stamps a write. Errors: ErrNoCatalog, ErrStopping, *SkewedError, hlc.ErrCeiling.

@@ -35,7 +35,7 @@ type cqlDoor struct {
 
 const (
 	longTimeout = time.Minute // of definitions and aggregates
-	nodesEvery  = time.Second // how often it is looked who has died
+	nodesEvery  = time.Second // between two looks at who is alive
 	// downAhead is how long before the port closes drivers are told so.
 	downAhead = 100 * time.Millisecond
 )

@@ -109,8 +109,8 @@ func forClient(err error) error {
 }
 
 // unless is the error, or no change if the statement has said IF EXISTS or IF NOT EXISTS.
-func unless(content bool, err error) error {
-	if content {
+func unless(foreseen bool, err error) error {
+	if foreseen {
 		return schema.ErrUnchanged
 	}
 	return err

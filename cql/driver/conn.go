@@ -29,7 +29,7 @@ type Conn struct {
 	writing chan struct{} // one slot
 	events  chan wire.Event
 	ended   chan struct{} // closed when the reader has returned
-	why     error         // it has
+	why     error         // the reader's error, set before ended is closed
 
 	mu      sync.Mutex // guards the fields below
 	waiting map[int16]chan wire.Response

@@ -119,7 +119,7 @@ type Tables struct {
 	hosts hosts
 }
 
-// New makes them.
+// New returns the system tables of a node.
 func New(env Env) *Tables { return &Tables{env: env, hosts: hosts{known: map[string]host{}}} }
 
 // Rows makes the rows of one partition of a system table, or of all if that is nil. They are in

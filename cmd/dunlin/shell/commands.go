@@ -31,7 +31,7 @@ var commands = map[string]func(s *Shell, argument string) error{
 	"QUIT":        func(*Shell, string) error { return errExit },
 }
 
-// firstWord returns it in capitals.
+// firstWord cuts off a statement's first word, and puts that in capitals.
 func firstWord(statement string) (word, rest string) {
 	statement = strings.TrimSpace(statement)
 	rest = strings.TrimLeftFunc(statement, unicode.IsLetter)
