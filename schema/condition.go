@@ -33,6 +33,10 @@ type Condition struct {
 // Holds reports whether a value of the column, whose type is t, meets the condition. Null
 // meets none, on either side.
 func (c Condition) Holds(t *types.Type, value []byte) bool {
+	var stored types.Operand
+	if c.Op < Contains {
+		stored = t.Against(value)
+	}
 	return value != nil && slices.ContainsFunc(c.Values, func(operand []byte) bool {
 		switch {
 		case operand == nil:
@@ -40,8 +44,17 @@ func (c Condition) Holds(t *types.Type, value []byte) bool {
 		case c.Op >= Contains:
 			return c.finds(t, value, operand)
 		}
-		return c.Op.accepts(t.Compare(value, operand))
+		return c.Op.accepts(-stored.Order(operand))
 	})
+}
+
+// Bytes is the size of the operands.
+func (c Condition) Bytes() int {
+	n := len(c.Key) + len(c.Values)
+	for _, v := range c.Values {
+		n += len(v)
+	}
+	return n
 }
 
 // accepts reports whether the result of a comparison is what the operator asks for.
@@ -73,11 +86,12 @@ func (c Condition) finds(t *types.Type, collection, operand []byte) bool {
 	if c.Op == ContainsKey {
 		at = 0
 	}
+	key, wanted := t.Of[0].Against(c.Key), t.Of[at].Against(operand)
 	for element := range slices.Chunk(parts, width) {
-		if c.Op == Entry && (c.Key == nil || t.Of[0].Compare(element[0], c.Key) != 0) {
+		if c.Op == Entry && (c.Key == nil || key.Order(element[0]) != 0) {
 			continue
 		}
-		if t.Of[at].Compare(element[at], operand) == 0 {
+		if wanted.Order(element[at]) == 0 {
 			return true
 		}
 	}

@@ -1,6 +1,9 @@
 package sieve
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -47,35 +50,36 @@ func newFilter(t *schema.TableView, all []wire.Condition) filter {
 func (f *filter) ofRows() bool { return f.clustering != nil || f.regular != nil }
 
 // admits reports whether rows of a partition can pass, given its visible static row.
-func (f *filter) admits(key []byte, static *record.Row) (ok bool, err error) {
+func (f *filter) admits(ctx context.Context, key []byte, static *record.Row) (ok bool, err error) {
 	values := [][]byte{key}
 	if f.composite {
 		values, err = record.DecodeCompositeKey(key)
 	}
-	return !f.never && holdOfKey(f.partition, values) && holdOfCells(f.static, static), err
+	return !f.never && holdOfKey(ctx, f.partition, values) && holdOfCells(ctx, f.static, static), cmp.Or(err, ctx.Err())
 }
 
 // passes reports whether a visible row of such a partition does.
-func (f *filter) passes(suffix []byte, row *record.Row) (ok bool, err error) {
+func (f *filter) passes(ctx context.Context, suffix []byte, row *record.Row) (ok bool, err error) {
 	var values [][]byte
 	if f.clustering != nil {
 		values, err = f.shape.DecodeSuffix(suffix)
 	}
-	return holdOfKey(f.clustering, values) && holdOfCells(f.regular, row), err
+	return holdOfKey(ctx, f.clustering, values) && holdOfCells(ctx, f.regular, row), cmp.Or(err, ctx.Err())
 }
 
-func holdOfKey(all []condition, values [][]byte) bool {
+// holdOfKey and holdOfCells give up when ctx ends: thousands of conditions may each walk a large collection.
+func holdOfKey(ctx context.Context, all []condition, values [][]byte) bool {
 	for _, c := range all {
-		if c.column.Position >= len(values) || !c.Holds(c.column.Type, values[c.column.Position]) {
+		if ctx.Err() != nil || c.column.Position >= len(values) || !c.Holds(c.column.Type, values[c.column.Position]) {
 			return false
 		}
 	}
 	return true
 }
 
-func holdOfCells(all []condition, row *record.Row) bool {
+func holdOfCells(ctx context.Context, all []condition, row *record.Row) bool {
 	for _, c := range all {
-		if !c.Holds(c.column.Type, row.Value(c.Column, c.column.Type)) {
+		if ctx.Err() != nil || !c.Holds(c.column.Type, row.Value(c.Column, c.column.Type)) {
 			return false
 		}
 	}

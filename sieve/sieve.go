@@ -83,7 +83,7 @@ func (s *Sieve) Sift(ctx context.Context, src Source) error {
 		}
 		s.at = wire.ScanPosition{Partition: append(s.at.Partition[:0], key...), Taken: after.Taken, Bare: after.Bare}
 		s.look(max(windows, 1), head)
-		wanted, err := s.enter(head)
+		wanted, err := s.enter(ctx, head)
 		if err == nil && wanted {
 			err = s.rows(ctx, src, after.Suffix)
 		}
@@ -137,7 +137,7 @@ func (s *Sieve) closePart() {
 }
 
 // enter looks at the head of the partition at hand, and reports whether its rows are wanted.
-func (s *Sieve) enter(head []byte) (wanted bool, err error) {
+func (s *Sieve) enter(ctx context.Context, head []byte) (wanted bool, err error) {
 	s.head, s.named = record.Head{}, false
 	if len(head) > 0 {
 		if err := record.DecodeHead(head, &s.head); err != nil {
@@ -154,7 +154,7 @@ func (s *Sieve) enter(head []byte) (wanted bool, err error) {
 		}
 	}
 	s.static = s.head.StaticAt(s.q.Now)
-	return s.filter.admits(s.at.Partition, &s.static)
+	return s.filter.admits(ctx, s.at.Partition, &s.static)
 }
 
 // rows walks the partition at hand after a suffix; nil is from its beginning.
@@ -188,7 +188,7 @@ func (s *Sieve) rows(ctx context.Context, src Source, after []byte) error {
 		if s.look(1, fragment); bytes.Compare(suffix, spans[0].Start) < 0 {
 			continue
 		}
-		if err := s.sift(suffix, fragment); err != nil {
+		if err := s.sift(ctx, suffix, fragment); err != nil {
 			return err
 		}
 	}
@@ -206,7 +206,7 @@ func (s *Sieve) leave() {
 }
 
 // sift adds a row if it passes.
-func (s *Sieve) sift(suffix, fragment []byte) error {
+func (s *Sieve) sift(ctx context.Context, suffix, fragment []byte) error {
 	if err := record.DecodeRow(fragment, &s.row); err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (s *Sieve) sift(suffix, fragment []byte) error {
 	if !s.row.Visible(shadow, s.q.Now) {
 		return nil
 	}
-	ok, err := s.filter.passes(suffix, &s.row)
+	ok, err := s.filter.passes(ctx, suffix, &s.row)
 	if ok {
 		s.take()
 		s.add(Row, suffix, &s.row)

@@ -21,6 +21,28 @@ func (t *Type) Compare(a, b []byte) int {
 	return bytes.Compare(t.appendScalarKey(x[:0], a), t.appendScalarKey(y[:0], b))
 }
 
+// Against makes an operand. The digits of long decimals in it are worked out once.
+func (t *Type) Against(b []byte) Operand {
+	if len(b) > 32 && t.Has(KindDecimal) {
+		return Operand{t: t, key: t.AppendKey(nil, b, false)}
+	}
+	return Operand{t: t, value: b}
+}
+
+// Operand is a value that many are compared with.
+type Operand struct {
+	t          *Type
+	value, key []byte // one of them
+}
+
+// Order is Compare of a value and the operand.
+func (o Operand) Order(a []byte) int {
+	if o.key != nil {
+		return bytes.Compare(o.t.AppendKey(nil, a, false), o.key)
+	}
+	return o.t.Compare(a, o.value)
+}
+
 // compareParts takes parts that are missing as null: so the shorter collection is the
 // smaller one, and a field that is left out equals one that is null.
 func (t *Type) compareParts(a, b []byte) int {

@@ -78,6 +78,10 @@ func (t *Type) TakeKey(dst, key []byte, desc bool) (value, rest []byte, ok bool)
 	return t.take(dst, key[1:], key[0], 0)
 }
 
+// paddedMax is how long dst may be for a tuple to get its last nulls. They take no room in a
+// key: a megabyte of a set's elements could become a gigabyte. To leave them out means the same.
+const paddedMax = 8 << 20
+
 // take reads what follows a mark. Each byte of it was xored with flip.
 func (t *Type) take(dst, key []byte, mark, flip byte) (value, rest []byte, ok bool) {
 	start := len(dst)
@@ -110,7 +114,7 @@ func (t *Type) take(dst, key []byte, mark, flip byte) (value, rest []byte, ok bo
 		binary.BigEndian.PutUint32(dst[start:], uint32(n/len(t.Of)))
 		return dst, key[1:], n%len(t.Of) == 0 && t.normal(dst[start:])
 	}
-	for range len(t.Of) - n {
+	for i := n; i < len(t.Of) && len(dst) < paddedMax; i++ {
 		dst = appendPart(dst, nil)
 	}
 	return dst, key[1:], n <= len(t.Of)
