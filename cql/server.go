@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
@@ -23,8 +24,9 @@ type Server struct {
 
 	connections, statements     *bounds.Bound
 	segments, requests, answers memory
-	calls                       sync.Pool // of *call
-	buffers                     sync.Pool // of *buffer
+	waiting                     atomic.Int64 // bytes of large rows that wait for the memory of answers
+	calls                       sync.Pool    // of *call
+	buffers                     sync.Pool    // of *buffer
 
 	mu    sync.Mutex // guards conns
 	conns map[*conn]struct{}

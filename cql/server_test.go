@@ -271,6 +271,14 @@ func TestFewerRunWherePagesAreLarge(t *testing.T) {
 	})
 }
 
+func TestFewLargePagesWaitForAClientThatHadSmallOnes(t *testing.T) {
+	withDoor(t, little, func(t *testing.T, d *door) {
+		d.started(wire.V4).Write(bytes.Repeat(v4(driver.Query("bytes 1000000")), 14))
+		time.Sleep(100 * time.Millisecond)
+		want(t, "some were let go", d.metric("refusals_total") > 0, true)
+	})
+}
+
 func TestASlowReaderIsNotSilent(t *testing.T) {
 	withDoor(t, func(c *Config) { c.MemoryBytes = 4 << 20 }, func(t *testing.T, d *door) {
 		c := d.started(wire.V4)

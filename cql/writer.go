@@ -77,9 +77,19 @@ func (o *outbox) swap(empty []*buffer) (queue []*buffer, closed bool) {
 	return queue, o.closed
 }
 
+// waitingBytes is how much of rows may wait for memory, for each place of the statements. Places
+// alone do not bound that: they go by earlier answers, which a client can choose to be small.
+const waitingBytes = 512 << 10
+
 // send hands answers to the writer, if there is memory for them by the deadline.
 func (c *conn) send(b *buffer, deadline time.Time) bool {
 	b.held = c.server.answers.cost(cap(b.bytes) + bufferBytes)
+	if n := int64(len(b.bytes)); n > waitingBytes && !deadline.IsZero() {
+		defer c.server.waiting.Add(-n)
+		if c.server.waiting.Add(n)-n > int64(c.server.cfg.Statements)*waitingBytes {
+			deadline = time.Now()
+		}
+	}
 	taken := c.take(c.server.answers.Bound, b.held, deadline)
 	if taken {
 		c.out.put(b)

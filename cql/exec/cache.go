@@ -42,7 +42,7 @@ func weigh(s *statement) int {
 	const fixed, term = 1024, 256
 	p := s.last.Load()
 	if p.Select == nil && p.Writes == nil {
-		return fixed + 32*s.textSize // its tree
+		return fixed + len(s.keyspace) + 32*s.textSize // its tree
 	}
 	return fixed + 3*s.textSize + term*(p.Terms+len(p.columns)+2*len(p.Writes))
 }

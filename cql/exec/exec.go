@@ -15,7 +15,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/cql/define"
@@ -87,6 +86,7 @@ type Executor struct {
 	functions function.Env
 	prepared  cache
 	large     chan struct{} // places of requests that need much memory
+	largeOf   sync.Map      // by user: a chan struct{} of those that it may have
 	writers   sync.Pool     // of *writer
 	metrics   *metrics
 	spare     *semaphore.Weighted // reads, for INs
@@ -94,13 +94,6 @@ type Executor struct {
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
 }
-
-// Few requests at once may have long texts, large pages or many mutations.
-const (
-	largePlaces = 8
-	largeText   = 16 << 10
-	largeBytes  = 256 << 10
-)
 
 // New registers metrics.
 func New(env Env) (_ *Executor, err error) {
@@ -245,28 +238,6 @@ func fresh[T any](c *call, by func(*schema.View) (T, error)) (result T, err erro
 		}
 	}
 	return result, err
-}
-
-// grow takes one of the large places, unless the call has one.
-func (c *call) grow() error {
-	if c.grown {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.env.Timeout/2)
-	defer cancel()
-	select {
-	case c.large <- struct{}{}:
-		c.grown = true
-		return nil
-	case <-ctx.Done():
-		return &bounds.FullError{What: "large statements", Size: largePlaces}
-	}
-}
-
-func (c *call) shrink() {
-	if c.grown {
-		<-c.large
-	}
 }
 
 // warn adds a warning, once.

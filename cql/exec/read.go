@@ -38,11 +38,12 @@ const (
 // reading fills one page.
 type reading struct {
 	*call
-	table   *schema.TableView
-	page    *plan.Page
-	from    plan.Position
-	options coordinator.ReadOptions
-	began   time.Time
+	table    *schema.TableView
+	page     *plan.Page
+	from     plan.Position
+	options  coordinator.ReadOptions
+	began    time.Time
+	deadline time.Time // of computing. It is late only for who may read stored rows.
 }
 
 func (c *call) read(b *bound) (_ wire.Result, err error) {
@@ -50,7 +51,8 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b.id, r.table.Identity()); err != nil {
 		return nil, err
 	}
-	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix()}
+	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix(), Allow: r.allow}
+	r.deadline = r.began.Add(c.env.Timeout)
 	if r.page, err = b.Select.Page(run, max(c.request.PageSize, 0), r.from); err != nil {
 		return nil, err
 	}
@@ -81,6 +83,14 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 		result.NewMetadataID = b.metadata[:]
 	}
 	return result, nil
+}
+
+// allow is plan.Run.Allow.
+func (r *reading) allow(bytes int) error {
+	if r.page != nil {
+		bytes += r.page.Bytes()
+	}
+	return r.compute(bytes, r.deadline)
 }
 
 func (c *call) readOptions() (coordinator.ReadOptions, error) {
@@ -140,6 +150,7 @@ func (r *reading) step() int {
 
 // goOn is asked before replicas are. A page that has had its share of time or memory ends early if it can.
 func (r *reading) goOn() (bool, error) {
+	r.deadline = r.began.Add(r.env.LongTimeout + r.env.Timeout)
 	took := time.Since(r.began)
 	if took > r.env.Timeout/2 {
 		r.page.Hurry()
@@ -179,6 +190,7 @@ func (r *reading) virtual() error {
 	if err != nil {
 		return err
 	}
+	r.deadline = time.Now().Add(r.env.Timeout)
 	return r.page.AddAll(all)
 }
 

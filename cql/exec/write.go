@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/coordinator"
@@ -102,9 +103,10 @@ func (c *call) outcome(result *coordinator.Result, from, to int) (first error) {
 // writer adds the mutations of requests to a write of the coordinator. It is plan's Store.
 type writer struct {
 	*Executor
-	write *coordinator.Write
-	run   plan.Run
-	bytes int
+	write    *coordinator.Write
+	run      plan.Run
+	bytes    int
+	deadline time.Time // of computing; zero: there was little of it so far
 
 	call       *call
 	partitions []partition // of the call: the first few
@@ -133,9 +135,26 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency) 
 	w, ok := e.writers.Get().(*writer)
 	if !ok {
 		w = &writer{Executor: e, run: plan.Run{Functions: &e.functions}}
+		w.run.Allow = w.allow
 	}
+	w.deadline = time.Time{}
 	w.write, w.run.Now, w.bytes, w.shared = write, write.Born().Seconds(), 0, false
 	return w, nil
+}
+
+// allow is plan.Run.Allow.
+func (w *writer) allow(bytes int) error {
+	if w.deadline.IsZero() {
+		w.deadline = time.Now().Add(w.env.Timeout)
+	}
+	if w.shared && bytes > largeValues {
+		return errAlone
+	}
+	err := w.call.compute(bytes, w.deadline)
+	if err != nil {
+		w.call.writing = wire.WriteSimple
+	}
+	return err
 }
 
 func (w *writer) commit(ctx context.Context) (*coordinator.Result, error) {

@@ -33,17 +33,26 @@ func half(t *types.Type, which int, collection func(*types.Type) *types.Type) *F
 	})
 }
 
+// digitsWork bounds the bytes of all results on the way: after one long number, each element costs as much as that.
+const digitsWork = 4 << 20
+
 // overElements makes an aggregate a function of lists and sets.
 func overElements(takes func(*types.Type) bool, begin func(*types.Type) Aggregator) func(*types.Type) *Function {
 	return func(t *types.Type) *Function {
 		if t.Kind != types.KindList && t.Kind != types.KindSet || !takes(t.Of[0]) {
 			return nil
 		}
+		long := t.Has(types.KindDecimal) || t.Has(types.KindVarint)
 		return unary(t, t.Of[0], func(v []byte) ([]byte, error) {
 			a := begin(t.Of[0])
 			parts, err := t.Split(v)
-			for i := 0; err == nil && i < len(parts); i++ {
-				err = a.Add(parts[i])
+			for i, work := 0, 0; err == nil && i < len(parts); i++ {
+				if err = a.Add(parts[i]); long {
+					work += len(a.Result())
+				}
+				if work > digitsWork+2*len(v) {
+					return nil, fail("The collection has too many elements for numbers of so many digits")
+				}
 			}
 			return a.Result(), err
 		})

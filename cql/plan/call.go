@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/cql/define"
 	"github.com/dunlindb/dunlin/cql/function"
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
@@ -36,6 +35,8 @@ func (a *analysis) call(c *parse.Call, to receiver) term {
 	before := len(a.aggregates)
 	f, args := a.resolve(c, to)
 	switch {
+	case f.Name == "to_json":
+		return apply(f, forJSON(args[0]))
 	case f.Aggregate == nil:
 		return apply(f, args...)
 	case !a.selecting:
@@ -175,7 +176,7 @@ func (a *analysis) token(c *parse.Call) term {
 }
 
 func (a *analysis) cast(e *parse.Cast) term {
-	from, to := a.term(e.Expr, receiver{}), must(define.Type(e.Type, a.table.Keyspace, a.view))
+	from, to := a.term(e.Expr, receiver{}), a.written(e.Type)
 	if from.typ.Equal(to) {
 		return from
 	}

@@ -82,11 +82,15 @@ func (a *analysis) partsOf(e parse.Expr, to receiver) (_ types.Kind, parts []par
 }
 
 func fieldsOf(e *parse.UDT, t *types.Type) []parse.Expr {
-	parts := slices.Repeat([]parse.Expr{&parse.Null{}}, len(t.Fields))
+	var missing parse.Expr = &parse.Null{}
+	parts := slices.Repeat([]parse.Expr{missing}, len(t.Fields))
 	for i, name := range e.Fields {
 		at := slices.Index(t.Fields, name)
 		if at < 0 {
 			refuse("Unknown field '%s' in value of user defined type %s", name, t.Name)
+		}
+		if parts[at] != missing {
+			refuse("Duplicate field '%s' in value of user defined type %s", name, t.Name)
 		}
 		parts[at] = e.Values[i]
 	}

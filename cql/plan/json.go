@@ -15,6 +15,7 @@ func asJSON(columns []wire.Column, outputs []term) term {
 	keys := make([][]byte, len(columns))
 	for i, c := range columns {
 		keys[i] = append(types.Text.AppendJSON(nil, []byte(types.JSONName(c.Name))), ": "...)
+		outputs[i] = forJSON(outputs[i])
 	}
 	return term{typ: types.Text, eval: func(r *Run) []byte {
 		text := []byte{'{'}
@@ -28,6 +29,29 @@ func asJSON(columns []wire.Column, outputs []term) term {
 		}
 		return append(text, '}')
 	}}
+}
+
+// forJSON makes room for the text of a term's values, where that can be far longer than they are.
+func forJSON(t term) term {
+	if t.typ.IsScalar() {
+		return t
+	}
+	growth := min((1+sizeOf(t.typ)/64)<<keyDepth(t.typ), types.TextMax)
+	return term{typ: t.typ, eval: func(r *Run) []byte {
+		value := t.eval(r)
+		r.reserve(len(value) * growth)
+		return value
+	}}
+}
+
+// keyDepth is how deep keys of maps lie in keys of maps. In JSON each doubles the backslashes.
+func keyDepth(t *types.Type) (depth int) {
+	for i, part := range t.Of {
+		if depth = max(depth, keyDepth(part)); i == 0 && t.Kind == types.KindMap {
+			depth++
+		}
+	}
+	return depth
 }
 
 // fieldsOfJSON reads the text of INSERT JSON: what it has for which column.

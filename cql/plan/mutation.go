@@ -70,7 +70,9 @@ func (w *Write) Mutate(r *Run, timestamp int64, to Store) (err error) {
 		e.expiry = r.Now + int64(e.ttl)
 	}
 	if w.json.eval != nil {
-		r.fields = fieldsOfJSON(w.json.eval(r), w.Table)
+		text := w.json.eval(r)
+		r.work(len(text))
+		r.fields = fieldsOfJSON(text, w.Table)
 	}
 	if !w.single {
 		e.mutateAll()

@@ -148,10 +148,11 @@ func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) oper
 	w.Reads = true
 	return with(a.term(what, into(c)), func(e *edit, value []byte) {
 		gone := split(c.Type, value)
-		slices.SortFunc(gone, t.Compare)
+		compare := e.comparing(t)
+		slices.SortFunc(gone, compare)
 		for _, cell := range e.elements(c) {
 			e.spend(1)
-			if _, found := slices.BinarySearchFunc(gone, cell.Value, t.Compare); found {
+			if _, found := slices.BinarySearchFunc(gone, cell.Value, compare); found {
 				e.put(c, cell.Path, nil)
 			}
 		}
@@ -165,7 +166,7 @@ func (a *analysis) removal(w *Write, target parse.Expr) {
 		refuse("Invalid identifier %s for deletion (should not be a PRIMARY KEY part)", c.Name)
 	}
 	path := func(*edit) []byte { return nil }
-	if a.step(); !isColumn(target) {
+	if a.step(0); !isColumn(target) {
 		path, _ = a.path(w, c, target, "deletion operation")
 	}
 	w.add(c, func(e *edit) { e.put(c, path(e), nil) })

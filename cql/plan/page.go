@@ -222,7 +222,9 @@ func (p *Page) offer() {
 
 func (p *Page) passes() bool {
 	for i := range p.filter {
-		if c := p.s.Table.Column(p.filter[i].Column); !p.filter[i].Holds(c.Type, p.row.value(c)) {
+		c := p.s.Table.Column(p.filter[i].Column)
+		value := p.row.value(c)
+		if p.run.work(len(value) + p.filter[i].Bytes()); !p.filter[i].Holds(c.Type, value) {
 			return false
 		}
 	}

@@ -66,10 +66,26 @@ type analysis struct {
 // termsMax bounds a plan, which may be far larger than its text: INSERT JSON names all columns.
 const termsMax = 50_000
 
-func (a *analysis) step() {
-	if a.plan.Terms++; a.plan.Terms > termsMax {
-		refuse("The statement has more than %d terms: split it, or bind collections as values", termsMax)
+// termBytes of names and types count as a term: each marker in a list has those of the list again.
+const termBytes = 256
+
+// step counts a term that takes so many bytes more than others.
+func (a *analysis) step(bytes int) {
+	if a.plan.Terms += 1 + bytes/termBytes; a.plan.Terms > termsMax {
+		refuse("The statement has more than %d terms, where long names and large types count as several: split it, or bind collections as values", termsMax)
 	}
+}
+
+// sizeOf is about what a type takes in memory, or in an answer.
+func sizeOf(t *types.Type) int {
+	size := 32 + len(t.Keyspace) + len(t.Name)
+	for _, name := range t.Fields {
+		size += len(name)
+	}
+	for _, part := range t.Of {
+		size += sizeOf(part)
+	}
+	return size
 }
 
 // open finds the statement's table.
@@ -113,6 +129,9 @@ func (a *analysis) column(name string) *schema.Column {
 }
 
 func (a *analysis) describe(name string, t *types.Type) wire.Column {
+	if size := len(name) + sizeOf(t); size >= termBytes {
+		a.step(size)
+	}
 	return wire.Column{Keyspace: a.table.Keyspace, Table: a.table.Name, Name: name, Type: t}
 }
 

@@ -185,7 +185,7 @@ func (r *relation) choices(run *Run) [][]byte {
 	for _, v := range values {
 		notNull(v, r.columns[0])
 	}
-	slices.SortFunc(values, t.Compare)
+	slices.SortFunc(values, run.comparing(t))
 	return slices.CompactFunc(values, bytes.Equal)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
 )
 
 // Run is what a request brings to a plan. It belongs to one goroutine, and may serve one
@@ -17,11 +18,15 @@ type Run struct {
 	Values    []wire.Value // one for each marker
 	Functions *function.Env
 	Now       int64 // Unix seconds, for what expires
+	// Allow, if set, is asked now and then while much is computed, with about how many bytes
+	// that takes beside the page. Its error ends the statement.
+	Allow func(bytes int) error
 
 	row        *source               // that selectors look at
 	aggregates []function.Aggregator // of the group at hand
 	fields     map[string]json.RawMessage
 	made       int // bytes that were computed for the row at hand
+	worked     int // bytes that were looked at since Allow was asked
 
 	edit              edit
 	fragment          Fragment
@@ -35,6 +40,27 @@ const madeMax = 16 << 20
 func (r *Run) spend(bytes int) {
 	if r.made += bytes; r.made > madeMax {
 		refuse("The statement makes more than %d MiB of values for one row", madeMax>>20)
+	}
+	r.work(bytes)
+}
+
+// work counts a step that looks at so many bytes, and reserve one that may make as many.
+func (r *Run) work(bytes int)    { r.count(bytes, 0) }
+func (r *Run) reserve(bytes int) { r.count(bytes, bytes) }
+
+func (r *Run) count(looked, more int) {
+	const step, between = 64, 32 << 10
+	if r.worked += step + looked; r.worked >= between && r.Allow != nil {
+		r.worked = 0
+		check(r.Allow(r.made + more))
+	}
+}
+
+// comparing is t.Compare, counted: one long decimal may meet a million short ones.
+func (r *Run) comparing(t *types.Type) func(a, b []byte) int {
+	return func(a, b []byte) int {
+		r.work(len(a) + len(b))
+		return t.Compare(a, b)
 	}
 }
 

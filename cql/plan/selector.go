@@ -63,7 +63,7 @@ func (a *analysis) element(e *parse.Element) term {
 	return term{typ: of.typ.Of[width-1], eval: func(r *Run) []byte {
 		wanted := keyOf(r, key, e.Of)
 		for entry := range slices.Chunk(r.split(of), width) {
-			if keys.typ.Compare(entry[0], wanted) == 0 {
+			if r.comparing(keys.typ)(entry[0], wanted) == 0 {
 				return entry[width-1]
 			}
 		}
@@ -86,8 +86,8 @@ func (a *analysis) slice(e *parse.Slice) term {
 		var kept [][]byte
 		all := r.split(of)
 		for entry := range slices.Chunk(all, len(of.typ.Of)) {
-			if (from.absent(r) || keys.typ.Compare(entry[0], keyOf(r, from, e.Of)) >= 0) &&
-				(to.absent(r) || keys.typ.Compare(entry[0], keyOf(r, to, e.Of)) <= 0) {
+			if (from.absent(r) || r.comparing(keys.typ)(entry[0], keyOf(r, from, e.Of)) >= 0) &&
+				(to.absent(r) || r.comparing(keys.typ)(entry[0], keyOf(r, to, e.Of)) <= 0) {
 				kept = append(kept, entry...)
 			}
 		}

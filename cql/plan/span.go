@@ -17,6 +17,7 @@ func (w *where) spans(r *Run, shape *record.Shape) (all []record.Span) {
 	for _, prefix := range product(r, w.prefix) {
 		spans := []record.Span{r.spanOf(shape, prefix)}
 		for i, b := range w.bounds {
+			r.work(sliceSize * len(spans) * len(b.columns))
 			spans = intersect(spans, r.beyond(shape, prefix, b, limits[i]))
 		}
 		all = append(all, spans...)

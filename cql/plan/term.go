@@ -53,7 +53,7 @@ func (to receiver) is(kind types.Kind) bool { return to.typ != nil && to.typ.Kin
 
 // term analyses an expression. Its values are valid ones of the receiver's type.
 func (a *analysis) term(e parse.Expr, to receiver) term {
-	a.step()
+	a.step(len(to.name))
 	switch e := e.(type) {
 	case nil:
 		return term{}
@@ -81,7 +81,7 @@ func (a *analysis) typed(e parse.Expr, to receiver) term {
 	case *parse.Slice:
 		return a.slice(e)
 	case *parse.Hint:
-		return a.term(e.Expr, receiver{to.name, must(define.Type(e.Type, a.table.Keyspace, a.view))})
+		return a.term(e.Expr, receiver{to.name, a.written(e.Type)})
 	case *parse.Cast:
 		return a.cast(e)
 	case *parse.Binary:
@@ -90,6 +90,13 @@ func (a *analysis) typed(e parse.Expr, to receiver) term {
 		return a.negation(e, to)
 	}
 	return a.call(e.(*parse.Call), to)
+}
+
+// written is a type that the statement spells out.
+func (a *analysis) written(w *parse.Type) *types.Type {
+	t := must(define.Type(w, a.table.Keyspace, a.view))
+	a.step(sizeOf(t))
+	return t
 }
 
 func (to receiver) known(e parse.Expr) *types.Type {
@@ -109,7 +116,11 @@ func assign(e parse.Expr, t term, to receiver) term {
 		}
 		refuse("Cannot assign value %s to %s of type %s", e, to.name, to.typ)
 	}
-	return term{typ: to.typ, unset: t.unset, eval: func(r *Run) []byte { return to.take(t.eval(r)) }}
+	return term{typ: to.typ, unset: t.unset, eval: func(r *Run) []byte {
+		value := t.eval(r)
+		r.work(len(value))
+		return to.take(value)
+	}}
 }
 
 // take checks a value, and puts sets and maps in order.
@@ -131,6 +142,7 @@ func (a *analysis) marker(m *parse.Marker, to receiver) term {
 		if unset(r) {
 			refuse("Invalid unset value for column %s", to.name)
 		}
+		r.reserve(len(r.Values[m.Index].Bytes))
 		return to.take(r.Values[m.Index].Bytes)
 	}}
 }

@@ -48,6 +48,7 @@ func (p *Page) rank(key []byte) int64 {
 	if p.s.Scans() {
 		return int64(token.Of(key))
 	}
+	p.run.work(len(p.Partitions))
 	return int64(slices.IndexFunc(p.Partitions, func(named []byte) bool { return bytes.Equal(named, key) }))
 }
 

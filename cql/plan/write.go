@@ -114,7 +114,7 @@ func (a *analysis) insert(w *Write, s *parse.Insert) {
 		c := &a.table.Columns[i]
 		value, given := values[c]
 		if s.JSON != nil {
-			a.step()
+			a.step(0)
 			value, given = fromJSON(c, s.DefaultUnset), true
 		}
 		if given && c.IsKey() {
