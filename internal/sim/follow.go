@@ -110,13 +110,18 @@ func (f *follower) check(ops []Op) (found []Violation) {
 		found = append(found, Violation{Followed, "all streams", f.fault})
 	}
 	cleared := map[string]time.Duration{} // the end of the last attempt
+	hidden := map[string]int64{}          // the latest timestamp: by a clock that is ahead, it hides what comes just after
 	for _, o := range ops {
 		if o.Kind == Clear {
 			cleared[o.Key] = max(cleared[o.Key], o.Return)
+			hidden[o.Key] = max(hidden[o.Key], o.Timestamp)
 		}
 	}
 	for _, o := range ops {
 		if o.Kind != Append || o.Result != OK || o.Level != "quorum" && o.Level != "all" || o.Clock == 0 || o.Retired > 0 || cleared[o.Key] >= o.Call {
+			continue
+		}
+		if o.Timestamp != 0 && o.Timestamp <= hidden[o.Key] {
 			continue
 		}
 		at, _ := slices.BinarySearch(f.marks, hlc.Timestamp(o.Clock))
