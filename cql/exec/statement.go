@@ -156,6 +156,9 @@ func (c *call) prepare() (wire.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.kind == kindRole && parse.HasPassword(string(c.request.Text)) { // others could try ids until one is known
+		return nil, wire.Invalidf("A statement with a password cannot be prepared, since its id is a hash of its text: send it as a query")
+	}
 	p, err := fresh(c, s.planBy)
 	if err != nil {
 		return nil, err
