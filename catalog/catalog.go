@@ -396,7 +396,7 @@ func (c *Catalog) member() ring.Member {
 // It returns when its goroutines have.
 func (c *Catalog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade} {
+	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade, c.runVotes} {
 		wg.Go(func() { loop(ctx) })
 	}
 	wg.Wait()

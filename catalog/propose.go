@@ -122,11 +122,12 @@ const loneMax = 5 * time.Second
 // decide has a change decided, together with those that wait behind it.
 func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 	var (
-		wait  backoff
-		above paxos.Ballot
-		last  *decided
-		d     *draft
-		heard = time.Now() // when a majority last answered
+		wait    backoff
+		above   paxos.Ballot
+		last    *decided
+		d       *draft
+		heard   = time.Now() // when a majority last answered
+		offered bool
 	)
 	for {
 		cur := c.current.Load()
@@ -154,12 +155,13 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		if round.early != nil {
 			return round.early
 		}
-		above = round.highest
+		above, offered = round.highest, offered || round.offered
 		c.metrics.retries.Inc()
 		if round.alive > round.voters/2 {
 			heard = time.Now()
 		}
 		if time.Since(heard) >= loneMax || !c.pause(ctx, &wait) {
+			round.offered = offered
 			return round.failure(ctx.Err())
 		}
 	}
@@ -285,7 +287,8 @@ type round struct {
 	from    string // the address of who had it; empty: it was decided here
 	highest paxos.Ballot
 	voters  int
-	alive   int // voters that answered
+	alive   int  // voters that answered
+	offered bool // they were asked to accept
 	cause   error
 	early   *document.ClockError // why a voter gave no promise, and too few others did
 }
@@ -295,7 +298,7 @@ func (r *round) failure(end error) error {
 	if cause == nil {
 		cause = end
 	}
-	return &document.NoMajorityError{Voters: r.voters, Need: r.voters/2 + 1, Alive: r.alive, Cause: cause}
+	return &document.NoMajorityError{Voters: r.voters, Need: r.voters/2 + 1, Alive: r.alive, Offered: r.offered, Cause: cause}
 }
 
 // runBallot drives one ballot for the document after cur.
@@ -313,7 +316,7 @@ func (c *Catalog) runBallot(ctx context.Context, cur *decided, ballot paxos.Ball
 		return a.Promise != nil && p.OnPromise(from, *a.Promise) != paxos.Preparing
 	})
 	if r.decided == nil && p.Phase() == paxos.Accepting {
-		req.Value, req.Passed, r.early = p.Value(), 0, nil
+		req.Value, req.Passed, r.early, r.offered = p.Value(), 0, nil, true
 		c.gather(ctx, cur, voters, callAccept, req, r, func(from uuid.UUID, a *ballotAnswer) bool {
 			return a.Accepted != nil && p.OnAccepted(from, *a.Accepted) != paxos.Accepting
 		})

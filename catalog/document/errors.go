@@ -85,7 +85,8 @@ func Invalidf(f string, args ...any) error { return &InvalidError{reason: fmt.Sp
 // served by it goes on.
 type NoMajorityError struct {
 	Voters, Need int
-	Alive        int // voters that answered the last try
+	Alive        int  // voters that answered the last try
+	Offered      bool // voters were asked to accept something: the change may be decided yet
 	Cause        error
 }
 
@@ -94,6 +95,9 @@ func (e *NoMajorityError) Error() string {
 	text := fmt.Sprintf("catalog: a change needs %d of %d voters, the last try reached %d", e.Need, e.Voters, e.Alive)
 	if e.Alive < e.Need {
 		text += " (start the others again; if most are lost for good: dunlin recover)"
+	}
+	if e.Offered {
+		text += "; it may still be made, seconds after a majority is together again"
 	}
 	if e.Cause != nil {
 		text += ": " + e.Cause.Error()

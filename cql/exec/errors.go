@@ -68,7 +68,10 @@ func (c *call) tellOfReplicas(told *wire.Error, err error) bool {
 		unavailable(told, e.Need, e.Alive)
 	} else if e, ok := errors.AsType[*quorum.LevelError](err); ok && e.Need > 0 {
 		unavailable(told, e.Need, e.Factor)
-	} else if e, ok := errors.AsType[*document.NoMajorityError](err); ok {
+	} else if e, ok := errors.AsType[*document.NoMajorityError](err); ok && e.Offered {
+		told.Consistency = wire.Quorum
+		c.timedOut(told, e.Need, min(e.Alive, e.Need-1))
+	} else if ok {
 		told.Consistency = wire.Quorum
 		unavailable(told, e.Need, e.Alive)
 	} else {
