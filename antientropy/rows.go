@@ -177,6 +177,9 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 		return p, err
 	}
 	p.rest = append(p.rest, parts[len(m.Parts):]...)
+	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows); err != nil {
+		return p, err
+	}
 	if p.groups, p.held, err = answer.Groups(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {
 		return p, err
 	}
@@ -285,6 +288,9 @@ func (a *AntiEntropy) copyRows(ctx context.Context, about *message.Subject, p *m
 		if len(fragment) > 0 && wants(key) {
 			if full = len(answer.Rows) > 0 && len(answer.Rows)+len(key)+len(fragment) > a.cfg.AnswerBytes; full {
 				return false
+			}
+			if len(fragment) > message.FragmentMax {
+				fragment = nil // it is asked for in pieces
 			}
 			answer.Rows = record.AppendEntry(answer.Rows, key, fragment)
 		}

@@ -94,6 +94,8 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	switch kind {
 	case message.Compare:
 		return a.serveCompare(ctx, from, body)
+	case message.Piece:
+		return a.servePiece(ctx, from, body)
 	case message.Rows:
 		return a.serveRows(ctx, from, body)
 	}

@@ -109,7 +109,7 @@ func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.La
 		g.Count++
 	}
 	if head != nil {
-		add(t.Shape.AppendHeadKey(nil, r.token, r.wire.Partition), head)
+		inPieces(t.Shape.AppendHeadKey(nil, r.token, r.wire.Partition), head, add)
 	}
 	if r.wire.Reverse {
 		slices.Reverse(rows)
@@ -120,9 +120,24 @@ func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.La
 			r.c.env.Logger.Error("a row cannot be repaired", "table", t.FullName(), "replica", r.candidates[candidate].id, "error", err)
 			continue
 		}
-		add(key, row.Fragment)
+		inPieces(key, row.Fragment, add)
 	}
 	return groups
+}
+
+// inPieces adds a row or head in fragments that fit a group: it may have grown beyond any write.
+func inPieces(key, fragment []byte, add func(key, piece []byte)) {
+	space, _ := record.KeySpace(key)
+	for from := []byte(nil); ; {
+		piece, next, err := record.Piece(space, fragment, from, repairBytes)
+		if err != nil {
+			piece = fragment // for the replica to judge
+		}
+		if add(key, piece); next == nil {
+			return
+		}
+		from = next
+	}
 }
 
 // Done hears a replica's verdict on one of the groups.

@@ -157,7 +157,7 @@ func (s *scanner) take(ctx context.Context, l *leg, lacking *arrears) (cost wire
 		case l.wire.Raw:
 			s.next.Limit = s.room()
 			found, err = sieve.Merge(ctx, s.table, s.next, f.found, func(i int, key, fragment []byte) {
-				lacking.add(f.panel, f.from[i], owed{key, fragment})
+				inPieces(key, fragment, func(key, piece []byte) { lacking.add(f.panel, f.from[i], owed{key, piece}) })
 			})
 		case f.agree():
 		case f.open() && id != l.wire.First.Range():

@@ -17,6 +17,7 @@ const (
 	Leaves  = "antientropy.leaves"
 	Compare = "antientropy.compare"
 	Rows    = "antientropy.rows"
+	Piece   = "antientropy.piece"
 	Pull    = "antientropy.pull"
 	Purge   = "antientropy.purge"
 	Closed  = "antientropy.closed" // answered with a hlc.Timestamp, 8 bytes
