@@ -163,7 +163,7 @@ func (a *API) getValue(w *answer, r *http.Request) error {
 	if err := setReceipt(w.Header(), result.Receipt); err != nil {
 		return err
 	}
-	if len(result.Rows) == 0 {
+	if len(result.Rows) == 0 || result.Rows[0].Row.Cell(schema.KVValue) == nil { // CQL can leave a row without a value
 		return &problem.NotFoundError{Detail: "there is no such key"}
 	}
 	return w.value(r, &result.Rows[0].Row)

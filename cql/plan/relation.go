@@ -185,7 +185,8 @@ func (r *relation) choices(run *Run) [][]byte {
 	for _, v := range values {
 		notNull(v, r.columns[0])
 	}
-	slices.SortFunc(values, run.comparing(t))
+	compare := run.comparing(t)
+	slices.SortFunc(values, func(a, b []byte) int { return cmp.Or(compare(a, b), bytes.Compare(a, b)) }) // 1.0 and 1.00 are two partitions
 	return slices.CompactFunc(values, bytes.Equal)
 }
 

@@ -103,6 +103,9 @@ func (a *analysis) selectors(s *Select, p *parse.Select) {
 		s.counts = call != nil && call.Star && len(p.Selectors) == 1 && !p.Distinct && !p.JSON && !s.grouped
 	}
 	a.selecting, s.aggregates = false, a.aggregates
+	if gone := a.table.Dropped; len(gone) > 0 { // a later column may have the name of one, and another type
+		s.Shifts = s.Shifts || slices.ContainsFunc(a.used, func(c *schema.Column) bool { return c.ID > gone[0] })
+	}
 	if p.JSON {
 		s.outputs, s.Columns = []term{asJSON(s.Columns, s.outputs)}, []wire.Column{a.describe("[json]", types.Text)}
 	}
