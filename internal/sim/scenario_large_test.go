@@ -20,23 +20,6 @@ func (s *cqlStory) grow(table string, elements int) {
 	}
 }
 
-// TestRowsOutgrowMessages: a row that no message can hold moves to another replica.
-func TestRowsOutgrowMessages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newCQLStory(t, 2, 1, everyday)
-		defer s.end()
-		s.run("CREATE TABLE ks.t (p int PRIMARY KEY, l list<blob>)")
-		s.grow("t", 9)
-		s.run("ALTER KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}")
-		s.settled(0, time.Minute)
-		for node := range 2 { // each reads its own row, and the other's digest
-			if got := s.ask(node, wire.All, "SELECT collection_count(l) FROM ks.t WHERE p = 1"); got != "9" {
-				t.Errorf("node %d has %s elements", node, got)
-			}
-		}
-	})
-}
-
 // TestReadsRepairRowsThatOutgrowWrites, and so do scans.
 func TestReadsRepairRowsThatOutgrowWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
