@@ -25,7 +25,8 @@
 //     as failures of replicas.
 //   - What a read at quorum has answered, no later one answers less of, where read
 //     repair is blocking.
-//   - A request refused for its catalog version is tried once more with a newer one.
+//   - A request refused for its catalog version is tried again with a newer one. So is a
+//     read whose repair was refused for that.
 //   - Bytes of writes and numbers of reads in flight are bounded; over the bound
 //     requests are refused as overloaded here.
 //

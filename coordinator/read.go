@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/page"
@@ -112,7 +113,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 	if bounded.Table = view.Table(req.Table.ID); bounded.Table == nil {
 		return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 	}
-	for retried := false; ; retried = true {
+	for first := true; ; first = false {
 		r, err := c.newReader(ctx, view, &bounded)
 		if err != nil {
 			return nil, err
@@ -121,11 +122,8 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		if err == nil {
 			return r.result(req, start), nil
 		}
-		if retried || !r.failures.Retry() {
-			return nil, err
-		}
-		newer, ok := c.newer(ctx, view, r.from, r.newest)
-		if !ok {
+		newer, err := c.nextTry(ctx, view, err, first)
+		if err != nil {
 			return nil, err
 		}
 		table := newer.Table(req.Table.ID)
@@ -135,6 +133,24 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		c.metrics.retries.WithLabelValues(opNames[opRead]).Inc()
 		view, bounded.Table = newer, table
 	}
+}
+
+// nextTry returns the view by which a read or a scan is tried again, or the error for its
+// client. Each try has a newer view, but for one without a replica that was lost.
+func (c *Coordinator) nextTry(ctx context.Context, view *schema.View, err error, first bool) (*schema.View, error) {
+	if stale, ok := errors.AsType[*staleError](err); ok {
+		if newer, ok := c.newer(ctx, view, stale.from, stale.version); ok {
+			return newer, nil
+		}
+		return nil, stale.err
+	}
+	if lost, ok := errors.AsType[lostError](err); ok {
+		if first && ctx.Err() == nil {
+			return view, nil
+		}
+		return nil, lost.error
+	}
+	return nil, err
 }
 
 // result is the answer of a reader whose page is done.

@@ -79,6 +79,9 @@ func retiredIn(t *schema.TableView) func(suffix []byte) bool {
 func (r *reader) run(t *schema.TableView) error {
 	defer r.stop()
 	if err := r.fill(); err != nil {
+		if r.failures.Retry() {
+			return &staleError{version: r.newest, from: r.from, err: err}
+		}
 		return err
 	}
 	if n := r.page.Conflicts(); n > 0 {

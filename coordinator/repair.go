@@ -24,7 +24,12 @@ type repair struct {
 	mu      sync.Mutex    // guards the fields below
 	equals  quorum.Equals // by candidate
 	decided bool
+	stale   staleError // the newest catalog that a replica told of
+	lost    bool       // a replica could not be reached
 }
+
+// lostError: a replica has answered a read, and was gone before it was repaired.
+type lostError struct{ error }
 
 // repairBytes is up to which size the repair of a partition is one group: its head and its
 // rows are seen together.
@@ -44,7 +49,24 @@ func (r *reader) repair(t *schema.TableView) (repaired bool, err error) {
 	if r.sets.Single() || t.ReadRepair == schema.RepairOff {
 		return false, nil
 	}
-	return r.planRepair(t).send(r.ctx, t)
+	p := r.planRepair(t)
+	if repaired, err = p.send(r.ctx, t); err != nil {
+		err = p.explain(err)
+	}
+	return repaired, err
+}
+
+// explain marks the error of a repair if reading again may succeed.
+func (p *repair) explain(err error) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.stale.version > 0:
+		return &staleError{version: p.stale.version, from: p.stale.from, err: err}
+	case p.lost:
+		return lostError{err}
+	}
+	return err
 }
 
 // send sends the groups, and waits for them if the table says so.
@@ -150,6 +172,10 @@ func (p *repair) Done(tag uint32, v wire.Verdict) {
 		}
 	}
 	p.mu.Lock()
+	if v.Code == wire.StaleCatalog && v.Version > p.stale.version {
+		p.stale.version, p.stale.from = v.Version, g.target
+	}
+	p.lost = p.lost || v.Code == wire.Unreachable
 	before := p.decided
 	p.equals.Hear(g.candidate, v.Code == wire.OK)
 	p.decided = p.equals.Decided()

@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -92,8 +91,8 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	// A page may take long enough for several steps of a change. Each try has a newer view.
-	for {
+	// A page may take long enough for several steps of a change.
+	for first := true; ; first = false {
 		t := view.Table(req.Table.ID)
 		if t == nil {
 			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
@@ -102,13 +101,8 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 		if err == nil {
 			return result, nil
 		}
-		var stale *staleError
-		if !errors.As(err, &stale) {
+		if view, err = c.nextTry(ctx, view, err, first); err != nil {
 			return nil, err
-		}
-		var ok bool
-		if view, ok = c.newer(ctx, view, stale.from, stale.version); !ok {
-			return nil, stale.err
 		}
 		c.metrics.retries.WithLabelValues(opNames[opScan]).Inc()
 	}

@@ -54,7 +54,7 @@ func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears
 	if _, err := p.send(ctx, t); err != nil {
 		late := a[0].panel.sets.Timeout(0, false)
 		late.Got = late.Need - 1
-		return late
+		return p.explain(late)
 	}
 	return nil
 }

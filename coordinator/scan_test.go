@@ -264,6 +264,51 @@ func TestPartitionsAreOfOneMoment(t *testing.T) {
 	}
 }
 
+// refusingRepairs refuses so many groups.
+type refusingRepairs struct {
+	*replicas
+	left    int
+	verdict wire.Verdict
+}
+
+func (r *refusingRepairs) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) uint32 {
+	if r.left--; r.left >= 0 {
+		sink.Done(tag, r.verdict)
+		return 0
+	}
+	return r.replicas.Apply(to, g, deadline, sink, tag)
+}
+
+// TestARefusedRepairIsNoTimeout: between its answer and its repair, a replica hears that the
+// table was altered, or loses its connection. The client is answered, unless that goes on.
+func TestARefusedRepairIsNoTimeout(t *testing.T) {
+	r := newReplicas(t, 2, 2, func(*replica.Config) {})
+	c, q, next, at := r.nodes[0].coordinator, r.everything(quorum.All), *r.current(), int64(0)
+	next.Version.Number++
+	var view atomic.Pointer[schema.View]
+	c.env.View = view.Load
+	c.env.CatchUp = func(context.Context, ring.NodeID, uint64) error { view.Store(&next); return nil }
+	for _, verdict := range []wire.Verdict{{Code: wire.StaleCatalog, Version: next.Version.Number}, {Code: wire.Unreachable}} {
+		for refusals := 1; refusals <= 2; refusals++ {
+			differ := func() {
+				at++
+				r.store(t, 0, kit.Rows.Entry("p", 1, at, "v"))
+				view.Store(r.current())
+				c.env.Peers = &refusingRepairs{r, refusals, verdict}
+			}
+			differ()
+			_, read := c.Read(t.Context(), &ReadRequest{Table: q.Table, Partition: []byte("p"), Options: q.Options})
+			differ()
+			_, scan := c.Scan(t.Context(), &q)
+			for _, err := range []error{read, scan} {
+				if refusals == 1 && err != nil || refusals == 2 && !errors.As(err, new(*quorum.TimeoutError)) {
+					t.Errorf("%d times %s: the read: %v; the scan: %v", refusals, verdict.Code, read, scan)
+				}
+			}
+		}
+	}
+}
+
 // TestAPartitionIsRepairedInOneGroup, though it is larger than others.
 func TestAPartitionIsRepairedInOneGroup(t *testing.T) {
 	cl := newCluster(t, 2, 2, func(c *Config, _ *Env) { c.GroupBytes = 1 })
