@@ -349,5 +349,5 @@ func TestSpark(t *testing.T) {
 	}
 	spark := exec.Command("java", "-XX:TieredStopAtLevel=1", "--add-opens=java.base/sun.nio.ch=ALL-UNNAMED", "-cp", jars, source, startNodes(t, 215, 3)[0].host)
 	spark.Dir = t.TempDir()
-	t.Log(prints(t, spark, "count 100000\n", "sum [4999950000]", "slices [2000]", "point [7,3,703]"))
+	prints(t, spark, "count 100000\n", "sum [4999950000]", "slices [2000]", "point [7,3,703]")
 }

@@ -12,7 +12,7 @@ public class Calls {
       spark.sql("CREATE DATABASE dunlin.harbour WITH DBPROPERTIES (class = 'NetworkTopologyStrategy', datacenter1 = '3')");
       spark.sql("CREATE TABLE dunlin.harbour.calls (ship BIGINT, n BIGINT, serial BIGINT) USING cassandra"
           + " PARTITIONED BY (ship) TBLPROPERTIES (clustering_key = 'n.asc')");
-      spark.sql("INSERT INTO dunlin.harbour.calls SELECT id DIV 100, id % 100, id FROM range(100000)");
+      spark.sql("INSERT INTO dunlin.harbour.calls SELECT id DIV 100 AS ship, id % 100 AS n, id AS serial FROM range(100000)");
       var calls = spark.table("dunlin.harbour.calls");
       System.out.println("count " + calls.count());
       System.out.println("sum " + calls.selectExpr("sum(serial)").first());
