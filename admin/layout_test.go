@@ -98,7 +98,7 @@ func TestChangesThatMakeNoSense(t *testing.T) {
 		{"POST /v1/layout/changes", `{"kind":"remove"}`, "node", "id"},
 		{"POST /v1/layout/changes", `{"kind":"zone","node":"a"}`, "zone", "goes to"},
 		{"POST /v1/layout/changes", `{"kind":"replication","factors":{"dc1":1}}`, "keyspace", "keyspace"},
-		{"POST /v1/layout/changes", `{"kind":"replication","keyspace":"k"}`, "factors", "dc1"},
+		{"POST /v1/layout/changes", `{"kind":"replication","keyspace":"k"}`, "factors", "datacenter1"},
 		{"POST /v1/layout/changes", `{"kind":"replication","keyspace":"k","factors":{"dc1":0}}`, "factors", "at least 1"},
 		{"POST /v1/layout/changes", `{"kind":"join","add":["z1"]}`, "kind", "--join"},
 		{"POST /v1/layout/plan", `{"kind":"join"}`, "add", "zones"},

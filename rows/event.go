@@ -81,10 +81,7 @@ func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *recor
 	if len(data)+len(Cell(row, schema.EventsType)) > l.EventBytes {
 		return &TooLargeError{Field: "event", Limit: l.EventBytes}
 	}
-	if data != nil {
-		err = event.CheckData(data)
-	}
-	return cmp.Or(err, l.CheckName("stream", stream), l.checkAhead(id, now))
+	return cmp.Or(event.CheckData(data), l.CheckName("stream", stream), l.checkAhead(id, now))
 }
 
 // Scan reads the JSON of one event.

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -236,8 +237,16 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	if row.Liveness.IsZero() {
 		return nil
 	}
-	w.cells = append(append(w.cells[:0], record.PlaceCell(w.place[:], int64(w.write.Place()), row.Liveness)), row.Cells...)
+	live := row.Liveness
+	w.cells = append(w.cells[:0], record.PlaceCell(w.place[:], int64(w.write.Place()), live))
+	if of.Verb == plan.Insert && row.Cell(schema.EventsType) == nil {
+		w.cells = append(w.cells, record.Cell{Column: schema.EventsType, Timestamp: live.Timestamp, TTL: live.TTL, Expiry: live.Expiry})
+	}
+	w.cells = append(w.cells, row.Cells...)
 	row.Cells = w.cells
+	if row.Cell(schema.EventsType) == nil || rows.Cell(row, schema.EventsData) == nil { // followers read no older fragments
+		return wire.Invalidf("An event is written whole: give its data, and in an UPDATE its type too")
+	}
 	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time())
 }
 
