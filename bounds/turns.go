@@ -26,7 +26,7 @@ type line struct {
 
 const (
 	turnsWaiting  = 4096
-	turnsPatience = 5 * time.Second
+	turnsPatience = 9 * time.Second
 )
 
 // NewTurns makes them for a machine of so many cores; what is done is for errors.

@@ -66,7 +66,7 @@ type conn struct {
 const (
 	handshakeRecord  = 0x16 // the first byte of TLS
 	handshakeTimeout = 10 * time.Second
-	handshakeCost    = time.Millisecond // about, with all else that a new connection takes
+	handshakeCost    = 2 * time.Millisecond // about, with all else that a new connection takes
 	goodbyeTimeout   = 20 * time.Millisecond
 )
 
