@@ -261,3 +261,20 @@ func TestUpgrade(t *testing.T) {
 		}
 	})
 }
+
+// TestADefinitionThatIsOvertaken: its draft names parts of a version that the node has no more.
+func TestADefinitionThatIsOvertaken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newFabric(t, 1).cluster(3)
+		defer stopAll(nodes)
+		nodes[0].defines(tables(1))
+		overtake := sync.OnceFunc(func() { nodes[1].defines(schema.DropTable("ks", "t0")) })
+		nodes[0].defines(func(s schema.Schema) (schema.Schema, error) {
+			overtake()
+			return schema.CreateTable(table("new"))(s)
+		})
+		if nodes[2].has("t0") || !nodes[2].has("new") {
+			t.Error("one of the two is lost")
+		}
+	})
+}

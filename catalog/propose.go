@@ -136,7 +136,9 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		}
 		if cur != last {
 			var err error
-			if d, err = c.draft(cur, own); err != nil {
+			if d, err = c.draft(cur, own); c.overtaken(cur, err) {
+				continue
+			} else if err != nil {
 				return err
 			}
 			last, above = cur, c.highestPromised(ctx, cur.doc.Version.Next())
@@ -147,7 +149,7 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 			if done {
 				d.tell()
 			}
-			if done || err != nil {
+			if done || err != nil && !c.overtaken(cur, err) {
 				return err
 			}
 			continue // another's document: see what is left to change in it
@@ -165,6 +167,12 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 			return round.failure(ctx.Err())
 		}
 	}
+}
+
+// overtaken reports whether a document could not be read because it has parts of the version
+// that it follows, and this node has gone on to a later one.
+func (c *Catalog) overtaken(followed *decided, err error) bool {
+	return errors.As(err, new(*document.LackingError)) && c.current.Load() != followed
 }
 
 // draft is a document that is to follow another.
