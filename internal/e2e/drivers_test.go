@@ -252,13 +252,6 @@ func (h *harbour) shell(t *testing.T) {
 // what was prepared.
 func (h *harbour) die(t *testing.T) {
 	h.underLoad(t, h.nodes[0].kill)
-	tries := 0
-	for _, p := range h.apps { // Java's reports no agreement while it has none
-		await(t, noticeDeadline, p.name+" to have a control connection again", func() bool {
-			tries++
-			return strings.HasPrefix(p.try(fmt.Sprintf("do ALTER TABLE harbour.t3 WITH comment = '%d'", tries)), "ok")
-		})
-	}
 	h.apps.each(func(p *program) { p.must(t, "do ALTER TABLE harbour.tugs ADD by_"+p.name+" int") })
 	h.allThere(t)
 	h.underLoad(t, func() {

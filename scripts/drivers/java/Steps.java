@@ -4,6 +4,7 @@ import com.datastax.oss.driver.api.core.config.DriverConfigLoader;
 import com.datastax.oss.driver.api.core.cql.*;
 import com.datastax.oss.driver.api.core.data.CqlDuration;
 import com.datastax.oss.driver.api.core.ssl.ProgrammaticSslEngineFactory;
+import com.datastax.oss.driver.internal.core.context.InternalDriverContext;
 import java.io.FileInputStream;
 import java.math.BigDecimal;
 import java.math.BigInteger;
@@ -37,7 +38,10 @@ public class Steps {
   static Object step(String name, String rest) throws Exception {
     switch (name) {
       case "connect" -> connect(rest.split(" "));
-      case "do" -> same(session.execute(rest).getExecutionInfo().isSchemaInAgreement(), true);
+      case "do" -> {
+        awaitControl();
+        same(session.execute(rest).getExecutionInfo().isSchemaInAgreement(), true);
+      }
       case "values" -> values(Integer.parseInt(rest));
       case "fill" -> range(rest).forEach(Steps::fill);
       case "batch" -> session.execute(BatchStatement.newInstance(BatchType.LOGGED).addAll(range(rest).mapToObj(Steps::insertTug).toList()));
@@ -74,6 +78,14 @@ public class Steps {
       builder.withAuthCredentials(args[1], args[2]).withSslEngineFactory(new ProgrammaticSslEngineFactory(trusting(args[3]), null, true));
     }
     session = builder.build();
+  }
+
+  /** If the driver tries to read the schema while it has no control connection, it never does again. */
+  static void awaitControl() throws InterruptedException {
+    var control = ((InternalDriverContext) session.getContext()).getControlConnection();
+    for (int i = 0; i < 300 && control.channel().closeFuture().isDone(); i++) {
+      Thread.sleep(100);
+    }
   }
 
   static SSLContext trusting(String ca) throws Exception {
