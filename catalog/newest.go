@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -84,30 +83,14 @@ func (c *Catalog) closeVote(ctx context.Context, s *standing) error {
 // furthest asks voters until most have answered, and returns the standing of who is furthest: also
 // with the error, which says that they were too few.
 func (c *Catalog) furthest(ctx context.Context, voters []ring.Member) (*standing, error) {
-	type result struct {
-		*standing
-		err error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan result, len(voters))
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	for _, v := range voters {
-		wg.Go(func() {
-			s, err := c.standingOf(ctx, v)
-			results <- result{s, err}
-		})
-	}
 	best, r := &standing{}, round{voters: len(voters)}
-	for range voters {
-		got := <-results
+	for got := range askAll(ctx, voters, c.standingOf) {
 		if got.err != nil {
 			r.cause = got.err
 			continue
 		}
-		if got.Has.After(best.Has) || got.Has == best.Has && got.Voted {
-			best = got.standing
+		if s := got.answer; s.Has.After(best.Has) || s.Has == best.Has && s.Voted {
+			best = s
 		}
 		if r.alive++; r.alive > r.voters/2 {
 			return best, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"slices"
 	"sync"
 	"time"
@@ -340,25 +341,9 @@ func (c *Catalog) runBallot(ctx context.Context, cur *decided, ballot paxos.Ball
 // returns true, a voter turns out to know a decided document, or all have answered.
 func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member, kind string, req ballotRequest, r *round,
 	take func(uuid.UUID, *ballotAnswer) bool) {
-	type result struct {
-		from   ring.Member
-		answer *ballotAnswer
-		err    error
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	results := make(chan result, len(voters))
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	defer cancel()
-	for _, v := range voters {
-		wg.Go(func() {
-			answer, err := c.ask(ctx, cur, v, kind, &req)
-			results <- result{v, answer, err}
-		})
-	}
+	ask := func(ctx context.Context, v ring.Member) (*ballotAnswer, error) { return c.ask(ctx, cur, v, kind, &req) }
 	r.alive, r.cause = 0, nil
-	for range voters {
-		got := <-results
+	for got := range askAll(ctx, voters, ask) {
 		if got.err != nil {
 			r.cause = got.err
 			errors.As(got.err, &r.early)
@@ -371,6 +356,36 @@ func (c *Catalog) gather(ctx context.Context, cur *decided, voters []ring.Member
 		}
 		if take(got.from.ID, got.answer) {
 			return
+		}
+	}
+}
+
+// reply is how a question to a member has ended.
+type reply[T any] struct {
+	from   ring.Member
+	answer T
+	err    error
+}
+
+// askAll asks members at once, and yields their replies as they come. When the loop ends, the
+// questions that are still open are cancelled and waited for.
+func askAll[T any](ctx context.Context, members []ring.Member, ask func(context.Context, ring.Member) (T, error)) iter.Seq[reply[T]] {
+	return func(yield func(reply[T]) bool) {
+		ctx, cancel := context.WithCancel(ctx)
+		replies := make(chan reply[T], len(members))
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer cancel()
+		for _, m := range members {
+			wg.Go(func() {
+				answer, err := ask(ctx, m)
+				replies <- reply[T]{m, answer, err}
+			})
+		}
+		for range members {
+			if !yield(<-replies) {
+				return
+			}
 		}
 	}
 }

@@ -53,7 +53,7 @@ func TestBuiltinIdsMeanWhatTheConstantsSay(t *testing.T) {
 			t.Errorf("column %d of table %d is %s, want %s", tc.column, tc.table, got, tc.want)
 		}
 	}
-	kv, events := s.Table(KVTable).Key(Partition), s.Table(EventsTable).Shape()
+	kv, events := s.Table(KVTable).ColumnsOf(Partition), s.Table(EventsTable).Shape()
 	if len(kv) != 2 || kv[0].Name != "bucket" || kv[1].Name != "key" {
 		t.Errorf("partition key of dunlin.kv: %+v", kv)
 	}

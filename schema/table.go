@@ -132,22 +132,28 @@ func (t *Table) ColumnNamed(name string) *Column {
 	return nil
 }
 
-// Key returns the key columns of a role, Partition or Clustering, by position.
-func (t *Table) Key(role Role) []Column {
-	var key []Column
-	for _, c := range t.Columns {
-		if c.Role == role {
-			key = append(key, c)
+// ColumnsOf returns the columns of a role: keys by position, others by name.
+func (t *Table) ColumnsOf(role Role) (columns []*Column) {
+	for i := range t.Columns {
+		if t.Columns[i].Role == role {
+			columns = append(columns, &t.Columns[i])
 		}
 	}
-	slices.SortFunc(key, func(a, b Column) int { return cmp.Compare(a.Position, b.Position) })
-	return key
+	slices.SortFunc(columns, func(a, b *Column) int {
+		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Name, b.Name))
+	})
+	return columns
+}
+
+// Ordered returns all columns as SELECT * and DESCRIBE have them.
+func (t *Table) Ordered() []*Column {
+	return slices.Concat(t.ColumnsOf(Partition), t.ColumnsOf(Clustering), t.ColumnsOf(Static), t.ColumnsOf(Regular))
 }
 
 // Shape is what package record needs to know of the table.
 func (t *Table) Shape() record.Shape {
 	s := record.Shape{Table: t.ID, Window: t.Window.Duration()}
-	for _, c := range t.Key(Clustering) {
+	for _, c := range t.ColumnsOf(Clustering) {
 		s.Clustering = append(s.Clustering, record.Component{Type: c.Type, Desc: c.Desc})
 	}
 	return s
@@ -211,11 +217,11 @@ func (t *Table) validateColumns() error {
 }
 
 func (t *Table) validateKey() error {
-	partition, clustering := t.Key(Partition), t.Key(Clustering)
+	partition, clustering := t.ColumnsOf(Partition), t.ColumnsOf(Clustering)
 	if len(partition) == 0 {
 		return errors.New("it has no partition key")
 	}
-	for _, key := range [][]Column{partition, clustering} {
+	for _, key := range [][]*Column{partition, clustering} {
 		for i, c := range key {
 			if c.Position != i {
 				return fmt.Errorf("key column %s is at position %d, not %d", c.Name, c.Position, i)

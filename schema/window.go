@@ -27,7 +27,7 @@ func (t *Table) validateWindows() error {
 	if t.Window.Duration() < WindowMin || t.Window.Duration()%time.Second != 0 {
 		return fmt.Errorf("a window of %s: give whole seconds, %s or more", t.Window, WindowMin)
 	}
-	if c := t.Key(Clustering); len(c) == 0 || (c[0].Type.Kind != types.KindTimeUUID && c[0].Type.Kind != types.KindTimestamp) {
+	if c := t.ColumnsOf(Clustering); len(c) == 0 || (c[0].Type.Kind != types.KindTimeUUID && c[0].Type.Kind != types.KindTimestamp) {
 		return errors.New("windows need a timeuuid or timestamp as the first clustering column")
 	}
 	for _, c := range t.Columns {

@@ -42,7 +42,7 @@ func newFilter(t *schema.TableView, all []wire.Condition) filter {
 			f.regular = append(f.regular, c)
 		}
 	}
-	f.composite = f.partition != nil && len(t.Key(schema.Partition)) > 1
+	f.composite = f.partition != nil && len(t.ColumnsOf(schema.Partition)) > 1
 	return f
 }
 

@@ -120,7 +120,7 @@ func setOrder(t *schema.Table, clustering []string, order []parse.Ordering) erro
 // checkColumns has the rules of types and roles. They hold after each ALTER too, or what
 // DESCRIBE shows could not be made again.
 func checkColumns(t *schema.Table) error {
-	clustered := len(t.Key(schema.Clustering)) > 0
+	clustered := len(t.ColumnsOf(schema.Clustering)) > 0
 	for _, c := range t.Columns {
 		switch cells := c.Type.MultiCell(); {
 		case cells && slices.ContainsFunc(c.Type.Of, (*types.Type).MultiCell):

@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/cql/parse"
@@ -104,20 +103,7 @@ func (a *analysis) open(name parse.Name) {
 	if a.table == nil {
 		refuse("unconfigured table %[1]s: table %[1]s does not exist", name.Name) // applications look for either
 	}
-	a.partition, a.clustering = columnsOf(a.table, schema.Partition), columnsOf(a.table, schema.Clustering)
-}
-
-// columnsOf returns the columns of a role as SELECT * has them: keys by position, others by name.
-func columnsOf(t *schema.TableView, role schema.Role) (columns []*schema.Column) {
-	for i := range t.Columns {
-		if t.Columns[i].Role == role {
-			columns = append(columns, &t.Columns[i])
-		}
-	}
-	slices.SortFunc(columns, func(a, b *schema.Column) int {
-		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Name, b.Name))
-	})
-	return columns
+	a.partition, a.clustering = a.table.ColumnsOf(schema.Partition), a.table.ColumnsOf(schema.Clustering)
 }
 
 func (a *analysis) column(name string) *schema.Column {

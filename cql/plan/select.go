@@ -92,7 +92,7 @@ func (a *analysis) selectors(s *Select, p *parse.Select) {
 		refuse("%d columns are selected, at most %d are accepted", len(p.Selectors), selectorsMax)
 	}
 	if s.Shifts = p.Selectors == nil; s.Shifts {
-		for _, c := range a.star() {
+		for _, c := range a.table.Ordered() {
 			add(c.Name, a.selected(c))
 		}
 	}
@@ -109,15 +109,6 @@ func (a *analysis) selectors(s *Select, p *parse.Select) {
 	if p.JSON {
 		s.outputs, s.Columns = []term{asJSON(s.Columns, s.outputs)}, []wire.Column{a.describe("[json]", types.Text)}
 	}
-}
-
-// star returns all columns, as SELECT * has them.
-func (a *analysis) star() []*schema.Column {
-	all := slices.Concat(a.partition, a.clustering)
-	for _, role := range []schema.Role{schema.Static, schema.Regular} {
-		all = append(all, columnsOf(a.table, role)...)
-	}
-	return all
 }
 
 func (a *analysis) checkFilter(s *Select, allowed bool) {

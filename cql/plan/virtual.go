@@ -15,7 +15,7 @@ import (
 func (p *Page) AddAll(rows [][][]byte) (err error) {
 	defer catch(&err)
 	t, none := p.s.Table, new(record.Row)
-	partition, clustering := columnsOf(t, schema.Partition), columnsOf(t, schema.Clustering)
+	partition, clustering := t.ColumnsOf(schema.Partition), t.ColumnsOf(schema.Clustering)
 	from := placed{p.rank(p.at.Partition), source{key: p.at.Partition, suffix: p.at.Suffix}}
 	var all []placed
 	for _, values := range rows {

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -69,8 +68,8 @@ func createTable(v *schema.View, t *schema.Table, internals bool) string {
 	if internals && !virtual(t.Keyspace) {
 		with = append(with, "ID = "+v.TableUUID(t).String())
 	}
-	for _, c := range t.Key(schema.Clustering) {
-		orders = append(orders, types.Quote(c.Name)+" "+strings.ToUpper(order(c)))
+	for _, c := range t.ColumnsOf(schema.Clustering) {
+		orders = append(orders, types.Quote(c.Name)+" "+strings.ToUpper(order(*c)))
 	}
 	if len(orders) > 0 {
 		with = append(with, "CLUSTERING ORDER BY ("+strings.Join(orders, ", ")+")")
@@ -101,12 +100,8 @@ func optionLiteral(name string, o define.Option) string {
 }
 
 func columnLines(t *schema.Table) (lines []string) {
-	roles := []schema.Role{schema.Partition, schema.Clustering, schema.Static, schema.Regular}
-	columns := slices.SortedFunc(slices.Values(t.Columns), func(a, b schema.Column) int {
-		return cmp.Or(slices.Index(roles, a.Role)-slices.Index(roles, b.Role), a.Position-b.Position, cmp.Compare(a.Name, b.Name))
-	})
 	names := map[schema.Role][]string{}
-	for _, c := range columns {
+	for _, c := range t.Ordered() {
 		line := types.Quote(c.Name) + " " + c.Type.String()
 		if c.Role == schema.Static {
 			line += " static"
