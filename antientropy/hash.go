@@ -232,6 +232,9 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
 		id := h.id
 		h.id = (h.id + 1) % token.Ranges
+		if a.isCopied(id) {
+			continue // what is dirty now will be known when the copy ends
+		}
 		if _, dirty := a.env.Marks.LeafRange(id); dirty == 0 {
 			if purgeable, err := a.purgeable(ctx, v, id); err != nil || !purgeable {
 				if err != nil {
