@@ -96,6 +96,7 @@ type Coordinator struct {
 	pacer      *pace.Pacer
 	departures departures
 	densities  densities
+	legTimes   legTimes
 	delays     hlc.Longest // of appends, from their stamp to replicas
 	writes     sync.Pool   // of *Write
 	deliveries sync.Pool   // of *delivery

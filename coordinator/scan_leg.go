@@ -23,6 +23,8 @@ type leg struct {
 	sent    []*question
 	replies chan *question
 	opening wire.ScanCost // the limit of those who are asked about the first range
+	delay   time.Duration // until spares are asked
+	longest time.Duration // that an answer has taken
 }
 
 // panel is ranges that have the same replicas, and how these have answered.
@@ -57,13 +59,15 @@ func (l *leg) run(ctx context.Context, level quorum.Level, at quorum.Place) erro
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer l.noteSlow()
-	// The delay is not learned as that of reads is: one scan is a thousand times another's work.
-	timer := time.NewTimer(l.c.cfg.HedgeDelay)
+	deadline, _ := ctx.Deadline()
+	l.delay = max(l.c.cfg.HedgeDelay, min(2*l.c.legTimes.of(l.wire.Table), time.Until(deadline)/3))
+	timer := time.NewTimer(l.delay)
 	defer timer.Stop()
-	l.replies = make(chan *question)
+	l.replies = make(chan *question, len(l.panels[0].candidates))
 	for why := answered; ; {
 		open := slices.IndexFunc(l.panels, func(p *panel) bool { return !p.reached() })
 		if open < 0 {
+			l.c.legTimes.keep(l.wire.Table, l.longest)
 			return nil
 		}
 		for _, p := range l.panels[open:] {
@@ -80,29 +84,12 @@ func (l *leg) run(ctx context.Context, level quorum.Level, at quorum.Place) erro
 			for _, p := range l.panels {
 				p.slow = p.asked &^ p.tracker.Acks
 			}
-			timer.Reset(l.c.cfg.HedgeDelay)
+			timer.Reset(l.delay)
 			why = slow
 		case <-ctx.Done():
 			return l.panels[open].sets.Timeout(l.panels[open].tracker.Acks, false)
 		}
 	}
-}
-
-// convene groups the ranges by their replicas.
-func (l *leg) convene(level quorum.Level, at quorum.Place) error {
-	for left := l.wire.Ranges; !left.Empty(); {
-		at.Range, _ = left.From(0)
-		candidates, sets, err := l.c.candidates(level, &at)
-		if err != nil {
-			return err
-		}
-		p := &panel{
-			ranges: left.And(at.Ring.Alike(at.Placement, at.Range)), candidates: candidates, questions: make([]*question, len(candidates)),
-			sets: sets, tracker: quorum.NewTracker(sets, quorum.First(len(candidates))),
-		}
-		l.panels, left = append(l.panels, p), left.Without(p.ranges)
-	}
-	return nil
 }
 
 func (p *panel) reached() bool { return p.tracker.Outcome() == quorum.Reached }
@@ -111,6 +98,9 @@ func (p *panel) reached() bool { return p.tracker.Outcome() == quorum.Reached }
 // the nearest is asked for data and the others for digests. Spares are asked for data, so that
 // whoever reaches the level has some.
 func (l *leg) plan(p *panel) error {
+	if p.asked != 0 && p.tracker.Failed|p.slow == 0 {
+		return nil
+	}
 	if p.tracker.Outcome() != quorum.Open {
 		err := p.tracker.Err(false, l.wire.Table, p.detail)
 		if p.stale.err = err; p.tracker.Retry() {
@@ -195,17 +185,20 @@ func (l *leg) hear(q *question) {
 	if q.heard = true; q.err != nil {
 		v = verdictOf(q.err)
 		l.c.latencies.Refused(q.to, time.Now())
+	} else {
+		l.longest = max(l.longest, time.Since(q.asked))
 	}
+	whole := q.answer.Missing.Empty()
 	for _, p := range l.panels {
 		i := slices.Index(p.questions, q)
 		if i < 0 || p.reached() {
 			continue
 		}
-		missing := p.ranges.And(q.answer.Missing)
-		if missing.Empty() {
+		if whole || p.ranges.And(q.answer.Missing).Empty() {
 			p.hear(i, v)
 			continue
 		}
+		missing := p.ranges.And(q.answer.Missing)
 		if missing != p.ranges {
 			rest := *p
 			rest.ranges, rest.questions, p.ranges = p.ranges.Without(missing), slices.Clone(p.questions), missing
@@ -229,7 +222,7 @@ func (p *panel) hear(i int, v wire.Verdict) {
 // noteSlow lets the next leg prefer others to those that this one has waited for in vain.
 func (l *leg) noteSlow() {
 	for _, q := range l.sent {
-		if !q.heard && time.Since(q.asked) >= l.c.cfg.HedgeDelay {
+		if !q.heard && time.Since(q.asked) >= l.delay {
 			l.c.latencies.Refused(q.to, time.Now())
 		}
 	}

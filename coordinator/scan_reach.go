@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -56,4 +57,16 @@ func (all *densities) of(table uint32) density {
 		return *d
 	}
 	return density{}
+}
+
+// legTimes are how long the longest answers to scans took lately, by table; some tables share one.
+// A percentile as that of reads would not do: one scan is a thousand times another's work.
+type legTimes [64]atomic.Int64
+
+func (all *legTimes) keep(table uint32, took time.Duration) {
+	all[int(table)%len(all)].Store(int64(max(took, all.of(table)/16*15)))
+}
+
+func (all *legTimes) of(table uint32) time.Duration {
+	return time.Duration(all[int(table)%len(all)].Load())
 }

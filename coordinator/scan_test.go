@@ -104,6 +104,49 @@ func TestScanAsksEachNodeOnce(t *testing.T) {
 	})
 }
 
+// TestScanAsksTheFewestNodes: any three of five nodes have a range to themselves.
+func TestScanAsksTheFewestNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicas(t, 5, 3, nil)
+		r.fill(t, 3, 1)
+		for range 20 {
+			for level, want := range map[quorum.Level]int{quorum.One: 3, quorum.Quorum: 4} {
+				r.scanAll(t, r.everything(level), 3)
+				asked := 0
+				for _, n := range r.nodes {
+					asked, n.reads = asked+n.reads, 0
+				}
+				if asked != want {
+					t.Fatalf("%s: %d nodes were asked, want %d", level, asked, want)
+				}
+			}
+		}
+	})
+}
+
+// TestLongScansAskSparesOnlyForWhoIsSlowerThanUsual: else much work would be done twice.
+func TestLongScansAskSparesOnlyForWhoIsSlowerThanUsual(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const usual = 200 * time.Millisecond
+		r := newReplicas(t, 3, 3, nil)
+		r.fill(t, 3, 1)
+		for _, n := range r.nodes {
+			n.delay = usual
+		}
+		for range 10 {
+			r.scanAll(t, r.everything(quorum.Quorum), 3)
+		}
+		if spares := r.total(t, "dunlin_coordinator_hedges_total"); spares != 1 {
+			t.Errorf("%v spares were asked, want one for the first scan", spares)
+		}
+		r.nodes[0].behave(func(n *node) { n.hangs = true })
+		began := time.Now()
+		if r.scanAll(t, r.everything(quorum.Quorum), 3); time.Since(began) > 3*usual {
+			t.Errorf("with a node that hangs: %s", time.Since(began))
+		}
+	})
+}
+
 // TestPagingReadsLittleInVain: the work grows neither with the nodes nor with the pages.
 func TestPagingReadsLittleInVain(t *testing.T) {
 	const rows = 12_000
