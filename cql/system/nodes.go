@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -72,11 +73,44 @@ func (q *query) peersV2(ctx context.Context) error {
 	return nil
 }
 
-// sizes has a row for each token of this node and each table that is not empty here. Tokens are
-// hashes, so every range is taken to hold as much as the others.
+// sizes has a row for each token of this node and each table that is not empty here.
 func (q *query) sizes(ctx context.Context) error {
+	own := q.primary(false)
+	return q.eachSize(ctx, func(t *schema.TableView, size Size) { q.addSizes(size, own, t.Keyspace, t.Name) })
+}
+
+// tableSizes has those rows too, and others by which each datacenter covers the ring.
+func (q *query) tableSizes(ctx context.Context) error {
+	own, local := q.primary(false), q.primary(true)
+	return q.eachSize(ctx, func(t *schema.TableView, size Size) {
+		q.addSizes(size, local, t.Keyspace, t.Name, "local_primary")
+		q.addSizes(size, own, t.Keyspace, t.Name, "primary")
+	})
+}
+
+// primary lists the runs from which a walk comes to this node first: of all, or of its datacenter.
+func (q *query) primary(local bool) (own []run) {
 	r := q.view.Ring
-	own := slices.DeleteFunc(runs(r), func(run run) bool { return r.Member(run.owner).ID != q.env.Self })
+	self, ok := r.Index(q.env.Self)
+	if !ok {
+		return nil
+	}
+	all, first := runs(r), false
+	for i := 2*len(all) - 1; i >= 0; i-- { // twice, since walks go round the end
+		run := all[i%len(all)]
+		if !local || r.Member(run.owner).Datacenter == r.Member(self).Datacenter {
+			first = run.owner == self
+		}
+		if first && i < len(all) {
+			own = append(own, run)
+		}
+	}
+	slices.Reverse(own)
+	return own
+}
+
+// eachSize goes through the tables that are wanted, and not empty here.
+func (q *query) eachSize(ctx context.Context, each func(*schema.TableView, Size)) error {
 	for _, t := range q.view.Tables() {
 		if !q.wants(t.Keyspace) {
 			continue
@@ -85,17 +119,21 @@ func (q *query) sizes(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if size.Partitions == 0 {
-			continue
-		}
-		var ranges, told int64 // so far: what rounding leaves over goes to the next row
-		for _, run := range own {
-			ranges += int64(run.last-run.first) + 1
-			count := int64(math.Round(size.Partitions*float64(ranges))) - told
-			told += count
-			after := max(run.first.First(), token.Min+1) - 1
-			q.add(t.Keyspace, t.Name, decimal(after), decimal(run.last.Last()), int64(size.Bytes/size.Partitions), count)
+		if size.Partitions > 0 {
+			each(t, size)
 		}
 	}
 	return nil
+}
+
+// addSizes ends a row for each run. Tokens are hashes, so every range is taken to hold as much as the others.
+func (q *query) addSizes(size Size, of []run, first ...any) {
+	var ranges, told int64 // so far: what rounding leaves over goes to the next row
+	for _, run := range of {
+		ranges += int64(run.last-run.first) + 1
+		count := int64(math.Round(size.Partitions*float64(ranges))) - told
+		told += count
+		after := max(run.first.First(), token.Min+1) - 1
+		q.add(append(first, decimal(after), decimal(run.last.Last()), int64(size.Bytes/size.Partitions), count)...)
+	}
 }

@@ -190,15 +190,26 @@ func TestHostNames(t *testing.T) {
 }
 
 func TestEstimatesOfAllNodesCoverTheRing(t *testing.T) {
-	v := kit.Cluster(t, members(3), 2).View()
+	all := members(3)
+	all[2].Datacenter = "far"
+	v := kit.Cluster(t, all, 2).View()
+	coverTheRing(t, v, all, "system.size_estimates", "keyspace_name", "dunlin")
+	coverTheRing(t, v, all, "system.table_estimates", "range_type", "primary")
+	coverTheRing(t, v, all[:2], "system.table_estimates", "range_type", "local_primary")
+	coverTheRing(t, v, all[2:], "system.table_estimates", "range_type", "local_primary")
+}
+
+// coverTheRing looks at the estimates of some nodes in which a column has a value.
+func coverTheRing(t *testing.T, v *schema.View, nodes []ring.Member, table, column, value string) {
+	t.Helper()
 	ends, sum := map[token.Token]token.Token{}, 0
-	for _, m := range members(3) {
+	for _, m := range nodes {
 		env := testEnv(t)
 		env.Self = m.ID
-		for _, line := range shown(t, New(env), v, "system.size_estimates", "table_name", "mean_partition_size", "range_start", "range_end", "partitions_count") {
+		for _, line := range shown(t, New(env), v, table, column, "table_name", "mean_partition_size", "range_start", "range_end", "partitions_count") {
 			var start, end token.Token
 			var count int
-			if _, err := fmt.Sscanf(line, "kv 100 %d %d %d", &start, &end, &count); err == nil {
+			if _, err := fmt.Sscanf(line, value+" kv 100 %d %d %d", &start, &end, &count); err == nil {
 				ends[start], sum = end, sum+count
 			}
 		}
@@ -247,8 +258,8 @@ func TestWhatIsLarge(t *testing.T) {
 		}
 		return names
 	}
-	same(t, large(withTables(t, 100)), "size_estimates")
-	same(t, large(withTables(t, 200)), "size_estimates", "keyspaces", "tables", "columns", "types")
+	same(t, large(withTables(t, 100)), "size_estimates", "table_estimates")
+	same(t, large(withTables(t, 200)), "size_estimates", "table_estimates", "keyspaces", "tables", "columns", "types")
 }
 
 // BenchmarkLargeSchema makes what a driver reads when it connects.

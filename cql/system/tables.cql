@@ -25,6 +25,12 @@ CREATE TABLE system.size_estimates (
     PRIMARY KEY (keyspace_name, table_name, range_start, range_end)
 ) WITH comment = 'what tables have in the ranges that this node owns';
 
+CREATE TABLE system.table_estimates (
+    keyspace_name text, table_name text, range_type text, range_start text, range_end text,
+    mean_partition_size bigint, partitions_count bigint,
+    PRIMARY KEY (keyspace_name, table_name, range_type, range_start, range_end)
+) WITH comment = 'what tables have in the ranges that this node is first for, of all nodes and in its datacenter';
+
 CREATE TABLE system_schema.keyspaces (
     keyspace_name text PRIMARY KEY, durable_writes boolean, replication frozen<map<text, text>>
 ) WITH comment = 'keyspaces';

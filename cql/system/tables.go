@@ -22,6 +22,7 @@ var sources = map[string]func(*query, context.Context) error{
 	"system.peers":                    (*query).peers,
 	"system.peers_v2":                 (*query).peersV2,
 	"system.size_estimates":           (*query).sizes,
+	"system.table_estimates":          (*query).tableSizes,
 	"system_schema.keyspaces":         (*query).keyspaces,
 	"system_schema.tables":            (*query).tables,
 	"system_schema.columns":           (*query).columns,
@@ -58,7 +59,7 @@ func Public(t *schema.TableView) bool {
 // when they connect does not, unless the schema is large.
 func Large(v *schema.View, t *schema.TableView) bool {
 	if t.Keyspace != "system_schema" || sources[t.FullName()] == nil {
-		return !Public(t) || t.Name == "size_estimates"
+		return !Public(t) || t.Name == "size_estimates" || t.Name == "table_estimates"
 	}
 	const tableRows, rowsMax = 16, 4096 // the options of a table cost as much as 16 columns
 	rows := 0
