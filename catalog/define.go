@@ -22,13 +22,21 @@ const publishMax = time.Second
 // afterwards. It waits for a change of the layout that is on its way, and if ctx ends first the
 // error is ring.ErrChanging.
 func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed bool, err error) {
-	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
-	defer cancel()
-	p := newProposal(0, func(d document.Document) (document.Document, error) {
+	return c.Enact(ctx, func(d document.Document) (document.Document, error) {
 		next, err := d.Define(change)
 		if err == nil && c.cfg.Still && next.Layout.Change != d.Layout.Change {
 			err = document.Conflictf("rows move to other replicas by anti-entropy: set antientropy.enabled on all nodes")
 		}
+		return next, err
+	})
+}
+
+// Enact is Define for any change that Propose takes.
+func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (document.Document, error)) (changed bool, err error) {
+	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	defer cancel()
+	p := newProposal(0, func(d document.Document) (document.Document, error) {
+		next, err := change(d)
 		if err != nil {
 			return d, &declinedError{err}
 		}
@@ -73,9 +81,11 @@ func (c *Catalog) awaitTurn(ctx context.Context) bool {
 }
 
 // publish has all nodes that are alive adopt what this one has. Who is too slow for that finds
-// out by Refresh.
+// out by Refresh. It takes a third of the time that is left at most: of its two seconds, the Java
+// driver needs more than one to read the schema afterwards.
 func (c *Catalog) publish(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, publishMax)
+	deadline, _ := ctx.Deadline()
+	ctx, cancel := context.WithTimeout(ctx, min(publishMax, time.Until(deadline)/3))
 	defer cancel()
 	err := c.publishing.do(ctx, func() error {
 		c.tell(ctx, slices.DeleteFunc(c.others(ring.NodeID{}), func(m ring.Member) bool { return !c.env.Alive(m.ID) }), nil)

@@ -3,21 +3,19 @@ package roles
 import (
 	"context"
 	"errors"
-	"time"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/login"
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // Catalog is where users are kept.
 type Catalog interface {
 	Document() *document.Document
-	Propose(ctx context.Context, change func(document.Document) (document.Document, error)) error
-	Tell(ctx context.Context) (unreached []ring.Member)
+	// Enact makes a change of the newest document, and returns when the nodes that are alive have it.
+	Enact(ctx context.Context, change func(document.Document) (document.Document, error)) (changed bool, err error)
 }
 
 // Roles runs statements. It is safe for concurrent use.
@@ -35,9 +33,6 @@ func Handles(stmt parse.Statement) bool {
 	return false
 }
 
-// tellMax is how long an answer waits until all nodes know of a change.
-const tellMax = time.Second
-
 // Do runs a statement. keyspace is that of the connection. An error that is no *wire.Error is
 // that of a proposal, a *bounds.FullError, or why ctx ended.
 func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, stmt parse.Statement) (wire.Result, error) {
@@ -53,13 +48,8 @@ func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, s
 		return newRequest(r.catalog.Document(), keyspace).listPermissions(s)
 	}
 	err := r.change(ctx, *caller, keyspace, stmt)
-	if caller.Audit(did, on, err); err != nil {
-		return nil, err
-	}
-	ctx, cancel := context.WithTimeout(ctx, tellMax)
-	defer cancel()
-	r.catalog.Tell(ctx)
-	return nil, nil
+	caller.Audit(did, on, err)
+	return nil, err
 }
 
 // change has a copy of the caller, since a proposal may be drafted by another goroutine.
@@ -74,13 +64,14 @@ func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string
 	if err != nil {
 		return err
 	}
-	return r.catalog.Propose(ctx, func(d document.Document) (_ document.Document, err error) {
+	_, err = r.catalog.Enact(ctx, func(d document.Document) (_ document.Document, err error) {
 		req := newRequest(&d, keyspace)
 		if err = authorize(caller.RoleIn(req.policy), stmt); err == nil {
 			d.Users, err = req.apply(stmt, secret)
 		}
 		return d, err
 	})
+	return err
 }
 
 func hash(ctx context.Context, caller *login.Caller, role string, o parse.RoleOptions) (access.Hash, error) {

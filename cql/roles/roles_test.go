@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/login"
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // node knows a version of the catalog, and learns of the decided one only by a vote.
@@ -43,19 +42,18 @@ func newNode(t *testing.T) *node {
 	return n
 }
 
-func (n *node) Document() *document.Document       { return &n.known }
-func (n *node) Tell(context.Context) []ring.Member { return nil }
+func (n *node) Document() *document.Document { return &n.known }
 
-func (n *node) Propose(_ context.Context, change func(document.Document) (document.Document, error)) error {
+func (n *node) Enact(_ context.Context, change func(document.Document) (document.Document, error)) (bool, error) {
 	if _, err := change(n.known); err != nil {
-		return err
+		return false, err
 	}
 	next, err := change(n.decided)
 	if err == nil {
 		n.decided = next
 	}
 	n.known = n.decided
-	return err
+	return err == nil, err
 }
 
 func (n *node) login(name string) *login.Caller {
