@@ -217,9 +217,13 @@ timeouts:
   # --timeouts-read, DUNLIN_TIMEOUTS_READ
   read: 10s
 
-  # Deadline of a CQL read or write. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.
+  # How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.
   # --timeouts-cql, DUNLIN_TIMEOUTS_CQL
   cql: 1.8s
+
+  # Deadline of a whole CQL statement, such as a count or a definition. 0s: nine tenths of what the client's driver waits by default.
+  # --timeouts-cql-statement, DUNLIN_TIMEOUTS_CQL_STATEMENT
+  cql_statement: 0s
 
 # How long a graceful stop may wait for requests in flight.
 # --stop-timeout, DUNLIN_STOP_TIMEOUT

@@ -210,7 +210,17 @@ func (b *Bound) dequeue(w *waiter) bool {
 // fits reports whether a holder may have n more now. A holder may have more than
 // the size if it is alone.
 func (b *Bound) fits(h *Holder, n int64) bool {
-	return (b.used+n <= b.size || b.used == b.holders[h] && !b.strict) && !b.barred(h.party, n)
+	return (b.used+n <= b.size || b.used == b.holders[h] && !b.strict) && !b.barred(h.party, n) && !b.reserved(h, n)
+}
+
+// reserved reports whether a user would take of the last eighth of a strict bound. That is left to
+// other users: what the node is at work for cannot be taken back, and may last longer than they wait.
+func (b *Bound) reserved(h *Holder, n int64) bool {
+	if !b.strict || h.party == h.address {
+		return false
+	}
+	has := b.parties[h.party]
+	return has > 0 && has+n > b.size-b.size/8
 }
 
 // barred reports whether a party would have more than half while others wait.

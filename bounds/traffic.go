@@ -7,7 +7,8 @@ import (
 )
 
 // NewStrict makes a bound for holders that take again and again, as connections with many requests
-// do. None gets more than the size, even alone. Who waits does so as long as its context lasts.
+// do. None gets more than the size, even alone, and no user more than seven eighths.
+// Who waits does so as long as its context lasts.
 func NewStrict(what string, size int64) *Bound {
 	b := New(what, size, 0)
 	b.strict = true

@@ -161,8 +161,10 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Timeouts.Write }},
 		{key: "timeouts.read", kind: kindDuration, help: "Deadline of a read that names none (timeout=).",
 			field: func(c *Config) any { return &c.Node.Timeouts.Read }},
-		{key: "timeouts.cql", kind: kindDuration, help: "Deadline of a CQL read or write. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.",
+		{key: "timeouts.cql", kind: kindDuration, help: "How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.",
 			field: func(c *Config) any { return &c.Node.Timeouts.CQL }},
+		{key: "timeouts.cql_statement", kind: kindDuration, help: "Deadline of a whole CQL statement, such as a count or a definition. 0s: nine tenths of what the client's driver waits by default.",
+			field: func(c *Config) any { return &c.Node.Timeouts.CQLStatement }},
 		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop may wait for requests in flight.",
 			field: func(c *Config) any { return &c.Node.StopTimeout }},
 	}

@@ -22,6 +22,9 @@ type Config struct {
 	// MemoryBytes is for requests until they are answered, and for answers until
 	// their clients have read them.
 	MemoryBytes int64
+	// StatementTimeout bounds the time from a request to its answer. With 0 that goes by the
+	// client's driver, and is ReplicaTimeout at least.
+	StatementTimeout, ReplicaTimeout time.Duration
 	// LoginTimeout bounds the time from connecting to being ready.
 	LoginTimeout time.Duration
 	// StopTimeout bounds the wait for the last answers of a connection that ends.

@@ -123,7 +123,7 @@ func (r *reader) startup(h wire.Header, body []byte, reply wire.Reply) error {
 		return errNotUpgraded
 	}
 	r.mu.Lock()
-	r.options, r.session.Version = options, h.Version
+	r.options, r.session.Version, r.session.Timeout = options, h.Version, r.server.cfg.timeoutOf(options)
 	caller := r.session.Caller
 	r.mu.Unlock()
 	answer, protected := reply.AppendReady(nil), r.server.env.Logins.Protected()

@@ -71,7 +71,7 @@ func (c *conn) run(j *job) {
 			case wire.SetKeyspace:
 				c.use(string(result))
 			case *wire.Rows, *wire.Prepared: // nothing was changed, so the client may be told to ask again
-				deadline = time.Now().Add(rowsPatience)
+				deadline = time.Now().Add(min(rowsPatience, time.Until(j.session.Deadline())))
 			}
 			if a.Err == exec.ErrBug {
 				c.server.metrics.panics.Inc()

@@ -261,6 +261,7 @@ func (r *reader) start(j *job) {
 		r.refuse(refusal, j.calls...)
 		return
 	}
+	j.session.Arrived = r.arrived
 	r.jobs.Go(func() {
 		r.run(j)
 		r.server.statements.Give(r.traffic, places)

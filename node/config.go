@@ -118,7 +118,9 @@ type Limits struct {
 type Timeouts struct {
 	Write time.Duration
 	Read  time.Duration
-	CQL   time.Duration // of a statement: less than drivers wait
+	CQL   time.Duration // of replicas, each time that a statement asks them
+	// CQLStatement is for all of a statement; 0: a little less than its driver waits.
+	CQLStatement time.Duration
 }
 
 // DefaultConfig returns the settings of a node that is told nothing else.
@@ -251,6 +253,9 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 	}
 	if p := c.AntiEntropy.CPUPercent; p < 1 || p > 100 {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core", p)
+	}
+	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
+		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to go by each client's driver", d)
 	}
 	if lag, least := c.AntiEntropy.PurgeLag, max(2*c.Clock.MaxSkew, 2*c.Timeouts.Write, 2*c.Timeouts.CQL); lag < least || lag > 24*time.Hour {
 		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew, timeouts.write and timeouts.cql) to 24h", lag, least)

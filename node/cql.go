@@ -34,8 +34,7 @@ type cqlDoor struct {
 }
 
 const (
-	longTimeout = time.Minute // of definitions and aggregates
-	nodesEvery  = time.Second // between two looks at who is alive
+	nodesEvery = time.Second // between two looks at who is alive
 	// downAhead is how long before the port closes drivers are told so.
 	downAhead = 100 * time.Millisecond
 )
@@ -58,7 +57,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 	limits := n.cfg.Limits
 	env := exec.Env{
-		Timeout: n.cfg.Timeouts.CQL, LongTimeout: max(longTimeout, n.cfg.Timeouts.CQL), MaxSkew: n.cfg.Clock.MaxSkew,
+		Timeout: n.cfg.Timeouts.CQL, Budget: n.cfg.Storage.MemoryBudget, MaxSkew: n.cfg.Clock.MaxSkew,
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
 		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
 		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,

@@ -141,6 +141,7 @@ func (c Config) cql() cql.Config {
 	s.MemoryBytes = c.Storage.MemoryBudget / budgetParts * bodiesParts
 	s.Statements = max(s.Statements, int(c.Storage.MemoryBudget>>20))
 	s.FrameBytes = max(s.FrameBytes, c.rowBytes())
+	s.StatementTimeout, s.ReplicaTimeout = c.Timeouts.CQLStatement, c.Timeouts.CQL
 	s.StopTimeout = c.StopTimeout
 	return s
 }

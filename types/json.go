@@ -41,8 +41,30 @@ func (t *Type) appendJSONPart(dst []byte, i int, part []byte) []byte {
 	at := len(dst)
 	dst = t.Part(i).AppendJSON(dst, part)
 	if t.Kind == KindMap && i%2 == 0 && dst[at] != '"' && len(dst) <= TextMax {
-		return appendString(dst[:at], bytes.Clone(dst[at:])) // a key is a string
+		return quoteFrom(dst, at) // a key is a string
 	}
+	return dst
+}
+
+// quoteFrom makes a string of the JSON that dst ends with. It does so in place: keys within keys
+// double each time, and copies would take many times TextMax.
+func quoteFrom(dst []byte, at int) []byte {
+	end, to := at, at+1
+	for ; end < len(dst) && to <= TextMax; end++ {
+		if to++; dst[end] == '"' || dst[end] == '\\' {
+			to++
+		}
+	}
+	dst = slices.Grow(dst[:end], to+1-end)[:to+1]
+	dst[to] = '"'
+	for _, c := range slices.Backward(dst[at:end]) {
+		to--
+		if dst[to] = c; c == '"' || c == '\\' {
+			to--
+			dst[to] = '\\'
+		}
+	}
+	dst[at] = '"'
 	return dst
 }
 

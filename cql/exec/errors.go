@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -68,16 +69,25 @@ func (c *call) tellOfReplicas(told *wire.Error, err error) bool {
 		unavailable(told, e.Need, e.Alive)
 	} else if e, ok := errors.AsType[*quorum.LevelError](err); ok && e.Need > 0 {
 		unavailable(told, e.Need, e.Factor)
-	} else if e, ok := errors.AsType[*document.NoMajorityError](err); ok && e.Offered {
-		told.Consistency = wire.Quorum
-		c.timedOut(told, e.Need, min(e.Alive, e.Need-1))
-	} else if ok {
-		told.Consistency = wire.Quorum
-		unavailable(told, e.Need, e.Alive)
+	} else if e, ok := errors.AsType[*document.NoMajorityError](err); ok {
+		c.tellOfVoters(told, e)
 	} else {
 		return false
 	}
 	return true
+}
+
+// tellOfVoters leaves the cause to the log: it is about one call between nodes.
+func (c *call) tellOfVoters(told *wire.Error, e *document.NoMajorityError) {
+	c.env.Logger.Info("a change of the catalog was not decided", "kind", kindNames[c.kind], "error", e)
+	told.Consistency = wire.Quorum
+	if e.Offered || e.Alive >= e.Need {
+		told.Message = "the nodes have not agreed on the change in time; it may still be made: look before you repeat it"
+		c.timedOut(told, e.Need, min(e.Alive, e.Need-1))
+		return
+	}
+	told.Message = fmt.Sprintf(`a change of the schema or of roles needs %d of the %d nodes that vote, and %d answered: "dunlin status" shows which to start`, e.Need, e.Voters, e.Alive)
+	unavailable(told, e.Need, e.Alive)
 }
 
 func unavailable(told *wire.Error, need, alive int) {
@@ -87,8 +97,18 @@ func unavailable(told *wire.Error, need, alive int) {
 
 func (c *call) timedOut(told *wire.Error, need, got int) {
 	told.Code, told.Required, told.Received, told.DataPresent = wire.CodeReadTimeout, need, got, got > 0
-	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s)", got, told.Message)
+	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s) To wait longer, raise the driver's timeout, and with it "+
+		"timeouts.cql_statement (%s for this client) or, for each answer of a replica, timeouts.cql (%s)", got, told.Message, c.session.Timeout, c.env.Timeout)
+	c.logTimeout(told.Message)
 	if c.writing != "" || c.kind == kindDefinition || c.kind == kindRole {
 		told.Code, told.WriteType = wire.CodeWriteTimeout, cmp.Or(told.WriteType, wire.WriteSimple)
+	}
+}
+
+// logTimeout logs one a minute: the Java and Node drivers put words of their own in the place of ours.
+func (c *call) logTimeout(message string) {
+	now, last := time.Now(), c.loggedTimeout.Load()
+	if (last == nil || now.Sub(*last) >= time.Minute) && c.loggedTimeout.CompareAndSwap(last, &now) {
+		c.env.Logger.Warn("a statement has timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", message)
 	}
 }

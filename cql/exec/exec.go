@@ -8,6 +8,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -49,10 +50,9 @@ type Catalog interface {
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
-	// LongTimeout bounds a definition, and a read that has to ask again and again for one page.
-	LongTimeout time.Duration
-	MaxSkew     time.Duration
-	Limits      rows.Limits // of dunlin.events, as over HTTP
+	Budget  int64 // of the node's memory
+	MaxSkew time.Duration
+	Limits  rows.Limits // of dunlin.events, as over HTTP
 
 	Self        ring.NodeID
 	Coordinator Coordinator
@@ -70,8 +70,13 @@ type Env struct {
 type Session struct {
 	Keyspace string
 	Caller   login.Caller
-	Version  int // of the protocol
+	Version  int           // of the protocol
+	Timeout  time.Duration // of a request, with all that it waits for
+	Arrived  time.Time     // of the requests at hand
 }
+
+// Deadline is when the requests at hand are answered at the latest.
+func (s *Session) Deadline() time.Time { return s.Arrived.Add(s.Timeout) }
 
 // Answer is what a client is told: Err, or else Result.
 type Answer struct {
@@ -85,11 +90,12 @@ type Executor struct {
 	env       Env
 	functions function.Env
 	prepared  cache
-	large     chan struct{} // places of requests that need much memory
-	largeOf   sync.Map      // by user: a chan struct{} of those that it may have
-	writers   sync.Pool     // of *writer
+	places    [huge + 1]*places // of requests that need much memory, by size
+	writers   sync.Pool         // of *writer
 	metrics   *metrics
 	spare     *semaphore.Weighted // reads, for INs
+
+	loggedTimeout atomic.Pointer[time.Time]
 
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
@@ -97,10 +103,10 @@ type Executor struct {
 
 // New registers metrics.
 func New(env Env) (_ *Executor, err error) {
-	if env.Timeout <= 0 || env.LongTimeout <= 0 {
-		return nil, fmt.Errorf("cql: the timeouts are %s and %s: give more than 0", env.Timeout, env.LongTimeout)
+	if env.Timeout <= 0 {
+		return nil, fmt.Errorf("cql: the timeout is %s: give more than 0", env.Timeout)
 	}
-	e := &Executor{env: env, large: make(chan struct{}, largePlaces), random: rand.NewChaCha8(env.Seed)}
+	e := &Executor{env: env, places: newPlaces(env.Budget), random: rand.NewChaCha8(env.Seed)}
 	e.spare = semaphore.NewWeighted(spareReads)
 	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
 	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
@@ -125,11 +131,13 @@ type call struct {
 	writing  wire.WriteType // empty: it has not got that far
 	sent     bool           // some of it may be stored
 	warnings []string
-	grown    bool // it has one of the large places
+	size     size // of the place that it has
 }
 
 // Do runs a request. The answer may alias it.
 func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answer) {
+	ctx, cancel := context.WithDeadline(ctx, s.Deadline())
+	defer cancel()
 	c, began := call{Executor: e, ctx: ctx, session: s, request: r}, time.Now()
 	defer c.shrink()
 	defer func() { // drivers would take the statement from node to node
@@ -181,8 +189,6 @@ func (c *call) do() (wire.Result, error) {
 
 // other runs a statement that has no plan.
 func (c *call) other(s *statement) (wire.Result, error) {
-	ctx, cancel := context.WithTimeout(c.ctx, c.env.LongTimeout)
-	defer cancel()
 	switch ast := s.ast.(type) {
 	case *parse.Use:
 		return fresh(c, func(v *schema.View) (wire.Result, error) {
@@ -192,18 +198,18 @@ func (c *call) other(s *statement) (wire.Result, error) {
 			return wire.SetKeyspace(ast.Keyspace), nil
 		})
 	case *parse.Describe:
-		if err := c.grow(); err != nil {
+		if err := c.grow(large); err != nil {
 			return nil, err
 		}
 		return fresh(c, func(v *schema.View) (wire.Result, error) { return c.env.System.Describe(ast, s.keyspace, v) })
 	}
 	if roles.Handles(s.ast) {
-		return c.env.Roles.Do(ctx, &c.session.Caller, s.keyspace, s.ast)
+		return c.env.Roles.Do(c.ctx, &c.session.Caller, s.keyspace, s.ast)
 	}
-	return c.define(ctx, s)
+	return c.define(s)
 }
 
-func (c *call) define(ctx context.Context, s *statement) (wire.Result, error) {
+func (c *call) define(s *statement) (wire.Result, error) {
 	d, err := fresh(c, func(v *schema.View) (*define.Definition, error) { return define.Plan(s.ast, s.keyspace, v) })
 	if err != nil {
 		return nil, err
@@ -215,7 +221,7 @@ func (c *call) define(ctx context.Context, s *statement) (wire.Result, error) {
 	if err := roles.Check(&c.session.Caller, &needs); err != nil {
 		return nil, err
 	}
-	changed, err := c.env.Catalog.Define(ctx, d.Change)
+	changed, err := c.env.Catalog.Define(c.ctx, d.Change)
 	if changed || err != nil {
 		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
 	}

@@ -5,7 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -58,6 +60,8 @@ func TestStatementsThatAreUsedOutliveAFlood(t *testing.T) {
 
 // Drivers send a write again after some codes, whether or not it is idempotent.
 func TestErrorsSayWhetherAWriteMayBeStored(t *testing.T) {
+	var log strings.Builder
+	executor := &Executor{env: Env{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
 	few, late := &quorum.UnavailableError{Need: 2, Alive: 1}, &quorum.TimeoutError{Need: 2, Got: 1}
 	for _, test := range []struct {
 		call call
@@ -76,10 +80,13 @@ func TestErrorsSayWhetherAWriteMayBeStored(t *testing.T) {
 		{call{writing: wire.WriteBatch, sent: true}, late, "write_timeout BATCH 2 1"},
 		{call{kind: kindDefinition}, &document.NoMajorityError{Need: 2, Alive: 1}, "unavailable  2 1"},
 	} {
-		test.call.request = &wire.Request{}
+		test.call.Executor, test.call.session, test.call.request = executor, new(Session), new(wire.Request)
 		e := test.call.tell(test.err)
 		if got := fmt.Sprintf("%s %s %d %d", e.Code, e.WriteType, e.Required, e.Alive+e.Received); got != test.want {
 			t.Errorf("%v: %s, want %s", test.err, got, test.want)
 		}
+	}
+	if strings.Count(log.String(), "timeouts.cql_statement") != 1 {
+		t.Errorf("the log should say once what to raise:\n%s", &log)
 	}
 }

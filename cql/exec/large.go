@@ -3,58 +3,124 @@ package exec
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
 )
 
-// Few requests at once may have long texts, large pages or many mutations.
+// size is how much memory a request may take. The greater it is, the fewer places there are.
+// A request only waits for a greater one than it has, so none waits for another in a circle.
+type size uint8
+
 const (
-	largePlaces = 8
-	userPlaces  = 6 // of those for one user, since a place may be kept for Env.LongTimeout
+	small  size = iota // needs no place
+	medium             // a page of some thousand rows
+	large              // a full page, a long text, many mutations
+	huge               // a result without pages, or values that multiply
+)
+
+const (
 	largeText   = 16 << 10
 	largeBytes  = 256 << 10
 	largeValues = 1 << 20 // that are computed at a time when a page cannot end early
+	hugeValues  = 8 << 20
 )
 
-// grow takes one of the large places, unless the call has one.
-func (c *call) grow() error {
-	if c.grown {
-		return nil
+// sizeOf is the size of a request that has so many bytes of values.
+func sizeOf(bytes int) size {
+	switch {
+	case bytes > hugeValues:
+		return huge
+	case bytes > largeValues:
+		return large
+	case bytes > largeBytes:
+		return medium
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, c.env.Timeout/2)
-	defer cancel()
-	own := c.ownPlaces()
-	select {
-	case own <- struct{}{}:
-	case <-ctx.Done():
-		return &bounds.FullError{What: "large statements of one user", Size: int64(cap(own))}
+	return small
+}
+
+// places are those of one size.
+type places struct {
+	what   string
+	all    chan struct{}
+	byUser sync.Map // a chan struct{} of those that it may have
+}
+
+func newPlaces(budget int64) [huge + 1]*places {
+	times := max(budget/(256<<20), 1)
+	return [...]*places{
+		medium: {what: "statements with long pages", all: make(chan struct{}, 48*times)},
+		large:  {what: "large statements", all: make(chan struct{}, 8*times)},
+		huge:   {what: "very large statements", all: make(chan struct{}, 2*times)},
 	}
-	select {
-	case c.large <- struct{}{}:
-		c.grown = true
-		return nil
-	case <-ctx.Done():
+}
+
+// of are a user's: not all, since they may be kept for long. In an open cluster all callers are one.
+func (p *places) of(user string) chan struct{} {
+	most := cap(p.all)
+	if user != "" {
+		most = most * 3 / 4
+	}
+	own, _ := p.byUser.LoadOrStore(user, make(chan struct{}, most))
+	return own.(chan struct{})
+}
+
+func (p *places) take(ctx context.Context, user string) error {
+	own := p.of(user)
+	if !enter(ctx, own) {
+		return &bounds.FullError{What: p.what + " of one user", Size: int64(cap(own))}
+	}
+	if !enter(ctx, p.all) {
 		<-own
-		return &bounds.FullError{What: "large statements", Size: largePlaces}
+		return &bounds.FullError{What: p.what, Size: int64(cap(p.all))}
 	}
+	return nil
+}
+
+// enter takes a place. One that is free is taken also if ctx has ended.
+func enter(ctx context.Context, places chan<- struct{}) bool {
+	select {
+	case places <- struct{}{}:
+		return true
+	default:
+	}
+	select {
+	case places <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// grow takes a place of a size, unless the call has one as great. It leaves time to use the place.
+func (c *call) grow(to size) error {
+	wait := time.Until(c.session.Deadline()) / 4 * 3
+	if c.kind != kindSelect { // a write's own time may be running
+		wait = min(wait, c.env.Timeout/2)
+	}
+	return c.growWithin(to, wait)
+}
+
+func (c *call) growWithin(to size, wait time.Duration) error {
+	if to <= c.size {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, wait)
+	defer cancel()
+	if err := c.places[to].take(ctx, c.session.Caller.Name); err != nil {
+		return err
+	}
+	c.shrink()
+	c.size = to
+	return nil
 }
 
 func (c *call) shrink() {
-	if c.grown {
-		<-c.large
-		<-c.ownPlaces()
+	if p := c.places[c.size]; p != nil {
+		<-p.all
+		<-p.of(c.session.Caller.Name)
 	}
-}
-
-// ownPlaces are those of the caller. In an open cluster all callers are one.
-func (c *call) ownPlaces() chan struct{} {
-	user, most := c.session.Caller.Name, userPlaces
-	if user == "" {
-		most = largePlaces
-	}
-	own, _ := c.largeOf.LoadOrStore(user, make(chan struct{}, most))
-	return own.(chan struct{})
 }
 
 // compute lets a plan go on that takes so many bytes: a short text can ask for hours of work.
@@ -62,8 +128,8 @@ func (c *call) compute(bytes int, deadline time.Time) error {
 	switch {
 	case time.Now().After(deadline):
 		return fmt.Errorf("the statement's values were not computed in time: make it simpler: %w", context.DeadlineExceeded)
-	case bytes > largeValues && !c.grown:
-		return c.grow()
+	case bytes > largeValues && sizeOf(bytes) > c.size:
+		return c.grow(sizeOf(bytes))
 	}
 	return c.ctx.Err()
 }

@@ -14,18 +14,20 @@ import (
 
 func TestOneUserLeavesLargePlacesToOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &Executor{env: Env{Timeout: time.Second}, large: make(chan struct{}, largePlaces)}
+		e := &Executor{env: Env{Timeout: time.Second}, places: newPlaces(0)}
 		of := func(user string) *call {
 			return &call{Executor: e, ctx: t.Context(), session: &Session{Caller: login.Caller{Name: user}}}
 		}
-		for i := range largePlaces {
-			if err := of("hog").compute(2*largeValues, time.Now()); (err == nil) != (i < userPlaces) {
-				t.Fatalf("place %d: %v", i, err)
+		for bytes, own := range map[int]int{2 * largeValues: 6, 2 * hugeValues: 1} {
+			for i := range own + 1 {
+				if err := of("hog").compute(bytes, time.Now()); (err == nil) != (i < own) {
+					t.Fatalf("place %d for %d bytes: %v", i, bytes, err)
+				}
 			}
 		}
-		for range largePlaces {
+		for range 100 {
 			c := of("other")
-			if err := c.grow(); err != nil {
+			if err := errors.Join(c.grow(medium), c.grow(large), c.grow(huge), c.grow(large)); err != nil {
 				t.Fatal(err)
 			}
 			c.shrink()

@@ -42,17 +42,16 @@ type reading struct {
 	page     *plan.Page
 	from     plan.Position
 	options  coordinator.ReadOptions
-	began    time.Time
 	deadline time.Time // of computing. It is late only for who may read stored rows.
 }
 
 func (c *call) read(b *bound) (_ wire.Result, err error) {
-	r := reading{call: c, table: b.Select.Table, began: time.Now()}
+	r := reading{call: c, table: b.Select.Table}
 	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b.id, r.table.Identity()); err != nil {
 		return nil, err
 	}
 	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix(), Allow: r.allow}
-	r.deadline = r.began.Add(c.env.Timeout)
+	r.deadline = time.Now().Add(c.env.Timeout)
 	if r.page, err = b.Select.Page(run, max(c.request.PageSize, 0), r.from); err != nil {
 		return nil, err
 	}
@@ -140,32 +139,27 @@ func (r *reading) some(keys [][]byte, most int) (rest [][]byte, err error) {
 	return keys[n:], r.partitions(keys[:n])
 }
 
-// step is how many bytes are asked for at once. Who has a large place is to keep it for few round trips.
-func (r *reading) step() int {
-	if r.grown {
-		return 4 * largeBytes
-	}
-	return largeBytes
-}
+// step is how many bytes are asked for at once. Who has a place is to keep it for few round trips.
+func (r *reading) step() int { return largeBytes << min(r.size, large) }
 
 // goOn is asked before replicas are. A page that has had its share of time or memory ends early if it can.
 func (r *reading) goOn() (bool, error) {
-	r.deadline = r.began.Add(r.env.LongTimeout + r.env.Timeout)
-	took := time.Since(r.began)
-	if took > r.env.Timeout/2 {
-		r.page.Hurry()
-	}
-	if !r.page.Done() && r.page.Bytes() > largeBytes {
-		if err := r.grow(); err != nil {
-			if r.page.Hurry(); !r.page.Done() {
-				return false, err
-			}
+	r.deadline = r.session.Deadline()
+	needs := sizeOf(r.page.Bytes())
+	if later := r.from.Partition != nil; later && !r.page.Done() {
+		share := min(r.env.Timeout, r.session.Timeout)/2 - time.Since(r.session.Arrived)
+		if share <= 0 || r.growWithin(needs, share) != nil {
+			r.page.Hurry()
 		}
 	}
-	if !r.page.Done() && took > r.env.LongTimeout {
-		return false, fmt.Errorf("no page after %s of reading: narrow the query, for example by token(): %w", r.env.LongTimeout, context.DeadlineExceeded)
+	if r.page.Done() {
+		return false, nil
 	}
-	return !r.page.Done(), nil
+	if err := r.ctx.Err(); err != nil {
+		return false, fmt.Errorf("the page was not read in time: narrow the query, for example by token(): %w", err)
+	}
+	err := r.grow(needs)
+	return err == nil, err
 }
 
 func (r *reading) virtual() error {
@@ -176,7 +170,7 @@ func (r *reading) virtual() error {
 	}
 	v := r.env.Catalog.View()
 	if system.Large(v, r.table) {
-		if err := r.grow(); err != nil {
+		if err := r.grow(large); err != nil {
 			return err
 		}
 	}

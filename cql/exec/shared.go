@@ -44,6 +44,16 @@ type share struct {
 // DoAll runs blind requests. Those of one level are one write of the coordinator, as far as they
 // fit, which costs little more than one of them. Each succeeds or fails by itself.
 func (e *Executor) DoAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
+	if time.Until(s.Deadline()) < e.env.Timeout-s.Timeout/50 { // else the write's own timeout will do, which saves a timer
+		bounded, cancel := context.WithDeadline(ctx, s.Deadline())
+		defer cancel()
+		e.doAll(bounded, s, requests, answers)
+		return
+	}
+	e.doAll(ctx, s, requests, answers)
+}
+
+func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
 	shares := make([]share, len(requests))
 	for i, r := range requests {
 		shares[i] = share{call: call{Executor: e, ctx: ctx, session: s, request: r, writing: wire.WriteSimple}, answer: &answers[i]}

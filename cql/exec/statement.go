@@ -50,7 +50,7 @@ type bound struct {
 
 func (c *call) parse(text []byte) (*statement, error) {
 	if len(text) > largeText {
-		if err := c.grow(); err != nil {
+		if err := c.grow(large); err != nil {
 			return nil, err
 		}
 	}

@@ -54,7 +54,7 @@ func (c *call) hold(bytes, most int) error {
 	case bytes > most:
 		return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", most>>20)
 	case bytes > largeBytes:
-		return c.grow()
+		return c.grow(large)
 	}
 	return nil
 }

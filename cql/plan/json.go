@@ -33,10 +33,11 @@ func asJSON(columns []wire.Column, outputs []term) term {
 
 // forJSON makes room for the text of a term's values, where that can be far longer than they are.
 func forJSON(t term) term {
-	if t.typ.IsScalar() {
+	if t.typ.IsScalar() && !t.typ.IsText() {
 		return t
 	}
-	growth := min((1+sizeOf(t.typ)/64)<<keyDepth(t.typ), types.TextMax)
+	const escaped = len(`\u0000`)
+	growth := min((escaped+sizeOf(t.typ)/64)<<keyDepth(t.typ), types.TextMax)
 	return term{typ: t.typ, eval: func(r *Run) []byte {
 		value := t.eval(r)
 		r.reserve(len(value) * growth)

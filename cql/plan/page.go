@@ -73,10 +73,30 @@ func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 	for _, rel := range s.where.filter {
 		p.filter = append(p.filter, rel.conditions(r)...)
 	}
+	if p.asks() > askedBytes {
+		refuse("The values of the WHERE clause take more than %d KiB, which is the most that replicas are sent: split its INs, or filter by shorter values", askedBytes>>10)
+	}
 	if s.distinct {
 		p.perPartition = 1
 	}
 	return p, nil
+}
+
+// askedBytes leaves room for keys in a request between nodes, which has 4 MiB.
+const askedBytes = 3584 << 10
+
+// asks is how many bytes of restrictions replicas are sent, at most.
+func (p *Page) asks() (bytes int) {
+	const length = 4
+	for _, span := range p.Spans {
+		bytes += len(span.Start) + len(span.End) + 2*length
+	}
+	if p.s.Scans() {
+		for _, c := range p.filter {
+			bytes += c.Bytes() + length*(len(c.Values)+2)
+		}
+	}
+	return bytes
 }
 
 const noLimit = math.MaxInt / 2

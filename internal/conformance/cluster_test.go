@@ -120,6 +120,15 @@ func (c *cluster) start(number int) {
 	}
 }
 
+// protect makes logins needed. New connections are the administrator's.
+func (c *cluster) protect() {
+	done, err := c.machines[0].node.Protect(c.t.Context())
+	if c.check(err); done.User != nil {
+		c.administrator = driver.Options{User: done.User.Name, Password: done.Secret}
+	}
+	c.login = c.administrator
+}
+
 func (c *cluster) dial(at endpoint) (*driver.Conn, error) {
 	socket, err := c.client.Dial(c.t.Context(), netip.AddrPortFrom(address(at.node), 9042).String())
 	if err != nil {

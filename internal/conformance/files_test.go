@@ -56,10 +56,7 @@ func (c *cluster) direct(d *datadriven.TestData) string {
 		c.join()
 		time.Sleep(5 * time.Second)
 	case "protect":
-		done, err := c.machines[0].node.Protect(c.t.Context())
-		if c.check(err); done.User != nil {
-			c.administrator = driver.Options{User: done.User.Name, Password: done.Secret}
-		}
+		c.protect()
 		fallthrough
 	case "login":
 		c.hangUp(0)

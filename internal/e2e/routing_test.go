@@ -153,7 +153,7 @@ func (c fixedCatalog) Refresh(context.Context) {}
 func serveCatalog(t *testing.T, v *schema.View, m *ring.Member) {
 	registry := prometheus.NewRegistry()
 	executor, err := exec.New(exec.Env{
-		Timeout: time.Minute, LongTimeout: time.Minute, Self: m.ID, Catalog: fixedCatalog{view: v}, Logger: kit.Logger(), Registerer: registry,
+		Timeout: time.Minute, Self: m.ID, Catalog: fixedCatalog{view: v}, Logger: kit.Logger(), Registerer: registry,
 		System: system.New(system.Env{Self: m.ID, Cluster: func() string { return "routed" }}), Clock: hlc.New(time.Now, 0, time.Minute),
 	})
 	if err != nil {

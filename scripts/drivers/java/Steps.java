@@ -68,11 +68,12 @@ public class Steps {
         .withString(DefaultDriverOption.REQUEST_CONSISTENCY, "LOCAL_QUORUM")
         .withBoolean(DefaultDriverOption.REQUEST_DEFAULT_IDEMPOTENCE, true)
         .withInt(DefaultDriverOption.REQUEST_PAGE_SIZE, 1000)
-        // Five nodes and five clients may share two cores.
+        // A definition lasts until the driver has read the schema again, which it puts off while
+        // other clients change it. And five nodes and five clients may share two cores.
         .withDuration(DefaultDriverOption.REQUEST_TIMEOUT, Duration.ofSeconds(12))
         // By default the driver waits a second after each definition.
         .withDuration(DefaultDriverOption.METADATA_SCHEMA_WINDOW, Duration.ofMillis(50));
-    var builder = CqlSession.builder().withConfigLoader(config.build())
+    var builder = CqlSession.builder().withConfigLoader(config.build()).withApplicationName("steps timeout=12s")
         .addContactPoint(new InetSocketAddress(args[0], 9042)).withLocalDatacenter("datacenter1");
     if (args.length > 1) {
       builder.withAuthCredentials(args[1], args[2]).withSslEngineFactory(new ProgrammaticSslEngineFactory(trusting(args[3]), null, true));
