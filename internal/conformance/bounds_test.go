@@ -105,6 +105,7 @@ func TestAllNodesHaveARoleWhenItsStatementIsAnswered(t *testing.T) {
 		}
 		all.Wait()
 		c.net.Block(address(1), address(3)) // and a node that was not told asks before it refuses
+		c.net.SetProfile(address(2), address(3), &network.Profile{MinDelay: 100 * time.Millisecond, MaxDelay: 100 * time.Millisecond})
 		do(c.as("", "timeout=100ms"), "CREATE ROLE late")
 		do(far, "DROP ROLE late")
 	})
