@@ -89,6 +89,13 @@ spark: ## write and read a table with Spark's connector (needs Java 17)
 	bash scripts/drivers/get.sh spark
 	$(GO) test ./internal/e2e -run TestSpark -count=1 -v -args -drivers ../../bin/drivers
 
+.PHONY: cassandra
+cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
+	bash scripts/drivers/get.sh cassandra
+	dir=$$(mktemp -d); bash scripts/drivers/cassandra/node.sh 127.0.78.1 $$dir >bin/cassandra.log 2>&1 & \
+	  trap "kill -9 $$!; wait; rm -rf $$dir" EXIT; trap exit INT TERM; \
+	  $(GO) test ./internal/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
+
 .PHONY: fuzz
 fuzz: ## each fuzz target for 20 seconds
 	@for pkg in $$($(GO) list ./...); do \

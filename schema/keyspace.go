@@ -27,7 +27,7 @@ func Reserved(keyspace string) bool {
 }
 
 func (k *Keyspace) validate() error {
-	if err := checkName(k.Name); err != nil {
+	if err := checkName(k.Name, NameMax); err != nil {
 		return fmt.Errorf("schema: keyspace %q: %w", k.Name, err)
 	}
 	if err := k.Replication.Validate(); err != nil {

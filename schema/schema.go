@@ -15,7 +15,8 @@ const (
 	KeyspacesMax = 256
 	TablesMax    = 1024
 	ColumnsMax   = 1024 // of one table
-	NameMax      = 48   // bytes of a keyspace's or table's name, as in Cassandra
+	NameMax      = 48   // bytes of a keyspace's name, as in Cassandra
+	TableNameMax = 222  // and of a table's
 
 	// IdentifierMax bounds the names of columns, types and fields: CQL's protocol has no longer ones.
 	IdentifierMax = 1<<16 - 1
@@ -160,11 +161,11 @@ func (s *Schema) validate(from, made int) error {
 	return s.Dropped.validate(s)
 }
 
-// checkName accepts what Cassandra accepts: 1 to NameMax letters, digits and
+// checkName accepts what Cassandra accepts: 1 to so many letters, digits and
 // underscores.
-func checkName(name string) error {
-	if len(name) == 0 || len(name) > NameMax {
-		return fmt.Errorf("a name has 1 to %d characters", NameMax)
+func checkName(name string, most int) error {
+	if len(name) == 0 || len(name) > most {
+		return fmt.Errorf("a name has 1 to %d characters", most)
 	}
 	for _, c := range []byte(name) {
 		switch {

@@ -74,7 +74,7 @@ func TestValidateNamesTheFault(t *testing.T) {
 		{"dunlin.events is listed twice", func(s *Schema) { s.Tables[1].Name = "events" }},
 		{"dunlin is listed twice", func(s *Schema) { s.Keyspaces = append(s.Keyspaces, s.Keyspaces[0]) }},
 		{"letters, digits and underscores only, not ' '", func(s *Schema) { s.Keyspaces[0].Name = "a b" }},
-		{"1 to 48 characters", func(s *Schema) { s.Tables[0].Name = strings.Repeat("x", 49) }},
+		{"1 to 222 characters", func(s *Schema) { s.Tables[0].Name = strings.Repeat("x", 223) }},
 		{`there is no keyspace "other"`, func(s *Schema) { s.Tables[0].Keyspace = "other" }},
 		{"replication factor 0", func(s *Schema) { s.Keyspaces[0].Replication.Factors["dc1"] = 0 }},
 		{"at most 256 and 1024", func(s *Schema) { s.Tables = make([]*Table, TablesMax+1) }},

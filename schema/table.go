@@ -140,12 +140,20 @@ func (t *Table) ColumnsOf(role Role) (columns []*Column) {
 		}
 	}
 	slices.SortFunc(columns, func(a, b *Column) int {
-		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(cmp.Compare(a.Position, b.Position), cmp.Compare(initial(a.Name), initial(b.Name)), cmp.Compare(a.Name, b.Name))
 	})
 	return columns
 }
 
-// Ordered returns all columns as SELECT * and DESCRIBE have them.
+// initial is the first byte of a name. It has a sign as in Cassandra, where "é" comes before "a".
+func initial(name string) int8 {
+	if name == "" {
+		return 0
+	}
+	return int8(name[0])
+}
+
+// Ordered returns all columns as SELECT * has them.
 func (t *Table) Ordered() []*Column {
 	return slices.Concat(t.ColumnsOf(Partition), t.ColumnsOf(Clustering), t.ColumnsOf(Static), t.ColumnsOf(Regular))
 }
@@ -160,7 +168,7 @@ func (t *Table) Shape() record.Shape {
 }
 
 func (t *Table) validate() error {
-	if err := checkName(t.Name); err != nil {
+	if err := checkName(t.Name, TableNameMax); err != nil {
 		return fmt.Errorf("schema: table %q: %w", t.FullName(), err)
 	}
 	if t.ID == 0 {

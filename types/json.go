@@ -133,6 +133,12 @@ func (r *jsonReader) value(t *Type, tree any) (v []byte, err error) {
 	}
 	parts := make([][]byte, len(trees))
 	for i := range trees {
+		switch {
+		case trees[i] == nil && t.Kind == KindMap:
+			return nil, refuse("Invalid null value in map")
+		case trees[i] == nil && t.IsCollection():
+			return nil, refuse("Invalid null element in %s", t.Kind)
+		}
 		if parts[i], err = r.value(t.Part(i), trees[i]); err != nil {
 			return nil, err
 		}
@@ -143,13 +149,15 @@ func (r *jsonReader) value(t *Type, tree any) (v []byte, err error) {
 func (t *Type) scalarOfJSON(tree any) ([]byte, error) {
 	switch x := tree.(type) {
 	case string:
-		if t.Kind == KindBlob && !hasHexPrefix(x) {
-			return nil, refuse("String representation of blob is missing 0x prefix: %.80s", x)
+		if t.Kind == KindBlob {
+			return blobOfJSON(x)
 		}
 		return t.Parse(x)
 	case json.Number:
 		if t.IsNumber() || t.Kind == KindTimestamp {
-			return t.Parse(x.String())
+			if v, err := t.Parse(x.String()); err == nil || t.Kind == KindTinyint || t.Kind == KindSmallint {
+				return v, err
+			}
 		}
 	case bool:
 		if t.Kind == KindBoolean {
@@ -157,6 +165,17 @@ func (t *Type) scalarOfJSON(tree any) ([]byte, error) {
 		}
 	}
 	return nil, t.unexpected(tree)
+}
+
+func blobOfJSON(text string) ([]byte, error) {
+	v, err := parseBlob(text)
+	if !hasHexPrefix(text) {
+		err = refuse("String representation of blob is missing 0x prefix: %.80s", text)
+	}
+	if err != nil {
+		return nil, refuse("Value '%.80s' is not a valid blob representation: %v", text, err)
+	}
+	return v, nil
 }
 
 // parts returns the parts of an array or object in the order of Split.
@@ -183,14 +202,55 @@ func (r *jsonReader) parts(t *Type, tree any) ([]any, error) {
 	case !isArray || t.Kind == KindMap || t.Kind == KindUDT:
 		return nil, t.unexpected(tree)
 	case t.Kind == KindTuple && len(array) > len(t.Of):
-		return nil, refuse("Tuple contains extra items (expected %d)", len(t.Of))
+		return nil, refuse("Tuple contains extra items (expected %d): %s", len(t.Of), shown(tree))
 	case t.Kind == KindTuple && len(array) < len(t.Of):
-		return nil, refuse("Tuple is missing items (expected %d)", len(t.Of))
+		return nil, refuse("Tuple is missing items (expected %d): %s", len(t.Of), shown(tree))
 	}
 	return array, nil
 }
 
+// expectedJSON is what Cassandra's messages say that a type takes.
+var expectedJSON = map[Kind]string{
+	KindBoolean: "a boolean value", KindTinyint: "a byte value", KindSmallint: "a short value", KindInt: "an int value",
+	KindBigint: "a bigint value", KindFloat: "a float value", KindDouble: "a double value",
+	KindText: "a UTF-8 string", KindASCII: "an ascii string", KindInet: "a string representation of an inet value",
+	KindDate: "a string representation of a date value", KindTime: "a string representation of a time value",
+	KindTimestamp: "a long or a datestring representation of a timestamp value", KindDuration: "a string representation of a duration",
+	KindUUID: "a string representation of a uuid", KindTimeUUID: "a string representation of a timeuuid",
+	KindList: "a list", KindSet: "a list (representing a set)", KindTuple: "a list representation of a tuple", KindMap: "a map", KindUDT: "a map",
+}
+
 func (t *Type) unexpected(tree any) error {
+	if expected, ok := expectedJSON[t.Kind]; ok {
+		return refuse("Expected %s, but got a %s: %s", expected, javaClass(tree), shown(tree))
+	}
+	return refuse("Value '%s' is not a valid representation of a %s value", shown(tree), t)
+}
+
+func shown(tree any) string {
 	text, _ := json.Marshal(tree) // it was JSON
-	return refuse("Expected a value of type %s, but got %.80s", t, text)
+	return strings.ReplaceAll(fmt.Sprintf("%.80s", text), ",", ", ")
+}
+
+// javaClass is what those messages call a value of JSON.
+func javaClass(tree any) string {
+	switch x := tree.(type) {
+	case bool:
+		return "Boolean"
+	case []any:
+		return "ArrayList"
+	case map[string]any:
+		return "LinkedHashMap"
+	case json.Number:
+		switch n, err := x.Int64(); {
+		case strings.ContainsAny(x.String(), ".eE"):
+			return "Double"
+		case err != nil:
+			return "BigInteger"
+		case n != int64(int32(n)):
+			return "Long"
+		}
+		return "Integer"
+	}
+	return "String"
 }

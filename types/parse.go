@@ -42,10 +42,14 @@ func (t *Type) Parse(text string) ([]byte, error) {
 	case KindDecimal:
 		return parseDecimal(text)
 	}
-	if v := t.parsePlain(text); v != nil {
-		return v, t.Check(v)
+	v := t.parsePlain(text)
+	switch {
+	case v == nil:
+		return nil, refuse("Unable to make %s from '%.80s'", javaNames[t.Kind], text)
+	case t.Kind == KindTimeUUID && t.Check(v) != nil:
+		return nil, refuse("TimeUUID supports only version 1 UUIDs")
 	}
-	return nil, refuse("Unable to make %s from '%.80s'", javaNames[t.Kind], text)
+	return v, t.Check(v)
 }
 
 // javaNames are what Cassandra's messages call the types.
@@ -110,7 +114,7 @@ func parseDecimal(text string) ([]byte, error) {
 	n, ok := new(big.Int).SetString(whole+fraction, 10)
 	exponent, err := strconv.ParseInt(power, 10, 8*exponentSize)
 	if !ok || !isDigits("0"+fraction) || scientific && err != nil {
-		return nil, refuse("Unable to make BigDecimal from '%.80s'", text)
+		return nil, refuse("unable to make BigDecimal from '%.80s'", text)
 	}
 	return FromUnscaled(n, int64(len(fraction))-exponent)
 }

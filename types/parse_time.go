@@ -55,6 +55,7 @@ func parseTimestamp(text string) ([]byte, error) {
 	if m := timestampForm.FindStringSubmatch(text); m != nil {
 		day, isDay := dayOf(m[1:])
 		clock, isClock := clockOf(m[4:])
+		isClock = isClock || clock == 24*time.Hour && m[4] == "24"
 		if zone, isZone := zoneOf(m[8:]); isDay && isClock && isZone {
 			return FromInstant(Timestamp, day.Add(clock-zone))
 		}
@@ -74,7 +75,7 @@ func parseDate(text string) ([]byte, error) {
 			return FromInstant(Date, day)
 		}
 	}
-	return nil, refuse("Unable to coerce '%.80s' to a formatted date (int)", text)
+	return nil, refuse("Unable to coerce '%.80s' to a formatted date (long)", text)
 }
 
 func withinDay(nanos int64) bool { return nanos >= 0 && nanos < int64(24*time.Hour) }

@@ -48,7 +48,7 @@ func TestWrongLiteralsAreRefused(t *testing.T) {
 	for typ, forms := range map[*Type]string{
 		Tinyint: "128|1.0|0x1", Varint: "1e3|1_0|" + strings.Repeat("9", DigitsMax+2), Decimal: ".|.-1|1e|NaN|1e2147483649",
 		ASCII: "é", Text: "\xff", Blob: "0x1|0xfg", Inet: "localhost|fe80::1%eth0", TimeUUID: "cc520882-9507-44fb-8fc9-b349ecdee658",
-		Timestamp: "2025-02-29|2025-13-01|2025-01-01 24:00|2025-01-01 10|2025-01-01 XYZ|2025-01-01+1900|999999999-01-01",
+		Timestamp: "2025-02-29|2025-13-01|2025-01-01 24:01|2025-01-01 10|2025-01-01 XYZ|2025-01-01+1900|999999999-01-01",
 		Date:      "-1|4294967296|5881580-07-12|2025-01-01 00:00", Time: "-1|86400000000000|10:00|10:60:00",
 		Duration: "-|1|1d1d|1d1y|1.5h|P1W1D|2147483648d|178956970y8mo|99999999999999999999ns",
 	} {

@@ -82,7 +82,7 @@ func renamed(t *schema.Table, stmt *parse.AlterTable) (map[string]string, error)
 		switch c := t.ColumnNamed(r.From); {
 		case c == nil && stmt.IfColumn:
 		case c == nil:
-			return nil, wire.Invalidf("Column %s was not found in table %s", r.From, t.FullName())
+			return nil, wire.Invalidf("Undefined column name %s in table %s", r.From, t.FullName())
 		case !c.IsKey():
 			return nil, wire.Invalidf("Cannot rename non PRIMARY KEY column %s", r.From)
 		case names[r.From] != "":

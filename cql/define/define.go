@@ -60,13 +60,26 @@ func Plan(stmt parse.Statement, keyspace string, v *schema.View) (*Definition, e
 	case p.keyspace == "":
 		return nil, wire.ErrNoKeyspace
 	case schema.Reserved(p.keyspace):
-		return nil, wire.Unauthorizedf("%s keyspace is not user-modifiable.", p.keyspace)
+		return nil, reserved(stmt, p.keyspace)
 	}
 	p.Change = func(s schema.Schema) (schema.Schema, error) {
 		next, err := change(s)
 		return next, forClient(err)
 	}
 	return &p.Definition, nil
+}
+
+// reserved refuses a definition in a keyspace of the system.
+func reserved(stmt parse.Statement, keyspace string) error {
+	switch stmt.(type) {
+	case *parse.CreateKeyspace:
+		return wire.Invalidf("System keyspace '%s' is not user-modifiable", keyspace)
+	case *parse.DropKeyspace:
+		if replicatedInCassandra(keyspace) {
+			return wire.Unauthorizedf("Cannot DROP <keyspace %s>", keyspace)
+		}
+	}
+	return wire.Unauthorizedf("%s keyspace is not user-modifiable.", keyspace)
 }
 
 // replicatedInCassandra names the keyspaces whose replication scripts raise when they set up a cluster.
@@ -118,10 +131,10 @@ func unless(foreseen bool, err error) error {
 
 func noKeyspace(name string) error { return wire.Invalidf("Keyspace '%s' doesn't exist", name) }
 
-// validName is for keyspaces and tables, and badName says so.
-var validName = regexp.MustCompile(fmt.Sprintf(`^\w{1,%d}$`, schema.NameMax))
+// validName is for keyspaces and tables.
+var validName = regexp.MustCompile(`^\w+$`)
 
-const badName = "name must not be empty, more than %d characters long, or contain non-alphanumeric-underscore characters"
+const longName = `name must not be more than %d characters long (got %d characters for "%.300s")`
 
 // checkCount bounds the work of a change, for which others wait.
 func checkCount(n int, what string) error {

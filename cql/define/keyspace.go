@@ -20,7 +20,9 @@ func (p *planner) createKeyspace(stmt *parse.CreateKeyspace) schema.Change {
 	return func(s schema.Schema) (schema.Schema, error) {
 		switch {
 		case !validName.MatchString(name):
-			return s, wire.Invalidf("Keyspace "+badName+" (got '%s')", schema.NameMax, name)
+			return s, wire.Invalidf(`Keyspace name must not be empty and must contain alphanumeric or underscore characters only (got "%s")`, name)
+		case len(name) > schema.NameMax:
+			return s, wire.Invalidf("Keyspace "+longName, schema.NameMax, len(name), name)
 		case s.Keyspace(name) != nil:
 			exists := wire.Errorf(wire.CodeAlreadyExists, "Cannot add existing keyspace %q", name)
 			exists.Keyspace = name
@@ -28,7 +30,7 @@ func (p *planner) createKeyspace(stmt *parse.CreateKeyspace) schema.Change {
 		case bad != nil:
 			return s, bad
 		case to.Replication == nil:
-			return s, wire.Configf("Missing mandatory option 'replication'")
+			return s, wire.Invalidf("Missing mandatory option 'replication'")
 		}
 		return schema.CreateKeyspace(name, *to.Replication).Then(schema.AlterKeyspace(name, to))(s)
 	}

@@ -247,7 +247,9 @@ func readRetry(p parse.Property) (o Option, err error) {
 	case value == "NEVER" || value == "NONE":
 		o.Text = "NEVER"
 	case two == nil:
-		o.Text = delay(value)
+		if o.Text = delay(value); o.Text == "" && retryAfter.MatchString(value) {
+			return o, wire.Configf("Invalid value %s for PERCENTILE option '%s': must be between (0.0 and 100.0)", p.Value, p.Name)
+		}
 	default:
 		percentile, fixed := delay(two[2]), delay(two[3])
 		if strings.HasSuffix(fixed, "p") {

@@ -35,15 +35,18 @@ func (p *planner) createTable(stmt *parse.CreateTable) schema.Change {
 // order, then the others as they were declared.
 func Table(stmt *parse.CreateTable, keyspace string, known UserTypes) (t schema.Table, err error) {
 	t = schema.Table{Keyspace: keyspace, Name: stmt.Table.Name}
-	if !validName.MatchString(t.Name) {
-		return t, wire.Configf("%s: Table "+badName+" (got \"%s\")", t.FullName(), schema.NameMax, t.Name)
+	switch {
+	case !validName.MatchString(t.Name):
+		return t, wire.Configf(`%s: Table name must not be empty or not contain non-alphanumeric-underscore characters (got "%s")`, t.FullName(), t.Name)
+	case len(t.Name) > schema.TableNameMax:
+		return t, wire.Configf("%s: Table "+longName, t.FullName(), schema.TableNameMax, len(t.Name), t.Name)
 	}
 	if err := checkCount(len(stmt.Columns), "columns"); err != nil {
 		return t, err
 	}
 	for _, def := range stmt.Columns {
 		if t.ColumnNamed(def.Name) != nil {
-			return t, wire.Invalidf("Duplicate column '%s' declaration for table '%s'", def.Name, t.FullName())
+			return t, wire.Invalidf("Duplicate column '%s' declaration for table '%s'", def.Name, stmt.Table)
 		}
 		c, err := column(def, keyspace, known)
 		if err != nil {
@@ -54,7 +57,7 @@ func Table(stmt *parse.CreateTable, keyspace string, known UserTypes) (t schema.
 	if err := setKey(&t, stmt.Partition, stmt.Clustering); err != nil {
 		return t, err
 	}
-	if err := setOrder(&t, stmt.Clustering, stmt.Order); err != nil {
+	if err := setOrder(&t, stmt.Table, stmt.Clustering, stmt.Order); err != nil {
 		return t, err
 	}
 	if err := checkColumns(&t); err != nil {
@@ -94,12 +97,12 @@ func setKey(t *schema.Table, partition, clustering []string) error {
 	return nil
 }
 
-func setOrder(t *schema.Table, clustering []string, order []parse.Ordering) error {
+func setOrder(t *schema.Table, written parse.Name, clustering []string, order []parse.Ordering) error {
 	named := map[string]bool{}
 	for _, o := range order {
 		switch {
 		case named[o.Column]:
-			return wire.Invalidf("Duplicate column '%s' in CLUSTERING ORDER BY clause for table '%s'", o.Column, t.FullName())
+			return wire.Invalidf("Duplicate column '%s' in CLUSTERING ORDER BY clause for table '%s'", o.Column, written)
 		case !slices.Contains(clustering, o.Column):
 			return wire.Invalidf("Only clustering key columns can be defined in CLUSTERING ORDER directive: [%s] are not clustering columns", o.Column)
 		}
@@ -128,7 +131,7 @@ func checkColumns(t *schema.Table) error {
 		case c.IsKey() && cells && c.Type.IsCollection():
 			return wire.Invalidf("Invalid non-frozen collection type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
 		case c.IsKey() && cells:
-			return wire.Invalidf("Invalid non-frozen user-defined type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
+			return wire.Invalidf(`Invalid non-frozen user-defined type "%s.%s" for PRIMARY KEY column '%s'`, c.Type.Keyspace, c.Type.Name, c.Name)
 		case c.IsKey() && c.Type.Has(types.KindDuration):
 			return wire.Invalidf("duration type is not supported for PRIMARY KEY column '%s'", c.Name)
 		case c.Role == schema.Static && !clustered:

@@ -273,7 +273,7 @@ var levels = map[wire.Consistency]quorum.Level{
 func levelOf(c wire.Consistency) (quorum.Level, error) {
 	level, ok := levels[c]
 	if !ok {
-		return 0, wire.Invalidf("Consistency level %s is for conditional writes, which Dunlin does not support yet", c)
+		return 0, wire.Invalidf("You must use conditional updates for serializable writes. Dunlin has neither those nor reads at level %s yet", c)
 	}
 	return level, nil
 }

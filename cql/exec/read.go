@@ -114,7 +114,9 @@ func (r *reading) fill(b *bound) (err error) {
 		if err := r.may(access.Read, r.table, key); err != nil {
 			return err
 		}
-		r.routed(b, r.env.Catalog.View(), r.table.ID, token.Of(key))
+		if len(r.page.Partitions) == 1 {
+			r.routed(b, r.env.Catalog.View(), r.table.ID, token.Of(key))
+		}
 	}
 	for keys, most := r.page.Partitions, readsAtOnce; len(keys) > 0; most = min(4*most, readsAtOnceMax) {
 		if goOn, err := r.goOn(); !goOn {

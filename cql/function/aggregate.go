@@ -7,11 +7,11 @@ import (
 )
 
 func (r registry) addAggregates() {
-	r.addGeneric("count", func(t *types.Type) *Function {
+	r.addGeneric("count", "any", func(t *types.Type) *Function {
 		return aggregate(t, types.Bigint, func(*types.Type) Aggregator { return new(counter) })
 	})
-	r.addGeneric("min", func(t *types.Type) *Function { return aggregate(t, t, newMin) })
-	r.addGeneric("max", func(t *types.Type) *Function { return aggregate(t, t, newMax) })
+	r.addGeneric("min", "any", func(t *types.Type) *Function { return aggregate(t, t, newMin) })
+	r.addGeneric("max", "any", func(t *types.Type) *Function { return aggregate(t, t, newMax) })
 	for _, t := range numbers {
 		r.add("sum", aggregate(t, t, newSum))
 		r.add("avg", aggregate(t, t, newAverage))

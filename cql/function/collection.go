@@ -3,19 +3,19 @@ package function
 import "github.com/dunlindb/dunlin/types"
 
 func (r registry) addCollections() {
-	r.addGeneric("map_keys", func(t *types.Type) *Function { return half(t, 0, types.SetOf) })
-	r.addGeneric("map_values", func(t *types.Type) *Function { return half(t, 1, types.ListOf) })
-	r.addGeneric("collection_count", func(t *types.Type) *Function {
+	r.addGeneric("map_keys", "map", func(t *types.Type) *Function { return half(t, 0, types.SetOf) })
+	r.addGeneric("map_values", "map", func(t *types.Type) *Function { return half(t, 1, types.ListOf) })
+	r.addGeneric("collection_count", "collection", func(t *types.Type) *Function {
 		if !t.IsCollection() {
 			return nil
 		}
 		return unary(t, types.Int, func(v []byte) ([]byte, error) { return v[:4:4], nil }) // it begins with its count
 	})
 	all := func(*types.Type) bool { return true }
-	r.addGeneric("collection_min", overElements(all, newMin))
-	r.addGeneric("collection_max", overElements(all, newMax))
-	r.addGeneric("collection_sum", overElements((*types.Type).IsNumber, newSum))
-	r.addGeneric("collection_avg", overElements((*types.Type).IsNumber, newAverage))
+	r.addGeneric("collection_min", "set or list", overElements(all, newMin))
+	r.addGeneric("collection_max", "set or list", overElements(all, newMax))
+	r.addGeneric("collection_sum", "numeric set/list", overElements((*types.Type).IsNumber, newSum))
+	r.addGeneric("collection_avg", "numeric set/list", overElements((*types.Type).IsNumber, newAverage))
 }
 
 // half makes the function that collects the keys (0) or the values (1) of a map.

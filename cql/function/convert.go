@@ -14,7 +14,7 @@ func (r registry) addConversions() {
 		}
 	}
 	r.addBlobs("varchar", types.Text)
-	r.addGeneric("to_json", func(t *types.Type) *Function {
+	r.addGeneric("to_json", "any", func(t *types.Type) *Function {
 		return &Function{Args: []*types.Type{t}, Returns: types.Text, Call: func(_ *Env, v [][]byte) ([]byte, error) {
 			if text := t.AppendJSON(nil, v[0]); len(text) <= types.TextMax {
 				return text, nil
@@ -47,6 +47,8 @@ func Cast(from, to *types.Type) *Function {
 	switch {
 	case from.Equal(to):
 		call = func(v []byte) ([]byte, error) { return v, nil }
+	case from.Kind == types.KindTimestamp && (to.Kind == types.KindBigint || to.Kind == types.KindVarint):
+		call = func(v []byte) ([]byte, error) { return convert(types.Bigint, to, v) }
 	case from.IsNumber() && to.IsNumber():
 		call = func(v []byte) ([]byte, error) { return convert(from, to, v) }
 	case (from.IsCalendar() || from.Kind == types.KindTimeUUID) && to.IsCalendar():

@@ -15,8 +15,9 @@ type decimal struct {
 }
 
 var (
-	errDigits = fail("The result would have more than %d digits", types.DigitsMax)
-	errByZero = fail("/ by zero")
+	errDigits    = fail("The result would have more than %d digits", types.DigitsMax)
+	errByZero    = fail("/ by zero")
+	errBigByZero = fail("BigInteger divide by zero")
 )
 
 func whole(n int64) decimal { return decimal{n: big.NewInt(n)} }
@@ -69,7 +70,7 @@ func (d decimal) over(o decimal, scale int64, round rounding) (decimal, error) {
 	a, b := d.n, o.n
 	switch shift := scale - d.scale + o.scale; {
 	case b.Sign() == 0:
-		return decimal{}, errByZero
+		return decimal{}, errBigByZero
 	case a.Sign() == 0 || -shift > int64(a.BitLen()):
 		return decimal{new(big.Int), scale}, nil
 	case shift > types.DigitsMax+int64(b.BitLen()):
@@ -125,7 +126,7 @@ func (d decimal) apply(op byte, o decimal) (_ decimal, err error) {
 	case op == '-':
 		return decimal{new(big.Int).Sub(d.n, o.n), d.scale}, nil
 	case o.n.Sign() == 0:
-		return decimal{}, errByZero
+		return decimal{}, fail("Division by zero")
 	default:
 		return decimal{new(big.Int).Rem(d.n, o.n), d.scale}, nil
 	}

@@ -44,6 +44,7 @@ func fail(format string, args ...any) error { return failure(fmt.Sprintf(format,
 type family struct {
 	name  string
 	fixed []*Function
+	takes string // what the argument of a generic one must be, in words
 	// generic makes the function for an argument or a receiver, if there is one. Either may be nil.
 	generic func(arg, receiver *types.Type) *Function
 }
@@ -75,7 +76,8 @@ func (r registry) add(name string, f *Function) {
 }
 
 // addGeneric adds functions of one argument, whose type must be known.
-func (r registry) addGeneric(name string, of func(arg *types.Type) *Function) {
+func (r registry) addGeneric(name, takes string, of func(arg *types.Type) *Function) {
+	r.family(name).takes = takes
 	r.family(name).generic = func(arg, _ *types.Type) *Function {
 		if arg == nil {
 			return nil
@@ -86,6 +88,9 @@ func (r registry) addGeneric(name string, of func(arg *types.Type) *Function) {
 
 // Known reports whether there are functions of a name in lower case.
 func Known(name string) bool { return natives[name] != nil }
+
+// Takes says what the one argument of a known function of many types must be. It is empty for others.
+func Takes(name string) string { return natives[name].takes }
 
 // Overloads returns the functions of a name, whether they suit args or not. One that is for
 // many types is made for those of args or the receiver, which are nil where they are not known.

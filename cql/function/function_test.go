@@ -60,8 +60,8 @@ func evaluate(t *testing.T, call string) string {
 func TestEdges(t *testing.T) {
 	for call, want := range map[string]string{
 		"+ tinyint:127 tinyint:1": "tinyint:-128", "+ int:1 float:0.5": "float:1.5", "+ bigint:1 float:0.5": "double:1.5",
-		"+ varint:1 float:0.1": "decimal:1.1", "+ int: int:1": "int:null", "+ ascii: text:": "text:''",
-		"/ varint:-7 bigint:2": "varint:-3", "% int:-7 smallint:2": "int:-1", "% decimal:5.5 int:0": "/ by zero",
+		"+ varint:1 float:0.1": "decimal:1.10000000149011612", "+ int: int:1": "int:null", "+ ascii: text:": "text:''",
+		"/ varint:-7 bigint:2": "varint:-3", "% int:-7 smallint:2": "int:-1", "% decimal:5.5 int:0": "Division by zero",
 		"/ bigint:-9223372036854775808 int:-1": "bigint:-9223372036854775808", "/ double:0 int:0": "double:NaN",
 		"/ decimal:2 int:3": "decimal:0.66666666666666666666666666666667", "/ decimal:1.00 int:4": "decimal:0.25",
 

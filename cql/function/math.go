@@ -11,11 +11,20 @@ var numbers = []*types.Type{types.Tinyint, types.Smallint, types.Int, types.Bigi
 func (r registry) addMath() {
 	for _, t := range numbers {
 		r.add("abs", exact(t, math.Abs, func(d decimal) (decimal, error) { return d.apply('*', whole(int64(d.n.Sign()))) }))
-		r.add("round", exact(t, math.Round, func(d decimal) (decimal, error) { return d.rescale(0, halfUp) }))
+		r.add("round", exact(t, roundFloat, func(d decimal) (decimal, error) { return d.rescale(0, halfUp) }))
 		r.add("exp", approximate(t, math.Exp))
 		r.add("log", approximate(t, math.Log))
 		r.add("log10", approximate(t, log10))
 	}
+}
+
+// roundFloat rounds a half upwards, as Java does: -2.5 to -2.
+func roundFloat(f float64) float64 {
+	below := math.Floor(f)
+	if f-below >= 0.5 {
+		return below + 1
+	}
+	return below
 }
 
 // log10 is exact for powers of ten, which math.Log10 is not: as an integer, that of 1000 would be 2.

@@ -1,6 +1,7 @@
 package function
 
 import (
+	"fmt"
 	"math"
 
 	"github.com/dunlindb/dunlin/types"
@@ -9,6 +10,19 @@ import (
 // operatorNames are Cassandra's, with its spelling.
 var operatorNames = map[byte]string{'+': "_add", '-': "_substract", '*': "_multiply", '/': "_divide", '%': "_modulo"}
 
+// OperatorName is the name of an operator's functions.
+func OperatorName(op byte) string { return operatorNames[op] }
+
+// Doing is how an error speaks of a call that has failed.
+func (f *Function) Doing() string {
+	for op, name := range operatorNames {
+		if name == f.Name {
+			return fmt.Sprintf("the operation '%s %c %s'", f.Args[0], op, f.Args[1])
+		}
+	}
+	return "execution of 'system." + f.Name + "'"
+}
+
 // Operator returns the function of a op b, where op is one of + - * / %, or nil if there is none.
 func Operator(op byte, a, b *types.Type) *Function {
 	name, args := operatorNames[op], []*types.Type{a, b}
@@ -16,11 +30,11 @@ func Operator(op byte, a, b *types.Type) *Function {
 	case name != "" && a.IsNumber() && b.IsNumber():
 		t := wider(a, b)
 		return strict(args, t, func(v [][]byte) ([]byte, error) {
-			x, err := convert(a, t, v[0])
+			x, err := widen(a, t, v[0])
 			if err != nil {
 				return nil, err
 			}
-			y, err := convert(b, t, v[1])
+			y, err := widen(b, t, v[1])
 			if err != nil {
 				return nil, err
 			}
@@ -35,6 +49,14 @@ func Operator(op byte, a, b *types.Type) *Function {
 		return strict(args, a, concatenate).named(name)
 	}
 	return nil
+}
+
+// widen converts an operand. Unlike in a cast, a float becomes a decimal by way of a double.
+func widen(from, to *types.Type, v []byte) ([]byte, error) {
+	if from.Kind == types.KindFloat && isBig(to) {
+		from, v = types.Double, types.FromFloat64(types.Double, types.Float64(v))
+	}
+	return convert(from, to, v)
 }
 
 func concatenate(v [][]byte) ([]byte, error) {
@@ -67,6 +89,8 @@ func arithmetic(op byte, t *types.Type, a, b []byte) ([]byte, error) {
 	switch {
 	case t.IsFloat():
 		return types.FromFloat64(t, compute(op, types.Float64(a), types.Float64(b), math.Mod)), nil
+	case op == '%' && t.Kind == types.KindVarint && types.BigInt(b).Sign() == 0:
+		return nil, errBigByZero
 	case isBig(t):
 		return bigArithmetic(op, t, decimalOf(t, a), decimalOf(t, b))
 	case (op == '/' || op == '%') && types.Int64(b) == 0:

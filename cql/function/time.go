@@ -30,9 +30,7 @@ func (r registry) addClocks() {
 
 func (r registry) addTimes() {
 	for name, bound := range map[string]func(int64) []byte{"min_timeuuid": types.MinTimeUUID, "max_timeuuid": types.MaxTimeUUID} {
-		for _, t := range []*types.Type{types.Timestamp, types.Date} {
-			r.add(name, unary(t, types.TimeUUID, func(v []byte) ([]byte, error) { return bound(t.Instant(v).UnixMilli()), nil }))
-		}
+		r.add(name, unary(types.Timestamp, types.TimeUUID, func(v []byte) ([]byte, error) { return bound(types.Int64(v)), nil }))
 	}
 	r.add("dateof", timeAs(types.TimeUUID, types.Timestamp))
 	r.add("unixtimestampof", timeAs(types.TimeUUID, types.Bigint))
@@ -68,22 +66,13 @@ func shift(at time.Time, p types.Period, times int64) time.Time {
 	return moved.AddDate(0, 0, int(p.Days*times+millis/millisADay)).Add(time.Duration(millis%millisADay) * time.Millisecond)
 }
 
-// checkPrecision refuses a period that is finer than a date or timestamp.
-func checkPrecision(t *types.Type, p types.Period) error {
+func move(op byte, t *types.Type, v []byte, p types.Period) ([]byte, error) {
 	switch {
 	case t.Kind == types.KindDate && p.Nanos != 0:
-		return wire.Invalidf("The duration must have a day precision. Was: %s", p)
+		return nil, fail("The duration must have a day precision. Was: %s", p)
 	case p.Nanos%nanosAMilli != 0:
-		return wire.Invalidf("The duration must have a millisecond precision. Was: %s", p)
-	}
-	return nil
-}
-
-func move(op byte, t *types.Type, v []byte, p types.Period) ([]byte, error) {
-	if err := checkPrecision(t, p); err != nil {
-		return nil, err
-	}
-	if op == '-' {
+		return nil, fail("The duration must have a millisecond precision. Was: %s", p)
+	case op == '-':
 		return types.FromInstant(t, shift(t.Instant(v), p, -1))
 	}
 	return types.FromInstant(t, shift(t.Instant(v), p, 1))
@@ -94,9 +83,11 @@ const negativeFloor = "Negative durations are not supported by the floor functio
 // floor returns the last time, up to at, that is a whole number of periods after start.
 func floor(t *types.Type, at time.Time, p types.Period, start time.Time) ([]byte, error) {
 	span := uint64(at.UnixMilli() - start.UnixMilli())
-	switch err := checkPrecision(t, p); {
-	case err != nil:
-		return nil, err
+	switch {
+	case t.Kind == types.KindDate && p.Nanos != 0:
+		return nil, wire.Invalidf("The floor on date values cannot be computed for the %s duration as precision is below 1 day", p)
+	case p.Nanos%nanosAMilli != 0:
+		return nil, wire.Invalidf("The floor cannot be computed for the %s duration as precision is below 1 millisecond", p)
 	case p.Negative():
 		return nil, wire.Invalidf(negativeFloor)
 	case at.Before(start):

@@ -260,6 +260,9 @@ func (p *parser) call() Expr {
 		p.expect("CAST", "(")
 		c := &Cast{Pos: at, Expr: p.expr()}
 		p.expect("AS")
+		if p.lacks(counters, "COUNTER"); !p.tok.isNativeType() {
+			p.noneOf("a native type")
+		}
 		c.Type = p.typ()
 		p.expect(")")
 		return c
@@ -269,9 +272,13 @@ func (p *parser) call() Expr {
 		c.Keyspace, c.Name = c.Name, p.functionName()
 	}
 	p.expect("(")
-	c.Star = p.selecting && c.Keyspace == "" && c.Name == "count" && (p.tok.is("*") || p.tok.is("1")) && p.after(p.tok).is(")")
-	if c.Star {
+	switch constant, _ := p.tok.literal(); {
+	case !p.selecting || c.Keyspace != "":
+	case c.Name == "count" && (p.tok.is("*") || constant != "") && p.after(p.tok).is(")"):
 		p.next()
+		c.Star = true
+	case c.Name == "count_rows" && p.tok.is(")"):
+		c.Name, c.Star = "count", true
 	}
 	c.Args = p.until(")")
 	return c

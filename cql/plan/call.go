@@ -22,7 +22,7 @@ type aggregate struct {
 func (a *analysis) call(c *parse.Call, to receiver) term {
 	switch {
 	case c.Keyspace != "" && c.Keyspace != "system":
-		refuse("Unknown function %s.%s called: Dunlin has no user-defined functions", c.Keyspace, c.Name)
+		a.unknown(c)
 	case c.Name == "token":
 		return a.token(c)
 	case c.Name == "writetime", c.Name == "maxwritetime", c.Name == "ttl":
@@ -30,7 +30,7 @@ func (a *analysis) call(c *parse.Call, to receiver) term {
 	case c.Star:
 		c = &parse.Call{Name: "count", Args: []parse.Expr{&parse.Literal{Kind: parse.Boolean, Text: "true"}}}
 	case !function.Known(c.Name):
-		refuse("Unknown function %s called", c.Name)
+		a.unknown(c)
 	}
 	before := len(a.aggregates)
 	f, args := a.resolve(c, to)
@@ -48,11 +48,22 @@ func (a *analysis) call(c *parse.Call, to receiver) term {
 	return term{typ: f.Returns, eval: func(r *Run) []byte { return r.aggregates[before].Result() }}
 }
 
+func called(c *parse.Call) parse.Name { return parse.Name{Keyspace: c.Keyspace, Name: c.Name} }
+
+func (a *analysis) unknown(c *parse.Call) {
+	const why = ": Dunlin has the native ones, but for those of masks and vectors"
+	if a.selecting {
+		refuse("Unknown function '%s'"+why, called(c))
+	}
+	refuse("Unknown function %s called"+why, called(c))
+}
+
 // resolve finds which of the functions of a name is meant. Each argument is analysed once.
 func (a *analysis) resolve(c *parse.Call, to receiver) (*function.Function, []term) {
 	args, known := make([]term, len(c.Args)), make([]*types.Type, len(c.Args))
 	name := func(i int) string { return fmt.Sprintf("arg%d(system.%s)", i, c.Name) }
 	var all []*function.Function
+	checkGeneric(c)
 	for _, looseOnes := range []bool{false, true} { // a function of any type needs to be told one
 		for i, e := range c.Args {
 			if loose(e) == looseOnes {
@@ -67,7 +78,7 @@ func (a *analysis) resolve(c *parse.Call, to receiver) (*function.Function, []te
 	f := choose(c, all, known, to.typ)
 	for i, e := range c.Args {
 		if to := (receiver{name(i), f.Args[i]}); known[i] == nil {
-			args[i] = a.term(e, to)
+			args[i] = a.term(e, to).needed("Invalid unset value for argument in call to function %s", c.Name)
 		} else {
 			args[i] = assign(e, args[i], to)
 		}
@@ -75,38 +86,68 @@ func (a *analysis) resolve(c *parse.Call, to receiver) (*function.Function, []te
 	return f, args
 }
 
-func choose(c *parse.Call, all []*function.Function, known []*types.Type, want *types.Type) (best *function.Function) {
-	most, tie := 0, false
+// checkGeneric refuses arguments from which a function of many types cannot tell which.
+func checkGeneric(c *parse.Call) {
+	switch takes := function.Takes(c.Name); {
+	case takes == "":
+	case len(c.Args) != 1 && c.Name == "count":
+		refuse(wrongCount, c.Name, 1, len(c.Args))
+	case len(c.Args) != 1:
+		refuse("Invalid number of arguments for function system.%s(%s)", c.Name, takes)
+	case typeless(c.Args[0]):
+		refuse("Cannot infer type of argument %s in call to function system.%s(%s): use type casts to disambiguate", c.Args[0], c.Name, takes)
+	}
+}
+
+func typeless(e parse.Expr) bool {
+	list, _ := e.(*parse.List)
+	_, null := e.(*parse.Null)
+	return null || isMarker(e) || list != nil && list.Elements == nil
+}
+
+const (
+	wrongCount  = "Invalid number of arguments in call to function system.%s: %d required but %d provided"
+	wrongType   = "Type error: %s cannot be passed as argument %d of function system.%s of type %s"
+	noSignature = "Invalid call to function %s, none of its type signatures match"
+)
+
+func choose(c *parse.Call, all []*function.Function, known []*types.Type, want *types.Type) *function.Function {
+	most, best := 1, []*function.Function(nil)
 	for _, f := range all {
 		switch n := score(f, c.Args, known, want); {
 		case n > most:
-			best, most, tie = f, n, false
+			most, best = n, append(best[:0], f)
 		case n == most:
-			tie = true
+			best = append(best, f)
 		}
 	}
 	switch {
+	case len(best) == 1:
+	case len(best) > 1:
+		refuse("Ambiguous call to function %s (can be matched by following signatures: %s): use type casts to disambiguate", called(c), signatures(best))
+	case len(all) > 1:
+		refuse(noSignature+" (known type signatures: %s)", called(c), signatures(all))
 	case len(all) == 1 && len(all[0].Args) != len(c.Args):
-		refuse("Invalid number of arguments in call to function system.%s: %d required but %d provided", c.Name, len(all[0].Args), len(c.Args))
-	case len(all) == 0 && loose(c) && want == nil:
+		refuse(wrongCount, c.Name, len(all[0].Args), len(c.Args))
+	case len(all) == 1:
+		refuse(wrongType, c.Args[0], 0, c.Name, all[0].Args[0])
+	case len(c.Args) != 1:
+		refuse(wrongCount, c.Name, 1, len(c.Args))
+	case loose(c):
 		refuse("%s() cannot be used in the selection clause of a SELECT statement", c.Name)
-	case best == nil:
-		refuse("Invalid call to function system.%s, none of its type signatures match %s%s", c.Name, c, signatures(all))
-	case tie:
-		refuse("Ambiguous call to function system.%s%s: use type casts to disambiguate", c.Name, signatures(all))
+	default:
+		refuse("Function system.%s requires a %s argument, but found argument %s of type %s",
+			c.Name, function.Takes(c.Name), parse.Selector{Expr: c.Args[0]}.Name(), known[0])
 	}
-	return best
+	return best[0]
 }
 
 func signatures(all []*function.Function) string {
 	var each []string
 	for _, f := range all {
-		each = append(each, fmt.Sprintf("(%s) -> %s", strings.Join(argumentTypes(f), ", "), f.Returns))
+		each = append(each, fmt.Sprintf("system.%s : (%s) -> %s", f.Name, strings.Join(argumentTypes(f), ", "), f.Returns))
 	}
-	if len(each) == 0 {
-		return ""
-	}
-	return " (known type signatures: " + strings.Join(each, ", ") + ")"
+	return strings.Join(each, ", ")
 }
 
 func argumentTypes(f *function.Function) (all []string) {
@@ -151,7 +192,7 @@ func apply(f *function.Function, args ...term) term {
 
 func checkCall(f *function.Function, err error) {
 	if _, told := err.(*wire.Error); err != nil && !told {
-		failure := wire.Errorf(wire.CodeFunctionFailure, "execution of 'system.%s' failed: %v", f.Name, err)
+		failure := wire.Errorf(wire.CodeFunctionFailure, "%s failed: %v", f.Doing(), err)
 		failure.Keyspace, failure.Function, failure.Arguments = "system", f.Name, argumentTypes(f)
 		err = failure
 	}
@@ -160,11 +201,15 @@ func checkCall(f *function.Function, err error) {
 
 func (a *analysis) token(c *parse.Call) term {
 	if len(c.Args) != len(a.partition) {
-		refuse("Invalid number of arguments in call to function system.token: %d required but %d provided", len(a.partition), len(c.Args))
+		refuse(wrongCount, c.Name, len(a.partition), len(c.Args))
 	}
 	args := make([]term, len(c.Args))
 	for i, e := range c.Args {
-		args[i] = a.term(e, receiver{fmt.Sprintf("arg%d(system.token)", i), a.partition[i].Type})
+		t := a.partition[i].Type
+		if isColumn(e) && !t.Accepts(a.base(e).Type) || !fits(e, t) && t.IsScalar() {
+			refuse(wrongType, e, i, c.Name, t)
+		}
+		args[i] = a.term(e, receiver{fmt.Sprintf("arg%d(system.token)", i), t})
 	}
 	return term{typ: types.Bigint, eval: func(r *Run) []byte {
 		parts := evalAll(r, args)
@@ -181,32 +226,41 @@ func (a *analysis) cast(e *parse.Cast) term {
 		return from
 	}
 	f := function.Cast(from.typ, to)
-	if f == nil {
+	switch {
+	case f == nil && (to.IsNumber() || to.IsText() || to.IsCalendar()):
+		refuse(noSignature+": %s cannot be cast to %s", "system.cast_as_"+to.String(), e.Expr, to)
+	case f == nil:
 		refuse("%s cannot be cast to %s", e.Expr, to)
 	}
 	return apply(f, from)
 }
 
 func (a *analysis) negation(e *parse.Negation, to receiver) term {
-	of := a.operand(e.Expr, to, nil)
+	of := a.operand(e.Expr, receiver{"arg0(system._negate)", to.typ}, nil)
 	f := function.Negate(of.typ)
 	if f == nil {
-		refuse("the '-' operation is not supported for %s of type %s", e.Expr, of.typ)
+		refuse(noSignature+": %s of type %s is no number", "system._negate", e.Expr, of.typ)
 	}
 	return apply(f, of)
 }
 
 func (a *analysis) binary(e *parse.Binary, to receiver) term {
 	var left, right term
+	side := func(i int) receiver {
+		if a.selecting {
+			return to
+		}
+		return receiver{fmt.Sprintf("arg%d(system.%s)", i, function.OperatorName(e.Op)), to.typ}
+	}
 	if loose(e.Left) && (!loose(e.Right) || to.typ == nil && !isMarker(e.Right)) {
-		right = a.operand(e.Right, to, nil)
-		left = a.operand(e.Left, to, right.typ)
+		right = a.operand(e.Right, side(1), nil)
+		left = a.operand(e.Left, side(0), right.typ)
 	} else {
-		left = a.operand(e.Left, to, nil)
-		right = a.operand(e.Right, to, left.typ)
+		left = a.operand(e.Left, side(0), nil)
+		right = a.operand(e.Right, side(1), left.typ)
 	}
 	f := function.Operator(e.Op, left.typ, right.typ)
-	if f == nil {
+	if f == nil || to.typ != nil && !to.typ.Accepts(f.Returns) {
 		refuse("the '%c' operation is not supported between %s and %s", e.Op, e.Left, e.Right)
 	}
 	return apply(f, left, right)
@@ -219,8 +273,10 @@ func isMarker(e parse.Expr) bool {
 
 // operand analyses one side of arithmetic, given the type of the other if that is known.
 func (a *analysis) operand(e parse.Expr, to receiver, other *types.Type) term {
-	switch {
-	case other == nil:
+	switch l, _ := e.(*parse.Literal); {
+	case other == nil, other.Kind == types.KindDecimal && l != nil && l.Kind == parse.Integer:
+	case other.Kind == types.KindASCII && l != nil && other.Check([]byte(l.Text)) == nil:
+		to.typ = other
 	case other.IsCalendar():
 		to.typ = types.Duration
 	case other.Kind == types.KindDuration:

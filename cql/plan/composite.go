@@ -16,6 +16,10 @@ func (a *analysis) composite(e parse.Expr, to receiver) term {
 		return a.term(parts[0], to) // parentheses
 	case to.typ == nil:
 		return a.inferred(e, kind, parts, to.name)
+	case !to.is(kind) && kind == types.KindList:
+		refuse("Unexpected receiver type '%s'; only list and vector are expected: %s takes no list", to.typ, to.name)
+	case !to.is(kind) && kind == types.KindTuple:
+		refuse("Invalid tuple type literal for %s of type %s", to.name, to.typ)
 	case !to.is(kind):
 		refuse("Invalid %s literal for %s of type %s", kindName(kind), to.name, to.typ)
 	case kind == types.KindTuple && len(parts) > len(to.typ.Of):
@@ -26,7 +30,14 @@ func (a *analysis) composite(e parse.Expr, to receiver) term {
 		if loose(part) && !fits(part, to.typ.Part(i)) {
 			refuse("Invalid %s literal for %s: %s is not of type %s", kindName(kind), to.name, partName(to.typ, i, part), to.typ.Part(i))
 		}
-		terms[i] = a.term(part, to.part(i))
+		switch terms[i] = a.term(part, to.part(i)); {
+		case kind == types.KindTuple:
+			terms[i] = terms[i].needed("Invalid unset value for tuple field number %d", i)
+		case kind == types.KindUDT && to.typ.MultiCell():
+			terms[i] = terms[i].ifUnset(func() {})
+		case kind == types.KindUDT:
+			terms[i] = terms[i].needed("Invalid unset value for field '%s' of user defined type %s", to.typ.Fields[i], to.typ.Name)
+		}
 	}
 	return join(to, terms)
 }

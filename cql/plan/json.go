@@ -2,6 +2,7 @@ package plan
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"slices"
 
@@ -59,6 +60,9 @@ func keyDepth(t *types.Type) (depth int) {
 func fieldsOfJSON(text []byte, t *schema.TableView) map[string]json.RawMessage {
 	var written map[string]json.RawMessage
 	if err := json.Unmarshal(text, &written); text != nil && err != nil {
+		if json.Valid(text) {
+			err = errors.New("it is no object")
+		}
 		refuse("Could not decode JSON string as a map: %v. (String was: %.200s)", err, text)
 	}
 	if written == nil {

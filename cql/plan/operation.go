@@ -26,14 +26,19 @@ func with(value term, do func(e *edit, value []byte)) operation {
 }
 
 func (a *analysis) assignments(w *Write, all []parse.Assignment) {
-	replaced := map[*schema.Column]bool{}
+	replaced, fields := map[*schema.Column]bool{}, map[[2]string]bool{}
 	for _, s := range all {
 		c := a.base(s.Target)
 		if c.IsKey() {
 			refuse("PRIMARY KEY part %s found in SET part", c.Name)
 		}
 		op, whole := a.assignment(w, c, s)
-		if before, twice := replaced[c]; twice && (before || whole) {
+		before, twice := replaced[c]
+		if f, ok := s.Target.(*parse.Field); ok {
+			field := [2]string{c.Name, f.Name}
+			before, fields[field] = before || fields[field], true
+		}
+		if twice && (before || whole) {
 			check(wire.Syntaxf("Multiple incompatible setting of column %s", c.Name))
 		}
 		replaced[c] = whole
@@ -48,7 +53,7 @@ func (a *analysis) assignment(w *Write, c *schema.Column, s parse.Assignment) (_
 		if _, element := s.Target.(*parse.Element); element && c.Type.Kind == types.KindSet && c.Type.MultiCell() {
 			refuse("Invalid %s for set column %s", what, c.Name)
 		}
-		path, to := a.path(w, c, s.Target, what)
+		path, _, to := a.path(w, c, s.Target, what)
 		return with(a.term(s.Value, to), func(e *edit, value []byte) { e.put(c, path(e), value) }), false
 	}
 	b, _ := s.Value.(*parse.Binary)
@@ -57,6 +62,8 @@ func (a *analysis) assignment(w *Write, c *schema.Column, s parse.Assignment) (_
 		return set(c, a.term(s.Value, into(c))), true
 	case isColumn(b.Right) && c.Type.Kind != types.KindList:
 		refuse("Invalid %s for non list column %s", what, c.Name)
+	case c.Type.Kind == types.KindTuple || c.Type.Kind == types.KindUDT:
+		refuse("Invalid %s for tuple column %s", what, c.Name)
 	case !c.Type.IsCollection():
 		refuse("Invalid %s for non counter column %s", what, c.Name)
 	case !c.Type.MultiCell():
@@ -137,6 +144,9 @@ func (e *edit) listPath(value []byte, where section) []byte {
 
 func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) operation {
 	t := c.Type.Of[0]
+	if c.Type.Kind == types.KindMap && !fits(what, types.SetOf(t)) {
+		refuse("Value for a map substraction has to be a set, but was: '%s'", what) // the spelling is Cassandra's
+	}
 	if c.Type.Kind != types.KindList {
 		keys := a.term(what, receiver{c.Name, types.SetOf(t)})
 		return with(keys, func(e *edit, value []byte) {
@@ -165,36 +175,52 @@ func (a *analysis) removal(w *Write, target parse.Expr) {
 	if c.IsKey() {
 		refuse("Invalid identifier %s for deletion (should not be a PRIMARY KEY part)", c.Name)
 	}
-	path := func(*edit) []byte { return nil }
-	if a.step(0); !isColumn(target) {
-		path, _ = a.path(w, c, target, "deletion operation")
+	a.step(0)
+	switch _, field := target.(*parse.Field); {
+	case isColumn(target):
+		w.add(c, func(e *edit) { e.put(c, nil, nil) })
+		return
+	case field && c.Type.Kind != types.KindUDT:
+		refuse("Invalid field deletion operation for non-UDT column %s", c.Name)
+	case field && !c.Type.MultiCell():
+		refuse("Frozen UDT column %s does not support field deletions", c.Name)
 	}
-	w.add(c, func(e *edit) { e.put(c, path(e), nil) })
+	path, key, _ := a.path(w, c, target, "deletion operation")
+	optional := c.Type.Kind == types.KindList || c.Type.Kind == types.KindSet
+	w.add(c, func(e *edit) {
+		if !optional || !key.absent(e.Run) {
+			e.put(c, path(e), nil)
+		}
+	})
 }
 
-// path finds the cell of an element or field, and the receiver of its value.
-func (a *analysis) path(w *Write, c *schema.Column, target parse.Expr, what string) (func(*edit) []byte, receiver) {
+// path finds the cell of an element or field, the element's key, and the receiver of its value.
+func (a *analysis) path(w *Write, c *schema.Column, target parse.Expr, what string) (func(*edit) []byte, term, receiver) {
 	element, ok := target.(*parse.Element)
 	switch {
 	case !ok:
-		return fieldPath(c, target.(*parse.Field).Name, what)
+		path, to := fieldPath(c, target.(*parse.Field).Name, what)
+		return path, term{}, to
 	case !c.Type.IsCollection():
 		refuse("Invalid %s for non collection column %s", what, c.Name)
 	case !c.Type.MultiCell():
 		refuse("Invalid %s for frozen collection column %s", what, c.Name)
 	case c.Type.Kind == types.KindList:
 		w.Reads = true
-		index := a.term(element.Key, receiver{"idx(" + c.Name + ")", types.Int})
-		return func(e *edit) []byte { return e.pathAt(c, index.eval(e.Run)) }, into(c).part(1)
+		index := a.term(element.Key, receiver{"idx(" + c.Name + ")", types.Int}).needed("Invalid unset value for list index")
+		return func(e *edit) []byte { return e.pathAt(c, index.eval(e.Run)) }, index, into(c).part(1)
 	}
-	key := a.term(element.Key, into(c).part(0))
+	key := a.term(element.Key, into(c).part(0)).needed("Invalid unset map key")
 	return func(e *edit) []byte {
 		value := key.eval(e.Run)
-		if value == nil {
-			refuse("Invalid null %s key", c.Type.Kind)
+		switch {
+		case value == nil && c.Type.Kind == types.KindSet:
+			refuse("Invalid null set element")
+		case value == nil:
+			refuse("Invalid null map key")
 		}
 		return record.AppendPath(nil, key.typ, value)
-	}, into(c).part(1)
+	}, key, into(c).part(1)
 }
 
 func fieldPath(c *schema.Column, name, what string) (func(*edit) []byte, receiver) {

@@ -19,6 +19,8 @@ type relation struct {
 	values []term
 	list   term // IN ?
 	tuple  *types.Type
+
+	ofToken, filters bool
 }
 
 var operators = map[parse.Op]schema.Op{
@@ -52,9 +54,15 @@ func (a *analysis) relation(p parse.Relation) *relation {
 	}
 	choices := []parse.Expr{p.Right}
 	if list, written := p.Right.(*parse.Tuple); op == schema.In && written {
-		choices = list.Elements
+		if choices = list.Elements; len(choices) == 1 {
+			r.op = schema.Equal
+		}
 	} else if op == schema.In {
-		r.list = a.term(p.Right, receiver{"in(" + names(r.columns, ",") + ")", types.ListOf(to.typ)})
+		name, what := "in("+names(r.columns, ",")+")", "column "+to.name
+		if r.tuple != nil {
+			what = name
+		}
+		r.list = a.term(p.Right, receiver{name, types.ListOf(to.typ)}).needed("Invalid unset value for %s", what)
 		return r
 	}
 	for _, e := range choices {
@@ -65,10 +73,12 @@ func (a *analysis) relation(p parse.Relation) *relation {
 
 func (a *analysis) choice(r *relation, e parse.Expr, to receiver) term {
 	tuple, written := e.(*parse.Tuple)
-	if r.tuple == nil || !written {
+	switch {
+	case r.tuple == nil:
 		return a.term(e, to)
-	}
-	if len(tuple.Elements) != len(r.columns) {
+	case !written:
+		return a.term(e, to).needed("Invalid unset value for tuple %s", to.name)
+	case len(tuple.Elements) != len(r.columns):
 		refuse("Expected %d elements in value tuple, but got %d: %s", len(r.columns), len(tuple.Elements), e)
 	}
 	parts := make([]term, len(r.columns))
@@ -92,8 +102,11 @@ func columnSide(r *relation, p parse.Relation) receiver {
 		refuse("Collection column '%s' (%s) cannot be restricted by a '%s' relation", c.Name, c.Type, p.Op)
 	case c.Type.MultiCell():
 		refuse("Non-frozen UDT column '%s' (%s) cannot be restricted by any relation", c.Name, c.Type)
-	case r.bound() && c.Type.Has(types.KindDuration):
+	case r.bound() && c.Type.Kind == types.KindDuration:
 		refuse("Slice restrictions are not supported on duration columns")
+	case r.bound() && c.Type.Has(types.KindDuration):
+		what := map[types.Kind]string{types.KindTuple: "tuples", types.KindUDT: "UDTs"}[c.Type.Kind]
+		refuse("Slice restrictions are not supported on %s containing durations", cmp.Or(what, "collections"))
 	}
 	return into(r.columns[0])
 }
@@ -143,25 +156,35 @@ func (a *analysis) tokenSide(r *relation, left *parse.Call, p parse.Relation) re
 		refuse("The token() function must be applied to all partition key components or none of them")
 	case slices.ContainsFunc(r.columns, func(c *schema.Column) bool { return c.Role != schema.Partition }):
 		refuse("The token() function must contains only partition key components")
+	case len(r.columns) > len(a.partition):
+		refuse("The token() function contains duplicate partition key components")
 	case !slices.Equal(r.columns, a.partition):
 		refuse("The token function arguments must be in the partition key order: %s", names(a.partition, ", "))
 	case r.op != schema.Equal && !r.bound():
 		refuse("%s cannot be used with the token function", p.Op)
 	}
+	r.ofToken = true
 	return receiver{"partition key token", types.Bigint}
 }
 
 // checkBeside refuses two relations on one column that do not go together.
 func (r *relation) checkBeside(o *relation) {
-	at := slices.IndexFunc(r.columns, func(c *schema.Column) bool { return slices.Contains(o.columns, c) })
-	if at < 0 {
+	var both []*schema.Column
+	for _, c := range r.columns {
+		if slices.Contains(o.columns, c) {
+			both = append(both, c)
+		}
+	}
+	if both == nil {
 		return
 	}
-	switch name := r.columns[at].Name; {
+	switch name := names(both, " ,"); { // the spacing is Cassandra's
 	case r.op == schema.Equal:
 		refuse("%s cannot be restricted by more than one relation if it includes an Equal", name)
 	case r.op == schema.In:
 		refuse("%s cannot be restricted by more than one relation if it includes a IN", name)
+	case r.ofToken && !o.bound():
+		refuse(`Columns "%s" cannot be restricted by both an equality and an inequality relation`, name)
 	case r.bound() && !o.bound():
 		refuse(`Column "%s" cannot be restricted by both an equality and an inequality relation`, name)
 	case r.bound() && r.columns[0] != o.columns[0]:
@@ -179,10 +202,20 @@ func (r *relation) checkBeside(o *relation) {
 func (r *relation) choices(run *Run) [][]byte {
 	values, t := evalAll(run, r.values), cmp.Or(r.tuple, r.columns[0].Type)
 	if r.list.eval != nil {
-		values = split(r.list.typ, notNull(r.list.eval(run), r.columns[0]))
+		switch list := r.list.eval(run); {
+		case list != nil:
+			values = split(r.list.typ, list)
+		case r.tuple != nil:
+			refuse("Invalid null value for IN restriction")
+		default:
+			refuse("Invalid null value for column %s", r.columns[0].Name)
+		}
 	}
 	checkChoices(len(values))
 	for _, v := range values {
+		if v == nil && r.filters {
+			refuse("Unsupported null value for column %s", r.columns[0].Name)
+		}
 		notNull(v, r.columns[0])
 	}
 	compare := run.comparing(t)
@@ -198,19 +231,32 @@ func (r *relation) parts(choice []byte) [][]byte {
 	parts := make([][]byte, len(r.columns))
 	copy(parts, split(r.tuple, choice))
 	for i, c := range r.columns {
+		if parts[i] == nil && r.op == schema.Equal {
+			refuse("Invalid null value for column %s", c.Name)
+		}
 		notNull(parts[i], c)
 	}
 	return parts
 }
 
 func notNull(value []byte, c *schema.Column) []byte {
-	switch {
-	case value == nil && c.IsKey():
+	if value == nil {
 		refuse("Invalid null value in condition for column %s", c.Name)
-	case value == nil:
-		refuse("Unsupported null value for column %s", c.Name)
 	}
 	return value
+}
+
+// asFilter gives the relation a filter's words for null and unset.
+func (r *relation) asFilter() *relation {
+	const unset = "Unsupported unset %s for column %s"
+	what := "value"
+	if r.filters = true; r.op == schema.Entry {
+		what, r.key = "map value", r.key.needed(unset, "map key", r.columns[0].Name)
+	}
+	for i, v := range r.values {
+		r.values[i] = v.needed(unset, what, r.columns[0].Name)
+	}
+	return r
 }
 
 // conditions returns the relation as a filter.

@@ -39,6 +39,9 @@ func (a *analysis) query(p *parse.Select) *Select {
 	s := &Select{Table: a.table, composite: len(a.partition) > 1, distinct: p.Distinct, grouped: p.GroupBy != nil}
 	a.selectors(s, p)
 	s.where = a.where(p.Where)
+	if p.Selectors != nil && !p.Distinct && a.uses(schema.Static) && !a.uses(schema.Clustering, schema.Regular) && s.where.restricts(schema.Clustering) {
+		refuse("Cannot restrict clustering columns when selecting only static columns")
+	}
 	a.checkFilter(s, p.AllowFiltering)
 	if p.Distinct {
 		a.checkDistinct(s, p)
@@ -63,6 +66,11 @@ func (a *analysis) query(p *parse.Select) *Select {
 		s.warn()
 	}
 	return s
+}
+
+// uses reports whether selectors look at a column of one of some roles.
+func (a *analysis) uses(roles ...schema.Role) bool {
+	return slices.ContainsFunc(a.used, func(c *schema.Column) bool { return slices.Contains(roles, c.Role) })
 }
 
 // Scans reports whether the statement names no partitions.
@@ -98,7 +106,11 @@ func (a *analysis) selectors(s *Select, p *parse.Select) {
 	}
 	a.selecting = true
 	for _, selector := range p.Selectors {
-		add(selector.Name(), a.term(selector.Expr, receiver{name: "[selection]"}))
+		t := a.term(selector.Expr, receiver{name: "[selection]"})
+		if cast, ok := selector.Expr.(*parse.Cast); ok && isColumn(cast.Expr) && a.base(cast.Expr).Type.Equal(t.typ) {
+			selector.Expr = cast.Expr // a cast that does nothing is not named
+		}
+		add(selector.Name(), t)
 		call, _ := selector.Expr.(*parse.Call)
 		s.counts = call != nil && call.Star && len(p.Selectors) == 1 && !p.Distinct && !p.JSON && !s.grouped
 	}
@@ -124,7 +136,7 @@ func (a *analysis) checkFilter(s *Select, allowed bool) {
 		switch {
 		case r.tuple != nil && r.op == schema.In:
 			refuse("Multicolumn IN filters are not supported")
-		case len(r.columns) > 1 && r.bound():
+		case r.tuple != nil && r.bound():
 			refuse("Multi-column slice restrictions cannot be used for filtering.")
 		}
 	}
@@ -136,6 +148,9 @@ func (a *analysis) checkDistinct(s *Select, p *parse.Select) {
 		refuse("PER PARTITION LIMIT is not allowed with SELECT DISTINCT queries")
 	case s.where.restricts(schema.Clustering, schema.Regular):
 		refuse("SELECT DISTINCT with WHERE clause only supports restriction by partition key and/or static columns.")
+	}
+	if p.OrderBy != nil && slices.ContainsFunc(s.where.partition, func(r *relation) bool { return r.op == schema.In }) {
+		a.selected(a.column(p.OrderBy[0].Column)) // partitions would be sorted by it
 	}
 	for _, c := range a.used {
 		if c.Role == schema.Clustering || c.Role == schema.Regular {
@@ -162,16 +177,24 @@ func (a *analysis) groupBy(s *Select, by []parse.Expr) {
 	rest, ok := slices.Concat(a.partition, a.clustering), false
 	for i, e := range by {
 		before := len(a.used)
+		a.selecting = true
 		t := a.term(e, receiver{})
+		a.selecting = false
 		call, _ := e.(*parse.Call)
 		_, plain := e.(*parse.Column)
 		switch {
-		case len(a.used) != before+1 || !plain && (call == nil || call.Name != "floor"):
-			refuse("Only columns and monotonic functions of one, such as floor, are supported in the GROUP BY clause. Got: %s", e)
+		case len(a.aggregates) > len(s.aggregates):
+			refuse("Aggregate functions are not supported within the GROUP BY clause, got: system.%s", a.aggregates[len(s.aggregates)].function.Name)
+		case len(a.used) != before+1:
+			refuse("GROUP BY functions accept only one clustering column as parameter, got: %s", names(a.used[before:], ","))
+		case !plain && a.used[before].Role != schema.Clustering:
+			refuse("Group by functions are only supported on clustering columns, got %s", a.used[before].Name)
+		case !plain && (call == nil || call.Name != "floor"):
+			refuse("Only monotonic functions are supported in the GROUP BY clause. Got: %s", e)
 		case !a.used[before].IsKey():
 			refuse("Group by is currently only supported on the columns of the PRIMARY KEY, got %s", a.used[before].Name)
-		case !plain && (i < len(by)-1 || a.used[before].Role == schema.Partition):
-			refuse("Functions are only supported on the last element of the GROUP BY clause, and not on the partition key")
+		case !plain && i < len(by)-1:
+			refuse("Functions are only supported on the last element of the GROUP BY clause")
 		case a.used[before].Role == schema.Clustering:
 			s.group = append(s.group, t)
 		}

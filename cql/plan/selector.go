@@ -3,7 +3,6 @@ package plan
 import (
 	"bytes"
 	"slices"
-	"strings"
 
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/record"
@@ -49,8 +48,10 @@ func fieldOf(e *parse.Field, t *types.Type) int {
 func (a *analysis) keyed(e parse.Expr, what string) (term, receiver) {
 	of := a.term(e, receiver{})
 	switch {
+	case !of.typ.IsCollection() && what == "Slice":
+		refuse("Invalid slice selection: %s of type %s is not a collection", e, of.typ)
 	case !of.typ.IsCollection():
-		refuse("Invalid %s selection: %s is of type %s is not a collection", strings.ToLower(what), e, of.typ)
+		refuse("Invalid element selection: %s is of type %s is not a collection", e, of.typ)
 	case of.typ.Kind == types.KindList:
 		refuse("%s selection is only allowed on sets and maps, but %s is a list", what, e)
 	}
@@ -59,7 +60,7 @@ func (a *analysis) keyed(e parse.Expr, what string) (term, receiver) {
 
 func (a *analysis) element(e *parse.Element) term {
 	of, keys := a.keyed(e.Of, "Element")
-	key, width := a.term(e.Key, keys), len(of.typ.Of)
+	key, width := a.term(e.Key, keys).needed("Invalid unset value for element selection on %s", e.Of), len(of.typ.Of)
 	return term{typ: of.typ.Of[width-1], eval: func(r *Run) []byte {
 		wanted := keyOf(r, key, e.Of)
 		for entry := range slices.Chunk(r.split(of), width) {
@@ -111,19 +112,34 @@ func (a *analysis) ofCells(c *parse.Call) term {
 	if many = many && c.Name != "maxwritetime"; many {
 		t = types.ListOf(t)
 	}
+	fields := len(a.base(c.Args[0]).Type.Fields)
 	return term{typ: t, eval: func(r *Run) []byte {
 		var each [][]byte
-		for _, cell := range cells(r) {
+		all := cells(r)
+		for _, cell := range all {
 			each = append(each, of(r, &cell))
 		}
-		switch r.spend(8 * len(each)); {
+		switch r.spend(8 * (len(each) + fields)); {
 		case each == nil:
 			return nil
+		case many && fields > 0:
+			return t.Join(byField(fields, all, each))
 		case many:
 			return t.Join(each)
 		}
 		return slices.MaxFunc(each, t.Compare)
 	}}
+}
+
+// byField gives each field of a user-defined type what is said of its cell, or null.
+func byField(fields int, cells []record.Cell, said [][]byte) [][]byte {
+	all := make([][]byte, fields)
+	for i := range all {
+		if len(cells) > 0 && bytes.Equal(cells[0].Path, record.AppendFieldPath(nil, i)) {
+			all[i], cells, said = said[0], cells[1:], said[1:]
+		}
+	}
+	return all
 }
 
 func timeToLive(r *Run, c *record.Cell) []byte {

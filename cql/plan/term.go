@@ -24,6 +24,25 @@ type term struct {
 // absent reports whether the statement or the request has left the term out.
 func (t *term) absent(r *Run) bool { return t.eval == nil || t.unset != nil && t.unset(r) }
 
+// needed is the term with other words for that it is unset.
+func (t term) needed(format string, args ...any) term {
+	return t.ifUnset(func() { refuse(format, args...) })
+}
+
+// ifUnset is the term that calls a function when it is unset, and then is null.
+func (t term) ifUnset(do func()) term {
+	if eval, unset := t.eval, t.unset; unset != nil {
+		t.eval = func(r *Run) []byte {
+			if unset(r) {
+				do()
+				return nil
+			}
+			return eval(r)
+		}
+	}
+	return t
+}
+
 func constant(t *types.Type, value []byte) term {
 	return term{typ: t, eval: func(*Run) []byte { return value }}
 }
@@ -81,7 +100,7 @@ func (a *analysis) typed(e parse.Expr, to receiver) term {
 	case *parse.Slice:
 		return a.slice(e)
 	case *parse.Hint:
-		return a.term(e.Expr, receiver{to.name, a.written(e.Type)})
+		return a.hinted(e, receiver{to.name, a.written(e.Type)})
 	case *parse.Cast:
 		return a.cast(e)
 	case *parse.Binary:
@@ -90,6 +109,18 @@ func (a *analysis) typed(e parse.Expr, to receiver) term {
 		return a.negation(e, to)
 	}
 	return a.call(e.(*parse.Call), to)
+}
+
+func (a *analysis) hinted(e *parse.Hint, to receiver) term {
+	c, _ := e.Expr.(*parse.Column)
+	l, _ := e.Expr.(*parse.Literal)
+	switch wrong := c != nil && !to.typ.Accepts(a.column(c.Name).Type) || l != nil && !fits(l, to.typ); {
+	case wrong && a.selecting:
+		refuse("Cannot assign value %[1]s to %[1]s of type %s", e, to.typ)
+	case wrong:
+		refuse("Cannot cast value %s to type %s", e.Expr, to.typ)
+	}
+	return a.term(e.Expr, to)
 }
 
 // written is a type that the statement spells out.

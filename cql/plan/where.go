@@ -40,7 +40,7 @@ func (a *analysis) where(relations []parse.Relation) *where {
 	w := &where{}
 	for _, p := range relations {
 		r, list := a.relation(p), &w.all
-		if _, ofToken := p.Left.(*parse.Call); ofToken {
+		if r.ofToken {
 			list = &w.tokens
 		}
 		for _, earlier := range *list {
@@ -65,7 +65,7 @@ func (a *analysis) sort(w *where) {
 		case r.bound() && n < len(a.clustering) && r.columns[0] == a.clustering[n]:
 			w.bounds = append(w.bounds, r)
 		default:
-			w.filter = append(w.filter, r)
+			w.filter = append(w.filter, r.asFilter())
 		}
 	}
 	if a.plan.PartitionKey == nil {
@@ -98,7 +98,7 @@ func (w *where) on(c *schema.Column) *relation {
 // fixes reports whether a column can have one value only.
 func (w *where) fixes(c *schema.Column) bool {
 	r := w.on(c)
-	return r != nil && r.exact() && len(r.values) == 1
+	return r != nil && r.op == schema.Equal
 }
 
 // restricts reports whether there is a relation on a column of one of some roles.
@@ -113,10 +113,11 @@ func (w *where) free(columns []*schema.Column) []*schema.Column {
 
 func markersOf(key []*relation) (markers []uint16) {
 	for _, r := range key {
-		if len(r.values) != 1 || r.values[0].marker == nil {
+		last := len(r.values) - 1 // of an IN, any one will do to route by
+		if last < 0 || r.values[last].marker == nil {
 			return nil
 		}
-		markers = append(markers, uint16(r.values[0].marker.Index))
+		markers = append(markers, uint16(r.values[last].marker.Index))
 	}
 	return markers
 }
@@ -129,6 +130,8 @@ func (a *analysis) checkPrefix(w *where) {
 		case c.Role != schema.Clustering:
 		case !r.exact() && !r.bound():
 			refuse("Clustering columns can only be restricted with CONTAINS with a secondary index or filtering")
+		case w.bounds != nil && slices.Index(w.all, r) < slices.Index(w.all, w.bounds[0]):
+			refuse(`PRIMARY KEY column "%s" cannot be restricted (preceding column "%s" is restricted by a non-EQ relation)`, c.Name, a.clustering[n].Name)
 		case w.bounds != nil:
 			refuse(`Clustering column "%s" cannot be restricted (preceding column "%s" is restricted by a non-EQ relation)`, c.Name, a.clustering[n].Name)
 		default:

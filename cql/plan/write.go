@@ -115,7 +115,7 @@ func (a *analysis) insert(w *Write, s *parse.Insert) {
 		value, given := values[c]
 		if s.JSON != nil {
 			a.step(0)
-			value, given = fromJSON(c, s.DefaultUnset), true
+			value, given = fromJSON(c, s.DefaultUnset).needed("Invalid unset value for column %s", c.Name), true
 		}
 		if given && c.IsKey() {
 			w.where.all = append(w.where.all, &relation{columns: []*schema.Column{c}, op: schema.Equal, values: []term{value}})
@@ -138,11 +138,11 @@ func (a *analysis) checkKeys(w *Write) {
 	}
 	for _, r := range w.where.all {
 		switch {
-		case !r.columns[0].IsKey():
-			refuse("Non PRIMARY KEY columns found in where clause: %s", r.columns[0].Name)
-		case !r.exact() && !r.bound():
+		case r.op == schema.ContainsKey:
+			refuse("Cannot use %s with CONTAINS KEY", w.Verb)
+		case r.op == schema.Contains:
 			refuse("Cannot use %s with CONTAINS", w.Verb)
-		case r.bound() && w.Verb == Update:
+		case r.bound() && w.Verb == Update && r.columns[0].IsKey():
 			refuse("Slice restrictions are not supported on the clustering columns in UPDATE statements")
 		}
 	}
@@ -153,13 +153,15 @@ func (a *analysis) checkRows(w *Write) {
 	onlyStatic := w.static != nil && w.regular == nil
 	switch missing := w.where.free(a.clustering); {
 	case onlyStatic && !w.where.restricts(schema.Clustering):
-		return
 	case onlyStatic && w.Verb != Insert:
 		refuse("Invalid restrictions on clustering columns since the %s statement modifies only static columns", w.Verb)
 	case len(missing) > 0 && w.Verb != Delete:
 		refuse("Some clustering keys are missing: %s", names(missing, ", "))
 	}
-	a.checkPrefix(w.where)
+	if a.checkPrefix(w.where); w.where.filter != nil {
+		other := slices.DeleteFunc(a.table.Ordered(), func(c *schema.Column) bool { return c.IsKey() || w.where.on(c) == nil })
+		refuse("Non PRIMARY KEY columns found in where clause: %s", names(other, ", "))
+	}
 	_, n := w.where.leading(a.clustering)
 	if w.rows = n == len(a.clustering); !w.rows && w.regular != nil {
 		refuse("Range deletions are not supported for specific columns")

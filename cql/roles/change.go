@@ -26,7 +26,7 @@ func (r request) role(name string) (*access.Role, error) {
 	if role := r.policy.Role(name); role != nil {
 		return role, nil
 	}
-	return nil, wire.Invalidf("%s doesn't exist", name)
+	return nil, wire.Invalidf("Role %s doesn't exist", name)
 }
 
 func (r request) scope(on parse.Resource) (access.Scope, error) {

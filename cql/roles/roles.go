@@ -81,7 +81,7 @@ func hash(ctx context.Context, caller *login.Caller, role string, o parse.RoleOp
 	if o.Hashed {
 		h, ok := access.Import(*o.Password)
 		if !ok {
-			return h, wire.Invalidf("Invalid hashed password value. Please use jBcrypt, with a cost of at most 12.")
+			return h, wire.Invalidf("Invalid hashed password value. Please use jBcrypt. Its cost may be at most 12.")
 		}
 		return h, nil
 	}

@@ -75,7 +75,8 @@ func createTable(v *schema.View, t *schema.Table, internals bool) string {
 		with = append(with, "CLUSTERING ORDER BY ("+strings.Join(orders, ", ")+")")
 	}
 	options := define.Options(t)
-	for _, name := range slices.Sorted(maps.Keys(options)) {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(options)), func(name string) bool { return name == "memtable" })
+	for _, name := range slices.Insert(names, slices.Index(names, "compression")+1, "memtable") {
 		if name == "comment" || !virtual(t.Keyspace) {
 			with = append(with, name+" = "+optionLiteral(name, options[name]))
 		}
@@ -99,9 +100,19 @@ func optionLiteral(name string, o define.Option) string {
 	return o.Text
 }
 
+// described orders columns: of the static and of the regular ones, those with many cells are last.
+func described(t *schema.Table) (all []*schema.Column) {
+	for _, role := range []schema.Role{schema.Partition, schema.Clustering, schema.Static, schema.Regular} {
+		for _, many := range []bool{false, true} {
+			all = append(all, slices.DeleteFunc(t.ColumnsOf(role), func(c *schema.Column) bool { return c.Type.MultiCell() != many })...)
+		}
+	}
+	return all
+}
+
 func columnLines(t *schema.Table) (lines []string) {
 	names := map[schema.Role][]string{}
-	for _, c := range t.Ordered() {
+	for _, c := range described(t) {
 		line := types.Quote(c.Name) + " " + c.Type.String()
 		if c.Role == schema.Static {
 			line += " static"

@@ -79,6 +79,9 @@ func named(all []element, stmt parse.Describe, current string, v *schema.View) (
 			return []element{e}, nil
 		}
 	}
+	if stmt.What != parse.DescribeAny && stmt.What != parse.DescribeTable {
+		return nil, wire.Invalidf("%s'%s' not found in '%s'", subjectNames[stmt.What], stmt.Name.Name, keyspace)
+	}
 	return nil, wire.Invalidf("%s'%s' not found in keyspace '%s'", subjectNames[stmt.What], stmt.Name.Name, keyspace)
 }
 

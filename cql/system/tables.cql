@@ -99,18 +99,18 @@ CREATE TABLE system_schema.aggregates (
 
 CREATE TABLE system_virtual_schema.keyspaces (
     keyspace_name text PRIMARY KEY
-) WITH comment = 'virtual keyspaces';
+) WITH comment = 'virtual keyspace definitions';
 
 CREATE TABLE system_virtual_schema.tables (
     keyspace_name text, table_name text, comment text,
     PRIMARY KEY (keyspace_name, table_name)
-) WITH comment = 'virtual tables';
+) WITH comment = 'virtual table definitions';
 
 CREATE TABLE system_virtual_schema.columns (
     keyspace_name text, table_name text, column_name text,
     clustering_order text, column_name_bytes blob, kind text, position int, type text,
     PRIMARY KEY (keyspace_name, table_name, column_name)
-) WITH comment = 'columns of virtual tables';
+) WITH comment = 'virtual column definitions';
 
 CREATE TABLE system_traces.sessions (
     session_id uuid PRIMARY KEY, client inet, command text, coordinator inet, coordinator_port int,

@@ -31,6 +31,9 @@ type cluster struct {
 
 	login, administrator driver.Options
 	conns                map[endpoint]*driver.Conn
+
+	heard     *[]exchange // if answers are to be compared
+	cassandra string      // its address, if it stands in for all nodes
 }
 
 type machine struct {
@@ -129,8 +132,15 @@ func (c *cluster) protect() {
 	c.login = c.administrator
 }
 
+func (c *cluster) socket(node int) (net.Conn, error) {
+	if c.cassandra != "" {
+		return net.Dial("tcp", c.cassandra)
+	}
+	return c.client.Dial(c.t.Context(), netip.AddrPortFrom(address(node), 9042).String())
+}
+
 func (c *cluster) dial(at endpoint) (*driver.Conn, error) {
-	socket, err := c.client.Dial(c.t.Context(), netip.AddrPortFrom(address(at.node), 9042).String())
+	socket, err := c.socket(at.node)
 	if err != nil {
 		return nil, err
 	}

@@ -22,4 +22,14 @@
 //
 // Unless once is given, each SELECT also runs prepared, and in pages of one and of two rows.
 // It must give the same, in pages that are neither too long nor, before the last, empty.
+//
+// "make cassandra" puts the statements of these files and of cql/define's, and random ones, to
+// Dunlin and to a real Cassandra. Rows, names and types of columns, and codes and texts of errors
+// must be the same; warnings, events and lists of signatures are not compared. Three differences
+// need no mark: more words around Cassandra's, the words of its generated parser, and where it
+// fails within. Any other is marked at the end of its line, or for a whole file:
+//
+//	-- differs: REASON      and it must
+//	-- varies: REASON       it may
+//	# Dunlin only: REASON   the file is left out
 package conformance

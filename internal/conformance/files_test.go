@@ -64,7 +64,7 @@ func (c *cluster) direct(d *datadriven.TestData) string {
 		d.MaybeScanArgs(c.t, "user", &c.login.User)
 		d.MaybeScanArgs(c.t, "password", &c.login.Password)
 		_, err := c.conn(endpoint{1, wire.V5})
-		return showError(err)
+		return (&script{d: d, heard: c.heard}).note("login", d.Input, showError(err))
 	default:
 		d.Fatalf(c.t, "%s is no directive here", d.Cmd)
 	}
@@ -72,7 +72,7 @@ func (c *cluster) direct(d *datadriven.TestData) string {
 }
 
 func (c *cluster) converse(d *datadriven.TestData) string {
-	at, s := endpoint{1, wire.V5}, script{t: c.t, d: d, level: wire.Quorum}
+	at, s := endpoint{1, wire.V5}, script{t: c.t, d: d, level: wire.Quorum, heard: c.heard}
 	for _, arg := range d.CmdArgs {
 		switch arg.Key {
 		case "node":

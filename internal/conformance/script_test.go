@@ -20,6 +20,17 @@ type script struct {
 	d     *datadriven.TestData
 	conn  *driver.Conn
 	level wire.Consistency
+	heard *[]exchange // if answers are to be compared
+}
+
+// exchange is a statement, the rest of its line, and its answer.
+type exchange struct{ pos, text, remark, answer string }
+
+func (s *script) note(text, remark, answer string) string {
+	if s.heard != nil {
+		*s.heard = append(*s.heard, exchange{s.d.Pos, text, remark, answer})
+	}
+	return answer
 }
 
 func (s *script) each(run func(text string) string) (out string) {
@@ -27,8 +38,11 @@ func (s *script) each(run func(text string) string) (out string) {
 	if rest != "" {
 		statements = append(statements, rest)
 	}
+	after := s.d.Input
 	for _, text := range statements {
-		out += run(strings.TrimSpace(text))
+		_, after, _ = strings.Cut(after, text)
+		remark, _, _ := strings.Cut(after, "\n")
+		out += s.note(text, remark, run(strings.TrimSpace(text)))
 	}
 	return out
 }
@@ -51,10 +65,11 @@ func (s *script) bind() (out string) {
 	text := s.d.Input[:end]
 	p, err := s.conn.Prepare(s.t.Context(), text)
 	if err != nil {
-		return showError(err)
+		return s.note(text, "", showError(err))
 	}
 	for line := range strings.SplitSeq(s.d.Input[end+2:], "\n") {
 		r := driver.Execute(p)
+		line, remark, _ := strings.Cut(line, " -- ")
 		for i, word := range strings.Split(line, " | ") {
 			v, err := value(strings.TrimSpace(word), p.Markers[min(i, len(p.Markers)):])
 			if err != nil {
@@ -62,7 +77,7 @@ func (s *script) bind() (out string) {
 			}
 			r.Values = append(r.Values, v)
 		}
-		out += s.run(text, r)
+		out += s.note(text+"; "+line, remark, s.run(text, r))
 	}
 	return out
 }
@@ -125,7 +140,7 @@ func (s *script) ask(r *wire.Request) (out, warnings string, err error) {
 			out = showChange(result)
 		case *wire.Rows:
 			if len(states) == 0 {
-				out = showColumns(result.Columns, s.d.HasArg("types")) + "\n"
+				out = showColumns(result.Columns, s.d.HasArg("types") || s.heard != nil) + "\n"
 			}
 			out += showRows(result)
 			n, state := result.Len(), string(result.PagingState)

@@ -179,7 +179,7 @@ var modelShapes = []struct {
 	result             func([]modelRow) []int
 }{
 	{"*", "", 3, func(g []modelRow) []int { return g[0][:] }},
-	{"s", "", 3, func(g []modelRow) []int { return g[0][colS:colV] }},
+	{"b, s", "", 3, func(g []modelRow) []int { return g[0][colB:colV] }},
 	{"v", "", 3, func(g []modelRow) []int { return g[0][colV:] }},
 	{"DISTINCT k, s", "", 1, func(g []modelRow) []int { return []int{g[0][colK], g[0][colS]} }},
 	{"count(*)", "", 0, func(g []modelRow) []int { return []int{len(g)} }},

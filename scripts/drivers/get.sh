@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fetches Cassandra's drivers into bin/drivers, and builds the programs that use them.
 # Needs the network, and Go, python3 with venv, npm, or a JDK and Maven.
-#   get.sh [go] [gocql-tests] [python] [node] [java] [spark]
+#   get.sh [go] [gocql-tests] [python] [node] [java] [spark] [cassandra]
 set -euo pipefail
 cd "$(dirname "$0")"
 into=$(realpath -m ../../bin/drivers)
@@ -35,7 +35,7 @@ for what in ${*:-go python node java}; do
       done ;;
     python) fetch python/requirements.txt ;;
     node) fetch node/package-lock.json ;;
-    java | spark) fetch "$what/pom.xml" ;;
-    *) echo "get.sh: $what is none of go, gocql-tests, python, node, java, spark" >&2; exit 2 ;;
+    java | spark | cassandra) fetch "$what/pom.xml" ;;
+    *) echo "get.sh: $what is none of go, gocql-tests, python, node, java, spark, cassandra" >&2; exit 2 ;;
   esac
 done
