@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/page"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -17,9 +18,10 @@ import (
 // repair is a read repair on its way: what was merged goes, through the ordinary
 // apply, to the replicas that lack it. It is the sink of their verdicts.
 type repair struct {
-	c      *Coordinator
-	groups []repairGroup
-	wake   chan struct{} // one token: it is known whether enough replicas are equal
+	c        *Coordinator
+	groups   []repairGroup
+	deadline time.Time
+	wake     chan struct{} // one token: it is known whether enough replicas are equal
 
 	mu      sync.Mutex    // guards the fields below
 	equals  quorum.Equals // by candidate
@@ -31,15 +33,23 @@ type repair struct {
 // lostError: a replica has answered a read, and was gone before it was repaired.
 type lostError struct{ error }
 
-// repairBytes is up to which size the repair of a partition is one group: its head and its
-// rows are seen together.
-const repairBytes = 1 << 20
+// pieceBytes is the size of a group that nodes of any version take.
+const pieceBytes = 1 << 20
+
+// repairBytes is up to which size the repair of a partition is one group: as far as a mutation is.
+func (c *Coordinator) repairBytes(v *schema.View) int {
+	if !v.Upgraded {
+		return pieceBytes
+	}
+	return c.cfg.MutationBytes
+}
 
 // repairGroup is one group for one candidate.
 type repairGroup struct {
 	candidate int
 	target    ring.NodeID
 	wire      wire.Group
+	waits     bool // for the verdict on the group before it
 }
 
 // repair makes the replicas equal that were found behind. Blocking, it returns
@@ -80,19 +90,32 @@ func (p *repair) send(ctx context.Context, t *schema.TableView) (repaired bool, 
 		p.c.metrics.repairsShed.Inc()
 		return false, nil
 	}
-	deadline, _ := ctx.Deadline()
-	for range p.groups {
-		p.c.admission.BeginTask()
-	}
+	p.deadline, _ = ctx.Deadline()
+	size := 0
 	for i := range p.groups {
 		g := &p.groups[i]
-		p.c.metrics.repairedRows.Add(float64(g.wire.Count))
-		p.c.env.Peers.Apply(g.target, &g.wire, deadline, p, uint32(i))
+		p.c.admission.BeginTask()
+		if i > 0 && g.target != p.groups[i-1].target {
+			size = 0
+		}
+		g.waits = size > pieceBytes // all at once, a large row would overrun the replica's queue
+		size += len(g.wire.Entries)
+	}
+	for i := range p.groups {
+		if !p.groups[i].waits {
+			p.apply(i)
+		}
 	}
 	if mode == schema.RepairAsync {
 		return false, nil
 	}
 	return true, p.wait(ctx)
+}
+
+func (p *repair) apply(i int) {
+	g := &p.groups[i]
+	p.c.metrics.repairedRows.Add(float64(g.wire.Count))
+	p.c.env.Peers.Apply(g.target, &g.wire, p.deadline, p, uint32(i))
 }
 
 // planRepair finds out who lacks what, and cuts it into groups.
@@ -117,9 +140,10 @@ func (r *reader) planRepair(t *schema.TableView) *repair {
 // repairGroups encodes what a candidate lacks. The groups are born when the read
 // began: a repair that is late cannot bring back what was purged meanwhile.
 func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.Lack, head []byte) (groups []repairGroup) {
+	most := r.c.repairBytes(r.view)
 	add := func(key, value []byte) {
 		n := len(groups)
-		if n == 0 || len(groups[n-1].wire.Entries)+len(key)+len(value) > repairBytes {
+		if n == 0 || len(groups[n-1].wire.Entries)+record.EntrySize(key, value) > most {
 			groups = append(groups, repairGroup{
 				candidate: candidate, target: r.candidates[candidate].id,
 				wire: wire.Group{Version: r.wire.Version, Born: r.born},
@@ -151,7 +175,7 @@ func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.La
 func inPieces(key, fragment []byte, add func(key, piece []byte)) {
 	space, _ := record.KeySpace(key)
 	for from := []byte(nil); ; {
-		piece, next, err := record.Piece(space, fragment, from, repairBytes)
+		piece, next, err := record.Piece(space, fragment, from, pieceBytes)
 		if err != nil {
 			piece = fragment // for the replica to judge
 		}
@@ -183,6 +207,9 @@ func (p *repair) Done(tag uint32, v wire.Verdict) {
 	p.mu.Unlock()
 	if wake {
 		p.wake <- struct{}{}
+	}
+	if next := int(tag) + 1; next < len(p.groups) && p.groups[next].waits {
+		p.apply(next)
 	}
 	p.c.admission.EndTask()
 }

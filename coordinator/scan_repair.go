@@ -34,7 +34,7 @@ func (a *arrears) add(p *panel, to ring.NodeID, row owed) {
 
 // settle sends replicas what they lack, in groups with the version and birth of like. Only as many
 // replicas were merged as the level needs, so a blocking repair waits for all, as if they were one.
-func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears, like wire.Group) error {
+func (c *Coordinator) settle(ctx context.Context, v *schema.View, t *schema.TableView, a arrears, like wire.Group) error {
 	if len(a) == 0 || t.ReadRepair == schema.RepairOff {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears
 	for _, d := range a {
 		for rows := d.rows; len(rows) > 0; {
 			g := like
-			g.Count = groupLen(rows, c.cfg.GroupBytes)
+			g.Count = groupLen(rows, c.cfg.GroupBytes, c.repairBytes(v))
 			slices.SortFunc(rows[:g.Count], func(a, b owed) int { return bytes.Compare(a.key, b.key) })
 			for _, row := range rows[:g.Count] {
 				g.Entries = record.AppendEntry(g.Entries, row.key, row.fragment)
@@ -60,15 +60,15 @@ func (c *Coordinator) settle(ctx context.Context, t *schema.TableView, a arrears
 }
 
 // groupLen is how many of some rows go into the next group, of about so many bytes. A partition is
-// divided only beyond repairBytes.
-func groupLen(rows []owed, most int) int {
+// divided only beyond whole.
+func groupLen(rows []owed, most, whole int) int {
 	size := 0
 	for i, row := range rows {
 		if size += record.EntrySize(row.key, row.fragment); i == 0 || size <= most {
 			continue
 		}
 		before, _ := record.KeyToken(rows[i-1].key)
-		if t, _ := record.KeyToken(row.key); t != before || size > repairBytes {
+		if t, _ := record.KeyToken(row.key); t != before || size > whole {
 			return i
 		}
 	}

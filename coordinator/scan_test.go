@@ -359,7 +359,7 @@ func TestAPartitionIsRepairedInOneGroup(t *testing.T) {
 	if _, err := cl.nodes[0].read(t, quorum.All, "p"); err != nil || cl.nodes[1].applies != 1 {
 		t.Errorf("a read: %d groups, %v", cl.nodes[1].applies, err)
 	}
-	if n := groupLen([]owed{{key: kit.Rows.HeadKey("p")}, {key: kit.Rows.Key("p", 1)}, {key: kit.Rows.Key("q", 1)}}, 1); n != 2 {
+	if n := groupLen([]owed{{key: kit.Rows.HeadKey("p")}, {key: kit.Rows.Key("p", 1)}, {key: kit.Rows.Key("q", 1)}}, 1, pieceBytes); n != 2 {
 		t.Errorf("a scan: %d entries in the first group", n)
 	}
 }

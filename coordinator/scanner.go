@@ -131,7 +131,7 @@ func (s *scanner) leg(ctx context.Context) error {
 	if l.wire.Raw && len(lacking) == 0 && (sieve.Compare(&s.next.After, &s.disputed) >= 0 || s.next.First > token.Of(s.disputed.Partition)) {
 		s.next.Raw = false
 	}
-	return s.c.settle(ctx, s.table, lacking, wire.Group{Version: l.wire.Version, Born: born})
+	return s.c.settle(ctx, s.view, s.table, lacking, wire.Group{Version: l.wire.Version, Born: born})
 }
 
 // learn notes what it has cost to come here from a token.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pgregory.net/rapid"
@@ -240,4 +241,25 @@ func TestLevelBeyondTheFactorHasNumbers(t *testing.T) {
 	if e, ok := errors.AsType[*quorum.LevelError](resErr(res)); !ok || e.Need != 3 || e.Factor != 2 {
 		t.Errorf("%#v", resErr(res))
 	}
+}
+
+// TestReadRepairIsOneGroup: a replica gets the head and rows of a mutation at once, and of a large
+// row only what it lacks.
+func TestReadRepairIsOneGroup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p, c := newTap(t, 2, nil)
+		value := strings.Repeat("v", 900_000)
+		p.nodes[0].localHead("p", &record.Head{Deletion: record.Deletion{Timestamp: 1, Seconds: 1}})
+		for i := range 4 {
+			p.nodes[0].local("p", i, valueRow(2, value))
+		}
+		p.nodes[1].local("p", 0, &record.Row{Cells: valueRow(2, value).Cells})
+		_, err := c.Read(t.Context(), &ReadRequest{Table: p.view.Table(kit.Rows.ID), Partition: []byte("p"), Options: ReadOptions{Level: quorum.All}})
+		if err != nil || len(p.seen) != 1 {
+			t.Fatalf("%d groups: %v", len(p.seen), err)
+		}
+		if g := p.seen[0]; g.Count != 5 || len(g.Entries)/len(value) != 3 {
+			t.Errorf("%d entries of %d bytes", g.Count, len(g.Entries))
+		}
+	})
 }

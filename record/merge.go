@@ -136,6 +136,22 @@ func MergeRow(dst *Row, src *Row) {
 	dst.forgetPlaces()
 }
 
+// Beyond returns r without the cells that would change nothing if they were merged into o.
+func (r *Row) Beyond(o *Row) Row {
+	rest := Row{Liveness: r.Liveness, Deletion: r.Deletion}
+	theirs := o.Cells
+	for i := range r.Cells {
+		c := &r.Cells[i]
+		for len(theirs) > 0 && theirs[0].compare(c) < 0 {
+			theirs = theirs[1:]
+		}
+		if len(theirs) == 0 || theirs[0].compare(c) > 0 || c.wins(&theirs[0]) {
+			rest.Cells = append(rest.Cells, *c)
+		}
+	}
+	return rest
+}
+
 // mergeCells merges the sorted b into the sorted a and returns a, grown.
 func mergeCells(a, b []Cell) []Cell {
 	switch {

@@ -461,3 +461,53 @@ func FuzzMergeLaws(f *testing.F) {
 		checkMergeLaws(t, Space(space%3), a, b, c)
 	})
 }
+
+// TestLargeOperands: to merge them as they come changes nothing, poison included.
+func TestLargeOperands(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		var m, plain Merger
+		m.Reset(SpaceRows)
+		plain.Reset(SpaceRows)
+		var all [][]byte
+		for range rapid.IntRange(2, 8).Draw(t, "operands") {
+			r := genRow(t, "row")
+			size := rapid.IntRange(0, 9).Draw(t, "size")
+			r.Cells = append(r.Cells, Cell{Column: uint16(50 + size%3), Timestamp: 99, Value: bytes.Repeat([]byte{1}, size*foldBytes/8)})
+			operand := r.Append(nil)
+			if size == 7 {
+				operand[0] = 0x7f
+			}
+			all = append(all, bytes.Clone(operand))
+			m.Add(operand)
+			clear(operand)
+		}
+		if !bytes.Equal(m.Finish(nil), plain.mergeAll(nil, all...)) {
+			t.Fatal("the merges differ")
+		}
+	})
+}
+
+func TestOverwritesTakeNoMemory(t *testing.T) {
+	var m Merger
+	m.Reset(SpaceRows)
+	value := make([]byte, 900_000)
+	for at := range int64(20) {
+		m.Add((&Row{Cells: []Cell{{Column: 1, Timestamp: at, Value: value}}}).Append(nil))
+	}
+	if t.Logf("%d bytes", m.Retained()); m.Retained() > 3*len(value) {
+		t.Error("the merger keeps what was overwritten")
+	}
+}
+
+// TestBeyond: what a row has beyond another does to that one what all of it does.
+func TestBeyond(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		a, b := genRow(t, "a"), genRow(t, "b")
+		whole, own := a.normalized(), b.normalized()
+		MergeRow(whole, own)
+		rest := whole.Beyond(own)
+		if MergeRow(own, &rest); !bytes.Equal(own.Append(nil), whole.Append(nil)) || len(whole.Beyond(own).Cells) > 0 {
+			t.Fatalf("%+v, want %+v", own, whole)
+		}
+	})
+}

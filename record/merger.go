@@ -24,6 +24,7 @@ type Merger struct {
 	space    Space
 	count    int
 	buffer   []byte // operands, one after another, so that what is decoded stays valid
+	spare    []byte // what buffer was before the last fold
 	bounds   []int  // ends of the operands in buffer
 	merged   bool   // row has the merge of the operands so far
 	row, in  Row
@@ -37,14 +38,29 @@ func (m *Merger) Reset(space Space) {
 	m.buffer, m.bounds = m.buffer[:0], m.bounds[:0]
 }
 
-// Add takes one operand; it is copied.
+// foldBytes is from which size on operands are merged as they come.
+const foldBytes = 64 << 10
+
+// Add takes one operand, and does not refer to it afterwards.
 func (m *Merger) Add(operand []byte) {
+	// Each fold waits for half as much as the last one has left, so that all of them take linear time.
+	if size := len(m.buffer) + len(operand); size > foldBytes && m.count > 0 && size >= m.bounds[0]*3/2 {
+		m.fold(operand)
+		return
+	}
 	m.count++
 	m.buffer = append(m.buffer, operand...)
 	m.bounds = append(m.bounds, len(m.buffer))
 }
 
-// Only returns the operand if there was just one, which then is the result; else nil. It is
+// fold replaces the operands by their merge with one more. So memory follows the size of the row, and
+// not how often it was written.
+func (m *Merger) fold(operand []byte) {
+	m.buffer, m.spare = m.mergeAll(m.spare[:0], operand), m.buffer
+	m.count, m.bounds = 1, append(m.bounds[:0], len(m.buffer))
+}
+
+// Only returns the operand if there is just one, which then is the result; else nil. It is
 // valid until Reset.
 func (m *Merger) Only() []byte {
 	if m.count != 1 {
@@ -59,11 +75,24 @@ func (m *Merger) Finish(dst []byte) []byte {
 	if m.count == 1 {
 		return append(dst, m.buffer...)
 	}
+	return m.mergeAll(dst)
+}
+
+// mergeAll appends the merge of the operands and of some more.
+func (m *Merger) mergeAll(dst []byte, more ...[]byte) []byte {
 	m.begin()
 	for i := range m.count {
 		if !m.merge(m.operand(i)) {
-			return m.poison(dst)
+			return m.poison(dst, more)
 		}
+	}
+	for _, operand := range more {
+		if !m.merge(operand) {
+			return m.poison(dst, more)
+		}
+	}
+	if len(m.buffer) > foldBytes {
+		dst = slices.Grow(dst, len(m.buffer))
 	}
 	return m.result(dst)
 }
@@ -72,7 +101,7 @@ func (m *Merger) Finish(dst []byte) []byte {
 func (m *Merger) Retained() int {
 	const cellSize, rangeSize = 80, 64
 	cells := cap(m.row.Cells) + cap(m.in.Cells) + cap(m.head.Static.Cells) + cap(m.incoming.Static.Cells)
-	return cap(m.buffer) + cells*cellSize + (cap(m.head.Ranges)+cap(m.incoming.Ranges))*rangeSize
+	return cap(m.buffer) + cap(m.spare) + cells*cellSize + (cap(m.head.Ranges)+cap(m.incoming.Ranges))*rangeSize
 }
 
 func (m *Merger) operand(i int) []byte {
@@ -123,8 +152,11 @@ func (m *Merger) result(dst []byte) []byte {
 // poison keeps every operand that cannot be decoded, and the merge of the
 // others as one more, unpacking poison on the way; sorted and unique, so that
 // poisoning obeys the laws of merging too.
-func (m *Merger) poison(dst []byte) []byte {
+func (m *Merger) poison(dst []byte, more [][]byte) []byte {
 	var all, kept [][]byte
+	for _, operand := range more {
+		all = appendOperands(all, operand)
+	}
 	for i := range m.count {
 		all = appendOperands(all, m.operand(i))
 	}

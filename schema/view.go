@@ -17,6 +17,8 @@ import (
 type Origin struct {
 	Cluster uuid.UUID
 	Version Version
+	// Upgraded: all members run a version that has CQL, and take what older ones would refuse.
+	Upgraded bool
 }
 
 // View is what a node serves by: one catalog version's ring and tables. It is

@@ -249,7 +249,7 @@ func (s *asker) Done(tag uint32, v wire.Verdict) { s.answer(tag, v) }
 
 // answer settles a request with a verdict alone.
 func (s *asker) answer(id uint32, v wire.Verdict) {
-	if v.Code > wire.Late {
+	if v.Code > wire.TooLarge {
 		v.Code = wire.Failed // Timeout and Unreachable are the asker's to say
 	}
 	if len(v.Detail) > wire.DetailMax {
@@ -269,7 +269,11 @@ func (s *asker) answer(id uint32, v wire.Verdict) {
 // answerWith settles a request with the payload of an answer.
 func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
 	if limit := int(min(s.limits.AnswerBytes, s.from.Limits.AnswerBytes)); len(payload) > limit {
-		s.answer(id, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("the answer has %d bytes, at most %d; ask for less", len(payload), limit)})
+		v := wire.Verdict{Code: wire.TooLarge, Detail: fmt.Sprintf("the answer has %d bytes, at most %d", len(payload), limit)}
+		if limit < int(s.limits.AnswerBytes) || kind == wire.KindCallAnswer {
+			v.Code = wire.Failed // nodes from before CQL take less, and do not know the other code
+		}
+		s.answer(id, v)
 		return
 	}
 	s.settle(id, func(q *wire.Queue) {

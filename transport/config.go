@@ -26,7 +26,7 @@ type Config struct {
 	// ControlCalls bounds the control calls served at once.
 	ControlCalls int
 	// Readers bounds the reads and listings executed at once for peers, ReadQueue
-	// those that wait for a reader.
+	// those that wait for a reader. As many reads and scans are executed for this node itself.
 	Readers, ReadQueue int
 	// LargeBytes bounds the frames over 64 KiB that peers' requests hold in memory, and as
 	// much again their answers.
@@ -57,12 +57,12 @@ func DefaultConfig() Config {
 		QueueBytes:    4 << 20,
 		FrameBytes:    64 << 10,
 		RequestBytes:  2 << 20,
-		AnswerBytes:   8 << 20,
+		AnswerBytes:   36 << 20, // a page, and at its end a row of 32 MiB
 		ControlBytes:  8 << 20,
 		ControlCalls:  64,
 		Readers:       32,
 		ReadQueue:     1024,
-		LargeBytes:    32 << 20,
+		LargeBytes:    40 << 20,
 		Arriving:      64,
 		Strangers:     16,
 		StrangerBytes: 16 << 10,

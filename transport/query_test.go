@@ -104,7 +104,7 @@ func TestReadVerdictsAreErrors(t *testing.T) {
 		b.handler.read = func(context.Context, ring.NodeID, *wire.ReadRequest) wire.ReadAnswer {
 			return wire.ReadAnswer{Rows: make([]byte, x.cfg.AnswerBytes)}
 		}
-		if _, err := a.Read(within(x.T, time.Second), id(2), new(wire.ReadRequest)); !errors.As(err, &e) || e.Verdict.Code != wire.Failed {
+		if _, err := a.Read(within(x.T, time.Second), id(2), new(wire.ReadRequest)); !errors.As(err, &e) || e.Verdict.Code != wire.TooLarge {
 			x.Errorf("an answer over the bound: %v", err)
 		}
 		x.expectConnected(a, 2, true)
@@ -227,5 +227,25 @@ func TestUnfetchedAnswersAreBounded(t *testing.T) {
 		}
 		x.expectValue(b, "shed_requests_total", 1)
 		synctest.Wait()
+	})
+}
+
+func TestOwnReadsAreBounded(t *testing.T) {
+	cluster(t, func(x *fixture) {
+		x.cfg.Readers = 1
+		a, _ := x.pair()
+		a.handler.read = func(_ context.Context, _ ring.NodeID, q *wire.ReadRequest) wire.ReadAnswer {
+			if q.Digest {
+				x.Error("two reads at once")
+			} else if _, err := a.Read(within(x.T, time.Second), id(1), &wire.ReadRequest{Digest: true}); !errors.Is(err, context.DeadlineExceeded) {
+				x.Errorf("a read that finds no reader: %v", err)
+			}
+			return wire.ReadAnswer{}
+		}
+		for range 2 {
+			if _, err := a.Read(within(x.T, time.Minute), id(1), new(wire.ReadRequest)); err != nil {
+				x.Error(err)
+			}
+		}
 	})
 }

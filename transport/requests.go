@@ -51,6 +51,10 @@ func (t *Transport) Read(ctx context.Context, to ring.NodeID, r *wire.ReadReques
 	ctx, cancel := t.withDeadline(ctx)
 	defer cancel()
 	if p.local {
+		if !t.beginOwn(ctx) {
+			return wire.ReadAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
+		}
+		defer t.endOwn()
 		a := t.env.Handler.Read(ctx, t.env.Self, r)
 		return a, a.Verdict.Err()
 	}
@@ -103,6 +107,10 @@ func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanReques
 	ctx, cancel := t.withDeadline(ctx)
 	defer cancel()
 	if p.local {
+		if !t.beginOwn(ctx) {
+			return wire.ScanAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
+		}
+		defer t.endOwn()
 		a := t.env.Handler.Scan(ctx, t.env.Self, r)
 		return a, a.Verdict.Err()
 	}
@@ -118,6 +126,21 @@ func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanReques
 	}
 	return a, nil
 }
+
+var verdictNoReader = wire.Verdict{Code: wire.Expired, Detail: "the time was up before a reader was free"}
+
+// beginOwn waits until this node may read for itself, or ctx ends. A reader needs some times the
+// size of a row, and nobody knows that size before.
+func (t *Transport) beginOwn(ctx context.Context) bool {
+	select {
+	case t.own <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+func (t *Transport) endOwn() { <-t.own }
 
 // ask sends a query and waits for its answer, at most until ctx ends.
 func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {

@@ -31,6 +31,7 @@ type Transport struct {
 	pool                      *wire.BufferPool
 	base                      time.Time      // where ns count from
 	readers                   *readers       // of reads and listings
+	own                       chan struct{}  // slots of the reads and scans that this node asks of itself
 	callers                   *readers       // of control calls
 	running                   sync.WaitGroup // every goroutine of Run
 	accepted                  sync.WaitGroup // of them, those that accept and serve connections
@@ -98,6 +99,7 @@ func New(cfg Config, env Env) (*Transport, error) {
 		told:         map[ring.NodeID]string{},
 	}
 	t.readers = &readers{t: t, most: cfg.Readers, waitsMost: cfg.ReadQueue, bound: "reads", full: verdictReads}
+	t.own = make(chan struct{}, cfg.Readers)
 	t.callers = &readers{t: t, most: cfg.ControlCalls, bound: "control", full: verdictCalls}
 	lostPlace := func(a net.Addr) { t.refusedConnection(a, refusedFull, nil) }
 	t.arriving = bounds.NewLobby(cfg.Arriving, lostPlace)

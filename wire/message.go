@@ -71,6 +71,8 @@ const (
 	// Late: stored, but readers may have been told that nothing more comes at the group's
 	// place. It does not count; written at a later place it will.
 	Late
+	// TooLarge: the answer is more than nodes send each other. Only a row that has grown makes it so.
+	TooLarge
 	// Timeout: no answer within the budget. A write may still happen.
 	Timeout
 	// Unreachable: no connection, or it broke before the answer. A write may
@@ -83,7 +85,7 @@ const (
 // codeNames are the codes' names in errors and metric labels.
 var codeNames = [codes]string{
 	"ok", "stale_catalog", "unknown_table", "overloaded", "fenced",
-	"quarantined", "expired", "failed", "late", "timeout", "unreachable",
+	"quarantined", "expired", "failed", "late", "too_large", "timeout", "unreachable",
 }
 
 // String returns the code's name in snake case.

@@ -106,7 +106,7 @@ func AppendVerdict(dst []byte, v Verdict) []byte {
 // DecodeVerdict is the inverse of AppendVerdict. It accepts the codes that may
 // travel, except OK.
 func DecodeVerdict(code uint32, b []byte) (Verdict, error) {
-	if code == uint32(OK) || code > uint32(Late) || len(b) < 8 || len(b) > 8+DetailMax {
+	if code == uint32(OK) || code > uint32(TooLarge) || len(b) < 8 || len(b) > 8+DetailMax {
 		return Verdict{}, ErrPayload
 	}
 	return Verdict{Code: Code(code), Version: binary.BigEndian.Uint64(b), Detail: string(b[8:])}, nil

@@ -10,6 +10,9 @@ type Lack struct {
 	Fragment []byte // the row, encoded
 }
 
+// largeRow is the size beyond which a source is given only the cells that it lacks of a row.
+const largeRow = 64 << 10
+
 // compares reports whether the sources' rows are compared: more than one has
 // answered with rows of its own.
 func (p *Page) compares() bool {
@@ -70,6 +73,11 @@ func (p *Page) note(suffix []byte, merged *record.Row, found []*record.Row) {
 			conflict = conflict || p.cfg.AppendOnly && own.Conflicts(&whole)
 			shown := own.Without(shadow)
 			if p.rowDigest(suffix, &shown) == want {
+				continue
+			}
+			if SizeOf(&Row{Row: shown}) > largeRow {
+				rest := whole.Beyond(&shown)
+				s.lacks = append(s.lacks, Lack{Suffix: suffix, Fragment: rest.Append(nil)})
 				continue
 			}
 		}

@@ -1,12 +1,17 @@
 package quorum
 
 import (
+	"errors"
 	"fmt"
 	"time"
 )
 
 // RetryAfter is what overloaded answers suggest to clients.
 const RetryAfter = time.Second
+
+// ErrRowTooLarge says that a read needs a row which its replica cannot send. No other try will help.
+var ErrRowTooLarge = errors.New("coordinator: a row, with its partition's static row and deletions, has grown beyond the 32 MiB that can be read: " +
+	"delete it, or replace its largest collection")
 
 // UnavailableError: too few replicas can be reached for the level. With Sent
 // false nothing was sent; with Sent true replicas failed after sending, and a

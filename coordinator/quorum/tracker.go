@@ -21,6 +21,7 @@ type Tracker struct {
 	late       Replicas
 	stale      Replicas
 	missed     Replicas // those that have closed the place of what is appended
+	large      bool     // one has a row that it cannot send
 	dropped    bool     // a replica knows that there is no such table any more
 }
 
@@ -46,6 +47,8 @@ func (t *Tracker) Add(i int, code wire.Code) Outcome {
 		t.stale.Add(i)
 	case wire.Late:
 		t.missed.Add(i)
+	case wire.TooLarge:
+		t.large = true
 	}
 	t.Failed.Add(i)
 	return t.Outcome()
@@ -88,6 +91,8 @@ func (t *Tracker) Err(write bool, table uint32, detail string) error {
 	set := t.sets.short(^t.Failed)
 	alive := (set.Members &^ t.Failed).Len()
 	switch {
+	case t.large:
+		return ErrRowTooLarge
 	case set.Members&t.late != 0:
 		return &TimeoutError{Need: set.Need, Got: (set.Members & t.Acks).Len(), Datacenter: set.Datacenter, Write: write}
 	case (set.Members & t.overloaded).Len() >= set.Need-alive:

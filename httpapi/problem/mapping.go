@@ -82,6 +82,8 @@ func requestProblem(err error) (client.Problem, bool) {
 		return tooLarge(large.Field, large.Limit)
 	case errors.As(err, &row):
 		return tooLarge("row", row.Max)
+	case errors.Is(err, quorum.ErrRowTooLarge):
+		return tooLarge("row", 0)
 	case errors.As(err, &media):
 		return of("media-type", http.StatusUnsupportedMediaType, media.Header, err.Error())
 	case errors.As(err, &conflict):
