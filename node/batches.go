@@ -21,6 +21,27 @@ func (n *Node) openBatchLog(store *storage.Hints) (err error) {
 	return err
 }
 
+// toHold is a group that waits until this node has the catalog that it was written by. A recovery
+// keeps all that a survivor knows, so the ids in what is held never come to mean other tables or columns.
+type toHold struct {
+	node     *Node
+	group    wire.Group
+	deadline time.Time
+	sink     wire.Sink
+}
+
+// Done holds the group, unless the catalog could not be had.
+func (h *toHold) Done(tag uint32, v wire.Verdict) {
+	switch {
+	case v.Code != wire.OK:
+		h.sink.Done(tag, v)
+	case h.group.Batch.ID != 0:
+		h.node.holdBatch(h.group, h.deadline, h.sink, tag)
+	default:
+		h.node.hold(h.group, h.sink, tag)
+	}
+}
+
 // holdBatch keeps a logged batch, and acknowledges it once it is on disk; or forgets it.
 func (n *Node) holdBatch(g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
 	switch {

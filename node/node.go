@@ -241,14 +241,12 @@ type server struct {
 
 // Apply stores a group here, or holds it: for another replica that is not alive, or as a logged batch.
 func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
-	switch {
-	case g.Batch.ID != 0:
-		s.node.holdBatch(g, deadline, sink, tag)
-	case g.Target != ring.NodeID{}:
-		s.node.hold(g, sink, tag)
-	default:
+	if g.Batch.ID == 0 && g.Target == (ring.NodeID{}) {
 		s.Replica.Apply(from, g, deadline, sink, tag)
+		return
 	}
+	// A group without rows is done as soon as the replica has its version of the catalog.
+	s.Replica.Apply(from, wire.Group{Version: g.Version}, deadline, &toHold{s.node, g, deadline, sink}, tag)
 }
 
 // Control answers rare calls: anti-entropy's and the catalog's.
