@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -123,6 +124,8 @@ type AntiEntropy struct {
 	ledger   *ledger.Ledger
 	walks    sync.Pool     // of *tree.Walker
 	serving  chan struct{} // slots of answers that read rows
+	kept     atomic.Int64  // bytes in all intakes
+	large    chan struct{} // slots of intakes that keep much
 	wake     chan struct{} // one slot
 	hashing  hashing       // belongs to Run's second goroutine
 
@@ -131,6 +134,8 @@ type AntiEntropy struct {
 	busy      map[pair]struct{}          // ranges that are being changed on behalf of a peer
 	copied    map[token.RangeID]struct{} // ranges of which leaves are being copied whole
 	urged     []Scope                    // that Run has not taken up
+	parked    map[pair]*intake           // between two pulls of a peer
+	ticket    uint64                     // the last that one was given; those of an earlier start are others
 	come      come
 	pulled    map[uint32]amount // by table
 }
@@ -155,6 +160,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		cfg: cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
 		throttle: throttle{calm: float64(cfg.CalmBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
+		large: make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.hashing.corrupt = map[record.Leaf]struct{}{}

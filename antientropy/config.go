@@ -28,6 +28,8 @@ type Config struct {
 	PieceTime time.Duration
 	// AnswerBytes bounds an answer to a peer, except that one row goes alone.
 	AnswerBytes int
+	// WholeBytes bounds the rows of a session that wait for the rest of their partitions.
+	WholeBytes int
 	// Serving is how many answers that read rows are worked on at once; more wait.
 	Serving int
 	// CallTimeout bounds a call to a peer.
@@ -45,7 +47,7 @@ func DefaultConfig() Config {
 	return Config{
 		Settle: 10 * time.Second, Deferrals: 30, Round: 10 * time.Second,
 		CalmBytes: 8 << 20, UrgentBytes: 64 << 20, Sessions: 16,
-		PieceRows: 10_000, PieceTime: 2 * time.Millisecond, AnswerBytes: 128 << 10, Serving: 16,
+		PieceRows: 10_000, PieceTime: 2 * time.Millisecond, AnswerBytes: 128 << 10, WholeBytes: 8 << 20, Serving: 16,
 		CallTimeout: 10 * time.Second, BackoffMin: time.Second, BackoffMax: time.Minute,
 		Rebuild: 2 * time.Second, Purge: purge.DefaultConfig(),
 	}
@@ -73,6 +75,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("antientropy: PieceRows is %d, Serving %d and Sessions %d: give at least 1", c.PieceRows, c.Serving, c.Sessions)
 	case c.AnswerBytes < 4<<10 || c.AnswerBytes > 1<<20:
 		return fmt.Errorf("antientropy: AnswerBytes is %d: give 4 KiB to 1 MiB", c.AnswerBytes)
+	case c.WholeBytes < c.AnswerBytes:
+		return fmt.Errorf("antientropy: WholeBytes is %d, below AnswerBytes %d", c.WholeBytes, c.AnswerBytes)
 	case c.BackoffMax < c.BackoffMin:
 		return fmt.Errorf("antientropy: BackoffMax is %s, below BackoffMin %s", c.BackoffMax, c.BackoffMin)
 	}

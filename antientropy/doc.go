@@ -20,14 +20,16 @@
 //   - Nobody pushes rows. A session pulls what this node lacks and asks the peer to
 //     pull what it lacks. Both apply what they pulled as any write, and wait for the sync.
 //   - A page was born before it was asked for, so that it needs no exemption from fences.
-//   - Heads are made equal before rows, because their deletions decide what of a row counts.
-//     Rows travel without what a deletion hides, as they count at the larger horizon of
+//   - What a session brings of one partition, of its head and all windows, is one commit, up to
+//     Config.WholeBytes. Only a range that nobody reads here yet is stored page by page.
+//   - Rows travel without what a deletion hides, as they count at the larger horizon of
 //     the two sides.
 //   - A session ends well when, of every leaf of the range, the hashes were equal, or every
 //     key that differed was pulled and synced on both sides. No moment is common to both
 //     sides, and none is needed: whatever is read is read after the session began, and
 //     content only grows (a merge never takes back), so each side is seen to hold at least
-//     what it held when the session began. So the answering side remembers nothing.
+//     what it held when the session began. So the answering side remembers nothing but
+//     rows that wait for the rest of their partition. If it loses those, the session fails.
 //   - The two sides need not serve by one catalog version, but have to know the same last
 //     change of the range's replicas: a schema change disturbs nobody.
 //   - A range that is new here comes from the replicas that it is taken over from, as long as

@@ -18,6 +18,7 @@ type metrics struct {
 	refused    *prometheus.CounterVec // by reason
 	corrupt    prometheus.Counter
 	conflicts  prometheus.Counter
+	divided    prometheus.Counter
 	oldest     prometheus.Gauge
 	never      prometheus.Gauge
 	dirty      prometheus.Gauge
@@ -44,8 +45,8 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 	return &metrics{
 		sessions:   vector("sessions_total", "Sessions with peers about one range, by outcome.", "outcome"),
 		compared:   counter("equal_ranges_total", "Ranges verified because a peer's root was equal."),
-		rowsPulled: counter("pulled_rows_total", "Rows pulled from peers, applied and synced."),
-		bytePulled: counter("pulled_bytes_total", "Bytes of keys and fragments pulled from peers, applied and synced."),
+		rowsPulled: counter("pulled_rows_total", "Rows pulled from peers."),
+		bytePulled: counter("pulled_bytes_total", "Bytes of keys and fragments pulled from peers."),
 		sent:       counter("sent_bytes_total", "Bytes of questions to peers and of answers to them."),
 		received:   counter("received_bytes_total", "Bytes of answers from peers and of their questions."),
 		leaves:     counter("hashed_leaves_total", "Leaves hashed because they were written."),
@@ -53,6 +54,7 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		refused:    vector("refused_requests_total", "Questions of peers that were refused, by reason.", "reason"),
 		corrupt:    counter("corrupt_reads_total", "Walks through leaves that met corrupt data and ended."),
 		conflicts:  counter("conflicts_total", "Rows of append-only tables that a peer has with another payload for the id."),
+		divided:    counter("divided_partitions_total", "Times that a partition was repaired in several commits: too much of it differed, or the rest could not be read."),
 		oldest:     gauge("oldest_unverified_seconds", "Age of the oldest verification of any range with any peer; of ranges never verified, the time since that was first wanted."),
 		never:      gauge("never_verified_ranges", "Ranges, by keyspace and peer, that were never verified."),
 		dirty:      gauge("dirty_leaves", "Leaves that were written since they were hashed."),

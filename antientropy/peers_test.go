@@ -7,8 +7,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
 )
 
 // TestMembersThatHang: members take as long as a call may to say how far they purge.
@@ -114,17 +118,31 @@ func TestSchemaChangesDisturbNobody(t *testing.T) {
 }
 
 // TestCopiesAreKnown: leaves that are copied whole are hashed on the way: none of their rows is
-// read again, however long the copy takes, unless somebody else writes meanwhile.
+// read again, however long the copy takes, unless somebody else writes meanwhile. Rows that come together
+// with heads are, but a node that joins gets the heads first.
 func TestCopiesAreKnown(t *testing.T) {
 	for _, c := range []struct {
 		meanwhile bool          // somebody writes
 		page      time.Duration // that a page takes
-	}{{}, {meanwhile: true}, {page: 300 * time.Millisecond}} {
-		meanwhile, slow := c.meanwhile, c.page
+		joins     bool
+	}{{}, {meanwhile: true}, {joins: true}, {joins: true, meanwhile: true}, {joins: true, page: 300 * time.Millisecond}} {
+		meanwhile, slow, joins := c.meanwhile, c.page, c.joins
 		bubble(t, func(cfg *Config) { cfg.AnswerBytes, cfg.Settle = 4<<10, 100*time.Millisecond }, func(t *testing.T, c *cluster, a, b *node) {
 			rng := rand.New(rand.NewPCG(3, 9))
+			if joins {
+				v := kit.Cluster(t, kit.Members(1), 2, kit.Rows, kit.Days).Announce(ring.Plan{Join: []ring.Member{kit.Member(2)}}).Advance().View()
+				for _, n := range c.nodes {
+					n.close(t)
+					n.view, n.fs = v, vfs.NewMem()
+					c.open(t, n)
+				}
+			}
 			for range 500 {
-				a.apply(t, anything(rng))
+				entry := anything(rng)
+				key, _, _, _ := record.NextEntry(entry)
+				if space, _ := record.KeySpace(key); joins || space != record.SpaceHeads {
+					a.apply(t, entry)
+				}
 			}
 			late := kit.Rows.Entry("p1", 1000, 30, "late")
 			c.intercept = func(from, _ int, kind string, _ []byte) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/order"
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -151,9 +152,6 @@ type page struct {
 	rest   []message.Part
 }
 
-// partsMax bounds the parts in one question.
-const partsMax = 256
-
 // page asks a peer for the next rows of parts.
 func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message.Subject, parts []message.Part) (p page, err error) {
 	v, err := a.current(about)
@@ -164,7 +162,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	if err != nil {
 		return p, err
 	}
-	m := message.RowsRequest{Subject: *about, Parts: parts[:min(len(parts), partsMax)]}
+	m := message.RowsRequest{Subject: *about, Parts: order.Question(parts)}
 	body, err := a.call(ctx, from, message.Rows, m.Encode())
 	if err != nil {
 		return p, fmt.Errorf("rows of leaf %+v: %w", parts[0].Leaf, err)
@@ -176,7 +174,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	if p.rest, err = answer.Rest(m.Parts); err != nil {
 		return p, err
 	}
-	p.rest = append(p.rest, parts[len(m.Parts):]...)
+	p.rest = slices.Concat(p.rest, parts[len(m.Parts):])
 	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows); err != nil {
 		return p, err
 	}
@@ -187,12 +185,9 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 		p.groups[i].Version, p.groups[i].Born = v.Version.Number, born
 		p.add(amount{uint64(p.groups[i].Count), uint64(len(p.groups[i].Entries))})
 	}
-	if len(parts[0].Hashes) > 0 {
-		if err := a.reportConflicts(v, parts[0].Leaf, answer.Rows); err != nil {
-			return p, err
-		}
+	if err := a.account(v, m.Parts, answer.Rows); err != nil {
+		return p, err
 	}
-	a.count(parts[0].Leaf.Table, p.amount)
 	return p, a.throttle.spend(ctx, about.Urgent, moveCost*(int(p.bytes)+rowCost*int(p.rows)))
 }
 
@@ -248,6 +243,31 @@ type verdict struct {
 
 // Done takes a verdict.
 func (c verdicts) Done(tag uint32, v wire.Verdict) { c <- verdict{v, tag} }
+
+// account counts rows that were checked, each for its part.
+func (a *AntiEntropy) account(v *schema.View, parts []message.Part, rows []byte) error {
+	for _, p := range parts {
+		var got amount
+		own := rows
+		for len(rows) > 0 {
+			key, _, rest, _ := record.NextEntry(rows)
+			if l, _ := record.LeafOf(key); l != p.Leaf {
+				break
+			}
+			got.add(amount{1, uint64(len(rows) - len(rest))})
+			rows = rest
+		}
+		if got.rows == 0 {
+			continue
+		}
+		if a.count(p.Leaf.Table, got); len(p.Hashes) > 0 {
+			if err := a.reportConflicts(v, p.Leaf, own[:got.bytes]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
 
 // reportConflicts counts rows of a table that is only appended to which a peer has
 // with another payload.

@@ -21,6 +21,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	defer work.Wait()
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.tend) })
 	work.Go(func() { a.repeat(ctx, "fill again what cannot be read", newRebuild(a, a).step) })
+	work.Go(func() { a.repeat(ctx, "drop what peers have left", a.abandon) })
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))

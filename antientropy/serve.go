@@ -5,8 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/order"
 	"github.com/dunlindb/dunlin/antientropy/overlap"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -279,10 +281,10 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 }
 
 // servePull pulls from the peer what it says differs, on the peer's behalf. The
-// answer is sent when all of it is synced, so that nothing is applied later than
+// answer is sent when all of it is synced or parked, so that nothing is applied later than
 // the peer's session.
 func (a *AntiEntropy) servePull(ctx context.Context, from ring.NodeID, body []byte) ([]byte, error) {
-	m, err := message.DecodeRowsRequest(body)
+	m, err := message.DecodePullRequest(body)
 	if err != nil {
 		return nil, err
 	}
@@ -294,15 +296,33 @@ func (a *AntiEntropy) servePull(ctx context.Context, from ring.NodeID, body []by
 		return nil, refusal(reasonBusy, "range %d has a session already", m.ID)
 	}
 	defer a.end(claim)
-	page, err := a.page(ctx, from, &m.Subject, m.Parts)
-	if err == nil {
-		err = a.store(ctx, from, page)()
-	}
+	in, err := a.resume(claim, m.Ticket)
 	if err != nil {
 		return nil, err
 	}
-	answer := message.PullAnswer{Reached: reached(m.Parts, page.rest), Rows: page.rows, Bytes: page.bytes}
+	page, err := a.pull(ctx, from, &m, in)
+	if err != nil {
+		in.close()
+		return nil, err
+	}
+	answer := message.PullAnswer{Reached: reached(m.Parts, page.rest), Rows: page.rows, Bytes: page.bytes, Ticket: a.park(claim, in)}
 	return answer.Encode(), nil
+}
+
+// pull fetches one page for a peer, and stores the partitions that are complete with it.
+func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.PullRequest, in *intake) (p page, err error) {
+	waiting, cancel := context.WithTimeout(ctx, a.cfg.CallTimeout/2) // or the peer takes it for a failure
+	defer cancel()
+	if err := in.room(waiting); err != nil {
+		return p, err
+	}
+	if p, err = a.page(ctx, from, &m.Subject, m.Parts); err != nil {
+		return p, in.fail(ctx, from, err)
+	}
+	if m.Whole {
+		p.groups = in.add(p.groups, order.Sort(slices.Concat(p.rest, m.Later)))
+	}
+	return p, a.store(ctx, from, p)()
 }
 
 // reached tells how far parts were worked off of which some are left.

@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,9 @@ type session struct {
 	peer    ring.NodeID
 	subject message.Subject
 
+	upgraded bool // the peer can store what it pulls of a partition at once
+	whole    bool // so does this node: clients may read the range here
+
 	copies          copies
 	partly          error // why something was left out
 	pulled, offered amount
@@ -33,7 +37,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	defer a.end(claim)
 	began := time.Now()
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of)}
-	s.subject.Urgent = t.urgent
+	s.subject.Urgent, s.upgraded, s.whole = t.urgent, v.Upgraded, !a.awaits(v, t.of)
 	if err = s.run(ctx); err == nil {
 		err = a.inherit(ctx, v, t.peer.id)
 	}
@@ -72,11 +76,16 @@ type difference struct {
 	here, there bool // it has rows
 }
 
-// run makes heads equal before rows: they decide what of a row counts.
+// run makes heads and rows equal together. Where nobody reads yet, heads come first: they decide
+// what of a row counts, so that the hashes of rows can come with them.
 func (s *session) run(ctx context.Context) error {
 	heads, rows, err := s.differences(ctx)
 	if err != nil {
 		return err
+	}
+	if s.whole {
+		err = s.equalize(ctx, append(heads, rows...))
+		return cmp.Or(err, s.partly)
 	}
 	if err := s.equalize(ctx, heads); err != nil {
 		return err
@@ -93,28 +102,33 @@ func (s *session) run(ctx context.Context) error {
 	return errors.Join(s.equalize(ctx, rows), s.partly)
 }
 
-// equalize makes leaves equal. Those of which one side has nothing are copied, many at once.
+// equalize makes leaves equal. Those of which nothing is here are copied, many at once, unless
+// their partitions may differ in leaves that are not.
 func (s *session) equalize(ctx context.Context, leaves []difference) error {
-	var missing, unknown []message.Part // here, and at the peer
+	spread := map[uint32]bool{} // by table
 	for _, d := range leaves {
-		switch {
-		case !d.here:
-			missing = append(missing, message.Part{Leaf: d.Leaf})
-		case !d.there:
-			unknown = append(unknown, message.Part{Leaf: d.Leaf})
+		if d.Space == record.SpaceHeads || d.Space == record.SpaceWindows && d.here && d.there {
+			spread[d.Table] = s.whole
 		}
 	}
-	if err := errors.Join(s.copy(ctx, missing), s.each(ctx, unknown, s.offer)); err != nil {
+	var missing []message.Part
+	var todo agenda
+	for _, d := range leaves {
+		switch p := (message.Part{Leaf: d.Leaf}); {
+		case !d.here && !spread[d.Table]:
+			missing = append(missing, p)
+		case !d.here:
+			todo.wanted = append(todo.wanted, p)
+		case !d.there:
+			todo.offered = append(todo.offered, p)
+		default:
+			todo.open = append(todo.open, p)
+		}
+	}
+	if err := s.copy(ctx, missing); err != nil {
 		return err
 	}
-	for _, d := range leaves {
-		if d.here && d.there {
-			if err := s.readable(s.compare(ctx, d.Leaf)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return s.exchange(ctx, todo)
 }
 
 // readable passes over what one side cannot read: the rest is none the worse for it.
@@ -183,74 +197,6 @@ func (c *copies) add(p *page, parts []message.Part) {
 	}
 	for i := range p.groups {
 		p.groups[i].Copy = c.ticket
-	}
-}
-
-// take pulls parts, the next page while the one before is stored.
-func (s *session) take(ctx context.Context, parts []message.Part) (rest []message.Part, err error) {
-	stored := func() error { return nil }
-	for len(parts) > 0 {
-		page, err := s.a.page(ctx, s.peer, &s.subject, parts)
-		if err = errors.Join(stored(), err); err != nil {
-			return parts, err
-		}
-		s.copies.add(&page, parts)
-		parts, stored = page.rest, s.a.store(ctx, s.peer, page)
-		s.pulled.add(page.amount)
-	}
-	return nil, stored()
-}
-
-// offer has the peer pull parts.
-func (s *session) offer(ctx context.Context, parts []message.Part) (rest []message.Part, err error) {
-	for len(parts) > 0 {
-		m := message.RowsRequest{Subject: s.subject, Parts: parts}
-		body, err := s.a.call(ctx, s.peer, message.Pull, m.Encode())
-		if err != nil {
-			return parts, fmt.Errorf("pull of leaf %+v by the peer: %w", parts[0].Leaf, err)
-		}
-		got, err := message.DecodePullAnswer(body)
-		if err != nil {
-			return parts, err
-		}
-		if parts, err = got.Rest(parts); err != nil {
-			return parts, err
-		}
-		s.offered.add(amount{got.Rows, got.Bytes})
-	}
-	return nil, nil
-}
-
-// compare makes a leaf equal that has rows on both sides, part by part.
-func (s *session) compare(ctx context.Context, l record.Leaf) error {
-	for p := (message.Part{Leaf: l}); ; {
-		ours, err := s.a.list(ctx, s.subject.Urgent, p, form(&s.subject))
-		if err != nil {
-			return err
-		}
-		if len(ours.keys) == 0 && ours.through == nil { // what is left is only there
-			_, err := s.take(ctx, []message.Part{p})
-			return err
-		}
-		d, err := s.a.compare(ctx, s.peer, s.subject, p, &ours)
-		if err != nil {
-			return err
-		}
-		p.Through = d.through
-		if p.Hashes = message.Hashes(d.wanted); len(p.Hashes) > 0 {
-			if _, err := s.take(ctx, []message.Part{p}); err != nil {
-				return err
-			}
-		}
-		if p.Hashes = message.Hashes(d.offered); len(p.Hashes) > 0 {
-			if _, err := s.offer(ctx, []message.Part{p}); err != nil {
-				return err
-			}
-		}
-		if d.through == nil {
-			return nil
-		}
-		p = message.Part{Leaf: l, After: d.through}
 	}
 }
 

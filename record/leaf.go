@@ -86,18 +86,21 @@ func ParseLeaf(b []byte) (Leaf, error) {
 // Bounds returns the smallest key that can be in the leaf, and the first one
 // after all of them.
 func (l Leaf) Bounds() (lower, upper []byte) {
-	first, last := l.tokens()
+	first, last := l.Tokens()
 	return tokenBounds(l.prefix(), first, last)
 }
 
-// tokens returns the first and the last token of the leaf's keys.
-func (l Leaf) tokens() (first, last token.Token) {
+// Tokens returns the first and the last token of the leaf's keys.
+func (l Leaf) Tokens() (first, last token.Token) {
 	if l.Space == SpaceWindows {
 		return l.Range.First(), l.Range.Last()
 	}
 	from := l.Range.First().Ordinal() + uint64(l.Part)<<partShift
 	return token.FromOrdinal(from), token.FromOrdinal(from + (1<<partShift - 1))
 }
+
+// KeyBefore returns a key of the leaf that lies between those of a token and of all smaller ones.
+func (l Leaf) KeyBefore(t token.Token) []byte { return appendPartition(l.prefix(), t, nil) }
 
 func tokenBounds(prefix []byte, first, last token.Token) (lower, upper []byte) {
 	lower = AppendTokenPrefix(prefix[:len(prefix):len(prefix)], first)
@@ -132,7 +135,7 @@ func (l Leaf) HasRowsOf(heads Leaf) bool {
 // (inclusive) to upper (exclusive) in the bounds of a leaf of heads.
 func (l Leaf) Behind(heads Leaf, lower, upper []byte) (from, to []byte) {
 	prefix := l.prefix()
-	first, last := heads.tokens()
+	first, last := heads.Tokens()
 	if _, to = tokenBounds(prefix, first, last); !l.HasRowsOf(heads) {
 		return to, to
 	}
@@ -154,7 +157,7 @@ func (l Leaf) prefix() []byte {
 
 // HeadBounds returns the bounds of the heads of the leaf's partitions.
 func (l Leaf) HeadBounds() (lower, upper []byte) {
-	first, last := l.tokens()
+	first, last := l.Tokens()
 	return tokenBounds(AppendSpacePrefix(nil, l.Table, SpaceHeads), first, last)
 }
 

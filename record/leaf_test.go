@@ -40,7 +40,7 @@ func keyIn(l Leaf, t token.Token, partition, suffix []byte) []byte {
 func TestLeafBounds(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := genLeaf(t, "a"), genLeaf(t, "b")
-		first, last := b.tokens()
+		first, last := b.Tokens()
 		ends := []token.Token{first, first + 1, last - 1, last}
 		partition := rapid.SampledFrom([][]byte{{}, {0}, {0xff}, bytes.Repeat([]byte{0xff}, PartitionMax)}).Draw(t, "partition")
 		key := keyIn(b, rapid.SampledFrom(ends).Draw(t, "token"), partition, bytes.Repeat([]byte{0xff}, 20))
@@ -69,7 +69,7 @@ func TestBehind(t *testing.T) {
 		if l.Space == SpaceHeads {
 			l.Space = SpaceRows
 		}
-		first, last := heads.tokens()
+		first, last := heads.Tokens()
 		tok := rapid.SampledFrom([]token.Token{first, first + 1, first + 2, last - 1, last})
 		names := rapid.SampledFrom([]string{"", "a", "b", "ba"})
 		key := func(label string) []byte {

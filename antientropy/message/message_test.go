@@ -215,3 +215,16 @@ func TestPeerIsNotBelieved(t *testing.T) {
 		t.Errorf("a damaged answer: %v", err)
 	}
 }
+
+// TestPulls come back as they were, with and without what nodes from before CQL do not know.
+func TestPulls(t *testing.T) {
+	rows := RowsRequest{Subject: about, Parts: []Part{part}}
+	for _, m := range []PullRequest{{RowsRequest: rows}, {RowsRequest: rows, Whole: true}, {rows, true, 1 << 60, []Part{part}}} {
+		if got, err := DecodePullRequest(m.Encode()); err != nil || !reflect.DeepEqual(got, m) {
+			t.Errorf("%+v, %v; want %+v", got, err, m)
+		}
+		if got, err := DecodePullAnswer((&PullAnswer{Ticket: m.Ticket}).Encode()); err != nil || got.Ticket != m.Ticket {
+			t.Errorf("%+v, %v; want the ticket %d", got, err, m.Ticket)
+		}
+	}
+}

@@ -54,8 +54,7 @@ func (p *Part) Wants() func(key []byte) bool {
 	}
 }
 
-// RowsRequest asks for rows. As a pull it asks the peer to ask this node for them, and to
-// apply them.
+// RowsRequest asks for rows.
 type RowsRequest struct {
 	Subject
 	Parts []Part // in the order in which they are wanted
@@ -63,19 +62,58 @@ type RowsRequest struct {
 
 // Encode returns the message.
 func (m *RowsRequest) Encode() []byte {
-	b := binary.AppendUvarint(m.Subject.append([]byte{messageVersion}), uint64(len(m.Parts)))
-	for i := range m.Parts {
-		b = m.Parts[i].append(b)
+	return appendParts(m.Subject.append([]byte{messageVersion}), m.Parts)
+}
+
+func appendParts(dst []byte, parts []Part) []byte {
+	dst = binary.AppendUvarint(dst, uint64(len(parts)))
+	for i := range parts {
+		dst = parts[i].append(dst)
 	}
-	return b
+	return dst
+}
+
+func (r *reader) parts(id token.RangeID) (parts []Part) {
+	for range r.Count(record.LeafSize + 3) {
+		parts = append(parts, r.part(id))
+	}
+	return parts
 }
 
 // DecodeRowsRequest reads the message; the error is ErrMessage.
 func DecodeRowsRequest(b []byte) (m RowsRequest, err error) {
 	r := newReader(b)
 	m.Subject = r.subject()
-	for range r.Count(record.LeafSize + 3) {
-		m.Parts = append(m.Parts, r.part(m.ID))
+	m.Parts = r.parts(m.ID)
+	return m, r.end()
+}
+
+// PullRequest asks the peer to ask this node for a page of rows, and to apply them.
+type PullRequest struct {
+	RowsRequest
+	// Whole has it keep back the partitions of which more is to come. Without it the fields below do
+	// not travel, and nodes from before CQL can read the message.
+	Whole  bool
+	Ticket uint64 // of the last answer
+	Later  []Part // the first of those that later requests will name
+}
+
+// Encode returns the message.
+func (m *PullRequest) Encode() []byte {
+	b := m.RowsRequest.Encode()
+	if m.Whole {
+		b = appendParts(binary.AppendUvarint(b, m.Ticket), m.Later)
+	}
+	return b
+}
+
+// DecodePullRequest reads the message; the error is ErrMessage.
+func DecodePullRequest(b []byte) (m PullRequest, err error) {
+	r := newReader(b)
+	m.Subject = r.subject()
+	m.Parts = r.parts(m.ID)
+	if m.Whole = len(r.B) > 0; m.Whole {
+		m.Ticket, m.Later = r.Uvarint(), r.parts(m.ID)
 	}
 	return m, r.end()
 }
@@ -220,20 +258,29 @@ func (c *checker) check(key, fragment []byte) error {
 	return err
 }
 
-// PullAnswer says how far the peer has pulled; all of it is synced there.
+// PullAnswer says how far the peer has pulled.
 type PullAnswer struct {
 	Reached
 	Rows, Bytes uint64
+	Ticket      uint64 // stands for the rows that it keeps back; 0: all are synced
 }
 
 // Encode returns the message.
 func (m *PullAnswer) Encode() []byte {
-	return binary.AppendUvarint(binary.AppendUvarint(m.Reached.append([]byte{messageVersion}), m.Rows), m.Bytes)
+	b := binary.AppendUvarint(binary.AppendUvarint(m.Reached.append([]byte{messageVersion}), m.Rows), m.Bytes)
+	if m.Ticket != 0 {
+		b = binary.AppendUvarint(b, m.Ticket)
+	}
+	return b
 }
 
 // DecodePullAnswer reads the message; the error is ErrMessage.
 func DecodePullAnswer(b []byte) (m PullAnswer, err error) {
 	r := newReader(b)
-	m = PullAnswer{r.reached(), r.Uvarint(), r.Uvarint()}
+	m = PullAnswer{Reached: r.reached(), Rows: r.Uvarint(), Bytes: r.Uvarint()}
+	if len(r.B) > 0 {
+		m.Ticket = r.Uvarint()
+		r.Require(m.Ticket != 0)
+	}
 	return m, r.end()
 }

@@ -1,0 +1,134 @@
+package antientropy
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/antientropy/order"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// Intakes share sharedParts times Config.WholeBytes. When that is used up each may still keep smallBytes,
+// and largeMax of them go on to their partition's end, so that they do not all wait for each other.
+// parkedMax bounds those that wait for peers.
+const (
+	sharedParts = 3
+	smallBytes  = 256 << 10
+	largeMax    = 4
+	parkedMax   = 64
+)
+
+// intake keeps rows that were pulled until all has come of their partition: readers must not see
+// a part of a mutation. What it has when it is closed is pulled again by a later session.
+type intake struct {
+	a     *AntiEntropy
+	rows  order.Buffer
+	large bool // it has one of the slots to go on
+
+	ticket uint64    // while it is parked between two pulls of a peer
+	parked time.Time // since when
+}
+
+// add takes a page's groups, and returns those to be stored now.
+func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
+	before := in.rows.Bytes()
+	ready, divided := in.rows.Add(groups, front, in.a.cfg.WholeBytes)
+	in.a.kept.Add(int64(in.rows.Bytes() - before))
+	if divided {
+		in.a.metrics.divided.Inc()
+	}
+	return ready
+}
+
+// fail returns the error of a page. If the rest cannot be read, what has come is stored all the same:
+// this may be its last copy.
+func (in *intake) fail(ctx context.Context, from ring.NodeID, cause error) error {
+	if !came(cause) || in.rows.Bytes() == 0 {
+		return cause
+	}
+	in.a.metrics.divided.Inc()
+	return cmp.Or(in.a.store(ctx, from, page{groups: in.add(nil, order.End)})(), cause)
+}
+
+// room returns when another page may be fetched.
+func (in *intake) room(ctx context.Context) error {
+	if in.rows.Bytes() <= smallBytes {
+		in.yield()
+	} else if !in.large && in.a.kept.Load() > sharedParts*int64(in.a.cfg.WholeBytes) {
+		select {
+		case in.a.large <- struct{}{}:
+			in.large = true
+		case <-ctx.Done():
+			return refusal(reasonBusy, "%d large partitions are being pulled", largeMax)
+		}
+	}
+	return nil
+}
+
+func (in *intake) close() {
+	in.a.kept.Add(-int64(in.rows.Bytes()))
+	in.yield()
+}
+
+// yield gives the slot back.
+func (in *intake) yield() {
+	if in.large {
+		in.large = false
+		<-in.a.large
+	}
+}
+
+// park keeps an intake for the peer's next pull, which has to name the ticket; 0: it has nothing.
+func (a *AntiEntropy) park(p pair, in *intake) (ticket uint64) {
+	if in.rows.Bytes() == 0 {
+		in.close()
+		return 0
+	}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.ticket++
+	in.ticket, in.parked, a.parked[p] = a.ticket, time.Now(), in
+	return in.ticket
+}
+
+// resume returns the intake of a ticket, or for 0 a new one. If it is gone, the peer must not
+// believe that its rows were stored.
+func (a *AntiEntropy) resume(p pair, ticket uint64) (*intake, error) {
+	a.mu.Lock()
+	in := a.parked[p]
+	delete(a.parked, p)
+	others := len(a.parked)
+	a.mu.Unlock()
+	if in != nil {
+		if in.ticket == ticket {
+			return in, nil
+		}
+		in.close()
+	}
+	switch {
+	case ticket != 0:
+		return nil, refusal(reasonBusy, "rows of range %d were not kept until the rest came", p.id)
+	case others >= parkedMax:
+		return nil, refusal(reasonBusy, "%d ranges are being pulled for peers", others)
+	}
+	return &intake{a: a}, nil
+}
+
+// abandon drops the intakes whose peers have not gone on.
+func (a *AntiEntropy) abandon(context.Context) (idle time.Duration, err error) {
+	var gone []*intake
+	a.mu.Lock()
+	for p, in := range a.parked {
+		if time.Since(in.parked) >= a.cfg.CallTimeout {
+			gone = append(gone, in)
+			delete(a.parked, p)
+		}
+	}
+	a.mu.Unlock()
+	for _, in := range gone {
+		in.close()
+	}
+	return a.cfg.CallTimeout, nil
+}
