@@ -24,14 +24,19 @@ const (
 	moveCost = 4
 )
 
-// resting is the pace of work that is to rest: a piece every other second.
-const resting = 0.001
+// restLook is how often work that is to rest looks whether it may go on.
+const restLook = 100 * time.Millisecond
 
 // spend charges a piece of work, and returns when the next one may begin.
 func (t *throttle) spend(ctx context.Context, urgent bool, bytes int) error {
 	rate, which := t.calm, 0
 	if urgent {
-		rate, which = t.urgent*max(t.pace(), resting), 1
+		rate, which = t.urgent*t.pace(), 1
+	}
+	for ; rate == 0; rate = t.urgent * t.pace() { // a price for the rest would be owed long after it
+		if err := wait(ctx, restLook); err != nil {
+			return err
+		}
 	}
 	now := time.Now()
 	t.mu.Lock()
