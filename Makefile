@@ -34,7 +34,7 @@ lint: ## gofmt, go vet, staticcheck (the house rules are tests: internal/tidy)
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/conformance
+	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/conformance
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults

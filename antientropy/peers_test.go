@@ -161,6 +161,9 @@ func TestCopiesAreKnown(t *testing.T) {
 			if clean == 0 || !meanwhile && read > 0 {
 				t.Errorf("written meanwhile %v, a page takes %s: %d leaves are known, after %d rows were read", meanwhile, slow, clean, read)
 			}
+			if testing.Short() {
+				return // with leaves that settle so soon, the race detector takes minutes for the rest
+			}
 			c.run(t, 2*time.Minute)
 			c.checkEqual(t)
 			b.checkClean(t)

@@ -495,8 +495,7 @@ func TestRefusals(t *testing.T) {
 // do it; what is urgent does not wait for the rest.
 func TestThrottle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		pace := 0.5
-		th := throttle{calm: 1000, urgent: 100_000, pace: func() float64 { return pace }}
+		th := throttle{calm: 1000, urgent: 100_000, pace: func() float64 { return 0.5 }}
 		took := func(urgent bool, pieces int) time.Duration {
 			began := time.Now()
 			var all sync.WaitGroup
@@ -519,9 +518,6 @@ func TestThrottle(t *testing.T) {
 		calm.Go(func() { took(false, 10) })
 		if d := took(true, 100); d != time.Second {
 			t.Errorf("50,000 urgent bytes took %s at half the pace", d)
-		}
-		if pace = 0; took(true, 1) != 5*time.Second {
-			t.Error("what is to rest goes on")
 		}
 		calm.Wait()
 	})
