@@ -104,6 +104,13 @@ fuzz: ## each fuzz target for 20 seconds
 	  done; \
 	done
 
+# In inputs, not seconds: Go's fuzzer can report the end of its own time as a failure.
+.PHONY: fuzz-cql
+fuzz-cql: ## fuzz CQL's frames, segments, statements and paging states: FUZZ=200000x inputs each, or FUZZ=1h
+	@for f in wire/FuzzFrames wire/FuzzSegments plan/FuzzStatement exec/FuzzPaging; do \
+	  echo "$$f"; $(GO) test ./cql/$${f%/*} -run '^$$' -fuzz "^$${f#*/}$$" -fuzztime $(or $(FUZZ),200000x) -fuzzminimizetime 20x || exit 1; \
+	done
+
 .PHONY: bench
 bench: ## the Go benchmarks, with allocations
 	$(GO) test -run '^$$' -bench . -benchmem ./...

@@ -8,6 +8,7 @@ cd "$(dirname "$0")/.."
 only=${1:-}
 PART=${PART:-1/1}
 count=0
+export RAPID_NOFAILFILE=true # failures are wanted here, and not to be kept
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 

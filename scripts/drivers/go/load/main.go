@@ -33,6 +33,7 @@ type load struct {
 
 func main() {
 	flag.Parse()
+	http.DefaultTransport = &http.Transport{DisableCompression: true} // or compressing the metrics is counted too
 	session := connect()
 	data := strings.Repeat("0123456789", 20)
 	insert := func(n int64) error {
