@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -99,16 +98,9 @@ func (c *call) timedOut(told *wire.Error, need, got int) {
 	told.Code, told.Required, told.Received, told.DataPresent = wire.CodeReadTimeout, need, got, got > 0
 	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s) To wait longer, raise the driver's timeout, and with it "+
 		"timeouts.cql_statement (%s for this client) or, for each answer of a replica, timeouts.cql (%s)", got, told.Message, c.session.Timeout, c.env.Timeout)
-	c.logTimeout(told.Message)
+	// The Java and Node drivers put words of their own in the place of ours.
+	c.env.Logger.Warn("a statement has timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", told.Message)
 	if c.writing != "" || c.kind == kindDefinition || c.kind == kindRole {
 		told.Code, told.WriteType = wire.CodeWriteTimeout, cmp.Or(told.WriteType, wire.WriteSimple)
-	}
-}
-
-// logTimeout logs one a minute: the Java and Node drivers put words of their own in the place of ours.
-func (c *call) logTimeout(message string) {
-	now, last := time.Now(), c.loggedTimeout.Load()
-	if (last == nil || now.Sub(*last) >= time.Minute) && c.loggedTimeout.CompareAndSwap(last, &now) {
-		c.env.Logger.Warn("a statement has timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", message)
 	}
 }

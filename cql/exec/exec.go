@@ -8,7 +8,6 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -94,8 +93,6 @@ type Executor struct {
 	writers   sync.Pool         // of *writer
 	metrics   *metrics
 	spare     *semaphore.Weighted // reads, for INs
-
-	loggedTimeout atomic.Pointer[time.Time]
 
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
