@@ -334,10 +334,14 @@ func (b *Bound) due(h *Holder, since time.Time, before time.Duration, party stri
 // nextSilent finds the holder to end for a party that wants n: the one that has waited
 // longest for its client. nil: nobody has waited long enough.
 func (b *Bound) nextSilent(now time.Time, party string, n int64) *Holder {
+	onlyOwn := b.used+n <= b.size // there is room, but it is reserved: to end others would not help
 	for {
 		for len(b.silent) > 0 {
 			s := b.silent[0]
 			b.silent = b.silent[1:]
+			if onlyOwn && s.holder.party != party {
+				continue
+			}
 			since, before, waits := s.holder.waits()
 			if waits && since.Equal(s.since) && b.holders[s.holder] > 0 && !b.due(s.holder, since, before, party, n).After(now) {
 				return s.holder

@@ -235,3 +235,26 @@ func TestLongQueuesCostLittle(t *testing.T) {
 		t.Errorf("50 places were given back in %s", took)
 	}
 }
+
+func TestNoOtherUserIsEndedForOneThatHasItsShare(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := NewStrict("bytes", 80)
+		hog, _ := request("a")
+		slow, ended := request("b")
+		next, _ := request("a")
+		hog.party, slow.party, next.party = "hog", "other", "hog"
+		if !b.Try(hog, 70) || !b.Try(slow, 1) {
+			t.Fatal("no room")
+		}
+		slow.Wait()
+		ctx, cancel := context.WithTimeout(t.Context(), Patience)
+		defer cancel()
+		if err := b.Take(ctx, next, 1); err == nil || *ended {
+			t.Errorf("%v; the other user was ended: %v", err, *ended)
+		}
+		hog.Wait() // its own do make room
+		if err := b.Take(t.Context(), next, 1); err != nil {
+			t.Error(err)
+		}
+	})
+}
