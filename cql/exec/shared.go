@@ -44,7 +44,8 @@ type share struct {
 // DoAll runs blind requests. Those of one level are one write of the coordinator, as far as they
 // fit, which costs little more than one of them. Each succeeds or fails by itself.
 func (e *Executor) DoAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
-	if time.Until(s.Deadline()) < e.env.Timeout-s.Timeout/50 { // else the write's own timeout will do, which saves a timer
+	// A write's own timeout will do, which saves a timer, unless it ends too late or writes may wait for one another.
+	if len(requests) > readsAtOnce || time.Until(s.Deadline()) < e.env.Timeout-s.Timeout/50 {
 		bounded, cancel := context.WithDeadline(ctx, s.Deadline())
 		defer cancel()
 		e.doAll(bounded, s, requests, answers)

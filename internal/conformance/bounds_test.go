@@ -146,3 +146,21 @@ func TestRestrictionsThatNoReplicaTakesAreInvalid(t *testing.T) {
 		}
 	})
 }
+
+func TestWritesThatArriveTogetherEndInTime(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 1, 1, 1)
+		conn := d.as(javaDriver, "")
+		insert := "INSERT INTO t (k, c, v) VALUES (1, 1, 0x" + strings.Repeat("00", 130<<10) + ")" // fills a shared write
+		answer, err := conn.Do(t.Context(), &wire.Request{Op: wire.OpPrepare, Statement: wire.Statement{Text: []byte(insert)}})
+		d.check(err)
+		d.net.Block(address(1), address(2))
+		var crowd sync.WaitGroup
+		for range 30 {
+			blind := &wire.Request{Op: wire.OpExecute, Consistency: wire.All}
+			blind.ID, blind.MetadataID = answer.Result.(*wire.Prepared).ID, answer.Result.(*wire.Prepared).MetadataID
+			crowd.Go(func() { failsWithin(t, 2*time.Second, conn, blind, wire.CodeWriteTimeout, "(1.8s") })
+		}
+		crowd.Wait()
+	})
+}
