@@ -127,8 +127,8 @@ func (c *Catalog) decide(ctx context.Context, own *proposal) error {
 		above   paxos.Ballot
 		last    *decided
 		d       *draft
-		heard   = time.Now() // when a majority last answered
-		offered bool
+		heard   = time.Now()          // when a majority last answered
+		offered = len(own.drafts) > 0 // by another caller, who has given up
 	)
 	for {
 		cur := c.current.Load()

@@ -40,3 +40,33 @@ func TestFailedTruncateDoesNotLieInWait(t *testing.T) {
 		})
 	}
 }
+
+// TestAChangeThatAnotherHasOfferedMayBeDecided: who took it into its draft gives up, and its own
+// ballots get no promises.
+func TestAChangeThatAnotherHasOfferedMayBeDecided(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFabric(t, 7)
+		nodes := f.cluster(2)
+		defer stopAll(nodes)
+		c, errs := nodes[0].catalog, make(chan error)
+		c.proposing <- struct{}{}
+		for i, name := range []string{"hasty", "patient"} {
+			go func() { errs <- c.Propose(within(t, time.Second<<i), withKeyspace(name)) }()
+			synctest.Wait()
+		}
+		f.set(func() { f.drop = func(_, _, kind string) bool { return kind == callAccept } })
+		c.proposing.release()
+		time.Sleep(time.Second / 2)
+		f.set(func() { f.drop = func(_, _, _ string) bool { return true } })
+		for range 2 {
+			err := <-errs
+			if few, ok := errors.AsType[*document.NoMajorityError](err); !ok || !few.Offered {
+				t.Errorf("it does not say that it may be decided: %v", err)
+			}
+		}
+		f.heal()
+		if time.Sleep(30 * time.Second); c.Document().Schema.Keyspace("patient") == nil {
+			t.Error("it was not decided")
+		}
+	})
+}
