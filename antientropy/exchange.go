@@ -2,7 +2,6 @@ package antientropy
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -77,9 +76,9 @@ func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err erro
 // move has both sides pull. Who lacks more heads is first, and then sends no rows that these hide.
 func (s *session) move(ctx context.Context, wanted, offered []message.Part) error {
 	if headsIn(offered) > headsIn(wanted) {
-		return errors.Join(s.each(ctx, offered, s.offer), s.each(ctx, wanted, s.take))
+		return graver(s.each(ctx, offered, s.offer), s.each(ctx, wanted, s.take))
 	}
-	return errors.Join(s.each(ctx, wanted, s.take), s.each(ctx, offered, s.offer))
+	return graver(s.each(ctx, wanted, s.take), s.each(ctx, offered, s.offer))
 }
 
 func headsIn(parts []message.Part) (n int) {
@@ -101,7 +100,7 @@ func (s *session) take(ctx context.Context, parts []message.Part) (rest []messag
 	stored := func() error { return nil }
 	for len(parts) > 0 {
 		if err := in.room(ctx); err != nil {
-			return parts, errors.Join(stored(), err)
+			return parts, graver(stored(), err)
 		}
 		page, err := s.a.page(ctx, s.peer, &s.subject, parts)
 		if err := stored(); err != nil {

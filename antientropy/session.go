@@ -1,7 +1,6 @@
 package antientropy
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +62,28 @@ func came(err error) bool {
 	return err == nil || reason == reasonPartly || reason == reasonCorrupt
 }
 
+// graver returns the one of two errors that says how a session ends. Joined, they could have the
+// reason of the harmless one.
+func graver(first, second error) error {
+	if first == nil || second != nil && gravity(second) > gravity(first) {
+		return second
+	}
+	return first
+}
+
+// gravity ranks errors: what is passed over, then what ends a session by nobody's fault, then failures.
+func gravity(err error) int {
+	switch reasonOf(err) {
+	case reasonPartly:
+		return 0
+	case reasonCorrupt:
+		return 1
+	case reasonBusy, reasonMoved, reasonStale:
+		return 2
+	}
+	return 3
+}
+
 // subject is what a question about a range begins with.
 func (a *AntiEntropy) subject(v *schema.View, r shared) message.Subject {
 	return message.Subject{
@@ -85,7 +106,7 @@ func (s *session) run(ctx context.Context) error {
 	}
 	if s.whole {
 		err = s.equalize(ctx, append(heads, rows...))
-		return cmp.Or(err, s.partly)
+		return graver(err, s.partly)
 	}
 	if err := s.equalize(ctx, heads); err != nil {
 		return err
@@ -99,7 +120,8 @@ func (s *session) run(ctx context.Context) error {
 			return err
 		}
 	}
-	return errors.Join(s.equalize(ctx, rows), s.partly)
+	err = s.equalize(ctx, rows)
+	return graver(err, s.partly)
 }
 
 // equalize makes leaves equal. Those of which nothing is here are copied, many at once, unless
@@ -134,7 +156,7 @@ func (s *session) equalize(ctx context.Context, leaves []difference) error {
 // readable passes over what one side cannot read: the rest is none the worse for it.
 func (s *session) readable(err error) error {
 	if reason := reasonOf(err); err != nil && (reason == reasonPartly || reason == reasonCorrupt) {
-		s.partly = err
+		s.partly = graver(s.partly, err)
 		return nil
 	}
 	return err
@@ -184,7 +206,7 @@ func (s *session) copy(ctx context.Context, missing []message.Part) (err error) 
 	if err == nil && s.partly == nil {
 		err = s.a.keepCopies(ctx, s.copies)
 	}
-	s.partly, s.copies = errors.Join(before, s.partly), copies{}
+	s.partly, s.copies = graver(before, s.partly), copies{}
 	return err
 }
 
