@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/order"
@@ -254,6 +255,7 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 		return nil, err
 	}
 	var answer message.RowsAnswer
+	until := time.Now().Add(a.cfg.CallTimeout / 10) // a part may be long to read, and add little to the answer
 	for i := range m.Parts {
 		before := len(answer.Rows)
 		through, whole, err := a.copyRows(ctx, &m.Subject, &m.Parts[i], &answer)
@@ -268,7 +270,9 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 			answer.Through = through
 			break
 		}
-		answer.Done = i + 1
+		if answer.Done = i + 1; time.Now().After(until) {
+			break
+		}
 	}
 	if err := a.throttle.spend(ctx, m.Urgent, (moveCost-1)*len(answer.Rows)); err != nil {
 		return nil, err
