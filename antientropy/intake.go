@@ -33,8 +33,11 @@ type intake struct {
 
 // add takes a page's groups, and returns those to be stored now.
 func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
-	before := in.rows.Bytes()
-	ready, divided := in.rows.Add(groups, front, in.a.cfg.WholeBytes)
+	before, most := in.rows.Bytes(), in.a.cfg.WholeBytes
+	if in.rows.Older(in.a.env.Clock.Physical().Add(-in.a.cfg.Purge.Lag / 2)) {
+		most = 0 // before the fence refuses them
+	}
+	ready, divided := in.rows.Add(groups, front, most)
 	in.a.kept.Add(int64(in.rows.Bytes() - before))
 	if divided {
 		in.a.metrics.divided.Inc()

@@ -54,7 +54,7 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		refused:    vector("refused_requests_total", "Questions of peers that were refused, by reason.", "reason"),
 		corrupt:    counter("corrupt_reads_total", "Walks through leaves that met corrupt data and ended."),
 		conflicts:  counter("conflicts_total", "Rows of append-only tables that a peer has with another payload for the id."),
-		divided:    counter("divided_partitions_total", "Times that a partition was repaired in several commits: too much of it differed, or the rest could not be read."),
+		divided:    counter("divided_partitions_total", "Times that a partition was repaired in several commits: too much of it differed, or the rest was slow to come or could not be read."),
 		oldest:     gauge("oldest_unverified_seconds", "Age of the oldest verification of any range with any peer; of ranges never verified, the time since that was first wanted."),
 		never:      gauge("never_verified_ranges", "Ranges, by keyspace and peer, that were never verified."),
 		dirty:      gauge("dirty_leaves", "Leaves that were written since they were hashed."),

@@ -3,7 +3,10 @@ package antientropy
 import (
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/kit"
 )
 
@@ -19,6 +22,32 @@ func TestFewRowsOfManyLeaves(t *testing.T) {
 			}
 			if err := a.session(t, b); err != nil {
 				t.Errorf("node %d is ahead: %v", ahead, err)
+			}
+			c.checkEqual(t)
+		})
+	}
+}
+
+// TestPartitionSlowerThanTheFence: its first rows would be refused, in every session, if they waited
+// for its last ones.
+func TestPartitionSlowerThanTheFence(t *testing.T) {
+	for way := range 2 {
+		bubble(t, smallPages, func(t *testing.T, c *cluster, a, b *node) {
+			behind, ahead := c.nodes[way], c.nodes[1-way]
+			for i, row := range mutation(kit.Rows, "p", 1, false, 700, 1) {
+				if ahead.apply(t, row); i%6 != 0 {
+					behind.apply(t, row)
+				}
+			}
+			c.intercept = func(_, _ int, kind string, _ []byte) error {
+				if kind != message.Rows {
+					return nil
+				}
+				time.Sleep(c.cfg.CallTimeout / 2)
+				return behind.RaiseFence(t.Context(), hlc.FromTime(time.Now().Add(-c.cfg.Purge.Lag)))
+			}
+			if err := a.session(t, b); err != nil {
+				t.Errorf("way %d: %v", way, err)
 			}
 			c.checkEqual(t)
 		})

@@ -2,6 +2,7 @@ package order
 
 import (
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/wire"
@@ -16,6 +17,11 @@ type Buffer struct {
 
 // Bytes is how much is kept.
 func (b *Buffer) Bytes() int { return b.bytes }
+
+// Older reports whether rows are kept that were born before a time. Those that came first are the oldest.
+func (b *Buffer) Older(than time.Time) bool {
+	return len(b.groups) > 0 && b.groups[0].Born.Time().Before(than)
+}
 
 // Add takes groups whose entries were checked, and returns the rows of the partitions before the
 // front, as one group or none. If more than so many bytes would stay, it divides the partition at
