@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/order"
@@ -17,12 +18,16 @@ const keyBytes = 64
 type agenda struct{ open, wanted, offered []message.Part }
 
 // exchange works off an agenda in turns: it compares until many keys differ, and then moves the rows
-// of the partitions that were compared in all their leaves.
+// of the partitions that were compared in all their leaves. A turn also ends after some time: what it
+// has found is forgotten if the session breaks off.
 func (s *session) exchange(ctx context.Context, todo agenda) error {
 	for {
 		began := order.Sort(todo.open)
-		front := began
+		front, until := began, time.Now().Add(s.a.cfg.CallTimeout)
 		for keys := 0; len(todo.open) > 0 && keys < s.a.cfg.WholeBytes/keyBytes; front = order.Sort(todo.open) {
+			if front != began && time.Now().After(until) {
+				break
+			}
 			found, err := s.compare(ctx, &todo)
 			if err := s.readable(err); err != nil {
 				return err

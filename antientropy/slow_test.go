@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -52,4 +53,26 @@ func TestPartitionSlowerThanTheFence(t *testing.T) {
 			c.checkEqual(t)
 		})
 	}
+}
+
+// TestSessionsThatBreakOff: the line never holds until all of a range is compared. Each session
+// still mends some leaves, which the next one need not read.
+func TestSessionsThatBreakOff(t *testing.T) {
+	bubble(t, smallPages, func(t *testing.T, c *cluster, a, b *node) {
+		for _, p := range inOneRange(24) {
+			a.apply(t, mutation(kit.Rows, p, 1, false, 50, 1)...)
+			b.apply(t, mutation(kit.Rows, p, 1, false, 51, 1)...)
+		}
+		c.intercept = func(_, _ int, kind string, _ []byte) error {
+			if kind != message.Compare {
+				return nil
+			}
+			if time.Sleep(time.Second); time.Now().Second() == 0 {
+				return errors.New("the line is cut")
+			}
+			return nil
+		}
+		c.run(t, 20*time.Minute)
+		c.checkEqual(t)
+	})
 }
