@@ -2,8 +2,13 @@ package antientropy
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/kit"
 )
@@ -47,4 +52,38 @@ func TestGravestReason(t *testing.T) {
 			}
 		})
 	}
+}
+
+// filling is a disk that can be made to look full: then it takes only deletions.
+type filling struct {
+	vfs.FS
+	full atomic.Bool
+}
+
+func (f *filling) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
+	if !f.full.Load() {
+		return f.FS.GetDiskUsage(dir)
+	}
+	return vfs.DiskUsage{AvailBytes: uint64(kit.Store().DiskReserve) - 1}, nil
+}
+
+// TestFullDiskTakesDeletions: they must not wait for rows that have no room until they have come.
+func TestFullDiskTakesDeletions(t *testing.T) {
+	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+		disk := &filling{FS: a.fs}
+		a.close(t)
+		a.fs = disk
+		c.open(t, a)
+		a.apply(t, kit.Rows.Entry("p", 1, 1, "old"))
+		b.apply(t, kit.Rows.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 2, Seconds: time.Now().Unix()}}))
+		b.apply(t, kit.Rows.Entry(inOneRange(1)[0], 1, 3, "new"))
+		disk.full.Store(true)
+		time.Sleep(time.Minute)
+		if err := a.session(t, b); came(err) {
+			t.Errorf("the range has come, with %v", err)
+		}
+		if a.shows(t, kit.Rows, "p") != b.shows(t, kit.Rows, "p") {
+			t.Error("the deletion has not come")
+		}
+	})
 }

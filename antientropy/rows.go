@@ -2,6 +2,7 @@ package antientropy
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -209,6 +210,8 @@ func (a *AntiEntropy) store(ctx context.Context, from ring.NodeID, p page) (stor
 	}
 }
 
+var errNotStored = errors.New("antientropy: the store does not take what was pulled")
+
 // apply applies groups. What it returns waits for them all, and lists those that the store
 // had no room for.
 func (a *AntiEntropy) apply(ctx context.Context, from ring.NodeID, groups []wire.Group) func() (busy []wire.Group, err error) {
@@ -225,6 +228,8 @@ func (a *AntiEntropy) apply(ctx context.Context, from ring.NodeID, groups []wire
 			switch v := <-done; {
 			case v.Code == wire.Overloaded:
 				busy = append(busy, groups[v.tag])
+			case v.Code == wire.Failed:
+				err = fmt.Errorf("%w: %w", errNotStored, v.Err())
 			case v.Code != wire.OK && err == nil:
 				err = fmt.Errorf("antientropy: apply what was pulled: %w", v.Err())
 			}

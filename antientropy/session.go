@@ -106,6 +106,9 @@ func (s *session) run(ctx context.Context) error {
 	}
 	if s.whole {
 		err = s.equalize(ctx, append(heads, rows...))
+		if errors.Is(err, errNotStored) { // a full disk still takes deletions, which may free it
+			err = graver(err, s.equalize(ctx, heads))
+		}
 		return graver(err, s.partly)
 	}
 	if err := s.equalize(ctx, heads); err != nil {
