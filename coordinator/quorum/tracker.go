@@ -91,12 +91,12 @@ func (t *Tracker) Err(write bool, table uint32, detail string) error {
 	set := t.sets.short(^t.Failed)
 	alive := (set.Members &^ t.Failed).Len()
 	switch {
-	case t.large:
-		return ErrRowTooLarge
 	case set.Members&t.late != 0:
 		return &TimeoutError{Need: set.Need, Got: (set.Members & t.Acks).Len(), Datacenter: set.Datacenter, Write: write}
 	case (set.Members & t.overloaded).Len() >= set.Need-alive:
 		return &OverloadedError{Detail: detail, RetryAfter: RetryAfter}
+	case t.large:
+		return ErrRowTooLarge
 	}
 	return &UnavailableError{Need: set.Need, Alive: alive, Datacenter: set.Datacenter, Next: set.Next, Sent: true, Detail: detail}
 }

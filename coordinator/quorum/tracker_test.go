@@ -161,3 +161,15 @@ func TestEverySetCounts(t *testing.T) {
 		}
 	})
 }
+
+// TestTooLargeOnOneReplica: nobody is told to delete a row that another try may read.
+func TestTooLargeOnOneReplica(t *testing.T) {
+	for _, other := range []wire.Code{wire.Timeout, wire.Overloaded, wire.TooLarge} {
+		q := NewTracker(of(2, 3), First(3))
+		q.Add(0, wire.TooLarge)
+		q.Add(1, other)
+		if err := q.Err(false, 1, ""); errors.Is(err, ErrRowTooLarge) != (other == wire.TooLarge) {
+			t.Errorf("with %v: %v", other, err)
+		}
+	}
+}

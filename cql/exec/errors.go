@@ -85,7 +85,7 @@ func (c *call) tellOfVoters(told *wire.Error, e *document.NoMajorityError) {
 		c.timedOut(told, e.Need, min(e.Alive, e.Need-1))
 		return
 	}
-	told.Message = fmt.Sprintf(`a change of the schema or of roles needs %d of the %d nodes that vote, and %d answered: "dunlin status" shows which to start`, e.Need, e.Voters, e.Alive)
+	told.Message = fmt.Sprintf(`a change of the schema or of roles needs %d of the %d nodes that vote, and %d answered in time: "dunlin status" shows whether any are down`, e.Need, e.Voters, e.Alive)
 	unavailable(told, e.Need, e.Alive)
 }
 

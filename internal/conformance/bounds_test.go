@@ -78,7 +78,7 @@ func TestDefinitionsAreAnsweredInTime(t *testing.T) {
 		c.net.Block(address(1), address(2))
 		for _, text := range []string{"DROP TABLE t", "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY)", "CREATE ROLE pilot"} {
 			failsWithin(t, 2*time.Second, conn, driver.Query(text), wire.CodeUnavailable,
-				`(a change of the schema or of roles needs 2 of the 3 nodes that vote, and 1 answered: "dunlin status" shows which to start)`)
+				`(a change of the schema or of roles needs 2 of the 3 nodes that vote, and 1 answered in time: "dunlin status" shows whether any are down)`)
 		}
 	})
 }
