@@ -213,6 +213,7 @@ func TestFirstStage(t *testing.T) {
 // TestLostValuesComeBack: replicas of which each has only the hashes of some values that
 // have not expired get them from the others; then all is quiet, also when they expire.
 func TestLostValuesComeBack(t *testing.T) {
+	long(t)
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, nil)
 		now := time.Now()
