@@ -21,7 +21,7 @@ import (
 )
 
 // Env is the world around a node: the operating system's in production, the
-// simulator's in tests. Every field but Hostname, Handshake, Slept, Audit, Publish and Founded is needed.
+// simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish and Founded is needed.
 type Env struct {
 	Network Network
 	// Handshake is how nodes prove their keys to each other; nil: by TLS.
@@ -31,6 +31,7 @@ type Env struct {
 	Physical  func() time.Time // the wall clock
 	// Slept is how long this machine has been suspended since it started; nil: not known.
 	Slept    func() time.Duration
+	Yield    func()    // lets others run that wait for a core
 	Entropy  io.Reader // for UUIDs and keys
 	Seed     uint64    // for everything that spreads load or retries
 	Logger   *slog.Logger
@@ -61,7 +62,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return Env{
-		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: time.Now, Slept: slept,
+		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: time.Now, Slept: slept, Yield: yield,
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
 		Logger: logger, Registry: registry, Publish: publishFile,
 		Fatal: func(err error) {

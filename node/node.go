@@ -92,7 +92,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	n.republish = make(chan struct{}, 1)
 	var err error
 	n.engine, err = storage.Open(cfg.storage(), storage.Env{
-		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Simulated: env.Simulated,
+		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
 	})
 	if err != nil {
 		return nil, err

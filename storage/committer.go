@@ -232,11 +232,13 @@ func (c *committer) run() {
 				break
 			}
 			c.engine.metrics.batchItems.Observe(float64(len(items)))
+			began := time.Now()
 			c.items, c.handed = items, 0
 			c.commitAll()
 			c.answer()
 			c.items, c.handed = nil, 0
 			c.keep(items)
+			c.linger(len(items), began)
 		}
 	}
 }

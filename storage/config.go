@@ -85,6 +85,8 @@ type Env struct {
 	// Fatal hears of errors after which Pebble must not go on (a failed write of
 	// the log): it ends the process, or, in the simulator, the node.
 	Fatal func(error)
+	// Yield lets others run that wait for a core; nil: committers do not linger.
+	Yield func()
 	// Simulated makes stores small and free of tickers, for virtual time.
 	Simulated bool
 }

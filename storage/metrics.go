@@ -12,6 +12,7 @@ import (
 // metrics are the package's own counters, and a collector of Pebble's.
 type metrics struct {
 	overloads      prometheus.Counter
+	lingerSeconds  prometheus.Counter
 	commitFailures prometheus.Counter
 	poison         prometheus.Counter
 	stalls         prometheus.Counter
@@ -32,6 +33,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	}
 	m := &metrics{
 		overloads:      counter("queue_overloads_total", "Writes refused because a committer's queue was full, or compactions are behind."),
+		lingerSeconds:  counter("linger_seconds_total", "Time for which committers have left a busy core to others, so that more writes share a sync."),
 		commitFailures: counter("commit_failures_total", "Batches that could not be committed."),
 		poison:         counter("poisoned_merges_total", "Merges that met an operand of an unknown encoding and kept all operands."),
 		stalls:         counter("write_stalls_total", "Times that the row store stopped writes because it was behind."),
