@@ -8,9 +8,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/record"
 )
 
 // TestFailureAfterDamage: a range has not come if its session broke off, whatever it passed over before.

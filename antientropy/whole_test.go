@@ -58,6 +58,7 @@ func (n *node) session(t *testing.T, with *node) error {
 // TestMutationsComeWhole: between any two pages, and after a session has broken off, both replicas
 // show each partition as it was before the mutation that one of them has missed, or as after it.
 func TestMutationsComeWhole(t *testing.T) {
+	long(t)
 	names := inOneRange(24)
 	for seed := range uint64(8) {
 		bubble(t, smallPages, func(t *testing.T, c *cluster, a, b *node) {

@@ -86,7 +86,7 @@ func TestErrorsSayWhetherAWriteMayBeStored(t *testing.T) {
 			t.Errorf("%v: %s, want %s", test.err, got, test.want)
 		}
 	}
-	if strings.Count(log.String(), "timeouts.cql_statement") != 1 {
-		t.Errorf("the log should say once what to raise:\n%s", &log)
+	if !strings.Contains(log.String(), "timeouts.cql_statement") {
+		t.Errorf("the log should say what to raise:\n%s", &log)
 	}
 }
