@@ -21,7 +21,8 @@
 //     pull what it lacks. Both apply what they pulled as any write, and wait for the sync.
 //   - A page was born before it was asked for, so that it needs no exemption from fences.
 //   - What a session brings of one partition, of its head and all windows, is one commit, up to
-//     Config.WholeBytes. Only a range that nobody reads here yet is stored page by page.
+//     Config.WholeBytes, unless the fence or a full disk would refuse that (ADR 44 lists all
+//     exceptions). A range that nobody reads here yet is stored page by page.
 //   - Rows travel without what a deletion hides, as they count at the larger horizon of
 //     the two sides.
 //   - A session ends well when, of every leaf of the range, the hashes were equal, or every

@@ -10,6 +10,7 @@
 // into one batch, commits that, and answers when the disk has synced it. Many writes
 // share one fsync, and whatever must not race with writes of a range (adopting a
 // catalog version, opening a snapshot, removing a window) runs between two batches.
+// While cores are short a committer lingers before its next batch, so that more writes join it.
 //
 // Invariants:
 //   - Rows are written blind, as merge operands; the merger is pure, clock-free and
