@@ -1,20 +1,36 @@
 package main
 
 import (
+	"os"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 )
 
-// runtimeBytes is about what the runtime needs for itself.
-const runtimeBytes = 16 << 20
+const (
+	// runtimeBytes is about what the runtime needs for itself.
+	runtimeBytes = 16 << 20
+	// percentMax bounds the garbage that a large budget lets pile up.
+	percentMax = 400
+)
 
-// limitHeap holds the heap to its budget, or to half as much again as is in use, and looks anew after
-// each collection. A limit near what is in use frees nothing: with a thousand connections the
-// collector took half of the CPU, and all requests waited for it.
+// limitHeap fits the collector to a budget, and looks anew after each collection. A GOGC that is set holds.
 func limitHeap(budget int64) {
 	used := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(used)
-	debug.SetMemoryLimit(max(budget, runtimeBytes+int64(used[0].Value.Uint64()+used[1].Value.Uint64())*3/2))
+	limit, percent := collector(budget, int64(used[0].Value.Uint64()+used[1].Value.Uint64()))
+	debug.SetMemoryLimit(limit)
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(percent)
+	}
 	runtime.AddCleanup(new(*byte), limitHeap, budget)
+}
+
+// collector is the runtime's memory limit and GOGC when so many bytes are in use. Garbage may fill
+// what the budget leaves: each collection takes all cores for some milliseconds, and a few a second
+// are the p99. The limit is at least half as much again as is in use: nearer to that it frees nothing,
+// and with a thousand connections the collector took half of the CPU.
+func collector(budget, used int64) (limit int64, percent int) {
+	room := budget - runtimeBytes - used
+	return max(budget, runtimeBytes+used*3/2), int(min(max(100*room/max(used, 1), 100), percentMax))
 }
