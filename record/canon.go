@@ -85,11 +85,13 @@ func (c *Canon) Row(key, suffix, fragment []byte) (sum Digest, ok bool, err erro
 	if d.row.IsZero() {
 		return Digest{}, false, nil
 	}
-	c.ageRow(&d.row)
-	d.hashes = d.hashes[:0]
-	d.shrink(&d.row)
-	d.scratch = d.row.Append(d.scratch[:0])
-	d.add(key, d.scratch)
+	if c.ageRow(&d.row); c.Purgeable || d.row.expires() { // else it is in canonical form, as no other can be decoded
+		d.hashes = d.hashes[:0]
+		d.shrink(&d.row)
+		d.scratch = d.row.Append(d.scratch[:0])
+		fragment = d.scratch
+	}
+	d.add(key, fragment)
 	return d.Sum(), true, nil
 }
 

@@ -35,6 +35,9 @@ func (c *Canon) PurgeRow(dst, suffix, fragment []byte) ([]byte, error) {
 	if err := c.takeRow(suffix, fragment); err != nil || d.row.IsZero() {
 		return dst, err
 	}
+	if !c.Purgeable {
+		return append(dst, fragment...), nil
+	}
 	d.hashes = d.hashes[:0]
 	c.shrinkExpired(&d.row)
 	return d.row.Append(dst), nil
