@@ -123,6 +123,7 @@ type AntiEntropy struct {
 	purge    *purge.Keeper
 	ledger   *ledger.Ledger
 	walks    sync.Pool     // of *tree.Walker
+	pages    sync.Pool     // of *[]byte: room for the rows of an answer
 	serving  chan struct{} // slots of answers that read rows
 	kept     atomic.Int64  // bytes in all intakes
 	large    chan struct{} // slots of intakes that keep much

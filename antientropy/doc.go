@@ -14,7 +14,8 @@
 //	rows      keys that differ, or all there is of many leaves, page after page
 //	pull      the peer is asked to take from here what it lacks
 //
-// So a node that has nothing is filled by the same messages, and as fast as pages come.
+// So a node that has nothing is filled by the same messages, and as fast as pages come. Where it
+// has only what clients have written meanwhile, it pulls all and compares by itself.
 //
 // Invariants:
 //   - Nobody pushes rows. A session pulls what this node lacks and asks the peer to

@@ -61,7 +61,12 @@ func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err erro
 		todo.wanted = append(todo.wanted, p)
 		return 0, nil
 	}
-	d, err := s.a.compare(ctx, s.peer, s.subject, p, &ours)
+	var d compared
+	if !s.whole && s.a.mayComeAgain(s.change, ours.bytes) {
+		d, err = s.takeAll(ctx, p, &ours)
+	} else {
+		d, err = s.a.compare(ctx, s.peer, s.subject, p, &ours)
+	}
 	if err != nil {
 		return 0, err
 	}
@@ -76,6 +81,19 @@ func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err erro
 		todo.open = append(todo.open, message.Part{Leaf: p.Leaf, After: p.Through})
 	}
 	return max(len(d.wanted), len(d.offered)), nil
+}
+
+// takeAll compares a list of this node's keys by pulling all that the peer has among them. A
+// range that is new here has only what clients have just written, and so the peer reads its rows once.
+func (s *session) takeAll(ctx context.Context, p message.Part, ours *keys) (c compared, err error) {
+	if c.through = ours.through; c.through != nil {
+		p.Through = c.through
+	}
+	c.offered = ours.keys
+	_, err = s.takeAnd(ctx, []message.Part{p}, func(page *page, _ []message.Part) {
+		c.offered = message.Missing(c.offered, page.Keys)
+	})
+	return c, err
 }
 
 // move has both sides pull. Who lacks more heads is first, and then sends no rows that these hide.
@@ -95,8 +113,14 @@ func headsIn(parts []message.Part) (n int) {
 	return n
 }
 
-// take pulls parts, the next page while the one before is stored.
+// take pulls parts.
 func (s *session) take(ctx context.Context, parts []message.Part) (rest []message.Part, err error) {
+	return s.takeAnd(ctx, parts, s.copies.add)
+}
+
+// takeAnd pulls parts, the next page while the one before is stored. It shows each page first, with
+// the parts that were asked for.
+func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*page, []message.Part)) (rest []message.Part, err error) {
 	in := intake{a: s.a}
 	defer in.close()
 	if s.whole {
@@ -114,10 +138,10 @@ func (s *session) take(ctx context.Context, parts []message.Part) (rest []messag
 		if err != nil {
 			return parts, in.fail(ctx, s.peer, err)
 		}
-		if s.copies.add(&page, parts); s.whole {
-			page.groups = in.add(page.groups, order.Sort(page.rest))
+		if see(&page, parts); s.whole {
+			page.Groups = in.add(page.Groups, order.Sort(page.rest))
 		}
-		parts, stored = page.rest, s.a.store(ctx, s.peer, page)
+		parts, stored = page.rest, s.a.store(ctx, s.peer, page.Groups)
 		s.pulled.add(page.amount)
 	}
 	return nil, stored()

@@ -52,7 +52,7 @@ func (in *intake) fail(ctx context.Context, from ring.NodeID, cause error) error
 		return cause
 	}
 	in.a.metrics.divided.Inc()
-	return cmp.Or(in.a.store(ctx, from, page{groups: in.add(nil, order.End)})(), cause)
+	return cmp.Or(in.a.store(ctx, from, in.add(nil, order.End))(), cause)
 }
 
 // room returns when another page may be fetched.

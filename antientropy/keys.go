@@ -15,9 +15,11 @@ type keys struct {
 	keys    []message.KeyDigest
 	names   []byte // the keys themselves, one after another
 	ends    []int  // of each, in names
+	bytes   int    // of their rows
 }
 
-func (k *keys) add(key []byte, sum record.Digest) {
+func (k *keys) add(key, fragment []byte, sum record.Digest) {
+	k.bytes += len(key) + len(fragment)
 	k.keys = append(k.keys, message.DigestOf(key, sum))
 	k.names = append(k.names, key...)
 	k.ends = append(k.ends, len(k.names))

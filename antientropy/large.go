@@ -48,7 +48,7 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 	}
 	p, f := m.Part(), form(&m.Subject)
 	f.Strip = true
-	if _, _, err := a.admit(from, &m.Subject, p); err != nil {
+	if _, _, err := a.shares(from, &m.Subject, p); err != nil {
 		return nil, err
 	}
 	var answer message.RowsAnswer
@@ -67,7 +67,7 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 		p.After = at.Through
 	}
 	// The range may have moved away, and its rows with it, meanwhile.
-	if _, _, err := a.admit(from, &m.Subject, p); err != nil {
+	if _, _, err := a.shares(from, &m.Subject, p); err != nil {
 		return nil, err
 	}
 	return answer.Encode(), nil

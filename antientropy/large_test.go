@@ -22,7 +22,7 @@ func TestRowsOutgrowMessages(t *testing.T) {
 		for parts := []message.Part{{Leaf: leaf}}; len(parts) > 0; {
 			p, err := a.ae.page(t.Context(), kit.Node(2), &about, parts)
 			if err == nil {
-				err = a.ae.store(t.Context(), kit.Node(2), p)()
+				err = a.ae.store(t.Context(), kit.Node(2), p.Groups)()
 			}
 			if err != nil {
 				t.Fatal(err)

@@ -2,7 +2,9 @@ package antientropy
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // TestMembersThatHang: members take as long as a call may to say how far they purge.
@@ -130,12 +133,7 @@ func TestCopiesAreKnown(t *testing.T) {
 		bubble(t, func(cfg *Config) { cfg.AnswerBytes, cfg.Settle = 4<<10, 100*time.Millisecond }, func(t *testing.T, c *cluster, a, b *node) {
 			rng := rand.New(rand.NewPCG(3, 9))
 			if joins {
-				v := kit.Cluster(t, kit.Members(1), 2, kit.Rows, kit.Days).Announce(ring.Plan{Join: []ring.Member{kit.Member(2)}}).Advance().View()
-				for _, n := range c.nodes {
-					n.close(t)
-					n.view, n.fs = v, vfs.NewMem()
-					c.open(t, n)
-				}
+				c.secondJoins(t)
 			}
 			for range 500 {
 				entry := anything(rng)
@@ -169,4 +167,70 @@ func TestCopiesAreKnown(t *testing.T) {
 			b.checkClean(t)
 		})
 	}
+}
+
+// secondJoins begins two nodes anew, of which the second is to get all ranges from the first.
+func (c *cluster) secondJoins(t *testing.T) {
+	v := kit.Cluster(t, kit.Members(1), 2, kit.Rows, kit.Days).Announce(ring.Plan{Join: []ring.Member{kit.Member(2)}}).Advance().View()
+	for _, n := range c.nodes {
+		n.close(t)
+		n.view, n.fs = v, vfs.NewMem()
+		c.open(t, n)
+	}
+}
+
+// TestSourcesReadOnce: a node that joins has a little of most leaves, since clients write. Its source
+// reads them once all the same, and gets what it lacks. A node that has much, as after a restart, compares.
+func TestSourcesReadOnce(t *testing.T) {
+	const partitions, rows = 20, 500
+	for _, has := range []int{1, rows / 2} {
+		bubble(t, func(cfg *Config) { cfg.AnswerBytes = 4 << 10 }, func(t *testing.T, c *cluster, a, b *node) {
+			c.secondJoins(t)
+			ranges := map[token.RangeID]bool{}
+			for p := range partitions {
+				partition, all := fmt.Sprint("p", p), make([][]byte, rows)
+				for i := range all {
+					all[i] = kit.Rows.Entry(partition, i, 1, "old")
+				}
+				a.apply(t, all...)
+				b.apply(t, all[:has]...)
+				b.apply(t, kit.Rows.Entry(partition, rows-1, 2, "newer"), kit.Rows.Entry(partition, rows, 2, "only here"))
+				ranges[rangeOf(partition)] = true
+			}
+			for _, id := range slices.Sorted(maps.Keys(ranges)) {
+				of := shared{b.view.Ring.PlacementName(0), id}
+				if err := b.ae.converge(t.Context(), b.view, task{peer: &peer{id: a.id}, of: of, urgent: true}); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.checkEqual(t)
+			if offered := a.counter(a.ae.metrics.rowsPulled); offered != 2*partitions {
+				t.Errorf("with %d rows of each partition: the source has pulled %v", has, offered)
+			}
+			if pulled := b.counter(b.ae.metrics.rowsPulled); 100*int(pulled) > 101*partitions*(rows-has) {
+				t.Errorf("with %d rows of each partition: %v were pulled", has, pulled)
+			}
+			if read := a.counter(a.ae.metrics.rowsRead); has == 1 && read > 1.2*partitions*rows {
+				t.Errorf("the source has read %v rows of %d", read, partitions*rows)
+			}
+		})
+	}
+}
+
+// TestOnlyTheJoinerHasARow: its coordinator has died before anybody else had it. The join ends all
+// the same. Until then the joiner is no witness of what the range has.
+func TestOnlyTheJoinerHasARow(t *testing.T) {
+	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+		c.secondJoins(t)
+		a.apply(t, kit.Rows.Entry("p", 1, 1, "old"))
+		b.apply(t, kit.Rows.Entry("p", 2, 2, "only here"))
+		of := shared{a.view.Ring.PlacementName(0), rangeOf("p")}
+		if err := a.ae.converge(t.Context(), a.view, task{peer: &peer{id: b.id}, of: of}); reasonOf(err) != reasonBusy {
+			t.Errorf("the source's own session: %v", err)
+		}
+		c.run(t, time.Minute)
+		if c.checkEqual(t); b.verified(of.id, a.number).IsZero() {
+			t.Error("the range has not come")
+		}
+	})
 }

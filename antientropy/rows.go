@@ -60,9 +60,9 @@ func (a *AntiEntropy) read(ctx context.Context, urgent bool, p message.Part, f t
 
 // list digests the next keys of a part here.
 func (a *AntiEntropy) list(ctx context.Context, urgent bool, p message.Part, f tree.Form) (k keys, err error) {
-	k.through, err = a.read(ctx, urgent, p, f, func(key, _ []byte, sum record.Digest, counts bool) bool {
+	k.through, err = a.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		if counts {
-			k.add(key, sum)
+			k.add(key, fragment, sum)
 		}
 		return len(k.names) < namesMax
 	})
@@ -148,9 +148,8 @@ func (a *AntiEntropy) ask(
 // page is rows of a peer that have been checked, and the parts that are left.
 type page struct {
 	amount
-	groups []wire.Group
-	held   []record.LeafContent // what there is of each part
-	rest   []message.Part
+	message.Checked
+	rest []message.Part
 }
 
 // page asks a peer for the next rows of parts.
@@ -179,12 +178,12 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows); err != nil {
 		return p, err
 	}
-	if p.groups, p.held, err = answer.Groups(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {
+	if p.Checked, err = answer.Check(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {
 		return p, err
 	}
-	for i := range p.groups {
-		p.groups[i].Version, p.groups[i].Born = v.Version.Number, born
-		p.add(amount{uint64(p.groups[i].Count), uint64(len(p.groups[i].Entries))})
+	for i := range p.Groups {
+		p.Groups[i].Version, p.Groups[i].Born = v.Version.Number, born
+		p.add(amount{uint64(p.Groups[i].Count), uint64(len(p.Groups[i].Entries))})
 	}
 	if err := a.account(v, m.Parts, answer.Rows); err != nil {
 		return p, err
@@ -192,10 +191,10 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	return p, a.throttle.spend(ctx, about.Urgent, moveCost*(int(p.bytes)+rowCost*int(p.rows)))
 }
 
-// store applies a page as any write. What it returns waits until all of it is synced,
+// store applies groups as any write. What it returns waits until all of them are synced,
 // whatever happens.
-func (a *AntiEntropy) store(ctx context.Context, from ring.NodeID, p page) (stored func() error) {
-	done := a.apply(ctx, from, p.groups)
+func (a *AntiEntropy) store(ctx context.Context, from ring.NodeID, groups []wire.Group) (stored func() error) {
+	done := a.apply(ctx, from, groups)
 	return func() error {
 		for pause := a.cfg.BackoffMin / 16; ; pause *= 2 {
 			busy, err := done()

@@ -220,6 +220,22 @@ type come struct {
 	change uint64 // schema.View.ChangeNumber
 	ranges map[shared]struct{}
 	amount
+	again uint64 // bytes that were pulled though they were here, at most
+}
+
+// againPart is which part of a change's bytes may be of rows that were here.
+const againPart = 100
+
+// mayComeAgain reports whether so many bytes of a new range are few enough to be pulled though
+// they are here. If so it counts them.
+func (a *AntiEntropy) mayComeAgain(change uint64, bytes int) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	may := a.come.change == change && a.come.again+uint64(bytes) <= a.come.bytes/againPart
+	if may {
+		a.come.again += uint64(bytes)
+	}
+	return may
 }
 
 // came notes that a range has.

@@ -115,8 +115,18 @@ func (a *AntiEntropy) current(about *message.Subject) (*schema.View, error) {
 	return v, nil
 }
 
-// admit checks that both nodes hold the range that a question is about, and the leaves.
+// admit checks that a range can be compared here. Rows need only be shared: a range that is new
+// here has not come until its source has pulled what only this node has.
 func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
+	v, t, err := a.shares(from, about, parts...)
+	if err == nil && a.awaits(v, shared{about.Placement, about.ID}) {
+		err = refusal(reasonBusy, "range %d is new here and has not come yet", about.ID)
+	}
+	return v, t, err
+}
+
+// shares checks that both nodes hold the range that a question is about, and the leaves.
+func (a *AntiEntropy) shares(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
 	t := overlap.Range{ID: about.ID}
 	v, err := a.current(about)
 	if err != nil {
@@ -125,9 +135,6 @@ func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...m
 	placement, known := v.Ring.PlacementNamed(about.Placement)
 	if t.Placement = placement; !known || !overlap.Both(v, t, a.env.Self, from) {
 		return nil, t, refusal(reasonMoved, "range %d is not shared", about.ID)
-	}
-	if a.awaits(v, shared{about.Placement, about.ID}) {
-		return nil, t, refusal(reasonBusy, "range %d is new here and has not come yet", about.ID)
 	}
 	for i := range parts {
 		if l := parts[i].Leaf; !overlap.Covers(v, t, l) {
@@ -251,10 +258,15 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := a.admit(from, &m.Subject, m.Parts...); err != nil {
+	if _, _, err := a.shares(from, &m.Subject, m.Parts...); err != nil {
 		return nil, err
 	}
-	var answer message.RowsAnswer
+	buf, ok := a.pages.Get().(*[]byte)
+	if !ok {
+		buf = new(make([]byte, 0, a.cfg.AnswerBytes))
+	}
+	defer a.pages.Put(buf)
+	answer := message.RowsAnswer{Rows: *buf}
 	until := time.Now().Add(a.cfg.CallTimeout / 10) // a part may be long to read, and add little to the answer
 	for i := range m.Parts {
 		before := len(answer.Rows)
@@ -278,7 +290,7 @@ func (a *AntiEntropy) serveRows(ctx context.Context, from ring.NodeID, body []by
 		return nil, err
 	}
 	// The range may have moved away, and its rows with it, meanwhile.
-	if _, _, err := a.admit(from, &m.Subject, m.Parts...); err != nil {
+	if _, _, err := a.shares(from, &m.Subject, m.Parts...); err != nil {
 		return nil, err
 	}
 	return answer.Encode(), nil
@@ -324,9 +336,9 @@ func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.Pul
 		return p, in.fail(ctx, from, err)
 	}
 	if m.Whole {
-		p.groups = in.add(p.groups, order.Sort(slices.Concat(p.rest, m.Later)))
+		p.Groups = in.add(p.Groups, order.Sort(slices.Concat(p.rest, m.Later)))
 	}
-	return p, a.store(ctx, from, p)()
+	return p, a.store(ctx, from, p.Groups)()
 }
 
 // reached tells how far parts were worked off of which some are left.

@@ -18,6 +18,7 @@ type session struct {
 	a       *AntiEntropy
 	peer    ring.NodeID
 	subject message.Subject
+	change  uint64 // schema.View.ChangeNumber
 
 	upgraded bool // the peer can store what it pulls of a partition at once
 	whole    bool // so does this node: clients may read the range here
@@ -35,14 +36,14 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	}
 	defer a.end(claim)
 	began := time.Now()
-	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of)}
+	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
 	s.subject.Urgent, s.upgraded, s.whole = t.urgent, v.Upgraded, !a.awaits(v, t.of)
 	if err = s.run(ctx); err == nil {
 		err = a.inherit(ctx, v, t.peer.id)
 	}
 	a.metrics.sessions.WithLabelValues(outcome(err)).Inc()
 	if came(err) {
-		a.came(v.ChangeNumber(), t.of, s.pulled)
+		a.came(s.change, t.of, s.pulled)
 	}
 	if placement, ok := v.Ring.PlacementNamed(t.of.placement); err == nil && ok {
 		a.ledger.Credit(v, overlap.Range{Placement: placement, ID: t.of.id}, t.peer.id, began)
@@ -215,13 +216,13 @@ func (s *session) copy(ctx context.Context, missing []message.Part) (err error) 
 
 // add adds a page to what leaves hold.
 func (c *copies) add(p *page, parts []message.Part) {
-	for i := range p.held {
+	for i := range p.Held {
 		if leaf := c.leaves[parts[i].Leaf]; leaf != nil {
-			leaf.Join(&p.held[i])
+			leaf.Join(&p.Held[i])
 		}
 	}
-	for i := range p.groups {
-		p.groups[i].Copy = c.ticket
+	for i := range p.Groups {
+		p.Groups[i].Copy = c.ticket
 	}
 }
 

@@ -33,8 +33,8 @@ func Hashes(keys []KeyDigest) (hashes []uint64) {
 	return hashes
 }
 
-// missing lists those of a that b does not have like that.
-func missing(a, b []KeyDigest) (rest []KeyDigest) {
+// Missing lists those of a that b does not have like that.
+func Missing(a, b []KeyDigest) (rest []KeyDigest) {
 	if len(a) == 0 {
 		return nil
 	}
@@ -151,7 +151,7 @@ func (s *Stretch) Differing(here []KeyDigest) (wanted, offered []KeyDigest, know
 	if s.Total.Count > 0 {
 		return s.Total.lone(here)
 	}
-	return missing(s.Keys, here), missing(here, s.Keys), true
+	return Missing(s.Keys, here), Missing(here, s.Keys), true
 }
 
 // CompareAnswer is how the keys up to and with Through compare, or all that were asked for

@@ -67,5 +67,5 @@ func TestMatcher(t *testing.T) {
 
 // same reports whether two lists have the same keys.
 func same(a, b []KeyDigest) bool {
-	return len(missing(a, b)) == 0 && len(missing(b, a)) == 0 && len(a) == len(b)
+	return len(Missing(a, b)) == 0 && len(Missing(b, a)) == 0 && len(a) == len(b)
 }

@@ -193,8 +193,8 @@ func TestPeerIsNotBelieved(t *testing.T) {
 	parts := []Part{{Leaf: leaf, Hashes: []uint64{KeyHash(asked), KeyHash(elsewhere)}}}
 	good := record.AppendEntry(nil, asked, value)
 	answer := RowsAnswer{Rows: good}
-	if groups, held, err := answer.Groups(parts, 0); err != nil || len(groups) != 1 || groups[0].Count != 1 || held[0].Keys != 1 {
-		t.Errorf("%v %v %v", groups, held, err)
+	if c, err := answer.Check(parts, 0); err != nil || len(c.Groups) != 1 || c.Groups[0].Count != 1 || c.Held[0].Keys != 1 || len(c.Keys) != 1 {
+		t.Errorf("%+v: %v", c, err)
 	}
 	for name, rows := range map[string][]byte{
 		"a row that was not asked for": record.AppendEntry(nil, key(3, 2), value),
@@ -205,7 +205,7 @@ func TestPeerIsNotBelieved(t *testing.T) {
 		"half an entry":                good[:len(good)-1],
 	} {
 		answer := RowsAnswer{Rows: append(bytes.Clone(good), rows...)}
-		if _, _, err := answer.Groups(parts, 0); !errors.Is(err, ErrMessage) {
+		if _, err := answer.Check(parts, 0); !errors.Is(err, ErrMessage) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -179,13 +179,20 @@ func DecodeRowsAnswer(b []byte) (m RowsAnswer, err error) {
 // groupBytes is about how large groups are.
 const groupBytes = 64 << 10
 
-// Groups cuts the rows into groups, and adds each to what its part holds. now is
-// record.Canon's. A peer is not believed: the rows have to be asked for, in order, and to be
-// readable. The error is ErrMessage.
-func (m *RowsAnswer) Groups(parts []Part, now int64) (groups []wire.Group, held []record.LeafContent, err error) {
-	c := checker{parts: parts, held: make([]record.LeafContent, len(parts))}
-	for i := range c.held {
-		c.held[i].Oldest, c.held[i].Expires = record.Never, record.Never
+// Checked is the rows of an answer, ready to be stored. Their digests are those of rows that no
+// deletion hides.
+type Checked struct {
+	Groups []wire.Group
+	Held   []record.LeafContent // what there is of each part
+	Keys   []KeyDigest
+}
+
+// Check cuts the rows into groups, and digests them. now is record.Canon's. A peer is not
+// believed: the rows have to be asked for, in order, and to be readable. The error is ErrMessage.
+func (m *RowsAnswer) Check(parts []Part, now int64) (Checked, error) {
+	c := checker{parts: parts, Checked: Checked{Held: make([]record.LeafContent, len(parts))}}
+	for i := range c.Held {
+		c.Held[i].Oldest, c.Held[i].Expires = record.Never, record.Never
 	}
 	c.canon.Now = now
 	start, count := m.Rows, 0
@@ -195,25 +202,25 @@ func (m *RowsAnswer) Groups(parts []Part, now int64) (groups []wire.Group, held 
 			err = c.check(key, fragment)
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("%w: rows: %w", ErrMessage, err)
+			return Checked{}, fmt.Errorf("%w: rows: %w", ErrMessage, err)
 		}
 		if count > 0 && len(start)-len(next) > groupBytes {
-			groups = append(groups, wire.Group{Count: count, Entries: start[:len(start)-len(rest)]})
+			c.Groups = append(c.Groups, wire.Group{Count: count, Entries: start[:len(start)-len(rest)]})
 			start, count = rest, 0
 		}
 		rest = next
 		count++
 	}
 	if count > 0 {
-		groups = append(groups, wire.Group{Count: count, Entries: start})
+		c.Groups = append(c.Groups, wire.Group{Count: count, Entries: start})
 	}
-	return groups, c.held, nil
+	return c.Checked, nil
 }
 
 // checker checks rows that come in the order of parts.
 type checker struct {
+	Checked
 	parts []Part
-	held  []record.LeafContent // of each part; no deletion hides anything of it
 	canon record.Canon
 	at    int // in parts
 	wants func([]byte) bool
@@ -242,7 +249,7 @@ func (c *checker) check(key, fragment []byte) error {
 		return fmt.Errorf("a key that was not asked for, or not there")
 	}
 	c.last = key
-	held := &c.held[c.at]
+	held := &c.Held[c.at]
 	c.canon.Oldest, c.canon.Expires = held.Oldest, held.Expires
 	var sum record.Digest
 	var counts bool
@@ -253,6 +260,7 @@ func (c *checker) check(key, fragment []byte) error {
 	}
 	if held.Bytes += uint64(len(key) + len(fragment)); counts {
 		held.Add(sum)
+		c.Keys = append(c.Keys, DigestOf(key, sum))
 	}
 	held.Oldest, held.Expires = c.canon.Oldest, c.canon.Expires
 	return err

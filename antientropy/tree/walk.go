@@ -33,7 +33,7 @@ const (
 // Form is how keys are seen.
 type Form struct {
 	record.PurgeForm
-	Strip bool  // fragments are shown without what does not count, empty if nothing does
+	Strip bool  // fragments are shown without what does not count, empty if nothing does, and without digests
 	Now   int64 // record.Canon's
 	Past  Past
 }
@@ -117,6 +117,10 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 // visit shows the key at hand.
 func (w *Walker) visit(l record.Leaf, strip, purgeable bool, at *Walked, see Visit) (more bool, err error) {
 	key, fragment := w.walk.Key(), w.walk.Fragment()
+	if strip {
+		fragment, _, err = w.walk.Purged()
+		return err == nil && see(key, fragment, record.Digest{}, len(fragment) > 0), err
+	}
 	sum, counts, err := w.walk.Digest()
 	if err != nil {
 		return false, err
@@ -125,11 +129,6 @@ func (w *Walker) visit(l record.Leaf, strip, purgeable bool, at *Walked, see Vis
 		at.Purgeable = append(at.Purgeable, bytes.Clone(key))
 		if l.Space == record.SpaceHeads {
 			at.Heads = append(at.Heads, bytes.Clone(fragment))
-		}
-	}
-	if w.walk.Less() && strip {
-		if fragment, _, err = w.walk.Purged(); err != nil {
-			return false, err
 		}
 	}
 	return see(key, fragment, sum, counts), nil

@@ -28,7 +28,7 @@ type Config struct {
 
 // DefaultConfig lets requests take twice as long.
 func DefaultConfig() Config {
-	return Config{Window: 2 * time.Second, Factor: 2, Enough: 50, First: 0.05, Least: 0.03, Forget: 300, Doubt: 10}
+	return Config{Window: 2 * time.Second, Factor: 2, Enough: 50, First: 0.05, Least: 0.04, Forget: 300, Doubt: 10}
 }
 
 // Validate reports the first setting that makes no sense.
