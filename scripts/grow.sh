@@ -2,9 +2,11 @@
 # Measures changes of the layout for docs/results.md: three nodes are filled for
 # PRELOAD seconds; a fourth joins while a client goes on at RATE operations a second
 # (every second one is a read), then one is lost for good and a fresh one replaces it.
-# Linux; needs a built bin/dunlin.
-# Slices without a change come before and after the join: machines are noisy.
+# Last, a fourth joins three others that have no clients. Linux; needs a built bin/dunlin.
+# Slices without a change come before and after the join: machines are noisy. While
+# anything is timed no interpreter is started, or that would be the p99.
 #   ROUNDS=3 PRELOAD=30 RATE=400 SLICE=3 QUIET=4 scripts/grow.sh
+# With JOINER='chrt --idle 0' the new node gets only the CPU that is left.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
@@ -15,6 +17,7 @@ SLICE=${SLICE:-3}
 QUIET=${QUIET:-4}
 BASE=${BASE:-127.0.52}
 PATIENCE=${PATIENCE:-600}
+JOINER=${JOINER:-}
 work=$(mktemp -d)
 declare -A pids=()
 stop() {
@@ -39,7 +42,7 @@ status() { # node, expression of its status s
 }
 export DUNLIN_JOIN_TOKEN=the-token-of-all-nodes-of-this-run
 serve() { # node, more flags
-  bin/dunlin serve --listen-host "$BASE.$1" --data-dir "$work/n$1" "${@:2}" > "$work/n$1.log" 2>&1 &
+  ${under:-} bin/dunlin serve --listen-host "$BASE.$1" --data-dir "$work/n$1" "${@:2}" > "$work/n$1.log" 2>&1 &
   pids[$1]=$!
 }
 ready() { # nodes
@@ -53,17 +56,20 @@ ready() { # nodes
     done
   done
 }
-changing() { # node: whether a change is on its way, as it sees it
-  [ "$(status "$1" "s.get('change') is not None")" = True ]
+tells() { # node, text that its status has
+  [[ $(curl -s "http://$BASE.$1:7483/v1/status") == *"$2"* ]]
 }
+changing() { tells "$1" '"change":'; }
+member() { tells 1 "\"$BASE.$1:7480\""; }
+stolen() { awk '{print $9; exit}' /proc/stat; } # by the hypervisor, in hundredths of a second
 bench() { # mode, seconds, nodes, more flags
   bin/dunlin bench "$1" --http "$3" --duration "$2s" --streams 20000 "${@:4}" -o json
 }
-slice() { # file, nodes: p99 of writes and of reads and failed operations of one slice
-  bench mixed "$SLICE" "$2" --clients 16 --rate "$RATE" | python3 -c "
-import json,sys
-r=json.load(sys.stdin); w,d=r['writes'],r['reads']
-print(w['latency_ms']['p99'], d['latency_ms']['p99'], w['failed']+d['failed'], w['events'])" >> "$1"
+slice() { # kind, nodes
+  local before
+  before=$(stolen) slices=$((${slices:-0} + 1))
+  bench mixed "$SLICE" "$2" --clients 16 --rate "$RATE" > "$work/$1.$slices.json"
+  echo $(($(stolen) - before)) > "$work/$1.$slices.stolen"
 }
 settle() { # nodes: until they have hashed and compared what came
   local n
@@ -71,16 +77,24 @@ settle() { # nodes: until they have hashed and compared what came
     until [ "$(metric "$n" dunlin_antientropy_dirty_leaves)" = 0 ]; do sleep 1; done
   done
 }
-summary() { # file of slices without a change, file of slices during it
-  python3 - "$@" <<'PY'
-import statistics, sys
-quiet, during = ([[float(x) for x in line.split()] for line in open(f)] for f in sys.argv[1:3])
-for at, what in enumerate(("writes", "reads")):
-    b, d = [r[at] for r in quiet], [r[at] for r in during]
+summary() { # rows and bytes that were moved
+  python3 - "$work" "$preloaded" "$SLICE" "$@" <<'PY'
+import glob, json, os, statistics, sys
+work, (preloaded, seconds, rows, moved) = sys.argv[1], map(int, sys.argv[2:])
+slices = lambda kind, end="json": [json.load(open(f)) for f in glob.glob(f"{work}/{kind}.*.{end}")]
+before, during = slices("warm") + slices("before"), slices("during")
+quiet = slices("before") + slices("after")
+for what in "writes", "reads":
+    b, d = ([s[what]["latency_ms"]["p99"] for s in side] for side in (quiet, during))
     m, n = statistics.median(b), statistics.median(d)
     print(f"foreground p99 of {what}: without a change {m:.1f} ms ({min(b):.1f} to {max(b):.1f}, {len(b)} slices), "
           f"during the join {n:.1f} ms ({min(d):.1f} to {max(d):.1f}, {len(d)} slices), ratio {n/m:.2f}")
-print(f"failed operations: {sum(r[2] for r in quiet):.0f} without a change, {sum(r[2] for r in during):.0f} during it, nothing retried")
+failed = lambda side: sum(s["writes"]["failed"] + s["reads"]["failed"] for s in side)
+print(f"failed operations: {failed(quiet)} without a change, {failed(during)} during it, nothing retried")
+stolen = lambda *kinds: statistics.median(t for k in kinds for t in slices(k, "stolen")) / seconds / os.cpu_count()
+print(f"the hypervisor took {stolen('before', 'after'):.1f} % of the cores without a change, {stolen('during'):.1f} % during it")
+least = (preloaded + sum(s["writes"]["events"] for s in before)) * 3 // 4
+print(f"moved: {rows} rows, {moved / 1e6:.1f} MB; the least for 3 to 4 is {least} rows: ratio {rows / least:.3f}")
 PY
 }
 
@@ -93,80 +107,50 @@ fill() { # three nodes with data; sets preloaded
   settle 1 2 3
   echo "$preloaded events on three nodes, $(status 1 "s['storage']['bytes']//1000000") MB on one"
 }
-watch() { # node, file: bytes filled by the moment, until it is over
-  while [ ! -e "$work/over" ]; do
-    echo "$(now_ms) $(metric "$1" dunlin_antientropy_pulled_bytes_total)" >> "$2"
-    sleep 1
-  done
-}
-rate() { # file of watch: MB/s between the first and the last growth
-  awk 'NR > 1 && $2 != last {if (!from) {from = at; base = last} to = $1; top = $2} {at = $1; last = $2} END {
-    if (to > from) printf "%.1f MB in %.1f s, %.1f MB/s\n", (top - base) / 1e6, (to - from) / 1e3, (top - base) / 1e3 / (to - from); else print "nothing was streamed"}' "$1"
-}
 finished() { # node: waits until its cluster has no change on its way
   local end=$(($(now_ms) + PATIENCE * 1000))
   while changing "$1"; do
     [ "$(now_ms)" -lt "$end" ] || { echo "the change does not finish" >&2; curl -s "http://$BASE.$1:7483/v1/status" >&2; return 1; }
-    sleep 0.1
+    sleep 0.2
   done
 }
 
-calm() { # nodes: slices without a change, watched as hard as those of the change
-  rm -f "$work/over"
-  watch 1 /dev/null 2>/dev/null &
-  local watcher=$!
-  for _ in $(seq "$QUIET"); do slice "$work/quiet" "$1"; done
-  touch "$work/over"; wait "$watcher"
-  rm "$work/over"
+enter() { # node: starts it, and waits until it is a member; sets began
+  began=$(now_ms)
+  under=$JOINER serve "$1" --join "$BASE.1"
+  until member "$1"; do sleep 0.1; done
+}
+whole() { # node, what it does: waits until the change is over
+  finished 1
+  local took=$(($(now_ms) - began))
+  ready "$1"
+  echo "$2 without load: over after $took ms, $(($(metric "$1" dunlin_antientropy_pulled_bytes_total) / 1000000)) MB moved"
 }
 
 join() { # a fourth node, under load
-  local all began watcher written pulled bytes
+  local all moved
   all=$(urls 1 2 3)
-  rm -f "$work/quiet" "$work/during" "$work/rate" "$work/over"
-  slice "$work/warm" "$all"
-  calm "$all"
-  written=$(awk '{n += $4} END {print n}' "$work/warm" "$work/quiet")
-  began=$(now_ms)
-  serve 4 --join "$BASE.1"
-  until [ "$(status 1 "len(s['members'])")" = 4 ]; do sleep 0.05; done
-  watch 4 "$work/rate" 2>/dev/null &
-  watcher=$!
-  while changing 1; do slice "$work/during" "$all"; done
-  local took=$(($(now_ms) - began))
-  touch "$work/over"; wait "$watcher"
+  slice warm "$all"
+  for _ in $(seq "$QUIET"); do slice before "$all"; done
+  enter 4
+  while changing 1; do slice during "$all"; done
+  echo "join: over after $(($(now_ms) - began)) ms, to the end of a slice of ${SLICE}s"
   ready 4
-  pulled=$(metric 4 dunlin_antientropy_pulled_rows_total)
-  bytes=$(metric 4 dunlin_antientropy_pulled_bytes_total)
+  moved=("$(metric 4 dunlin_antientropy_pulled_rows_total)" "$(metric 4 dunlin_antientropy_pulled_bytes_total)")
   settle 4
-  calm "$all"
-  echo "join: over after $took ms, to the end of a slice of ${SLICE}s"
-  summary "$work/quiet" "$work/during"
-  awk -v rows="$pulled" -v bytes="$bytes" -v all=$((preloaded + written)) 'BEGIN {
-    printf "moved: %d rows, %.1f MB; the least for 3 to 4 is %d rows: ratio %.3f\n", rows, bytes / 1e6, all * 3 / 4, rows / (all * 3 / 4)}'
-  echo "streamed into the joining node, with the foreground load: $(rate "$work/rate")"
+  for _ in $(seq "$QUIET"); do slice after "$all"; done
+  summary "${moved[@]}"
 }
 
 replace() { # the second node is lost for good; a fifth takes its place
-  local lost began up over watcher
+  local lost
   lost=$(status 2 "s['node']")
   kill -9 "${pids[2]}"; wait "${pids[2]}" 2>/dev/null || true
   unset 'pids[2]'
   until [ "$(status 1 "[m['alive'] for m in s['members'] if m['id'] == '$lost'][0]")" = False ]; do sleep 0.1; done
   bin/dunlin node replace "$lost" --data-dir "$work/n1" > "$work/replace.log"
-  rm -f "$work/rate" "$work/over"
-  began=$(now_ms)
-  serve 5 --join "$BASE.1"
-  until [ "$(status 1 "any(m['http'].startswith('$BASE.5:') for m in s['members'])")" = True ]; do sleep 0.05; done
-  up=$(now_ms)
-  watch 5 "$work/rate" 2>/dev/null &
-  watcher=$!
-  finished 1
-  over=$(now_ms)
-  touch "$work/over"; wait "$watcher"
-  ready 5
-  echo "replace: a member $((up - began)) ms after its start, whole after $((over - began)) ms; it holds $(status 5 "s['storage']['bytes']//1000000") MB, $(status 5 "s['storage']['rows_estimate']") rows"
-  echo "streamed into the replacing node, without load: $(rate "$work/rate")"
+  enter 5
+  whole 5 replace
 }
 
 for round in $(seq "$ROUNDS"); do
@@ -174,6 +158,11 @@ for round in $(seq "$ROUNDS"); do
   fill
   join
   replace
+  stop
+  rm -rf "$work"/*
+  fill
+  enter 4
+  whole 4 join
   stop
   rm -rf "$work"/*
 done

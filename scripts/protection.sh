@@ -61,15 +61,21 @@ def crowd(login):  # it gets only the CPU that is left, as if it had machines of
 os.environ.update(DUNLIN_PASSWORD=dunlin("auth", "on", "--data-dir", data)["secret"], DUNLIN_USER="admin", DUNLIN_CA=data + "/ca.pem")
 time.sleep(1)
 p99 = lambda: bench("http", "--clients", "8", "--rate", "200", "--duration", "5s")["writes"]["latency_ms"]["p99"]
+stolen = lambda: int(open("/proc/stat").readline().split()[8])  # by the hypervisor, in hundredths of a second
 for kind, flags in ("generated", []), ("chosen", ["--password-stdin"]):
-    pairs, took = [], []
-    for name in (f"{kind}{turn}" for turn in turns):  # of which no node remembers anything
+    pairs, undisturbed, took = [], [], []
+    while len(undisturbed) < len(turns) and len(pairs) < 4 * len(turns):
+        name = f"{kind}{len(pairs)}"  # of which no node remembers anything
         secret = dunlin("user", "add", name, "--read", "s", "--data-dir", data, *flags, text="sesame").get("secret", "sesame")
-        calm = p99()
+        began, before, calm = time.time(), stolen(), p99()
         connecting = ThreadPoolExecutor().submit(crowd, f"{name}:{secret}")
         pairs.append((calm, p99()))
         took.append(connecting.result())
-    tell(f"p99 in ms, without and with 1,000 that connect within {statistics.median(took):.1f} s, {kind} secret", pairs)
+        if stolen() - before < 2 * os.cpu_count() * (time.time() - began):
+            undisturbed.append(pairs[-1])
+    tell(f"p99 in ms, without and with 1,000 that connect within {statistics.median(took):.1f} s, {kind} secret, {len(pairs)} turns", pairs)
+    if undisturbed:
+        tell(f"  the {len(undisturbed)} in which the hypervisor took less than 2 % of the cores", undisturbed)
 for batch in "1", "100":
     cost = lambda scheme: bench(scheme, "--clients", "16", "--batch", batch, "--duration", "2s")["server_cpu"]["us_per_operation"] / int(batch)
     tell(f"µs of CPU an event, {batch} a request, plain and over TLS", [(cost("http"), cost("https")) for _ in turns])
