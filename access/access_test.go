@@ -148,3 +148,19 @@ func BenchmarkMay(b *testing.B) {
 		})
 	}
 }
+
+func TestTreesCoverWhatTheirPrefixesDo(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		prefixes := rapid.SliceOfN(rapid.StringMatching(`[abäö]{2,5}`), 1, 40).Draw(t, "prefixes")
+		var grants []Grant
+		for _, p := range prefixes {
+			grants = append(grants, Grant{Read, Streams(p)})
+		}
+		r := reachOf(grants, Read)
+		for _, name := range rapid.SliceOfN(rapid.StringMatching(`[abäö]{0,6}`), 50, 50).Draw(t, "names") {
+			if want := slices.ContainsFunc(prefixes, func(p string) bool { return strings.HasPrefix(name, p) }); r.tree.covers(name) != want {
+				t.Fatalf("%q is covered: %v", name, !want)
+			}
+		}
+	})
+}

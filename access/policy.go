@@ -42,12 +42,14 @@ type Role struct {
 // reach is where a user has a right.
 type reach struct {
 	whole    []Scope  // tables and more
-	prefixes []string // in order; none begins with another, so only the one before a name can cover it
-	streams  []string // in order
+	prefixes []string // in order; none begins with another
+	tree     tree     // of them, if there are any
+	streams  map[string]bool
 }
 
 func reachOf(grants []Grant, right Right) (r reach) {
 	var prefixes []string
+	r.streams = map[string]bool{}
 	for _, g := range grants {
 		switch {
 		case !g.Right.includes(right):
@@ -56,15 +58,17 @@ func reachOf(grants []Grant, right Right) (r reach) {
 		case g.On.Prefix:
 			prefixes = append(prefixes, g.On.Stream)
 		default:
-			r.streams = append(r.streams, g.On.Stream)
+			r.streams[g.On.Stream] = true
 		}
 	}
-	slices.Sort(r.streams)
 	slices.Sort(prefixes)
 	for _, p := range prefixes {
 		if n := len(r.prefixes); n == 0 || !strings.HasPrefix(p, r.prefixes[n-1]) {
 			r.prefixes = append(r.prefixes, p)
 		}
+	}
+	if len(r.prefixes) > 0 {
+		r.tree = treeOf(r.prefixes, 0)
 	}
 	return r
 }
@@ -85,11 +89,7 @@ func (reach *reach) covers(on *Scope) bool {
 			return true
 		}
 	}
-	if at, found := slices.BinarySearch(reach.prefixes, on.Stream); found || at > 0 && strings.HasPrefix(on.Stream, reach.prefixes[at-1]) {
-		return true
-	}
-	_, found := slices.BinarySearch(reach.streams, on.Stream)
-	return found && !on.Prefix
+	return len(reach.prefixes) > 0 && reach.tree.covers(on.Stream) || !on.Prefix && reach.streams[on.Stream]
 }
 
 // MaySome reports whether the user has a right on any stream.
