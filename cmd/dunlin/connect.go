@@ -76,7 +76,11 @@ func (a *adminFlag) client() (*client.Admin, error) {
 			local.URL = strings.Replace(local.URL, "http:", "https:", 1)
 		}
 	}
-	return client.NewAdmin(cmp.Or(a.url, local.URL, defaultAdmin), login, local.Key)
+	url := cmp.Or(a.url, local.URL, defaultAdmin)
+	if len(login.CA) == 0 && !strings.HasPrefix(url, "https:") {
+		login.CA = nil // "dunlin ca > ca.pem" has just emptied it
+	}
+	return client.NewAdmin(url, login, local.Key)
 }
 
 // findLocal looks where data directories usually are, for the node at a URL or else for the

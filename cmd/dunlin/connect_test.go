@@ -41,6 +41,18 @@ func TestAKeyGoesToItsOwnNode(t *testing.T) {
 	}
 }
 
+// TestTheCAIsPrintedToItsOwnFile: the shell empties that first.
+func TestTheCAIsPrintedToItsOwnFile(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv(client.CAVariable, os.DevNull)
+	if _, err := (&adminFlag{dir: runsIn(t, "a", "http://127.0.0.1:7483", "key")}).client(); err != nil {
+		t.Error(err)
+	}
+	if _, err := (&adminFlag{url: "https://10.0.0.1:7483"}).client(); err == nil {
+		t.Error("TLS goes without it")
+	}
+}
+
 func TestNoPasswordCrossesTheNetworkUnasked(t *testing.T) {
 	t.Setenv(client.UserVariable, "tugs")
 	t.Setenv(client.PasswordVariable, "secret")
