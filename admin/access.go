@@ -40,7 +40,8 @@ var (
 func (s *Server) serve(rt route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if status, err := s.guard(r, rt.who); err != nil {
-			fail(w, status, err.Error(), "")
+			stranger := s.env.Logins.Anonymous(r.RemoteAddr)
+			fail(w, status, stranger.Refuse("admin", rt.pattern, err).Error(), "")
 			return
 		}
 		caller, err := s.admit(r, rt)

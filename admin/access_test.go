@@ -108,6 +108,14 @@ func TestChangesAreAudited(t *testing.T) {
 	}
 }
 
+func TestPagesOfOtherSitesAreAudited(t *testing.T) {
+	n := &fakeNode{}
+	doFrom(newServer(t, n, refusals{page: errors.New("another site")}), "127.0.0.1", "POST /v1/users", "{}", withKey)
+	if lines := n.users.Audited(); len(lines) != 1 || !strings.Contains(lines[0], "another site") {
+		t.Errorf("%q", lines)
+	}
+}
+
 // TestABodyAfterItsUserWasDropped: else an administrator could keep a request open, for later.
 func TestABodyAfterItsUserWasDropped(t *testing.T) {
 	n := &fakeNode{}

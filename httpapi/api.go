@@ -126,7 +126,8 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch err := a.guard.Check(r); {
 	case err != nil:
-		a.fail(out, r, err)
+		stranger := a.env.Logins.Anonymous(r.RemoteAddr)
+		a.fail(out, r, stranger.Refuse("request", "", err))
 	case !canonical(r.URL.EscapedPath()):
 		a.fail(out, r, &problem.NotFoundError{Detail: "the path has empty or dotted segments: give a name like that in ?stream="})
 	default:

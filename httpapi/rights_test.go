@@ -163,6 +163,14 @@ func TestUnreadRefusalsHavePlaces(t *testing.T) {
 	}
 }
 
+func TestPagesOfOtherSitesAreAudited(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	f.do("PUT /v1/kv/b/k", "v", "Origin: https://evil.example")
+	if lines := f.users.Audited(); len(lines) != 1 || !strings.Contains(lines[0], "evil.example") {
+		t.Errorf("%q", lines)
+	}
+}
+
 // BenchmarkProtected sends single events to an open and a protected cluster in turns, without
 // sockets and replicas. It tells the median of what the second takes more.
 func BenchmarkProtected(b *testing.B) {

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 )
 
-// Audit writes the line of a change that the caller has made, or has tried to.
+// Audit writes the line of a change that the caller has made, or may have made.
 func (c *Caller) Audit(did, on string, err error) { c.audit(did, on, err) }
 
 func (c *Caller) audit(did, on string, err error, more ...any) {
@@ -27,13 +27,19 @@ func cut(text string) string { return fmt.Sprintf("%.200s", text) }
 // Refuse counts and audits that the caller was refused, and returns why.
 func (c *Caller) Refuse(did, on string, why error) error {
 	c.logins.refusals.WithLabelValues(reason(why)).Inc()
+	c.AuditFailure(did, on, why)
+	return why
+}
+
+// AuditFailure writes the line of something that certainly was not done. Clients can repeat that
+// without end, so in a flood it may be left out.
+func (c *Caller) AuditFailure(did, on string, why error) {
 	switch leftOut, passes := c.logins.flood.pass(time.Now()); {
 	case leftOut > 0:
 		c.audit(did, cut(on), why, "left_out", leftOut)
 	case passes:
 		c.audit(did, cut(on), why)
 	}
-	return why
 }
 
 func reason(why error) string {

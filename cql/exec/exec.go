@@ -220,7 +220,7 @@ func (c *call) define(s *statement) (wire.Result, error) {
 	}
 	changed, err := c.env.Catalog.Define(c.ctx, d.Change)
 	if changed || err != nil {
-		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
+		roles.Audit(&c.session.Caller, d.Did, d.Needs.String(), err)
 	}
 	if c.warnings = d.Warnings; !changed || err != nil {
 		return nil, err

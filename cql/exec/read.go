@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/roles"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/record"
@@ -166,7 +167,7 @@ func (r *reading) goOn() (bool, error) {
 
 func (r *reading) virtual() error {
 	if !system.Public(r.table) {
-		if err := r.may(access.Read, r.table, nil); err != nil {
+		if err := roles.CheckSystem(&r.session.Caller, access.Scope{Keyspace: r.table.Keyspace, Table: r.table.Name}); err != nil {
 			return err
 		}
 	}

@@ -3,6 +3,7 @@ package roles
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
@@ -12,8 +13,15 @@ import (
 )
 
 // Check is [login.Caller.Check], with the error that a client of CQL expects.
-func Check(caller *login.Caller, g *access.Grant) error {
-	switch err := caller.Check(g); {
+func Check(caller *login.Caller, g *access.Grant) error { return tell(caller, g, caller.Check(g)) }
+
+// CheckSystem is Check for reading a table of the system. Only a right on everything holds for those.
+func CheckSystem(caller *login.Caller, table access.Scope) error {
+	return tell(caller, &access.Grant{Right: access.Read, On: table}, caller.Check(&access.Grant{Right: access.Read, On: access.Everything()}))
+}
+
+func tell(caller *login.Caller, g *access.Grant, err error) error {
+	switch {
 	case err == nil:
 		return nil
 	case !errors.As(err, new(*access.DeniedError)):
@@ -105,6 +113,8 @@ func authorizeAlter(me *access.Role, s *parse.AlterRole) error {
 		return wire.Unauthorizedf("You aren't allowed to alter LOGIN")
 	case s.Hashed: // hashing is what bounds how often a user can change the catalog
 		return wire.Unauthorizedf("You aren't allowed to alter HASHED_PASSWORD")
+	case slices.ContainsFunc(me.Secrets, func(h access.Hash) bool { return !h.Slow() }): // or who has stolen one could undo its replacement
+		return wire.Unauthorizedf(`User %[1]s has a generated secret, which only an administrator may replace: dunlin user secret %[1]s`, me.Name)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, s
 		return newRequest(r.catalog.Document(), keyspace).listPermissions(s)
 	}
 	err := r.change(ctx, *caller, keyspace, stmt)
-	caller.Audit(did, on, err)
+	Audit(caller, did, on, err)
 	return nil, err
 }
 

@@ -136,3 +136,33 @@ func TestOlderVersionsNeverMeetTheRightToDefine(t *testing.T) {
 		}
 	}
 }
+
+func TestChangesThatFailFillNoDisk(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t)
+		n.do(n.login("root"), "CREATE USER bo WITH PASSWORD 'bo'", "")
+		bo := n.login("bo")
+		for range 3000 {
+			n.do(bo, "ALTER ROLE bo WITH PASSWORD = ''", "Invalid password")
+		}
+		n.do(bo, "ALTER ROLE bo WITH PASSWORD = 'other'", "")
+		if failed, made := strings.Count(n.audit.String(), "ok=false"), strings.Count(n.audit.String(), "ok=true"); failed != 1000 || made != 2 {
+			t.Errorf("%d lines of changes that failed, %d of others", failed, made)
+		}
+	})
+}
+
+// TestAThiefCannotKeepAUser: with the secret that was stolen it would replace the new one.
+func TestAThiefCannotKeepAUser(t *testing.T) {
+	n := newNode(t)
+	n.do(n.login("ann"), "ALTER ROLE ann WITH PASSWORD = 'mine'", "dunlin user secret ann")
+
+	n.do(n.login("root"), "CREATE USER bo WITH PASSWORD 'bo'", "")
+	thief := n.login("bo")
+	next, err := (&access.Change{Kind: access.AddSecret, Name: "bo", Secret: access.Quick("new")}).Apply(n.decided.Users)
+	if err != nil {
+		t.Fatal(err)
+	}
+	n.decided.Users = next
+	n.do(thief, "ALTER ROLE bo WITH PASSWORD = 'mine'", "generated secret")
+}
