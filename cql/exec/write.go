@@ -234,10 +234,13 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	if i := slices.IndexFunc(row.Cells, func(c record.Cell) bool { return !c.Tombstone }); i >= 0 {
 		row.Liveness = record.Live(row.Cells[i].Timestamp, row.Cells[i].TTL, row.Cells[i].Expiry) // an UPDATE appends too
 	}
-	if row.Liveness.IsZero() {
+	live := row.Liveness
+	switch {
+	case live.IsZero() && len(row.Cells) > 0:
+		return wire.Invalidf("An event is deleted whole: name no columns in the DELETE, and set none to null")
+	case live.IsZero():
 		return nil
 	}
-	live := row.Liveness
 	w.cells = append(w.cells[:0], record.PlaceCell(w.place[:], int64(w.write.Place()), live))
 	if of.Verb == plan.Insert && row.Cell(schema.EventsType) == nil {
 		w.cells = append(w.cells, record.Cell{Column: schema.EventsType, Timestamp: live.Timestamp, TTL: live.TTL, Expiry: live.Expiry})
