@@ -273,12 +273,12 @@ func (p *parser) call() Expr {
 	}
 	p.expect("(")
 	switch constant, _ := p.tok.literal(); {
-	case !p.selecting || c.Keyspace != "":
-	case c.Name == "count" && (p.tok.is("*") || constant != "") && p.after(p.tok).is(")"):
+	case !p.selecting:
+	case c.Name == "count" && c.Keyspace == "" && (p.tok.is("*") || constant != "") && p.after(p.tok).is(")"):
 		p.next()
 		c.Star = true
-	case c.Name == "count_rows" && p.tok.is(")"):
-		c.Name, c.Star = "count", true
+	case c.Name == "count_rows" && (c.Keyspace == "" || c.Keyspace == "system") && p.tok.is(")"):
+		c.Keyspace, c.Name, c.Star = "", "count", true
 	}
 	c.Args = p.until(")")
 	return c
