@@ -19,13 +19,11 @@ const (
 )
 
 // Refresh adopts all that was decided before the call, if most voters answer soon. Call it
-// before saying that a name is unknown.
-func (c *Catalog) Refresh(ctx context.Context) {
+// before saying that a name is unknown. After an error there may be a newer catalog.
+func (c *Catalog) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, refreshMax)
 	defer cancel()
-	if err := c.newest(ctx); err != nil {
-		c.log.Debug("there may be a newer catalog", "error", err)
-	}
+	return c.newest(ctx)
 }
 
 // awaitNewest is newest with the patience of a proposal.

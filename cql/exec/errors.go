@@ -89,6 +89,19 @@ func (c *call) tellOfVoters(told *wire.Error, e *document.NoMajorityError) {
 	unavailable(told, e.Need, e.Alive)
 }
 
+// unsure stands in for a refusal by a schema that may be old. It does not quote the refusal:
+// applications act on its words. After Unavailable, drivers try another node.
+func unsure(why error) error {
+	need, alive := 1, 0
+	if e, ok := errors.AsType[*document.NoMajorityError](why); ok {
+		need, alive = e.Need, min(e.Alive, e.Need-1)
+	}
+	told := &wire.Error{Consistency: wire.Quorum, Message: "the statement does not fit this node's schema, and too few other nodes have told " +
+		`in time whether there is a newer one: try again; "dunlin status" shows whether any are down`}
+	unavailable(told, need, alive)
+	return told
+}
+
 func unavailable(told *wire.Error, need, alive int) {
 	told.Code, told.Required, told.Alive = wire.CodeUnavailable, need, alive
 	told.Message = fmt.Sprintf("Cannot achieve consistency level %s (%s)", told.Consistency, told.Message)

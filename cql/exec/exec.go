@@ -42,7 +42,7 @@ type Coordinator interface {
 type Catalog interface {
 	View() *schema.View
 	Define(context.Context, schema.Change) (changed bool, err error)
-	Refresh(context.Context)
+	Refresh(context.Context) error
 }
 
 // Env is what an Executor uses of the node around it. Every field is needed.
@@ -145,7 +145,7 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	}()
 	result, err := c.do()
 	if gone(err) && c.kind != kindBatch { // truncated or dropped meanwhile, with all that this has written
-		e.env.Catalog.Refresh(ctx)
+		_ = e.env.Catalog.Refresh(ctx) // else it fails again in the same way
 		result, err = c.do()
 	}
 	return c.answer(result, err, time.Since(began))
@@ -229,16 +229,21 @@ func (c *call) define(s *statement) (wire.Result, error) {
 }
 
 // fresh works something out by the present catalog. If that fails it tries the newest one that
-// other nodes have: drivers are told that all nodes agree on the schema.
+// other nodes have: drivers are told that all nodes agree on the schema. Only by that one does it refuse.
 func fresh[T any](c *call, by func(*schema.View) (T, error)) (result T, err error) {
 	v := c.env.Catalog.View()
 	if v == nil {
 		return result, coordinator.ErrNoCatalog
 	}
-	if result, err = by(v); err != nil {
-		if c.env.Catalog.Refresh(c.ctx); c.env.Catalog.View() != v {
-			return by(c.env.Catalog.View())
-		}
+	if result, err = by(v); err == nil {
+		return result, nil
+	}
+	behind := c.env.Catalog.Refresh(c.ctx)
+	if newer := c.env.Catalog.View(); newer != v {
+		result, err = by(newer)
+	}
+	if behind != nil && is[*wire.Error](err) {
+		err = unsure(behind)
 	}
 	return result, err
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
@@ -104,6 +105,17 @@ func qualified(ast parse.Statement) bool {
 // errStale says that values which were encoded for a statement's markers mean something else now.
 var errStale = errors.New("cql: the types of the markers have changed")
 
+// plan returns the plan by the newest catalog. System tables are the same in all: drivers try some
+// that do not exist when they connect, also to a node that is alone.
+func (c *call) plan(s *statement) (*planned, error) {
+	if q, ok := s.ast.(*parse.Select); ok && system.IsKeyspace(cmp.Or(q.Table.Keyspace, s.keyspace)) {
+		if v := c.env.Catalog.View(); v != nil {
+			return s.planBy(v)
+		}
+	}
+	return fresh(c, s.planBy)
+}
+
 // planBy returns the plan by a view. Only the last one is kept.
 func (s *statement) planBy(v *schema.View) (_ *planned, err error) {
 	before := s.last.Load()
@@ -159,7 +171,7 @@ func (c *call) prepare() (wire.Result, error) {
 	if s.kind == kindRole && parse.HasPassword(string(c.request.Text)) { // others could try ids until one is known
 		return nil, wire.Invalidf("A statement with a password cannot be prepared, since its id is a hash of its text: send it as a query")
 	}
-	p, err := fresh(c, s.planBy)
+	p, err := c.plan(s)
 	if err != nil {
 		return nil, err
 	}
@@ -186,7 +198,7 @@ func (c *call) bind(from *wire.Statement) (b bound, err error) {
 	if c.kind != kindBatch {
 		c.kind = b.kind
 	}
-	if b.planned, err = fresh(c, b.planBy); errors.Is(err, errStale) {
+	if b.planned, err = c.plan(b.statement); errors.Is(err, errStale) {
 		c.prepared.forget(b.statement)
 		return b, unprepared(from.ID)
 	} else if err != nil {

@@ -146,8 +146,8 @@ type fixedCatalog struct {
 	view *schema.View
 }
 
-func (c fixedCatalog) View() *schema.View      { return c.view }
-func (c fixedCatalog) Refresh(context.Context) {}
+func (c fixedCatalog) View() *schema.View            { return c.view }
+func (c fixedCatalog) Refresh(context.Context) error { return nil }
 
 // serveCatalog opens the CQL port of a member, which has only the system tables.
 func serveCatalog(t *testing.T, v *schema.View, m *ring.Member) {
