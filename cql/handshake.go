@@ -124,6 +124,7 @@ func (r *reader) startup(h wire.Header, body []byte, reply wire.Reply) error {
 	}
 	r.mu.Lock()
 	r.options, r.session.Version, r.session.Timeout = options, h.Version, r.server.cfg.timeoutOf(options)
+	r.session.Patient = r.session.Timeout > r.server.cfg.timeoutOf(nil)
 	caller := r.session.Caller
 	r.mu.Unlock()
 	answer, protected := reply.AppendReady(nil), r.server.env.Logins.Protected()

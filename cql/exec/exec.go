@@ -71,6 +71,7 @@ type Session struct {
 	Caller   login.Caller
 	Version  int           // of the protocol
 	Timeout  time.Duration // of a request, with all that it waits for
+	Patient  bool          // its Timeout is longer than usual
 	Arrived  time.Time     // of the requests at hand
 }
 

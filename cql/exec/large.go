@@ -56,18 +56,26 @@ func newPlaces(budget int64) [huge + 1]*places {
 	}
 }
 
-// of are a user's: not all, since they may be kept for long. In an open cluster all callers are one.
-func (p *places) of(user string) chan struct{} {
+// user is who shares places. In an open cluster the patient callers are one, and so are the others.
+type user struct {
+	name    string
+	patient bool
+}
+
+func (s *Session) user() user { return user{s.Caller.Name, s.Patient && s.Caller.Name == ""} }
+
+// of are a user's: not all, since they may be kept for long. Only the others of an open cluster may have all.
+func (p *places) of(u user) chan struct{} {
 	most := cap(p.all)
-	if user != "" {
+	if u != (user{}) {
 		most = most * 3 / 4
 	}
-	own, _ := p.byUser.LoadOrStore(user, make(chan struct{}, most))
+	own, _ := p.byUser.LoadOrStore(u, make(chan struct{}, most))
 	return own.(chan struct{})
 }
 
-func (p *places) take(ctx context.Context, user string) error {
-	own := p.of(user)
+func (p *places) take(ctx context.Context, u user) error {
+	own := p.of(u)
 	if !enter(ctx, own) {
 		return &bounds.FullError{What: p.what + " of one user", Size: int64(cap(own))}
 	}
@@ -108,7 +116,7 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, wait)
 	defer cancel()
-	if err := c.places[to].take(ctx, c.session.Caller.Name); err != nil {
+	if err := c.places[to].take(ctx, c.session.user()); err != nil {
 		return err
 	}
 	c.shrink()
@@ -119,7 +127,7 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 func (c *call) shrink() {
 	if p := c.places[c.size]; p != nil {
 		<-p.all
-		<-p.of(c.session.Caller.Name)
+		<-p.of(c.session.user())
 	}
 }
 

@@ -164,3 +164,24 @@ func TestWritesThatArriveTogetherEndInTime(t *testing.T) {
 		crowd.Wait()
 	})
 }
+
+func TestPatientClientsLeavePlacesToOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDistant(t, 1, 100, 100<<10)
+		long := strings.Repeat(" ", 20<<10) // such a text takes a large place
+		patient := d.as("", "reports timeout=2m")
+		d.login.Startup = wire.Startup{"DRIVER_NAME": javaDriver}
+		other, err := d.dial(endpoint{node: 1})
+		d.check(err)
+		defer other.Close()
+		var reports sync.WaitGroup
+		defer reports.Wait()
+		for range 8 { // as many as there are places; some are refused
+			reports.Go(func() { _, _ = patient.Do(t.Context(), driver.Query("SELECT count(v) FROM t"+long)) })
+		}
+		_, err = patient.Do(t.Context(), driver.Query("SELECT v FROM t LIMIT 1")) // by then they have their places
+		d.check(err)
+		_, err = other.Do(t.Context(), driver.Query("SELECT key FROM system.local"+long))
+		d.check(err)
+	})
+}
