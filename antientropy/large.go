@@ -51,6 +51,7 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 	if _, _, err := a.shares(from, &m.Subject, p); err != nil {
 		return nil, err
 	}
+	ctx = dueIn(ctx, 0) // the page has waited for this row, and all pieces may have to fit one pull
 	var answer message.RowsAnswer
 	for p.After != nil && answer.Rows == nil {
 		var unreadable error

@@ -36,10 +36,10 @@ const namesMax = 1 << 20
 // as it takes: on a busy machine these are short, and there would be a question for each.
 const compareRows = 4096
 
-// read shows the next keys of a part until see has enough, or compareRows were read. through is the
-// last one; nil: the part is over.
+// read shows the next keys of a part until see has enough, compareRows were read, or that takes long.
+// through is the last one; nil: the part is over.
 func (a *AntiEntropy) read(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
-	more := true
+	more, until := true, time.Now().Add(a.cfg.CallTimeout/10)
 	for rows := 0; ; p.After = through {
 		at, err := a.walk(ctx, urgent, span(&p), f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 			more = see(key, fragment, sum, counts)
@@ -52,7 +52,7 @@ func (a *AntiEntropy) read(ctx context.Context, urgent bool, p message.Part, f t
 			return nil, err
 		}
 		through = at.Through
-		if rows += at.Rows; !more || through == nil || rows >= min(compareRows, a.cfg.PieceRows) {
+		if rows += at.Rows; !more || through == nil || rows >= min(compareRows, a.cfg.PieceRows) || time.Now().After(until) {
 			return through, nil
 		}
 	}

@@ -36,7 +36,7 @@ func refusal(reason, format string, args ...any) error {
 // Handle answers a peer. Its errors are *wire.ControlError.
 func (a *AntiEntropy) Handle(ctx context.Context, from ring.NodeID, kind string, body []byte) ([]byte, error) {
 	a.metrics.received.Add(float64(len(body)))
-	answer, err := a.handle(ctx, from, kind, body)
+	answer, err := a.handle(dueIn(ctx, a.cfg.CallTimeout/4), from, kind, body)
 	if err != nil {
 		err = refused(err)
 		a.metrics.refused.WithLabelValues(reasonOf(err)).Inc()

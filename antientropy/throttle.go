@@ -27,6 +27,14 @@ const (
 // restLook is how often work that is to rest looks whether it may go on.
 const restLook = 100 * time.Millisecond
 
+type dueKey struct{}
+
+// dueIn marks work for an answer, which is held back no longer than so long, and owes nothing
+// beyond: one that comes after its call is asked for again and again.
+func dueIn(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, dueKey{}, time.Now().Add(d))
+}
+
 // spend charges a piece of work, and returns when the next one may begin.
 func (t *throttle) spend(ctx context.Context, urgent bool, bytes int) error {
 	rate, which := t.calm, 0
@@ -40,12 +48,13 @@ func (t *throttle) spend(ctx context.Context, urgent bool, bytes int) error {
 	}
 	now := time.Now()
 	t.mu.Lock()
-	if t.free[which].Before(now) {
-		t.free[which] = now
+	paid := later(t.free[which], now).Add(time.Duration(float64(bytes) / rate * float64(time.Second)))
+	if due, ok := ctx.Value(dueKey{}).(time.Time); ok && due.Before(paid) {
+		paid = due
 	}
-	t.free[which] = t.free[which].Add(time.Duration(float64(bytes) / rate * float64(time.Second)))
-	owed := t.free[which].Sub(now)
+	t.free[which] = later(t.free[which], paid)
 	t.mu.Unlock()
+	owed := paid.Sub(now)
 	if owed < time.Millisecond { // a timer would take as long
 		return ctx.Err()
 	}
