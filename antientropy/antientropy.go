@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/antientropy/ledger"
+	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/purge"
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/record"
@@ -266,9 +267,16 @@ func (a *AntiEntropy) gap(s tree.Span, past tree.Past) []byte {
 	return part.Upper
 }
 
+// pullCalls is how many calls a pull has time for: the peer may have to fetch a large row in pieces.
+const pullCalls = 8
+
 // call asks a peer.
 func (a *AntiEntropy) call(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, a.cfg.CallTimeout)
+	timeout := a.cfg.CallTimeout
+	if kind == message.Pull {
+		timeout *= pullCalls
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	a.metrics.sent.Add(float64(len(body)))
 	answer, err := a.env.Call(ctx, to, kind, body)

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
@@ -71,4 +72,23 @@ func TestAnswersAreNotHeldTooLong(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestLargeOfferOverASlowLine: each piece of a row fits a call, but not all of them together.
+func TestLargeOfferOverASlowLine(t *testing.T) {
+	long(t)
+	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+		c.secondJoins(t)
+		a.grow(t, 0, 15)
+		b.grow(t, 15, 16)
+		c.intercept = func(_, _ int, kind string, _ []byte) error {
+			if kind == message.Piece {
+				time.Sleep(4 * time.Second)
+			}
+			return nil
+		}
+		if err := b.session(t, a); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -327,7 +327,7 @@ func (a *AntiEntropy) servePull(ctx context.Context, from ring.NodeID, body []by
 
 // pull fetches one page for a peer, and stores the partitions that are complete with it.
 func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.PullRequest, in *intake) (p page, err error) {
-	waiting, cancel := context.WithTimeout(ctx, a.cfg.CallTimeout/2) // or the peer takes it for a failure
+	waiting, cancel := context.WithTimeout(ctx, a.cfg.CallTimeout/2) // the peer has other ranges to go on with
 	defer cancel()
 	if err := in.room(waiting); err != nil {
 		return p, err
