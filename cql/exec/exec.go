@@ -2,6 +2,7 @@ package exec
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -238,6 +239,9 @@ func fresh[T any](c *call, by func(*schema.View) (T, error)) (result T, err erro
 	}
 	if result, err = by(v); err == nil {
 		return result, nil
+	}
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.CodeUnauthorized { // by no schema may anybody do that
+		return result, c.session.Caller.Refuse("write", "the system's keyspaces", err)
 	}
 	behind := c.env.Catalog.Refresh(c.ctx)
 	if newer := c.env.Catalog.View(); newer != v {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/sim/network"
 )
 
@@ -79,6 +80,19 @@ func TestDefinitionsAreAnsweredInTime(t *testing.T) {
 		for _, text := range []string{"DROP TABLE t", "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY)", "CREATE ROLE pilot"} {
 			failsWithin(t, 2*time.Second, conn, driver.Query(text), wire.CodeUnavailable,
 				`(a change of the schema or of roles needs 2 of the 3 nodes that vote, and 1 answered in time: "dunlin status" shows whether any are down)`)
+		}
+	})
+}
+
+func TestWritesToTheSystemAreRefusalsLikeOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.protect()
+		for _, text := range []string{"UPDATE system_auth.roles SET is_superuser = true WHERE role = 'me'", "DROP KEYSPACE system_auth"} {
+			failsWithin(t, time.Second, c.as("", ""), driver.Query(text), wire.CodeUnauthorized, "system_auth")
+		}
+		if n := kit.Metric(t, c.machines[0].metrics, "dunlin_login_refusals_total", "denied"); n != 2 {
+			t.Errorf("%v were counted and audited", n)
 		}
 	})
 }

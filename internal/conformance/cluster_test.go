@@ -37,10 +37,11 @@ type cluster struct {
 }
 
 type machine struct {
-	fs   vfs.FS
-	host *network.Host
-	node *node.Node
-	stop func()
+	fs      vfs.FS
+	host    *network.Host
+	node    *node.Node
+	metrics *prometheus.Registry
+	stop    func()
 }
 
 type endpoint struct{ node, version int }
@@ -89,11 +90,11 @@ func (c *cluster) join() {
 // start returns when the node serves, and holds its ranges.
 func (c *cluster) start(number int) {
 	m := c.machines[number-1]
-	m.host = c.net.Boot(address(number))
+	m.host, m.metrics = c.net.Boot(address(number)), prometheus.NewRegistry()
 	c.boots++
 	env := sim.Env{
 		Host: m.host, FS: m.fs, Clock: func() time.Time { return time.Now().Add(c.offset) }, MaxSkew: 5 * time.Second,
-		Rand: rand.New(rand.NewPCG(1, c.boots)), Registry: prometheus.NewRegistry(), Fatal: func(err error) { c.t.Error(err) },
+		Rand: rand.New(rand.NewPCG(1, c.boots)), Registry: m.metrics, Fatal: func(err error) { c.t.Error(err) },
 		Logger:    slog.New(slog.NewTextHandler(c.t.Output(), &slog.HandlerOptions{Level: slog.LevelError})),
 		Bootstrap: number == 1, Replicas: 1,
 	}
