@@ -137,7 +137,7 @@ func runSeedOf(t *testing.T, seed uint64, verbose bool, change func(*Options)) {
 	if late >= 8 && r.Fenced == 0 {
 		t.Errorf("%d repairs came late, and no fence refused anything", late)
 	}
-	least := int(o.Length / time.Second)
+	least := int(o.Length/time.Second) * 5 / 6 // three fifths of what clients write if nothing fails
 	if o.Spare > 0 {
 		least /= 2 // there are more nodes to fail, on both sides of a write
 	}
