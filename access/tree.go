@@ -30,15 +30,15 @@ func treeOf(prefixes []string, done int) tree {
 
 // covers reports whether a name begins with one of the prefixes.
 func (t *tree) covers(name string) bool {
-	for {
-		rest, ok := strings.CutPrefix(name, t.common)
-		if !ok || t.below == nil || rest == "" {
-			return ok && t.below == nil
+	for t.common == "" || strings.HasPrefix(name, t.common) {
+		if name = name[len(t.common):]; t.below == nil || name == "" {
+			return t.below == nil
 		}
-		at := strings.IndexByte(t.next, rest[0])
+		at := strings.IndexByte(t.next, name[0])
 		if at < 0 {
-			return false
+			break
 		}
-		t, name = &t.below[at], rest[1:]
+		t, name = &t.below[at], name[1:]
 	}
+	return false
 }
