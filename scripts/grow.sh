@@ -81,18 +81,20 @@ summary() { # rows and bytes that were moved
   python3 - "$work" "$preloaded" "$SLICE" "$@" <<'PY'
 import glob, json, os, statistics, sys
 work, (preloaded, seconds, rows, moved) = sys.argv[1], map(int, sys.argv[2:])
-slices = lambda kind, end="json": [json.load(open(f)) for f in glob.glob(f"{work}/{kind}.*.{end}")]
-before, during = slices("warm") + slices("before"), slices("during")
-quiet = slices("before") + slices("after")
-for what in "writes", "reads":
-    b, d = ([s[what]["latency_ms"]["p99"] for s in side] for side in (quiet, during))
-    m, n = statistics.median(b), statistics.median(d)
-    print(f"foreground p99 of {what}: without a change {m:.1f} ms ({min(b):.1f} to {max(b):.1f}, {len(b)} slices), "
-          f"during the join {n:.1f} ms ({min(d):.1f} to {max(d):.1f}, {len(d)} slices), ratio {n/m:.2f}")
+def slices(*kinds):
+    return [json.load(open(f)) | {"stolen": int(open(f[:-4] + "stolen").read()) / seconds / os.cpu_count()}
+            for kind in kinds for f in glob.glob(f"{work}/{kind}.*.json")]
+def tell(title, quiet, during):
+    for what in ("writes", "reads") if quiet and during else ():
+        b, d = ([s[what]["latency_ms"]["p99"] for s in side] for side in (quiet, during))
+        m, n = statistics.median(b), statistics.median(d)
+        print(f"{title} p99 of {what}: without a change {m:.1f} ms ({min(b):.1f} to {max(b):.1f}, {len(b)} slices), "
+              f"during the join {n:.1f} ms ({min(d):.1f} to {max(d):.1f}, {len(d)} slices), ratio {n/m:.2f}")
+before, quiet, during = slices("warm", "before"), slices("before", "after"), slices("during")
+tell("foreground", quiet, during)
+tell("  where the hypervisor took less than 2 % of the cores,", *([s for s in side if s["stolen"] < 2] for side in (quiet, during)))
 failed = lambda side: sum(s["writes"]["failed"] + s["reads"]["failed"] for s in side)
 print(f"failed operations: {failed(quiet)} without a change, {failed(during)} during it, nothing retried")
-stolen = lambda *kinds: statistics.median(t for k in kinds for t in slices(k, "stolen")) / seconds / os.cpu_count()
-print(f"the hypervisor took {stolen('before', 'after'):.1f} % of the cores without a change, {stolen('during'):.1f} % during it")
 least = (preloaded + sum(s["writes"]["events"] for s in before)) * 3 // 4
 print(f"moved: {rows} rows, {moved / 1e6:.1f} MB; the least for 3 to 4 is {least} rows: ratio {rows / least:.3f}")
 PY
