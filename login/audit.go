@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 )
 
-// Audit writes the line of a change that the caller has made, or may have made.
+// Audit writes the line of a change that the caller has made, or has tried to.
 func (c *Caller) Audit(did, on string, err error) { c.audit(did, on, err) }
 
 func (c *Caller) audit(did, on string, err error, more ...any) {

@@ -222,7 +222,7 @@ func (c *call) define(s *statement) (wire.Result, error) {
 	}
 	changed, err := c.env.Catalog.Define(c.ctx, d.Change)
 	if changed || err != nil {
-		roles.Audit(&c.session.Caller, d.Did, d.Needs.String(), err)
+		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
 	}
 	if c.warnings = d.Warnings; !changed || err != nil {
 		return nil, err
@@ -240,8 +240,11 @@ func fresh[T any](c *call, by func(*schema.View) (T, error)) (result T, err erro
 	if result, err = by(v); err == nil {
 		return result, nil
 	}
-	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.CodeUnauthorized { // by no schema may anybody do that
-		return result, c.session.Caller.Refuse("write", "the system's keyspaces", err)
+	if e, ok := errors.AsType[*wire.Error](err); ok && e.Code == wire.CodeUnauthorized {
+		return result, c.session.Caller.Refuse(kindNames[c.kind], "", err)
+	}
+	if errors.Is(err, wire.ErrNoKeyspace) { // no schema mends that
+		return result, err
 	}
 	behind := c.env.Catalog.Refresh(c.ctx)
 	if newer := c.env.Catalog.View(); newer != v {

@@ -56,7 +56,7 @@ func newPlaces(budget int64) [huge + 1]*places {
 	}
 }
 
-// user is who shares places. In an open cluster the patient callers are one, and so are the others.
+// user is who shares places. An open cluster has two: its patient callers, and the zero value for the rest.
 type user struct {
 	name    string
 	patient bool
@@ -64,7 +64,7 @@ type user struct {
 
 func (s *Session) user() user { return user{s.Caller.Name, s.Patient && s.Caller.Name == ""} }
 
-// of are a user's: not all, since they may be kept for long. Only the others of an open cluster may have all.
+// of are a user's: not all, since they may be kept for long. Only the zero user may have all.
 func (p *places) of(u user) chan struct{} {
 	most := cap(p.all)
 	if u != (user{}) {

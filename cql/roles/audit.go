@@ -1,27 +1,10 @@
 package roles
 
 import (
-	"errors"
 	"fmt"
 
-	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/cql/parse"
-	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/login"
 )
-
-// Audit writes the line of a change of the catalog. Only those that may have been made are never left out.
-func Audit(caller *login.Caller, did, on string, err error) {
-	few, _ := errors.AsType[*document.NoMajorityError](err)
-	switch {
-	case few != nil && !few.Offered, errors.As(err, new(*wire.Error)), errors.As(err, new(*bounds.FullError)),
-		errors.As(err, new(*document.InvalidError)), errors.As(err, new(*document.ConflictError)), errors.As(err, new(*document.DatacenterError)):
-		caller.AuditFailure(did, on, err)
-	default:
-		caller.Audit(did, on, err)
-	}
-}
 
 // audited returns what the audit log says of a statement, in the words of "dunlin user".
 func audited(stmt parse.Statement, keyspace string) (did, on string) {

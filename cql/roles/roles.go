@@ -47,24 +47,19 @@ func (r *Roles) Do(ctx context.Context, caller *login.Caller, keyspace string, s
 	case *parse.ListPermissions:
 		return newRequest(r.catalog.Document(), keyspace).listPermissions(s)
 	}
-	err := r.change(ctx, *caller, keyspace, stmt)
-	Audit(caller, did, on, err)
+	secret, err := secretOf(ctx, caller, stmt)
+	if err != nil { // any user can ask for this, and only a hash that is made slows it down
+		caller.AuditFailure(did, on, err)
+		return nil, err
+	}
+	err = r.change(ctx, *caller, keyspace, stmt, secret)
+	caller.Audit(did, on, err)
 	return nil, err
 }
 
 // change has a copy of the caller, since a proposal may be drafted by another goroutine.
-func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string, stmt parse.Statement) (err error) {
-	var secret access.Hash
-	switch s := stmt.(type) {
-	case *parse.CreateRole:
-		secret, err = hash(ctx, &caller, s.Role, s.RoleOptions)
-	case *parse.AlterRole:
-		secret, err = hash(ctx, &caller, s.Role, s.RoleOptions)
-	}
-	if err != nil {
-		return err
-	}
-	_, err = r.catalog.Enact(ctx, func(d document.Document) (_ document.Document, err error) {
+func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string, stmt parse.Statement, secret access.Hash) error {
+	_, err := r.catalog.Enact(ctx, func(d document.Document) (_ document.Document, err error) {
 		req := newRequest(&d, keyspace)
 		if err = authorize(caller.RoleIn(req.policy), stmt); err == nil {
 			d.Users, err = req.apply(stmt, secret)
@@ -72,6 +67,17 @@ func (r *Roles) change(ctx context.Context, caller login.Caller, keyspace string
 		return d, err
 	})
 	return err
+}
+
+// secretOf hashes the password of a statement, if it has one.
+func secretOf(ctx context.Context, caller *login.Caller, stmt parse.Statement) (access.Hash, error) {
+	switch s := stmt.(type) {
+	case *parse.CreateRole:
+		return hash(ctx, caller, s.Role, s.RoleOptions)
+	case *parse.AlterRole:
+		return hash(ctx, caller, s.Role, s.RoleOptions)
+	}
+	return access.Hash{}, nil
 }
 
 func hash(ctx context.Context, caller *login.Caller, role string, o parse.RoleOptions) (access.Hash, error) {
