@@ -32,7 +32,7 @@ type Config struct {
 	WholeBytes int
 	// Serving is how many answers that read rows are worked on at once; more wait.
 	Serving int
-	// CallTimeout bounds a call to a peer.
+	// CallTimeout bounds a call to a peer. A pull, which makes calls itself, has a multiple.
 	CallTimeout time.Duration
 	// BackoffMin and BackoffMax bound the pause after a peer's failure.
 	BackoffMin, BackoffMax time.Duration

@@ -46,8 +46,8 @@
 //     for those that are dead or were given up. Where deletions of whole partitions were lost,
 //     their rows are compared with a replica that has them whole: what that one has purged, and
 //     no other one has, goes here too.
-//   - Every piece of work, here and for peers, is paid for in one place (throttle). But no
-//     answer is held back for more than a quarter of Config.CallTimeout.
+//   - Every piece of work, here and for peers, is paid for in one place (throttle). But an answer
+//     waits at most a quarter of Config.CallTimeout for that, and owes nothing beyond.
 //
 // Run owns every goroutine; Handle answers peers on its callers'.
 package antientropy

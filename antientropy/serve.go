@@ -115,8 +115,7 @@ func (a *AntiEntropy) current(about *message.Subject) (*schema.View, error) {
 	return v, nil
 }
 
-// admit checks that a range can be compared here. Rows need only be shared: a range that is new
-// here has not come until its source has pulled what only this node has.
+// admit checks that a range is shared, and can be compared here.
 func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
 	v, t, err := a.shares(from, about, parts...)
 	if err == nil && a.awaits(v, shared{about.Placement, about.ID}) {
@@ -125,7 +124,8 @@ func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...m
 	return v, t, err
 }
 
-// shares checks that both nodes hold the range that a question is about, and the leaves.
+// shares checks that both nodes hold the range that a question is about, and the leaves. That is enough
+// to be sent rows: a new range has not come until its source has pulled what only this node has.
 func (a *AntiEntropy) shares(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
 	t := overlap.Range{ID: about.ID}
 	v, err := a.current(about)

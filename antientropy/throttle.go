@@ -29,8 +29,8 @@ const restLook = 100 * time.Millisecond
 
 type dueKey struct{}
 
-// dueIn marks work for an answer, which is held back no longer than so long, and owes nothing
-// beyond: one that comes after its call is asked for again and again.
+// dueIn marks work for an answer: it waits at most so long, and owes nothing beyond. An answer
+// that missed its caller's deadline would be asked for again, for ever.
 func dueIn(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, dueKey{}, time.Now().Add(d))
 }

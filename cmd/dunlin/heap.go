@@ -16,11 +16,11 @@ const (
 
 // limitHeap fits the collector to a budget, and looks anew after each collection. A GOGC that is set holds.
 func limitHeap(budget int64) {
-	used := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
-	metrics.Read(used)
-	limit, percent := collector(budget, int64(used[0].Value.Uint64()+used[1].Value.Uint64()))
+	read := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}, {Name: "/gc/gogc:percent"}}
+	metrics.Read(read)
+	limit, percent := collector(budget, int64(read[0].Value.Uint64()+read[1].Value.Uint64()))
 	debug.SetMemoryLimit(limit)
-	if os.Getenv("GOGC") == "" {
+	if os.Getenv("GOGC") == "" && uint64(percent) != read[2].Value.Uint64() { // to set it stops the world
 		debug.SetGCPercent(percent)
 	}
 	runtime.AddCleanup(new(*byte), limitHeap, budget)
