@@ -130,7 +130,8 @@ type call struct {
 	writing  wire.WriteType // empty: it has not got that far
 	sent     bool           // some of it may be stored
 	warnings []string
-	size     size // of the place that it has
+	size     size          // of the place that it has
+	counted  chan struct{} // in which part of its user's allowance
 }
 
 // Do runs a request. The answer may alias it.

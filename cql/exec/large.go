@@ -44,7 +44,7 @@ func sizeOf(bytes int) size {
 type places struct {
 	what   string
 	all    chan struct{}
-	byUser sync.Map // a chan struct{} of those that it may have
+	byUser sync.Map // its *allowance
 }
 
 func newPlaces(budget int64) [huge + 1]*places {
@@ -64,34 +64,52 @@ type user struct {
 
 func (s *Session) user() user { return user{s.Caller.Name, s.Patient && s.Caller.Name == ""} }
 
-// of are a user's: not all, since they may be kept for long. Only the zero user may have all.
-func (p *places) of(u user) chan struct{} {
-	most := cap(p.all)
-	if u != (user{}) {
-		most = most * 3 / 4
+// allowance counts the places of a user. It may wait for half of all, and have a quarter more if nobody
+// waits for them. The rest is left to others, since places may be kept for long.
+type allowance struct{ own, spare chan struct{} }
+
+func (p *places) of(u user) *allowance {
+	own, spare := cap(p.all)/2, cap(p.all)/4
+	if u == (user{}) { // it may be many
+		own, spare = cap(p.all), 0
 	}
-	own, _ := p.byUser.LoadOrStore(u, make(chan struct{}, most))
-	return own.(chan struct{})
+	a, _ := p.byUser.LoadOrStore(u, &allowance{make(chan struct{}, own), make(chan struct{}, spare)})
+	return a.(*allowance)
 }
 
-func (p *places) take(ctx context.Context, u user) error {
-	own := p.of(u)
-	if !enter(ctx, own) {
-		return &bounds.FullError{What: p.what + " of one user", Size: int64(cap(own))}
+// take takes a place, and returns the part of the user's allowance in which it counts.
+func (p *places) take(ctx context.Context, u user) (counted chan struct{}, err error) {
+	a := p.of(u)
+	if len(a.own) == cap(a.own) && try(a.spare) {
+		if try(p.all) {
+			return a.spare, nil
+		}
+		<-a.spare
+	}
+	if !enter(ctx, a.own) {
+		return nil, &bounds.FullError{What: p.what + " of one user", Size: int64(cap(a.own) + len(a.spare))}
 	}
 	if !enter(ctx, p.all) {
-		<-own
-		return &bounds.FullError{What: p.what, Size: int64(cap(p.all))}
+		<-a.own
+		return nil, &bounds.FullError{What: p.what, Size: int64(cap(p.all))}
 	}
-	return nil
+	return a.own, nil
 }
 
-// enter takes a place. One that is free is taken also if ctx has ended.
-func enter(ctx context.Context, places chan<- struct{}) bool {
+// try takes a place that is free.
+func try(places chan<- struct{}) bool {
 	select {
 	case places <- struct{}{}:
 		return true
 	default:
+		return false
+	}
+}
+
+// enter waits for a place. One that is free is taken also if ctx has ended.
+func enter(ctx context.Context, places chan<- struct{}) bool {
+	if try(places) {
+		return true
 	}
 	select {
 	case places <- struct{}{}:
@@ -116,18 +134,19 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, wait)
 	defer cancel()
-	if err := c.places[to].take(ctx, c.session.user()); err != nil {
+	counted, err := c.places[to].take(ctx, c.session.user())
+	if err != nil {
 		return err
 	}
 	c.shrink()
-	c.size = to
+	c.size, c.counted = to, counted
 	return nil
 }
 
 func (c *call) shrink() {
 	if p := c.places[c.size]; p != nil {
 		<-p.all
-		<-p.of(c.session.user())
+		<-c.counted
 	}
 }
 

@@ -38,6 +38,36 @@ func TestOneUserLeavesLargePlacesToOthers(t *testing.T) {
 	})
 }
 
+func TestNoUserGetsMoreThanHalfWhileOthersWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPlaces(0)[large]
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		got := map[string]chan chan struct{}{"hog": make(chan chan struct{}, 9), "other": make(chan chan struct{}, 9)}
+		ask := func(name string, places int) {
+			for range places {
+				go func() {
+					if counted, err := p.take(ctx, user{name: name}); err == nil {
+						got[name] <- counted
+					}
+				}()
+				synctest.Wait()
+			}
+		}
+		ask("hog", 6)
+		ask("other", 2)
+		for range 12 { // the hog asks again for each place that it gives back, just before the other does
+			<-p.all
+			<-<-got["hog"]
+			ask("hog", 1)
+			ask("other", 1)
+		}
+		if hog, other := len(got["hog"]), len(got["other"]); hog != 4 || other != 4 {
+			t.Errorf("%d and %d of 8", hog, other)
+		}
+	})
+}
+
 func TestAKeyspaceThatARequestNamesCountsInTheCache(t *testing.T) {
 	s := &statement{keyspace: strings.Repeat("k", 60_000)}
 	if s.last.Store(&planned{Plan: new(plan.Plan)}); weigh(s) < len(s.keyspace) {
