@@ -10,7 +10,7 @@ type tree struct {
 	below  []tree // the rest of each; nil: common is a prefix
 }
 
-// treeOf takes at least one prefix, in order, of which the first bytes are done with.
+// treeOf makes the tree of one or more prefixes, which are in order. It leaves out their first done bytes.
 func treeOf(prefixes []string, done int) tree {
 	first, last, end := prefixes[0], prefixes[len(prefixes)-1], done
 	for end < len(first) && first[end] == last[end] {
