@@ -19,6 +19,10 @@ type Status struct {
 	Protected      bool     `json:"protected"` // clients have to log in
 	Ready          bool     `json:"ready"`
 	Unready        []string `json:"unready,omitempty"` // why not
+	// FeatureLevel is the cluster's. It is below SupportedFeatureLevel, which is this node's,
+	// until all members have been upgraded.
+	FeatureLevel          int `json:"feature_level"`
+	SupportedFeatureLevel int `json:"supported_feature_level"`
 	// RangesWithoutQuorum: of the built-in keyspace, as this node reaches their replicas.
 	RangesWithoutQuorum int `json:"ranges_without_quorum,omitempty"`
 	// Warnings are what an operator should do something about, such as keyspaces that want

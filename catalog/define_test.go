@@ -246,7 +246,7 @@ func TestUpgrade(t *testing.T) {
 		if err := define(t.Context(), first.catalog, tables(1)); err == nil || !strings.Contains(err.Error(), "upgrade the others") {
 			t.Errorf("a definition meanwhile: %v", err)
 		}
-		restart(2, false, document.Format)
+		restart(2, false, document.NewestFormat())
 		first.defines(tables(1))
 		if err := join(true); err == nil || !strings.Contains(err.Error(), "start a newer version") {
 			t.Errorf("an older node: %v", err)

@@ -13,7 +13,7 @@
 //     serves by it; those that are new come with what is voted on, others are asked for.
 //   - Changes that wait at a node are decided together, and each caller hears how its own went.
 //   - A definition that fails, or finds nothing to do, has seen all that was decided before.
-//   - The document says that the cluster is upgraded only after each member has said so of itself.
+//   - The feature level rises only to one that each member has reported of itself, and never falls.
 //   - What an acceptor answers is durable before it is answered. An acceptor that
 //     has the document asked about, or a later one, answers with it.
 //   - The voters of v decide v+1 alone, also when v+1 adds voters: a joiner that

@@ -112,6 +112,8 @@ type node struct {
 	token   string                 // that it was given; empty: the one that all share
 
 	older bool // it answers and joins as the version without CQL does; guarded by f.mu
+	// reads, if set, is the newest format that it reports to others; guarded by f.mu.
+	reads int
 
 	catalog *Catalog
 	adopt   func(*schema.View) error
@@ -300,7 +302,13 @@ func (r *run) Control(ctx context.Context, address, kind string, body []byte) (a
 		}
 		var olderHere, olderThere bool
 		r.f.set(func() { olderHere, olderThere = r.older, r.f.nodes[address].older })
-		if kind == callStanding && (olderHere || olderThere) {
+		var readsHere, readsThere int
+		r.f.set(func() { readsHere, readsThere = r.reads, r.f.nodes[address].reads })
+		if kind == CallJoin {
+			body = reportingFormat(body, readsHere)
+		}
+		// A node that plays an older release must not raise the level, as its own code would.
+		if kind == callStanding && (olderHere || olderThere || readsHere != 0) {
 			return wire.Refuse(kindInvalid, "there is no such call")
 		}
 		if kind == CallJoin && olderHere {
@@ -311,9 +319,20 @@ func (r *run) Control(ctx context.Context, address, kind string, body []byte) (a
 			handle = to.Stranger
 		}
 		answer, err = handle(ctx, h, kind, append([]byte(nil), body...))
+		if kind == callStanding {
+			answer = reportingFormat(answer, readsThere)
+		}
 		return err
 	})
 	return answer, err
+}
+
+// reportingFormat makes a message report another format than this binary's, unless that is 0.
+func reportingFormat(message []byte, format int) []byte {
+	if format == 0 {
+		return message
+	}
+	return bytes.Replace(message, fmt.Appendf(nil, `"format":%d`, document.NewestFormat()), fmt.Appendf(nil, `"format":%d`, format), 1)
 }
 
 // Knock is the transport's.

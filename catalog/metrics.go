@@ -10,6 +10,7 @@ type metrics struct {
 	generation prometheus.Gauge
 	version    prometheus.Gauge
 	format     prometheus.Gauge
+	features   prometheus.Gauge
 	members    prometheus.Gauge
 	replacing  prometheus.Gauge
 	adoptions  prometheus.Counter
@@ -38,6 +39,7 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		generation: gauge("generation", "Generation of the catalog document that this node serves by."),
 		version:    gauge("version", "Version of the catalog document that this node serves by; 0: none."),
 		format:     gauge("format", "Format of that document. From 6 on all members run a version with CQL, and it is served."),
+		features:   gauge("feature_level", "Feature level of the cluster. It rises when all members support a higher one; older releases are then refused."),
 		members:    gauge("members", "Members of the cluster, by this node's document."),
 		replacing:  gauge("replacing", "1 when the next node that joins takes the place of a dead one."),
 		adoptions:  counter("adoptions_total", "Catalog documents that this node adopted."),
@@ -57,6 +59,7 @@ func (m *metrics) serve(e *decided) {
 	m.generation.Set(float64(e.doc.Generation))
 	m.version.Set(float64(e.doc.Number))
 	m.format.Set(float64(e.doc.Format))
+	m.features.Set(float64(e.doc.FeatureLevel()))
 	m.members.Set(float64(len(e.doc.Layout.Members)))
 	m.replacing.Set(0)
 	if e.doc.Replacing != nil {

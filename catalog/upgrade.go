@@ -2,11 +2,13 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -15,15 +17,21 @@ const (
 	upgradeRemind = time.Minute // the log says who is waited for
 )
 
-// Upgraded reports whether all members run a version that has CQL. Until then nothing may be
-// written or asked that the version before does not understand. Once true, it stays so.
-func (c *Catalog) Upgraded() bool {
+// FeatureLevel is the cluster's feature level as far as this node knows. It never falls.
+func (c *Catalog) FeatureLevel() schema.FeatureLevel {
 	d := c.Document()
-	return d != nil && d.Upgraded()
+	if d == nil {
+		return schema.FeatureBase
+	}
+	return d.FeatureLevel()
 }
 
-// runUpgrade has the document say so when all members run this version. They are asked each
-// time, and nothing is remembered: until then any of them may go back to the version before.
+// Upgraded reports whether all members run a version that has CQL. Until then nothing may be
+// written or asked that the version before does not understand. Once true, it stays so.
+func (c *Catalog) Upgraded() bool { return c.FeatureLevel() >= schema.FeatureCQL }
+
+// runUpgrade raises the feature level until it is this binary's. Members are asked anew each
+// time: until the level rises, any of them may be rolled back to an older release.
 func (c *Catalog) runUpgrade(ctx context.Context) {
 	select {
 	case <-c.entered:
@@ -31,34 +39,46 @@ func (c *Catalog) runUpgrade(ctx context.Context) {
 	}
 	var (
 		behind ring.NodeID
-		told   time.Time
+		logged time.Time
 		err    error
 	)
-	for !c.Upgraded() && sleep(ctx, upgradeEvery) {
-		if behind, err = c.upgrade(ctx, behind); err == nil {
-			c.log.Info("all members run this version: CQL is served, and older versions cannot come back")
-		} else if ctx.Err() == nil && time.Since(told) >= upgradeRemind {
-			told = time.Now()
-			c.log.Info("CQL is not served until all members run this version", "why", err)
+	for c.FeatureLevel() < schema.NewestFeatureLevel() && sleep(ctx, upgradeEvery) {
+		behind, err = c.upgrade(ctx, behind)
+		switch {
+		case err == nil:
+			c.log.Info("feature level raised: releases that do not support it can no longer run in this cluster", "feature_level", c.FeatureLevel())
+		case ctx.Err() == nil && !errors.Is(err, document.ErrUnchanged) && time.Since(logged) >= upgradeRemind:
+			logged = time.Now()
+			c.log.Info("new features are off until all members run this release", "feature_level", c.FeatureLevel(), "why", err)
 		}
 	}
 }
 
-// upgrade asks one member after the other, and returns the first that is not ready. That one is
-// asked first the next time, so waiting costs one call.
+// upgrade asks each member which level it supports, and proposes the lowest. It stops at the
+// first member that holds the level back, and returns it. That one is asked first the next
+// time, so waiting costs one call.
 func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.NodeID, err error) {
-	var readers []ring.NodeID
+	current := c.FeatureLevel()
+	target := schema.NewestFeatureLevel()
+	if current >= target {
+		return first, document.ErrUnchanged // another member has just raised it
+	}
+	var supporters []ring.NodeID
 	me, _ := c.Document().Member(c.self)
 	for _, m := range append(c.others(first), me) {
-		switch s, err := c.standingOf(ctx, m); {
-		case wire.RefusalKind(err) == kindInvalid, err == nil && s.Format < document.Format:
+		s, err := c.standingOf(ctx, m)
+		switch {
+		case wire.RefusalKind(err) == kindInvalid, err == nil && document.LevelOf(s.Format) <= current:
 			return m.ID, fmt.Errorf("node %s at %s runs an older version", m.ID, m.Internode)
 		case err != nil:
 			return m.ID, err
 		case s.CQL != m.CQL: // drivers would not find it
 			return m.ID, fmt.Errorf("the catalog does not have the CQL address of node %s yet", m.ID)
 		}
-		readers = append(readers, m.ID)
+		target = min(target, document.LevelOf(s.Format))
+		supporters = append(supporters, m.ID)
 	}
-	return first, c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Upgrade(readers) })
+	return first, c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		return d.RaiseFeatureLevel(target, supporters)
+	})
 }

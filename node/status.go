@@ -31,6 +31,8 @@ func (n *Node) Status() (admin.Status, error) {
 	s.Cluster, s.ClusterID, s.Generation = doc.Name, v.Cluster.String(), v.Version.Generation
 	addHistory(&s, doc)
 	s.CatalogVersion, s.Protected = v.Version.Number, doc.Protected()
+	s.FeatureLevel = int(v.Features)
+	s.SupportedFeatureLevel = int(schema.NewestFeatureLevel())
 	for _, few := range doc.Shortages(false) {
 		s.Warnings = append(s.Warnings, few.String())
 	}

@@ -19,6 +19,8 @@ type Origin struct {
 	Version Version
 	// Upgraded: all members run a version that has CQL, and take what older ones would refuse.
 	Upgraded bool
+	// Features is the cluster's feature level at this version.
+	Features FeatureLevel
 }
 
 // View is what a node serves by: one catalog version's ring and tables. It is

@@ -21,7 +21,7 @@ func Decode(bundle []byte, known ...*Encoded) (*Encoded, error) {
 		return nil, err
 	}
 	r, later, err := decode[root](text)
-	if err != nil || r.Document == nil || r.Schema.Schema == nil || r.Format > Format {
+	if err != nil || r.Document == nil || r.Schema.Schema == nil || r.Format > NewestFormat() {
 		return nil, unreadable(text, err)
 	}
 	s := source{given: map[Hash][]byte{}, known: known}
@@ -46,11 +46,11 @@ func unreadable(root []byte, err error) error {
 		Format int `json:"format"`
 	}
 	if json.Unmarshal(root, &head) == nil {
-		if head.Format > Format {
+		if head.Format > NewestFormat() {
 			return &FormatError{Format: head.Format}
 		}
 		if head.Format > 0 && head.Format < formatOpen {
-			return Invalidf("the document has format %d, which is too old for this version: start with an empty directory", head.Format)
+			return Invalidf("the document has format %d, which this version does not read: keep the directory, run the release that wrote it, and see docs/upgrade.md", head.Format)
 		}
 	}
 	return Invalidf("the document cannot be read: %v", err)

@@ -164,7 +164,7 @@ func (d *Document) OnlyJoins(id ring.NodeID) bool {
 func (d *Document) validate() error {
 	switch {
 	case d.Format < d.OldestFormat():
-		return Invalidf("the document has format %d, which is too old for this version: start with an empty directory", d.Format)
+		return Invalidf("the document has format %d, which this version does not read: keep the directory, run the release that wrote it, and see docs/upgrade.md", d.Format)
 	case d.Cluster == uuid.Nil || d.Name == "" || len(d.Name) > NameMax:
 		return Invalidf("the document names no cluster")
 	case d.Number == 0:
@@ -203,7 +203,7 @@ func (d *Document) CheckSuccessor(next *Document) error {
 		return Invalidf("document %s of cluster %s does not follow document %s of %s", next.Version, next.Cluster, d.Version, d.Cluster)
 	case d.Protected() && !next.Protected():
 		return Invalidf("a protected cluster cannot be opened")
-	case d.Upgraded() && !next.Upgraded():
+	case next.FeatureLevel() < d.FeatureLevel():
 		return Invalidf("an upgrade cannot be taken back")
 	}
 	if err := d.checkLayout(next); err != nil {

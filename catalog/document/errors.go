@@ -52,7 +52,7 @@ type FormatError struct{ Format int }
 
 // Error says what to do.
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("catalog: the catalog document has format %d, this version of dunlin reads up to %d: start a newer version", e.Format, Format)
+	return fmt.Sprintf("catalog: the catalog document has format %d, this version of dunlin reads up to %d: start a newer version", e.Format, NewestFormat())
 }
 
 // RefusedError: a node may not take part under its identity.

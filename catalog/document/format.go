@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // The formats of documents. What older versions may ignore does not change the format, and they
@@ -14,36 +15,57 @@ const (
 	formatUsers = 5 // users, and protection
 	formatCQL   = 6 // says that all members know what CQL defines, writes and asks
 
-	// Format is the newest one that this version reads.
+	// Format is the format of feature level 1. For the newest one, see NewestFormat.
 	Format = formatCQL
 )
+
+// FormatOf is the format of documents at a feature level. Each level is a format of its own, so
+// that a release which does not support the level cannot read the catalog, and cannot come back.
+func FormatOf(level schema.FeatureLevel) int { return formatUsers + int(level) }
+
+// LevelOf is the highest feature level of a node that reads formats up to the given one.
+func LevelOf(format int) schema.FeatureLevel {
+	return schema.FeatureLevel(max(format-formatUsers, 0))
+}
+
+// NewestFormat is the newest format that this version reads.
+func NewestFormat() int { return FormatOf(schema.NewestFeatureLevel()) }
 
 // OldestFormat is the oldest format that says all of the document. That one is written.
 func (d *Document) OldestFormat() int {
 	switch {
 	case d.Upgraded():
-		return formatCQL
+		return d.Format
 	case d.Protected() || len(d.Users) > 0:
 		return formatUsers
 	}
 	return formatOpen
 }
 
+// FeatureLevel is the cluster's feature level.
+func (d *Document) FeatureLevel() schema.FeatureLevel { return LevelOf(d.Format) }
+
 // Upgraded reports whether all members run a version that has CQL. That stays so: older
 // versions cannot read the document.
-func (d *Document) Upgraded() bool { return d.Format >= formatCQL }
+func (d *Document) Upgraded() bool { return d.FeatureLevel() >= schema.FeatureCQL }
 
-// Upgrade is the document that says so, if all its members are among those that read it.
+// Upgrade is RaiseFeatureLevel to the level that has CQL.
 func (d Document) Upgrade(readers []ring.NodeID) (Document, error) {
-	if d.Upgraded() {
+	return d.RaiseFeatureLevel(schema.FeatureCQL, readers)
+}
+
+// RaiseFeatureLevel returns the document at a higher level. Every member must be among the
+// supporters: one may have joined since they were asked.
+func (d Document) RaiseFeatureLevel(level schema.FeatureLevel, supporters []ring.NodeID) (Document, error) {
+	if d.FeatureLevel() >= level {
 		return d, ErrUnchanged
 	}
 	for _, m := range d.Layout.Members {
-		if !slices.Contains(readers, m.ID) {
-			return d, Conflictf("node %s has not said that it runs this version", m.ID)
+		if !slices.Contains(supporters, m.ID) {
+			return d, Conflictf("node %s has not reported that it supports feature level %d", m.ID, level)
 		}
 	}
-	d.Format = formatCQL
+	d.Format = FormatOf(level)
 	return d, nil
 }
 

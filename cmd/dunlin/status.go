@@ -77,6 +77,10 @@ func printStatus(out io.Writer, s admin.Status) error {
 	}
 	fmt.Fprintf(out, "this node: %s, version %s, boot %d, up %s, %s on disk, about %s\n", text.Short(s.Node), s.Version, s.Boot,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), text.Bytes(s.Storage.Bytes), text.Count(int(s.Storage.RowsEstimate), "row", "rows"))
+	if s.FeatureLevel < s.SupportedFeatureLevel {
+		fmt.Fprintf(out, "upgrade in progress: feature level %d of %d. It rises when all members run the new release and are up\n",
+			s.FeatureLevel, s.SupportedFeatureLevel)
+	}
 	if !s.Ready {
 		fmt.Fprintf(out, "NOT READY: %s\n", strings.Join(s.Unready, "; "))
 	}

@@ -1,0 +1,85 @@
+package catalog
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// TestFeatureLevelFollowsTheOldestMember upgrades a cluster node by node, with a rollback and an
+// outage on the way.
+func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		previous := document.FormatOf(schema.FeatureCQL)
+		f := newFabric(t, 7)
+		var nodes []*node
+		defer func() { stopAll(nodes) }()
+		add := func(reads int) *node {
+			n := f.node(len(nodes) + 1)
+			f.set(func() { n.reads = reads })
+			nodes = append(nodes, n.start())
+			return n
+		}
+		first := add(previous)
+		join := func(reads int) error {
+			defer first.carry()
+			return add(reads).catalog.Join(within(t, time.Minute), []string{first.address})
+		}
+		restart := func(n *node, reads int) {
+			n.crash()
+			f.set(func() { n.reads = reads })
+			n.start()
+		}
+		expect := func(when string, want schema.FeatureLevel, on ...*node) {
+			t.Helper()
+			time.Sleep(10 * time.Second)
+			for _, n := range on {
+				if got := n.catalog.FeatureLevel(); got != want || n.catalog.Upgraded() != (want > schema.FeatureBase) {
+					t.Fatalf("%s: %s has level %d, want %d", when, n.address, got, want)
+				}
+			}
+		}
+
+		// The founder plays a release without CQL until it has company, or it would raise the level alone.
+		beforeCQL := func(d document.Document) (document.Document, error) {
+			d.Format = 0
+			return d, nil
+		}
+		if _, err := first.catalog.Found(t.Context(), nil, beforeCQL); err != nil {
+			t.Fatal(err)
+		}
+		for _, reads := range []int{previous, 0} {
+			if err := join(reads); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect("one of three is upgraded", schema.FeatureCQL, nodes...)
+
+		restart(nodes[0], 0)
+		restart(nodes[2], previous)
+		restart(nodes[1], 0)
+		expect("each has run the new release, but one was rolled back", schema.FeatureCQL, nodes...)
+
+		nodes[2].crash()
+		expect("the old one is down", schema.FeatureCQL, nodes[:2]...)
+
+		f.set(func() { nodes[2].reads = 0 })
+		nodes[2].start()
+		expect("all are upgraded", schema.NewestFeatureLevel(), nodes...)
+
+		if err := join(previous); err == nil || !strings.Contains(err.Error(), "start a newer version") {
+			t.Errorf("a node of the previous release joins: %v", err)
+		}
+		err := first.catalog.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
+			d.Format = previous
+			return d, nil
+		})
+		if err == nil || !strings.Contains(err.Error(), "cannot be taken back") {
+			t.Errorf("lowering the level: %v", err)
+		}
+	})
+}

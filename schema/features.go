@@ -1,0 +1,27 @@
+package schema
+
+// FeatureLevel says which formats every member of a cluster can read. A node writes a new
+// format, to its disk or to a peer, only once the cluster has reached that format's level, so
+// that releases can run side by side during a rolling upgrade.
+//
+// The level is part of the catalog. It rises when all members report that they support a
+// higher one, and never falls: from then on, older releases are refused.
+//
+// To change a format, add a level, make it NewestFeatureLevel, and write the new format only
+// where View.Features has reached it. Read the new format at any level, since a peer may
+// learn of the level first.
+type FeatureLevel int
+
+// The feature levels.
+const (
+	// FeatureBase is the level of a cluster that may have members without CQL.
+	FeatureBase FeatureLevel = 0
+	// FeatureCQL is the level of release 0.2. It is what Upgraded reports.
+	FeatureCQL FeatureLevel = 1
+	// FeatureLargeRows is the first level after release 0.2. It allows rows of 16 MiB.
+	FeatureLargeRows FeatureLevel = 2
+)
+
+// NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
+// because it changes between releases and exported constants do not.
+func NewestFeatureLevel() FeatureLevel { return FeatureLargeRows }
