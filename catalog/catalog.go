@@ -234,7 +234,7 @@ func (c *Catalog) loadDocument() error {
 		return &document.GoneError{Kind: string(kind), Version: e.doc.Number}
 	}
 	if _, aborted, err := c.env.Meta.Get(abortedKey); !ok && err == nil && aborted {
-		c.log.Info("this node's joining was aborted: it may join again", "cluster", e.doc.Name, "version", e.doc.Number)
+		c.log.Info("this node's joining was aborted: it may join again", "cluster", e.doc.Name, "catalog_version", e.doc.Number)
 		return nil
 	}
 	if !ok {
@@ -256,6 +256,16 @@ func (c *Catalog) loadDocument() error {
 // place takes from the document where this node is, if the configuration leaves it open,
 // and refuses one that says otherwise.
 func (c *Catalog) place(zone, datacenter string) error {
+	keepFormer := func(setting string, configured *string, former, actual string) {
+		if former != actual {
+			return
+		}
+		c.log.Warn("an earlier release read this name as a number or a date, and this node keeps what it read: put that in the settings file, in quotes",
+			"setting", setting, "configured", *configured, "kept", actual)
+		*configured = actual
+	}
+	keepFormer("zone", &c.cfg.Zone, c.cfg.FormerZone, zone)
+	keepFormer("datacenter", &c.cfg.Datacenter, c.cfg.FormerDatacenter, datacenter)
 	c.cfg.Zone, c.cfg.Datacenter = cmp.Or(c.cfg.Zone, zone), cmp.Or(c.cfg.Datacenter, datacenter)
 	remedy := "set zone and datacenter to that"
 	switch {

@@ -24,6 +24,8 @@ type Config struct {
 	// Zone and Datacenter of this node; fixed once it is a member. Empty: where it is a
 	// member already, else by document.DefaultLocation.
 	Zone, Datacenter string
+	// FormerZone and FormerDatacenter are accepted in their place of a node that is a member already.
+	FormerZone, FormerDatacenter string
 	// Together is how many nodes join a loaded cluster in one step with this one.
 	Together int
 	// Still says that this node cannot move rows: it runs without anti-entropy.

@@ -83,3 +83,24 @@ func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
 		}
 	})
 }
+
+// TestMemberKeepsFormerNames: release 0.2 read "zone: 010" as 8, and the member still starts from that file.
+func TestMemberKeepsFormerNames(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newFabric(t, 8).node(1)
+		n.config = func(c *Config) { c.Zone, c.Datacenter = "8", "1.1" }
+		defer stopAll([]*node{n.start()})
+		if _, err := n.catalog.Found(t.Context(), nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		n.crash()
+		n.config = func(c *Config) {
+			c.Zone, c.FormerZone = "010", "8"
+			c.Datacenter, c.FormerDatacenter = "1.10", "1.1"
+		}
+		n.start()
+		if m := n.catalog.member(); m.Zone != "8" || m.Datacenter != "1.1" {
+			t.Errorf("it is in zone %s of %s", m.Zone, m.Datacenter)
+		}
+	})
+}

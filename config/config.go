@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"os"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/pflag"
@@ -21,6 +20,8 @@ import (
 type Config struct {
 	Node node.Config
 	Log  Log
+	// Warnings are about settings that were accepted but should be changed.
+	Warnings []string
 }
 
 // Log chooses what is logged, and how.
@@ -119,6 +120,10 @@ func AddFlags(flags *pflag.FlagSet) {
 		}
 		flags.String(s.flag(), s.unset, usage)
 	}
+	for _, s := range retiredSettings() {
+		flags.String(s.flag(), "", "has no effect")
+		flags.Lookup(s.flag()).Hidden = true
+	}
 }
 
 // Load reads the file that --config names (if any), the environment (given as
@@ -131,7 +136,7 @@ func Load(flags *pflag.FlagSet, environ []string) (Config, error) {
 		return Config{}, fmt.Errorf("config: %w", err)
 	}
 	if path != "" {
-		if err := readFile(v, path); err != nil {
+		if v, err = readFile(path); err != nil {
 			return Config{}, err
 		}
 	}
@@ -139,7 +144,7 @@ func Load(flags *pflag.FlagSet, environ []string) (Config, error) {
 		return Config{}, err
 	}
 	c := Default()
-	for _, s := range settings() {
+	for _, s := range acceptedSettings() {
 		text, source, err := lookup(v, flags, environ, path, s)
 		if err != nil {
 			return Config{}, err
@@ -147,41 +152,19 @@ func Load(flags *pflag.FlagSet, environ []string) (Config, error) {
 		if source == "" {
 			continue
 		}
+		if s.field == nil {
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s (%s) has no effect: %s", s.key, source, s.help))
+			continue
+		}
 		if err := s.assign(&c, text); err != nil {
 			return Config{}, fmt.Errorf("config: %s (%s) %w", s.key, source, err)
 		}
 	}
+	c.keepFormerNames(v)
 	if err := c.Validate(); err != nil {
 		return Config{}, fmt.Errorf("config: %w", err)
 	}
 	return c, nil
-}
-
-// readFile reads a YAML file and refuses keys that no setting has.
-func readFile(v *viper.Viper, path string) error {
-	v.SetConfigFile(path)
-	v.SetConfigType("yaml")
-	if err := v.ReadInConfig(); err != nil {
-		return fmt.Errorf("config: read %s: %w", path, err)
-	}
-	known, groups := map[string]bool{}, map[string]bool{}
-	for _, s := range settings() {
-		known[s.key] = true
-		if group, _, nested := strings.Cut(s.key, "."); nested {
-			groups[group] = true
-		}
-	}
-	var unknown []string
-	for _, key := range v.AllKeys() {
-		if !known[key] && !(v.Get(key) == nil && groups[key]) { // a group whose settings are all commented out
-			unknown = append(unknown, key)
-		}
-	}
-	if len(unknown) > 0 {
-		slices.Sort(unknown)
-		return fmt.Errorf("config: %s: unknown %s; dunlin.example.yaml lists all keys", path, strings.Join(unknown, ", "))
-	}
-	return nil
 }
 
 // ofKubernetes finds variables that every pod has of a Service whose name begins with
@@ -192,7 +175,7 @@ var ofKubernetes = regexp.MustCompile(`^[A-Z0-9_]+_(SERVICE_(HOST|PORT(_[A-Z0-9_
 // misspelt one would otherwise be ignored in silence.
 func unknownEnvironment(environ []string) error {
 	known := map[string]bool{client.UserVariable: true, client.PasswordVariable: true, client.CAVariable: true}
-	for _, s := range settings() {
+	for _, s := range acceptedSettings() {
 		known[s.environment()] = true
 	}
 	for _, line := range environ {
@@ -215,25 +198,12 @@ func lookup(v *viper.Viper, flags *pflag.FlagSet, environ []string, path string,
 			return value, "environment " + name, nil
 		}
 	}
-	if !v.IsSet(s.key) {
+	text, set, err := fileValue(v, s)
+	if err != nil {
+		return "", "", fmt.Errorf("config: %s (%s) %w", s.key, path, err)
+	}
+	if !set {
 		return "", "", nil
 	}
-	source = path
-	switch value := v.Get(s.key).(type) {
-	case []any:
-		if s.kind != kindList {
-			return "", "", fmt.Errorf("config: %s (%s) is a list: give one value", s.key, path)
-		}
-		var parts []string
-		for _, p := range value {
-			parts = append(parts, fmt.Sprint(p))
-		}
-		return strings.Join(parts, ","), source, nil
-	case map[string]any:
-		return "", "", fmt.Errorf("config: %s (%s) is a group of settings: give a value", s.key, path)
-	case nil:
-		return "", "", nil
-	default:
-		return fmt.Sprint(value), source, nil
-	}
+	return text, path, nil
 }

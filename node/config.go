@@ -39,6 +39,10 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// FormerZone and FormerDatacenter are what release 0.2 read where the settings file has Zone
+	// and Datacenter; empty: the same. A member that was placed there stays there.
+	FormerZone, FormerDatacenter string
+
 	Version string // of the binary, for /v1/status
 }
 

@@ -87,6 +87,7 @@ func (c Config) catalog() catalog.Config {
 	s := catalog.DefaultConfig()
 	s.Name, s.ReplicationFactor = c.ClusterName, c.ReplicationFactor
 	s.Zone, s.Datacenter, s.Together = c.Zone, c.Datacenter, c.JoinCount
+	s.FormerZone, s.FormerDatacenter = c.FormerZone, c.FormerDatacenter
 	s.Still = !c.AntiEntropy.Enabled
 	s.Exposed = c.exposed()
 	s.Addresses = ring.Addresses{

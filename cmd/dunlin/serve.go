@@ -17,8 +17,8 @@ func newServeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one node",
-		Long: `Run one node until SIGINT or SIGTERM, which stop it gracefully. The first node
-of a cluster is started with --bootstrap, once. It prints the command for the others,
+		Long: `Run one node until SIGINT, SIGTERM or SIGHUP, which stop it gracefully. The first
+node of a cluster is started with --bootstrap, once. It prints the command for the others,
 which join with a token (dunlin node invite); where all nodes are started alike, see
 dunlin init. A node that is a member already needs none of this and ignores it. Settings
 come from flags, the environment (DUNLIN_…) and --config FILE, in that order.`,
@@ -38,6 +38,9 @@ come from flags, the environment (DUNLIN_…) and --config FILE, in that order.`
 			env, err := node.SystemEnv(cfg.Log.Logger(os.Stderr))
 			if err != nil {
 				return err
+			}
+			for _, warning := range cfg.Warnings {
+				env.Logger.Warn(warning)
 			}
 			if env.Audit, err = cfg.Log.Audit(os.Stderr); err != nil {
 				return err

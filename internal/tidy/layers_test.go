@@ -40,6 +40,7 @@ var libraryOf = map[string][]string{
 	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "internal/sim"},
 	"github.com/hashicorp/memberlist":         {"membership"},
 	"github.com/spf13/viper":                  {"config"},
+	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
 	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client"},
