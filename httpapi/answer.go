@@ -275,13 +275,21 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 	if p.Status == http.StatusUnauthorized {
 		login.Challenge(out.Header(), r)
 	}
-	if p = forSender(r, p); r.ProtoMajor == 2 && out.place(r) != nil {
-		// A client of HTTP/2 can leave hundreds of bodies unread on each connection, but no header.
+	p = forSender(r, p)
+	// A client of HTTP/2 can leave hundreds of bodies unread on each connection, but no header.
+	headerOnly := r.ProtoMajor == 2 && out.place(r) != nil
+	asEvent := retriesAsEvent(r, p)
+	switch {
+	case asEvent && headerOnly:
+		out.eventStreamHeader()
+	case asEvent:
+		out.problemEvent(r, p)
+	case headerOnly:
 		out.Header().Set("Retry-After", "1")
 		out.WriteHeader(p.Status)
-		return
+	default:
+		out.problem(p)
 	}
-	out.problem(p)
 }
 
 // problem writes a problem as the whole answer.

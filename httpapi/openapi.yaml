@@ -217,6 +217,7 @@ paths:
       parameters:
         - {name: prefix, in: query, description: "begins the names that are wanted, such as harbour/", schema: {type: string}}
         - {name: after, in: query, description: "`next` of the page before, or any name: the list goes on after it", schema: {type: string}}
+        - {name: cursor, in: query, description: "another name for `after`", schema: {type: string}}
         - {name: details, in: query, description: "1: objects instead of names", schema: {enum: [0, 1]}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/timeout"}
@@ -280,6 +281,8 @@ paths:
 
         The answer has no end, unless `wait` is given. It ends when its node stops: go on at another one. With `Accept: text/event-stream` the
         same comes as server-sent events: marks are events of the type `mark`, and their `id` is the cursor, so browsers go on by themselves.
+        Since a browser gives up at any status but 200, such a request gets 200 in place of 429, 503 and 504: one event of the type `problem`, a `retry`
+        time, and the end of the response.
       parameters:
         - {name: prefix, in: query, description: what the streams' names begin with, schema: {type: string}}
         - name: part

@@ -110,7 +110,7 @@ func TestRefusals(t *testing.T) {
 		{"GET /v1/streams/s/events?lim=4", ``, nil, 400, "lim"},
 		{"GET /v1/streams/s/events", ``, []string{"Dunlin-Clock: 9000000000000000"}, 400, "Dunlin-Clock"},
 		{"GET /v1/streams?cursor=", ``, nil, 400, "cursor"},
-		{"GET /v1/streams?cursor=AAAA", ``, nil, 400, "cursor"},
+		{"GET /v1/streams?cursor=a&after=a", ``, nil, 400, "cursor"},
 		{"GET /v1/streams/s/events/1", ``, nil, 400, "id"},
 		{"DELETE /v1/streams/s/events/1", ``, nil, 400, "id"},
 		{"DELETE /v1/streams/s?before=never", ``, nil, 400, "before"},

@@ -27,11 +27,15 @@ type streamsPage struct {
 
 // getStreams lists streams in order of name.
 func (a *API) getStreams(w *answer, r *http.Request) error {
-	q, err := a.request(r, "limit", "prefix", "after", "details")
+	q, err := a.request(r, "limit", "prefix", "after", "cursor", "details")
 	if err != nil {
 		return err
 	}
 	limit, err := q.limit(limitUnset, limitMax)
+	if err != nil {
+		return err
+	}
+	after, err := streamsAfter(q.query)
 	if err != nil {
 		return err
 	}
@@ -47,7 +51,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 		return err
 	}
 	result, err := a.env.Coordinator.List(r.Context(), &coordinator.ListRequest{
-		Table: t, Prefix: []byte(q.query["prefix"]), After: []byte(q.query["after"]), Details: details, MaxRows: limit, Timeout: q.timeout,
+		Table: t, Prefix: []byte(q.query["prefix"]), After: []byte(after), Details: details, MaxRows: limit, Timeout: q.timeout,
 	})
 	if err != nil {
 		return err
@@ -67,6 +71,22 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 		page.Next = &next
 	}
 	return w.json(http.StatusOK, page)
+}
+
+// streamsAfter is the name after which a page begins. Programs written for release 0.1 pass the
+// previous page's next as cursor.
+func streamsAfter(q query) (string, error) {
+	cursor, given := q["cursor"]
+	_, both := q["after"]
+	switch {
+	case !given:
+		return q["after"], nil
+	case both:
+		return "", problem.BadInput("cursor", "is another name for after: give one of them")
+	case cursor == "":
+		return "", problem.BadInput("cursor", "is empty: leave it out for the first page")
+	}
+	return cursor, nil
 }
 
 // streamsOf is the list as JSON has it.
