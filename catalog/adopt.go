@@ -58,7 +58,7 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 	}
 	c.metrics.adoptions.Inc()
 	c.metrics.serve(next)
-	c.log.Info("catalog adopted", "version", next.doc.Number, "generation", next.doc.Generation,
+	c.log.Info("catalog adopted", "catalog_version", next.doc.Number, "generation", next.doc.Generation,
 		"hash", next.hash.String(), "members", len(next.doc.Layout.Members))
 	return nil
 }
@@ -127,6 +127,6 @@ func (c *Catalog) agree(cur, other *decided) error {
 	}
 	c.metrics.conflicts.Inc()
 	c.log.Error("two different catalog documents have one version: agreement was broken",
-		"version", cur.doc.Number, "ours", cur.hash.String(), "theirs", other.hash.String())
+		"catalog_version", cur.doc.Number, "ours", cur.hash.String(), "theirs", other.hash.String())
 	return document.Invalidf("two different documents have version %s: %s here, %s there", cur.doc.Version, cur.hash, other.hash)
 }

@@ -92,6 +92,6 @@ func (c *Catalog) publish(ctx context.Context) {
 		return ctx.Err()
 	})
 	if err != nil {
-		c.log.Debug("a definition is answered before all nodes have it", "version", c.Version(), "error", err)
+		c.log.Debug("a definition is answered before all nodes have it", "catalog_version", c.Version(), "error", err)
 	}
 }

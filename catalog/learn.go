@@ -54,7 +54,7 @@ func (c *Catalog) LearnOf(from ring.NodeID, version schema.Version, hash documen
 	if version == cur.at() && hash != cur.hash {
 		c.metrics.conflicts.Inc()
 		c.log.Warn("another node has a different catalog document of the same version: agreement was broken",
-			"node", from, "version", version, "ours", cur.hash.String(), "theirs", hash.String())
+			"node", from, "catalog_version", version, "ours", cur.hash.String(), "theirs", hash.String())
 		return
 	}
 	c.learn(news{from, version})
@@ -72,7 +72,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 			return
 		case h := <-c.news:
 			if err := c.reach(ctx, h); err != nil && ctx.Err() == nil {
-				c.log.Warn("a newer catalog cannot be had", "from", h.from, "version", h.version, "error", err)
+				c.log.Warn("a newer catalog cannot be had", "from", h.from, "catalog_version", h.version, "error", err)
 			}
 		case <-ticker.C:
 			c.pullFromAnyone(ctx)
@@ -249,7 +249,7 @@ func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decide
 	tell := func(m ring.Member, kind string, body []byte) bool {
 		_, err := c.control(ctx, m, kind, body)
 		if err != nil {
-			c.log.Debug("a node was not told of the new catalog", "node", m.ID, "version", e.doc.Version, "error", err)
+			c.log.Debug("a node was not told of the new catalog", "node", m.ID, "catalog_version", e.doc.Version, "error", err)
 		}
 		return err == nil
 	}

@@ -89,7 +89,7 @@ func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
 	}
 	c.env.OnJoin(joiner, nil)
 	c.log.Info("member joined", "member", joiner.ID, "address", joiner.Internode, "zone", joiner.Zone,
-		"version", c.Version(), "took", time.Since(start))
+		"catalog_version", c.Version(), "took", time.Since(start))
 	return nil
 }
 

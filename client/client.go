@@ -33,7 +33,7 @@ type Config struct {
 	PauseMin, PauseMax time.Duration
 	// HTTP sends the requests; nil is a client of Login.Transport.
 	HTTP *http.Client
-	// Rand seeds ids and spreads retries. It is used by New alone.
+	// Rand seeds ids and spreads retries. It is used by New alone; nil is a random seed.
 	Rand *rand.Rand
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
@@ -58,8 +58,6 @@ func (c *Config) validate() error {
 		return errors.New("client: Timeout and Stall must be above 0")
 	case c.PauseMin <= 0 || c.PauseMax < c.PauseMin:
 		return errors.New("client: PauseMin must be above 0, and PauseMax not below it")
-	case c.Rand == nil:
-		return errors.New("client: a source of randomness is needed")
 	}
 	return nil
 }
@@ -92,6 +90,9 @@ func New(cfg Config) (*Client, error) {
 	}
 	if cfg.Now == nil {
 		cfg.Now = time.Now
+	}
+	if cfg.Rand == nil {
+		cfg.Rand = rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64()))
 	}
 	c := &Client{
 		cfg: cfg, ids: event.NewIDs(cfg.Rand.Uint32()),

@@ -169,7 +169,7 @@ func (c *Coordinator) newer(ctx context.Context, than *schema.View, from ring.No
 	}
 	if err := c.env.CatchUp(ctx, from, version); err != nil {
 		c.env.Logger.Warn("a replica knows a newer catalog, but it cannot be had",
-			"replica", from, "version", version, "error", err)
+			"replica", from, "catalog_version", version, "error", err)
 		return nil, false
 	}
 	v := c.env.View()

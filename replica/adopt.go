@@ -104,7 +104,7 @@ func (r *Replica) removeTables(ctx context.Context, v *schema.View) error {
 			return err
 		}
 		r.metrics.droppedTables.Inc()
-		r.env.Logger.Info("the rows of a dropped table are removed", "table", table, "version", v.Version.Number)
+		r.env.Logger.Info("the rows of a dropped table are removed", "table", table, "catalog_version", v.Version.Number)
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"strings"
 	"syscall"
 
@@ -40,7 +41,9 @@ const (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	build, _ := debug.ReadBuildInfo()
+	version = versionOf(version, build)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
 	out := io.Writer(os.Stdout)
 	if outIsTerminal() {
 		out = text.NewTerminal(out)
@@ -48,6 +51,15 @@ func main() {
 	code := run(ctx, os.Args[1:], out, os.Stderr)
 	stop()
 	os.Exit(code)
+}
+
+// stopSignals end a command gracefully. SIGHUP is one of them, unless nohup has it ignored.
+func stopSignals() []os.Signal {
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) {
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signals
 }
 
 // usageError is a wrong command line.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -31,6 +32,14 @@ func newVersionCommand() *cobra.Command {
 	}
 	output.add(cmd, "table", "json")
 	return cmd
+}
+
+// versionOf is the version that the linker has set, or else the module's, which go install records.
+func versionOf(linked string, build *debug.BuildInfo) string {
+	if linked != "dev" || build == nil || !strings.HasPrefix(build.Main.Version, "v") {
+		return linked
+	}
+	return build.Main.Version
 }
 
 // builtWithCgo tells whether Pebble's memory lives outside the Go heap.
