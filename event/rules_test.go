@@ -16,17 +16,17 @@ func TestRefusalsNameTheField(t *testing.T) {
 	const id = `"id":"a3c5b800-e787-11f0-8080-808080808080"`
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 	for text, field := range map[string]string{
-		`{"data":1,"type":null}`:                     "type",
-		`{"data":1,"type":"\ud800"}`:                 "type",
-		`{"data":1,"id":null}`:                       "id",
-		`{"data":1,"time":null}`:                     "time",
-		`{"data":1,"time":"2026-01-02T3:04:05Z"}`:    "time",
-		`{"data":1,"time":"2026-01-02T03:04:05,5Z"}`: "time",
-		`{"data":1,"time":1e3}`:                      "time",
-		`{"data":` + nested(depthMax+2) + `}`:        "data",
-		`{"data":1,"\u0064ata":2}`:                   "data",
-		`{"data":1,"Data":2}`:                        "Data",
-		`{"data":1,` + id + `,` + id + `}`:           "id",
+		`{"data":1,"type":null}`:                      "type",
+		`{"data":1,"type":"\ud800"}`:                  "type",
+		`{"data":1,"id":null}`:                        "id",
+		`{"data":1,"time":null}`:                      "time",
+		`{"data":1,"time":"2026-01-02T33:04:05Z"}`:    "time",
+		`{"data":1,"time":"2026-01-02 03:04:05 CST"}`: "time",
+		`{"data":1,"time":1e30}`:                      "time",
+		`{"data":` + nested(depthMax+2) + `}`:         "data",
+		`{"data":1,"\u0064ata":2}`:                    "data",
+		`{"data":1,"Data":2}`:                         "Data",
+		`{"data":1,` + id + `,` + id + `}`:            "id",
 	} {
 		var ev Event
 		var wrong *FieldError

@@ -21,6 +21,7 @@ import (
 	"runtime/debug"
 	"strings"
 	"syscall"
+	_ "time/tzdata" // tz= and --tz must work on machines without a zone database
 
 	"github.com/spf13/cobra"
 

@@ -1,0 +1,17 @@
+// Package timeparse reads the time of an event, wherever a user gives one: in a
+// record, a file, a query parameter or a flag.
+//
+// It takes every spelling that names one instant, and never guesses. A value with
+// two plausible readings (01/02/2026, CST, 20260314) is refused with the option
+// that decides: the format, or the zone. Where a value leaves something out, a
+// fixed rule fills it in:
+//
+//   - No time of day: midnight.
+//   - No zone: the parser's zone, or UTC. Where clocks change, the offset from
+//     before the change applies, so an hour that repeats means its first pass.
+//   - No year (syslog): the latest one that puts the time at most two days ahead.
+//   - A leap second is the last instant of its minute.
+//
+// Zones are named as in the IANA database. The package does not embed that
+// database, because the Go client depends on it: a binary imports time/tzdata.
+package timeparse

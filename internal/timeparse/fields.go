@@ -1,0 +1,93 @@
+package timeparse
+
+import (
+	"fmt"
+	"time"
+)
+
+// yearlessAhead is how far in the future a time without a year may lie: more than
+// any two zones differ.
+const yearlessAhead = 48 * time.Hour
+
+// fields are the parts of a time as they were written.
+type fields struct {
+	year, month, day            int
+	hour, minute, second, nanos int
+
+	hasYear      bool
+	orderUnknown bool // day and month could be each other
+	meridiem     byte // 'a', 'p', or 0 on a 24-hour clock
+
+	hasOffset bool
+	offset    int    // seconds east of UTC
+	zoneName  string // an abbreviation or an IANA name
+}
+
+// valid reports whether the calendar and the clock have such a time.
+func (f *fields) valid() bool {
+	if f.month < 1 || f.month > 12 || f.day < 1 || f.minute > 59 || f.second > 60 {
+		return false
+	}
+	if f.day > 28 && time.Date(f.year, time.Month(f.month), f.day, 0, 0, 0, 0, time.UTC).Day() != f.day {
+		return false
+	}
+	if f.meridiem != 0 {
+		return f.hour <= 12
+	}
+	endOfDay := f.hour == 24 && f.minute == 0 && f.second == 0 && f.nanos == 0
+	return f.hour < 24 || endOfDay
+}
+
+// wall is what the clock showed, as if it were in UTC.
+func (f *fields) wall() time.Time {
+	hour := f.hour
+	switch f.meridiem {
+	case 'a':
+		hour %= 12
+	case 'p':
+		hour = hour%12 + 12
+	}
+	if f.second == 60 {
+		return time.Date(f.year, time.Month(f.month), f.day, hour, f.minute, 59, 999_999_999, time.UTC)
+	}
+	return time.Date(f.year, time.Month(f.month), f.day, hour, f.minute, f.second, f.nanos, time.UTC)
+}
+
+// chooseYear gives fields without a year the latest one that is not in the future.
+func (f *fields) chooseYear(now time.Time) {
+	const leapGapMax = 8 // years from one 29 February to the next
+	limit := now.UTC().Add(yearlessAhead)
+	for f.year = limit.Year(); f.year > limit.Year()-leapGapMax; f.year-- {
+		if f.valid() && !f.wall().After(limit) {
+			return
+		}
+	}
+}
+
+// resolve turns fields, which the user wrote as text, into an instant.
+func (p *Parser) resolve(f *fields, text string) (time.Time, error) {
+	if !f.hasYear {
+		f.chooseYear(p.now())
+	}
+	if !f.valid() {
+		return time.Time{}, fmt.Errorf("is no time: %s is not on the calendar or the clock", quote(text))
+	}
+	t := f.wall()
+	switch {
+	case f.hasOffset:
+		t = minusOffset(t, f.offset)
+	case f.zoneName == "":
+		t = inZone(t, p.zone)
+	default:
+		var ok bool
+		t, ok = inNamedZone(t, f.zoneName, p.zone)
+		if !ok {
+			return time.Time{}, fmt.Errorf("is ambiguous: %s has the zone %s, which does not tell one offset; "+
+				"name the writer's zone with %sAREA/CITY", quote(text), quote(f.zoneName), p.zoneOption())
+		}
+	}
+	if f.second == 60 && (t.Hour() != 23 || t.Minute() != 59) {
+		return time.Time{}, fmt.Errorf("is no time: %s has a leap second, but not at 23:59 UTC", quote(text))
+	}
+	return t, nil
+}

@@ -1,0 +1,167 @@
+package timeparse
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// endUnix is 2200-01-01, the first second that no event may have.
+	endUnix = 7258118400
+	// resolution is what event ids hold.
+	resolution = 100 * time.Nanosecond
+	// shownMax limits how much of a value an error repeats.
+	shownMax = 64
+)
+
+// Parser reads times. The zero value detects the format and takes UTC where a
+// time has no zone. A Parser is safe for concurrent use.
+type Parser struct {
+	// Flags makes errors name the options as a command line has them.
+	Flags bool
+	// Now is the clock for times without a year; nil means time.Now.
+	Now func() time.Time
+
+	zone   *time.Location // nil: UTC, and not named by the user
+	format string         // as the user gave it
+	form   numberForm
+	order  dateOrder
+	layout string // in strftime's notation
+}
+
+// OptionError is a format or a zone that New does not understand.
+type OptionError struct {
+	Option string // "time_format" or "tz"
+	Reason string // continues the option's name
+}
+
+func (e *OptionError) Error() string { return e.Option + " " + e.Reason }
+
+// New returns a parser. format names a unit, another form of number, the order of
+// day and month, or a layout. zone is an IANA name or an offset, for times that
+// have none. Either may be empty. The error is an *OptionError.
+func New(format, zone string) (Parser, error) {
+	p := Parser{format: format}
+	if zone != "" {
+		var ok bool
+		p.zone, ok = namedZone(zone)
+		if !ok {
+			reason := fmt.Sprintf("is %s: give a zone such as Europe/Berlin or UTC, or an offset such as -05:00", quote(zone))
+			return Parser{}, &OptionError{Option: "tz", Reason: reason}
+		}
+	}
+	name := strings.ToLower(format)
+	p.form = numberForms[name]
+	p.order = dateOrders[name]
+	if name == "" || name == "auto" || p.form != detect || p.order != unknownOrder {
+		return p, nil
+	}
+	var err error
+	p.layout, err = compileLayout(format)
+	if err != nil {
+		reason := fmt.Sprintf("is %s, which %v: give s, ms, us, ns, unix, ticks, filetime, spreadsheet, julian, digits, dmy, mdy, "+
+			"or a layout such as %%d.%%m.%%Y %%H:%%M, dd.MM.yyyy HH:mm or 02.01.2006 15:04", quote(format), err)
+		return Parser{}, &OptionError{Option: "time_format", Reason: reason}
+	}
+	return p, nil
+}
+
+// Parse reads a time. The result is in UTC, cut to 100 ns, and from 1970 to 2200.
+// The error continues the name of a field ("at is no time: …") and shows the value.
+func (p *Parser) Parse(s string) (time.Time, error) {
+	t, err := p.instant(s)
+	if err != nil {
+		return time.Time{}, err
+	}
+	t = t.UTC().Truncate(resolution)
+	if !inRange(t) {
+		return t, fmt.Errorf("must lie from 1970 to 2200, and %s does not", quote(s))
+	}
+	return t, nil
+}
+
+// ParseParameter is Parse for a value from a URL's query, where the + of an offset
+// arrives as a space unless the client has escaped it.
+func (p *Parser) ParseParameter(s string) (time.Time, error) {
+	t, err := p.Parse(s)
+	if err == nil || len(s) > shownMax {
+		return t, err
+	}
+	for i := len(s) - 2; i > 0; i-- {
+		if s[i] != ' ' || !isDigit(s[i+1]) {
+			continue
+		}
+		if restored, err := p.Parse(s[:i] + "+" + s[i+1:]); err == nil {
+			return restored, nil
+		}
+		break // an offset comes after all other numbers
+	}
+	return t, err
+}
+
+func (p *Parser) instant(s string) (time.Time, error) {
+	if p.layout != "" {
+		return p.byLayout(s)
+	}
+	if t, ok := rfc3339(s); ok {
+		return t, nil
+	}
+	if n, ok := splitDecimal(s); ok {
+		return p.number(n, s)
+	}
+	if n, ok := splitDecimal(plainDecimal(s)); ok {
+		return p.number(n, s)
+	}
+	return p.text(s)
+}
+
+// rfc3339 is the fast path for what most programs write. It looks at the shape
+// first, because a failure of time.Parse allocates.
+func rfc3339(s string) (time.Time, bool) {
+	if len(s) < len("2006-01-02T15:04:05Z") || s[10] != 'T' || s[len(s)-1] != 'Z' && s[len(s)-3] != ':' {
+		return time.Time{}, false
+	}
+	t, err := time.Parse(time.RFC3339Nano, s)
+	return t, err == nil
+}
+
+func inRange(t time.Time) bool { return t.Unix() >= 0 && t.Unix() < endUnix }
+
+func (p *Parser) now() time.Time {
+	if p.Now != nil {
+		return p.Now()
+	}
+	return time.Now()
+}
+
+// formatOption is how the user names a format, up to its value.
+func (p *Parser) formatOption() string {
+	if p.Flags {
+		return "--time-format "
+	}
+	return "time_format="
+}
+
+// zoneOption is how the user names a zone, up to its value.
+func (p *Parser) zoneOption() string {
+	if p.Flags {
+		return "--tz "
+	}
+	return "tz="
+}
+
+func (p *Parser) unreadable(s string) error {
+	return fmt.Errorf("is no time: %s; give one such as 2026-01-02T03:04:05Z or Unix time, or name its layout with %sLAYOUT",
+		quote(s), p.formatOption())
+}
+
+// quote shows a value in an error. It copies, so that callers' strings can stay on
+// their stacks.
+func quote(s string) string {
+	if len(s) > shownMax {
+		return strconv.Quote(strings.ToValidUTF8(s[:shownMax], "")) + "…"
+	}
+	return strconv.Quote(s)
+}
