@@ -12,6 +12,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/testutil"
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/schema"
@@ -128,11 +129,23 @@ func TestLogIsBounded(t *testing.T) {
 	})
 }
 
+// TestLogNeverBlocks: while nobody drains the queue, lines beyond it are dropped and counted.
+// A caller that blocked would be a deadlock, which synctest reports at once.
 func TestLogNeverBlocks(t *testing.T) {
-	l, _ := newTestLog(slog.LevelDebug)
-	for range 10 * logQueue { // nobody runs it
-		l.warn("x")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		l, _ := newTestLog(slog.LevelDebug)
+		const lines = 10 * logQueue
+		for range lines {
+			l.warn("x")
+			time.Sleep(time.Second) // within the rate limit, so that only the queue drops lines
+		}
+		if queued := len(l.lines); queued != logQueue {
+			t.Errorf("%d lines are queued, want %d", queued, logQueue)
+		}
+		if dropped := testutil.ToFloat64(l.metrics.suppressed); dropped != lines-logQueue {
+			t.Errorf("%.0f lines are counted as dropped, want %d", dropped, lines-logQueue)
+		}
+	})
 }
 
 func TestParseLine(t *testing.T) {

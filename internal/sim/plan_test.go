@@ -2,6 +2,7 @@ package sim
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -55,10 +56,21 @@ func TestPlansAreWholeAndVaried(t *testing.T) {
 	}
 }
 
+// TestPlanForOneNode: a cluster of one gets faults too, and none names a node that it lacks.
 func TestPlanForOneNode(t *testing.T) {
+	o := PlanOptions{Nodes: 1, Length: 10 * time.Minute, MaxSkew: time.Second}
 	for seed := range uint64(50) {
-		for _, f := range Plan(seed, PlanOptions{Nodes: 1, Length: 10 * time.Minute, MaxSkew: time.Second}) {
-			_ = f.String()
+		faults := Plan(seed, o)
+		if len(faults) < 10 {
+			t.Errorf("seed %d: only %d faults in %s", seed, len(faults), o.Length)
+		}
+		for _, f := range faults {
+			if !slices.Equal(f.Nodes, []int{0}) || len(f.Peers) > 0 {
+				t.Errorf("seed %d: not a fault of node 0 alone: %v", seed, f)
+			}
+			if text := f.String(); !strings.Contains(text, f.Kind.String()) || !strings.Contains(text, "[0]") {
+				t.Errorf("seed %d: %q does not name the kind and the node", seed, text)
+			}
 		}
 	}
 }
