@@ -11,7 +11,7 @@ CHAOS   ?= 2m
 
 .PHONY: help
 help: ## list the targets
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build bin/dunlin
@@ -21,16 +21,42 @@ build: ## build bin/dunlin
 run: build ## run a three-node cluster on this machine, with sample events in it
 	$(BIN) dev --sample
 
+# -count=1: Go's cache of results does not see the sources of the binary that internal/e2e builds.
+GOTEST := $(GO) test -count=1 -vet=off
+# Go reports a skipped test only with -v.
+REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/e2e)"
+
 .PHONY: test
-test: lint ## run all checks that need no more than Go and a C compiler
-	$(GO) test -timeout 20m ./...
+test: vet ## the quick tests, with real clusters and the simulator; needs only Go and a C compiler
+	$(GOTEST) -short -timeout 15m ./...
+	$(REPORT_SKIPPED)
+
+.PHONY: test-all test-packages test-sim
+test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler, the long ones too
+	$(REPORT_SKIPPED)
+
+test-packages: ## the part of test-all that is not the simulator
+	$(GOTEST) -timeout 30m $$($(GO) list ./... | grep -v '/internal/sim$$')
+
+# A simulation runs on one core, so the tests are dealt out to JOBS processes.
+test-sim: ## the part of test-all that is the simulator
+	@tests=$$($(GOTEST) -list '^(Test|Fuzz|Example)' ./internal/sim) && echo "$$tests" | \
+	  awk '!/^ok/ { hand[NR % $(JOBS)] = hand[NR % $(JOBS)] "|" $$1 } END { for (i in hand) print "^(" substr(hand[i], 2) ")$$" }' | \
+	  xargs -n 1 -P $(JOBS) $(GOTEST) ./internal/sim -timeout 40m -run
+
+.PHONY: vet
+vet: ## gofmt and go vet (the house rules are tests: internal/tidy)
+	@unformatted=$$(find . -path ./bin -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
+	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
+	$(GO) vet -tags surface ./...
 
 .PHONY: lint
-lint: ## gofmt, go vet, staticcheck (the house rules are tests: internal/tidy)
-	@unformatted=$$(gofmt -l $$(git ls-files '*.go' 2>/dev/null || find . -name '*.go')); \
-	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet ./...
-	$(GO) tool staticcheck ./...
+lint: vet ## vet and staticcheck
+	$(GO) tool staticcheck -tags surface ./...
+
+.PHONY: compat
+compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
+	bash scripts/compat/check.sh
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector

@@ -1,0 +1,338 @@
+//go:build linux
+
+package e2e
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cql/wire"
+)
+
+var releaseDir = flag.String("release", "", "the source tree of a release, with its binary in bin/dunlin, for TestUpgradeFromRelease")
+
+// releaseCluster is a protected cluster that a release has founded, and what clients have stored in it.
+// It has five nodes and five replicas, so that a quorum is left while one node is away and another restarts.
+type releaseCluster struct {
+	t       *testing.T
+	release string // its binary
+	nodes   []*node
+	format  float64 // of the release's catalog
+
+	events  *journal
+	secrets map[string]string // by user
+	deleted []client.Event
+
+	mu     sync.Mutex        // guards the fields below
+	values map[string]string // by key; empty: deleted
+	rows   []string          // of fleet.log, as JSON
+}
+
+// TestUpgradeFromRelease upgrades a cluster of a release node by node, while clients write over
+// HTTP and CQL. The cluster holds events, values, tables, users, tombstones and pending hints.
+// No write fails, nothing is lost or comes back, and the feature level waits for the last node.
+func TestUpgradeFromRelease(t *testing.T) {
+	if *releaseDir == "" {
+		t.Skip("make compat runs it")
+	}
+	r := foundRelease(t)
+	first, last := r.nodes[0], r.nodes[4]
+	r.execute(wire.Quorum, releaseTables)
+	r.storeUsers()
+	r.storeData()
+	stopWriters := r.startWriters()
+	defer stopWriters()
+
+	t.Log("one node misses deletions and writes; the others, which hold hints for it, are upgraded")
+	r.stop(last)
+	r.deleteData()
+	r.storeOnlyAsHints()
+	held := r.awaitCountedHints()
+	for _, n := range r.nodes[:4] {
+		r.restart(n, binary)
+	}
+	if kept := r.countedHints(); kept != held {
+		t.Fatalf("the release held %d counted hints, and %d are left after the upgrade", held, kept)
+	}
+	r.requireLevelUnchanged("the last node is away")
+
+	t.Log("it returns on the release, and is sent the hints; another node goes back to the release")
+	r.start(last, r.release)
+	await(t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
+	r.restart(r.nodes[2], r.release)
+	r.checkStored("both versions run", last, first)
+	r.restart(last, binary)
+	r.requireLevelUnchanged("one node runs the release")
+
+	t.Log("the last node is upgraded")
+	r.restart(r.nodes[2], binary)
+	for _, n := range r.nodes {
+		await(t, upgradePatience, n.host+" to reach its feature level", func() bool {
+			s := r.status(n)
+			return s.FeatureLevel > 0 && s.FeatureLevel == s.SupportedFeatureLevel
+		})
+	}
+	r.awaitWrites()
+	stopWriters()
+	r.checkStored("all nodes are upgraded", last, first)
+
+	t.Log("all nodes crash and start again")
+	r.crashAll()
+	r.checkStored("all nodes have crashed", r.nodes...)
+	r.checkWritten()
+}
+
+// foundRelease starts the cluster. All its nodes, upgraded ones too, read the release's example of a configuration.
+func foundRelease(t *testing.T) *releaseCluster {
+	r := &releaseCluster{
+		t:       t,
+		release: filepath.Join(*releaseDir, "bin", "dunlin"),
+		nodes:   newNodes(t, 211, 5, "--config", filepath.Join(*releaseDir, "dunlin.example.yaml")),
+		events:  newJournal(),
+		secrets: map[string]string{},
+		values:  map[string]string{},
+	}
+	r.nodes[0].args = append(r.nodes[0].args, "--replication-factor", "5")
+	for _, n := range r.nodes {
+		n.program = r.release
+		n.start()
+	}
+	r.awaitAlive()
+	administrator := r.changeAccess("auth", "on")
+	for _, n := range r.nodes {
+		n.login = client.Login{User: administrator.User.Name, Password: administrator.Secret}
+	}
+	r.format = metric(r.nodes[0], "dunlin_catalog_format")
+	if r.format == 0 {
+		t.Fatal("the release reports no format of its catalog")
+	}
+	t.Cleanup(r.showLogsOnFailure)
+	return r
+}
+
+func (r *releaseCluster) showLogsOnFailure() {
+	if !r.t.Failed() {
+		return
+	}
+	for _, n := range r.nodes {
+		log := n.log.String()
+		r.t.Logf("the end of the log of %s:\n%s", n.host, log[max(0, len(log)-2000):])
+	}
+}
+
+// changeAccess runs a command of the release's command line against the first node.
+func (r *releaseCluster) changeAccess(args ...string) (done client.AccessChanged) {
+	r.t.Helper()
+	cmd := exec.Command(r.release, append(args, "--data-dir", r.nodes[0].dir, "-o", "json")...)
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err == nil {
+		err = json.Unmarshal(out, &done)
+	}
+	if err != nil {
+		r.t.Fatalf("%q: %v\n%s%s", args, err, out, &stderr)
+	}
+	return done
+}
+
+// askAdmin decodes a response of a node's admin port, and reports whether there was one.
+func (r *releaseCluster) askAdmin(n *node, ask func(*client.Admin, context.Context) (json.RawMessage, error), into any) bool {
+	local, err := client.ReadLocal(n.dir)
+	if err != nil {
+		return false
+	}
+	a, err := client.NewAdmin(local.URL, client.Login{}, local.Key)
+	if err != nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(r.t.Context(), 5*time.Second)
+	defer cancel()
+	body, err := ask(a, ctx)
+	return err == nil && json.Unmarshal(body, into) == nil
+}
+
+// status is empty if the node does not respond.
+func (r *releaseCluster) status(n *node) (s admin.Status) {
+	r.askAdmin(n, (*client.Admin).Status, &s)
+	return s
+}
+
+func (r *releaseCluster) running() (nodes []*node) {
+	for _, n := range r.nodes {
+		select {
+		case <-n.done:
+		default:
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// awaitAlive waits until the running nodes are ready, full members, and alive to each other.
+func (r *releaseCluster) awaitAlive() {
+	r.t.Helper()
+	running := r.running()
+	for _, n := range running {
+		n.awaitReady()
+		await(r.t, upgradePatience, fmt.Sprintf("%s to see %d members alive", n.host, len(running)), func() bool {
+			s := r.status(n)
+			alive := 0
+			for _, m := range s.Members {
+				if m.Alive && m.State == "normal" {
+					alive++
+				}
+			}
+			return alive == len(running) && s.Change == nil
+		})
+	}
+}
+
+func (r *releaseCluster) stop(n *node) {
+	r.t.Helper()
+	n.signal(syscall.SIGTERM)
+	n.awaitEnd(readyDeadline)
+}
+
+func (r *releaseCluster) start(n *node, program string) {
+	r.t.Helper()
+	n.program = program
+	n.start()
+	n.awaitReady()
+	r.awaitAlive()
+	r.awaitWrites()
+}
+
+func (r *releaseCluster) restart(n *node, program string) {
+	r.t.Helper()
+	r.stop(n)
+	r.start(n, program)
+}
+
+func (r *releaseCluster) crashAll() {
+	for _, n := range r.nodes {
+		n.kill()
+	}
+	for _, n := range r.nodes {
+		n.start()
+	}
+	for _, n := range r.nodes {
+		n.awaitReady()
+	}
+	r.awaitAlive()
+}
+
+// countedHints is how many hints that stand for an acknowledgement the running nodes hold.
+func (r *releaseCluster) countedHints() (count int64) {
+	r.t.Helper()
+	for _, n := range r.running() {
+		var hints admin.Hints
+		await(r.t, readyDeadline, "the hints of "+n.host, func() bool { return r.askAdmin(n, (*client.Admin).Hints, &hints) })
+		for _, target := range hints.Targets {
+			count += target.Counted.Hints
+		}
+	}
+	return count
+}
+
+// awaitCountedHints waits until hints of both classes are pending, and returns the number of counted ones.
+func (r *releaseCluster) awaitCountedHints() int64 {
+	r.t.Helper()
+	await(r.t, upgradePatience, "plain hints", func() bool {
+		var hints admin.Hints
+		r.askAdmin(r.nodes[0], (*client.Admin).Hints, &hints)
+		return len(hints.Targets) > 0 && hints.Targets[0].Plain.Hints > 0
+	})
+	count := r.countedHints()
+	if count == 0 {
+		r.t.Fatal("no counted hint is pending")
+	}
+	return count
+}
+
+// requireLevelUnchanged watches for longer than nodes take to ask each other for their levels.
+// It reads the format of the catalog, which every release reports: each level has its own.
+func (r *releaseCluster) requireLevelUnchanged(while string) {
+	r.t.Helper()
+	until := time.Now().Add(4 * time.Second)
+	for tick := time.Tick(time.Second); time.Now().Before(until); {
+		<-tick
+		for _, n := range r.running() {
+			if format := metric(n, "dunlin_catalog_format"); format > r.format {
+				r.t.Fatalf("the catalog of %s went from format %.0f to %.0f while %s", n.host, r.format, format, while)
+			}
+		}
+	}
+}
+
+// startWriters writes events, values and rows at quorum until it is stopped. Each writer moves on
+// to another node when one fails, as drivers do; a write that no node takes fails the test.
+func (r *releaseCluster) startWriters() (stop func()) {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	c := connect(r.t, 1, r.nodes...)
+	var wg sync.WaitGroup
+	repeat := func(write func(i int) error) {
+		wg.Go(func() {
+			tick := time.Tick(25 * time.Millisecond)
+			for i := 0; ctx.Err() == nil; i++ {
+				if err := write(i); err != nil && r.t.Context().Err() == nil {
+					r.t.Errorf("a write failed during the upgrade: %v", err)
+					return
+				}
+				<-tick
+			}
+		})
+	}
+	repeat(func(i int) error {
+		stream := fmt.Sprint("meanwhile/", i%8)
+		id, err := r.events.append(r.t.Context(), c, stream, fmt.Sprint(i), "quorum")
+		if err == nil {
+			r.events.readBack(ctx, c, stream, id, fmt.Sprint(i))
+		}
+		return err
+	})
+	repeat(func(i int) error { return r.put(c, fmt.Sprint("meanwhile-", i%50), fmt.Sprint(i)) })
+	repeat(r.insertRow)
+	return func() {
+		cancel()
+		wg.Wait()
+	}
+}
+
+func (r *releaseCluster) insertRow(i int) (err error) {
+	row := fmt.Sprintf(`{"p": %d, "c": %d}`, i%16, i)
+	for attempt := range 2 * len(r.nodes) {
+		n := r.nodes[(i+attempt)%len(r.nodes)]
+		if _, err = r.query(n, n.login, wire.Quorum, "INSERT INTO fleet.log JSON '"+row+"'"); err == nil {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			r.rows = append(r.rows, row)
+			return nil
+		}
+	}
+	return err
+}
+
+// awaitWrites waits until the cluster as it is has taken more writes.
+func (r *releaseCluster) awaitWrites() {
+	r.t.Helper()
+	from, _ := r.events.counts()
+	await(r.t, upgradePatience, "writes", func() bool {
+		if r.t.Failed() {
+			r.t.FailNow()
+		}
+		acked, _ := r.events.counts()
+		return acked >= from+40
+	})
+}

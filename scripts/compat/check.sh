@@ -1,0 +1,114 @@
+#!/usr/bin/env bash
+# Holds the working tree against each release that is listed in scripts/compat/releases.
+#
+#   check.sh [api] [surface] [upgrade]     all three by default
+#
+#   api      apidiff finds no incompatible change in any package outside internal/
+#   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
+#   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
+#
+# Needs the git history. Releases are unpacked and built in bin/releases.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+root=$PWD
+out=$root/bin/releases
+module=$(go list -m)
+export LC_ALL=C
+
+# unpack COMMIT DIR
+unpack() {
+  [[ -d $2 ]] && return
+  if ! git cat-file -e "$1^{commit}" 2>/dev/null; then
+    echo "compat: this checkout lacks the release commit $1: run git fetch --unshallow" >&2
+    exit 1
+  fi
+  rm -rf "$2.partial"
+  mkdir -p "$2.partial"
+  git archive "$1" | tar -x -C "$2.partial"
+  mv "$2.partial" "$2"
+}
+
+# apidiff is pinned in a module of its own, where it cannot raise the versions that Dunlin is built with.
+check_api() {
+  local release=$1 changes
+  go build -C scripts/compat -o "$out/apidiff" golang.org/x/exp/cmd/apidiff
+  (cd "$release" && "$out/apidiff" -m -w "$release.api" "$module")
+  # It exits with 0 whatever it finds.
+  changes=$("$out/apidiff" -m -incompatible "$release.api" "$module" 2> >(grep -v '^Ignoring internal package' >&2))
+  if [[ -n $changes ]]; then
+    printf 'incompatible changes of the Go API:\n%s\n' "$changes"
+    return 1
+  fi
+  echo "no incompatible change of the Go API"
+}
+
+# The tests with the build tag "surface" list what their package offers. They have to be inside
+# it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.
+surface_packages=(./cmd/dunlin ./config ./node ./httpapi ./admin)
+
+# list_surface DIR prints one line for each thing that the tree in DIR offers.
+list_surface() (
+  cd "$1"
+  for package in "${surface_packages[@]}"; do
+    [[ -e $package/surface_test.go ]] || cp "$root/$package/surface_test.go" "$package/"
+  done
+  if ! listed=$(go test -tags surface -vet=off -count=1 -v -run '^TestListSurface$' "${surface_packages[@]}" 2>&1); then
+    echo "$listed" | grep -v '^surface: ' >&2
+    exit 1
+  fi
+  {
+    echo "$listed" | sed -n 's/^surface: //p'
+    # Variables of the command line and the client are in no table.
+    grep -rhoE --include='*.go' --exclude='*_test.go' '"DUNLIN_[A-Z_]+"' cmd client | tr -d '"' | sed 's/^/variable /'
+  } | sort -u
+)
+
+check_surface() {
+  local release=$1 kind gone
+  list_surface "$release" >"$release.surface"
+  list_surface "$root" >"$out/surface"
+  for kind in command flag setting variable metric label route parameter; do
+    if ! grep -q "^$kind " "$release.surface"; then
+      echo "compat: no $kind was found in the release: the listing is broken" >&2
+      return 1
+    fi
+  done
+  gone=$(comm -23 "$release.surface" "$out/surface")
+  if [[ -n $gone ]]; then
+    printf 'the release offers these, and this tree does not:\n%s\n' "$gone"
+    return 1
+  fi
+  echo "still offered: $(cut -d ' ' -f 1 "$release.surface" | uniq -c | awk '{printf "%s%d %ss", (NR > 1 ? ", " : ""), $1, $2}')"
+}
+
+check_upgrade() {
+  local release=$1
+  go build -C "$release" -buildvcs=false -o bin/dunlin ./cmd/dunlin
+  go test ./internal/e2e -vet=off -count=1 -v -timeout 15m -run '^TestUpgradeFromRelease$' -args -release "$release"
+}
+
+checks=("$@")
+(($# > 0)) || checks=(api surface upgrade)
+for check in "${checks[@]}"; do
+  if ! declare -F "check_$check" >/dev/null; then
+    echo "compat: $check is none of api, surface, upgrade" >&2
+    exit 2
+  fi
+done
+
+mapfile -t releases < <(grep -vE '^(#|$)' scripts/compat/releases)
+failed=()
+for line in "${releases[@]}"; do
+  read -r name commit <<<"$line"
+  unpack "$commit" "$out/$commit"
+  for check in "${checks[@]}"; do
+    echo "== release $name: $check"
+    # As the condition of an "if", the check would go on after a command that fails.
+    "check_$check" "$out/$commit" &
+    wait $! || failed+=("$check of $name")
+  done
+done
+if ((${#failed[@]} > 0)); then
+  printf 'compat: FAILED: %s\n' "${failed[@]}" >&2
+  exit 1
+fi
