@@ -259,7 +259,11 @@ func TestMarksSurviveARestart(t *testing.T) {
 // TestNoCrashLeavesAStaleCleanLeaf: whatever part of the log a crash leaves, rows
 // that came after a leaf's hash are never there without its mark.
 func TestNoCrashLeavesAStaleCleanLeaf(t *testing.T) {
-	for seed := range uint64(30) {
+	seeds := uint64(30)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 7))
 		fs := vfs.NewCrashableMem()
 		f := newFixture(t, fs, 1, nil)

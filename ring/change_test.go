@@ -112,6 +112,9 @@ func worst(t *testing.T, l Layout, p Placement) (most float64) {
 // TestManyChanges: joins, leaves and replacements, one after another, keep clusters
 // balanced and move little.
 func TestManyChanges(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
 	const changes = 50
 	for _, tc := range []struct {
 		name              string
@@ -341,6 +344,9 @@ func TestRecover(t *testing.T) {
 // than zones, nodes can join and leave one at a time. Only the first node of a zone,
 // which holds all ranges at once, may be refused.
 func TestSmallZones(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
 	zones := []string{"a", "b", "c"}
 	refused, made := 0, 0
 	for seed := range uint64(3) {

@@ -37,7 +37,11 @@ func changesSince(tb testing.TB, e *Engine, shape *record.Shape, after, to int64
 // TestChangesSkipNothing: whatever was written, deleted, purged, flushed and compacted, and after
 // restarts, a slice has just the rows that were written in it; and little else is read.
 func TestChangesSkipNothing(t *testing.T) {
-	for seed := range uint64(20) {
+	seeds := uint64(20)
+	if testing.Short() {
+		seeds = 4
+	}
+	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 1))
 		fs, cfg := vfs.NewMem(), testConfig()
 		e := mustOpen(t, cfg, fs)

@@ -191,6 +191,7 @@ func (o *outage) equal(patience time.Duration) bool {
 // TestNothingHeals: with every mechanism off the replica stays behind, and the
 // checker sees it.
 func TestNothingHeals(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, mechanisms{})
 		defer o.end()
@@ -343,6 +344,7 @@ func TestCountedHintsSurviveACrash(t *testing.T) {
 // TestPurgeWaitsForAll: while a node is away deletions stay, and what it missed is
 // deleted when it is back; then they go, everywhere, and nothing comes back.
 func TestPurgeWaitsForAll(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, mechanisms{hints: true, antiEntropy: true, readRepair: true})
 		defer o.end()

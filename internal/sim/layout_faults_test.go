@@ -29,6 +29,7 @@ func (o *outage) whole() {
 // TestJoinerDies for ever, at each step: the others drop it, or can remove it once
 // reads ask it, and take writes at quorum all the while.
 func TestJoinerDies(t *testing.T) {
+	skipIfShort(t)
 	for _, phase := range []ring.Phase{ring.Announced, ring.Streaming, ring.Flipped} {
 		t.Run(string(phase), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

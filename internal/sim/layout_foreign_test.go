@@ -13,6 +13,7 @@ import (
 // name, is given the members of another as seeds. It does not serve, and neither takes
 // the other's nodes.
 func TestTwoClustersShareASeed(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		alone := true
 		o := newGrowingOf(t, 4, 4, everyday.at("10.0.0.4", func(c *node.Config) {

@@ -35,6 +35,7 @@ func TestUnsyncedAcknowledgementsAreFound(t *testing.T) {
 // TestUnrepairedReadsGoBack has a write on one replica alone. A quorum with that replica reads it,
 // and then one without it. The checkers must see that reads go back, unless reads repair.
 func TestUnrepairedReadsGoBack(t *testing.T) {
+	skipIfShort(t)
 	for _, repair := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOutage(t, 3, mechanisms{readRepair: repair})

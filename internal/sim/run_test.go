@@ -21,6 +21,7 @@ func runToy(t *testing.T, seed uint64, length time.Duration, bugs toyBugs) (r Re
 }
 
 func TestSoundToyPasses(t *testing.T) {
+	skipIfShort(t)
 	for seed := uint64(1); seed <= 1; seed++ {
 		r := runToy(t, seed, 10*time.Minute, toyBugs{})
 		t.Logf("seed %d: %v", seed, r)
@@ -40,6 +41,7 @@ func TestSoundToyPasses(t *testing.T) {
 
 // TestPlantedBugsAreFound runs the toy with one bug at a time.
 func TestPlantedBugsAreFound(t *testing.T) {
+	skipIfShort(t)
 	for name, c := range map[string]struct {
 		bugs toyBugs
 		want string

@@ -100,6 +100,7 @@ func TestTwoNodesSwapAddresses(t *testing.T) {
 // TestAllAddressesRotate: all nodes are stopped, and each is started with the address of
 // another. No seed tells them anything.
 func TestAllAddressesRotate(t *testing.T) {
+	skipIfShort(t)
 	for _, nodes := range []int{2, 3, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			started := false

@@ -28,6 +28,7 @@ func (o *outage) working(w *workload, clients []*client) (stop func()) {
 // at a time, and the link is cut; right after that one has to take over what only the other has.
 // Each level keeps its promise. Nodes keep no hints, which could hide that one does not.
 func TestTwoDatacenters(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const nodes = 6
 		o := newOutageOf(t, nodes, mechanisms{antiEntropy: true})

@@ -175,6 +175,7 @@ func TestBatchWhoseLogFails(t *testing.T) {
 // replicas, but never both. Then the half that is missing is taken, and what was deleted of the other
 // one stays so. Only then is that deletion purged.
 func TestFencesWaitForABatch(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 4, 1, mechanisms{antiEntropy: true})
 		defer s.end()
@@ -302,6 +303,7 @@ func TestHalfBatchesAreFound(t *testing.T) {
 // nothing to do with the time, reach a replica that has missed them, by each mechanism alone. They
 // say the same there, and everywhere once the deletions are purged.
 func TestClientsTimestamps(t *testing.T) {
+	skipIfShort(t)
 	for name, m := range map[string]mechanisms{"hints": {hints: true}, "read repair": {readRepair: true}, "anti-entropy": {antiEntropy: true}} {
 		synctest.Test(t, func(t *testing.T) {
 			s := newCQLStory(t, 3, 3, m)

@@ -77,6 +77,7 @@ func (o *outage) powerCut(wrong int, order ...int) {
 // TestOneWrongClockRetiresNothing: events that a retention keeps are there after any of
 // the stories, and new ones are taken.
 func TestOneWrongClockRetiresNothing(t *testing.T) {
+	skipIfShort(t)
 	for name, s := range wrongClocks {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -109,6 +110,7 @@ func TestOneWrongClockRetiresNothing(t *testing.T) {
 // TestOneWrongClockExpiresNothing: values that live for 30 days are there after any of the
 // stories, through every node and at every level.
 func TestOneWrongClockExpiresNothing(t *testing.T) {
+	skipIfShort(t)
 	for name, s := range wrongClocks {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -139,6 +141,7 @@ func TestOneWrongClockExpiresNothing(t *testing.T) {
 // TestWritesAfterAWrongClock: a node has started with a clock that was 20 minutes ahead, and
 // it is right again. Whoever writes later wins, through whichever node.
 func TestWritesAfterAWrongClock(t *testing.T) {
+	skipIfShort(t)
 	for name, start := range map[string]func(o *outage){
 		"it has started alone": func(o *outage) {
 			o.c.each(func(i int) { o.c.Kill(i, true, 0) })
@@ -175,6 +178,7 @@ func TestWritesAfterAWrongClock(t *testing.T) {
 // others start long enough after it, or before, to hear of no other time at first. Once all
 // are there, values live as long as they should, whichever node takes and shows them.
 func TestOneSlowClockMisleadsNobody(t *testing.T) {
+	skipIfShort(t)
 	for _, nodes := range []int{3, 5} {
 		for _, gap := range []time.Duration{2 * time.Second, 15 * time.Second} {
 			for _, first := range []int{0, 1} {
@@ -293,6 +297,7 @@ func TestTheWholeClusterSleeps(t *testing.T) {
 // TestRetentionAlone: on a node that has nobody to ask a retention takes effect a day after
 // its first start.
 func TestRetentionAlone(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 1, everyday.with(func(c *node.Config) { c.ReplicationFactor = 1 }))
 		defer o.end()

@@ -91,6 +91,7 @@ func (o *outage) awaitWhole(patience time.Duration, machines ...int) {
 // TestDamageOnAllReplicas: each of three replicas has a damaged block, each another one, so
 // that every row is whole on two. Nothing is lost.
 func TestDamageOnAllReplicas(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
@@ -115,6 +116,7 @@ func TestDamageOnAllReplicas(t *testing.T) {
 // TestDamageWhileAnotherIsAway: a replica is away for longer than hints are kept; meanwhile
 // a block on each of the others is damaged. All that was acknowledged stays.
 func TestDamageWhileAnotherIsAway(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		m := everyday
 		m.change = func(c *node.Config) { c.Hints.MaxAge = 5 * time.Minute }
@@ -183,6 +185,7 @@ func TestReplaceBesideDamage(t *testing.T) {
 
 // TestRemoveBesideDamage: the same, with a node that is removed.
 func TestRemoveBesideDamage(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 5, everyday)
 		defer o.end()
@@ -246,6 +249,7 @@ func (o *outage) unreadable() (keys int) {
 // could show it, and can be read later. All other rows are served meanwhile, also after a
 // restart. Nothing is dropped, and nothing is pulled.
 func TestMisreadDropsNothing(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
@@ -287,6 +291,7 @@ func TestMisreadDropsNothing(t *testing.T) {
 // TestDamageAndCrashes: as TestDamageOnAllReplicas, while the nodes crash at any moment of
 // mending.
 func TestDamageAndCrashes(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
@@ -317,6 +322,7 @@ func TestDamageAndCrashes(t *testing.T) {
 // one its events are still there, and the block with the deletion is damaged. They do not
 // come back.
 func TestLostDeletion(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()

@@ -67,6 +67,7 @@ func (o *outage) onDisk(t *schema.TableView, machines ...int) (keys int, cells m
 // TestTruncateIsForGood: one node is down and has hints waiting, one is cut off and goes on taking
 // writes, and one begins to join. No row of before is shown or kept anywhere, and all of after are.
 func TestTruncateIsForGood(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const down, apart, joiner = 3, 4, 5
 		o := newGrowingOf(t, 6, 5, alike)
@@ -194,6 +195,7 @@ func (o *outage) note(at int, column string, from, to int) {
 // TestDroppedColumnsArePurged, also from leaves that were clean, and of a node that has gone on
 // writing them. A new column of the same name stays, and anti-entropy comes to rest.
 func TestDroppedColumnsArePurged(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()
@@ -276,6 +278,7 @@ func (o *outage) migrate(ctx context.Context, draw *rand.Rand, client, tables in
 // TestMigrationsUnderFaults: clients run one migration at once, while nodes are cut off, lose
 // their power, have wrong clocks, and one joins. Each table is made once, and has every column.
 func TestMigrationsUnderFaults(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const clients, tables = 5, 12
 		o := newGrowing(t, 4, 3)

@@ -60,6 +60,7 @@ func (o *outage) erased(node int, at int64) (gone bool, why string) {
 // TestErase: events that were in tables, logs and hints, of a replica that missed some, are on no disk
 // once the cluster says so. A node that is down keeps it from saying that, and is named.
 func TestErase(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const events = 60
 		o := newOutage(t, 3, everyday)

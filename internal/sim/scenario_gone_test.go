@@ -17,6 +17,7 @@ import (
 // everything is deleted and purged, and it gets its ranges back: nothing of its earlier
 // time is there.
 func TestDisplacedReplicaMissesTheEnd(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const from, displaced, joiner = 2, 1, 4 // by zones: the joiner is in that of the displaced
 		o := newGrowingWhere(t, 5, joiner, everyday, func(o *outage) bool { return o.first(0, 1, 2, 3) != displaced })

@@ -15,6 +15,7 @@ import (
 // TestARowThatHasGrown is read at a quorum through a replica that has missed it. Beyond what nodes
 // send each other the error says what to do, and that helps.
 func TestARowThatHasGrown(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 2, 2, mechanisms{readRepair: true})
 		defer s.end()

@@ -15,6 +15,7 @@ import (
 // everything is deleted where they are now, and they move back. Then the two meet: what the
 // hints have from the earlier time does not come back. Nothing is purged before, anywhere.
 func TestHintForAnEarlierTenure(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const from, displaced, joiner, keys = 3, 1, 4, 60 // by zones: the joiner is in that of the displaced
 		for seed := uint64(5); ; seed++ {

@@ -13,6 +13,7 @@ import (
 // reads it just before it is back, and repairs the others with that only when they have
 // purged the deletions. They refuse it.
 func TestLateRepairBringsNothingBack(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const lag = 10 * time.Minute
 		o := newOutage(t, 3, mechanisms{antiEntropy: true, change: func(c *node.Config) { c.AntiEntropy.PurgeLag = lag }})

@@ -184,6 +184,7 @@ func TestWritesInFlight(t *testing.T) {
 // TestFactorGrowsWhileWriting: from one replica to two, back, and to three at once,
 // while two clients write at quorum.
 func TestFactorGrowsWhileWriting(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 4, 4)
 		defer o.end()

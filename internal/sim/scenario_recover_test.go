@@ -20,6 +20,7 @@ import (
 // given up: its nodes end, and take no more writes. What was acknowledged before the
 // partition and by the new generation is there; nothing of the old one gets in since.
 func TestOldMajorityWasOnlyCutOff(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 5, 5)
 		defer o.end()
@@ -215,6 +216,7 @@ func TestAddressPassesOn(t *testing.T) {
 // between the others, with what was written in and deleted from these. It catches up,
 // and has what it should.
 func TestAwayWhileNodesComeAndGo(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 5, 4)
 		defer o.end()

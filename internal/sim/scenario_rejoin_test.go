@@ -77,6 +77,7 @@ func (o *outage) rejoined(joiner, members int) {
 // its joining is aborted, by the operator or for having been away; then everything is
 // deleted and purged. Started again it joins anew, by itself, and nothing comes back.
 func TestJoinerIsDroppedWhileDown(t *testing.T) {
+	skipIfShort(t)
 	for name, drop := range map[string]func(o *outage){
 		"aborted": func(o *outage) {
 			if _, err := o.node(0).Abort(o.t.Context()); err != nil {

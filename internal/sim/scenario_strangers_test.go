@@ -59,6 +59,7 @@ func TestJoinerWithAnothersAddress(t *testing.T) {
 // the others. Whether the node that drives is among these or not, the change is aborted:
 // another one drives it as well after a while. Clients write at quorum all the while.
 func TestJoinerThatOneMemberReaches(t *testing.T) {
+	skipIfShort(t)
 	for _, at := range []int{0, 1} {
 		synctest.Test(t, func(t *testing.T) {
 			o := newGrowingWhere(t, 4, 3, everyday.with(func(c *node.Config) {
@@ -95,6 +96,7 @@ func TestJoinerThatOneMemberReaches(t *testing.T) {
 // one goes to a node of another cluster. Neither cluster takes anything of the other, and
 // both go on.
 func TestAnotherClusterAtAMembersAddress(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		founder := true
 		o := newGrowingOf(t, 4, 4, everyday.with(func(c *node.Config) {

@@ -35,6 +35,9 @@ func TestSeeds(t *testing.T) {
 	seeds := *seedsFlag
 	if seeds == 0 {
 		seeds = 2
+		if testing.Short() {
+			seeds = 1
+		}
 	}
 	for seed := 1; seed <= seeds; seed++ {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) { runSeed(t, uint64(seed), false) })
@@ -45,6 +48,7 @@ func TestSeeds(t *testing.T) {
 // In every second run machines burn; every third ends with the loss of a majority. In every
 // fourth there are two datacenters.
 func TestLayoutSeeds(t *testing.T) {
+	skipIfShort(t)
 	change := func(o *Options) {
 		if o.Spare, o.Losses, o.Recover = 2, o.Seed%2 == 0, o.Seed%3 == 0; o.Seed%4 == 1 {
 			o.twoDatacenters()
@@ -64,6 +68,14 @@ func TestLayoutSeeds(t *testing.T) {
 }
 
 func runSeed(t *testing.T, seed uint64, verbose bool) { runSeedOf(t, seed, verbose, func(*Options) {}) }
+
+// skipIfShort leaves a test that takes more than a second or two of CPU to make test-all.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
+}
 
 // TestMain saves CPU in simulations.
 func TestMain(m *testing.M) {
