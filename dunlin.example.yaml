@@ -117,7 +117,8 @@ storage:
   committers: 0
 
 memory:
-  # Memory of the node: memtables, block cache, frames, admission and the Go heap share it.
+  # Memory of the node: bytes (64MiB or more), or a share such as 25% of the machine's memory or the cgroup's limit,
+  # whichever is less. Memtables, block cache, frames, admission and the Go heap share it.
   # The heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.
   # An eighth of the budget is for bodies and
   # answers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.
@@ -217,7 +218,7 @@ timeouts:
   # --timeouts-read, DUNLIN_TIMEOUTS_READ
   read: 10s
 
-  # How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.
+  # How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear which write has failed.
   # --timeouts-cql, DUNLIN_TIMEOUTS_CQL
   cql: 1.8s
 

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/machine"
 )
 
 // setting is one thing that an operator can choose.
@@ -26,6 +28,7 @@ const (
 	kindBool
 	kindInt
 	kindBytes
+	kindMemory // bytes, or a share of the machine's memory
 	kindDuration
 	kindList
 )
@@ -114,7 +117,7 @@ func storageSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Storage.SyncInterval }},
 		{key: "storage.committers", kind: kindInt, help: "Goroutines that commit writes. 0: one per four cores.",
 			field: func(c *Config) any { return &c.Node.Storage.Committers }},
-		{key: "memory.budget", kind: kindBytes, help: "Memory of the node: memtables, block cache, frames, admission and the Go heap share it.\nThe heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.\nAn eighth of the budget is for bodies and\nanswers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.",
+		{key: "memory.budget", kind: kindMemory, help: "Memory of the node: bytes (64MiB or more), or a share such as 25% of the machine's memory or the cgroup's limit,\nwhichever is less. Memtables, block cache, frames, admission and the Go heap share it.\nThe heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.\nAn eighth of the budget is for bodies and\nanswers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.",
 			field: func(c *Config) any { return &c.Node.Storage.MemoryBudget }},
 	}
 }
@@ -161,7 +164,7 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Timeouts.Write }},
 		{key: "timeouts.read", kind: kindDuration, help: "Deadline of a read that names none (timeout=).",
 			field: func(c *Config) any { return &c.Node.Timeouts.Read }},
-		{key: "timeouts.cql", kind: kindDuration, help: "How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear what has failed.",
+		{key: "timeouts.cql", kind: kindDuration, help: "How long CQL waits for replicas, each time it asks. Keep it below what drivers wait (Java's: 2s), so that they hear which write has failed.",
 			field: func(c *Config) any { return &c.Node.Timeouts.CQL }},
 		{key: "timeouts.cql_statement", kind: kindDuration, help: "Deadline of a whole CQL statement, such as a count or a definition. 0s: nine tenths of what the client's driver waits by default.",
 			field: func(c *Config) any { return &c.Node.Timeouts.CQLStatement }},
@@ -247,7 +250,7 @@ func (s setting) assign(c *Config, text string) error {
 		}
 		*v = int(n)
 	case *int64:
-		n, err := parseBytes(text)
+		n, err := s.parseNumber(text)
 		if err != nil {
 			return err
 		}
@@ -271,8 +274,11 @@ func (s setting) assign(c *Config, text string) error {
 
 // parseNumber reads a count, or a number of bytes with its unit.
 func (s setting) parseNumber(text string) (int64, error) {
-	if s.kind == kindBytes {
+	switch s.kind {
+	case kindBytes:
 		return parseBytes(text)
+	case kindMemory:
+		return parseMemory(text, machine.Memory)
 	}
 	n, err := strconv.Atoi(strings.TrimSpace(text))
 	if err != nil {
@@ -281,10 +287,10 @@ func (s setting) parseNumber(text string) (int64, error) {
 	return int64(n), nil
 }
 
-// parseBytes reads a number of bytes: plain, or with KiB, MiB or GiB.
+// parseBytes reads a number of bytes: plain, or with KiB, MiB, GiB or TiB.
 func parseBytes(text string) (int64, error) {
 	number, shift := strings.TrimSpace(text), 0
-	for suffix, s := range map[string]int{"KiB": 10, "MiB": 20, "GiB": 30} {
+	for suffix, s := range map[string]int{"KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40} {
 		if rest, ok := strings.CutSuffix(number, suffix); ok {
 			number, shift = strings.TrimSpace(rest), s
 		}

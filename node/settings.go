@@ -44,11 +44,15 @@ func (c Config) storage() storage.Config {
 	return s
 }
 
+// inFlightMax keeps what may be queued for one peer within the transport's 1 GiB. More would
+// only wait longer than any timeout.
+const inFlightMax = 320 << 20
+
 func (c Config) inFlightBytes() int64 {
 	if c.Limits.InFlightBytes > 0 {
-		return c.Limits.InFlightBytes
+		return min(c.Limits.InFlightBytes, inFlightMax)
 	}
-	return c.Storage.MemoryBudget / budgetParts * inFlightParts
+	return min(c.Storage.MemoryBudget/budgetParts*inFlightParts, inFlightMax)
 }
 
 func (c Config) coordinator() coordinator.Config {

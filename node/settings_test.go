@@ -40,3 +40,24 @@ func TestPeersAreSentWhatIsAdmitted(t *testing.T) {
 		t.Errorf("%d bytes of writes are admitted, and %d may be on their way to a peer", admitted, sent)
 	}
 }
+
+func TestEveryBudgetSuitsEveryComponent(t *testing.T) {
+	for budget := int64(64 << 20); budget <= 1<<62; budget += budget / 7 {
+		for _, valueBytes := range []int{1, 1 << 20, 16 << 20} {
+			c := DefaultConfig()
+			c.Storage.MemoryBudget = budget
+			c.Limits.ValueBytes = valueBytes
+			for _, component := range []interface{ Validate() error }{
+				c, c.storage(), c.coordinator(), c.transport(), c.catalog(), c.hints(),
+				c.antientropy(), c.scrub(), c.rebalance(), c.membership(), c.httpapi(),
+			} {
+				if err := component.Validate(); err != nil {
+					t.Fatalf("budget %d, values of %d: %v", budget, valueBytes, err)
+				}
+			}
+			if s := c.cql(); min(s.Connections, s.Statements) < 1 || s.MemoryBytes < 1<<20 || c.HeapLimit() < budget/4 {
+				t.Fatalf("budget %d: a heap of %d, CQL has %+v", budget, c.HeapLimit(), s)
+			}
+		}
+	}
+}

@@ -42,6 +42,7 @@ come from flags, the environment (DUNLIN_…) and --config FILE, in that order.`
 			for _, warning := range cfg.Warnings {
 				env.Logger.Warn(warning)
 			}
+			cfg.LogMemory(env.Logger)
 			if env.Audit, err = cfg.Log.Audit(os.Stderr); err != nil {
 				return err
 			}

@@ -12,6 +12,7 @@ import (
 // and is imported by its family alone. testLayer packages are imported by tests only.
 var layerOf = map[string]int{
 	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
+	"internal/machine": 0, "internal/bulk": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
@@ -48,7 +49,7 @@ var libraryOf = map[string][]string{
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
-	"golang.org/x/sys":                        {"node"},
+	"golang.org/x/sys":                        {"internal/machine", "node"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
 	"google.golang.org/protobuf":              {"httpapi"},
 	"golang.org/x/sync":                       {},

@@ -1,0 +1,5 @@
+package machine
+
+import "os"
+
+func systemMemory() (int64, error) { return linuxMemory(os.DirFS("/")) }
