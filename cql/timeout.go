@@ -26,13 +26,15 @@ func (c Config) timeoutOf(options map[string]string) time.Duration {
 // before leaves a tenth of a wait for the way there and back.
 func before(wait time.Duration) time.Duration { return wait - wait/10 }
 
-// usualWait is how long a client waits for an answer with its default settings. The protocol does not tell.
+// usualWait is how long a client is taken to wait for a response: the protocol does not tell.
+//
+// The Java driver 4 waits 2 s by default, but the products that are built on it all raise that.
+// Where it is not raised, the client only misses the text of an error, which that driver hides anyway.
 func usualWait(options map[string]string) time.Duration {
-	switch driver := strings.ToLower(options["DRIVER_NAME"]); {
-	case driver == "dunlin cql", strings.HasPrefix(options["APPLICATION_NAME"], "Spark-Cassandra-Connector"):
+	application := options["APPLICATION_NAME"]
+	if strings.EqualFold(options["DRIVER_NAME"], "dunlin cql") ||
+		strings.HasPrefix(application, "Spark-Cassandra-Connector") || strings.HasPrefix(application, "DataStax Bulk Loader") {
 		return waitsMax
-	case strings.Contains(driver, "java driver") && !strings.HasPrefix(options["DRIVER_VERSION"], "3."):
-		return 2 * time.Second
 	}
 	return 10 * time.Second // Python and cqlsh. gocql waits 11, Node and Java 3 wait 12
 }

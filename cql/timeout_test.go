@@ -14,16 +14,17 @@ func TestStatementsEndBeforeTheirClientGivesUp(t *testing.T) {
 		cfg                          Config
 		want                         string
 	}{
-		{driver: java, version: "4.19.4", want: "1.8s"},
-		{driver: "DataStax Java driver for Apache Cassandra(R)", version: "4.13.0", want: "1.8s"},
+		{driver: java, version: "4.19.4", want: "9s"},
+		{driver: "DataStax Java driver for Apache Cassandra(R)", version: "4.13.0", want: "9s"},
 		{driver: "DataStax Java Driver", version: "3.11.5", want: "9s"},
 		{driver: "Apache Cassandra Python Driver", want: "9s"},
 		{driver: "dunlin cql", want: "1m48s"},
 		{driver: java, application: "Spark-Cassandra-Connector-local-17", want: "1m48s"},
 		{driver: java, application: "reports timeout=30s", cfg: Config{StatementTimeout: time.Second}, want: "27s"},
 		{driver: java, application: "timeout=2000000h", want: "1m48s"},
-		{driver: java, application: "5s timeout=-1s timeout=long", want: "1.8s"},
-		{driver: java, cfg: Config{ReplicaTimeout: 5 * time.Second}, want: "5s"},
+		{driver: java, application: "5s timeout=-1s timeout=long", want: "9s"},
+		{driver: java, cfg: Config{ReplicaTimeout: 15 * time.Second}, want: "15s"},
+		{driver: java, application: "DataStax Bulk Loader LOAD_1", want: "1m48s"},
 		{driver: java, cfg: Config{StatementTimeout: 5 * time.Minute}, want: "5m0s"},
 	} {
 		options := map[string]string{"DRIVER_NAME": c.driver, "DRIVER_VERSION": c.version, "APPLICATION_NAME": c.application}

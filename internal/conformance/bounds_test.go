@@ -43,7 +43,8 @@ func TestTheNodeGivesUpBeforeTheDriver(t *testing.T) {
 		for _, text := range []string{"SELECT count(v) FROM t", "SELECT c FROM t WHERE k = 0 AND v = 0x01 ALLOW FILTERING"} {
 			r := driver.Query(text)
 			r.PageSize = 5000
-			failsWithin(t, 2*time.Second, d.as(javaDriver, ""), r, wire.CodeReadTimeout, "timeouts.cql_statement (1.8s")
+			failsWithin(t, 2*time.Second, d.as(javaDriver, "timeout=2s"), r, wire.CodeReadTimeout, "timeouts.cql_statement (1.8s")
+			failsWithin(t, 10*time.Second, d.as(javaDriver, ""), r, wire.CodeReadTimeout, "timeouts.cql_statement (9s")
 			failsWithin(t, 10*time.Second, d.as("Apache Cassandra Python Driver", ""), r, wire.CodeReadTimeout, "timeouts.cql_statement (9s")
 			for _, application := range []string{"Spark-Cassandra-Connector-1", "reports timeout=1m"} {
 				_, err := d.as(javaDriver, application).Do(t.Context(), r)
@@ -52,7 +53,7 @@ func TestTheNodeGivesUpBeforeTheDriver(t *testing.T) {
 		}
 		whole := driver.Query("SELECT * FROM t")
 		whole.PageSize = 30
-		failsWithin(t, 2*time.Second, d.as(javaDriver, ""), whole, wire.CodeReadTimeout, "raise")
+		failsWithin(t, 2*time.Second, d.as(javaDriver, "timeout=2s"), whole, wire.CodeReadTimeout, "raise")
 
 		const insert = "INSERT INTO t (k, c) VALUES (1, 1)"
 		hasty := d.as("", "timeout=500ms")
@@ -70,7 +71,7 @@ func TestDefinitionsAreAnsweredInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3)
 		c.protect()
-		conn, began := c.as(javaDriver, ""), time.Now()
+		conn, began := c.as(javaDriver, "timeout=2s"), time.Now()
 		c.net.Block(address(1), address(3))
 		// The driver waits a second before it reads the schema, and that counts.
 		if _, err := conn.Do(t.Context(), driver.Query("CREATE TABLE t (k int PRIMARY KEY)")); err != nil || time.Since(began) > 700*time.Millisecond {
@@ -164,7 +165,7 @@ func TestRestrictionsThatNoReplicaTakesAreInvalid(t *testing.T) {
 func TestWritesThatArriveTogetherEndInTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newDistant(t, 1, 1, 1)
-		conn := d.as(javaDriver, "")
+		conn := d.as(javaDriver, "timeout=2s")
 		insert := "INSERT INTO t (k, c, v) VALUES (1, 1, 0x" + strings.Repeat("00", 130<<10) + ")" // fills a shared write
 		answer, err := conn.Do(t.Context(), &wire.Request{Op: wire.OpPrepare, Statement: wire.Statement{Text: []byte(insert)}})
 		d.check(err)
@@ -184,7 +185,7 @@ func TestPatientClientsLeavePlacesToOthers(t *testing.T) {
 		d := newDistant(t, 1, 100, 100<<10)
 		long := strings.Repeat(" ", 20<<10) // such a text takes a large place
 		patient := d.as("", "reports timeout=2m")
-		d.login.Startup = wire.Startup{"DRIVER_NAME": javaDriver}
+		d.login.Startup = wire.Startup{"DRIVER_NAME": javaDriver, "APPLICATION_NAME": "timeout=2s"}
 		other, err := d.dial(endpoint{node: 1})
 		d.check(err)
 		defer other.Close()
