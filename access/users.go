@@ -68,13 +68,13 @@ func (e *ConflictError) Conflict() bool { return true }
 
 func conflictf(format string, args ...any) error { return &ConflictError{fmt.Sprintf(format, args...)} }
 
-var userName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]{0,63}$`)
+var userName = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.@-]{0,127}$`)
 
 func (c *Change) validate() error {
 	ofGrants := c.Kind == AddGrants || c.Kind == RevokeGrants
 	switch {
 	case !userName.MatchString(c.Name):
-		return fmt.Errorf("%.70q is no name of a user: give up to 64 letters, digits and _ . @ -", c.Name)
+		return fmt.Errorf("%.130q is no name of a user: give up to 128 letters, digits and _ . @ -", c.Name)
 	case ofGrants && len(c.Grants) == 0:
 		return fmt.Errorf("there is nothing to %s: give --read, --append, --write, --define or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:

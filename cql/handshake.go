@@ -163,7 +163,7 @@ func (c *conn) login(h wire.Header, body []byte, reply wire.Reply) error {
 	}
 	switch err := caller.Login(c.ctx, parts[1], parts[2]); {
 	case errors.Is(err, login.ErrWrong):
-		return wire.Errorf(wire.CodeBadCredentials, "Provided username %.100s and/or password are incorrect", parts[1])
+		return wire.Errorf(wire.CodeBadCredentials, "Provided username %.130s and/or password are incorrect", parts[1])
 	case err != nil:
 		return wire.Errorf(wire.CodeOverloaded, "The password could not be checked: %v", err)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/certs"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // FirstAdministrator is the user that a protected cluster begins with.
@@ -39,6 +40,9 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if d.Users, err = c.Apply(d.Users); err != nil {
 		return d, err
 	}
+	if err := d.CheckUserName(c.Name); err != nil {
+		return d, err
+	}
 	if !d.Upgraded() && d.Users.NeedCQL() {
 		return d, Conflictf("the right to define can be granted once all members run this version of dunlin: upgrade the others")
 	}
@@ -49,6 +53,17 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 		}
 	}
 	return d, nil
+}
+
+// shortUserName is the longest name that a member below schema.FeatureLargeRows can change or drop.
+const shortUserName = 64
+
+// CheckUserName refuses a name that is too long for the cluster's feature level.
+func (d *Document) CheckUserName(name string) error {
+	if len(name) > shortUserName && d.FeatureLevel() < schema.FeatureLargeRows {
+		return Conflictf(`a user's name may have more than %d characters once all members run this release: finish the upgrade ("dunlin status" shows the feature level)`, shortUserName)
+	}
+	return nil
 }
 
 // Has reports whether the keyspace or table of a scope exists.

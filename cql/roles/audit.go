@@ -14,15 +14,15 @@ func audited(stmt parse.Statement, keyspace string) (did, on string) {
 	case *parse.AlterRole:
 		return "user alter", auditedRole(s.Role, s.RoleOptions)
 	case *parse.DropRole:
-		return "user drop", fmt.Sprintf("%.70s", s.Role)
+		return "user drop", fmt.Sprintf("%.130s", s.Role)
 	case *parse.GrantRole:
-		return auditedGrant(s.Revoke), fmt.Sprintf("%.70s role %.70s", s.Member, s.Role)
+		return auditedGrant(s.Revoke), fmt.Sprintf("%.130s role %.130s", s.Member, s.Role)
 	case *parse.Grant:
 		permissions := s.Permissions
 		if permissions == nil {
 			permissions = []parse.Permission{"ALL"}
 		}
-		return auditedGrant(s.Revoke), fmt.Sprintf("%.70s %s %.120s", s.Role, permissions, resource(scopeOf(s.On, keyspace)))
+		return auditedGrant(s.Revoke), fmt.Sprintf("%.130s %s %.120s", s.Role, permissions, resource(scopeOf(s.On, keyspace)))
 	}
 	return "user list", ""
 }
@@ -35,7 +35,7 @@ func auditedGrant(revoke bool) string {
 }
 
 func auditedRole(name string, o parse.RoleOptions) string {
-	line := fmt.Sprintf("%.70s", name)
+	line := fmt.Sprintf("%.130s", name)
 	if o.Password != nil {
 		line += " password"
 	}
