@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -53,12 +54,15 @@ type Executor interface {
 	DoAll(context.Context, *exec.Session, []*wire.Request, []exec.Answer)
 }
 
-// Env is what the front door uses of the node around it. Every field is needed.
+// Env is what the front door uses of the node around it. Every field but Clock is needed.
 type Env struct {
 	Executor Executor
 	Logins   *login.Logins
 	// Upgraded reports whether all members run a version that has this door. Until then it serves nobody.
-	Upgraded   func() bool
+	Upgraded func() bool
+	// Clock clamps the timestamps of a connection's requests in the order in which they arrive.
+	// Without it the Executor does that, in the order in which they happen to run.
+	Clock      *hlc.Clock
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
 )
 
@@ -230,6 +231,9 @@ func (r *reader) statement(k *call, body []byte) error {
 	}
 	if !r.hold(k, k.footprint()) {
 		return errNoMemory
+	}
+	if clock := r.server.env.Clock; clock != nil {
+		exec.ClampTimestamp(clock, &k.request)
 	}
 	if !r.server.env.Executor.Blind(&k.request) {
 		r.start(&job{calls: []*call{k}})

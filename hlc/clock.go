@@ -59,6 +59,8 @@ type Clock struct {
 	needed    chan struct{}                 // one slot: the ceiling was reached
 	confirmed atomic.Int64                  // 0: none is
 	raised    atomic.Pointer[chan struct{}] // closed, and replaced, when the ceiling rises
+	lead      Longest                       // how far peers' physical clocks were ahead of this one lately
+	clamped   atomic.Int64                  // the last limit that Clamp has used
 }
 
 // New makes a clock that issues only timestamps above ceiling, the value found

@@ -50,7 +50,9 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.server, err = cql.New(n.cfg.cql(), cql.Env{Executor: executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Logger: n.log, Registerer: n.env.Registry})
+	d.server, err = cql.New(n.cfg.cql(), cql.Env{
+		Executor: executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
+	})
 	return d, err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/plan"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -14,6 +15,18 @@ import (
 type stamps struct {
 	ours   int64 // 0: none was needed yet
 	warned bool
+}
+
+// ClampTimestamp lowers a request's default timestamp if it is too far ahead; see hlc.Clock.Clamp.
+// A request is clamped once, so that all its statements, and all attempts at it, agree.
+func ClampTimestamp(clock *hlc.Clock, r *wire.Request) {
+	if !r.HasTimestamp || r.Clamped {
+		return
+	}
+	if clamped := int64(clock.Clamp(hlc.Timestamp(r.Timestamp))); clamped < r.Timestamp {
+		r.Timestamp = clamped
+		r.Clamped = true
+	}
 }
 
 // stamp decides on the timestamp of a statement: its own, or the driver's, or ours.
@@ -30,8 +43,10 @@ func (w *writer) stamp(write *plan.Write, s *stamps) (int64, error) {
 	case write.Table.AppendOnly:
 		return now, nil // which is its place
 	case write.StampedHere || !r.HasTimestamp:
-	case r.Timestamp > now+skew:
-		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write has the node's timestamp")
+	case r.Clamped || r.Timestamp > now+skew:
+		ClampTimestamp(w.env.Clock, r)
+		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write is stamped only that far ahead, and hides other clients' writes for as long")
+		return r.Timestamp, nil
 	case r.Timestamp < now-skew:
 		w.skewed(s, w.metrics.behind, "behind the cluster's: the write may lose against earlier ones")
 		fallthrough

@@ -64,6 +64,7 @@ type Request struct {
 	Keyspace     []byte // version 5: if not empty, it stands for the connection's
 	HasTimestamp bool
 	Timestamp    int64 // the client's default, in microseconds
+	Clamped      bool  // the server has lowered Timestamp, which was too far ahead
 	HasNow       bool
 	Now          int32 // version 5: the second that the client wants taken for the present
 
