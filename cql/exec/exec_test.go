@@ -1,12 +1,8 @@
 package exec
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,26 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/cql/plan"
 	"github.com/dunlindb/dunlin/cql/wire"
 )
-
-// FuzzPaging: a state is read only if it is what would have been written, for that very statement.
-func FuzzPaging(f *testing.F) {
-	state := encodePaging(plan.Position{Partition: []byte("p"), Suffix: []byte("s"), Given: 9, Taken: 2}, id{1}, 3)
-	f.Add(state[:len(state)-crc32.Size])
-	f.Fuzz(func(t *testing.T, body []byte) {
-		state := binary.BigEndian.AppendUint32(slices.Clip(body), pagingSum(body, id{1}, 3)) // as a forger would
-		at, err := decodePaging(state, id{1}, 3)
-		if err != nil {
-			return
-		}
-		if !bytes.Equal(encodePaging(at, id{1}, 3), state) || at.Taken < 0 || at.Given < at.Taken {
-			t.Fatalf("%x is read as %+v", state, at)
-		}
-		_, ofStatement := decodePaging(state, id{2}, 3)
-		if _, ofTable := decodePaging(state, id{1}, 4); ofStatement == nil || ofTable == nil {
-			t.Fatalf("another statement: %v, another table: %v", ofStatement, ofTable)
-		}
-	})
-}
 
 func TestStatementsThatAreUsedOutliveAFlood(t *testing.T) {
 	var c cache

@@ -7,44 +7,65 @@ import (
 	"github.com/dunlindb/dunlin/cql/plan"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // A paging state is
 //
 //	version | rows given | of them in this partition | partition key, suffix | checksum
 //
-// The checksum covers the statement's id and its table too. It is no secret: a position that a
-// client makes up can only leave out rows of those that the statement may read.
-const pagingVersion = 1
+// The checksum also covers the table and, by version, which statements the position is good for.
+// It is no secret: a position that a client makes up can only leave out rows of those that the
+// statement may read.
+const (
+	pagingByText  = 1 // for the very same statement; all that nodes below FeatureLargeRows read
+	pagingByOrder = 2 // for every statement that returns the table's rows in the same order
+)
 
-func pagingSum(state []byte, of id, table uint32) uint32 {
-	return crc32.Update(crc32.Update(table, crc32.IEEETable, of[:]), crc32.IEEETable, state)
+func pagingSum(state []byte, b *bound) uint32 {
+	scope := b.id[:]
+	if state[0] == pagingByOrder {
+		scope = []byte(b.Select.Table.FullName() + b.Select.Order())
+	}
+	return crc32.Update(crc32.Update(b.Select.Table.Identity(), crc32.IEEETable, scope), crc32.IEEETable, state)
 }
 
-func encodePaging(at plan.Position, of id, table uint32) []byte {
-	state := binary.BigEndian.AppendUint64([]byte{pagingVersion}, uint64(at.Given))
+func encodePaging(at plan.Position, b *bound, features schema.FeatureLevel) []byte {
+	state := []byte{pagingByText}
+	if features >= schema.FeatureLargeRows {
+		state[0] = pagingByOrder
+	}
+	state = binary.BigEndian.AppendUint64(state, uint64(at.Given))
 	state = binary.BigEndian.AppendUint64(state, uint64(at.Taken))
 	state = record.AppendEntry(state, at.Partition, at.Suffix)
-	return binary.BigEndian.AppendUint32(state, pagingSum(state, of, table))
+	return binary.BigEndian.AppendUint32(state, pagingSum(state, b))
 }
 
-var errPaging = wire.Protocolf("Invalid value for the paging state: it is not of this statement")
+// A protocol error makes drivers close the connection, which fails all other requests on it. As
+// in Cassandra, it is only for bytes that are no paging state at all.
+var (
+	errPagingMalformed = wire.Protocolf("Invalid value for the paging state")
+	errPagingForeign   = wire.Invalidf("Invalid value for the paging state: it is not of this statement: start again without it")
+)
 
 // decodePaging reads a state, which the position aliases. An empty one is the beginning.
-func decodePaging(state []byte, of id, table uint32) (at plan.Position, err error) {
+func decodePaging(state []byte, b *bound) (at plan.Position, err error) {
 	const head, rowsMax = 1 + 8 + 8, 1 << 60
 	if len(state) == 0 {
 		return at, nil
 	}
 	end := len(state) - crc32.Size
-	if end < head || state[0] != pagingVersion || binary.BigEndian.Uint32(state[end:]) != pagingSum(state[:end], of, table) {
-		return at, errPaging
+	if end < head || state[0] != pagingByText && state[0] != pagingByOrder {
+		return at, errPagingMalformed
+	}
+	partition, suffix, rest, err := record.NextEntry(state[head:end])
+	if err != nil || len(rest) > 0 {
+		return at, errPagingMalformed
 	}
 	given, taken := binary.BigEndian.Uint64(state[1:]), binary.BigEndian.Uint64(state[9:])
-	partition, suffix, rest, err := record.NextEntry(state[head:end])
-	if err != nil || len(rest) > 0 || given > rowsMax || taken > given ||
+	if binary.BigEndian.Uint32(state[end:]) != pagingSum(state[:end], b) || given > rowsMax || taken > given ||
 		len(partition) == 0 || len(partition) > record.PartitionMax || len(suffix) > largeBytes {
-		return at, errPaging
+		return at, errPagingForeign
 	}
 	if len(suffix) == 0 {
 		suffix = nil

@@ -48,7 +48,7 @@ type reading struct {
 
 func (c *call) read(b *bound) (_ wire.Result, err error) {
 	r := reading{call: c, table: b.Select.Table}
-	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b.id, r.table.Identity()); err != nil {
+	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b); err != nil {
 		return nil, err
 	}
 	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix(), Allow: r.allow}
@@ -65,7 +65,7 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	}
 	result := &wire.Rows{Columns: b.columns, Values: values}
 	if more {
-		result.PagingState = encodePaging(at, b.id, r.table.Identity())
+		result.PagingState = encodePaging(at, b, c.env.Catalog.View().Features)
 	}
 	if r.from.Partition == nil {
 		c.warnings = append(c.warnings, b.Select.Warnings...)

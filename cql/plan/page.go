@@ -2,11 +2,11 @@ package plan
 
 import (
 	"bytes"
+	"fmt"
 	"math"
 	"slices"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -53,6 +53,12 @@ type Page struct {
 	done, more  bool
 }
 
+// Order says in which order and in which units the statement returns rows. A Position means the
+// same to all statements of a table that agree in it.
+func (s *Select) Order() string {
+	return fmt.Sprint(s.reverse, s.distinct, s.grouped, len(s.group))
+}
+
 // Page begins a page of so many rows; 0 is all.
 func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 	defer catch(&err)
@@ -72,6 +78,9 @@ func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 	p.done = p.done || p.First > p.Last || p.at.Given >= p.limit
 	for _, rel := range s.where.filter {
 		p.filter = append(p.filter, rel.conditions(r)...)
+	}
+	if len(from.Partition) > 0 && (s.total() || p.order != nil) { // part of the rows would give a wrong result
+		refuse("Invalid value for the paging state: the result of this statement has one page: send it without a state")
 	}
 	if p.asks() > askedBytes {
 		refuse("The values of the WHERE clause take more than %d KiB, which is the most that replicas are sent: split its INs, or filter by shorter values", askedBytes>>10)
@@ -127,7 +136,7 @@ func (p *Page) choosePartitions() {
 	if len(p.at.Partition) > 0 {
 		at := slices.IndexFunc(p.Partitions, p.isAt)
 		if at < 0 {
-			check(wire.Protocolf("Invalid value for the paging state: it is of another partition"))
+			refuse("Invalid value for the paging state: it is of a partition that this statement does not read: start again without it")
 		}
 		if p.Partitions = p.Partitions[at:]; len(p.at.Suffix) == 0 {
 			p.Partitions = p.Partitions[1:]
