@@ -104,6 +104,7 @@ func DecodeHead(b []byte, h *Head) error {
 	if err != nil || n > uint64(len(b))/4 { // a range has at least four bytes
 		return ErrCorrupt
 	}
+	h.Ranges = slices.Grow(h.Ranges, int(n))
 	for range n {
 		var r RangeTombstone
 		if r, b, err = takeRange(b); err != nil {
@@ -159,17 +160,14 @@ func takeRange(b []byte) (r RangeTombstone, rest []byte, err error) {
 
 // MergeHead merges src into dst, which afterwards aliases both.
 func MergeHead(dst *Head, src *Head) {
-	dst.add(src)
-	dst.Ranges = normalize(dst.Ranges, dst.Deletion)
-}
-
-// add merges src into h, except that the ranges are not canonical afterwards.
-func (h *Head) add(src *Head) {
-	if src.Deletion.Wins(h.Deletion) {
-		h.Deletion = src.Deletion
+	if src.Deletion.Wins(dst.Deletion) {
+		dst.Deletion = src.Deletion
 	}
-	h.Ranges = append(h.Ranges, src.Ranges...)
-	MergeRow(&h.Static, &src.Static)
+	dst.Ranges = append(dst.Ranges, src.Ranges...)
+	if !canonical(dst.Ranges, dst.Deletion) {
+		dst.Ranges = normalize(dst.Ranges, dst.Deletion)
+	}
+	MergeRow(&dst.Static, &src.Static)
 }
 
 // NoShadow means that nothing is deleted; it is the timestamp of no write.

@@ -123,17 +123,23 @@ func covers(shadow, timestamp int64) bool {
 	return timestamp <= shadow && shadow != NoShadow
 }
 
-// MergeRow merges src into dst. Cells of dst afterwards alias both.
+// MergeRow merges src into dst. Cells of dst afterwards alias both. It walks all cells of
+// both, so many fragments are merged by a Merger, not by a loop over this.
 func MergeRow(dst *Row, src *Row) {
-	if src.Liveness.wins(dst.Liveness) {
-		dst.Liveness = src.Liveness
-	}
-	if src.Deletion.Wins(dst.Deletion) {
-		dst.Deletion = src.Deletion
-	}
+	dst.mergeMarkers(src)
 	dst.Cells = mergeCells(dst.Cells, src.Cells)
 	dst.shadow()
 	dst.forgetPlaces()
+}
+
+// mergeMarkers merges the liveness and the deletion of src into r, and hides nothing yet.
+func (r *Row) mergeMarkers(src *Row) {
+	if src.Liveness.wins(r.Liveness) {
+		r.Liveness = src.Liveness
+	}
+	if src.Deletion.Wins(r.Deletion) {
+		r.Deletion = src.Deletion
+	}
 }
 
 // Beyond returns r without the cells that would change nothing if they were merged into o.

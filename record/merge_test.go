@@ -465,9 +465,8 @@ func FuzzMergeLaws(f *testing.F) {
 // TestLargeOperands: to merge them as they come changes nothing, poison included.
 func TestLargeOperands(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var m, plain Merger
+		var m Merger
 		m.Reset(SpaceRows)
-		plain.Reset(SpaceRows)
 		var all [][]byte
 		for range rapid.IntRange(2, 8).Draw(t, "operands") {
 			r := genRow(t, "row")
@@ -481,7 +480,7 @@ func TestLargeOperands(t *testing.T) {
 			m.Add(operand)
 			clear(operand)
 		}
-		if !bytes.Equal(m.Finish(nil), plain.mergeAll(nil, all...)) {
+		if !bytes.Equal(m.Finish(nil), referenceMerge(SpaceRows, all)) {
 			t.Fatal("the merges differ")
 		}
 	})

@@ -2,62 +2,96 @@ package record
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
 	"slices"
 )
 
-// ErrPoison means that a merge met an operand that this version cannot decode;
-// the bytes keep what every operand said.
-var ErrPoison = errors.New("record: poisoned by an operand of an unknown encoding")
-
-// poisonVersion is the first byte of poison; their number and the operands follow,
-// sorted, unique, each with its length.
-const poisonVersion = 0xff
-
-// IsPoison reports whether a merged value keeps operands that could not be merged.
-func IsPoison(b []byte) bool { return len(b) > 0 && b[0] == poisonVersion }
-
 // Merger merges the encoded operands of one key, in any order. It is reused:
 // Reset, Add each operand, Finish. The zero value is ready for Reset.
+//
+// Its time is linear in the size of the operands, and its memory follows the size of the
+// result, not the number of operands. Both matter because Pebble merges inside flushes
+// and log recovery, where a slow merge stops the writes to every table.
+//
+// An operand is merged at once only if that costs about as much as reading it. Otherwise
+// its cells are collected, and sorted into the result at a checkpoint. Checkpoints are
+// spaced in proportion to the result, so their total cost is linear too.
 type Merger struct {
-	space    Space
-	count    int
-	buffer   []byte // operands, one after another, so that what is decoded stays valid
-	spare    []byte // what buffer was before the last fold
-	bounds   []int  // ends of the operands in buffer
-	merged   bool   // row has the merge of the operands so far
-	row, in  Row
-	head     Head
-	incoming Head
+	space Space
+	count int // operands added
+
+	merged   Head   // the result without the loose cells; a row is kept in Static
+	decoded  bool   // some operand is part of merged
+	loose    []Cell // collected since the last checkpoint, in no order
+	unsorted bool   // merged.Static waits for a checkpoint
+	incoming Head   // the operand at hand
+	sorter   cellSorter
+
+	// Decoded cells and ranges alias copies of their operands. A block of copies is never
+	// moved: a full one is left to those aliases, and a new one begins.
+	block      []byte
+	spare      []byte // the block before the last compaction
+	retired    int    // capacity of the full blocks
+	held       int    // bytes of operands in all blocks
+	checkpoint int    // the value of held at which the next one is due
+
+	poisoned    bool
+	undecodable [][]byte
 }
+
+const (
+	// foldBytes is the least distance between checkpoints, and the size to which blocks grow.
+	foldBytes = 16 << 10
+	// fewCells is the size of a row that any operand is merged into at once.
+	fewCells = 16
+)
 
 // Reset starts over with the operands of a key in space.
 func (m *Merger) Reset(space Space) {
-	m.space, m.count = space, 0
-	m.buffer, m.bounds = m.buffer[:0], m.bounds[:0]
+	if m.retired > 0 {
+		m.dropAliases()
+	}
+	m.space = space
+	m.count = 0
+	m.block = m.block[:0]
+	m.held = 0
+	m.checkpoint = foldBytes
+	m.poisoned = false
+	m.undecodable = nil
+	m.forget()
 }
 
-// foldBytes is from which size on operands are merged as they come.
-const foldBytes = 64 << 10
+// forget empties the result.
+func (m *Merger) forget() {
+	m.merged = Head{Ranges: m.merged.Ranges[:0], Static: Row{Cells: m.merged.Static.Cells[:0]}}
+	m.loose = m.loose[:0]
+	m.decoded = false
+	m.unsorted = false
+}
+
+// dropAliases lets the garbage collector have the full blocks.
+func (m *Merger) dropAliases() {
+	for _, h := range []*Head{&m.merged, &m.incoming} {
+		clear(h.Ranges[:cap(h.Ranges)])
+		clear(h.Static.Cells[:cap(h.Static.Cells)])
+	}
+	clear(m.loose[:cap(m.loose)])
+	m.retired = 0
+}
 
 // Add takes one operand, and does not refer to it afterwards.
 func (m *Merger) Add(operand []byte) {
-	// Each fold waits for half as much as the last one has left, so that all of them take linear time.
-	if size := len(m.buffer) + len(operand); size > foldBytes && m.count > 0 && size >= m.bounds[0]*3/2 {
-		m.fold(operand)
+	m.count++
+	if m.count == 1 { // most keys have no other, and are never decoded
+		m.hold(operand)
 		return
 	}
-	m.count++
-	m.buffer = append(m.buffer, operand...)
-	m.bounds = append(m.bounds, len(m.buffer))
-}
-
-// fold replaces the operands by their merge with one more. So memory follows the size of the row, and
-// not how often it was written.
-func (m *Merger) fold(operand []byte) {
-	m.buffer, m.spare = m.mergeAll(m.spare[:0], operand), m.buffer
-	m.count, m.bounds = 1, append(m.bounds[:0], len(m.buffer))
+	if m.count == 2 {
+		m.absorb(m.block)
+	}
+	m.absorb(m.hold(operand))
+	if m.held >= m.checkpoint {
+		m.fold()
+	}
 }
 
 // Only returns the operand if there is just one, which then is the result; else nil. It is
@@ -66,141 +100,175 @@ func (m *Merger) Only() []byte {
 	if m.count != 1 {
 		return nil
 	}
-	return m.buffer
+	return m.block
 }
 
 // Finish appends the merge of all operands to dst. A single operand passes
 // through untouched. An operand that cannot be decoded makes the result poison.
 func (m *Merger) Finish(dst []byte) []byte {
 	if m.count == 1 {
-		return append(dst, m.buffer...)
+		return append(dst, m.block...)
 	}
-	return m.mergeAll(dst)
-}
-
-// mergeAll appends the merge of the operands and of some more.
-func (m *Merger) mergeAll(dst []byte, more ...[]byte) []byte {
-	m.begin()
-	for i := range m.count {
-		if !m.merge(m.operand(i)) {
-			return m.poison(dst, more)
-		}
+	m.settle()
+	if !m.poisoned {
+		return m.encode(dst)
 	}
-	for _, operand := range more {
-		if !m.merge(operand) {
-			return m.poison(dst, more)
-		}
+	operands := slices.Clone(m.undecodable)
+	if m.decoded {
+		operands = append(operands, m.encode(nil))
 	}
-	if len(m.buffer) > foldBytes {
-		dst = slices.Grow(dst, len(m.buffer))
-	}
-	return m.result(dst)
+	return appendPoison(dst, operands)
 }
 
 // Retained is about the memory that the merger keeps between uses, in bytes.
 func (m *Merger) Retained() int {
-	const cellSize, rangeSize = 80, 64
-	cells := cap(m.row.Cells) + cap(m.in.Cells) + cap(m.head.Static.Cells) + cap(m.incoming.Static.Cells)
-	return cap(m.buffer) + cap(m.spare) + cells*cellSize + (cap(m.head.Ranges)+cap(m.incoming.Ranges))*rangeSize
+	const cellSize, rangeSize, sortKeySize = 72, 64, 16
+	cells := cap(m.merged.Static.Cells) + cap(m.incoming.Static.Cells) + cap(m.loose)
+	ranges := cap(m.merged.Ranges) + cap(m.incoming.Ranges)
+	keys := cap(m.sorter.keys) + cap(m.sorter.spare)
+	return cap(m.block) + cap(m.spare) + m.retired + cells*cellSize + ranges*rangeSize + keys*sortKeySize
 }
 
-func (m *Merger) operand(i int) []byte {
-	from := 0
-	if i > 0 {
-		from = m.bounds[i-1]
-	}
-	return m.buffer[from:m.bounds[i]]
-}
-
-func (m *Merger) begin() {
-	m.merged = false
-	m.row = Row{Cells: m.row.Cells[:0]}
-	m.head = Head{Ranges: m.head.Ranges[:0], Static: Row{Cells: m.head.Static.Cells[:0]}}
-}
-
-// merge adds one operand to the result; false means that it cannot be decoded.
-func (m *Merger) merge(operand []byte) bool {
-	if m.space == SpaceHeads {
-		if DecodeHead(operand, &m.incoming) != nil {
-			return false
+// hold returns a copy of an operand that stays valid until the next compaction.
+func (m *Merger) hold(operand []byte) []byte {
+	if len(operand) > cap(m.block)-len(m.block) {
+		if len(m.block) > 0 {
+			m.retired += cap(m.block)
 		}
-		m.head.add(&m.incoming) // many ranges are normalized once, at the end
-		return true
+		m.block = make([]byte, 0, max(len(operand), min(2*(m.held+len(operand)), foldBytes)))
 	}
-	in := &m.in
-	if !m.merged {
-		in = &m.row
+	m.held += len(operand)
+	m.block = append(m.block, operand...)
+	return m.block[len(m.block)-len(operand):]
+}
+
+// absorb adds a held operand to the result. Poison is unpacked, so that poisoning obeys
+// the laws of merging too.
+func (m *Merger) absorb(operand []byte) {
+	if m.merge(operand) {
+		return
 	}
-	if DecodeRow(operand, in) != nil {
+	m.poisoned = true
+	for _, inner := range unpackPoison(operand) {
+		if !m.merge(inner) {
+			m.undecodable = append(m.undecodable, bytes.Clone(inner))
+		}
+	}
+}
+
+// merge adds a held operand to the result; false means that it cannot be decoded.
+func (m *Merger) merge(operand []byte) bool {
+	if m.decode(operand) != nil {
 		return false
 	}
-	if m.merged {
-		MergeRow(&m.row, in)
+	if !m.decoded {
+		m.merged, m.incoming = m.incoming, m.merged
+		m.decoded = true
+		return true
 	}
-	m.merged = true
+	if m.incoming.Deletion.Wins(m.merged.Deletion) {
+		m.merged.Deletion = m.incoming.Deletion
+	}
+	m.merged.Ranges = appendDoubling(m.merged.Ranges, m.incoming.Ranges)
+
+	row, in := &m.merged.Static, &m.incoming.Static
+	if len(row.Cells) <= fewCells+2*len(in.Cells) {
+		MergeRow(row, in)
+		return true
+	}
+	row.mergeMarkers(in)
+	m.loose = appendDoubling(m.loose, in.Cells)
+	m.unsorted = true
 	return true
 }
 
-func (m *Merger) result(dst []byte) []byte {
+// appendDoubling is append with less copying: append grows a large slice by a quarter.
+func appendDoubling[T any](s, more []T) []T {
+	if len(s)+len(more) > cap(s) {
+		s = slices.Grow(s, max(len(s), len(more)))
+	}
+	return append(s, more...)
+}
+
+func (m *Merger) decode(operand []byte) error {
 	if m.space == SpaceHeads {
-		m.head.Ranges = normalize(m.head.Ranges, m.head.Deletion)
-		return m.head.Append(dst)
+		return DecodeHead(operand, &m.incoming)
 	}
-	return m.row.Append(dst)
+	m.incoming.Deletion = Deletion{}
+	m.incoming.Ranges = m.incoming.Ranges[:0]
+	return DecodeRow(operand, &m.incoming.Static)
 }
 
-// poison keeps every operand that cannot be decoded, and the merge of the
-// others as one more, unpacking poison on the way; sorted and unique, so that
-// poisoning obeys the laws of merging too.
-func (m *Merger) poison(dst []byte, more [][]byte) []byte {
-	var all, kept [][]byte
-	for _, operand := range more {
-		all = appendOperands(all, operand)
+// settle brings the result into canonical form.
+func (m *Merger) settle() {
+	if !canonical(m.merged.Ranges, m.merged.Deletion) {
+		m.merged.Ranges = normalize(m.merged.Ranges, m.merged.Deletion)
 	}
-	for i := range m.count {
-		all = appendOperands(all, m.operand(i))
+	if !m.unsorted {
+		return
 	}
-	m.begin()
-	merged := false
-	for _, operand := range all {
-		if m.merge(operand) {
-			merged = true
-			continue
-		}
-		kept = append(kept, operand)
+	sorted := &m.incoming.Static
+	*sorted = Row{Cells: m.sorter.appendWinners(sorted.Cells[:0], m.loose)}
+	// Every later checkpoint compares these paths in this order. Left in the order of their
+	// operands, each would be a cache miss once the row is large.
+	for i := range sorted.Cells {
+		c := &sorted.Cells[i]
+		c.Path = m.hold(c.Path)
 	}
-	if merged {
-		kept = append(kept, m.result(nil))
-	}
-	slices.SortFunc(kept, bytes.Compare)
-	kept = slices.CompactFunc(kept, bytes.Equal)
-	dst = append(dst, poisonVersion)
-	dst = binary.AppendUvarint(dst, uint64(len(kept)))
-	for _, k := range kept {
-		dst = appendBytes(dst, k)
-	}
-	return dst
+	MergeRow(&m.merged.Static, sorted)
+	m.loose = m.loose[:0]
+	m.unsorted = false
 }
 
-// appendOperands unpacks well-formed poison; anything else is one operand.
-func appendOperands(kept [][]byte, operand []byte) [][]byte {
-	if !IsPoison(operand) {
-		return append(kept, operand)
+// fold is a checkpoint. If much of what is held has been overwritten or deleted, it
+// replaces the operands by their merge.
+func (m *Merger) fold() {
+	m.settle()
+	m.undecodable = sortedSet(m.undecodable)
+	live := m.merged.sizeBound()
+	if m.held > live+live/2 {
+		m.compact()
 	}
-	n, b, err := takeUvarint(operand[1:])
-	if err != nil || n > uint64(len(b)) {
-		return append(kept, operand)
+	for _, operand := range m.undecodable {
+		live += len(operand)
 	}
-	var inner [][]byte
-	for range n {
-		var k []byte
-		if k, b, err = takeBytes(b); err != nil {
-			return append(kept, operand)
-		}
-		inner = append(inner, k)
+	m.checkpoint = m.held + max(foldBytes, live/2)
+}
+
+func (m *Merger) compact() {
+	compacted := m.spare[:0]
+	if m.decoded {
+		compacted = m.encode(compacted)
 	}
-	if len(b) > 0 {
-		return append(kept, operand)
+	m.spare = m.block
+	m.block = compacted
+	m.held = len(compacted)
+	m.dropAliases()
+	m.forget()
+	if len(compacted) > 0 {
+		m.absorb(compacted)
 	}
-	return append(kept, inner...)
+}
+
+// encode appends the settled result.
+func (m *Merger) encode(dst []byte) []byte {
+	if m.held > foldBytes {
+		dst = slices.Grow(dst, min(m.held, m.merged.sizeBound()))
+	}
+	if m.space == SpaceHeads {
+		return m.merged.Append(dst)
+	}
+	return m.merged.Static.Append(dst)
+}
+
+// sizeBound is no less than the size of the head's encoding, or of its static row's.
+func (h *Head) sizeBound() int {
+	size := partBytes * (2 + len(h.Ranges) + len(h.Static.Cells))
+	for i := range h.Ranges {
+		size += len(h.Ranges[i].Start) + len(h.Ranges[i].End)
+	}
+	for i := range h.Static.Cells {
+		size += len(h.Static.Cells[i].Path) + len(h.Static.Cells[i].Value)
+	}
+	return size
 }

@@ -1,6 +1,9 @@
 package record
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"slices"
+)
 
 // Liveness says that a row exists even without cells (CQL INSERT). The zero
 // value is none. TTL is in seconds, 0 for none; Expiry in Unix seconds.
@@ -180,6 +183,7 @@ func DecodeRow(b []byte, r *Row) error {
 	if err != nil || n > uint64(len(b))/3 { // a cell has at least three bytes
 		return ErrCorrupt
 	}
+	r.Cells = slices.Grow(r.Cells, int(n))
 	for range n {
 		r.Cells = append(r.Cells, Cell{})
 		if b, err = r.Cells[len(r.Cells)-1].take(b, base); err != nil {
