@@ -91,20 +91,12 @@ func appendEnd(dst, end []byte) []byte {
 // ErrPoison and ErrCorrupt.
 func DecodeHead(b []byte, h *Head) error {
 	*h = Head{Ranges: h.Ranges[:0], Static: Row{Cells: h.Static.Cells[:0]}}
-	b, flags, err := takeHeader(b, headVersion, headFlags)
+	deletion, n, hasStatic, b, err := takeHeadStart(b)
 	if err != nil {
 		return err
 	}
-	if flags&headDeleted != 0 {
-		if h.Deletion, b, err = takeDeletion(b); err != nil {
-			return err
-		}
-	}
-	n, b, err := takeUvarint(b)
-	if err != nil || n > uint64(len(b))/4 { // a range has at least four bytes
-		return ErrCorrupt
-	}
-	h.Ranges = slices.Grow(h.Ranges, int(n))
+	h.Deletion = deletion
+	h.Ranges = slices.Grow(h.Ranges, n)
 	for range n {
 		var r RangeTombstone
 		if r, b, err = takeRange(b); err != nil {
@@ -115,7 +107,7 @@ func DecodeHead(b []byte, h *Head) error {
 	if !canonical(h.Ranges, h.Deletion) {
 		return ErrCorrupt
 	}
-	if flags&headStatic != 0 {
+	if hasStatic {
 		var static []byte
 		if static, b, err = takeBytes(b); err != nil {
 			return err
@@ -128,6 +120,22 @@ func DecodeHead(b []byte, h *Head) error {
 		return ErrCorrupt
 	}
 	return nil
+}
+
+// takeHeadStart takes what comes before the ranges of an encoded head.
+func takeHeadStart(b []byte) (partition Deletion, ranges int, hasStatic bool, rest []byte, err error) {
+	b, flags, err := takeHeader(b, headVersion, headFlags)
+	if err == nil && flags&headDeleted != 0 {
+		partition, b, err = takeDeletion(b)
+	}
+	if err != nil {
+		return Deletion{}, 0, false, nil, err
+	}
+	n, b, err := takeUvarint(b)
+	if err != nil || n > uint64(len(b))/4 { // a range has at least four bytes
+		return Deletion{}, 0, false, nil, ErrCorrupt
+	}
+	return partition, int(n), flags&headStatic != 0, b, nil
 }
 
 func takeDeletion(b []byte) (d Deletion, rest []byte, err error) {
@@ -239,7 +247,7 @@ func compareEnds(a, b []byte) int {
 }
 
 // normalize brings range tombstones into canonical form: a sweep over their
-// bounds that keeps the winning deletion of each piece. It works in place.
+// bounds that keeps the winning deletion of each piece. It overwrites its argument.
 func normalize(ranges []RangeTombstone, partition Deletion) []RangeTombstone {
 	ranges = slices.DeleteFunc(ranges, func(r RangeTombstone) bool {
 		empty := r.End != nil && bytes.Compare(r.Start, r.End) >= 0
@@ -248,9 +256,12 @@ func normalize(ranges []RangeTombstone, partition Deletion) []RangeTombstone {
 	if len(ranges) < 2 {
 		return ranges
 	}
-	slices.SortFunc(ranges, func(a, b RangeTombstone) int { return bytes.Compare(a.Start, b.Start) })
+	var byStart sorter
+	keys := byStart.reset(len(ranges))
+	byStart.sortStrings(keys, func(i int) []byte { return ranges[i].Start }, 0)
 	s := sweep{out: make([]RangeTombstone, 0, len(ranges)+2)}
-	for _, r := range ranges {
+	for _, k := range keys {
+		r := ranges[k.index]
 		s.advance(r.Start)
 		s.push(r)
 	}

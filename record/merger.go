@@ -24,7 +24,7 @@ type Merger struct {
 	loose    []Cell // collected since the last checkpoint, in no order
 	unsorted bool   // merged.Static waits for a checkpoint
 	incoming Head   // the operand at hand
-	sorter   cellSorter
+	sorter   sorter
 
 	// Decoded cells and ranges alias copies of their operands. A block of copies is never
 	// moved: a full one is left to those aliases, and a new one begins.

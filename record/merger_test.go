@@ -154,7 +154,7 @@ func TestMergerKeepsTheNewestPlaces(t *testing.T) {
 }
 
 func TestSorterMatchesComparison(t *testing.T) {
-	var s cellSorter
+	var s sorter
 	rapid.Check(t, func(t *rapid.T) {
 		prefix := make([]byte, rapid.IntRange(0, 2*wordBytes).Draw(t, "prefix"))
 		r := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))

@@ -1,45 +1,56 @@
 package record
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 )
 
-// cellSorter sorts cells by column and path in linear time. A comparison sort would follow
-// two pointers for each comparison, and slow down once a large collection leaves the
-// processor's cache. This is a radix sort of small keys, one word of the path at a time.
-type cellSorter struct {
+// sorter orders cells or ranges in linear time. A comparison sort would follow two pointers
+// for each comparison, and slow down once a large collection leaves the processor's cache.
+// This is a radix sort of small keys, which hold one word of a byte string at a time.
+type sorter struct {
 	keys, spare []sortKey
 }
 
-// sortKey stands for a cell while it is sorted.
+// sortKey stands for a cell or range while it is sorted.
 type sortKey struct {
-	word uint64 // the part of column and path that is being sorted by
-	cell int
+	word  uint64 // the part that is being sorted by
+	index int
 }
 
 const (
-	// wordBytes is how much of a path one word has. Its last byte is the length of the rest
-	// of the path, up to wordBytes+1, which puts a path before those that it is a prefix of.
+	// wordBytes is how much of a string one word has. Its last byte is the length of the rest
+	// of the string, up to wordBytes+1, which puts a string before those that it is a prefix of.
 	wordBytes = 7
-	// radixMin is the least number of cells for which counting beats comparing.
+	// radixMin is the least number of strings for which counting beats comparing.
 	radixMin = 48
 )
 
+// reset returns the keys of the indexes below n.
+func (s *sorter) reset(n int) []sortKey {
+	s.keys = slices.Grow(s.keys[:0], n)
+	for i := range n {
+		s.keys = append(s.keys, sortKey{index: i})
+	}
+	return s.keys
+}
+
 // appendWinners appends the cells in order, and of those with the same column and path
 // only the one that wins.
-func (s *cellSorter) appendWinners(dst, cells []Cell) []Cell {
-	s.keys = slices.Grow(s.keys[:0], len(cells))
-	s.spare = slices.Grow(s.spare[:0], len(cells))
-	for i := range cells {
-		s.keys = append(s.keys, sortKey{word: uint64(cells[i].Column), cell: i})
+func (s *sorter) appendWinners(dst, cells []Cell) []Cell {
+	keys := s.reset(len(cells))
+	for i := range keys {
+		keys[i].word = uint64(cells[i].Column)
 	}
-	s.sortWords(s.keys)
-	eachRun(s.keys, func(column []sortKey) { s.sortPaths(column, cells, 0) })
+	s.sortWords(keys)
+	eachRun(keys, func(column []sortKey) {
+		s.sortStrings(column, func(i int) []byte { return cells[i].Path }, 0)
+	})
 
 	dst = slices.Grow(dst, len(cells))
-	for i, k := range s.keys {
-		c := &cells[k.cell]
+	for i, k := range keys {
+		c := &cells[k.index]
 		if i == 0 || dst[len(dst)-1].compare(c) != 0 {
 			dst = append(dst, *c)
 		} else if last := &dst[len(dst)-1]; c.wins(last) {
@@ -49,14 +60,14 @@ func (s *cellSorter) appendWinners(dst, cells []Cell) []Cell {
 	return dst
 }
 
-// sortPaths sorts the keys of cells whose columns are equal, and whose paths are up to offset.
-func (s *cellSorter) sortPaths(keys []sortKey, cells []Cell, offset int) {
+// sortStrings sorts keys by their strings, which are equal up to offset.
+func (s *sorter) sortStrings(keys []sortKey, stringOf func(index int) []byte, offset int) {
 	if len(keys) < radixMin {
-		slices.SortFunc(keys, func(a, b sortKey) int { return cells[a.cell].compare(&cells[b.cell]) })
+		slices.SortFunc(keys, func(a, b sortKey) int { return bytes.Compare(stringOf(a.index), stringOf(b.index)) })
 		return
 	}
 	for i := range keys {
-		rest := cells[keys[i].cell].Path[offset:]
+		rest := stringOf(keys[i].index)[offset:]
 		var word [wordBytes + 1]byte
 		copy(word[:wordBytes], rest)
 		word[wordBytes] = byte(min(len(rest), wordBytes+1))
@@ -64,18 +75,19 @@ func (s *cellSorter) sortPaths(keys []sortKey, cells []Cell, offset int) {
 	}
 	s.sortWords(keys)
 	eachRun(keys, func(run []sortKey) {
-		if longer := byte(run[0].word) > wordBytes; longer {
-			s.sortPaths(run, cells, offset+wordBytes)
+		if byte(run[0].word) > wordBytes { // the strings go on
+			s.sortStrings(run, stringOf, offset+wordBytes)
 		}
 	})
 }
 
 // sortWords sorts keys by their words, with one pass for each byte in which they differ.
-func (s *cellSorter) sortWords(keys []sortKey) {
+func (s *sorter) sortWords(keys []sortKey) {
 	var differing uint64
 	for _, k := range keys {
 		differing |= k.word ^ keys[0].word
 	}
+	s.spare = slices.Grow(s.spare[:0], len(keys))
 	from, to := keys, s.spare[:len(keys)]
 	for shift := 0; differing>>shift != 0; shift += 8 {
 		if byte(differing>>shift) == 0 {
