@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -22,59 +21,6 @@ type Item interface {
 	Done(err error)
 }
 
-// Batch collects the writes of the items that are committed together.
-type Batch struct {
-	b       *pebble.Batch
-	rows    []entry // merged, but not in b yet
-	size    int     // their bytes
-	windows *Windows
-	newest  int64 // record.Latest of the rows
-	failed  error
-}
-
-// entry is a fragment of a row.
-type entry struct{ key, value []byte }
-
-// Merge adds a fragment to a key. Both must stay as they are until the item's Done.
-func (b *Batch) Merge(key, value []byte) {
-	b.windows.note(key)
-	b.rows = append(b.rows, entry{key, value})
-	b.size += len(key) + len(value)
-}
-
-// sort adds the rows in the order of their keys: a memtable takes a row faster that lies beside
-// the one before.
-func (b *Batch) sort() {
-	slices.SortFunc(b.rows, func(x, y entry) int { return bytes.Compare(x.key, y.key) })
-	for _, r := range b.rows {
-		b.newest = max(b.newest, latest(r.key, r.value))
-		b.keep(b.b.Merge(r.key, r.value, nil))
-	}
-	clear(b.rows)
-	b.rows, b.size = b.rows[:0], 0
-}
-
-// Set replaces the value of a key: below all tables (table id 0), where replicas
-// keep what must be committed with rows, or of a row in Rewrite.
-func (b *Batch) Set(key, value []byte) { b.keep(b.b.Set(key, value, nil)) }
-
-// Delete removes a key, of those that Set may replace.
-func (b *Batch) Delete(key []byte) { b.keep(b.b.Delete(key, nil)) }
-
-// DeleteRange removes all keys from lower up to upper, exclusive, that nobody writes to
-// meanwhile: a fragment that came later would stay without what it was to be merged with.
-func (b *Batch) DeleteRange(lower, upper []byte) {
-	b.sort() // what was merged before goes too
-	b.keep(b.b.DeleteRange(lower, upper, nil))
-}
-
-// keep remembers the first error: of a batch in memory, only that it is too large.
-func (b *Batch) keep(err error) {
-	if b.failed == nil {
-		b.failed = err
-	}
-}
-
 const (
 	batchBytesMax = 1 << 20 // a batch beyond it is committed before more is staged
 	queueKept     = 4096    // an array of at most so many items or rows is reused
@@ -86,12 +32,11 @@ type committer struct {
 	number  int
 	bound   int64         // a time that no row has reached yet, as the store knows
 	wake    chan struct{} // one slot
-	disk    diskGuard
-	full    error       // what disk said when the batch was made
-	items   []queued    // drained
-	handed  int         // of them: those that are in batches
-	batches []committed // that are not answered
-	rows    []entry     // an array for the next batch
+	full    error         // what the disk guard said when the batch was made
+	items   []queued      // drained
+	handed  int           // of them: those that are in batches
+	batches []committed   // that are not answered
+	rows    []entry       // an array for the next batch
 
 	mu     sync.Mutex // guards the fields below
 	queue  []queued
@@ -114,6 +59,9 @@ type committed struct {
 	items []queued
 	begun time.Time
 	err   error
+	// applied says that the batch needs its SyncWait. The batch cannot tell: Pebble empties
+	// one that is larger than half a memtable when it applies it.
+	applied bool
 }
 
 // exclusive is an item that runs alone, between two batches.
@@ -133,10 +81,7 @@ func (x *exclusive) Stage(*Batch) {}
 func (x *exclusive) Done(err error) { x.done <- err }
 
 func newCommitter(e *Engine, number int) *committer {
-	return &committer{
-		engine: e, number: number, wake: make(chan struct{}, 1),
-		disk: diskGuard{fs: e.env.FS, dir: e.cfg.Dir, reserve: uint64(e.cfg.DiskReserve)},
-	}
+	return &committer{engine: e, number: number, wake: make(chan struct{}, 1)}
 }
 
 // submit queues an item. The only errors are ErrOverloaded and ErrClosed. The
@@ -165,15 +110,8 @@ func (c *committer) submit(it Item, bounded bool) error {
 	c.count++
 	c.bytes += size
 	c.mu.Unlock()
-	c.nudge()
+	signal(c.wake)
 	return nil
-}
-
-func (c *committer) nudge() {
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
 }
 
 // drain takes the whole queue; closed reports that no more will come.
@@ -215,7 +153,7 @@ func (c *committer) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	c.nudge()
+	signal(c.wake)
 }
 
 // run commits until close, and then what is queued. What comes while it waits for the disk is
@@ -289,7 +227,7 @@ func (c *committer) commitAll() {
 // newBatch is a batch that takes writes, or that has failed already: after a
 // fatal error.
 func (c *committer) newBatch() *Batch {
-	c.full = c.disk.check()
+	c.full = c.engine.disk.check()
 	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, windows: c.engine.windows, failed: c.engine.stopped()}
 }
 
@@ -304,7 +242,7 @@ func (c *committer) refused(it Item) error {
 		return nil
 	}
 	if f, ok := it.(Freeing); ok && f.Frees() {
-		err = c.disk.wedged()
+		err = c.engine.disk.checkFreeing()
 	}
 	if err != nil {
 		c.engine.metrics.diskFull.Inc()
@@ -334,10 +272,13 @@ func (c *committer) commit(b *Batch, end int) {
 	if done.err == nil && !b.b.Empty() {
 		c.engine.metrics.batchBytes.Observe(float64(b.b.Len()))
 		c.engine.written.Add(uint64(b.b.Count()))
-		c.disk.wrote(b.b.Len())
+		c.engine.disk.wrote(b.b.Len())
 		c.engine.pressure.look(done.begun)
 		if err := c.engine.apply(b.b); err != nil {
 			done.err = fmt.Errorf("storage: commit: %w", err)
+		} else {
+			done.applied = true
+			c.engine.reclaimer.deleted(rowStore, b.deleted...)
 		}
 	}
 	c.handed = end
@@ -349,7 +290,7 @@ func (c *committer) answer() {
 	for _, done := range c.batches {
 		err := done.err
 		if done.batch != nil {
-			if err == nil && !done.batch.Empty() {
+			if done.applied {
 				err = c.engine.settle(done.batch)
 				c.engine.metrics.commitSeconds.Observe(time.Since(done.begun).Seconds())
 			}
@@ -445,6 +386,7 @@ func (e *Engine) Rewrite(ctx context.Context, committer int, f func(b *Batch) er
 		if err := e.rows.Apply(b.b, pebble.NoSync); err != nil {
 			return fmt.Errorf("storage: rewrite: %w", err)
 		}
+		e.reclaimer.deleted(rowStore, b.deleted...)
 		return b.b.Close()
 	})
 }

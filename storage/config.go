@@ -36,13 +36,16 @@ type Config struct {
 	QueueItems   int           // bound of each committer's items that are not answered
 	QueueBytes   int           // and of their bytes
 	DiskReserve  int64         // bytes: writes are refused while less is free, so that compactions can go on
+	// DiskReserveGrows makes DiskReserve the least reserve: it grows with the stores, to at most
+	// 5 % of the volume.
+	DiskReserveGrows bool
 }
 
 // DefaultConfig is a synced engine with 96 MiB.
 func DefaultConfig() Config {
 	return Config{
 		Durability: Sync, SyncInterval: 5 * time.Millisecond, Memory: 96 << 20,
-		QueueItems: 16 << 10, QueueBytes: 16 << 20, DiskReserve: 256 << 20,
+		QueueItems: 16 << 10, QueueBytes: 16 << 20, DiskReserve: defaultReserve, DiskReserveGrows: true,
 	}
 }
 

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -80,5 +81,6 @@ func (e *Engine) cut(lower, upper []byte) error {
 		return corrupted("storage: cut", err)
 	}
 	e.pace.resumeAll() // what made compactions fail may be gone
+	e.reclaimer.deleted(rowStore, Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)})
 	return nil
 }

@@ -2,13 +2,26 @@ package storage
 
 import (
 	"fmt"
+	"sync/atomic"
 	"time"
 )
 
-// diskCheckEvery is how long a measurement of the disk is believed.
-const diskCheckEvery = time.Second
+const (
+	// The disk is measured again after diskCheckEvery, or once diskCheckBytes were written.
+	diskCheckEvery = time.Second
+	diskCheckBytes = 8 << 20
 
-const diskCheckBytes = 8 << 20 // written since the last measurement
+	// diskSettle is how long a disk that was full must have its reserve free before writes
+	// resume, unless a quarter more is free. Without it the temporary files of each
+	// compaction would turn writes off and on.
+	diskSettle = 30 * time.Second
+
+	// defaultReserve holds the largest compaction of a small store: see targetFileSizes.
+	defaultReserve = 256 << 20
+	// A reserve that grows is a tenth of the stores, up to 5 % of the volume.
+	reserveStoreShare  = 10
+	reserveVolumeShare = 20
+)
 
 // DiskFullError refuses a write because too little of the disk is free.
 type DiskFullError struct {
@@ -16,62 +29,120 @@ type DiskFullError struct {
 	Free, Reserve uint64 // bytes
 }
 
-// Error says how much is free and how much has to be.
+// Error says how much is free and how much has to be. Coordinators recognise its first words
+// in a replica's response, whatever the replica's release: see wire.Verdict.DiskFull.
 func (e *DiskFullError) Error() string {
-	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are kept for compactions; free some space", e.Free>>20, e.Dir, e.Reserve>>20)
+	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are kept for compactions (storage.disk_reserve); "+
+		"delete data or add space, and writes resume", e.Free>>20, e.Dir, e.Reserve>>20)
+}
+
+// reserveFor is how many bytes must stay free on a volume whose stores have a given size.
+func (c Config) reserveFor(stored, volume uint64) uint64 {
+	least := uint64(c.DiskReserve)
+	if least == 0 || !c.DiskReserveGrows {
+		return least
+	}
+	return max(least, min(stored/reserveStoreShare, volume/reserveVolumeShare))
+}
+
+// reserve is the present one, on a volume of a given size.
+func (e *Engine) reserve(volume uint64) uint64 {
+	return e.cfg.reserveFor(e.rows.Metrics().DiskSpaceUsage()+e.hints.Metrics().DiskSpaceUsage(), volume)
+}
+
+// diskState is one measurement of the disk, and what follows from it. It is immutable.
+type diskState struct {
+	free, reserve uint64
+	short         time.Time // when less than the reserve was last seen free
+	full          bool
+}
+
+// next is the state after another measurement.
+func (s diskState) next(now time.Time, free, reserve uint64) diskState {
+	if free < reserve {
+		return diskState{free: free, reserve: reserve, short: now, full: true}
+	}
+	settling := s.full && free < reserve+reserve/4 && now.Sub(s.short) < diskSettle
+	return diskState{free: free, reserve: reserve, short: s.short, full: settling}
 }
 
 // diskGuard refuses writes before the disk is full: a log that cannot be written ends the
-// node, and compactions need room to give space back. It belongs to one goroutine.
+// node, and compactions need room to give space back. It is safe for concurrent use.
 type diskGuard struct {
-	fs      FS
-	dir     string
-	reserve uint64 // bytes; 0: no check
-
-	checked time.Time
-	written int // bytes since
-	full    *DiskFullError
+	engine  *Engine
+	due     atomic.Int64              // of the next measurement, Unix nanoseconds
+	written atomic.Int64              // bytes since the last one
+	state   atomic.Pointer[diskState] // nil: not measured, or the file system cannot tell
 }
 
 // wrote counts bytes that were written.
-func (g *diskGuard) wrote(bytes int) { g.written += bytes }
+func (g *diskGuard) wrote(bytes int) { g.written.Add(int64(bytes)) }
 
-// check returns a *DiskFullError while less than the reserve is free, and after that
-// until a quarter more is. A file system that cannot tell is never full.
-func (g *diskGuard) check() error {
-	if g.reserve == 0 {
-		return nil
-	}
+// look returns the disk's state, measured again if that is due. The stores must be open.
+func (g *diskGuard) look() *diskState {
 	now := time.Now()
-	if g.checked.IsZero() || now.Sub(g.checked) >= diskCheckEvery || g.written >= diskCheckBytes {
-		g.checked, g.written = now, 0
-		g.measure()
+	due := g.due.Load()
+	stale := now.UnixNano() >= due || g.written.Load() >= diskCheckBytes
+	if stale && g.due.CompareAndSwap(due, now.Add(diskCheckEvery).UnixNano()) {
+		g.written.Store(0)
+		g.measure(now)
 	}
-	if g.full != nil {
-		return g.full
-	}
-	return nil
+	return g.state.Load()
 }
 
-// wedged is check for writes that lead to space being freed: they may use half of
-// the reserve.
-func (g *diskGuard) wedged() error {
-	if err := g.check(); err != nil && g.full.Free < g.reserve/2 {
-		return err
+func (g *diskGuard) measure(now time.Time) {
+	e := g.engine
+	usage, err := e.env.FS.GetDiskUsage(e.cfg.Dir)
+	if err != nil {
+		g.state.Store(nil)
+		return
 	}
-	return nil
-}
-
-func (g *diskGuard) measure() {
-	usage, err := g.fs.GetDiskUsage(g.dir)
-	need := g.reserve
-	if g.full != nil {
-		need += need / 4
+	var before diskState
+	if s := g.state.Load(); s != nil {
+		before = *s
 	}
+	after := before.next(now, usage.AvailBytes, e.reserve(usage.TotalBytes))
+	g.state.Store(&after)
 	switch {
-	case err != nil || usage.AvailBytes >= need:
-		g.full = nil
-	default:
-		g.full = &DiskFullError{Dir: g.dir, Free: usage.AvailBytes, Reserve: g.reserve}
+	case after.full && !before.full:
+		e.env.Logger.Warn("storage: the disk is full: writes are refused, reads and deletions go on",
+			"free_bytes", after.free, "reserve_bytes", after.reserve)
+		e.reclaimer.diskFilled()
+	case before.full && !after.full:
+		e.env.Logger.Info("storage: the disk has room again: writes are accepted", "free_bytes", after.free)
 	}
+}
+
+// check returns a *DiskFullError while the disk is full. A file system that cannot tell
+// never is.
+func (g *diskGuard) check() error {
+	if s := g.look(); s != nil && s.full {
+		return g.refusal(s)
+	}
+	return nil
+}
+
+// checkFreeing is check for writes that lead to space being freed. They may use half of the
+// reserve, and of a large one all but half of the default: a node must always be able to
+// delete its way out.
+func (g *diskGuard) checkFreeing() error {
+	if s := g.look(); s != nil && s.free < min(s.reserve, defaultReserve)/2 {
+		return g.refusal(s)
+	}
+	return nil
+}
+
+func (g *diskGuard) refusal(s *diskState) error {
+	return &DiskFullError{Dir: g.engine.cfg.Dir, Free: s.free, Reserve: s.reserve}
+}
+
+// compactions is how many of at most limit compactions fit on the disk side by side. Pebble
+// asks under its mutex, so it goes by the last measurement.
+func (g *diskGuard) compactions(limit int) int {
+	s := g.state.Load()
+	if s == nil {
+		return limit
+	}
+	each := min(max(s.reserve, defaultReserve), compactionBytesMax)
+	return int(max(1, min(s.free/each, uint64(limit))))
 }

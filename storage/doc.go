@@ -25,10 +25,12 @@
 //   - After a failed write or sync of a log nothing is acknowledged any more, and
 //     Env.Fatal ends the node. Before a full disk could cause that, writes are
 //     refused with a *DiskFullError.
+//   - The space of what is deleted is freed without further writes, and also after a
+//     restart: see reclaimer. That is no erasure; only Wipe removes every byte.
 //   - A committer's bounds count items until they are answered, so queued and
 //     unsynced work together are bounded.
 //   - After Close everything gets ErrClosed.
 //
-// Goroutines: the committers (and the syncer of "periodic"), owned by
+// Goroutines: the committers, the reclaimer and the syncer of "periodic", owned by
 // the Engine and ended by Close, and Pebble's own.
 package storage

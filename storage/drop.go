@@ -17,8 +17,8 @@ func (b *Batch) DeleteTable(table uint32) {
 // reclaimMin is how much of a table has to be in files for Reclaim to flush.
 const reclaimMin = 1 << 20
 
-// Reclaim gives back soon the space of a table that DeleteTable has removed: its files go
-// once that is in a file too, which may take long where little is written.
+// Reclaim gives back at once the files that hold only a table that DeleteTable has removed:
+// Pebble drops them when the deletion is in a file too. The reclaimer frees the rest in its turn.
 func (e *Engine) Reclaim(table uint32) error {
 	if !e.gate.enter() {
 		return ErrClosed

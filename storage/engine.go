@@ -51,6 +51,8 @@ type Engine struct {
 	committers        []*committer
 	syncer            *syncer
 	pressure          pressureGuard
+	disk              diskGuard
+	reclaimer         *reclaimer
 	running           sync.WaitGroup
 	gate              *gate                 // around every call into the stores but the committers'
 	fault             atomic.Pointer[error] // the fatal error, after which nothing is acknowledged
@@ -102,6 +104,8 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
+	e.disk.engine = e
+	e.reclaimer = newReclaimer(e)
 	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1)}
 	if !env.Simulated {
 		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
@@ -265,6 +269,10 @@ func (e *Engine) begin() error {
 	if e.windows, err = findWindows(e.rows); err != nil {
 		return err
 	}
+	if err := e.reclaimer.load(); err != nil {
+		return err
+	}
+	e.disk.look() // now, so that no write passes while another goroutine takes the first measurement
 	e.metrics.watch(e)
 	e.syncer = newSyncer(e.rows, e.cfg.SyncInterval)
 	e.running.Go(e.syncer.run)
@@ -273,6 +281,7 @@ func (e *Engine) begin() error {
 		e.committers = append(e.committers, c)
 		e.running.Go(c.run)
 	}
+	e.reclaimer.start()
 	return nil
 }
 
@@ -409,6 +418,7 @@ func (e *Engine) stopped() error {
 // closes the stores. Whatever is asked of the engine after it gets ErrClosed.
 func (e *Engine) Close() (err error) {
 	e.closing.Do(func() {
+		e.reclaimer.stop()
 		for _, c := range e.committers {
 			c.close()
 		}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,7 +13,6 @@ import (
 type Hints struct {
 	engine *Engine
 	turn   chan struct{} // one slot, held by the one that writes, as in Meta
-	disk   diskGuard     // belongs to it
 }
 
 // HintPair is one key and value.
@@ -20,40 +20,47 @@ type HintPair struct{ Key, Value []byte }
 
 // Hints returns the engine's hint store. It is asked for once: those that use it share it.
 func (e *Engine) Hints() *Hints {
-	return &Hints{
-		engine: e, turn: make(chan struct{}, 1),
-		disk: diskGuard{fs: e.env.FS, dir: e.cfg.Dir, reserve: uint64(e.cfg.DiskReserve)},
-	}
+	return &Hints{engine: e, turn: make(chan struct{}, 1)}
 }
 
 // Write puts all pairs or none: with sync they are on disk when it returns,
 // without they may stay in memory until Sync. A *DiskFullError wrote nothing.
 func (h *Hints) Write(pairs []HintPair, sync bool) error {
 	return h.write("write hints", sync, func(b *pebble.Batch) error {
-		if err := h.disk.check(); err != nil {
+		if err := h.engine.disk.check(); err != nil {
 			return err
 		}
 		for _, p := range pairs {
 			_ = b.Set(p.Key, p.Value, nil) // a batch that is open takes everything
 		}
-		h.disk.wrote(b.Len())
+		h.engine.disk.wrote(b.Len())
 		return nil
 	})
 }
 
 // Delete removes the keys in [from, to), without a sync: a crash may bring them back.
 func (h *Hints) Delete(from, to []byte) error {
-	return h.write("delete hints", false, func(b *pebble.Batch) error { return b.DeleteRange(from, to, nil) })
+	err := h.write("delete hints", false, func(b *pebble.Batch) error { return b.DeleteRange(from, to, nil) })
+	if err == nil {
+		h.engine.reclaimer.deleted(hintStore, Span{Lower: bytes.Clone(from), Upper: bytes.Clone(to)})
+	}
+	return err
 }
 
 // Remove is Delete for single keys.
 func (h *Hints) Remove(keys [][]byte) error {
-	return h.write("remove hints", false, func(b *pebble.Batch) error {
+	var deleted []Span
+	err := h.write("remove hints", false, func(b *pebble.Batch) error {
 		for _, key := range keys {
 			_ = b.Delete(key, nil) // a batch that is open takes everything
+			deleted = appendPrefixSpan(deleted, key)
 		}
 		return nil
 	})
+	if err == nil {
+		h.engine.reclaimer.deleted(hintStore, deleted...)
+	}
+	return err
 }
 
 // Sync returns when everything written before is on disk.

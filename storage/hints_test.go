@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -95,25 +97,28 @@ func TestHintsAndCrashes(t *testing.T) {
 
 // TestHintsOnAFullDisk: below the reserve nothing is written, but deleting goes on.
 func TestHintsOnAFullDisk(t *testing.T) {
-	fs := newFaultyFS(vfs.NewMem(), nil)
-	fs.free.Store(1 << 40)
-	e := mustOpen(t, testConfig(), fs)
-	defer e.Close()
-	if err := e.Hints().Write(hintPairs(1, 4), false); err != nil {
-		t.Fatal(err)
-	}
-	fs.free.Store(1)
-	h := e.Hints() // it has not looked yet
-	var full *DiskFullError
-	if err := h.Write(hintPairs(4, 5), true); !errors.As(err, &full) {
-		t.Errorf("on a full disk: %v", err)
-	}
-	if err := h.Delete([]byte("a00001"), []byte("a00003")); err != nil {
-		t.Error(err)
-	}
-	if got := scanHints(t, h, "a", "b", 100); got != "3" {
-		t.Errorf("left: %s", got)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		fs := newFaultyFS(vfs.NewMem(), nil)
+		fs.free.Store(1 << 40)
+		e := mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		if err := e.Hints().Write(hintPairs(1, 4), false); err != nil {
+			t.Fatal(err)
+		}
+		fs.free.Store(1)
+		time.Sleep(2 * diskCheckEvery)
+		h := e.Hints()
+		var full *DiskFullError
+		if err := h.Write(hintPairs(4, 5), true); !errors.As(err, &full) {
+			t.Errorf("on a full disk: %v", err)
+		}
+		if err := h.Delete([]byte("a00001"), []byte("a00003")); err != nil {
+			t.Error(err)
+		}
+		if got := scanHints(t, h, "a", "b", 100); got != "3" {
+			t.Errorf("left: %s", got)
+		}
+	})
 }
 
 // TestDamagedHints are ErrCorrupt, and end nothing.

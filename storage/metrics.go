@@ -20,6 +20,8 @@ type metrics struct {
 	background     prometheus.Counter
 	corruption     prometheus.Counter
 	diskFull       prometheus.Counter
+	reclaims       prometheus.Counter
+	reclaimedBytes prometheus.Counter
 	batchItems     prometheus.Histogram
 	batchBytes     prometheus.Histogram
 	commitSeconds  prometheus.Histogram
@@ -41,6 +43,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		background:     counter("background_errors_total", "Flushes and compactions that failed and will be tried again."),
 		corruption:     counter("corrupt_blocks_total", "Damaged blocks that reads or compactions met."),
 		diskFull:       counter("disk_full_refusals_total", "Batches of writes refused because less than the reserve was free."),
+		reclaims:       counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
+		reclaimedBytes: counter("reclaimed_bytes_total", "Estimated bytes of table files that compactions started for deleted data have freed."),
 		batchItems: with.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_batch_items", Help: "Items in each drained queue of a committer.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 12), NativeHistogramBucketFactor: 1.1,
@@ -51,7 +55,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		}),
 		commitSeconds: with.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_commit_seconds", Help: "Time from a batch's commit until it is as durable as configured: with sync durability, mostly the fsync.",
-			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 16), NativeHistogramBucketFactor: 1.1,
+			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 21), NativeHistogramBucketFactor: 1.1,
 		}),
 		pebble: newPebbleCollector(),
 	}
@@ -82,13 +86,14 @@ type gauge struct {
 
 // pebbleCollector exports Pebble's own metrics, by store.
 type pebbleCollector struct {
-	gauges []gauge
-	levels *prometheus.Desc
-	queued *prometheus.Desc
-	free   *prometheus.Desc
-	total  *prometheus.Desc
-	mu     sync.Mutex // guards engine
-	engine *Engine    // nil while none is open
+	gauges  []gauge
+	levels  *prometheus.Desc
+	queued  *prometheus.Desc
+	free    *prometheus.Desc
+	total   *prometheus.Desc
+	reserve *prometheus.Desc
+	mu      sync.Mutex // guards engine
+	engine  *Engine    // nil while none is open
 }
 
 func newPebbleCollector() *pebbleCollector {
@@ -100,6 +105,7 @@ func newPebbleCollector() *pebbleCollector {
 	c.queued = prometheus.NewDesc("dunlin_storage_queue_bytes", "Bytes of the items that each committer has not answered.", []string{"committer"}, nil)
 	c.free = prometheus.NewDesc("dunlin_storage_disk_free_bytes", "Room for this node on the file system of its data directory.", nil, nil)
 	c.total = prometheus.NewDesc("dunlin_storage_disk_total_bytes", "Size of the file system of the data directory.", nil, nil)
+	c.reserve = prometheus.NewDesc("dunlin_storage_disk_reserve_bytes", "Free space that is kept for compactions: writes are refused while less is free.", nil, nil)
 	const g, n = prometheus.GaugeValue, prometheus.CounterValue
 	add("disk_bytes", "Bytes on disk, logs and obsolete files included.", g, func(m *pebble.Metrics) float64 { return float64(m.DiskSpaceUsage()) })
 	add("wal_bytes", "Size of the live write-ahead log.", g, func(m *pebble.Metrics) float64 { return float64(m.WAL.Size) })
@@ -143,6 +149,7 @@ func (c *pebbleCollector) Describe(ch chan<- *prometheus.Desc) {
 	ch <- c.queued
 	ch <- c.free
 	ch <- c.total
+	ch <- c.reserve
 }
 
 // Collect reads the figures; nothing while no engine is open.
@@ -157,6 +164,7 @@ func (c *pebbleCollector) Collect(ch chan<- prometheus.Metric) {
 	if usage, err := e.env.FS.GetDiskUsage(e.cfg.Dir); err == nil { // not every file system can tell
 		ch <- prometheus.MustNewConstMetric(c.free, prometheus.GaugeValue, float64(usage.AvailBytes))
 		ch <- prometheus.MustNewConstMetric(c.total, prometheus.GaugeValue, float64(usage.TotalBytes))
+		ch <- prometheus.MustNewConstMetric(c.reserve, prometheus.GaugeValue, float64(e.reserve(usage.TotalBytes)))
 	}
 	for _, s := range e.stores() {
 		m := s.db.Metrics()

@@ -41,6 +41,32 @@ func splitMemory(total int64, cgo bool) memory {
 	return m
 }
 
+// l0CompactionThreshold is the number of sublevels from which level 0 is behind.
+const l0CompactionThreshold = 8
+
+// A compaction keeps its inputs until its output is whole, so the reserve must hold the output.
+// Pebble lets a file overlap ten times its size in the next level, and widens a compaction to
+// at most compactionFiles files; one of level 0 adds up to 128 MiB to a base level of 64.
+const (
+	compactionFiles    = 25
+	fileBytesMax       = 64 << 20
+	compactionBytesMax = compactionFiles * fileBytesMax
+)
+
+// targetFileSizes are the sizes of files in level 0, the base level, and the levels below. Each
+// level comes into use at ten times the store of the one before: the fifth entry at about 7 GB.
+// Files grow more slowly than Pebble's, which double with each level, and so stay within what
+// the reserve of such a store holds. A reserve that does not grow limits them itself.
+func (c Config) targetFileSizes() [7]int64 {
+	sizes := [7]int64{4 << 20, 8 << 20, 8 << 20, 8 << 20, 12 << 20, 32 << 20, fileBytesMax}
+	if c.DiskReserve > 0 && !c.DiskReserveGrows {
+		for i := range sizes {
+			sizes[i] = min(sizes[i], max(c.DiskReserve/compactionFiles, 2<<20))
+		}
+	}
+	return sizes
+}
+
 // rowOptions are Pebble's options for the row store; docs/results.md and the
 // decisions beside it say where the numbers come from.
 func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
@@ -51,15 +77,18 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
 	}
 	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.flushing.Store(e.written.Load()) }
-	o.EventListener.FlushEnd = func(pebble.FlushInfo) { e.flushed.Store(e.flushing.Load()) }
+	ended := o.EventListener.FlushEnd
+	o.EventListener.FlushEnd = func(info pebble.FlushInfo) {
+		ended(info)
+		e.flushed.Store(e.flushing.Load())
+	}
 	o.MemTableSize = e.memory.memtable
 	o.MemTableStopWritesThreshold = memtableStop
-	o.L0CompactionThreshold = 8
+	o.L0CompactionThreshold = l0CompactionThreshold
 	o.L0StopWritesThreshold = 40
 	o.L0CompactionFileThreshold = 500 // many disjoint files are normal with windows
 	o.LBaseMaxBytes = 64 << 20
-	o.TargetFileSizes[0] = 4 << 20
-	o.CompactionConcurrencyRange = func() (int, int) { return 1, max(1, runtime.GOMAXPROCS(0)/2) }
+	o.CompactionConcurrencyRange = func() (int, int) { return 1, e.disk.compactions(max(1, runtime.GOMAXPROCS(0)/2)) }
 	o.WALBytesPerSync = 512 << 10
 	for i := range o.Levels {
 		o.Levels[i].BlockSize = 16 << 10
@@ -91,15 +120,23 @@ func (e *Engine) smallOptions(cache *pebble.Cache, openFiles int) *pebble.Option
 func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
 	listener := e.listener()
 	pace, warn := newScheduler(!e.env.Simulated), listener.BackgroundError
+	flushes := &flushBackoff{FS: e.freshLogs, quit: pace.quit}
+	listener.FlushEnd = func(info pebble.FlushInfo) { flushes.ended(info.Err) }
 	listener.BackgroundError = func(err error) {
-		pace.hasFailed()
+		if !flushes.failed(err) {
+			pace.hasFailed()
+		}
 		warn(err)
 	}
 	o := &pebble.Options{
-		FS: e.freshLogs, Cache: cache, EventListener: &listener,
+		FS: flushes, Cache: cache, EventListener: &listener,
 		FormatMajorVersion: formatMajorVersion,
 		Logger:             &pebbleLogger{engine: e},
 		MaxOpenFiles:       openFiles,
+		TargetFileSizes:    e.cfg.targetFileSizes(),
+	}
+	if e.env.Simulated {
+		o.FS = e.freshLogs // a pause there would stop virtual time, while writers wait on Pebble's mutexes
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	o.Experimental.CompactionScheduler = pace

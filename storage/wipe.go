@@ -49,18 +49,20 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 	return nil
 }
 
-// rewriteCut rewrites tables of which a part was cut away: the part is in the file still. Pebble
-// rewrites the last level only where there is something above it, so the first key of each table is
-// written again, as it is, while nobody else writes.
+// rewriteCut rewrites tables of which a part was cut away: the part is in the file still.
 func (e *Engine) rewriteCut(ctx context.Context) error {
-	levels, err := e.rows.SSTables()
-	if err != nil {
-		return err
+	files, err := e.cutFiles()
+	for i := 0; i < len(files) && err == nil; i++ {
+		err = e.rewriteTables(ctx, files[i].parts)
 	}
-	for _, t := range slices.Concat(levels...) {
-		if !t.Virtual {
-			continue
-		}
+	return err
+}
+
+// rewriteTables rewrites tables of the row store. Pebble rewrites the last level only where there
+// is something above it, so the first key of each table is written again, as it is, while nobody
+// else writes.
+func (e *Engine) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo) error {
+	for _, t := range tables {
 		first := bytes.Clone(t.Smallest.UserKey)
 		err := e.Quiesce(ctx, func() error {
 			switch value, ok, err := get(e.rows, first); {
@@ -159,11 +161,17 @@ func (f *freshLogs) ReuseForWrite(before, name string, category vfs.DiskWriteCat
 		return f.FS.ReuseForWrite(before, name, category)
 	}
 	file, err := f.FS.Create(name, category)
-	if err == nil {
-		err = f.FS.Remove(before)
+	if err != nil {
+		return nil, err
 	}
-	return file, err
+	return unreserved{file}, f.FS.Remove(before)
 }
+
+// unreserved is a log that takes no more of the disk than was written to it.
+type unreserved struct{ vfs.File }
+
+// Preallocate does nothing.
+func (unreserved) Preallocate(_, _ int64) error { return nil }
 
 // Unwrap is vfs.FS's.
 func (f *freshLogs) Unwrap() vfs.FS { return f.FS }

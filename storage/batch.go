@@ -1,0 +1,79 @@
+package storage
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// Batch collects the writes of the items that are committed together.
+type Batch struct {
+	b       *pebble.Batch
+	rows    []entry // merged, but not in b yet
+	size    int     // their bytes
+	windows *Windows
+	newest  int64  // record.Latest of the rows
+	deleted []Span // where it deletes, for the reclaimer
+	failed  error
+}
+
+// entry is a fragment of a row.
+type entry struct{ key, value []byte }
+
+// Merge adds a fragment to a key. Both must stay as they are until the item's Done.
+func (b *Batch) Merge(key, value []byte) {
+	b.windows.note(key)
+	b.rows = append(b.rows, entry{key, value})
+	b.size += len(key) + len(value)
+}
+
+// sort adds the rows in the order of their keys: a memtable takes a row faster that lies beside
+// the one before.
+func (b *Batch) sort() {
+	slices.SortFunc(b.rows, func(x, y entry) int { return bytes.Compare(x.key, y.key) })
+	for _, r := range b.rows {
+		b.newest = max(b.newest, latest(r.key, r.value))
+		if space, _ := record.KeySpace(r.key); record.Frees(space, r.value) {
+			b.deletes(r.key)
+		}
+		b.keep(b.b.Merge(r.key, r.value, nil))
+	}
+	clear(b.rows)
+	b.rows, b.size = b.rows[:0], 0
+}
+
+// Set replaces the value of a key: below all tables (table id 0), where replicas
+// keep what must be committed with rows, or of a row in Rewrite.
+func (b *Batch) Set(key, value []byte) {
+	if table, _ := record.KeyTable(key); table != 0 {
+		b.deletes(key) // a row is replaced only by what a purge leaves of it
+	}
+	b.keep(b.b.Set(key, value, nil))
+}
+
+// Delete removes a key, of those that Set may replace.
+func (b *Batch) Delete(key []byte) {
+	b.deletes(key)
+	b.keep(b.b.Delete(key, nil))
+}
+
+// DeleteRange removes all keys from lower up to upper, exclusive, that nobody writes to
+// meanwhile: a fragment that came later would stay without what it was to be merged with.
+func (b *Batch) DeleteRange(lower, upper []byte) {
+	b.sort() // what was merged before goes too
+	b.deleted = append(b.deleted, Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)})
+	b.keep(b.b.DeleteRange(lower, upper, nil))
+}
+
+// deletes notes that the batch makes garbage of what is stored under a key.
+func (b *Batch) deletes(key []byte) { b.deleted = appendPrefixSpan(b.deleted, key) }
+
+// keep remembers the first error: of a batch in memory, only that it is too large.
+func (b *Batch) keep(err error) {
+	if b.failed == nil {
+		b.failed = err
+	}
+}

@@ -1,0 +1,376 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+const (
+	// reclaimDelay is how long deletions are gathered before a sweep, and how long a store
+	// must go without writes to count as idle.
+	reclaimDelay = 10 * time.Second
+	// reclaimBytesMin is the least garbage that is worth a compaction.
+	reclaimBytesMin = 64 << 10
+	// reclaimRestMax limits the rest after a step, which a stalled machine may have drawn out.
+	reclaimRestMax = 2 * time.Minute
+
+	// keyReclaimed is in the meta store while no deletion waits for a sweep. A start that does
+	// not find it sweeps everything, since where the deletions were is not kept.
+	keyReclaimed = "storage/reclaimed"
+)
+
+// reclaimPolicy says how much work freeing space is worth.
+type reclaimPolicy struct {
+	percent uint64        // of a region that must be garbage
+	rest    time.Duration // after a step, in multiples of its duration
+}
+
+// The policies. Ordinary compactions leave about a tenth of garbage in a busy store, so its
+// threshold is well above that.
+var (
+	reclaimBusy = reclaimPolicy{percent: 20, rest: 20}
+	reclaimIdle = reclaimPolicy{percent: 5, rest: 1}
+	reclaimFull = reclaimPolicy{}
+)
+
+// worth reports whether a compaction pays.
+func (p reclaimPolicy) worth(g garbage) bool {
+	return g.bytes >= reclaimBytesMin && g.bytes*100 >= g.of*p.percent
+}
+
+// errNoRoom postpones a sweep: a compaction would fail, or be larger than the reserve allows for.
+var errNoRoom = errors.New("too little of the disk is free to compact, or flushes and compactions are behind")
+
+// reclaimer frees the disk space of deleted data.
+//
+// Pebble compacts only as writes arrive, so a store that is idle or full would keep what was
+// deleted for ever. Whoever deletes tells the reclaimer where. It then sweeps those spans region
+// by region: it measures the garbage, compacts where the policy finds that worth it, and rests.
+// It has no timer while nothing waits.
+type reclaimer struct {
+	engine *Engine
+	wake   chan struct{} // one slot: there are deletions
+	filled chan struct{} // one slot: the disk has become full
+	cancel context.CancelFunc
+	done   chan struct{}
+	notes  atomic.Uint64 // calls of deleted
+
+	mu      sync.Mutex // guards the fields below
+	pending [2]spanSet // of rowStore and hintStore
+	logs    bool       // there were deletions since logs were last released
+
+	// The fields below belong to run.
+	deferred [2]spanSet // regions that are worth a compaction once the store is idle
+	activity uint64     // writes and deletions, when they were last seen to change
+	active   time.Time  // when that was
+	recorded bool       // keyReclaimed is set
+}
+
+// The stores that are swept.
+const (
+	rowStore = iota
+	hintStore
+)
+
+func newReclaimer(e *Engine) *reclaimer {
+	return &reclaimer{engine: e, wake: make(chan struct{}, 1), filled: make(chan struct{}, 1), done: make(chan struct{})}
+}
+
+// load finds out whether the last run has left deletions behind.
+func (r *reclaimer) load() (err error) {
+	_, r.recorded, err = r.engine.facts.Get(keyReclaimed)
+	if !r.recorded {
+		r.sweepAll()
+	}
+	return err
+}
+
+func (r *reclaimer) start() {
+	ctx, cancel := context.WithCancel(context.Background())
+	r.cancel = cancel
+	go r.run(ctx)
+}
+
+func (r *reclaimer) stop() {
+	r.cancel()
+	<-r.done
+}
+
+// deleted notes spans of a store in which deletions were applied. It does not block.
+func (r *reclaimer) deleted(store int, spans ...Span) {
+	if len(spans) == 0 {
+		return
+	}
+	r.notes.Add(1)
+	r.mu.Lock()
+	r.pending[store].add(spans...)
+	r.logs = true
+	r.mu.Unlock()
+	signal(r.wake)
+}
+
+// diskFilled has everything swept at once: any garbage is worth it now, also that of overwrites.
+func (r *reclaimer) diskFilled() {
+	r.sweepAll()
+	signal(r.filled)
+}
+
+func (r *reclaimer) sweepAll() {
+	r.mu.Lock()
+	for store := range r.pending {
+		r.pending[store].add(Span{Lower: []byte{0}, Upper: keysEnd})
+	}
+	r.mu.Unlock()
+	signal(r.wake)
+}
+
+// signal fills a channel of one slot.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (r *reclaimer) run(ctx context.Context) {
+	defer close(r.done)
+	e := r.engine
+	failing := false
+	for ctx.Err() == nil && e.stopped() == nil {
+		err := r.cycle(ctx)
+		if err != nil && ctx.Err() == nil {
+			if !failing {
+				e.env.Logger.Warn("storage: the space of deleted data cannot be freed yet, and will be tried again", "error", err)
+			}
+			sleep(ctx, reclaimDelay, nil)
+		}
+		failing = err != nil
+	}
+}
+
+// cycle waits for deletions, and sweeps once.
+func (r *reclaimer) cycle(ctx context.Context) error {
+	if !r.waiting() {
+		if err := r.record(true); err != nil {
+			return err
+		}
+		select {
+		case <-r.wake:
+		case <-ctx.Done():
+		}
+		return nil
+	}
+	if err := r.record(false); err != nil {
+		return err
+	}
+	delay := reclaimDelay
+	if r.policy() == reclaimFull {
+		delay = diskCheckEvery
+	}
+	sleep(ctx, delay, r.filled)
+	return errors.Join(r.sweep(ctx, rowStore), r.sweep(ctx, hintStore), r.releaseLogs(ctx))
+}
+
+// waiting reports whether any span waits for a sweep.
+func (r *reclaimer) waiting() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for store := range r.pending {
+		if !r.pending[store].empty() || !r.deferred[store].empty() {
+			return true
+		}
+	}
+	return false
+}
+
+// record tells the next start whether all is reclaimed.
+func (r *reclaimer) record(reclaimed bool) error {
+	if reclaimed == r.recorded {
+		return nil
+	}
+	var value []byte
+	if reclaimed {
+		value = []byte{1}
+	}
+	if err := r.engine.facts.Set(keyReclaimed, value); err != nil {
+		return err
+	}
+	r.recorded = reclaimed
+	return nil
+}
+
+// policy is the one for the present state of the node.
+func (r *reclaimer) policy() reclaimPolicy {
+	if activity := r.engine.written.Load() + r.notes.Load(); activity != r.activity {
+		r.activity = activity
+		r.active = time.Now()
+	}
+	switch {
+	case r.engine.disk.check() != nil:
+		return reclaimFull
+	case time.Since(r.active) < reclaimDelay:
+		return reclaimBusy
+	}
+	return reclaimIdle
+}
+
+// sweep goes once through the spans that wait in a store. After an error the rest waits on.
+func (r *reclaimer) sweep(ctx context.Context, store int) (err error) {
+	busy := r.policy() == reclaimBusy
+	r.mu.Lock()
+	if !busy {
+		r.pending[store].add(r.deferred[store].take()...)
+	}
+	spans := r.pending[store].take()
+	r.mu.Unlock()
+	if len(spans) > 0 && store == rowStore {
+		err = r.sweepCutFiles(ctx)
+	}
+	for len(spans) > 0 && err == nil {
+		spans, err = r.sweepRegion(ctx, store, spans)
+	}
+	r.mu.Lock()
+	r.pending[store].add(spans...)
+	r.mu.Unlock()
+	return err
+}
+
+// sweepRegion reclaims the first region that the spans touch, and returns what is left of them.
+func (r *reclaimer) sweepRegion(ctx context.Context, store int, spans []Span) (left []Span, err error) {
+	db := r.db(store)
+	levels, err := db.SSTables()
+	if err != nil {
+		return spans, err
+	}
+	var region Span
+	for ok := false; !ok; {
+		if len(spans) == 0 {
+			return nil, nil
+		}
+		region, ok = nextRegion(levels, spans[0].Lower)
+		if !ok {
+			return nil, nil
+		}
+		// A span that ends before the region lies in no file.
+		spans = spansAfter(spans, region.Lower)
+		ok = len(spans) > 0 && bytes.Compare(spans[0].Lower, region.Upper) < 0
+	}
+	err = r.step(ctx, store, region,
+		func() (garbage, error) { return measureGarbage(ctx, db, region) },
+		func() error { return db.Compact(ctx, region.Lower, region.Upper, false) })
+	if err != nil {
+		return spans, err
+	}
+	return spansAfter(spans, region.Upper), nil
+}
+
+// spansAfter drops what lies before a key from disjoint spans in order.
+func spansAfter(spans []Span, key []byte) []Span {
+	for len(spans) > 0 && bytes.Compare(spans[0].Upper, key) <= 0 {
+		spans = spans[1:]
+	}
+	if len(spans) > 0 && bytes.Compare(spans[0].Lower, key) < 0 {
+		spans[0].Lower = key
+	}
+	return spans
+}
+
+// sweepCutFiles rewrites what is left of files that were cut, wherever they are.
+func (r *reclaimer) sweepCutFiles(ctx context.Context) error {
+	files, err := r.engine.cutFiles()
+	for i := 0; i < len(files) && err == nil; i++ {
+		err = r.step(ctx, rowStore, fileSpan(&files[i].parts[0]),
+			func() (garbage, error) { return files[i].garbage, nil },
+			func() error { return r.engine.rewriteTables(ctx, files[i].parts) })
+	}
+	return err
+}
+
+// step measures, compacts if that is worth it, and rests.
+func (r *reclaimer) step(ctx context.Context, store int, at Span, measure func() (garbage, error), compact func() error) error {
+	began := time.Now()
+	policy := r.policy()
+	found, err := measure()
+	switch {
+	case err != nil:
+	case policy.worth(found):
+		err = r.compact(store, found, compact)
+	case reclaimIdle.worth(found):
+		r.deferred[store].add(at)
+	}
+	if pebble.IsCorruptionError(err) {
+		err = nil // the listener has reported it, and the cut that mends it asks for a sweep
+	}
+	sleep(ctx, min(time.Since(began)*policy.rest, reclaimRestMax), r.filled)
+	return errors.Join(err, ctx.Err())
+}
+
+// compact runs a compaction if there is room for it.
+func (r *reclaimer) compact(store int, found garbage, run func() error) error {
+	e := r.engine
+	if err := e.stopped(); err != nil {
+		return err
+	}
+	// A manual compaction takes along all that overlaps it in level 0, however much that is.
+	m := r.db(store).Metrics()
+	if m.Levels[0].Sublevels >= l0CompactionThreshold || m.MemTable.Count >= memtableStop {
+		return errNoRoom
+	}
+	if s := e.disk.look(); s != nil && s.free < found.of-found.bytes+m.WAL.Size {
+		return errNoRoom
+	}
+	if err := run(); err != nil {
+		return err
+	}
+	e.metrics.reclaims.Inc()
+	e.metrics.reclaimedBytes.Add(float64(found.bytes))
+	return nil
+}
+
+// releaseLogs gives back the space of the row store's logs if deletions have not freed enough
+// without it. Pebble keeps several logs for reuse, which on a small volume may be all that
+// stands between the node and its reserve.
+func (r *reclaimer) releaseLogs(ctx context.Context) error {
+	e := r.engine
+	full := r.policy() == reclaimFull
+	r.mu.Lock()
+	deleted := r.logs
+	r.logs = false
+	r.mu.Unlock()
+	if !full || !deleted || e.stopped() != nil {
+		return nil
+	}
+	m := e.rows.Metrics()
+	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || m.WAL.PhysicalSize+m.WAL.ObsoletePhysicalSize < e.memory.memtable/2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reclaimRestMax)
+	defer cancel()
+	e.freshLogs.begin()
+	defer e.freshLogs.end()
+	return e.awaitGone(ctx, store{name: rowsDir, db: e.rows})
+}
+
+func (r *reclaimer) db(store int) *pebble.DB {
+	if store == hintStore {
+		return r.engine.hints
+	}
+	return r.engine.rows
+}
+
+// sleep waits until a time has passed, ctx has ended, or there is a signal.
+func sleep(ctx context.Context, d time.Duration, interrupt <-chan struct{}) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-interrupt:
+	case <-ctx.Done():
+	}
+}
