@@ -76,7 +76,7 @@ sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n 
 	@mkdir -p bin/sim-long; rm -f bin/sim-long/*.log; seq 1 $(if $(filter file,$(origin SEEDS)),1000,$(SEEDS)) | xargs -P $(JOBS) -I{} sh -c \
 	  'if bin/sim.test -test.v -test.run TestSeeds -test.timeout 30m -seed {} >bin/sim-long/{}.log 2>&1; then \
 	     echo "seed {}: $$(tail -n 1 bin/sim-long/{}.log)"; rm bin/sim-long/{}.log; \
-	   else echo "seed {} failed: bin/sim-long/{}.log"; exit 1; fi' \
+	   else tail -n 40 bin/sim-long/{}.log; echo "seed {} failed: bin/sim-long/{}.log"; exit 1; fi' \
 	  && echo "no seed failed"
 
 .PHONY: planted

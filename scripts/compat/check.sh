@@ -17,15 +17,13 @@ export LC_ALL=C
 
 # unpack COMMIT DIR
 unpack() {
-  [[ -d $2 ]] && return
   if ! git cat-file -e "$1^{commit}" 2>/dev/null; then
     echo "compat: this checkout lacks the release commit $1: run git fetch --unshallow" >&2
     exit 1
   fi
-  rm -rf "$2.partial"
-  mkdir -p "$2.partial"
-  git archive "$1" | tar -x -C "$2.partial"
-  mv "$2.partial" "$2"
+  rm -rf "$2"
+  mkdir -p "$2"
+  git archive "$1" | tar -x -C "$2"
 }
 
 # apidiff is pinned in a module of its own, where it cannot raise the versions that Dunlin is built with.
@@ -59,7 +57,7 @@ list_surface() (
   {
     echo "$listed" | sed -n 's/^surface: //p'
     # Variables of the command line and the client are in no table.
-    grep -rhoE --include='*.go' --exclude='*_test.go' '"DUNLIN_[A-Z_]+"' cmd client | tr -d '"' | sed 's/^/variable /'
+    grep -rhoE --include='*.go' --exclude='*_test.go' '"DUNLIN_[A-Z_]+"' cmd client | tr -d '"' | sed 's/^/variable of clients: /'
   } | sort -u
 )
 
@@ -100,12 +98,19 @@ mapfile -t releases < <(grep -vE '^(#|$)' scripts/compat/releases)
 failed=()
 for line in "${releases[@]}"; do
   read -r name commit <<<"$line"
+  : "${commit:?is missing after $name in scripts/compat/releases}"
   unpack "$commit" "$out/$commit"
   for check in "${checks[@]}"; do
     echo "== release $name: $check"
     # As the condition of an "if", the check would go on after a command that fails.
-    "check_$check" "$out/$commit" &
-    wait $! || failed+=("$check of $name")
+    set +e
+    (
+      set -e
+      "check_$check" "$out/$commit"
+    )
+    status=$?
+    set -e
+    ((status == 0)) || failed+=("$check of $name")
   done
 done
 if ((${#failed[@]} > 0)); then
