@@ -140,6 +140,7 @@ type Catalog struct {
 	gone     atomic.Bool
 	founding atomic.Bool // this node looks whether there is a cluster already
 
+	joins      joinQueue
 	waiting    waiting
 	proposing  slot // one proposal of this node at a time
 	adopting   slot // guards the move from one version to the next
@@ -178,6 +179,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, env: env, log: env.Logger, rand: env.Rand,
 		proposing: newSlot(), adopting: newSlot(), voting: newSlot(), pulling: newSlot(), recovering: newSlot(),
+		joins:      joinQueue{turn: newSlot()},
 		refreshing: shared{turn: newSlot()}, publishing: shared{turn: newSlot()},
 		news: make(chan news, newsMax), announce: make(chan struct{}, 1),
 		compare: make(chan struct{}, 1), doubted: make(chan struct{}, 1), entered: make(chan struct{}),

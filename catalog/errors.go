@@ -29,6 +29,7 @@ const (
 	kindMember   = "not_a_member"
 	kindFounding = "founding"
 	kindClock    = "clock"
+	kindWait     = "wait" // to a joiner: it is welcome, but has to wait for its turn
 	kindFailed   = "failed"
 )
 

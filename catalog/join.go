@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -74,7 +75,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		var errs []error
 		var refused *joinError // one member may be wrong: the others are asked too
 		for _, seed := range addresses {
-			err := c.joinAt(ctx, seed, req)
+			err := c.joinInTurn(ctx, seed, req)
 			if err == nil {
 				return nil
 			}
@@ -95,6 +96,27 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		}
 	}
 	return nil
+}
+
+// joinInTurn is joinAt, repeated for as long as the member tells this node to wait. Staying
+// with one member keeps the waiting nodes in one queue, from which they join in batches.
+func (c *Catalog) joinInTurn(ctx context.Context, seed string, req *joinRequest) error {
+	for {
+		asked := time.Now()
+		err := c.joinAt(ctx, seed, req)
+		if wire.RefusalKind(err) != kindWait {
+			return err
+		}
+		c.log.Info("waiting for its turn to join", "at", seed, "why", said(err))
+		// A member holds a queued request for a while; only a full queue answers at once.
+		wait := backoff{}
+		if time.Since(asked) < c.cfg.BackoffMax {
+			wait.upper = c.cfg.BackoffMax
+		}
+		if !c.pause(ctx, &wait) {
+			return err
+		}
+	}
 }
 
 // joinError: a node does not let this one in, and will not change its mind.

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -23,7 +21,7 @@ import (
 func (c *Catalog) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
 	if kind == CallJoin {
 		answer, err := c.handleJoin(ctx, from, body)
-		if err != nil {
+		if err != nil && wire.RefusalKind(err) != kindWait {
 			c.refused(from, err)
 		}
 		return answer, crossing(err)
@@ -77,20 +75,13 @@ func (c *Catalog) handleJoin(ctx context.Context, from wire.Hello, body []byte) 
 // welcome makes a node a member that has been invited.
 func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
 	req.place(c.Document().DefaultLocation())
-	start, joiner := time.Now(), req.Member
-	if err := c.identify(ctx, joiner); err != nil {
+	if err := c.identify(ctx, req.Member); err != nil {
 		return err
 	}
 	if err := c.checkReplaced(ctx, c.current.Load().doc); err != nil {
 		return err
 	}
-	if err := c.takeIn(ctx, req); err != nil {
-		return err
-	}
-	c.env.OnJoin(joiner, nil)
-	c.log.Info("member joined", "member", joiner.ID, "address", joiner.Internode, "zone", joiner.Zone,
-		"catalog_version", c.Version(), "took", time.Since(start))
-	return nil
+	return c.takeIn(ctx, req)
 }
 
 // askForToken is what a node hears that has none.
@@ -133,24 +124,6 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 		}
 	}
 	return nil, nil
-}
-
-// takeIn proposes a member. While ranges move for another change it waits for its turn, for
-// as long as a call takes: then the joiner asks again.
-func (c *Catalog) takeIn(ctx context.Context, req *joinRequest) error {
-	turn, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
-	defer cancel()
-	for {
-		err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
-			if err := d.CheckReader(req.Member.ID, req.Format); err != nil { // the cluster may be upgraded by now
-				return d, err
-			}
-			return document.WithMember(d, req.Member, req.Together)
-		})
-		if !errors.Is(err, ring.ErrChanging) || !c.awaitTurn(turn) {
-			return err
-		}
-	}
 }
 
 // known reports whether a node that wants to join is a member already, and refuses one

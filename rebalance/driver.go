@@ -81,6 +81,7 @@ type Driver struct {
 	// confirmed is when the catalog was last asked for a decision that got lost.
 	confirmed time.Time
 	clean     cleaning
+	arrivals  arrivals
 
 	mu    sync.Mutex // guards the fields below
 	plans plans
@@ -297,6 +298,9 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 		d.env.Logger.Warn("a change of the layout is aborted: a node that joins does not answer", "node", *gone, "for", d.cfg.GiveUp, "change", c.Kind)
 		d.metrics.aborts.Inc()
 		return false, d.env.Catalog.Abort(ctx, c.ID)
+	}
+	if d.arrivals.expected(v.Ring, time.Now()) {
+		return true, nil
 	}
 	waiting, err := d.waiting(ctx, v, c)
 	if err != nil {

@@ -25,6 +25,15 @@ type hasher struct{}
 // Sum64 hashes a virtual node's or a range's name.
 func (hasher) Sum64(b []byte) uint64 { return uint64(token.Of(b)) }
 
+// virtualNodes is how many points each member gets on the library's ring. The library sorts
+// all points again for each member that it adds, so the size of that ring is limited: the
+// cost is then linear in the members. Fewer points cost no balance, since the refiner gives
+// every member its quota whatever was proposed.
+func virtualNodes(members int) int {
+	const perMember, inAll = 200, 4 * MembersMax
+	return min(perMember, inAll/members)
+}
+
 // propose asks the library for an owner of every range. The library panics when
 // its bounded loads do not fit; that becomes an error.
 func propose(members []Member) (owners []uint16, err error) {
@@ -40,7 +49,7 @@ func propose(members []Member) (owners []uint16, err error) {
 	c := consistent.New(list, consistent.Config{
 		Hasher:            hasher{},
 		PartitionCount:    token.Ranges,
-		ReplicationFactor: 200,
+		ReplicationFactor: virtualNodes(len(members)),
 		Load:              1.05,
 	})
 	owners = make([]uint16, token.Ranges)

@@ -75,6 +75,9 @@ func refine(r refinement) []uint16 {
 		s.separate()
 		s.giveBack()
 		s.takeAgain(random)
+		if len(r.members)-r.old > 1 {
+			s.level(random)
+		}
 	}
 	return s.owners
 }

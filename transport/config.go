@@ -32,7 +32,8 @@ type Config struct {
 	// much again their answers.
 	LargeBytes int
 	// Arriving bounds the connections that have not shown a member's key and said hello,
-	// Strangers those that have shown another key.
+	// Strangers those that have shown another key. At either limit the oldest connection is
+	// closed, so Strangers has to be well above the joiners that the catalog lets wait.
 	Arriving, Strangers int
 	// StrangerBytes bounds what a stranger says after its hello.
 	StrangerBytes int
@@ -63,8 +64,8 @@ func DefaultConfig() Config {
 		Readers:       32,
 		ReadQueue:     1024,
 		LargeBytes:    40 << 20,
-		Arriving:      64,
-		Strangers:     16,
+		Arriving:      128,
+		Strangers:     128,
 		StrangerBytes: 16 << 10,
 		DialTimeout:   5 * time.Second,
 		GreetTimeout:  5 * time.Second,

@@ -13,7 +13,7 @@ import (
 
 // WithMember is the change of a join, of so many nodes in one step: those that follow
 // join the change that the first has announced. 0 is 1. Others may join it too until data
-// moves, if ranges do not change too much by that; else the error is ring.ErrChanging, and
+// moves, as long as they only add missing replicas; else the error is ring.ErrChanging, and
 // their turn comes when it is over.
 func WithMember(d Document, joiner ring.Member, together int) (Document, error) {
 	if _, ok := d.Member(joiner.ID); ok {
@@ -23,12 +23,19 @@ func WithMember(d Document, joiner ring.Member, together int) (Document, error) 
 		return d, err
 	}
 	expected := d.Layout.Expects() > 0
+	late := d.Layout.Change != nil && !expected
+	if late && d.joinLimit(joiner.Datacenter) != unlimited {
+		return d, ring.ErrChanging
+	}
 	next, err := d.withJoiner(joiner, together)
 	if err != nil || next.Layout.Expects() > 0 {
 		return next, err
 	}
 	if next.Layout.Change.Kind == client.KindJoin {
-		if err := next.checkNewZone(joiner); err != nil {
+		switch err := next.checkNewZone(joiner); {
+		case err != nil && late: // more nodes of its zone may be waiting by the end of this change
+			return d, ring.ErrChanging
+		case err != nil:
 			return d, err
 		}
 	}
@@ -36,7 +43,7 @@ func WithMember(d Document, joiner ring.Member, together int) (Document, error) 
 	switch next.Layout, err = next.Layout.Plan(d.Schema.Placements()); {
 	case err == nil:
 		return next, nil
-	case errors.As(err, &gains) && d.Layout.Change != nil && !expected:
+	case errors.As(err, &gains) && late:
 		return d, ring.ErrChanging
 	case errors.As(err, &gains):
 		return d, &RefusedError{Node: joiner.ID.String(), Reason: "spread", Detail: fmt.Sprintf(

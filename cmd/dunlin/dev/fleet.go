@@ -90,37 +90,50 @@ func (f *fleet) describe(c *child) {
 		f.binary, strings.Join(c.node.args(), " "))
 }
 
-// waitReady polls the nodes' /readyz until all answer 200, and returns how many do. A
+// waitReady polls the nodes' /readyz until all answer 200, and returns how many do. It gives up
+// when none has become ready for a timeout: a large cluster takes long, but keeps growing. A
 // node that ends without a fault is no member any more; watch tells of it.
-func (f *fleet) waitReady(ctx context.Context) (ready int, err error) {
+func (f *fleet) waitReady(ctx context.Context, timeout time.Duration) (ready int, err error) {
 	client := &http.Client{Timeout: time.Second}
-	for _, c := range f.kids {
-		ok, err := c.waitReady(ctx, client)
-		if err != nil {
-			return ready, err
+	progressed := time.Now()
+	for pending := f.kids; len(pending) > 0; {
+		var unready []*child
+		for _, c := range pending {
+			switch ended := c.ended(); {
+			case ended && c.err != nil:
+				return ready, fmt.Errorf("%s ended before it was ready (%v); the end of its log:\n%s", c.node.name, c.err, tail(c.node.dir+".log", 8))
+			case ended:
+			case isReady(ctx, client, c.node.adminURL()):
+				ready++
+				progressed = time.Now()
+			default:
+				unready = append(unready, c)
+			}
 		}
-		if ok {
-			ready++
+		pending = unready
+		if len(pending) > 0 && time.Since(progressed) > timeout {
+			late := pending[0].node
+			return ready, fmt.Errorf("%s was not ready in time; the end of its log:\n%s", late.name, tail(late.dir+".log", 8))
+		}
+		select {
+		case <-ctx.Done():
+			return ready, ctx.Err()
+		case <-time.After(time.Duration(len(pending)) * pollPause):
 		}
 	}
 	return ready, nil
 }
 
-// waitReady reports false for a node that ended without a fault.
-func (c *child) waitReady(ctx context.Context, client *http.Client) (bool, error) {
-	for !isReady(ctx, client, c.node.adminURL()) {
-		select {
-		case <-c.done:
-			if c.err == nil {
-				return false, nil
-			}
-			return false, fmt.Errorf("%s ended before it was ready (%v); the end of its log:\n%s", c.node.name, c.err, tail(c.node.dir+".log", 8))
-		case <-ctx.Done():
-			return false, fmt.Errorf("%s was not ready in time; the end of its log:\n%s", c.node.name, tail(c.node.dir+".log", 8))
-		case <-time.After(50 * time.Millisecond):
-		}
+// pollPause is the pause of waitReady for each node that it polls.
+const pollPause = 20 * time.Millisecond
+
+func (c *child) ended() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
 	}
-	return true, nil
 }
 
 func isReady(ctx context.Context, client *http.Client, admin string) bool {

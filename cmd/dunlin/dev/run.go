@@ -13,7 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
-// readyDeadline bounds how long the nodes may take to become ready.
+// readyDeadline bounds how long it may take until one more node is ready.
 const readyDeadline = 60 * time.Second
 
 // Run starts a cluster, and stops it when ctx ends.
@@ -39,9 +39,7 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 	if err := fleet.startAll(plan); err != nil {
 		return err
 	}
-	readyCtx, cancel := context.WithTimeout(ctx, readyDeadline)
-	defer cancel()
-	ready, err := fleet.waitReady(readyCtx)
+	ready, err := fleet.waitReady(ctx, readyDeadline)
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // Ctrl-C while starting
