@@ -33,11 +33,8 @@ type peer struct {
 // check admits a node under an identity, or says why not. It returns what must be made
 // durable before the node is dealt with, if anything is due.
 func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
-	refuse := func(reason, f string, args ...any) (bool, error) {
-		return false, &document.RefusedError{Node: id.Node.String(), Reason: reason, Detail: fmt.Sprintf(f, args...)}
-	}
 	if id.Store == uuid.Nil || id.Boot == 0 {
-		return refuse("store", "it names no store or boot number")
+		return false, id.refusef("store", "it names no store or boot number")
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,21 +43,34 @@ func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 		known = &peer{shown: id}
 		p.known[id.Node] = known
 	}
-	const older = "it may have been started from an older copy of its directory, and so have forgotten what it acknowledged: " +
-		"wipe the directory and replace the node"
-	switch {
-	case id.Store != known.shown.Store:
-		return refuse("store", "its store is %s, it was %s before: %s", id.Store, known.shown.Store, older)
-	case id.Boot < known.shown.Boot:
-		return refuse("boot", "it shows start number %d after %d: %s", id.Boot, known.shown.Boot, older)
-	case id.Boot == known.shown.Boot && id.Start != known.shown.Start:
-		return refuse("boot", "it shows start number %d a second time: %s", id.Boot, older)
-	case id.Ceiling < known.shown.Ceiling:
-		return refuse("ceiling", "it shows a clock ceiling %s below the one before: %s", known.shown.Ceiling.Time().Sub(id.Ceiling.Time()), older)
+	if err := id.checkFollows(known.shown); err != nil {
+		return false, err
 	}
 	known.shown.Boot, known.shown.Start, known.shown.Ceiling = id.Boot, id.Start, id.Ceiling
 	rose := known.shown.Ceiling > known.durable.Ceiling
 	return known.shown.Boot > known.durable.Boot || (rose && time.Since(known.written) >= every), nil
+}
+
+// checkFollows refuses an identity that shows less than an earlier one of its node. Counters catch
+// only some copies, but they are all that releases without a history of starts show
+// (internal/admission).
+func (id Identity) checkFollows(shown Identity) error {
+	const older = "it may have been started from an older copy of its directory, and so have forgotten what it acknowledged"
+	switch {
+	case id.Store != shown.Store:
+		return id.refusef("store", "its store is %s, it was %s before: %s", id.Store, shown.Store, older)
+	case id.Boot < shown.Boot:
+		return id.refusef("boot", "it shows start number %d after %d: %s", id.Boot, shown.Boot, older)
+	case id.Boot == shown.Boot && id.Start != shown.Start:
+		return id.refusef("boot", "it shows start number %d a second time: %s", id.Boot, older)
+	case id.Ceiling < shown.Ceiling:
+		return id.refusef("ceiling", "it shows a clock ceiling %s below the one before: %s", shown.Ceiling.Time().Sub(id.Ceiling.Time()), older)
+	}
+	return nil
+}
+
+func (id Identity) refusef(reason, format string, args ...any) error {
+	return &document.RefusedError{Node: id.Node.String(), Reason: reason, Detail: fmt.Sprintf(format, args...)}
 }
 
 // state returns what should be durable of a node, and whether it is.
@@ -168,7 +178,7 @@ func (c *Catalog) unknown(cur *decided, h wire.Hello) error {
 		return fmt.Errorf("catalog: node %s is not known here yet, and says that version %s of the catalog has it: another member is asked", h.Node, versionOf(h))
 	}
 	return &document.RefusedError{Node: h.Node.String(), Reason: "unknown",
-		Detail: fmt.Sprintf("it is not a member by version %s of the catalog; if it was removed, wipe its directory and join again", cur.doc.Version)}
+		Detail: fmt.Sprintf("it is not a member by version %s of the catalog; if it was removed, keep its directory, and join as a new node with an empty one", cur.doc.Version)}
 }
 
 func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
@@ -187,7 +197,7 @@ func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
 		}
 		return &document.RefusedError{Node: h.Node.String(), Reason: "generation",
 			Detail: fmt.Sprintf("it has generation %d of the catalog, this cluster was recovered to generation %d without it: "+
-				"wipe its directory to join as a new node; if it was only joining, start it again", h.Generation, cur.doc.Generation)}
+				"keep its directory, and join as a new node with an empty one; if it was only joining, start it again", h.Generation, cur.doc.Generation)}
 	}
 	return nil
 }

@@ -7,10 +7,12 @@
 // and stops them in reverse:
 //
 //	         start                                    stop
-//	 1  storage      stores, identity, boot number     9   (Close)
+//	 1  storage      stores, identity                  9   (Close)
 //	 2  admin        health is visible from here on    8
 //	 3  transport    other nodes may call, once the    7
-//	                 clock's old ceiling has passed
+//	                 clock's old ceiling has passed; peers are
+//	                 dialled once this node is known
+//	                 not to be a copy (admission)
 //	 4  catalog      bootstrap, join or catch up       -
 //	 5  membership   gossip, with the catalog's key    6
 //	 6  clock        compared with peers', then its    5

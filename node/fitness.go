@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
@@ -206,7 +207,7 @@ func (n *Node) refused() error {
 	count := 0
 	var reason *transport.RefusedError
 	for _, p := range peers {
-		if !p.Connected && p.Err != nil && errors.As(p.Err, &reason) {
+		if !p.Connected && wire.RefusalKind(p.Err) != admission.KindStarting && errors.As(p.Err, &reason) {
 			count++
 		}
 	}

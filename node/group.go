@@ -80,3 +80,13 @@ func (g *group) stop() error {
 	}
 	return errors.Join(errs...)
 }
+
+// hasFailed reports whether a part has ended with an error, which stop will return.
+func (g *group) hasFailed() bool {
+	select {
+	case <-g.failed:
+		return true
+	default:
+		return false
+	}
+}

@@ -27,7 +27,7 @@ func openKey(meta *storage.Meta, entropy io.Reader) (ed25519.PrivateKey, error) 
 		}
 	}
 	if len(seed) != ed25519.SeedSize {
-		return nil, fmt.Errorf("node: this node's key has %d bytes on disk, not %d: wipe the directory and replace the node", len(seed), ed25519.SeedSize)
+		return nil, fmt.Errorf("node: this node's key has %d bytes on disk, not %d: keep the directory, and replace the node (dunlin node replace)", len(seed), ed25519.SeedSize)
 	}
 	return ed25519.NewKeyFromSeed(seed), nil
 }

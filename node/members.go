@@ -58,14 +58,15 @@ func (n *Node) deserted(v *schema.View) (all []string) {
 }
 
 // gossipPeers are the members that gossip is to be in touch with: where they have said
-// to be themselves, if they were met.
+// to be themselves, if they were met. Those that have yet to accept this node are left out: a
+// copy must not speak under the name of its original.
 func (n *Node) gossipPeers(v *schema.View) (peers []membership.Peer) {
 	said := map[ring.NodeID]string{}
 	for _, p := range n.transport.Status() {
 		said[p.ID] = p.Hello.Addresses.Gossip
 	}
 	for i := range v.Ring.Members() {
-		if m := v.Ring.Member(uint16(i)); m.ID != n.catalog.Self() {
+		if m := v.Ring.Member(uint16(i)); m.ID != n.catalog.Self() && !n.admission.Unmet(m.ID) {
 			peers = append(peers, membership.Peer{ID: m.ID, Address: cmp.Or(said[m.ID], m.Gossip)})
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
@@ -49,6 +50,7 @@ type Node struct {
 	clock       *hlc.Clock
 	transport   *transport.Transport
 	catalog     *catalog.Catalog
+	admission   *admission.Guard
 	replica     *replica.Replica
 	coordinator *coordinator.Coordinator
 	hints       *hinted.Handoff // nil: switched off
@@ -91,7 +93,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	n := &Node{cfg: cfg, env: env, log: slog.New(limitRepeats(env.Logger.Handler())), metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
 	n.republish = make(chan struct{}, 1)
 	var err error
-	n.engine, err = storage.Open(cfg.storage(), storage.Env{
+	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
 		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
 	})
 	if err != nil {
@@ -129,7 +131,7 @@ func (n *Node) build() error {
 		return err
 	}
 	server.Replica = n.replica
-	if err := errors.Join(n.openHealing(), n.openRebalance()); err != nil {
+	if err := errors.Join(n.openAdmission(), n.openHealing(), n.openRebalance()); err != nil {
 		return err
 	}
 	if err := n.openCoordinator(); err != nil {
@@ -219,7 +221,7 @@ func (n *Node) openTransport(handler transport.Handler) error {
 	}
 	n.transport, err = transport.New(n.cfg.transport(), transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
-		Member: n.catalog.MemberOf, Admit: n.admit, Hello: n.catalog.Hello, Clock: n.clock, Machine: n.env.Physical,
+		Member: n.catalog.MemberOf, Admit: n.admit, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
 		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn,
 		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry,
 	})
@@ -251,7 +253,15 @@ func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink 
 
 // Control answers rare calls: anti-entropy's and the catalog's.
 func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	if kind == admission.CallInquire {
+		return s.node.admission.Handle(ctx, from, kind, body)
+	}
+	if err := s.node.screenCaller(from); err != nil {
+		return nil, err
+	}
 	switch {
+	case kind == admission.CallStep:
+		return s.node.admission.Handle(ctx, from, kind, body)
 	case isAntiEntropy(kind):
 		return s.node.compare(ctx, from, kind, body)
 	case kind == rebalance.Call:
@@ -269,6 +279,12 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 
 // Stranger answers calls of nodes that are no members: they may join.
 func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
+	if kind == admission.CallInquire {
+		return s.node.admission.Handle(ctx, from, kind, body) // one that is joining again knows no members yet
+	}
+	if err := s.node.screen(from); err != nil {
+		return nil, err
+	}
 	if kind == catalog.CallJoin && s.node.antientropy == nil {
 		return nil, wire.Refuse("refused", "%v", errNoJoin)
 	}
@@ -331,19 +347,6 @@ func (n *Node) setPeers(v *schema.View) {
 func isPeer(v *schema.View, id ring.NodeID) bool {
 	i, member := v.Ring.Index(id)
 	return member && (v.Ring.Member(i).State != ring.Dead || v.Ring.Member(i).Voter)
-}
-
-// admit decides whether a stream with a node is wanted. The catalog goes on to decide by
-// the version before while this node begins to serve by the next and tells transport of
-// its peers: who is none any more must not come back in between.
-func (n *Node) admit(h wire.Hello) error {
-	if err := n.catalog.Admit(h); err != nil {
-		return err
-	}
-	if v := n.replica.View(); v != nil && !isPeer(v, h.Node) {
-		return fmt.Errorf("node %s is no member by version %s of the catalog", h.Node, v.Version)
-	}
-	return nil
 }
 
 func (n *Node) gossip() *membership.Membership {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -23,8 +24,8 @@ func (n *Node) Run(ctx context.Context) error {
 		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "cql", n.cfg.listenAddress(n.cfg.Listen.CQLPort), "took", time.Since(n.started).Round(time.Millisecond))
 		g.wait(ctx)
 	}
-	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
-		err = nil // stopped while starting
+	if errors.Is(err, context.Canceled) && (ctx.Err() != nil || g.hasFailed()) {
+		err = nil // stopped while starting, or by a part whose error follows
 	}
 	n.serving.Store(false)
 	n.log.Info("stopping")
@@ -41,20 +42,25 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	}
 	g.start("admin", n.doors.runAdmin)
 	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.publishingCA()}))
-	if v := n.catalog.View(); v != nil {
-		n.setPeers(v)
-	}
 	n.awaitReserve(ctx)
 	g.start("batch log", n.batches.Run)
 	g.start("transport", n.transport.Run)
+	if err := n.awaitAdmission(ctx, g); err != nil {
+		return err
+	}
 	g.start("catalog", n.catalog.Run)
 	g.start("membership of the cluster", n.awaitGone)
 	if n.View() != nil && len(n.cfg.Join) > 0 {
 		// A member of another cluster must not serve here: the node stops then.
 		g.start("seeds", func(ctx context.Context) error { return n.catalog.Join(ctx, n.seeds()) })
 	}
-	if err := n.enter(ctx); err != nil {
-		return err
+	if n.View() == nil {
+		if err := n.enter(ctx); err != nil {
+			return err
+		}
+		if err := n.admission.Joined(hlc.FromTime(n.wall.Now())); err != nil {
+			return err
+		}
 	}
 	if lost := n.insecurity(); lost != "" {
 		n.log.Warn(lost)
@@ -63,6 +69,9 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		return err
 	}
 	n.bootClock(ctx)
+	if err := ctx.Err(); err != nil {
+		return err // it may have been found to be a copy meanwhile
+	}
 	// Not before: what a wrong clock reserves, the node goes on from for ever.
 	if _, err := n.reserveClock(ctx); err != nil {
 		return err
@@ -105,8 +114,6 @@ func (n *Node) job(j job) func(context.Context) error {
 // enter makes the node a member: a restart is one already, unless it was only joining.
 func (n *Node) enter(ctx context.Context) error {
 	switch {
-	case n.View() != nil:
-		return nil
 	case n.cfg.Bootstrap && !n.catalog.Rejoining():
 		invitation, err := n.found(ctx, nil, n.env.Founded != nil)
 		switch {

@@ -53,7 +53,8 @@ type FormatError struct {
 // Error says which versions meet.
 func (e *FormatError) Error() string {
 	if e.Found < e.Known {
-		return fmt.Sprintf("storage: %s has format version %d, this binary reads version %d: run the older binary, or wipe the directory and join as a new node", e.Dir, e.Found, e.Known)
+		return fmt.Sprintf("storage: %s has format version %d, this binary reads version %d: "+
+			"keep the directory, run the older release that wrote it, and see docs/upgrade.md", e.Dir, e.Found, e.Known)
 	}
 	return fmt.Sprintf("storage: %s has format version %d; this binary knows up to %d: run the newer binary again", e.Dir, e.Found, e.Known)
 }
@@ -66,7 +67,7 @@ type PartialError struct {
 
 // Error says what is missing or does not match.
 func (e *PartialError) Error() string {
-	return fmt.Sprintf("storage: %s is not a whole data directory: %s; restore it whole, or wipe it and join as a new node", e.Dir, e.Reason)
+	return fmt.Sprintf("storage: %s is not a whole data directory: %s; restore it whole, or keep it and replace the node with one that has an empty directory", e.Dir, e.Reason)
 }
 
 // corrupted marks Pebble's errors about damaged bytes with ErrCorrupt. (They carry

@@ -73,7 +73,12 @@ func (t *Transport) Control(ctx context.Context, address, kind string, body []by
 			return t.ControlTo(ctx, p.ID, kind, body)
 		}
 	}
-	return t.Knock(ctx, address, kind, func(wire.Hello) ([]byte, error) { return body, nil })
+	return t.Knock(ctx, address, kind, func(theirs wire.Hello) ([]byte, error) {
+		if t.env.Screen == nil {
+			return body, nil
+		}
+		return body, t.env.Screen(theirs)
+	})
 }
 
 // Knock is Control with a body that is made for the one who answers, whose hello has its

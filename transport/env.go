@@ -65,6 +65,9 @@ type Env struct {
 	// It is also asked about strangers, only for why they are none: they are not let in, and
 	// nothing that they say of themselves but the key is true for certain.
 	Admit func(wire.Hello) error
+	// Screen may refuse whoever responds to a Control call by address, before the call is sent.
+	// It must not block. May be nil.
+	Screen func(wire.Hello) error
 	// Hello describes this node; asked for each connection.
 	Hello func() wire.Hello
 	Clock Clock

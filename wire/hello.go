@@ -55,6 +55,10 @@ type Hello struct {
 	Boot    uint64        `json:"boot"`
 	Start   uuid.UUID     `json:"start"`   // random, of this start
 	Ceiling hlc.Timestamp `json:"ceiling"` // as found on disk at the start
+	// Lineage is the signed history of the node's starts, and Fence its write fence: they tell
+	// a member from a copy of its directory. Both are empty in what older versions say.
+	Lineage string        `json:"lineage,omitzero"`
+	Fence   hlc.Timestamp `json:"fence,omitzero"`
 	// Addresses are where the node is reached; empty in what older versions say.
 	Addresses ring.Addresses `json:"addresses,omitzero"`
 
@@ -74,6 +78,8 @@ type Hello struct {
 func (h Hello) ToStrangers() Hello {
 	h.Addresses = ring.Addresses{}
 	h.Store, h.Boot, h.Start, h.Ceiling = uuid.UUID{}, 0, uuid.UUID{}, 0
+	h.Lineage = ""
+	h.Fence = 0
 	return h
 }
 

@@ -91,7 +91,7 @@ func writeFile(t *testing.T, text string) string {
 
 // TestOlderCopyIsRefused: a node whose directory is put back to a copy from before
 // its last start has forgotten what it acknowledged since: the others let it in no
-// more, count it in no quorum, and both sides log what to do.
+// more and count it in no quorum, and it ends at every start, saying what to do.
 func TestOlderCopyIsRefused(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
@@ -130,15 +130,10 @@ func TestOlderCopyIsRefused(t *testing.T) {
 			return strings.Contains(n.log.String(), "older copy of its directory")
 		})
 	}
-	await(t, 10*time.Second, "the older copy to say why it is alone", func() bool {
-		return strings.Contains(last.log.String(), "wipe the directory and replace the node")
-	})
-	await(t, 30*time.Second, "the older copy to be unready", func() bool {
-		status, body := get(last.admin() + "/readyz")
-		return status == 503 && strings.Contains(body, "refuse this node")
-	})
-	if a := post(t, last, "w=one&timeout=2s"); a.status != 503 {
-		t.Errorf("the older copy takes writes: %+v", a)
+	last.awaitRefusal("is an older copy of its node", "dunlin node replace")
+	for range 2 {
+		last.start()
+		last.awaitRefusal("is an older copy of its node")
 	}
 	if _, err := c.Append(t.Context(), "s", client.Event{Data: []byte(`2`)}, "two"); err != nil {
 		t.Errorf("the other two: %v", err)

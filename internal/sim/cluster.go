@@ -80,6 +80,8 @@ type Cluster struct {
 	late    taken
 	remade  atomic.Int64 // changes of tables
 
+	snapshots atomic.Uint64 // how many were taken
+
 	mu       sync.Mutex // guards the fields below
 	problems []string
 	fatals   int

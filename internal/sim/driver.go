@@ -99,6 +99,8 @@ func (c *Cluster) machineEffects(f Fault, pending *sync.WaitGroup) (begin, end f
 				pending.Go(func() { c.Kill(i, f.Power, f.Keep); c.rot(i) })
 			}
 		}, c.starting(f.Nodes, pending)
+	case Copy:
+		return func() { pending.Go(func() { c.tryCopy(f) }) }, func() {}
 	case Tables:
 		return func() { pending.Go(func() { c.changeTables(f.Nodes[0], f.Hold) }) }, func() {}
 	case Late:

@@ -31,6 +31,7 @@ const (
 	Tables                 // tables are made, altered and dropped at a node, one after the other
 	Late                   // what Nodes read for a repair reaches Peers after a while only, as from a process that stood still
 	Cut                    // the two datacenters cannot reach each other
+	Copy                   // a snapshot of a node's disk is started later, beside the node or in its place
 	kinds
 )
 
@@ -39,7 +40,7 @@ var Everyday = []Kind{Crash, CrashAll, Restart, Pause, Partition, OneWay, Degrad
 
 // String names the kind.
 func (k Kind) String() string {
-	return [kinds]string{"crash", "crash all", "restart", "pause", "partition", "one-way block", "slow link", "clock jump", "full disk", "disk errors", "slow disk", "wrong clock", "rot", "tables", "late repair", "cut"}[k]
+	return [kinds]string{"crash", "crash all", "restart", "pause", "partition", "one-way block", "slow link", "clock jump", "full disk", "disk errors", "slow disk", "wrong clock", "rot", "tables", "late repair", "cut", "copy"}[k]
 }
 
 // KindNamed finds a kind by its name.
@@ -68,6 +69,9 @@ type Fault struct {
 	Sync   time.Duration // of SlowDisk
 	Astray int           // of WrongClock: the node that has it
 	Gap    time.Duration // of WrongClock: between two starts, in the order of Nodes
+
+	Cold    bool // of Copy: the node is stopped for the snapshot
+	InPlace bool // of Copy: the node crashes, and the snapshot is started at its address
 }
 
 // String describes the fault in one line.
@@ -95,6 +99,8 @@ func (f Fault) String() string {
 		return fmt.Sprintf("%s of [%d] by %s, all start again %s apart, in the order %v", s, f.Astray, f.Jump, f.Gap, f.Nodes)
 	case SlowDisk:
 		return fmt.Sprintf("%s of %v, %s a sync", s, f.Nodes, f.Sync)
+	case Copy:
+		return fmt.Sprintf("%s of %v (cold %v, in place %v)", s, f.Nodes, f.Cold, f.InPlace)
 	case Late:
 		return fmt.Sprintf("%s %v -> %v", s, f.Nodes, f.Peers)
 	}
@@ -118,14 +124,22 @@ func Plan(seed uint64, o PlanOptions) []Fault {
 	p := planner{PlanOptions: o, rand: rand.New(rand.NewPCG(seed, 0xfa017))}
 	var faults []Fault
 	var agreed time.Duration // until then a clock is wrong: with two, nobody knows the time
+	var quiet time.Duration  // from then on no fault lasts; a Copy overlaps with none
 	at := p.between(5*time.Second, 20*time.Second)
 	for ; at < o.Length; at += p.between(5*time.Second, 35*time.Second) {
 		f := p.fault()
+		if f.Kind == Copy {
+			at = max(at, quiet+copyPatience)
+		}
 		if f.At = at; f.At+f.Hold > o.Length || f.Kind == WrongClock && at < agreed {
 			continue
 		}
 		if faults = append(faults, f); f.Kind == WrongClock {
 			agreed = f.At + f.Hold + time.Minute
+		}
+		quiet = max(quiet, f.At+f.Hold)
+		if f.Kind == Copy {
+			at = quiet
 		}
 	}
 	return faults
@@ -151,7 +165,7 @@ func (p *planner) between(low, high time.Duration) time.Duration {
 
 // kind draws a kind, the common ones more often.
 func (p *planner) kind() Kind {
-	weights := [kinds]int{Crash: 24, CrashAll: 2, Restart: 6, Pause: 10, Partition: 18, OneWay: 12, Degrade: 16, ClockJump: 12, DiskFull: 6, DiskErrors: 8, SlowDisk: 10, WrongClock: 3, Rot: 4, Tables: 8, Late: 12, Cut: 24}
+	weights := [kinds]int{Crash: 24, CrashAll: 2, Restart: 6, Pause: 10, Partition: 18, OneWay: 12, Degrade: 16, ClockJump: 12, DiskFull: 6, DiskErrors: 8, SlowDisk: 10, WrongClock: 3, Rot: 4, Tables: 8, Late: 12, Cut: 24, Copy: 4}
 	sum := 0
 	for _, k := range p.Kinds {
 		sum += weights[k]
@@ -212,6 +226,12 @@ func (p *planner) fault() Fault {
 	case Cut:
 		f.Hold = p.between(5*time.Second, 90*time.Second)
 		f.Nodes, f.Peers = datacenters(p.PlanOptions.Nodes)
+	case Copy:
+		f.Hold = copyPatience + p.between(20*time.Second, time.Minute)
+		f.Nodes = p.some(1)
+		f.Cold = p.rand.IntN(2) == 0
+		f.InPlace = p.rand.IntN(2) == 0 && p.PlanOptions.Nodes > 1
+		f.Power = p.rand.IntN(2) == 0
 	case Late:
 		f.Hold = p.between(time.Minute, 6*time.Minute)
 		f.Nodes, f.Peers = p.sides(1)

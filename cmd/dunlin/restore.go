@@ -1,0 +1,76 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/node"
+)
+
+func newRestoreCommand() *cobra.Command {
+	var dirs []string
+	var opts node.RestoreOptions
+	cmd := &cobra.Command{
+		Use:   "restore",
+		Short: "Make copies of data directories a cluster of their own",
+		Long: `Make copies of data directories a cluster of their own: to restore a lost cluster
+from copies that were made at different times, to run a staging cluster, or to read
+a backup beside the live cluster.
+
+Run it on the copy of each node, with the same --name, while no node runs on it. Then
+start the nodes with "dunlin serve", all of them before clients use any. At new
+addresses, give them --join with one of the new addresses.
+
+The new cluster has the members, tables, users and rows of the copies, and a new id.
+It cannot connect to the original cluster, nor that to it. This cannot be undone, so
+do not run it on the directory of a member that is still needed. To restore ONE node
+of a live cluster, use "dunlin node replace" instead.
+
+If the copies were made so far apart that tombstones were purged in between, the
+earlier ones are still refused, since deleted rows would come back. Replace those
+nodes, or run the command on them again with --allow-deleted-rows.`,
+		Example: `  dunlin restore --name prod-2 --data-dir /var/lib/dunlin
+  dunlin restore --name staging --data-dir backup/n1 --data-dir backup/n2 --data-dir backup/n3`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if len(dirs) == 0 || opts.Name == "" {
+				return &usageError{errors.New("give --name NAME for the new cluster, and --data-dir DIR for each copy on this machine")}
+			}
+			for _, dir := range dirs {
+				if err := restoreDirectory(cmd.OutOrStdout(), cmd.ErrOrStderr(), dir, opts); err != nil {
+					return fmt.Errorf("restore %s: %w", dir, err)
+				}
+			}
+			return nil
+		},
+	}
+	f := cmd.Flags()
+	f.StringArrayVar(&dirs, "data-dir", nil, "a copy of a node's data directory; may be repeated")
+	f.StringVar(&opts.Name, "name", "", "name of the new cluster: the same for all copies, and another one for each restore")
+	f.BoolVar(&opts.AllowDeletedRows, "allow-deleted-rows", false, "admit this copy although rows that were deleted after it was made may come back")
+	return cmd
+}
+
+func restoreDirectory(out, log io.Writer, dir string, opts node.RestoreOptions) error {
+	env, err := node.SystemEnv(slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError})))
+	if err != nil {
+		return err
+	}
+	cfg := node.DefaultConfig()
+	cfg.DataDir = dir
+	restored, err := node.Restore(cfg, env, opts)
+	if err != nil {
+		return err
+	}
+	if restored.Already {
+		fmt.Fprintf(out, "%s was restored as %q before, and stays in that cluster (%s). To make another cluster of it, give another name.\n",
+			dir, opts.Name, restored.Cluster)
+		return nil
+	}
+	fmt.Fprintf(out, "%s belongs to the new cluster %q (%s), of %d members.\n", dir, opts.Name, restored.Cluster, restored.Members)
+	return nil
+}

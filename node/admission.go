@@ -1,0 +1,74 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// openAdmission builds what keeps copies of data directories out, that of this node included.
+func (n *Node) openAdmission() (err error) {
+	n.admission, err = admission.Open(admission.Env{
+		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.seeds(),
+		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: liveness{n}.Reachable,
+		CountBoot: n.engine.CountBoot, Logger: n.log,
+	})
+	return err
+}
+
+func (n *Node) highestHorizon() (highest int64) {
+	for id := range token.RangeID(token.Ranges) {
+		highest = max(highest, n.Horizon(id))
+	}
+	return highest
+}
+
+// awaitAdmission lets the node connect to its peers once it is known not to be a copy.
+func (n *Node) awaitAdmission(ctx context.Context, g *group) error {
+	if err := n.admission.Admit(ctx); err != nil {
+		return err
+	}
+	if v := n.catalog.View(); v != nil {
+		n.setPeers(v)
+	}
+	g.start("admission", n.admission.Run)
+	return nil
+}
+
+// hello is what this node says of itself on each connection.
+func (n *Node) hello() wire.Hello { return n.admission.Hello() }
+
+// admit decides whether a connection with a node is wanted. The catalog goes on to decide by
+// the version before while this node begins to serve by the next and tells transport of
+// its peers: who is none any more must not come back in between.
+func (n *Node) admit(h wire.Hello) error {
+	if err := n.admission.Check(h); err != nil {
+		return err
+	}
+	if err := n.catalog.Admit(h); err != nil {
+		return err
+	}
+	if v := n.replica.View(); v != nil && !isPeer(v, h.Node) {
+		return fmt.Errorf("node %s is no member by version %s of the catalog", h.Node, v.Version)
+	}
+	return n.admission.Accept(h)
+}
+
+// screen checks the other end of a call by address, which admit does not see.
+func (n *Node) screen(h wire.Hello) error { return n.admission.Check(h) }
+
+// screenCaller checks who makes a control call. On a peer's connection admit has done that.
+func (n *Node) screenCaller(from wire.Hello) error {
+	switch {
+	case from.Purpose != wire.Once:
+		return nil
+	case from.Start == uuid.Nil:
+		return wire.Refuse(admission.KindStarting, "node %s is not admitted yet", from.Node)
+	}
+	return n.screen(from)
+}
