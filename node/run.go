@@ -54,13 +54,8 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		// A member of another cluster must not serve here: the node stops then.
 		g.start("seeds", func(ctx context.Context) error { return n.catalog.Join(ctx, n.seeds()) })
 	}
-	if n.View() == nil {
-		if err := n.enter(ctx); err != nil {
-			return err
-		}
-		if err := n.admission.Joined(hlc.FromTime(n.wall.Now())); err != nil {
-			return err
-		}
+	if err := n.enter(ctx); err != nil {
+		return err
 	}
 	if lost := n.insecurity(); lost != "" {
 		n.log.Warn(lost)
@@ -113,6 +108,16 @@ func (n *Node) job(j job) func(context.Context) error {
 
 // enter makes the node a member: a restart is one already, unless it was only joining.
 func (n *Node) enter(ctx context.Context) error {
+	if n.View() != nil {
+		return nil
+	}
+	if err := n.foundOrJoin(ctx); err != nil {
+		return err
+	}
+	return n.admission.Joined(hlc.FromTime(n.wall.Now()))
+}
+
+func (n *Node) foundOrJoin(ctx context.Context) error {
 	switch {
 	case n.cfg.Bootstrap && !n.catalog.Rejoining():
 		invitation, err := n.found(ctx, nil, n.env.Founded != nil)

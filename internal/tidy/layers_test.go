@@ -11,6 +11,8 @@ import (
 // layers and its own children. A child that is not listed belongs to its parent,
 // and is imported by its family alone. testLayer packages are imported by tests only.
 var layerOf = map[string]int{
+	"internal/charset":  -1,
+	"internal/textfile": 0, "internal/timeparse": 0, "internal/loosejson": 0,
 	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
 	"internal/machine": 0, "internal/bulk": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
@@ -30,6 +32,7 @@ var layerOf = map[string]int{
 	"internal/tidy": testLayer,
 
 	"internal/conformance": testLayer,
+	"internal/growth":      testLayer,
 }
 
 const testLayer = 10
@@ -45,7 +48,7 @@ var libraryOf = map[string][]string{
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
@@ -53,6 +56,7 @@ var libraryOf = map[string][]string{
 	"golang.org/x/sys":                        {"internal/machine", "node"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
 	"google.golang.org/protobuf":              {"httpapi"},
+	"golang.org/x/text":                       {},
 	"golang.org/x/sync":                       {},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
