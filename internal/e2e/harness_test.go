@@ -99,7 +99,7 @@ func newNodes(t *testing.T, first, count int, extra ...string) []*node {
 	return nodes
 }
 
-// startNodes starts a cluster and waits until all nodes are ready.
+// startNodes starts a cluster and waits until all nodes are ready, and all joins have ended.
 func startNodes(t *testing.T, first, count int) []*node {
 	t.Helper()
 	nodes := newNodes(t, first, count)
@@ -108,8 +108,25 @@ func startNodes(t *testing.T, first, count int) []*node {
 	}
 	for _, n := range nodes {
 		n.awaitReady()
+		n.awaitMembers(count)
 	}
 	return nodes
+}
+
+// awaitMembers waits until a node knows so many full members. A node is ready while it still
+// joins, and one that is killed then never becomes a member.
+func (n *node) awaitMembers(count int) {
+	n.t.Helper()
+	await(n.t, readyDeadline, fmt.Sprintf("%s to know %d full members", n.host, count), func() bool {
+		s, _ := statusOf(n)
+		full := 0
+		for _, m := range s.Members {
+			if m.State == "normal" {
+				full++
+			}
+		}
+		return full == count && s.Change == nil
+	})
 }
 
 func (n *node) start() {
