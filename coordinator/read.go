@@ -54,7 +54,8 @@ type ReadResult struct {
 	// remain after the suffix End. Where much was deleted it may have no rows.
 	More bool
 	End  []byte
-	// Deleted is the deletions of spans of the partition.
+	// Deleted is the range tombstones that the read has carried: at least those over its rows.
+	// A request whose Start equals its End gets all of the partition's.
 	Deleted []record.RangeTombstone
 	Clock   hlc.Timestamp // for the client's session token
 	Receipt *Receipt

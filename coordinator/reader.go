@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/page"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -54,6 +55,7 @@ func (c *Coordinator) newReader(ctx context.Context, view *schema.View, req *Rea
 		wire: wire.ReadRequest{
 			Version: view.ChangedAt(view.Table(req.Table.ID), tok.Range()), Table: req.Table.ID, Partition: req.Partition, Start: req.Start, End: req.End,
 			Spans: req.Spans, Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes, Now: now,
+			Tombstones: tombstoneScope(view, req, sets),
 		},
 		page: page.New(page.Config{
 			Sets: sets, Sources: len(candidates), Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes,
@@ -61,6 +63,18 @@ func (c *Coordinator) newReader(ctx context.Context, view *schema.View, req *Rea
 		}),
 		first: make([]*wire.ReadAnswer, len(candidates)),
 	}, nil
+}
+
+// tombstoneScope says which range tombstones a read needs of the replicas.
+func tombstoneScope(view *schema.View, req *ReadRequest, sets quorum.Sets) record.TombstoneScope {
+	headOnly := record.Span{Start: req.Start, End: req.End}.Empty()
+	switch {
+	case headOnly || view.Features < schema.FeatureLargeRows:
+		return record.AllTombstones
+	case sets.Single():
+		return record.TombstonesOverRows
+	}
+	return record.TombstonesInSlice
 }
 
 // retiredIn returns which rows of a table lie below its retention floor: replicas

@@ -6,6 +6,22 @@ import (
 	"sort"
 )
 
+// TombstoneScope says which of a partition's range tombstones a read returns with its rows.
+// The partition's deletion and its static row always come whole.
+type TombstoneScope uint8
+
+// The scopes.
+const (
+	// AllTombstones is the whole head.
+	AllTombstones TombstoneScope = iota
+	// TombstonesInSlice are those within the part of the partition that the response covers,
+	// cut at its bounds. They may hide rows that another replica returns.
+	TombstonesInSlice
+	// TombstonesOverRows are those that cover a row of the response. That is enough where it
+	// is not compared with another replica's.
+	TombstonesOverRows
+)
+
 // IndexedHead is an encoded head whose range tombstones can be looked up without decoding
 // the others. It never changes, and may be shared.
 type IndexedHead struct {

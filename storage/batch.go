@@ -18,6 +18,11 @@ type Batch struct {
 	newest  int64  // record.Latest of the rows
 	deleted []Span // where it deletes, for the reclaimer
 	failed  error
+
+	counter *writeCounter // nil: writes are not counted
+	hot     []hotKey      // what the counter has found
+	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
+	removed []Span        // by DeleteRange
 }
 
 // entry is a fragment of a row.
@@ -39,6 +44,12 @@ func (b *Batch) sort() {
 		if space, _ := record.KeySpace(r.key); record.Frees(space, r.value) {
 			b.deletes(r.key)
 		}
+		if b.counter != nil {
+			b.hot = b.counter.count(b.hot, r.key, r.value)
+		}
+		if isHead(r.key) {
+			b.heads = append(b.heads, r)
+		}
 		b.keep(b.b.Merge(r.key, r.value, nil))
 	}
 	clear(b.rows)
@@ -51,12 +62,14 @@ func (b *Batch) Set(key, value []byte) {
 	if table, _ := record.KeyTable(key); table != 0 {
 		b.deletes(key) // a row is replaced only by what a purge leaves of it
 	}
+	b.replaces(key)
 	b.keep(b.b.Set(key, value, nil))
 }
 
 // Delete removes a key, of those that Set may replace.
 func (b *Batch) Delete(key []byte) {
 	b.deletes(key)
+	b.replaces(key)
 	b.keep(b.b.Delete(key, nil))
 }
 
@@ -64,8 +77,17 @@ func (b *Batch) Delete(key []byte) {
 // meanwhile: a fragment that came later would stay without what it was to be merged with.
 func (b *Batch) DeleteRange(lower, upper []byte) {
 	b.sort() // what was merged before goes too
-	b.deleted = append(b.deleted, Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)})
+	span := Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)}
+	b.deleted = append(b.deleted, span)
+	b.removed = append(b.removed, span)
 	b.keep(b.b.DeleteRange(lower, upper, nil))
+}
+
+// replaces notes that what is cached of a key does not hold after the batch.
+func (b *Batch) replaces(key []byte) {
+	if isHead(key) {
+		b.heads = append(b.heads, entry{key: bytes.Clone(key)})
+	}
 }
 
 // deletes notes that the batch makes garbage of what is stored under a key.

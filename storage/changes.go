@@ -112,7 +112,7 @@ func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 			return err
 		}
 		out.Last = append(out.Last[:0], c.iter.Key()...)
-		ok = c.iter.Next()
+		ok = c.iter.NextPrefix() // as in Cursor.Next
 	}
 	return corruptedAt("storage: changes", out.Last, c.iter.Error())
 }

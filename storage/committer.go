@@ -37,6 +37,7 @@ type committer struct {
 	handed  int           // of them: those that are in batches
 	batches []committed   // that are not answered
 	rows    []entry       // an array for the next batch
+	counter writeCounter
 
 	mu     sync.Mutex // guards the fields below
 	queue  []queued
@@ -228,7 +229,7 @@ func (c *committer) commitAll() {
 // fatal error.
 func (c *committer) newBatch() *Batch {
 	c.full = c.engine.disk.check()
-	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, windows: c.engine.windows, failed: c.engine.stopped()}
+	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, counter: &c.counter, windows: c.engine.windows, failed: c.engine.stopped()}
 }
 
 // Freeing is an Item that may say that its writes lead to space being freed. It is
@@ -274,7 +275,7 @@ func (c *committer) commit(b *Batch, end int) {
 		c.engine.written.Add(uint64(b.b.Count()))
 		c.engine.disk.wrote(b.b.Len())
 		c.engine.pressure.look(done.begun)
-		if err := c.engine.apply(b.b); err != nil {
+		if err := c.engine.applyBatch(b, c.engine.apply); err != nil {
 			done.err = fmt.Errorf("storage: commit: %w", err)
 		} else {
 			done.applied = true
@@ -383,7 +384,8 @@ func (e *Engine) Rewrite(ctx context.Context, committer int, f func(b *Batch) er
 			_ = b.b.Close() // closing only returns it to its pool
 			return err
 		}
-		if err := e.rows.Apply(b.b, pebble.NoSync); err != nil {
+		unsynced := func(b *pebble.Batch) error { return e.rows.Apply(b, pebble.NoSync) }
+		if err := e.applyBatch(b, unsynced); err != nil {
 			return fmt.Errorf("storage: rewrite: %w", err)
 		}
 		e.reclaimer.deleted(rowStore, b.deleted...)

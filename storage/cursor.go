@@ -46,7 +46,7 @@ func (c *Cursor) Seek(key []byte) bool {
 // Next moves to the next key; false means the end, or Err.
 func (c *Cursor) Next() bool {
 	c.at = append(append(c.at[:0], c.iter.Key()...), 0)
-	return c.iter.Next()
+	return c.iter.NextPrefix() // Next would step through the versions below a collapsed key
 }
 
 // Key is the key at hand, valid until the cursor moves.

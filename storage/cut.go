@@ -77,7 +77,10 @@ func (e *Engine) cut(lower, upper []byte) error {
 	if err != nil {
 		return corrupted("storage: cut", err)
 	}
-	if err := e.rows.Excise(context.Background(), pebble.KeyRange{Start: lower, End: upper}); err != nil {
+	err = e.hot.remove([]Span{{Lower: lower, Upper: upper}}, func() error {
+		return e.rows.Excise(context.Background(), pebble.KeyRange{Start: lower, End: upper})
+	})
+	if err != nil {
 		return corrupted("storage: cut", err)
 	}
 	e.pace.resumeAll() // what made compactions fail may be gone

@@ -15,6 +15,9 @@
 // Invariants:
 //   - Rows are written blind, as merge operands; the merger is pure, clock-free and
 //     total, and never drops a key.
+//   - A key that is written often is replaced by its merge, and a head with many range
+//     tombstones is cached: see hotKeys. So whatever replaces or removes keys goes through a
+//     Batch or through Cut.
 //   - With "sync" durability an item's Done(nil) comes after the fsync. Meta is always
 //     synced.
 //   - Keys below all tables belong to the engine (its store id) and to the items of
@@ -31,6 +34,6 @@
 //     unsynced work together are bounded.
 //   - After Close everything gets ErrClosed.
 //
-// Goroutines: the committers, the reclaimer and the syncer of "periodic", owned by
-// the Engine and ended by Close, and Pebble's own.
+// Goroutines: the committers, the reclaimer, the keeper of hot keys and the syncer of
+// "periodic", owned by the Engine and ended by Close, and Pebble's own.
 package storage

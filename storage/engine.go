@@ -53,6 +53,8 @@ type Engine struct {
 	pressure          pressureGuard
 	disk              diskGuard
 	reclaimer         *reclaimer
+	hot               *hotKeys
+	heads             *headCache
 	running           sync.WaitGroup
 	gate              *gate                 // around every call into the stores but the committers'
 	fault             atomic.Pointer[error] // the fatal error, after which nothing is acknowledged
@@ -106,6 +108,8 @@ func newEngine(cfg Config, env Env) *Engine {
 	}
 	e.disk.engine = e
 	e.reclaimer = newReclaimer(e)
+	e.hot = newHotKeys(e)
+	e.heads = newHeadCache(e)
 	e.facts = &Meta{engine: e, turn: make(chan struct{}, 1)}
 	if !env.Simulated {
 		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
@@ -282,6 +286,7 @@ func (e *Engine) begin() error {
 		e.running.Go(c.run)
 	}
 	e.reclaimer.start()
+	e.hot.start()
 	return nil
 }
 
@@ -419,6 +424,7 @@ func (e *Engine) stopped() error {
 func (e *Engine) Close() (err error) {
 	e.closing.Do(func() {
 		e.reclaimer.stop()
+		e.hot.stop()
 		for _, c := range e.committers {
 			c.close()
 		}

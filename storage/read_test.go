@@ -173,6 +173,7 @@ func checkSlice(t *rapid.T, e *Engine, shape *record.Shape, rows []found, now in
 		MaxLooked: rapid.IntRange(0, 5).Draw(t, "looked"), Now: now, Floor: floor,
 	}
 	q.Token = token.Of(q.Partition)
+	q.Tombstones = record.TombstoneScope(rapid.IntRange(0, 2).Draw(t, "tombstones"))
 	if rapid.Bool().Draw(t, "start?") {
 		q.Start = genSuffix(t, shape, "start")
 	}

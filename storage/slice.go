@@ -36,6 +36,8 @@ type SliceRequest struct {
 	Gaps   Gaps // ErrGap: the slice would come by one
 	// Dropped are the columns whose cells are left out.
 	Dropped record.Columns
+	// Tombstones says which range tombstones Slice.Head has. With Counts it has to be all.
+	Tombstones record.TombstoneScope
 }
 
 // Slice is rows of one partition with their deletions, of one moment.
@@ -72,6 +74,7 @@ func (e *Engine) Slice(ctx context.Context, q *SliceRequest, out *Slice) error {
 	s.ctx, s.q, s.out = ctx, q, out
 	err := s.read(e)
 	s.ctx, s.q, s.out, s.iter = nil, nil, nil, nil
+	s.digest, s.state.runs = nil, nil
 	return err
 }
 
@@ -138,17 +141,17 @@ type slicer struct {
 	last  []byte // suffix of the last row, if the head hides it
 	at    []byte // suffix of the last row
 	end   []byte // suffix of the last entry, for the digest
+
+	digest *record.Digester // takes the rows as they are found; nil: the slice does
 }
 
 func (s *slicer) read(e *Engine) error {
 	s.trim.dropped = s.q.Dropped
 	err := s.head(e)
-	if d := s.q.Digest; err == nil && d != nil {
-		d.Reset()
-		err = undecodable("partition head", d.AddHead(s.out.Head))
-	}
-	if err == nil {
-		err = s.rows(e)
+	if err == nil && s.state.runs == nil {
+		err = s.behindWholeHead(e)
+	} else if err == nil {
+		err = s.behindPartialHead(e)
 	}
 	if !s.kept {
 		if closing := s.done(); err == nil {
@@ -156,6 +159,28 @@ func (s *slicer) read(e *Engine) error {
 		}
 	}
 	return err
+}
+
+func (s *slicer) behindWholeHead(e *Engine) error {
+	s.digest = s.q.Digest
+	if s.digest != nil {
+		s.digest.Reset()
+		if err := s.digest.AddHead(s.out.Head); err != nil {
+			return undecodable("partition head", err)
+		}
+	}
+	return s.rows(e)
+}
+
+func (s *slicer) behindPartialHead(e *Engine) error {
+	s.digest = nil
+	if err := s.rows(e); err != nil {
+		return err
+	}
+	if err := s.partialHead(); err != nil || s.q.Digest == nil {
+		return err
+	}
+	return s.digestRows(s.q.Digest)
 }
 
 // done closes the iterator, if there is one.
@@ -181,7 +206,19 @@ func (s *slicer) bound(e *Engine, keys Span) (err error) {
 // visibility decides what counts as live, with reused memory.
 type visibility struct {
 	head record.Head
+	runs []*record.IndexedHead // if not nil, their merge takes the place of head
 	row  record.Row
+}
+
+func (v *visibility) shadowAt(suffix []byte) int64 {
+	if v.runs == nil {
+		return v.head.ShadowAt(suffix)
+	}
+	shadow := int64(record.NoShadow)
+	for _, run := range v.runs {
+		shadow = max(shadow, run.ShadowAt(suffix))
+	}
+	return shadow
 }
 
 // look decodes a fragment and reports whether a reader would see the row, and, if
@@ -190,7 +227,7 @@ func (v *visibility) look(suffix, fragment []byte, now int64) (live, hidden bool
 	if err := record.DecodeRow(fragment, &v.row); err != nil {
 		return false, false, fmt.Errorf("%w: row: %w", ErrCorrupt, err)
 	}
-	shadow := v.head.ShadowAt(suffix)
+	shadow := v.shadowAt(suffix)
 	live = v.row.LiveAt(shadow, now)
 	return live, !live && v.row.HiddenBy(shadow), nil
 }
@@ -206,41 +243,6 @@ func (v *visibility) setHead(fragment []byte) error {
 	return nil
 }
 
-// head reads the partition's head. Where there may be one is looked up before the iterator is made
-// and after it: it must not show rows without a head that came with them, nor without one that was
-// purged meanwhile, which hid them. One that is kept is older, so the head is always looked for.
-func (s *slicer) head(e *Engine) error {
-	s.lower = s.q.Shape.AppendHeadKey(s.lower[:0], s.q.Token, s.q.Partition)
-	if s.q.Gaps.Has(s.lower) {
-		return ErrGap
-	}
-	s.upper = append(append(s.upper[:0], s.lower...), 0)
-	before := s.mayHaveHead()
-	if err := s.bound(e, Span{Lower: s.lower, Upper: s.upper}); err != nil {
-		return err
-	}
-	if !before && !s.kept && !s.mayHaveHead() {
-		return s.state.setHead(nil)
-	}
-	if s.iter.SeekPrefixGE(s.lower) {
-		value, err := s.iter.ValueAndErr()
-		if err != nil {
-			return corruptedAt("storage: slice", s.lower, err)
-		}
-		if s.out.Head, err = s.trim.appendHead(s.out.Head[:0], value); err != nil {
-			return err
-		}
-	}
-	if err := s.iter.Error(); err != nil {
-		return corruptedAt("storage: slice", s.lower, err)
-	}
-	return s.state.setHead(s.out.Head)
-}
-
-func (s *slicer) mayHaveHead() bool {
-	return s.q.Heads == nil || s.q.Heads.Has(s.q.Shape.Table, uint32(record.PartOf(s.q.Token)))
-}
-
 var errFull = errors.New("the slice is full")
 
 func (s *slicer) rows(e *Engine) error {
@@ -252,8 +254,8 @@ func (s *slicer) rows(e *Engine) error {
 	if len(s.last) > 0 {
 		s.keep(s.last, emptyRow, new(record.Row))
 	}
-	if s.q.Digest != nil {
-		s.q.Digest.AddEnd(s.end)
+	if s.digest != nil {
+		s.digest.AddEnd(s.end)
 	}
 	return nil
 }
@@ -304,7 +306,7 @@ func (s *slicer) span(e *Engine, span record.Span) error {
 func (s *slicer) keep(suffix, fragment []byte, row *record.Row) {
 	s.out.Count++
 	s.out.Bytes += record.EntrySize(suffix, fragment)
-	if d := s.q.Digest; d != nil {
+	if d := s.digest; d != nil {
 		d.AddDecoded(suffix, fragment, row)
 		s.end = append(s.end[:0], suffix...)
 		return
@@ -318,10 +320,10 @@ func (s *slicer) keep(suffix, fragment []byte, row *record.Row) {
 func (s *slicer) beside(e *Engine, prefix int) error {
 	part, met := s.q.Gaps.Clip(Span{Lower: s.lower, Upper: s.upper}, s.q.Reverse)
 	if !part.Empty() {
-		if err := s.bound(e, part); err != nil {
+		if err := looked(s.ctx, &s.out.Looked); err != nil {
 			return err
 		}
-		if err := s.walk(prefix); err != nil {
+		if err := s.walkAroundDeepKeys(e, part, prefix); err != nil {
 			return err
 		}
 	}
@@ -355,13 +357,37 @@ func looked(ctx context.Context, n *int) error {
 	return nil
 }
 
-// walk adds the rows inside the iterator's bounds.
-func (s *slicer) walk(prefix int) error {
-	if err := looked(s.ctx, &s.out.Looked); err != nil {
+// walkAroundDeepKeys is walk, but a reverse one reads each deep key by itself.
+func (s *slicer) walkAroundDeepKeys(e *Engine, keys Span, prefix int) error {
+	if !s.q.Reverse {
+		return s.walk(e, keys, prefix)
+	}
+	for _, deep := range slices.Backward(e.hot.deep.within(keys)) {
+		if deep.written <= e.flushed.Load() {
+			continue
+		}
+		next := slices.Concat(deep.key, []byte{0})
+		if err := s.walk(e, Span{Lower: next, Upper: keys.Upper}, prefix); err != nil {
+			return err
+		}
+		if err := s.walk(e, Span{Lower: deep.key, Upper: next}, prefix); err != nil {
+			return err
+		}
+		keys.Upper = deep.key
+	}
+	return s.walk(e, keys, prefix)
+}
+
+// walk adds the rows of some keys.
+func (s *slicer) walk(e *Engine, keys Span, prefix int) error {
+	if keys.Empty() {
+		return nil
+	}
+	if err := s.bound(e, keys); err != nil {
 		return err
 	}
 	s.at = s.at[:0]
-	for ok := s.first(); ok; ok = s.next() {
+	for ok := s.first(keys); ok; ok = s.next(keys) {
 		if s.full() {
 			return errFull
 		}
@@ -392,48 +418,48 @@ func (s *slicer) walk(prefix int) error {
 		}
 	}
 	if err := s.iter.Error(); err != nil {
-		return corruptedAt("storage: slice", s.position(prefix), err)
+		return corruptedAt("storage: slice", s.position(keys, prefix), err)
 	}
 	return nil
 }
 
 // oneKey reports whether there is just one key in the bounds.
-func (s *slicer) oneKey() bool {
-	n := len(s.lower)
-	return len(s.upper) == n+1 && s.upper[n] == 0 && bytes.Equal(s.upper[:n], s.lower)
+func oneKey(keys Span) bool {
+	n := len(keys.Lower)
+	return len(keys.Upper) == n+1 && keys.Upper[n] == 0 && bytes.Equal(keys.Upper[:n], keys.Lower)
 }
 
 // first moves the iterator to where the walk begins. Filters tell which tables do not have a
 // key that is asked for alone.
-func (s *slicer) first() bool {
+func (s *slicer) first(keys Span) bool {
 	switch {
-	case s.oneKey():
-		return s.iter.SeekPrefixGE(s.lower)
+	case oneKey(keys):
+		return s.iter.SeekPrefixGE(keys.Lower)
 	case s.q.Reverse:
 		return s.iter.Last()
 	}
 	return s.iter.First()
 }
 
-func (s *slicer) next() bool {
+func (s *slicer) next(keys Span) bool {
 	switch {
-	case s.oneKey():
+	case oneKey(keys):
 		return false
 	case s.q.Reverse:
 		return s.iter.Prev()
 	}
-	return s.iter.Next()
+	return s.iter.NextPrefix() // Next would step through the versions below a collapsed key
 }
 
 // position is where a walk ended: at the last row, or where it began.
-func (s *slicer) position(prefix int) []byte {
+func (s *slicer) position(keys Span, prefix int) []byte {
 	switch {
 	case len(s.at) > 0 && s.q.Reverse:
 		return slices.Concat(s.lower[:prefix], s.at)
 	case len(s.at) > 0:
 		return slices.Concat(s.lower[:prefix], s.at, []byte{0})
 	case s.q.Reverse:
-		return s.upper
+		return keys.Upper
 	}
-	return s.lower
+	return keys.Lower
 }

@@ -28,6 +28,8 @@ const (
 	flagStart     = 1 << 2 // read: Start is not nil
 	flagEnd       = 1 << 3 // read: End is not nil
 	flagSpans     = 1 << 4 // read, scan: Spans is not nil
+	flagInSlice   = 1 << 5 // read: record.TombstonesInSlice
+	flagOverRows  = 1 << 6 // read: record.TombstonesOverRows
 	flagUnread    = 1 << 1 // list
 	flagDetails   = 1 << 0 // list
 	flagMore      = 1 << 0 // answers
@@ -148,7 +150,8 @@ func AppendReadRequest(dst []byte, q *ReadRequest) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, q.Version)
 	dst = binary.BigEndian.AppendUint32(dst, q.Table)
 	dst = append(dst, flag(q.Reverse, flagReverse)|flag(q.Digest, flagDigest)|
-		flag(q.Start != nil, flagStart)|flag(q.End != nil, flagEnd)|flag(q.Spans != nil, flagSpans))
+		flag(q.Start != nil, flagStart)|flag(q.End != nil, flagEnd)|flag(q.Spans != nil, flagSpans)|
+		flag(q.Tombstones == record.TombstonesInSlice, flagInSlice)|flag(q.Tombstones == record.TombstonesOverRows, flagOverRows))
 	dst = binary.BigEndian.AppendUint32(dst, count32(q.MaxRows))
 	dst = binary.BigEndian.AppendUint32(dst, count32(q.MaxBytes))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(q.Now))
@@ -213,8 +216,18 @@ func ReadRequestSize(q *ReadRequest) int {
 func DecodeReadRequest(b []byte, q *ReadRequest) error {
 	d := Decoder{B: b}
 	q.Version, q.Table = d.Uint64(), d.Uint32()
-	f := d.Flags(flagReverse | flagDigest | flagStart | flagEnd | flagSpans)
+	f := d.Flags(flagReverse | flagDigest | flagStart | flagEnd | flagSpans | flagInSlice | flagOverRows)
 	q.Reverse, q.Digest = f&flagReverse != 0, f&flagDigest != 0
+	switch f & (flagInSlice | flagOverRows) {
+	case 0:
+		q.Tombstones = record.AllTombstones
+	case flagInSlice:
+		q.Tombstones = record.TombstonesInSlice
+	case flagOverRows:
+		q.Tombstones = record.TombstonesOverRows
+	default:
+		return ErrPayload
+	}
 	q.MaxRows, q.MaxBytes = d.count(), d.count()
 	q.Now = int64(d.Uint64())
 	q.Partition = d.Bytes()

@@ -2,6 +2,7 @@ package page
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/record"
@@ -57,9 +58,9 @@ type source struct {
 	whole   bool   // covers everything that is left
 	asked   int    // rows that it was last asked for
 	started bool
-	agreed  bool   // before it started, it had the same as was merged, up to end
-	gap     bool   // something was merged that it had not covered then
-	head    []byte // its partition head, when it was last asked
+	agreed  bool     // before it started, it had the same as was merged, up to end
+	gap     bool     // something was merged that it had not covered then
+	heads   [][]byte // of its answers; each may have only the range tombstones of its own rows
 	lacks   []Lack
 	decoded decoded
 }
@@ -121,7 +122,9 @@ func (p *Page) Take(i int, a *wire.ReadAnswer) error {
 	}
 	if !p.ahead(i) { // else its rows are not needed, and its head must not come without them
 		record.MergeHead(&p.head, &d.head)
-		s.head = a.Head
+		if len(a.Head) > 0 {
+			s.heads = append(s.heads, a.Head)
+		}
 		s.gap = s.gap || p.position != nil && (!s.started && !s.agreed || p.compare(s.end, p.position) < 0)
 		s.rows, s.end, s.whole, s.started = d.rows, d.last(), !a.More, true
 		for p.position != nil && len(s.rows) > 0 && p.compare(s.rows[0].Suffix, p.position) <= 0 {
@@ -159,6 +162,11 @@ func (p *Page) MergeAgreed() { p.mergeAs(nil) }
 func (p *Page) Agrees(i int) {
 	if s := &p.sources[i]; !s.started {
 		s.agreed, s.end = true, p.position
+		for j := range p.sources {
+			if speaker := &p.sources[j]; speaker.started {
+				s.heads = slices.Clip(speaker.heads)
+			}
+		}
 	}
 }
 
@@ -176,7 +184,7 @@ func (p *Page) Cut() bool {
 // goes on after it.
 func (p *Page) End() []byte { return p.last }
 
-// Deleted returns the deletions of spans of the partition.
+// Deleted returns the range tombstones that the replicas have sent.
 func (p *Page) Deleted() []record.RangeTombstone { return p.head.Ranges }
 
 // Static returns the visible cells of the static row.

@@ -37,7 +37,12 @@ func (p *Page) Lacks(i int) (rows []Lack, head []byte) {
 		return s.lacks, nil
 	}
 	merged := p.head.Append(nil)
-	if p.headDigest(merged) == p.headDigest(s.head) {
+	var own record.Merger
+	own.Reset(record.SpaceHeads)
+	for _, head := range s.heads {
+		own.Add(head)
+	}
+	if p.headDigest(merged) == p.headDigest(own.Finish(nil)) {
 		return s.lacks, nil
 	}
 	return s.lacks, merged
