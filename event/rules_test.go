@@ -16,7 +16,7 @@ func TestRefusalsNameTheField(t *testing.T) {
 	const id = `"id":"a3c5b800-e787-11f0-8080-808080808080"`
 	nested := func(depth int) string { return strings.Repeat("[", depth) + strings.Repeat("]", depth) }
 	for text, field := range map[string]string{
-		`{"data":1,"type":null}`:                      "type",
+		`{"data":1,"type":true}`:                      "type",
 		`{"data":1,"type":"\ud800"}`:                  "type",
 		`{"data":1,"id":null}`:                        "id",
 		`{"data":1,"time":null}`:                      "time",
@@ -35,7 +35,7 @@ func TestRefusalsNameTheField(t *testing.T) {
 		}
 	}
 	for _, text := range []string{
-		`{}`, `{"data":null}`, `{` + id + `,"data":{}}`, `{"data":[],"key":"k","time":0,"type":""}`,
+		`{}`, `{"data":null}`, `{"data":1,"type":null}`, `{` + id + `,"data":{}}`, `{"data":[],"key":"k","time":0,"type":""}`,
 		`{"data":` + nested(depthMax) + `}`,
 	} {
 		var ev Event

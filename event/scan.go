@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"time"
 	"unicode/utf8"
+
+	"github.com/dunlindb/dunlin/internal/timeparse"
 )
 
 // Event is one event. Byte slices of a scanned event alias the scanned text,
@@ -46,7 +48,11 @@ const depthMax = 512
 // data and stream, none twice and no other. The error is a *FieldError. Exactly the
 // valid JSON (in UTF-8, nested no deeper than 512) that has these fields is
 // accepted; which of them must be there, and go together, is for the caller.
-func Scan(text []byte, ev *Event) error {
+// A type that is null is not given.
+func Scan(text []byte, ev *Event) error { return ScanWith(text, ev, &timeparse.Parser{}) }
+
+// ScanWith is Scan with a parser for the event's time.
+func ScanWith(text []byte, ev *Event, times *timeparse.Parser) error {
 	*ev = Event{}
 	s := scanner{text: text}
 	s.space()
@@ -56,7 +62,7 @@ func Scan(text []byte, ev *Event) error {
 	s.space()
 	if !s.take('}') {
 		for {
-			if err := s.field(ev); err != nil {
+			if err := s.field(ev, times); err != nil {
 				return err
 			}
 			s.space()
@@ -120,7 +126,7 @@ func (s *scanner) take(b byte) bool {
 }
 
 // field reads one name and value.
-func (s *scanner) field(ev *Event) error {
+func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 	name, err := s.str()
 	if err != nil {
 		return err
@@ -136,12 +142,15 @@ func (s *scanner) field(ev *Event) error {
 	case "id":
 		return s.id(ev)
 	case "time":
-		return s.time(ev)
+		return s.time(ev, times)
 	case "key":
 		return s.text1("key", &ev.Key, &ev.HasKey)
 	case "seq":
 		return s.seq(ev)
 	case "type":
+		if !ev.HasType && bytes.HasPrefix(s.text[s.at:], []byte("null")) {
+			return s.word("null")
+		}
 		return s.text1("type", &ev.Type, &ev.HasType)
 	case "stream":
 		return s.text1("stream", &ev.Stream, &ev.HasStream)
@@ -199,8 +208,8 @@ func (s *scanner) id(ev *Event) error {
 	return nil
 }
 
-// time reads a string or a number, as ParseTime does.
-func (s *scanner) time(ev *Event) error {
+// time reads a string or a number.
+func (s *scanner) time(ev *Event, times *timeparse.Parser) error {
 	if ev.HasTime {
 		return twice("time")
 	}
@@ -209,7 +218,7 @@ func (s *scanner) time(ev *Event) error {
 	if err != nil {
 		return err
 	}
-	t, err := ParseTime(string(text))
+	t, err := times.Parse(string(text))
 	if err != nil {
 		return &FieldError{Field: "time", Reason: err.Error()}
 	}
