@@ -125,11 +125,34 @@ func (l *Log) write(arrived []arrival) {
 	for i, a := range arrived {
 		pairs[i] = storage.HintPair{Key: a.key(), Value: a.value}
 	}
-	if err := l.env.Store.Write(pairs, true); err != nil {
+	err := l.env.Store.Write(pairs, true)
+	if errors.As(err, new(*storage.DiskFullError)) {
+		arrived, pairs = l.refuseUnlessFreeing(arrived, pairs, err)
+		if len(pairs) > 0 {
+			err = l.env.Store.WriteFreeing(pairs)
+		}
+	}
+	if err != nil {
 		verdict.Detail = err.Error()
 		return
 	}
 	verdict = wire.Verdict{}
+}
+
+// refuseUnlessFreeing refuses the batches that a full disk does not take, and returns those that
+// only delete, with their pairs.
+func (l *Log) refuseUnlessFreeing(arrived []arrival, pairs []storage.HintPair, full error) (freeing []arrival, theirs []storage.HintPair) {
+	var refused []arrival
+	for i, a := range arrived {
+		if g, err := wire.DecodeGroup(a.value[1:]); err == nil && g.OnlyDeletes() {
+			freeing = append(freeing, a)
+			theirs = append(theirs, pairs[i])
+		} else {
+			refused = append(refused, a)
+		}
+	}
+	l.answer(refused, wire.Verdict{Code: wire.Failed, Detail: full.Error()})
+	return freeing, theirs
 }
 
 // answer notes whether batches are stored, and tells their sinks.

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"fmt"
 	"slices"
 	"sync"
 
@@ -33,6 +34,7 @@ type group struct {
 	codes   []int16  // by replica: its verdict's code, or one of the below
 	ids     []uint32 // by replica: of the group that it was sent, for GiveUp
 	detail  string
+	full    bool   // detail is that of a full disk, and stays
 	newer   uint64 // the newest catalog version that a replica told of
 	from    ring.NodeID
 }
@@ -78,14 +80,11 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	}
 	g.mu.Lock()
 	before := g.tracker.Outcome()
-	after := g.tracker.Add(int(tag), v.Code)
+	after := g.count(tag, v)
 	if g.codes[tag] == codeHolding && v.Code == wire.OK {
 		g.codes[tag] = codeHinted
 	} else {
 		g.codes[tag] = int16(v.Code)
-	}
-	if v.Detail != "" {
-		g.detail = v.Detail
 	}
 	if v.Code == wire.StaleCatalog && v.Version > g.newer {
 		g.newer, g.from = v.Version, d.terms.view.Ring.Member(g.members[tag]).ID
@@ -95,6 +94,23 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 		g.decide()
 	}
 	d.forget()
+}
+
+// count adds a verdict to the quorum. g.mu is held.
+func (g *group) count(tag uint32, v wire.Verdict) quorum.Outcome {
+	if v.Detail != "" && !g.full {
+		g.detail = v.Detail
+	}
+	if !v.DiskFull() {
+		return g.tracker.Add(int(tag), v.Code)
+	}
+	if !g.full {
+		g.full = true
+		if g.codes[tag] == codePending { // else it is the disk of the node that was to keep a hint
+			g.detail = fmt.Sprintf("node %s: %s", g.d.terms.view.Ring.Member(g.members[tag]).ID, v.Detail)
+		}
+	}
+	return g.tracker.AddDiskFull(int(tag))
 }
 
 // decide tells the group's writes that it is decided; they may be gone then.

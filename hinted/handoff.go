@@ -202,7 +202,8 @@ func (h *Handoff) Promise(limit hlc.Timestamp) (hlc.Timestamp, error) {
 	if !raised {
 		return promised, nil
 	}
-	if err := h.store.Write([]storage.HintPair{{Key: keyPromised, Value: appendPromised(nil, promised)}}, true); err != nil {
+	// All members wait for this promise to purge, so a full disk must take it.
+	if err := h.store.WriteFreeing([]storage.HintPair{{Key: keyPromised, Value: appendPromised(nil, promised)}}); err != nil {
 		return 0, fmt.Errorf("hinted: promise that no older hints are kept: %w", err)
 	}
 	return promised, nil

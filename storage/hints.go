@@ -26,8 +26,18 @@ func (e *Engine) Hints() *Hints {
 // Write puts all pairs or none: with sync they are on disk when it returns,
 // without they may stay in memory until Sync. A *DiskFullError wrote nothing.
 func (h *Hints) Write(pairs []HintPair, sync bool) error {
+	return h.put(pairs, sync, h.engine.disk.check)
+}
+
+// WriteFreeing is Write, with a sync, for what leads to space being freed. A full disk takes it
+// as it takes deletions of rows.
+func (h *Hints) WriteFreeing(pairs []HintPair) error {
+	return h.put(pairs, true, h.engine.disk.checkFreeing)
+}
+
+func (h *Hints) put(pairs []HintPair, sync bool, checkDisk func() error) error {
 	return h.write("write hints", sync, func(b *pebble.Batch) error {
-		if err := h.engine.disk.check(); err != nil {
+		if err := checkDisk(); err != nil {
 			return err
 		}
 		for _, p := range pairs {

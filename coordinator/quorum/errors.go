@@ -22,10 +22,14 @@ type UnavailableError struct {
 	Next        bool   // those are too few that the range is being moved to
 	Sent        bool
 	Detail      string // the last replica's reason, if one was heard
+	DiskFull    bool   // a replica has refused the write because its disk is full; Detail is its reason
 }
 
 // Error describes the error for people.
 func (e *UnavailableError) Error() string {
+	if e.DiskFull {
+		return fmt.Sprintf("coordinator: a replica's disk is full: need %d replicas%s, %d can take the write (%s)", e.Need, in(e.Datacenter), e.Alive, e.Detail)
+	}
 	text := fmt.Sprintf("coordinator: unavailable: need %d replicas%s, %d alive", e.Need, in(e.Datacenter), e.Alive)
 	if e.Next {
 		text += " among those that the range is being moved to"

@@ -21,6 +21,7 @@ type Tracker struct {
 	late       Replicas
 	stale      Replicas
 	missed     Replicas // those that have closed the place of what is appended
+	full       Replicas // those whose disks are full
 	large      bool     // one has a row that it cannot send
 	dropped    bool     // a replica knows that there is no such table any more
 }
@@ -52,6 +53,12 @@ func (t *Tracker) Add(i int, code wire.Code) Outcome {
 	}
 	t.Failed.Add(i)
 	return t.Outcome()
+}
+
+// AddDiskFull is Add for a replica that has refused a write because its disk is full.
+func (t *Tracker) AddDiskFull(i int) Outcome {
+	t.full.Add(i)
+	return t.Add(i, wire.Failed)
 }
 
 // Outcome decides as early as it can: a quorum that is reached stays reached.
@@ -98,5 +105,5 @@ func (t *Tracker) Err(write bool, table uint32, detail string) error {
 	case t.large:
 		return ErrRowTooLarge
 	}
-	return &UnavailableError{Need: set.Need, Alive: alive, Datacenter: set.Datacenter, Next: set.Next, Sent: true, Detail: detail}
+	return &UnavailableError{Need: set.Need, Alive: alive, Datacenter: set.Datacenter, Next: set.Next, Sent: true, Detail: detail, DiskFull: set.Members&t.full != 0}
 }

@@ -34,6 +34,9 @@ func (a *analysis) call(c *parse.Call, to receiver) term {
 	}
 	before := len(a.aggregates)
 	f, args := a.resolve(c, to)
+	if f.Volatile {
+		a.plan.Unrepeatable = true
+	}
 	switch {
 	case f.Name == "to_json":
 		return apply(f, forJSON(args[0]))

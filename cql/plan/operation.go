@@ -69,8 +69,12 @@ func (a *analysis) assignment(w *Write, c *schema.Column, s parse.Assignment) (_
 	case !c.Type.MultiCell():
 		refuse("Invalid %s for frozen collection column %s", what, c.Name)
 	case isColumn(b.Right):
+		a.plan.Unrepeatable = true
 		return with(a.term(b.Left, into(c)), func(e *edit, value []byte) { e.putParts(c, value, prepended) }), false
 	case b.Op == '+':
+		if c.Type.Kind == types.KindList {
+			a.plan.Unrepeatable = true
+		}
 		return with(a.term(b.Right, into(c)), func(e *edit, value []byte) { e.putParts(c, value, appended) }), false
 	}
 	return a.subtraction(w, c, b.Right), false
@@ -207,6 +211,7 @@ func (a *analysis) path(w *Write, c *schema.Column, target parse.Expr, what stri
 		refuse("Invalid %s for frozen collection column %s", what, c.Name)
 	case c.Type.Kind == types.KindList:
 		w.Reads = true
+		a.plan.Unrepeatable = true
 		index := a.term(element.Key, receiver{"idx(" + c.Name + ")", types.Int}).needed("Invalid unset value for list index")
 		return func(e *edit) []byte { return e.pathAt(c, index.eval(e.Run)) }, index, into(c).part(1)
 	}

@@ -20,6 +20,9 @@ type Plan struct {
 	Writes []*Write
 	Batch  bool
 	Logged bool
+	// Unrepeatable says that running it twice may store more than running it once: it changes a
+	// list by position, or calls a function such as now() or uuid().
+	Unrepeatable bool
 
 	Terms int // how large the plan is
 }

@@ -18,6 +18,7 @@ const (
 	CodeWriteTimeout    Code = 0x1100
 	CodeReadTimeout     Code = 0x1200
 	CodeFunctionFailure Code = 0x1400
+	CodeWriteFailure    Code = 0x1500
 	CodeSyntax          Code = 0x2000
 	CodeUnauthorized    Code = 0x2100
 	CodeInvalid         Code = 0x2200
@@ -30,7 +31,7 @@ var codeNames = map[Code]string{
 	CodeServer: "server", CodeProtocol: "protocol", CodeBadCredentials: "bad_credentials",
 	CodeUnavailable: "unavailable", CodeOverloaded: "overloaded", CodeBootstrapping: "bootstrapping",
 	CodeWriteTimeout: "write_timeout", CodeReadTimeout: "read_timeout", CodeFunctionFailure: "function_failure",
-	CodeSyntax: "syntax", CodeUnauthorized: "unauthorized", CodeInvalid: "invalid", CodeConfig: "config",
+	CodeWriteFailure: "write_failure", CodeSyntax: "syntax", CodeUnauthorized: "unauthorized", CodeInvalid: "invalid", CodeConfig: "config",
 	CodeAlreadyExists: "already_exists", CodeUnprepared: "unprepared",
 }
 
@@ -58,11 +59,11 @@ type Error struct {
 	Code    Code
 	Message string
 
-	// Of CodeUnavailable and timeouts.
+	// Of CodeUnavailable, timeouts and CodeWriteFailure.
 	Consistency Consistency
 	Required    int
 	Alive       int       // CodeUnavailable
-	Received    int       // timeouts
+	Received    int       // timeouts and failures
 	WriteType   WriteType // of writes
 	DataPresent bool      // of reads
 

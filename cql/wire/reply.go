@@ -60,6 +60,12 @@ func (r Reply) AppendError(b []byte, e *Error) []byte {
 		frame = appendInt(appendInt(appendShort(frame, int(e.Consistency)), e.Required), e.Alive)
 	case CodeWriteTimeout:
 		frame = appendString(e.appendReplicas(frame), string(e.WriteType))
+	case CodeWriteFailure:
+		failures := 1
+		if r.Version >= 5 {
+			failures = 0 // from version 5 on their addresses follow, which are not known here
+		}
+		frame = appendString(appendInt(e.appendReplicas(frame), failures), string(e.WriteType))
 	case CodeReadTimeout:
 		present := byte(0)
 		if e.DataPresent {

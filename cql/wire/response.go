@@ -28,7 +28,7 @@ func DecodeResponse(h Header, body []byte) (Response, error) {
 	case OpResult:
 		r.Result = d.result(h.Version)
 	case OpError:
-		r.Err = d.error()
+		r.Err = d.error(h.Version)
 	case OpEvent:
 		r.Event = d.event()
 	case OpSupported:
@@ -83,13 +83,24 @@ func (d *decoder) schemaChange() *SchemaChange {
 	return c
 }
 
-func (d *decoder) error() *Error {
+func (d *decoder) error(version int) *Error {
 	e := &Error{Code: Code(d.int()), Message: d.string()}
 	switch e.Code {
 	case CodeUnavailable:
 		e.Consistency, e.Required, e.Alive = d.consistency(), d.int(), d.int()
 	case CodeWriteTimeout:
 		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
+		e.WriteType = WriteType(d.string())
+	case CodeWriteFailure:
+		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
+		if version < 5 {
+			d.int() // the number of replicas that failed
+		} else {
+			for range d.upTo(len(d.rest)) {
+				d.address()
+				d.short() // why it failed
+			}
+		}
 		e.WriteType = WriteType(d.string())
 	case CodeReadTimeout:
 		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()

@@ -153,7 +153,8 @@ func (b *batcher) step(ctx context.Context) {
 	case errors.Is(x.err, errNotSent), told != nil && (told.Code == wire.CodeUnavailable || told.Code == wire.CodeBootstrapping):
 		x.result = Refused
 	default:
-		if x.result = Unknown; told != nil && told.Code != wire.CodeWriteTimeout && told.Code != wire.CodeOverloaded {
+		x.result = Unknown
+		if told != nil && told.Code != wire.CodeWriteTimeout && told.Code != wire.CodeWriteFailure && told.Code != wire.CodeOverloaded {
 			b.c.problem("batch %s: %v", x.name, told)
 		}
 	}
