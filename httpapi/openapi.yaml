@@ -136,6 +136,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete one event.
+      description: &notErased It is hidden at once, and its space is freed later. That is no erasure, since its bytes may stay in files and logs.
       parameters: &delete
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -158,7 +159,7 @@ paths:
       summary: Delete a stream, or its events before a time.
       description: |
         The delete hides what was written until now, whatever the time of the events: a stream that is deleted and loaded again shows
-        all its events.
+        all its events. Their bytes may stay in files and logs until `…/erased` says otherwise.
 
         A deletion with `before` replaces those that reach less far; those that reach farther stay beside it until they are purged,
         about a quarter of an hour later. Where 1000 of them do it is refused with 409 `conflict`: delete before a later time, or try again later.
@@ -181,7 +182,7 @@ paths:
       description: |
         A deletion hides events at once. Nodes drop them when none could bring them back, some 20 minutes later, and rewrite the files that still
         have them **while somebody asks here**: ask every few seconds until `waiting` is empty. A node that is down keeps it waiting, and is named.
-        What was written since the deletion stays.
+        What was written since the deletion stays. It speaks of members' files: not of backups, nor of blocks that a file system has freed.
       parameters:
         - {name: at, in: query, required: true, description: "`timestamp` of the answer to the deletion", schema: {type: integer}}
         - {$ref: "#/components/parameters/timeout"}
@@ -427,6 +428,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete: &deleteValue
       summary: Delete a key.
+      description: *notErased
       parameters: *delete
       responses: *written
   /v1/kv:

@@ -94,8 +94,11 @@ func newKVDelete() *cobra.Command {
 	var nodes httpFlag
 	var level string
 	cmd := &cobra.Command{
-		Use:     "delete BUCKET KEY",
-		Short:   "Delete a value",
+		Use:   "delete BUCKET KEY",
+		Short: "Delete a value",
+		Long: `Delete a value. It is hidden at once, and the nodes free its space later. That is no
+erasure: its bytes may stay in their files and logs. Only "stream erase --wait" tells
+when something is in no file any more.`,
 		Example: "  dunlin kv delete settings colour",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

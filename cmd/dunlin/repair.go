@@ -91,7 +91,7 @@ func printPurge(out io.Writer, p admin.Purge) {
 		fmt.Fprintf(out, "purge blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), b.Reason)
 	}
 	if p.Waiting == nil {
-		fmt.Fprint(out, "purge: no deletion or expired data waits, as far as is hashed\n")
+		fmt.Fprint(out, "purge: no deletion or expired data waits, as far as is hashed; files may still have bytes of what was purged\n")
 		return
 	}
 	horizon := "none may go yet"

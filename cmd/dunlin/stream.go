@@ -170,11 +170,12 @@ func newStreamErase() *cobra.Command {
 		Short: "Delete a stream, and say when it is gone from all disks",
 		Long: `Delete a stream. Its events are hidden at once. Nodes drop them when no node could
 bring them back, about 25 minutes later, and files may have them longer. With --wait the
-nodes rewrite these files, and the command ends when no disk of a member has any of
+nodes rewrite these files, and the command ends when no file of a member has any of
 the events. Meanwhile it says what it waits for: a node that is down has to come back, or to
 be removed. To go on waiting after an interruption, give --at as it was printed.
 
-What it cannot know of: backups, disks of nodes that were removed, and names in logs.`,
+What it cannot know of: backups, disks of nodes that were removed, names in logs and in
+the stores' lists of files, and blocks that a file system has freed but not overwritten.`,
 		Example: "  dunlin stream erase harbour/tugs --wait\n  dunlin stream erase harbour/tugs --wait --at 1773468031250114",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
