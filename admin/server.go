@@ -16,7 +16,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
@@ -64,6 +63,13 @@ type Env struct {
 	Guard    Guard // nil lets all pass
 	// Connections bounds how many may be open at once; nil: nothing does.
 	Connections *bounds.Bound
+	// Tables plans changes of tables; nil: there are no dry runs of them.
+	Tables TablePlanner
+}
+
+// TablePlanner tells what a change of a table would delete: *node.Node.
+type TablePlanner interface {
+	PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error)
 }
 
 // Guard tells requests that a web page may have made.
@@ -117,6 +123,7 @@ func (s *Server) routes() []route {
 		{"DELETE /v1/invitations", administrators, s.revokeInvitations},
 		{"POST /v1/recover", keyHolders, s.recoverCluster},
 		{"PUT /v1/tables/{table}", administrators, s.setTable},
+		{"POST /v1/tables/{table}/plan", administrators, s.planTable},
 		{"GET /v1/hints", onlookers, s.hints},
 		{"POST /v1/hints", administrators, s.replayHints},
 		{"GET /v1/repair", onlookers, s.repair},
@@ -201,64 +208,6 @@ func (s *Server) layout(w http.ResponseWriter, _ *http.Request) {
 		return
 	}
 	answer(w, layout)
-}
-
-// tableChange is the body of PUT /v1/tables/{table}.
-type tableChange struct {
-	Retention  *string        `json:"retention,omitempty"`
-	Sloppy     *bool          `json:"sloppy,omitempty"`
-	ReadRepair *schema.Repair `json:"read_repair,omitempty"`
-}
-
-// settings reads a change; the error names the field.
-func (c *tableChange) settings() (change schema.Settings, field string, err error) {
-	change.Sloppy, change.ReadRepair = c.Sloppy, c.ReadRepair
-	if c.Retention == nil && c.Sloppy == nil && c.ReadRepair == nil {
-		return change, "retention", errors.New(`give {"retention": "30d"} or "unlimited", {"sloppy": true}, or {"read_repair": "blocking"}, "async" or "off"`)
-	}
-	if r := c.ReadRepair; r != nil && *r != schema.RepairBlocking && *r != schema.RepairAsync && *r != schema.RepairOff {
-		return change, "read_repair", fmt.Errorf("read_repair is %q: give blocking, async or off", *r)
-	}
-	if c.Retention != nil {
-		retention, err := ParseRetention(*c.Retention)
-		if err != nil {
-			return change, "retention", err
-		}
-		change.Retention = &retention
-	}
-	return change, "", nil
-}
-
-func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
-	var change tableChange
-	if !readBody(w, r, &change) {
-		return
-	}
-	settings, field, err := change.settings()
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error(), field)
-		return
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	var (
-		missing  *schema.NotFoundError
-		majority *document.NoMajorityError
-	)
-	table := r.PathValue("table")
-	switch err := audit(w, "table set", table+" "+asJSON(change), s.env.Node.SetTable(ctx, table, settings)); {
-	case errors.As(err, &missing):
-		fail(w, http.StatusNotFound, err.Error(), "table")
-	case errors.As(err, &majority), errors.Is(err, context.DeadlineExceeded):
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
-	case err != nil:
-		fail(w, http.StatusConflict, err.Error(), "")
-	default:
-		answer(w, struct {
-			Table string `json:"table"`
-			tableChange
-		}{table, change})
-	}
 }
 
 func (s *Server) hints(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Node.Hints()) }

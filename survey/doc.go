@@ -1,5 +1,5 @@
 // Package survey asks all members about partitions: whether what was deleted is gone from all disks,
-// and which are the heaviest.
+// which are the heaviest, and how much a retention would delete.
 //
 // A deletion hides data at once. The bytes go in steps: each replica drops the rows that it hides,
 // then, when no member can bring them back, the deletion itself (antientropy/purge); and files keep

@@ -31,13 +31,16 @@ type Store interface {
 	Heaviest(ctx context.Context, table uint32, written bool, most int) ([]wire.Weight, error)
 }
 
-// Env is what a Surveyor uses of the node around it. Every field is needed.
+// Env is what a Surveyor uses of the node around it. Every field is needed unless said otherwise.
 type Env struct {
 	Self  ring.NodeID
 	View  func() *schema.View // nil before this node is a member
 	Store Store
 	// Wipe returns when no file has what was deleted from some spans: storage.Engine's.
 	Wipe func(ctx context.Context, spans []storage.Span) error
+	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
+	// does not report them.
+	WindowSizes func(ctx context.Context, table, below uint32) (map[uint32]uint64, error)
 	// Horizon is up to when deletions may be dropped, in Unix seconds; Blocked lists whom that
 	// waits for.
 	Horizon func(token.RangeID) int64
@@ -66,8 +69,9 @@ func New(env Env) (*Surveyor, error) {
 
 // question is what members are asked: one of its fields.
 type question struct {
-	Deleted *Deleted `json:"deleted,omitempty"`
-	Heavy   *Heavy   `json:"heavy,omitempty"`
+	Deleted *Deleted    `json:"deleted,omitempty"`
+	Heavy   *Heavy      `json:"heavy,omitempty"`
+	Windows *oldWindows `json:"windows,omitempty"`
 }
 
 // ask puts a question to all members, this one too. Those that do not answer have nil.
@@ -123,6 +127,12 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 			return nil, err
 		}
 		return json.Marshal(all)
+	case q.Windows != nil && k.env.WindowSizes != nil:
+		sizes, err := k.env.WindowSizes(ctx, q.Windows.Table, q.Windows.Below)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(sizes)
 	}
 	return nil, errors.New("survey: a question of another version")
 }

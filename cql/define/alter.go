@@ -12,6 +12,7 @@ import (
 func (p *planner) alterTable(stmt *parse.AlterTable) schema.Change {
 	n := p.about(wire.Updated, wire.TargetTable, stmt.Table)
 	p.warnOfOptions(stmt.Properties)
+	p.warnOfRetention(n, stmt.Properties)
 	return func(s schema.Schema) (schema.Schema, error) {
 		t := s.TableNamed(n.Keyspace, n.Name)
 		switch {

@@ -32,6 +32,19 @@ func setWindows(t *schema.Table, p parse.Property) error {
 	return err
 }
 
+// warnOfRetention says what a shorter retention deletes: CQL has no way to ask first.
+func (p *planner) warnOfRetention(n parse.Name, all []parse.Property) {
+	before := p.view.TableNamed(n.Keyspace, n.Name)
+	if before == nil {
+		return
+	}
+	after := *before.Table
+	if setOptions(&after, all) == nil && after.KeepsLessThan(before.Table) {
+		p.warnf("The retention of %s is shorter now: every window that ended more than %s ago is deleted, and a longer retention does not bring it back. "+
+			`"dunlin table set --dry-run" shows such a loss beforehand`, after.FullName(), showSpan(after.Retention))
+	}
+}
+
 func showWindows(t *schema.Table) Option {
 	shown := map[string]string{"width": showSpan(t.Window)}
 	if t.Retention > 0 {

@@ -1,0 +1,109 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// tableChange is the body of PUT /v1/tables/{table}, and of its plan.
+type tableChange struct {
+	Retention  *string        `json:"retention,omitempty"`
+	Sloppy     *bool          `json:"sloppy,omitempty"`
+	ReadRepair *schema.Repair `json:"read_repair,omitempty"`
+}
+
+// settings reads a change; the error names the field.
+func (c *tableChange) settings() (change schema.Settings, field string, err error) {
+	change.Sloppy, change.ReadRepair = c.Sloppy, c.ReadRepair
+	if c.Retention == nil && c.Sloppy == nil && c.ReadRepair == nil {
+		return change, "retention", errors.New(`give {"retention": "30d"} or "unlimited", {"sloppy": true}, or {"read_repair": "blocking"}, "async" or "off"`)
+	}
+	if r := c.ReadRepair; r != nil && *r != schema.RepairBlocking && *r != schema.RepairAsync && *r != schema.RepairOff {
+		return change, "read_repair", fmt.Errorf("read_repair is %q: give blocking, async or off", *r)
+	}
+	if c.Retention != nil {
+		retention, err := ParseRetention(*c.Retention)
+		if err != nil {
+			return change, "retention", err
+		}
+		change.Retention = &retention
+	}
+	return change, "", nil
+}
+
+// readTableChange reads a request's change, or responds with what is wrong with it.
+func readTableChange(w http.ResponseWriter, r *http.Request) (change tableChange, settings schema.Settings, ok bool) {
+	if !readBody(w, r, &change) {
+		return change, settings, false
+	}
+	settings, field, err := change.settings()
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error(), field)
+	}
+	return change, settings, err == nil
+}
+
+// planTable is a dry run of setTable. It has a path of its own, because a node of an older release
+// would ignore a parameter, and make the change.
+func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
+	_, settings, ok := readTableChange(w, r)
+	if !ok {
+		return
+	}
+	if s.env.Tables == nil {
+		fail(w, http.StatusNotImplemented, "this node does not plan changes of tables", "")
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
+	defer cancel()
+	plan, err := s.env.Tables.PlanTable(ctx, r.PathValue("table"), settings)
+	if err != nil {
+		refuseTableChange(w, err)
+		return
+	}
+	answer(w, plan)
+}
+
+func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Query().Has("dry_run") {
+		fail(w, http.StatusBadRequest, "nothing was changed: for a dry run, POST the same body to /v1/tables/{table}/plan", "dry_run")
+		return
+	}
+	change, settings, ok := readTableChange(w, r)
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
+	defer cancel()
+	table := r.PathValue("table")
+	var plan client.TablePlan
+	if s.env.Tables != nil {
+		plan, _ = s.env.Tables.PlanTable(ctx, table, settings) // it only adds to the response: SetTable decides
+	}
+	if err := audit(w, "table set", table+" "+asJSON(change), s.env.Node.SetTable(ctx, table, settings)); err != nil {
+		refuseTableChange(w, err)
+		return
+	}
+	answer(w, struct {
+		Table string `json:"table"`
+		tableChange
+		Deletes *client.RetentionLoss `json:"deletes,omitempty"`
+	}{table, change, plan.Deletes})
+}
+
+func refuseTableChange(w http.ResponseWriter, err error) {
+	switch {
+	case errors.As(err, new(*schema.NotFoundError)):
+		fail(w, http.StatusNotFound, err.Error(), "table")
+	case errors.As(err, new(*document.NoMajorityError)), errors.Is(err, context.DeadlineExceeded):
+		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+	default:
+		fail(w, http.StatusConflict, err.Error(), "")
+	}
+}

@@ -1,0 +1,46 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// TablePlan is what a change of a table's settings would delete.
+type TablePlan struct {
+	Table string `json:"table"`
+	// Deletes is nil unless the change shortens the retention, or sets one where there was none.
+	Deletes *RetentionLoss `json:"deletes,omitempty"`
+}
+
+// RetentionLoss is what a shorter retention deletes. Sizes are estimates, of all replicas together.
+type RetentionLoss struct {
+	PreviousSeconds  int64 `json:"previous_retention_seconds"` // 0: unlimited
+	RetentionSeconds int64 `json:"retention_seconds"`
+	// Before is the start of the first window that stays: all rows before it are deleted.
+	Before  time.Time    `json:"before"`
+	Windows []LostWindow `json:"windows"` // those that hold rows, the oldest first
+	Bytes   uint64       `json:"bytes"`
+	// MembersMissing have not reported their windows, so more may be deleted than is listed.
+	MembersMissing int `json:"members_missing"`
+}
+
+// LostWindow is a window that a retention deletes.
+type LostWindow struct {
+	Start time.Time `json:"start"`
+	End   time.Time `json:"end"` // exclusive
+	Bytes uint64    `json:"bytes"`
+}
+
+// PlanTable returns what SetTable would delete, and changes nothing. A node of release 0.2
+// responds with a Problem of status 404 that names no field.
+func (a *Admin) PlanTable(ctx context.Context, table string, change TableSettings) (TablePlan, error) {
+	body, err := json.Marshal(change)
+	if err != nil {
+		return TablePlan{}, fmt.Errorf("client: %w", err)
+	}
+	return decoded[TablePlan](a.call(ctx, http.MethodPost, "/v1/tables/"+url.PathEscape(table)+"/plan", body))
+}

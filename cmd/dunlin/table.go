@@ -1,0 +1,204 @@
+package main
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// tableSet is the command "table set".
+type tableSet struct {
+	port   adminFlag
+	output outputFlag
+	change client.TableSettings
+	sloppy bool
+	dryRun bool
+	yes    bool
+	// canAsk reports whether a person would see a question, and could reply.
+	canAsk func() bool
+}
+
+func newTableCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "table", Short: "Change tables", Example: "  dunlin table set dunlin.events --retention 30d"}
+	set := tableSet{canAsk: func() bool { return term.IsTerminal(int(os.Stdin.Fd())) && interactive() }}
+	cmd.AddCommand(set.command())
+	return cmd
+}
+
+func (s *tableSet) command() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "set KEYSPACE.TABLE",
+		Short: "Change a table's settings",
+		Long: `Change a table's settings; those that are not given stay as they are.
+
+--retention drops whole time windows once their end has passed by that much, without
+tombstones. What was dropped does not come back when the retention is raised again.
+So a shorter retention, or one where there was none, shows which windows it deletes,
+and on a terminal asks first. Without a terminal, or with --yes, it does not ask.
+
+--sloppy lets other nodes hold writes for replicas that are not alive, and count
+towards W: more writes succeed, but reads at R + W > N may miss them until they are
+handed over. --read-repair says what a read does about replicas that it finds behind.`,
+		Example: "  dunlin table set dunlin.events --retention 30d --dry-run\n  dunlin table set dunlin.events --retention 30d\n" +
+			"  dunlin table set dunlin.events --retention unlimited --sloppy=false\n  dunlin table set dunlin.kv --read-repair async",
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, args[0]) },
+	}
+	cmd.Flags().StringVar(&s.change.Retention, "retention", "", "how long windows are kept after their end: 30d, 26w, 36h, or unlimited")
+	cmd.Flags().BoolVar(&s.sloppy, "sloppy", false, "other nodes may stand in for replicas that are not alive")
+	cmd.Flags().StringVar(&s.change.ReadRepair, "read-repair", "", "blocking, async or off")
+	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "say what would be deleted, and change nothing")
+	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask before a shorter retention deletes data")
+	s.output.add(cmd, "table", "json")
+	s.port.add(cmd)
+	return cmd
+}
+
+func (s *tableSet) run(cmd *cobra.Command, table string) error {
+	if cmd.Flags().Changed("sloppy") {
+		s.change.Sloppy = &s.sloppy
+	}
+	if s.change == (client.TableSettings{}) {
+		return &usageError{errors.New("give --retention, --sloppy or --read-repair")}
+	}
+	limited := false
+	if s.change.Retention != "" {
+		retention, err := admin.ParseRetention(s.change.Retention)
+		if err != nil {
+			return &usageError{err}
+		}
+		limited = retention > 0
+	}
+	c, err := s.port.client()
+	if err != nil {
+		return &usageError{err}
+	}
+	if s.dryRun {
+		return wrap("table set", s.preview(cmd, c, table))
+	}
+	ask := limited && !s.yes && s.canAsk()
+	if ask {
+		if err := s.confirm(cmd, c, table); err != nil {
+			return wrap("table set", err)
+		}
+	}
+	raw, err := c.SetTable(cmd.Context(), table, s.change)
+	if err != nil {
+		return wrap("table set", err)
+	}
+	var done client.TablePlan
+	return show(cmd.OutOrStdout(), s.output, raw, &done, func(out io.Writer) error {
+		if !ask && done.Deletes != nil {
+			printLoss(cmd.ErrOrStderr(), done)
+		}
+		_, err := fmt.Fprintf(out, "%s: changed\n", table)
+		return err
+	})
+}
+
+// errCannotPlan stands for the 404 of a node that does not know the request.
+var errCannotPlan = errors.New("this node is of an older release, and cannot tell what would be deleted")
+
+func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (client.TablePlan, error) {
+	plan, err := c.PlanTable(cmd.Context(), table, s.change)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+		err = errCannotPlan
+	}
+	return plan, err
+}
+
+// preview is the dry run.
+func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) error {
+	plan, err := s.plan(cmd, c, table)
+	if errors.Is(err, errCannotPlan) {
+		return fmt.Errorf("nothing was changed: %w: name an upgraded one with --admin", err)
+	}
+	if err != nil {
+		return err
+	}
+	out := cmd.OutOrStdout()
+	if s.output.json() {
+		return printJSON(out, plan)
+	}
+	if plan.Deletes == nil {
+		fmt.Fprintf(out, "%s: this change deletes nothing.\n", table)
+	} else {
+		printLoss(out, plan)
+	}
+	_, err = fmt.Fprintln(out, "Nothing was changed (--dry-run).")
+	return err
+}
+
+// confirm shows what a shorter retention deletes, and returns nil if the person agrees.
+func (s *tableSet) confirm(cmd *cobra.Command, c *client.Admin, table string) error {
+	loud := cmd.ErrOrStderr()
+	switch plan, err := s.plan(cmd, c, table); {
+	case errors.Is(err, errCannotPlan):
+		fmt.Fprintf(loud, "%s: every window that ended more than %s ago is deleted for good; %v.\n", table, s.change.Retention, err)
+	case err != nil:
+		return err
+	case plan.Deletes == nil:
+		return nil
+	default:
+		printLoss(loud, plan)
+	}
+	fmt.Fprint(loud, "Set this retention? [y/N] ")
+	// A read of the terminal cannot be interrupted, so Ctrl-C leaves it behind to end with the process.
+	replies := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // the end of input is no yes
+		replies <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case reply := <-replies:
+		if reply == "y" || reply == "yes" {
+			return nil
+		}
+	case <-cmd.Context().Done():
+		fmt.Fprintln(loud)
+	}
+	return errors.New("not confirmed: nothing was changed")
+}
+
+// windowsShown is how many windows are listed at each end of a long list.
+const windowsShown = 8
+
+// printLoss says what a shorter retention deletes.
+func printLoss(out io.Writer, plan client.TablePlan) {
+	loss := plan.Deletes
+	previous := "unlimited"
+	if loss.PreviousSeconds > 0 {
+		previous = daysText(loss.PreviousSeconds)
+	}
+	fmt.Fprintf(out, "%s: a retention of %s in place of %s deletes all rows from before %s, for good.\n",
+		plan.Table, daysText(loss.RetentionSeconds), previous, text.Time(&loss.Before))
+	if len(loss.Windows) == 0 {
+		fmt.Fprintln(out, "No window that old was found.")
+	} else {
+		fmt.Fprintf(out, "That is %s, about %s on all replicas together:\n\n", text.Count(len(loss.Windows), "window", "windows"), text.Bytes(loss.Bytes))
+		var rows [][]string
+		for i, w := range loss.Windows {
+			if i < windowsShown || i >= len(loss.Windows)-windowsShown {
+				rows = append(rows, []string{text.Time(&w.Start), text.Time(&w.End), text.Bytes(w.Bytes)})
+			} else if i == windowsShown {
+				rows = append(rows, []string{fmt.Sprintf("(%d more)", len(loss.Windows)-2*windowsShown), "", ""})
+			}
+		}
+		_ = text.Table(out, []string{"FROM", "UNTIL", "SIZE"}, rows) // the next write fails as well
+		fmt.Fprintln(out)
+	}
+	if loss.MembersMissing > 0 {
+		fmt.Fprintf(out, "It may be more: %s not counted, being down or of an older release.\n", text.Count(loss.MembersMissing, "member is", "members are"))
+	}
+}

@@ -1,0 +1,107 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// retained is a cluster whose table keeps 90 days.
+type retained struct {
+	*fakeCluster
+	changes int
+}
+
+func (r *retained) SetTable(context.Context, string, schema.Settings) error {
+	r.changes++
+	return nil
+}
+
+func (r *retained) PlanTable(_ context.Context, table string, change schema.Settings) (client.TablePlan, error) {
+	const kept = 90 * 24 * time.Hour
+	plan := client.TablePlan{Table: table}
+	if d := change.Retention; d != nil && *d > 0 && *d < kept {
+		end := time.Date(2026, 3, 5, 0, 0, 0, 0, time.UTC)
+		plan.Deletes = &client.RetentionLoss{
+			PreviousSeconds: int64(kept.Seconds()), RetentionSeconds: int64(d.Seconds()), Before: end, Bytes: 3 << 20, MembersMissing: 1,
+			Windows: []client.LostWindow{{Start: end.AddDate(0, 0, -7), End: end, Bytes: 3 << 20}},
+		}
+	}
+	return plan, nil
+}
+
+const shownLoss = `k.t: a retention of 30d in place of 90d deletes all rows from before 2026-03-05 00:00:00Z, for good.
+That is 1 window, about 3.0 MiB on all replicas together:
+
+FROM                  UNTIL                 SIZE
+2026-02-26 00:00:00Z  2026-03-05 00:00:00Z  3.0 MiB
+
+It may be more: 1 member is not counted, being down or of an older release.
+`
+
+func TestShorterRetention(t *testing.T) {
+	const (
+		changed  = "k.t: changed\n"
+		question = "Set this retention? [y/N] "
+		dry      = "Nothing was changed (--dry-run).\n"
+		blind    = "k.t: every window that ended more than 30d ago is deleted for good; this node is of an older release, and cannot tell what would be deleted.\n"
+	)
+	for _, c := range []struct {
+		flags, typed string
+		script, old  bool // there is no terminal; the node is of release 0.2
+		out, loud    string
+		changes      int
+		fails        bool
+	}{
+		{flags: "--retention 30d", typed: "y\n", out: changed, loud: shownLoss + question, changes: 1},
+		{flags: "--retention 30d", typed: "\n", loud: shownLoss + question, fails: true},
+		{flags: "--retention 30d", typed: "", loud: shownLoss + question, fails: true},
+		{flags: "--retention 30d --yes", out: changed, loud: shownLoss, changes: 1},
+		{flags: "--retention 30d", script: true, out: changed, loud: shownLoss, changes: 1},
+		{flags: "--retention 30d --dry-run --yes", out: shownLoss + dry},
+		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry},
+		{flags: "--retention 100d", out: changed, changes: 1},
+		{flags: "--retention unlimited", out: changed, changes: 1},
+		{flags: "--retention 30d --dry-run", old: true, fails: true},
+		{flags: "--retention 30d", old: true, typed: "yes\n", out: changed, loud: blind + question, changes: 1},
+	} {
+		cluster := &retained{fakeCluster: newFakeCluster()}
+		server, err := admin.New(admin.Env{
+			Node: cluster, Tables: cluster, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		port := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if c.old && strings.HasSuffix(r.URL.Path, "/plan") {
+				http.NotFound(w, r)
+			} else {
+				server.ServeHTTP(w, r)
+			}
+		}))
+		t.Setenv("DUNLIN_DATA_DIR", runsIn(t, t.TempDir(), port.URL, "key"))
+		var out, loud bytes.Buffer
+		cmd := (&tableSet{canAsk: func() bool { return !c.script }}).command()
+		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		cmd.SetIn(strings.NewReader(c.typed))
+		cmd.SetOut(&out)
+		cmd.SetErr(&loud)
+		cmd.SetArgs(append(strings.Fields(c.flags), "k.t", "--admin", port.URL))
+		err = cmd.ExecuteContext(t.Context())
+		port.Close()
+		if (err != nil) != c.fails || out.String() != c.out || loud.String() != c.loud || cluster.changes != c.changes {
+			t.Errorf("%s, typed %q: error %v, %d changes, output:\n%s\nand on standard error:\n%s", c.flags, c.typed, err, cluster.changes, &out, &loud)
+		}
+	}
+}

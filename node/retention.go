@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// PlanTable works out what SetTable would delete, and changes nothing. It refuses the settings
+// that SetTable would.
+func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error) {
+	plan := client.TablePlan{Table: table}
+	doc := n.catalog.Document()
+	if doc == nil {
+		return plan, coordinator.ErrNoCatalog
+	}
+	keyspace, name, _ := strings.Cut(table, ".")
+	if keyspace == "" || name == "" {
+		return plan, fmt.Errorf("table is %q: give keyspace.table", table)
+	}
+	next, _, err := doc.Schema.WithSettings(keyspace, name, change)
+	if err != nil {
+		return plan, err
+	}
+	before := doc.Schema.TableNamed(keyspace, name)
+	after := next.TableNamed(keyspace, name)
+	if !after.KeepsLessThan(before) {
+		return plan, nil
+	}
+	// Floors rise by the confirmed time, which only lags this one: a plan never shows too little.
+	floor := after.RetiredAt(n.wall.Now())
+	sizes, missing, err := n.survey.WindowSizes(ctx, after.ID, floor)
+	if err != nil {
+		return plan, err
+	}
+	shape := record.Shape{Window: after.Window.Duration()}
+	plan.Deletes = &client.RetentionLoss{
+		PreviousSeconds:  int64(before.Retention.Duration() / time.Second),
+		RetentionSeconds: int64(after.Retention.Duration() / time.Second),
+		Before:           shape.WindowStart(floor).UTC(),
+		Windows:          []client.LostWindow{},
+		MembersMissing:   missing,
+	}
+	for _, w := range slices.Sorted(maps.Keys(sizes)) {
+		lost := client.LostWindow{Start: shape.WindowStart(w).UTC(), End: shape.WindowStart(w + 1).UTC(), Bytes: sizes[w]}
+		plan.Deletes.Windows = append(plan.Deletes.Windows, lost)
+		plan.Deletes.Bytes += lost.Bytes
+	}
+	return plan, nil
+}

@@ -1,0 +1,48 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// estimateFlushWait limits the wait for a flush before an estimate.
+const estimateFlushWait = 2 * time.Second
+
+// WindowSizes estimates the bytes on disk of each window of a table that Excise would remove.
+func (e *Engine) WindowSizes(ctx context.Context, table, below uint32) (map[uint32]uint64, error) {
+	if !e.gate.enter() {
+		return nil, ErrClosed
+	}
+	defer e.gate.leave()
+	sizes := map[uint32]uint64{}
+	doomed := e.windows.between(table, 0, below-1, 0)
+	if below == 0 || len(doomed) == 0 {
+		return sizes, nil
+	}
+	if err := e.flushForEstimate(ctx); err != nil {
+		return nil, corrupted("storage: size of windows", err)
+	}
+	for _, w := range doomed {
+		size, err := e.rows.EstimateDiskUsage(record.AppendWindowPrefix(nil, table, w), afterWindow(table, w))
+		if err != nil {
+			return nil, corrupted("storage: size of windows", err)
+		}
+		sizes[w] = size
+	}
+	return sizes, nil
+}
+
+// flushForEstimate has the memtable written to files, which are all that estimates see. It does
+// not add to the work of a store that is behind or full.
+func (e *Engine) flushForEstimate(ctx context.Context) error {
+	if e.stopped() != nil || e.disk.check() != nil || e.Pressure().Memtables > 1 {
+		return nil
+	}
+	flushed, err := e.rows.AsyncFlush()
+	if err == nil {
+		sleep(ctx, estimateFlushWait, flushed)
+	}
+	return err
+}
