@@ -17,6 +17,10 @@ type lineEnds struct {
 	decided bool
 	crEnds  bool
 	afterCR bool // the last byte was a CR that ended a line
+
+	// Until it is decided:
+	first   firstLine
+	content int // bytes of the input that are known to be no line end
 }
 
 func (l *lineEnds) Read(p []byte) (int, error) {
@@ -29,7 +33,7 @@ func (l *lineEnds) Read(p []byte) (int, error) {
 			return 0, err
 		}
 		piece, _ := l.in.Peek(l.in.Buffered())
-		if !l.decided {
+		if !l.decided && l.content == 0 {
 			l.decide(piece)
 		}
 		skipLF := l.afterCR && piece[0] == '\n'
@@ -37,6 +41,10 @@ func (l *lineEnds) Read(p []byte) (int, error) {
 		used := 1
 		switch {
 		case skipLF:
+		case l.content > 0:
+			used = copy(p[n:], piece[:l.content])
+			l.content -= used
+			n += used
 		case piece[0] != '\r':
 			piece = piece[:min(len(piece), len(p)-n)]
 			if cr := bytes.IndexByte(piece, '\r'); cr >= 0 {
@@ -67,18 +75,43 @@ func (l *lineEnds) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// decide leaves the question open if piece has no line end, or only a CR as its
-// last byte. That CR ends a line, so that a pipe does not stall on it.
+// decide looks at the next piece of the first line. It leaves the question open if
+// that is content, or only a CR. That CR ends a line, so that a pipe does not stall.
 func (l *lineEnds) decide(piece []byte) {
-	first := bytes.IndexAny(piece, "\r\n")
-	switch {
-	case l.afterCR:
+	if l.afterCR {
 		l.decided = true
 		l.crEnds = piece[0] != '\n'
-	case first < 0 || first == len(piece)-1 && piece[first] == '\r':
-	default:
-		l.decided = true
-		loneCRs := bytes.Count(piece, []byte("\r")) - bytes.Count(piece, []byte("\r\n"))
-		l.crEnds = piece[first] == '\r' && loneCRs > bytes.Count(piece, []byte("\n"))
+		return
 	}
+	l.content = l.first.content(piece)
+	if l.content > 0 || string(piece) == "\r" {
+		return
+	}
+	l.decided = true
+	loneCRs := bytes.Count(piece, []byte("\r")) - bytes.Count(piece, []byte("\r\n"))
+	l.crEnds = piece[0] == '\r' && loneCRs > bytes.Count(piece, []byte("\n"))
+}
+
+// firstLine finds the first line end. In JSON, a CR inside a string is none.
+type firstLine struct {
+	begun, isJSON   bool
+	quoted, escaped bool
+}
+
+// content consumes the bytes of piece that come before the line end, and counts them.
+func (f *firstLine) content(piece []byte) int {
+	if !f.begun {
+		f.begun = true
+		f.isJSON = piece[0] == '{' || piece[0] == '['
+	}
+	for i, b := range piece {
+		switch {
+		case b == '\n' || b == '\r' && !f.quoted:
+			return i
+		case b == '"' && f.isJSON && !f.escaped:
+			f.quoted = !f.quoted
+		}
+		f.escaped = b == '\\' && !f.escaped
+	}
+	return len(piece)
 }

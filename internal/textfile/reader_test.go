@@ -82,7 +82,7 @@ func TestEveryWrappingGivesTheSameText(t *testing.T) {
 }
 
 func TestContentIsKept(t *testing.T) {
-	for _, text := range []string{"", "x", "(", "a\rb\nc\n", "a\n1%\r2%\r3%\n", "Gr\xfc\xdfe\n", "8=FIX\x019=5\x0135=0\x0110=1\x01\n", "a\x00b\n"} {
+	for _, text := range []string{"", "x", "(", "a\rb\nc\n", "{\"m\":\"\\\"5%\r9%\"}", "a\n1%\r2%\r3%\n", "Gr\xfc\xdfe\n", "8=FIX\x019=5\x0135=0\x0110=1\x01\n", "a\x00b\n"} {
 		if got, err := ReadAll(strings.NewReader(text)); err != nil || string(got) != text {
 			t.Errorf("%q: %q, %v", text, got, err)
 		}

@@ -127,6 +127,10 @@ func (s *scanner) yearLastDate(f *fields, order dateOrder, hasWeekday bool) bool
 
 // afterDate reads the clock and all that follows it.
 func (s *scanner) afterDate(f *fields) bool {
+	// After a dash, hours and minutes alone may be the date's offset: 2026-03-14-05:00.
+	if strings.HasPrefix(s.rest, "-") && digitRun(s.rest[1:]) != len("HHmmss") && strings.Count(s.rest, ":") < 2 {
+		return false
+	}
 	if !s.oneOf("Tt_:-") {
 		s.oneOf(",")
 		s.spaces()
