@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/textfile"
 )
 
 // Config says which certificate a node shows.
@@ -93,13 +94,26 @@ func (k *Keeper) Certificate() (*tls.Certificate, error) {
 	return made, nil
 }
 
+// loadKeyPair is tls.LoadX509KeyPair for files as any editor saves them.
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := textfile.ReadFile(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.ReadFile(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
 // fromFiles reads them once a second at most. While they are half replaced, what they had stays.
 func (k *Keeper) fromFiles() (*tls.Certificate, error) {
 	before := k.kept.Load()
 	if before != nil && time.Since(before.read) < time.Second {
 		return before.Certificate, nil
 	}
-	c, err := tls.LoadX509KeyPair(k.cfg.CertFile, k.cfg.KeyFile)
+	c, err := loadKeyPair(k.cfg.CertFile, k.cfg.KeyFile)
 	switch {
 	case err != nil && before == nil:
 		return nil, fmt.Errorf("tls.cert_file and tls.key_file cannot be used: %w", err)

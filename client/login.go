@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/charset"
 )
 
 // Login is what a client needs for a protected cluster. The zero value does for an open one.
@@ -53,7 +55,7 @@ func (l *Login) Transport() (*http.Transport, error) {
 	t := &http.Transport{DialContext: dialer.DialContext, MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second}
 	if l.CA != nil {
 		t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
-		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(l.CA) {
+		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(charset.Decode(l.CA)) {
 			return nil, errors.New(`client: the CA has no certificate: give what "dunlin ca" prints`)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/catalog/invite"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/textfile"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -29,9 +30,9 @@ func (n *Node) token() (token string, lasts bool, err error) {
 		return "", false, fmt.Errorf("node: join_token_file: %w", err)
 	}
 	defer file.Close()
-	text, err := io.ReadAll(io.LimitReader(file, 2*invite.TokenMax))
+	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file, nil), 2*invite.TokenMax))
 	if err != nil {
-		return "", false, fmt.Errorf("node: join_token_file: %w", err)
+		return "", false, fmt.Errorf("node: join_token_file %s: %w", n.cfg.JoinTokenFile, err)
 	}
 	token = strings.TrimSpace(string(text))
 	if _, err := invite.ReadToken(token); err != nil {
