@@ -21,6 +21,9 @@ type LoadOptions struct {
 	Level  string
 	// Progress, if set, hears how many lines are decided; it must not block.
 	Progress func(accepted, failed int)
+	// Line, if set, is called after each call of next, and tells which line of the source
+	// that was. Without it the calls are counted.
+	Line func() int
 }
 
 // LineError is a line that was refused for good.
@@ -161,6 +164,9 @@ func (l *loader) read(ctx context.Context, next func() ([]byte, error)) {
 				l.mu.Unlock()
 			}
 			return
+		}
+		if l.o.Line != nil {
+			number = l.o.Line()
 		}
 		select {
 		case l.lines <- line{number, text}:

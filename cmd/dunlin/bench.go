@@ -88,7 +88,7 @@ type benchTarget struct {
 }
 
 func (t *benchTarget) connect(nodes string, ports []string, clients int) (err error) {
-	if t.Login, err = client.LoginFromEnvironment(); err != nil {
+	if t.Login, err = loginFromEnvironment(); err != nil {
 		return err
 	}
 	for _, url := range ports {

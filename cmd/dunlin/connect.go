@@ -31,7 +31,7 @@ func (h *httpFlag) client() (*client.Client, error) {
 	}
 	cfg := client.DefaultConfig()
 	cfg.Nodes, cfg.Rand = strings.Split(h.nodes, ","), random
-	if cfg.Login, err = client.LoginFromEnvironment(); err != nil {
+	if cfg.Login, err = loginFromEnvironment(); err != nil {
 		return nil, err
 	}
 	return client.New(cfg)
@@ -58,7 +58,7 @@ func (a *adminFlag) add(cmd *cobra.Command) {
 }
 
 func (a *adminFlag) client() (*client.Admin, error) {
-	login, err := client.LoginFromEnvironment()
+	login, err := loginFromEnvironment()
 	if err != nil {
 		return nil, err
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,12 +11,13 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
+	"github.com/dunlindb/dunlin/internal/textfile"
 )
 
 func newCQLCommand() *cobra.Command {
 	var hosts, keyspace, statements, file, history string
+	var encoding encodingFlag
 	if home, err := os.UserHomeDir(); err == nil {
 		history = filepath.Join(home, ".dunlin_history")
 	}
@@ -27,6 +27,7 @@ func newCQLCommand() *cobra.Command {
 		Long: shell.Help + `
 
 A script (-e, -f, or standard input) ends at its first error, with exit code 1.
+It may be in UTF-8 or UTF-16, and compressed by gzip or zstd.
 The login is DUNLIN_USER and DUNLIN_PASSWORD. TLS is used with DUNLIN_CA, and whenever the
 secret leaves this machine.`,
 		Example: `  dunlin cql
@@ -40,8 +41,9 @@ secret leaves this machine.`,
 	f.StringVarP(&statements, "execute", "e", "", "run these `STATEMENTS`")
 	f.StringVarP(&file, "file", "f", "-", "run the statements in `FILE`; - is standard input")
 	f.StringVar(&history, "history", history, "keep what is typed in `FILE`, but for statements with the word password; empty: nowhere")
+	encoding.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		login, err := client.LoginFromEnvironment()
+		login, err := loginFromEnvironment()
 		if f.Changed("execute") && f.Changed("file") {
 			err = errors.New("give --execute or --file, not both")
 		}
@@ -57,7 +59,7 @@ secret leaves this machine.`,
 		case file == "-" && term.IsTerminal(int(os.Stdin.Fd())):
 			return talk(cmd.Context(), s, history)
 		}
-		script, err := readScript(cmd.InOrStdin(), file)
+		script, err := readScript(cmd, file, encoding)
 		if err != nil {
 			return err
 		}
@@ -66,11 +68,14 @@ secret leaves this machine.`,
 	return cmd
 }
 
-func readScript(in io.Reader, file string) ([]byte, error) {
-	if file == "-" {
-		return io.ReadAll(in)
+func readScript(cmd *cobra.Command, file string, encoding encodingFlag) ([]byte, error) {
+	in, closeInput, err := openInput(cmd, []string{file})
+	if err != nil {
+		return nil, err
 	}
-	return os.ReadFile(file)
+	defer closeInput()
+	script, err := textfile.NewReader(in, encoding.value).All()
+	return script, wrap("nothing was run", err)
 }
 
 // talk runs a shell on this process's terminal.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile"
 )
 
 // sampleEvents are a morning in a small harbour.
@@ -25,7 +26,11 @@ func writeSample(ctx context.Context, out io.Writer, urls []string) error {
 	if err != nil {
 		return err
 	}
-	result, err := c.Load(ctx, loadLines(c, bytes.NewReader(sampleEvents), "line"), client.LoadOptions{Level: "quorum"})
+	source, err := eventfile.New(bytes.NewReader(sampleEvents), eventfile.Options{Format: eventfile.NDJSON, Key: "line"})
+	if err != nil {
+		return err
+	}
+	result, err := c.Load(ctx, source.Next, client.LoadOptions{Level: "quorum"})
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
 		fmt.Fprintln(out, "\nThis cluster is protected, so no sample events are stored.")
 		return nil

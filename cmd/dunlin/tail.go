@@ -19,6 +19,7 @@ func newEventTail() *cobra.Command {
 	var nodes httpFlag
 	var output outputFlag
 	var o client.TailOptions
+	var times timeFlags
 	cmd := &cobra.Command{
 		Use:   "tail [STREAM|PREFIX*]",
 		Short: "Follow events as they are written",
@@ -42,6 +43,12 @@ takes a part.`,
 			if o.Stream != "" && o.Part != "" {
 				return &usageError{errors.New("--part divides many streams: a single one has no parts")}
 			}
+			isCursor := o.After == "start" || o.After == "now" || strings.Contains(o.After, "~")
+			if !isCursor {
+				if err := times.resolve("--after", &o.After); err != nil {
+					return err
+				}
+			}
 			c, err := nodes.client()
 			if err != nil {
 				return &usageError{err}
@@ -53,8 +60,9 @@ takes a part.`,
 	nodes.add(cmd)
 	output.add(cmd, "text", "ndjson")
 	levelFlag(cmd, "r", &o.Level)
+	times.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.After, "after", "now", "where to begin: what an earlier command has said at its end, an RFC 3339 time, start, or now")
+	f.StringVar(&o.After, "after", "now", "where to begin: what an earlier command has said at its end, a time, start, or now")
 	f.StringVar(&o.Part, "part", "", "follow only a part of the streams, such as 2/8: the second of eight")
 	f.StringVar(&o.Type, "type", "", "only events of this type")
 	return cmd

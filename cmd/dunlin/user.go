@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/textfile"
 )
 
 func newUserCommand() *cobra.Command {
@@ -90,9 +91,13 @@ func (f *userFlags) change(kind access.Kind, name string, in io.Reader) (client.
 		c.Grants = append(c.Grants, access.Administer())
 	}
 	if f.chosen {
-		line, err := io.ReadAll(io.LimitReader(in, 1<<10))
-		if c.Password = strings.TrimRight(string(line), "\r\n"); err != nil || c.Password == "" || !utf8.Valid(line) {
-			return c, cmp.Or(err, errors.New("--password-stdin: standard input has no password in UTF-8"))
+		line, err := io.ReadAll(io.LimitReader(textfile.NewReader(in, nil), 1<<10))
+		if err != nil {
+			return c, fmt.Errorf("--password-stdin: %w", err)
+		}
+		c.Password = strings.TrimRight(string(line), "\r\n")
+		if c.Password == "" || !utf8.Valid(line) {
+			return c, errors.New("--password-stdin: standard input has no password in UTF-8")
 		}
 	}
 	return c, nil

@@ -18,6 +18,7 @@ const Help = `Statements end with a semicolon, and may take several lines. Besid
   PAGING [ON | OFF | n];   how many rows are shown at once
   HELP;
   EXIT;                    or Ctrl-D
+As in cqlsh, these need no semicolon at the end of a line, except USE.
 Ctrl-C drops what is typed, or stops waiting for an answer.`
 
 var errExit = errors.New("exit")
@@ -29,6 +30,32 @@ var commands = map[string]func(s *Shell, argument string) error{
 	"HELP":        func(s *Shell, _ string) error { return s.say(Help) },
 	"EXIT":        func(*Shell, string) error { return errExit },
 	"QUIT":        func(*Shell, string) error { return errExit },
+
+	// Commands of cqlsh. A script goes on after those that would change no data.
+	"EXPAND":  ignored("EXPAND", "SELECT JSON shows wide rows"),
+	"TRACING": ignored("TRACING", "nodes keep no traces"),
+	"SERIAL":  ignored("SERIAL CONSISTENCY", "there are no lightweight transactions"),
+	"SHOW":    ignored("SHOW", "see system.local"),
+	"CLEAR":   ignored("CLEAR", "this shell only appends to its output"),
+	"SOURCE":  unsupported("SOURCE", "run that file with --file, or run this one with cqlsh"),
+	"CAPTURE": unsupported("CAPTURE", "redirect the output, or run this with cqlsh"),
+	"LOGIN":   unsupported("LOGIN", "set DUNLIN_USER and DUNLIN_PASSWORD"),
+	"COPY":    unsupported("COPY", "run it with cqlsh, which works with Dunlin"),
+}
+
+func ignored(name, why string) func(*Shell, string) error {
+	return func(s *Shell, argument string) error {
+		if argument != "OFF" {
+			fmt.Fprintf(s.loud, "warning: %s has no effect here: %s\n", name, why)
+		}
+		return nil
+	}
+}
+
+func unsupported(name, instead string) func(*Shell, string) error {
+	return func(*Shell, string) error {
+		return fmt.Errorf("%s is a command of cqlsh that this shell lacks: %s", name, instead)
+	}
 }
 
 // firstWord cuts off a statement's first word, and puts that in capitals.

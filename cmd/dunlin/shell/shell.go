@@ -9,7 +9,6 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/types"
 )
@@ -67,9 +66,9 @@ func (s *Shell) connect(ctx context.Context) (err error) {
 // Run runs a script up to its first error. Nothing of one is run that breaks off: half a
 // DELETE may delete more than the whole.
 func (s *Shell) Run(ctx context.Context, script string) error {
-	statements, rest := parse.Split(strings.TrimPrefix(script, "\ufeff"))
-	if rest != "" {
-		return errors.New("nothing was run: the last statement lacks a semicolon, a closing quote or APPLY BATCH")
+	statements, rest := split(strings.TrimPrefix(script, "\ufeff"))
+	if err := check(statements, rest); err != nil {
+		return err
 	}
 	if err := s.runAll(ctx, statements); !errors.Is(err, errExit) {
 		return err
@@ -77,18 +76,24 @@ func (s *Shell) Run(ctx context.Context, script string) error {
 	return nil
 }
 
-func (s *Shell) runAll(ctx context.Context, statements []string) error {
+func (s *Shell) runAll(ctx context.Context, statements []statement) error {
 	for i, statement := range statements {
-		err := s.run(ctx, statement)
+		err := s.run(ctx, statement.text)
+		if err == nil {
+			continue
+		}
+		located := false
 		if refusal, ok := errors.AsType[*wire.Error](err); ok {
+			located = statement.locate(refusal)
 			err = fmt.Errorf("%w (%s)", err, refusal.Code)
 		}
-		if err != nil && len(statements) > 1 {
+		if len(statements) > 1 {
 			err = fmt.Errorf("statement %d of %d: %w", i+1, len(statements), err)
 		}
-		if err != nil {
-			return err
+		if !located && (len(statements) > 1 || statement.line > 1) {
+			err = fmt.Errorf("line %d: %w", statement.line, err)
 		}
+		return err
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/cql/parse"
 )
 
 // lineMax is where the line editor stops taking characters.
@@ -71,7 +70,7 @@ func (c *conversation) complain(err error) {
 }
 
 // read reads lines until no statement is left open.
-func (c *conversation) read() ([]string, error) {
+func (c *conversation) read() ([]statement, error) {
 	prompt, typed := text.Plain(cmp.Or(c.keyspace, "cql"))+"> ", ""
 	for cutOff := false; ; {
 		line, err := c.readLine(prompt)
@@ -86,11 +85,8 @@ func (c *conversation) read() ([]string, error) {
 			continue
 		}
 		typed += line + "\n"
-		statements, rest := parse.Split(typed)
-		if verb, _ := firstWord(rest); commands[verb] != nil { // they need no semicolon here
-			statements, rest = append(statements, rest), ""
-		}
-		if rest == "" {
+		statements, rest := split(typed)
+		if rest.text == "" {
 			c.complain(c.history.keep(typed))
 			return statements, nil
 		}

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/text/encoding"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/timeparse"
+)
+
+// openInput opens the named file, or standard input for "-" or nothing.
+func openInput(cmd *cobra.Command, args []string) (io.Reader, func(), error) {
+	if len(args) == 0 || args[0] == "-" {
+		return cmd.InOrStdin(), func() {}, nil
+	}
+	f, err := os.Open(args[0])
+	if err != nil {
+		return nil, nil, err
+	}
+	return f, func() { _ = f.Close() }, nil // it was only read
+}
+
+// loginFromEnvironment reads DUNLIN_CA like any other file. The client alone does
+// not unpack it, since that would burden all programs with the decompressors.
+func loginFromEnvironment() (client.Login, error) {
+	login, err := client.LoginFromEnvironment()
+	if err != nil || login.CA == nil {
+		return login, err
+	}
+	login.CA, err = textfile.ReadAll(bytes.NewReader(login.CA))
+	return login, wrap(client.CAVariable, err)
+}
+
+// encodingFlag is --encoding. Its value is nil unless it is given.
+type encodingFlag struct {
+	name  string
+	value encoding.Encoding
+}
+
+func (e *encodingFlag) add(cmd *cobra.Command) {
+	cmd.Flags().Var(e, "encoding", "`NAME` of the input's encoding, such as windows-1252 (default: UTF-8 or UTF-16, as is evident)")
+}
+
+func (e *encodingFlag) String() string { return e.name }
+func (e *encodingFlag) Type() string   { return "string" }
+
+func (e *encodingFlag) Set(name string) (err error) {
+	e.name = name
+	e.value, err = textfile.Encoding(name)
+	return err
+}
+
+// timeFlags are --tz and --time-format.
+type timeFlags struct{ zone, format string }
+
+func (t *timeFlags) add(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&t.zone, "tz", "", "`ZONE` of times that have none, such as Europe/Berlin or +01:00 (default UTC)")
+	cmd.Flags().StringVar(&t.format, "time-format", "", "`FORMAT` of times that could be misread: s, ms, us, ns, unix, ticks, filetime, spreadsheet,\n"+
+		"julian, digits, dmy, mdy, or a layout of strftime, Go or Java")
+}
+
+func (t *timeFlags) parser() (timeparse.Parser, error) {
+	p, err := timeparse.New(t.format, t.zone)
+	if bad, ok := errors.AsType[*timeparse.OptionError](err); ok {
+		return p, &usageError{fmt.Errorf("--%s %s", strings.ReplaceAll(bad.Option, "_", "-"), bad.Reason)}
+	}
+	p.Flags = true
+	return p, err
+}
+
+// resolve rewrites the time that a flag has, if any, in RFC 3339, which nodes of
+// every release read alike.
+func (t *timeFlags) resolve(flag string, value *string) error {
+	p, err := t.parser()
+	if err != nil || *value == "" {
+		return err
+	}
+	at, err := p.Parse(*value)
+	if err != nil {
+		return &usageError{fmt.Errorf("%s %w", flag, err)}
+	}
+	*value = string(event.AppendTime(nil, at))
+	return nil
+}

@@ -1,0 +1,181 @@
+package eventfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/charset"
+	"github.com/dunlindb/dunlin/internal/loosejson"
+)
+
+// plainEvent makes an event of a line of text, as it stands, blank or indented.
+func (s *Source) plainEvent(text []byte) ([]byte, error) {
+	text = bytes.TrimPrefix(text, []byte(charset.BOM)) // of a file that was appended
+	text = bytes.TrimSuffix(text, []byte("\r"))
+	// PowerShell's >> appends UTF-16 to a file in any encoding.
+	if zeros := bytes.Count(text, []byte{0}); s.o.Encoding == nil && 3*zeros > len(text) {
+		return nil, errors.New("is UTF-16 or binary data, unlike the beginning of the input; --encoding utf-8 stores it as it is")
+	}
+	text, repaired := loosejson.ValidUTF8(text)
+	if repaired || s.replacedByDecoder(text) {
+		s.countRepair()
+	}
+	return s.encode(&event.Event{HasID: true, ID: s.o.NewID(time.Now()), Data: event.AppendString(nil, text)}), nil
+}
+
+func (s *Source) replacedByDecoder(text []byte) bool {
+	return s.text.Transcoded() && bytes.ContainsRune(text, utf8.RuneError)
+}
+
+// jsonEvent reads an event, and gives it an id unless it has one or a key.
+func (s *Source) jsonEvent(text []byte) ([]byte, error) {
+	var ev event.Event
+	repaired, err := s.scan(text, &ev)
+	if err != nil {
+		return nil, err
+	}
+	if s.o.Format == JSON || bytes.IndexByte(ev.Data, '\n') >= 0 {
+		var compact bytes.Buffer
+		if json.Compact(&compact, ev.Data) == nil { // else there is none, as the node will say
+			ev.Data = compact.Bytes()
+		}
+	}
+	if err := s.identify(&ev, text); err != nil {
+		return nil, err
+	}
+	if repaired {
+		s.countRepair()
+	}
+	return s.encode(&ev), nil
+}
+
+// scan reads an event. As in /v1/ingest, a bad byte or a NaN costs that value and
+// not the event.
+func (s *Source) scan(text []byte, ev *event.Event) (repaired bool, err error) {
+	err = event.ScanWith(text, ev, &s.o.Times)
+	if err == nil {
+		return s.replacedByDecoder(text), nil
+	}
+	mended, repaired := loosejson.Repair(nil, text)
+	if repaired {
+		err = event.ScanWith(mended, ev, &s.o.Times)
+	}
+	if err != nil {
+		return false, explain(err, mended, s.line)
+	}
+	// Names that differ in the replaced bytes would become one.
+	if bytes.ContainsRune(ev.Stream, utf8.RuneError) || bytes.ContainsRune(ev.Key, utf8.RuneError) {
+		return false, errors.New("its stream or key is not UTF-8: name the file's encoding, such as --encoding windows-1252")
+	}
+	return true, nil
+}
+
+// explain shows where a record, which begins on a line, stops being JSON. Any other
+// fault is err's to tell.
+func explain(err error, text []byte, line int) error {
+	const shownBytes = 30
+	if !bytes.HasPrefix(text, []byte("{")) {
+		return fmt.Errorf("%w, not %.*q", err, shownBytes, text)
+	}
+	syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, new(json.RawMessage)))
+	if !ok {
+		return err
+	}
+	read := text[:syntax.Offset]
+	where := fmt.Sprintf("%q", read[max(len(read)-shownBytes, bytes.LastIndexByte(read, '\n')+1):])
+	if below := bytes.Count(read, []byte("\n")); below > 0 {
+		where += fmt.Sprintf(" on line %d", line+below)
+	}
+	return fmt.Errorf("the JSON is wrong at the end of %s: %w", where, syntax)
+}
+
+// identify gives an event, whose record is text, its id or key.
+func (s *Source) identify(ev *event.Event, text []byte) error {
+	switch {
+	case ev.HasID || ev.HasKey:
+		return s.claimID(ev)
+	case s.o.Key == "" && ev.HasTime:
+		ev.ID = s.o.NewID(ev.Time)
+	case s.o.Key == "":
+		ev.ID = s.o.NewID(time.Now())
+	case !ev.HasTime:
+		return errors.New("has no time: --key needs one, since the id is made from it")
+	case s.o.Key == "line":
+		ev.ID = lineID(ev.Time, text, s.line, s.onLine)
+	default:
+		key, err := keyField(ev.Data, s.o.Key)
+		if err != nil {
+			return err
+		}
+		ev.Key = key
+		ev.HasKey = true
+		return s.claimID(ev)
+	}
+	ev.HasID = true
+	ev.HasTime = false // the id has it
+	return nil
+}
+
+// lineID is the id of a record that is the nth on its line, from 0. Loads that
+// are repeated in a later release must make the same ids, so it never changes.
+func lineID(at time.Time, text []byte, line, nth int) event.ID {
+	if nth > 0 { // equal elements of an array on one line are still several events
+		text = fmt.Appendf(bytes.Clone(text), "#%d", nth)
+	}
+	return event.LineID(at, uint32(line+nth), event.LineHash(text))
+}
+
+// keyField returns a field of data: a string's text, or any other value as it stands.
+func keyField(data []byte, name string) ([]byte, error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(data, &fields); err != nil || fields[name] == nil {
+		return nil, fmt.Errorf("its data has no field %q for --key", name)
+	}
+	var text string
+	if json.Unmarshal(fields[name], &text) != nil {
+		return fields[name], nil
+	}
+	return []byte(text), nil
+}
+
+// encode writes an event in the plain form that nodes of every release read alike.
+// Whether its fields go together is for the node to say.
+func (s *Source) encode(ev *event.Event) []byte {
+	const fieldBytes = 128
+	line := append(make([]byte, 0, len(ev.Data)+fieldBytes), '{')
+	if ev.HasStream {
+		line = append(event.AppendString(append(line, `"stream":`...), ev.Stream), ',')
+	}
+	if ev.HasID {
+		line = append(ev.ID.AppendText(append(line, `"id":"`...)), `",`...)
+	}
+	if ev.HasTime {
+		line = append(event.AppendTime(append(line, `"time":"`...), ev.Time), `",`...)
+	}
+	if ev.HasKey {
+		line = append(event.AppendString(append(line, `"key":`...), ev.Key), ',')
+	}
+	if ev.HasSeq {
+		line = append(strconv.AppendUint(append(line, `"seq":`...), uint64(ev.Seq), 10), ',')
+	}
+	if kind := s.typeOf(ev); len(kind) > 0 {
+		line = append(event.AppendString(append(line, `"type":`...), kind), ',')
+	}
+	if ev.Data != nil {
+		line = append(append(line, `"data":`...), ev.Data...)
+	}
+	return append(bytes.TrimSuffix(line, []byte(",")), '}')
+}
+
+func (s *Source) typeOf(ev *event.Event) []byte {
+	if ev.HasType {
+		return ev.Type
+	}
+	return []byte(s.o.Type)
+}

@@ -1,0 +1,130 @@
+package eventfile
+
+import (
+	"bytes"
+	"encoding/csv"
+	"encoding/json"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+const (
+	// openingMax is how many records may come before the first event. A few are a
+	// title, a banner or a cut line. So many are another kind of file.
+	openingMax = 1000
+	// Of the first sampleRecords, up to sampleBytes each are kept to tell which kind.
+	sampleRecords = 20
+	sampleBytes   = 8 << 10
+)
+
+// UnreadableError is input that is refused as a whole. None of it has been passed on.
+type UnreadableError struct {
+	Reason string
+}
+
+func (e *UnreadableError) Error() string { return "nothing was stored: " + e.Reason }
+
+// opening follows the records before the first event, to tell a file with some
+// broken lines from one that is not events at all.
+type opening struct {
+	hasEvent  bool
+	records   int
+	attempted int // look like an event, though they are none
+	objects   int // are JSON objects of another shape
+	sample    []string
+}
+
+// refuse notes a record that is no event, and reports whether to give up on the input.
+func (o *opening) refuse(text []byte) bool {
+	if o.hasEvent {
+		return false
+	}
+	o.records++
+	if len(o.sample) < sampleRecords {
+		o.sample = append(o.sample, string(text[:min(len(text), sampleBytes)]))
+	}
+	if bytes.HasPrefix(text, []byte("{")) {
+		var fields map[string]json.RawMessage
+		if json.Unmarshal(text, &fields) == nil && fields["data"] == nil {
+			o.objects++
+		} else {
+			o.attempted++
+		}
+	}
+	return o.records == openingMax && o.foreign()
+}
+
+// foreign reports whether the records so far are something other than broken events.
+// Of those the user wants to hear line by line.
+func (o *opening) foreign() bool {
+	if o.hasEvent {
+		return false
+	}
+	text := o.records - o.objects - o.attempted
+	return text > o.records/2 || o.objects > max(o.records/2, 1)
+}
+
+// diagnose says what foreign input is, and what takes it.
+func (o *opening) diagnose() error {
+	const (
+		asLines = `dunlin event append STREAM FILE --format lines`
+		ingest  = `curl --data-binary @- 'http://NODE:7480/v1/ingest?stream=STREAM&time=FIELD'`
+	)
+	first := strings.TrimSpace(o.sample[0])
+	var reason string
+	switch delimiter := tableDelimiter(o.sample); {
+	case o.objects > o.records/2:
+		reason = `this is JSON, but its objects are not events such as {"stream":…,"time":…,"data":…}. ` +
+			"To store each object as the data of an event:\n  " + strings.Replace(ingest, "@-", "@FILE", 1)
+	case strings.HasPrefix(first, "<?xml") || strings.HasPrefix(strings.ToLower(first), "<!doctype"):
+		reason = "this is XML or HTML, not JSON. Convert it, or store its lines as text:\n  " + asLines
+	case delimiter != "":
+		reason = "this is CSV, not JSON. Convert its rows, for example with Miller:\n" +
+			"  mlr --icsv --ifs " + delimiter + " --ojsonl cat FILE | " + ingest + "\nor store each row as text:\n  " + asLines
+	default:
+		reason = "this is plain text, such as a log, not JSON. To store each line as an event:\n  " + asLines
+	}
+	return &UnreadableError{Reason: reason}
+}
+
+var columnName = regexp.MustCompile(`^[\pL_@#][\pL\pN_@#.()/%-]*( [\pL\pN_()/%-]+){0,3}$`)
+
+// tableDelimiter names the delimiter of lines that are a table, or returns "".
+func tableDelimiter(lines []string) string {
+	const titleLinesMax = 5
+	delimiters := []struct {
+		char rune
+		name string
+	}{{',', "comma"}, {';', "semicolon"}, {'\t', "tab"}, {'|', "pipe"}}
+	for title := range min(max(len(lines)-1, 1), titleLinesMax) {
+		for _, d := range delimiters {
+			if isTable(lines[title:], d.char) {
+				return d.name
+			}
+		}
+	}
+	return ""
+}
+
+// isTable reports whether most lines have as many fields as the first. Lines of a log
+// may have a comma each, so few fields count only under a header.
+func isTable(lines []string, delimiter rune) bool {
+	const headlessFieldsMin = 4
+	r := csv.NewReader(strings.NewReader(strings.Join(lines, "\n")))
+	r.Comma = delimiter
+	r.LazyQuotes = true
+	r.FieldsPerRecord = -1
+	rows, err := r.ReadAll()
+	if err != nil || len(rows) == 0 || len(rows[0]) < 2 {
+		return false
+	}
+	alike := 0
+	for _, row := range rows {
+		if len(row) == len(rows[0]) {
+			alike++
+		}
+	}
+	hasHeader := !slices.ContainsFunc(rows[0], func(name string) bool { return name != "" && !columnName.MatchString(strings.TrimSpace(name)) })
+	return 2*alike > len(rows) && (hasHeader || len(rows[0]) >= headlessFieldsMin)
+}

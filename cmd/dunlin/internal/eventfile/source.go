@@ -1,0 +1,207 @@
+// Package eventfile turns the input of "event load" and "event append" into lines
+// that a node stores: one event each, with an id or a key, so that it can be sent
+// again.
+//
+// A record that is no event is one refusal, with the file's line number, and costs
+// no other record. Input without any event is refused as a whole, by what it is.
+package eventfile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/text/encoding"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/timeparse"
+)
+
+const (
+	// recordMax is the longest record that is read. Nodes have a lower limit of their own.
+	recordMax  = 18 << 20
+	chunkBytes = 64 << 10
+)
+
+// The formats of input.
+const (
+	NDJSON = "ndjson" // events in JSON, in any layout; data keeps its spaces if it is on one line
+	JSON   = "json"   // the same, but data is compacted, and there must be an event
+	Lines  = "lines"  // each line of text is the data of an event
+)
+
+// Options say how input becomes events.
+type Options struct {
+	Format   string
+	Stream   string            // of all events; empty: each names its own
+	Type     string            // of events that name none
+	Key      string            // how ids are made: empty, "line", or the field of data that is the key
+	Encoding encoding.Encoding // nil: as is evident
+	Times    timeparse.Parser
+	NewID    func(time.Time) event.ID
+}
+
+// Counts tell of records that were passed on, but not quite as the user may expect.
+type Counts struct {
+	Repaired      int // had bytes or values replaced
+	FirstRepaired int // the line of the first of them
+	Repeated      int // equal an earlier one in id and content, so they are one event
+	Unchecked     int // could not be compared with all earlier ones that may have their id
+}
+
+// Source reads events. Counts may be called while another goroutine is in Next.
+type Source struct {
+	o     Options
+	in    io.Reader
+	text  *textfile.Reader // nil until the first Next
+	split loosejson.Splitter
+	chunk []byte
+	err   error // why the text has ended
+
+	line    int // where the last record began
+	onLine  int // records that began on that line before it
+	opening opening
+	ids     idTable
+
+	repaired, firstRepaired, repeated, unchecked atomic.Int64
+}
+
+// New returns a source that has not read anything yet. The error is an unknown format.
+func New(in io.Reader, o Options) (*Source, error) {
+	s := &Source{o: o, in: in, chunk: make([]byte, chunkBytes), ids: idTable{generationMax: loadGeneration}}
+	if o.Stream != "" {
+		s.ids.generationMax = appendGeneration
+	}
+	switch o.Format {
+	case NDJSON, JSON:
+		s.split = loosejson.Values(recordMax)
+	case Lines:
+		s.split = loosejson.Lines(recordMax)
+	default:
+		return nil, fmt.Errorf("--format is %q: give ndjson, json or lines", o.Format)
+	}
+	return s, nil
+}
+
+// Line is where the record of the last Next begins.
+func (s *Source) Line() int { return s.line }
+
+// Counts returns the counts so far.
+func (s *Source) Counts() Counts {
+	return Counts{
+		Repaired:      int(s.repaired.Load()),
+		FirstRepaired: int(s.firstRepaired.Load()),
+		Repeated:      int(s.repeated.Load()),
+		Unchecked:     int(s.unchecked.Load()),
+	}
+}
+
+// Next returns the next event, as client.Load wants it. After a *client.BadLine it
+// goes on. It ends with io.EOF, with an *UnreadableError before any event, or with
+// the reason why the rest of the input cannot be read.
+func (s *Source) Next() ([]byte, error) {
+	record, err := s.record()
+	if err != nil {
+		return nil, s.end(err)
+	}
+	var line []byte
+	switch {
+	case record.Long:
+		err = fmt.Errorf("the event has %d bytes, which is more than any node takes", record.Size)
+	case s.o.Format == Lines:
+		line, err = s.plainEvent(record.Text)
+	default:
+		line, err = s.jsonEvent(record.Text)
+	}
+	if err == nil {
+		s.opening.hasEvent = true
+		return line, nil
+	}
+	if s.o.Format != Lines && s.opening.refuse(record.Text) {
+		return nil, s.opening.diagnose()
+	}
+	return nil, &client.BadLine{Line: s.line, Reason: err.Error()}
+}
+
+// record returns the next record of the text. What a read error has cut off is no record.
+func (s *Source) record() (loosejson.Record, error) {
+	if s.text == nil {
+		s.text = textfile.NewReader(s.in, s.o.Encoding)
+		s.err = verify(s.in)
+	}
+	for {
+		if record, ok := s.split.Next(); ok {
+			s.onLine++
+			if record.Line != s.line {
+				s.line = record.Line
+				s.onLine = 0
+			}
+			return record, nil
+		}
+		if s.err != nil {
+			return loosejson.Record{}, s.err
+		}
+		var n int
+		n, s.err = s.text.Read(s.chunk)
+		s.split.Feed(s.chunk[:n])
+		if s.err == io.EOF {
+			s.split.End()
+		}
+	}
+}
+
+// verify refuses a damaged archive before any of it is stored, if it is a file and
+// can be read twice. Its checksum comes last, and until then damage looks like text.
+func verify(in io.Reader) error {
+	file, ok := in.(*os.File)
+	if !ok {
+		return nil
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	from, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	err = textfile.Verify(io.NewSectionReader(file, from, info.Size()-from))
+	if broken, ok := errors.AsType[*textfile.ArchiveError](err); ok && !broken.Cut() {
+		return &UnreadableError{Reason: broken.Error()}
+	}
+	return nil // reading meets any other error again, after the lines before it
+}
+
+// end says why the input has ended.
+func (s *Source) end(err error) error {
+	if _, ok := errors.AsType[*UnreadableError](err); ok {
+		return err
+	}
+	if binary, ok := errors.AsType[*textfile.NotTextError](err); ok {
+		if binary.Kind == textfile.KindBinary {
+			return &UnreadableError{Reason: binary.Error() + `: name its encoding with --encoding, or store it as a value with "dunlin kv put"`}
+		}
+		return &UnreadableError{Reason: binary.Error()}
+	}
+	switch {
+	case err != io.EOF:
+		return fmt.Errorf("the rest is not stored: %w", err)
+	case s.opening.foreign():
+		return s.opening.diagnose()
+	case s.o.Format == JSON && s.line == 0:
+		return &UnreadableError{Reason: "the input has no event"}
+	}
+	return io.EOF
+}
+
+func (s *Source) countRepair() {
+	if s.repaired.Add(1) == 1 {
+		s.firstRepaired.Store(int64(s.line))
+	}
+}

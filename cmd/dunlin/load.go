@@ -1,0 +1,183 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"github.com/schollz/progressbar/v3"
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+const inputHelp = `The input may be in UTF-8 or UTF-16, and compressed by gzip or zstd. A line that is
+no event is refused, the others are stored, and the exit code is 1. So is an event
+that has the id of an earlier one in the input but other content. Bytes that are not
+text, and values such as NaN, are replaced and counted.`
+
+// loadFlags are what "event append" and "event load" have in common.
+type loadFlags struct {
+	nodes    httpFlag
+	level    string
+	output   outputFlag
+	encoding encodingFlag
+	times    timeFlags
+}
+
+func (f *loadFlags) add(cmd *cobra.Command) {
+	f.nodes.add(cmd)
+	levelFlag(cmd, "w", &f.level)
+	f.output.add(cmd, "table", "json")
+	f.encoding.add(cmd)
+	f.times.add(cmd)
+}
+
+func newEventAppend() *cobra.Command {
+	var flags loadFlags
+	var o eventfile.Options
+	cmd := &cobra.Command{
+		Use:   "append STREAM [FILE|-]",
+		Short: "Append events to a stream, as they come",
+		Long: `Append events to a stream, from a file or from standard input, and acknowledge
+them as they come. --format says what the input is: ndjson, events such as
+{"data":…,"type"?,"time"?,"id"?,"key"?,"seq"?}, a line each, indented, or in an array;
+json, the same, with data stored without its spaces; lines, plain text, each line the
+data of an event.
+
+` + inputHelp,
+		Example: `  echo '{"type":"login","data":{"user":"ada"}}' | dunlin event append sessions
+  tail -f /var/log/syslog | dunlin event append syslog - --format lines --type line
+  dunlin event append orders orders.ndjson --w all`,
+		Args: cobra.RangeArgs(1, 2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			o.Stream = args[0]
+			return flags.load(cmd, args[1:], o)
+		},
+	}
+	flags.add(cmd)
+	cmd.Flags().StringVar(&o.Format, "format", eventfile.NDJSON, "what the input is: ndjson, json, or lines")
+	cmd.Flags().StringVar(&o.Type, "type", "", "type of events that name none")
+	return cmd
+}
+
+func newEventLoad() *cobra.Command {
+	var flags loadFlags
+	var file string
+	o := eventfile.Options{Format: eventfile.NDJSON}
+	cmd := &cobra.Command{
+		Use:   "load -f FILE.ndjson",
+		Short: "Load events of many streams from a file",
+		Long: `Load events that carry "stream": a line each, indented, or in a JSON array. --key
+makes a repeated load store nothing twice: "line" derives each event's id from its
+time, line number and content; any other word names a field of the event's data that
+is sent as its key. Events of one stream with the same time and key are one event.
+
+` + inputHelp,
+		Example: `  dunlin event load -f events.ndjson --key line
+  dunlin event load -f orders.ndjson --key order_id --w all
+  dunlin event load -f export.json.gz --tz Europe/Berlin --time-format dmy`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if file == "" {
+				return &usageError{errors.New("-f is missing: name the file to load, or - for standard input")}
+			}
+			return flags.load(cmd, []string{file}, o)
+		},
+	}
+	flags.add(cmd)
+	cmd.Flags().StringVarP(&file, "file", "f", "", "file to load; - is standard input")
+	cmd.Flags().StringVar(&o.Key, "key", "", "make a repeated load idempotent: line, or the name of a field of data")
+	return cmd
+}
+
+// load stores the events of the file that args names, or of standard input.
+func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options) error {
+	in, closeInput, err := openInput(cmd, args)
+	if err != nil {
+		return fmt.Errorf("event %s: %w", cmd.Name(), err)
+	}
+	defer closeInput()
+	c, err := f.nodes.client()
+	if err != nil {
+		return &usageError{err}
+	}
+	o.Times, err = f.times.parser()
+	if err != nil {
+		return err
+	}
+	o.Encoding = f.encoding.value
+	o.NewID = c.NewID
+	source, err := eventfile.New(in, o)
+	if err != nil {
+		return &usageError{err}
+	}
+
+	result, err := send(cmd, c, source, client.LoadOptions{Stream: o.Stream, Level: f.level, Line: source.Line})
+	if _, whole := errors.AsType[*eventfile.UnreadableError](err); whole {
+		return err // its lines would all say the same
+	}
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
+		err = fmt.Errorf("the rest is not stored: %w", err)
+	}
+	if result.Failed > 0 && err == nil {
+		err = fmt.Errorf("%s refused", text.Count(result.Failed, "line was", "lines were"))
+	}
+	return errors.Join(printLoaded(cmd, result, source.Counts(), f.output), err)
+}
+
+// send streams the events, and draws progress meanwhile.
+func send(cmd *cobra.Command, c *client.Client, source *eventfile.Source, o client.LoadOptions) (client.LoadResult, error) {
+	if interactive() {
+		bar := progressbar.NewOptions64(-1, progressbar.OptionSetWriter(os.Stderr), progressbar.OptionSetItsString("events"),
+			progressbar.OptionShowIts(), progressbar.OptionShowCount(), progressbar.OptionClearOnFinish())
+		o.Progress = func(accepted, failed int) { _ = bar.Set(accepted + failed) } // a bar that cannot be drawn changes nothing
+		defer func() { _ = bar.Finish() }()
+	}
+	return c.Load(cmd.Context(), source.Next, o)
+}
+
+// printLoaded says what became of the lines. As text, all but the totals goes to
+// standard error.
+func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.Counts, output outputFlag) error {
+	type refused struct {
+		Line   int    `json:"line"`
+		Detail string `json:"detail"`
+	}
+	report := struct {
+		Stored    int       `json:"stored"`
+		Refused   int       `json:"refused"`
+		Repaired  int       `json:"repaired,omitempty"`
+		Repeated  int       `json:"repeated,omitempty"`
+		Unchecked int       `json:"unchecked,omitempty"`
+		Errors    []refused `json:"errors"`
+	}{result.Accepted, result.Failed, counts.Repaired, counts.Repeated, counts.Unchecked, []refused{}}
+	for _, e := range result.Errors {
+		report.Errors = append(report.Errors, refused{e.Line, e.Problem.Detail})
+	}
+	if output.json() {
+		return printJSON(cmd.OutOrStdout(), report)
+	}
+	loud := cmd.ErrOrStderr()
+	for _, e := range report.Errors {
+		fmt.Fprintf(loud, "line %d: %s\n", e.Line, e.Detail)
+	}
+	if more := report.Refused - len(report.Errors); more > 0 {
+		fmt.Fprintf(loud, "and %d more\n", more)
+	}
+	if counts.Repaired > 0 {
+		fmt.Fprintf(loud, "warning: %s invalid bytes or values replaced, first line %d. If the input is not UTF-8, "+
+			"name its encoding, such as --encoding windows-1252\n", text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
+	}
+	if counts.Repeated > 0 {
+		fmt.Fprintf(loud, "note: %s an earlier one in id and content, and added no event\n", text.Count(counts.Repeated, "line repeats", "lines repeat"))
+	}
+	if counts.Unchecked > 0 {
+		fmt.Fprintf(loud, "warning: %s too far out of order to be compared with all earlier ones; where ids are equal, "+
+			"one event is kept. Input that is sorted by time is checked in full\n", text.Count(counts.Unchecked, "line was", "lines were"))
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%d stored, %d refused\n", report.Stored, report.Refused)
+	return err
+}
