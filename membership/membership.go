@@ -34,6 +34,14 @@ type Peer struct {
 type Status struct {
 	Alive bool
 	Since time.Time // of the last change; zero for a node never heard of
+	// Start is the run of the node's process that a death is about; zero: that is not known. A node
+	// that returns at a new address is still probed at the old one, and declared dead for that.
+	Start uuid.UUID
+}
+
+// Dead reports whether gossip has declared a given run of the node dead.
+func (s Status) Dead(start uuid.UUID) bool {
+	return !s.Alive && !s.Since.IsZero() && (s.Start == uuid.Nil || s.Start == start)
 }
 
 // Env is what a Membership uses.
@@ -69,7 +77,7 @@ type Membership struct {
 	peers  []Peer
 
 	noticeSet chan struct{} // signal: the own notice changed
-	peersSet  chan struct{} // signal: the peers changed
+	peersSet  chan struct{} // signal: the peers changed, or which of them are alive
 	keySet    chan struct{} // signal: there is another key
 }
 
@@ -220,6 +228,9 @@ func (m *Membership) notify(ctx context.Context) {
 			later = time.After(keyGrace / 3)
 		}
 		liveness, notices := m.table.take()
+		if liveness {
+			signal(m.peersSet) // memberlist takes a new address only of a dead node: try it at once
+		}
 		if liveness && m.env.OnChange != nil {
 			m.env.OnChange()
 		}

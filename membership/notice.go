@@ -16,11 +16,13 @@ type Notice struct {
 	Version   schema.Version
 	Hash      [32]byte // of the catalog's document
 	Internode string   // its address; empty: it is longer than 255 bytes
+	// Start identifies this run of the node's process; zero: its release does not tell.
+	Start uuid.UUID
 }
 
 // A notice travels as a node's memberlist meta:
 // format u8 | cluster UUID 16 | generation u64 | version u64 | hash 32 |
-// length u8 | internode address.
+// length u8 | internode address | start UUID 16, unless it is zero.
 const (
 	metaFormat = 1
 	metaSize   = 1 + 16 + 8 + 8 + 32
@@ -36,9 +38,13 @@ func appendMeta(dst []byte, cluster uuid.UUID, f Notice) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, f.Version.Number)
 	dst = append(dst, f.Hash[:]...)
 	if len(f.Internode) > math.MaxUint8 {
-		return append(dst, 0)
+		f.Internode = ""
 	}
-	return append(append(dst, byte(len(f.Internode))), f.Internode...)
+	dst = append(append(dst, byte(len(f.Internode))), f.Internode...)
+	if f.Start == uuid.Nil {
+		return dst
+	}
+	return append(dst, f.Start[:]...)
 }
 
 // parseMeta reads a node's meta. Later formats may append fields: bytes beyond
@@ -58,7 +64,11 @@ func parseMeta(meta []byte, cluster uuid.UUID) (Notice, error) {
 	f.Version.Number = binary.BigEndian.Uint64(meta[25:33])
 	f.Hash = [32]byte(meta[33:65])
 	if rest := meta[metaSize:]; len(rest) > 0 && len(rest) > int(rest[0]) {
-		f.Internode = string(rest[1 : 1+rest[0]])
+		end := 1 + int(rest[0])
+		f.Internode = string(rest[1:end])
+		if start := rest[end:]; len(start) >= len(f.Start) {
+			f.Start = uuid.UUID(start[:len(f.Start)])
+		}
 	}
 	return f, nil
 }

@@ -28,6 +28,22 @@ type entry struct {
 	notice Notice
 	known  bool // notice was heard
 	fresh  bool // notice was not taken yet
+
+	previous  uuid.UUID // the node's start before that of notice
+	restarted time.Time // when notice first had another start
+}
+
+// echoWindow is how long after a restart a death is taken to be about the start before. A new
+// start counts its incarnation from zero, so until it has refuted the old one's death, late copies
+// of that message are accepted against it. Detecting a real death takes longer than this.
+const echoWindow = 4 * time.Second
+
+// deadStart is the start that a death at a given time is about.
+func (e *entry) deadStart(now time.Time) uuid.UUID {
+	if e.previous != uuid.Nil && now.Sub(e.restarted) < echoWindow {
+		return e.previous
+	}
+	return e.notice.Start
 }
 
 // nodeNotice is a notice on its way to the callback.
@@ -113,10 +129,16 @@ func (t *table) note(n *memberlist.Node, alive bool) {
 	}
 	if e.status.Alive != alive {
 		e.status = Status{Alive: alive, Since: time.Now()}
+		if !alive {
+			e.status.Start = e.deadStart(e.status.Since)
+		}
 		t.liveness = true
 		t.countTransition(alive)
 	}
 	if f, err := parseMeta(n.Meta, t.cluster); err == nil && alive && (!e.known || f != e.notice) {
+		if f.Start != e.notice.Start {
+			e.previous, e.restarted = e.notice.Start, time.Now()
+		}
 		e.notice, e.known, e.fresh = f, true, id != t.self
 	}
 	signal(t.changed)

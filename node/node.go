@@ -338,7 +338,7 @@ func (n *Node) setPeers(v *schema.View) {
 		if err := m.SetKey(n.catalog.GossipKey(), version); err != nil {
 			n.log.Error("gossip goes on with the key of an earlier catalog", "error", err)
 		}
-		m.SetNotice(membership.Notice{Version: version, Hash: hash, Internode: n.cfg.catalog().Addresses.Internode})
+		m.SetNotice(membership.Notice{Version: version, Hash: hash, Internode: n.cfg.catalog().Addresses.Internode, Start: n.catalog.Hello().Start})
 	}
 }
 
@@ -364,7 +364,8 @@ func (l liveness) Alive(id ring.NodeID) bool {
 	return l.n.transport.Peer(id).OwesWrites <= coordinator.Patience && l.Reachable(id)
 }
 
-// Reachable reports whether the stream to a peer is open, and gossip has not seen it die.
+// Reachable reports whether the stream to a peer is open, and gossip has not seen the process
+// at its other end die.
 func (l liveness) Reachable(id ring.NodeID) bool {
 	if !l.n.transport.Peer(id).Connected {
 		return false
@@ -374,7 +375,7 @@ func (l liveness) Reachable(id ring.NodeID) bool {
 		return true
 	}
 	s := m.Status(id)
-	return s.Alive || s.Since.IsZero()
+	return s.Alive || !s.Dead(l.n.transport.StartOf(id))
 }
 
 // Coordinator is the node's coordinator, for callers in the same process.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -59,6 +61,16 @@ func (t *Transport) Where(node Peer) string {
 		return p.address()
 	}
 	return node.Address
+}
+
+// StartOf is the id of the start that a peer has named in its last hello; zero: none is known.
+func (t *Transport) StartOf(id ring.NodeID) uuid.UUID {
+	if p := t.peer(id); p != nil {
+		if h := p.hello.Load(); h != nil {
+			return h.Start
+		}
+	}
+	return uuid.Nil
 }
 
 // Heard takes note of where a peer is, as others tell. Its own hello counts for more.
