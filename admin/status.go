@@ -23,7 +23,7 @@ type Status struct {
 	// until all members have been upgraded.
 	FeatureLevel          int `json:"feature_level"`
 	SupportedFeatureLevel int `json:"supported_feature_level"`
-	// RangesWithoutQuorum: of the built-in keyspace, as this node reaches their replicas.
+	// RangesWithoutQuorum: in at least one keyspace, as this node reaches their replicas.
 	RangesWithoutQuorum int `json:"ranges_without_quorum,omitempty"`
 	// Warnings are what an operator should do something about, such as keyspaces that want
 	// more replicas than there are nodes, each with what can be done.

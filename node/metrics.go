@@ -54,8 +54,8 @@ func (n *Node) watch() {
 	})
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_node_ranges_without_quorum",
-		Help: "Ranges of the built-in keyspace of which this node reaches fewer replicas than a quorum.",
-	}, func() float64 { return float64(n.reach().without()) })
+		Help: "Ranges in which this node reaches fewer replicas than a quorum of at least one keyspace.",
+	}, func() float64 { return float64(n.rangesWithoutQuorum()) })
 }
 
 func (m *metrics) setSkewed(is bool) {

@@ -7,19 +7,13 @@ import (
 	"github.com/dunlindb/dunlin/token"
 )
 
-// reach is how much of the built-in keyspace a node can serve at a quorum.
+// reach is how much of the built-in keyspace a node can serve at a quorum. Readiness goes by
+// it alone: a keyspace with one replica must not take nodes out of a load balancer.
 type reach struct {
 	ranges int // those with a quorum
 	local  int // those with a quorum of the replicas in this node's datacenter
 	most   int // replicas that are alive of any range
 	need   int // for a quorum; 0: the node is no member
-}
-
-func (r reach) without() int {
-	if r.need == 0 {
-		return 0
-	}
-	return token.Ranges - r.ranges
 }
 
 // reach looks at who is alive now.
@@ -28,12 +22,51 @@ func (n *Node) reach() reach {
 	if v == nil {
 		return reach{}
 	}
+	return reachOf(v, n.Self(), n.aliveMembers(v))
+}
+
+// aliveMembers tells for each member of a view whether it is alive.
+func (n *Node) aliveMembers(v *schema.View) []bool {
 	alive := make([]bool, v.Ring.Members())
 	for i := range alive {
-		id := v.Ring.Member(uint16(i)).ID
-		alive[i] = id == n.Self() || liveness{n}.Alive(id)
+		alive[i] = n.alive(v.Ring.Member(uint16(i)).ID)
 	}
-	return reachOf(v, n.Self(), alive)
+	return alive
+}
+
+// aliveReplicas are those replicas of a range that are alive.
+func aliveReplicas(at *quorum.Place, alive []bool) (found quorum.Replicas) {
+	for i, member := range at.Ring.Writers(at.Placement, at.Range) {
+		if alive[member] {
+			found.Add(i)
+		}
+	}
+	return found
+}
+
+// rangesWithoutQuorum is withoutQuorum by who is alive now.
+func (n *Node) rangesWithoutQuorum() int {
+	v := n.View()
+	if v == nil {
+		return 0
+	}
+	return withoutQuorum(v, n.Self(), n.aliveMembers(v))
+}
+
+// withoutQuorum counts the ranges in which at least one keyspace has no quorum of live replicas.
+func withoutQuorum(v *schema.View, self ring.NodeID, alive []bool) (ranges int) {
+	at := quorum.Place{Ring: v.Ring, Self: self}
+	var buf [4]quorum.Set
+	for at.Range = range token.RangeID(token.Ranges) {
+		for at.Placement = range v.Ring.Placements() {
+			sets, err := quorum.Quorum.Reads(buf[:], &at)
+			if err != nil || !sets.Reached(aliveReplicas(&at, alive)) {
+				ranges++
+				break
+			}
+		}
+	}
+	return ranges
 }
 
 // reachOf is what a node can serve while some members are alive.
@@ -41,12 +74,7 @@ func reachOf(v *schema.View, self ring.NodeID, alive []bool) (r reach) {
 	at := quorum.Place{Ring: v.Ring, Placement: v.TableNamed(schema.BuiltinKeyspace, "events").Placement, Self: self}
 	var room [4]quorum.Set
 	for at.Range = range token.RangeID(token.Ranges) {
-		var found quorum.Replicas
-		for i, member := range v.Ring.Writers(at.Placement, at.Range) {
-			if alive[member] {
-				found.Add(i)
-			}
-		}
+		found := aliveReplicas(&at, alive)
 		if sets, err := quorum.Quorum.Reads(room[:], &at); err == nil {
 			r.need, r.most = sets[0].Need, max(r.most, (sets[0].Members&found).Len())
 			if sets.Reached(found) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -25,6 +27,32 @@ func TestReachOfADatacenter(t *testing.T) {
 	} {
 		if got := reachOf(v, members[3].ID, test.alive); got != test.want {
 			t.Errorf("%v alive: %+v, want %+v", test.alive, got, test.want)
+		}
+	}
+}
+
+// TestRangesWithoutQuorumCoverAllKeyspaces: with one of four nodes down the built-in keyspace has
+// its quorums, and a keyspace with fewer replicas has not. A range counts once.
+func TestRangesWithoutQuorumCoverAllKeyspaces(t *testing.T) {
+	members := kit.Members(4)
+	c := kit.Cluster(t, members, 3)
+	alive := []bool{true, true, true, false}
+	if got := withoutQuorum(c.View(), members[0].ID, alive); got != 0 {
+		t.Errorf("the built-in keyspace alone: %d ranges", got)
+	}
+	for factor, name := range []string{"single", "double"} {
+		replication := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": factor + 1}}
+		c.Schema.Keyspaces = append(c.Schema.Keyspaces, schema.Keyspace{Name: name, Replication: replication})
+		v := c.View()
+		placement, _ := v.PlacementOf(name)
+		want := 0
+		for id := range token.RangeID(token.Ranges) {
+			if v.Ring.Holds(placement, id, 3) {
+				want++
+			}
+		}
+		if got := withoutQuorum(v, members[0].ID, alive); got != want || got == 0 {
+			t.Errorf("with keyspace %s: %d ranges, want %d", name, got, want)
 		}
 	}
 }

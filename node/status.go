@@ -39,7 +39,7 @@ func (n *Node) Status() (admin.Status, error) {
 	if lost := n.insecurity(); lost != "" {
 		s.Warnings = append(s.Warnings, lost)
 	}
-	s.RangesWithoutQuorum = n.reach().without()
+	s.RangesWithoutQuorum = n.rangesWithoutQuorum()
 	s.Members = n.memberStatus(v)
 	s.Tables, err = n.tableStatus(v)
 	return s, err
