@@ -437,6 +437,8 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 		return c.handleJoin(ctx, from, body)
 	case callKnows:
 		return c.handleKnows(ctx, from, body)
+	case callReaches:
+		return c.handleReaches(ctx, from, body)
 	case callGone:
 		signal(c.doubted)
 		return nil, nil

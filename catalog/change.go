@@ -87,7 +87,7 @@ func (c *Catalog) takeBack(ctx context.Context) error {
 		if !d.Replaces(c.self) {
 			return d, document.ErrUnchanged
 		}
-		d.Replacing = nil
+		d.EndReplacing()
 		return d, nil
 	})
 }

@@ -60,7 +60,7 @@ func (c *Catalog) AbortAny(ctx context.Context) (kind string, id uint64, err err
 			return d.Abort()
 		case d.Replacing != nil:
 			kind, id = client.KindReplace, 0
-			d.Replacing = nil
+			d.EndReplacing()
 			return d, nil
 		}
 		return d, document.ErrUnchanged // an earlier try may have been decided: what it dropped is returned

@@ -23,6 +23,7 @@ const (
 	callLearn    = "catalog.learn"    // a document's bundle → nothing
 	callGone     = "catalog.gone"     // nothing → nothing; to a node that may be no member any more, which asks the others
 	callKnows    = "catalog.knows"    // knowsRequest → knowsAnswer
+	callReaches  = "catalog.reaches"  // the ids of members → those of them that the node reaches
 	callRecover  = "catalog.recover"  // the bundle of a document of a later generation → nothing; to the survivor with the smallest id
 )
 

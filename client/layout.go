@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -30,6 +31,8 @@ type ChangeRequest struct {
 	Factors  map[string]int `json:"factors,omitempty"` // by datacenter
 	Add      []string       `json:"add,omitempty"`     // zones of nodes that would join
 	Remove   []string       `json:"remove,omitempty"`  // ids of members that would leave
+	// AcceptDataLoss lets remove and replace give up ranges of which no replica survives.
+	AcceptDataLoss bool `json:"accept_data_loss,omitempty"`
 }
 
 // LayoutPlan is what a change would move, or moves.
@@ -45,6 +48,25 @@ type LayoutPlan struct {
 	// GivesUp: another change is on its way, and only waits for the node no more; ask
 	// again when that has finished.
 	GivesUp bool `json:"gives_up,omitempty"`
+	// Losses is the data that goes with the nodes, if the request accepts that.
+	Losses []Loss `json:"losses,omitempty"`
+}
+
+// Loss is the part of a keyspace of which only lost nodes have replicas.
+type Loss struct {
+	Keyspace string   `json:"keyspace"`
+	Tables   []string `json:"tables"` // each loses its rows in those ranges
+	Ranges   int      `json:"ranges"`
+	Share    float64  `json:"share"` // of all ranges, 0 to 1
+}
+
+// String describes the loss in one line.
+func (l Loss) String() string {
+	tables := "no tables"
+	if len(l.Tables) > 0 {
+		tables = "tables " + strings.Join(l.Tables, ", ")
+	}
+	return fmt.Sprintf("keyspace %s: %d ranges, %.1f %% of its partitions (%s)", l.Keyspace, l.Ranges, 100*l.Share, tables)
 }
 
 // NodePlan is a node's part of a plan. Replicas are of all keyspaces.
@@ -107,6 +129,9 @@ type RecoverRequest struct {
 func (r *ChangeRequest) Missing(planned bool) (field, detail string) {
 	if len(r.Nodes) > 0 && r.Kind != KindRemove {
 		return "nodes", "only remove takes several nodes"
+	}
+	if r.AcceptDataLoss && r.Kind != KindRemove && r.Kind != KindReplace {
+		return "accept_data_loss", "only remove and replace can lose data"
 	}
 	switch r.Kind {
 	case KindDecommission, KindRemove, KindReplace, KindZone:

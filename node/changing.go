@@ -46,6 +46,11 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		plan.GivesUp = true
 		plan.Warnings = []string{fmt.Sprintf("change %d (%s) is on its way and will not wait for node %s any more; ask again when it has finished", c.ID, c.Kind, r.Node)}
 	}
+	if r.AcceptDataLoss && !plan.GivesUp {
+		if plan.Losses, err = n.losses(ctx, doc, &next); err != nil {
+			return plan, err
+		}
+	}
 	if r.Kind == client.KindReplace {
 		plan.Warnings = append(plan.Warnings, "nothing moves until the new node is started with --join, in the same zone")
 	}
@@ -53,6 +58,22 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		plan.Warnings = append(plan.Warnings, few.String())
 	}
 	return plan, n.fill(ctx, &plan, outline)
+}
+
+// losses is the data that goes with the members that are dead by the next document. If there
+// is any, they must be dead to all members, not only to this one.
+func (n *Node) losses(ctx context.Context, doc, next *document.Document) ([]client.Loss, error) {
+	var dead []ring.NodeID
+	for _, m := range next.Layout.Members {
+		if m.State == ring.Dead {
+			dead = append(dead, m.ID)
+		}
+	}
+	losses, err := doc.Losses(dead...)
+	if err != nil || len(losses) == 0 {
+		return nil, err
+	}
+	return losses, n.catalog.ConfirmDead(ctx, dead)
 }
 
 // planned names what is planned.
@@ -123,6 +144,7 @@ func (n *Node) Change(ctx context.Context, r client.ChangeRequest) (client.Layou
 	if n.rebalance == nil {
 		return plan, errStill
 	}
+	r.AcceptDataLoss = len(plan.Losses) > 0 // only then have the others confirmed that the nodes are dead
 	if err := n.catalog.Change(ctx, &r, n.alive); err != nil {
 		return plan, err
 	}

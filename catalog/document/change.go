@@ -73,11 +73,12 @@ func (d Document) withJoiner(joiner ring.Member, together int) (Document, error)
 			return d, Conflictf("node %s is to be replaced by one in its zone %q of datacenter %q; this node is in zone %q of %q",
 				dead.ID, dead.Zone, dead.Datacenter, joiner.Zone, joiner.Datacenter)
 		}
-		if err := d.keepsAll(dead.ID); err != nil { // there may be fewer replicas than when that was ordered
-			return d, Conflictf("%v, or take back that it is to be replaced (dunlin layout abort)", err)
+		if err := d.checkAcceptedLoss(); err != nil {
+			return d, err
 		}
 		p.Kind, p.Dead, p.Replaces = client.KindReplace, []ring.NodeID{dead.ID}, map[ring.NodeID]ring.NodeID{joiner.ID: dead.ID}
-		p.Expect, d.Replacing = 0, nil
+		p.Expect = 0
+		d.EndReplacing()
 	}
 	d.Layout, err = d.Layout.Announce(d.Number+1, p)
 	return d, err
@@ -195,7 +196,7 @@ func (d *Document) Finish() error {
 		}
 		d.Removed = append(d.Removed, Removed{ID: m.ID, Kind: kind, Version: d.Number + 1})
 		if d.Replaces(m.ID) { // it was removed instead
-			d.Replacing = nil
+			d.EndReplacing()
 		}
 	}
 	d.Layout = next

@@ -60,6 +60,8 @@ type Document struct {
 	Removed    []Removed    `json:"removed,omitempty"`
 	Replacing  *ring.NodeID `json:"replacing,omitempty"`
 	Recoveries []Recovery   `json:"recoveries,omitempty"`
+	// ReplacingLoses are the keyspaces whose loss of ranges was accepted with Replacing.
+	ReplacingLoses []string `json:"replacing_loses,omitempty"`
 	// Invitations are for nodes that want to join.
 	Invitations []Invitation `json:"invitations,omitempty"`
 	// Users may log in, and Authorities sign what nodes show to them. Both are only ever replaced whole.
@@ -117,6 +119,7 @@ func (d Document) Clone() Document {
 	d.Layout = d.Layout.Clone()
 	d.Schema = d.Schema.Clone()
 	d.Removed, d.Recoveries, d.Invitations = slices.Clone(d.Removed), slices.Clone(d.Recoveries), slices.Clone(d.Invitations)
+	d.ReplacingLoses = slices.Clone(d.ReplacingLoses)
 	return d
 }
 

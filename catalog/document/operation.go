@@ -7,7 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // Begin is the document with a change of the layout begun that somebody asks for. Dry runs
@@ -24,9 +24,9 @@ func (d Document) Begin(r *client.ChangeRequest, alive func(ring.NodeID) bool) (
 	case client.KindDecommission:
 		return d.decommission(ids[0])
 	case client.KindRemove:
-		return d.remove(ids, alive)
+		return d.remove(ids, alive, r.AcceptDataLoss)
 	case client.KindReplace:
-		return d.replace(ids[0], alive)
+		return d.replace(ids[0], alive, r.AcceptDataLoss)
 	case client.KindZone:
 		return d.moveZone(ids[0], r.Zone)
 	case client.KindReplication:
@@ -79,7 +79,7 @@ func (d Document) decommission(id ring.NodeID) (Document, error) {
 // remove gives up nodes that are dead: the others fill up what they held. Those that are
 // gone already do not count. While a change is on its way that cannot be aborted, it only
 // has that change go on without the nodes, and has to be asked for again.
-func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool) (Document, error) {
+func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool, acceptLoss bool) (Document, error) {
 	if next, ok, err := d.giveUp(ids, alive); ok {
 		return next, err
 	}
@@ -107,8 +107,12 @@ func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool) (Docum
 			return d, err
 		}
 	}
-	if err := d.keepsAll(left...); err != nil {
+	losses, err := d.Losses(left...)
+	if err != nil {
 		return d, err
+	}
+	if len(losses) > 0 && !acceptLoss {
+		return d, errLoss(left, losses)
 	}
 	return d.begin(ring.Plan{Kind: client.KindRemove, Dead: left})
 }
@@ -141,7 +145,7 @@ func (d Document) giveUp(ids []ring.NodeID, alive func(ring.NodeID) bool) (next 
 }
 
 // replace lets the next node that joins take the ranges of a dead one.
-func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool) (Document, error) {
+func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLoss bool) (Document, error) {
 	m, ok := d.Member(id)
 	was, gone := d.WasRemoved(id)
 	switch {
@@ -155,18 +159,29 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool) (Documen
 		return d, ErrUnderway
 	case d.Layout.Change != nil:
 		return d, conflict(ring.ErrChanging)
-	case d.Replaces(id):
+	case d.Replaces(id) && d.checkAcceptedLoss() == nil:
 		return d, ErrPrepared
-	case d.Replacing != nil:
+	case d.Replacing != nil && !d.Replaces(id):
 		return d, Conflictf("node %s is to be replaced first: start the new node, or take that back (dunlin layout abort)", d.Replacing)
 	}
 	if err := d.isDead(id, alive); err != nil {
 		return d, err
 	}
-	if err := d.keepsAll(id); err != nil {
+	losses, err := d.Losses(id)
+	switch {
+	case err != nil:
 		return d, err
+	case len(losses) > 0 && !acceptLoss:
+		return d, errLoss([]ring.NodeID{id}, losses)
+	case len(losses) > 0 && d.FeatureLevel() < schema.FeatureLargeRows:
+		// The member that the new node asks may be one that does not know of the acceptance.
+		return d, Conflictf("node %s cannot be replaced with a loss of data until all members run this release: "+
+			"use dunlin node remove --accept-data-loss, and let the new node join afterwards", id)
 	}
-	d.Replacing = &id
+	d.Replacing, d.ReplacingLoses = &id, nil
+	for _, l := range losses {
+		d.ReplacingLoses = append(d.ReplacingLoses, l.Keyspace)
+	}
 	return d, nil
 }
 
@@ -251,27 +266,6 @@ func names(ids []ring.NodeID) string {
 func (d *Document) isDead(id ring.NodeID, alive func(ring.NodeID) bool) error {
 	if alive(id) {
 		return Conflictf("node %s is alive: decommission it, or stop it first", id)
-	}
-	return nil
-}
-
-// keepsAll refuses to give up nodes that have all replicas of some range.
-func (d *Document) keepsAll(ids ...ring.NodeID) error {
-	placements := d.Schema.Placements()
-	r, err := ring.New(&d.Layout, d.Number, placements)
-	if err != nil {
-		return err
-	}
-	for p, k := range d.Schema.Keyspaces {
-		lost := 0
-		for id := range token.RangeID(token.Ranges) {
-			if !slices.ContainsFunc(r.Current(r.PlacementOf(p), id), func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }) {
-				lost++
-			}
-		}
-		if lost > 0 {
-			return Conflictf("%s would take the last replicas of %d ranges of keyspace %s along: start it again", names(ids), lost, k.Name)
-		}
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,6 +24,9 @@ type changeFlags struct {
 	output outputFlag
 	dryRun bool
 	wait   bool
+
+	acceptLoss bool // of ranges that have no other replica
+	yes        bool
 }
 
 func (f *changeFlags) add(cmd *cobra.Command) {
@@ -33,6 +37,10 @@ func (f *changeFlags) add(cmd *cobra.Command) {
 
 func (f *changeFlags) addWait(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&f.wait, "wait", false, "show the progress until the change is done; fails if it is aborted")
+}
+
+func (f *changeFlags) addAcceptLoss(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&f.acceptLoss, "accept-data-loss", false, "go on although ranges have no other replica: their rows are lost")
 }
 
 // operation is one change that a command asks for.
@@ -65,16 +73,10 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 	if f.wait && !f.dryRun && request.Kind == client.KindDecommission && request.Node == status.Node && cluster.Lacking != nil {
 		return &usageError{fmt.Errorf("%s: this node ends when it has left, and %w: leave out --wait, or run this on another node", name, cluster.Lacking)}
 	}
-	ask := c.Change
-	if f.dryRun || op.unconfirmed != nil {
-		ask = c.Plan
-	}
-	plan, err := f.show(ctx, out, ask, request)
-	switch {
-	case err != nil:
+	request.AcceptDataLoss = f.acceptLoss
+	plan, err := f.begin(cmd, c, request, op)
+	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
-	case op.unconfirmed != nil && !f.dryRun && !plan.Done:
-		return &usageError{fmt.Errorf("%s: %w", name, op.unconfirmed)}
 	}
 	if !f.output.json() {
 		fmt.Fprintln(out)
@@ -107,14 +109,75 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 	return nil
 }
 
-// show asks for a plan, or a change, and prints it.
-func (f *changeFlags) show(ctx context.Context, out io.Writer, ask func(context.Context, client.ChangeRequest) (json.RawMessage, error), r client.ChangeRequest) (plan client.LayoutPlan, err error) {
-	raw, err := ask(ctx, r)
+// begin prints the plan of a change, and begins it unless it is a dry run or unconfirmed.
+func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest, op operation) (client.LayoutPlan, error) {
+	ctx, out := cmd.Context(), cmd.OutOrStdout()
+	switch {
+	case f.dryRun:
+		return f.show(ctx, out, c.Plan, r)
+	case r.AcceptDataLoss:
+		return f.beginWithLoss(cmd, c, r, op)
+	case op.unconfirmed == nil:
+		return f.show(ctx, out, c.Change, r)
+	}
+	plan, err := f.show(ctx, out, c.Plan, r)
+	if err == nil && !plan.Done {
+		err = &usageError{op.unconfirmed}
+	}
+	return plan, err
+}
+
+// beginWithLoss shows what is lost before it begins the change, and asks if it is on a terminal.
+func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest, op operation) (client.LayoutPlan, error) {
+	ctx, out := cmd.Context(), cmd.OutOrStdout()
+	preview, result := out, io.Discard
+	if f.output.json() { // standard output is for one document
+		preview, result = cmd.ErrOrStderr(), out
+	}
+	_, shown, err := askPlan(ctx, c.Plan, r)
 	if err != nil {
-		return plan, err
+		return shown, err
+	}
+	if err := moves.PrintPlan(preview, shown); err != nil {
+		return shown, err
+	}
+	switch {
+	case f.yes || shown.Done:
+	case len(shown.Losses) > 0 && onTerminal(cmd):
+		if !confirm(cmd, "Lose this data for good?") {
+			return shown, errors.New("nothing was changed")
+		}
+		_, current, err := askPlan(ctx, c.Plan, r) // the answer may have taken long
+		if err != nil {
+			return shown, err
+		}
+		if !reflect.DeepEqual(current.Losses, shown.Losses) {
+			return shown, errors.New("nothing was changed: what would be lost is no longer what was shown; run the command again")
+		}
+	case op.unconfirmed != nil:
+		return shown, &usageError{op.unconfirmed}
+	}
+	return f.show(ctx, result, c.Change, r)
+}
+
+// planRequest is client.Admin's Plan or Change.
+type planRequest func(context.Context, client.ChangeRequest) (json.RawMessage, error)
+
+func askPlan(ctx context.Context, ask planRequest, r client.ChangeRequest) (raw json.RawMessage, plan client.LayoutPlan, err error) {
+	if raw, err = ask(ctx, r); err != nil {
+		return nil, plan, err
 	}
 	if err := json.Unmarshal(raw, &plan); err != nil {
-		return plan, fmt.Errorf("read the answer: %w", err)
+		return nil, plan, fmt.Errorf("read the answer: %w", err)
+	}
+	return raw, plan, nil
+}
+
+// show asks for a plan, or a change, and prints it.
+func (f *changeFlags) show(ctx context.Context, out io.Writer, ask planRequest, r client.ChangeRequest) (client.LayoutPlan, error) {
+	raw, plan, err := askPlan(ctx, ask, r)
+	if err != nil {
+		return plan, err
 	}
 	return plan, show(out, f.output, raw, &plan, func(out io.Writer) error { return moves.PrintPlan(out, plan) })
 }
@@ -155,7 +218,12 @@ func ofNode(kind, id, zone string, more ...string) func(context.Context, *client
 // lost is what goes with a node that does not come back.
 const lost = `Writes at w=one that had reached only this node, and the hints that it alone kept for
 acknowledged writes (w=any, sloppy), are lost. If its disk can still be read, start
-it again and use "dunlin node decommission" instead.`
+it again and use "dunlin node decommission" instead.
+
+Where no other node has a replica of a range, as in a keyspace with replication factor 1, the
+command is refused and lists the keyspaces, tables and share of ranges that would be lost.
+--accept-data-loss shows them and goes on; on a terminal it asks first, unless --yes is given.
+Those ranges start again empty, and all others keep their rows. No member may reach the node.`
 
 // errUnconfirmed keeps a node from being removed by mistake.
 var errUnconfirmed = errors.New("nothing was changed: what only this node had is lost when it is removed " +

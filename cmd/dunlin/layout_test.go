@@ -89,8 +89,12 @@ func (c *fakeCluster) Layout() *admin.Layout {
 }
 
 func (c *fakeCluster) plan(r client.ChangeRequest) client.LayoutPlan {
+	var losses []client.Loss
+	if r.AcceptDataLoss {
+		losses = []client.Loss{{Keyspace: "plain", Tables: []string{"a", "b"}, Ranges: 256, Share: 0.25}}
+	}
 	return client.LayoutPlan{
-		Kind: r.Kind, Ranges: 12, BytesEstimate: 3 << 20,
+		Kind: r.Kind, Losses: losses, Ranges: 12, BytesEstimate: 3 << 20,
 		Nodes: []client.NodePlan{{ID: c.members[1].ID, Zone: "z1", ReplicasBefore: 1012, ReplicasAfter: 1024, Gains: 12, BytesIn: 3 << 20}},
 	}
 }

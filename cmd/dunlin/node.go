@@ -53,7 +53,6 @@ another change is on its way.`,
 
 func newRemoveCommand() *cobra.Command {
 	var flags changeFlags
-	var yes bool
 	cmd := &cobra.Command{
 		Use:   "remove DEAD_ID...",
 		Short: "Take a dead node out for good: the others fill up what it held",
@@ -66,20 +65,21 @@ Give all nodes that are lost at once: the change for one would wait for the othe
 Undo it with "dunlin layout abort" until reads ask the new replicas: the node is
 then a member as before, and may be started again. After that it is refused, and its
 data directory must be wiped before it can join as a new node.
-Refused: for a node that is alive, when too few nodes would stay, while another
-change is on its way, and when the nodes have all replicas of some range. A change that reads
-follow already goes on without the node; it is removed when that has finished.`,
-		Example: "  dunlin node remove 461eee54 --dry-run\n  dunlin node remove 461eee54 --yes --wait",
+Refused: for a node that is alive, when too few nodes would stay, and while another
+change is on its way. A change that reads follow already goes on without the node;
+it is removed when that has finished.`,
+		Example: "  dunlin node remove 461eee54 --dry-run\n  dunlin node remove 461eee54 --yes --wait\n  dunlin node remove 461eee54 --accept-data-loss",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			op := operation{request: ofNode(client.KindRemove, args[0], "", args[1:]...)}
-			if !yes {
+			if !flags.yes {
 				op.unconfirmed = errUnconfirmed
 			}
 			return flags.run(cmd, op)
 		},
 	}
-	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node is lost, with what it alone had")
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "confirm that the node is lost, with what it alone had")
+	flags.addAcceptLoss(cmd)
 	flags.add(cmd)
 	flags.addWait(cmd)
 	return cmd
@@ -98,14 +98,15 @@ fills them from the other replicas; nothing else moves. Until then nothing happe
 
 Undo it with "dunlin layout abort", before the new node is started or while it is
 filled, until reads ask it.
-Refused: for a node that is alive, while another change is on its way, and when it has
-the only replica of some range.`,
+Refused: for a node that is alive, and while another change is on its way.`,
 		Example: "  dunlin node replace 461eee54 --dry-run\n  dunlin node replace 461eee54\n  dunlin serve --join 10.0.0.1:7481 --listen-host 10.0.0.9 --data-dir /var/lib/dunlin",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return flags.run(cmd, operation{request: ofNode(client.KindReplace, args[0], ""), begun: printReplace})
 		},
 	}
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "with --accept-data-loss: do not ask")
+	flags.addAcceptLoss(cmd)
 	flags.add(cmd)
 	return cmd
 }

@@ -39,6 +39,12 @@ func PrintPlan(out io.Writer, p client.LayoutPlan) error {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
+	if len(p.Losses) > 0 {
+		fmt.Fprintln(out, "\nDATA LOSS: no other node has these ranges. They start again empty; all other ranges keep their rows.")
+	}
+	for _, l := range p.Losses {
+		fmt.Fprintf(out, "  %s\n", l)
+	}
 	return nil
 }
 

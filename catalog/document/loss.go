@@ -1,0 +1,82 @@
+package document
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// Losses lists the keyspaces with ranges whose replicas are all on the given nodes.
+func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) {
+	r, err := ring.New(&d.Layout, d.Number, d.Schema.Placements())
+	if err != nil {
+		return nil, err
+	}
+	survives := func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }
+	for i, k := range d.Schema.Keyspaces {
+		loss := client.Loss{Keyspace: k.Name, Tables: []string{}}
+		for id := range token.RangeID(token.Ranges) {
+			// A keyspace whose datacenter has no nodes has no replicas, and nothing to lose.
+			if replicas := r.Current(r.PlacementOf(i), id); len(replicas) > 0 && !slices.ContainsFunc(replicas, survives) {
+				loss.Ranges++
+			}
+		}
+		if loss.Ranges == 0 {
+			continue
+		}
+		loss.Share = float64(loss.Ranges) / token.Ranges
+		for _, t := range d.Schema.Tables {
+			if t.Keyspace == k.Name {
+				loss.Tables = append(loss.Tables, t.Name)
+			}
+		}
+		losses = append(losses, loss)
+	}
+	return losses, nil
+}
+
+// EndReplacing ends the order to replace a node, and with it the acceptance of a loss.
+func (d *Document) EndReplacing() { d.Replacing, d.ReplacingLoses = nil, nil }
+
+// checkAcceptedLoss refuses to carry out the order to replace a node if that loses data of a
+// keyspace for which nobody has accepted it: one was created or got fewer replicas since.
+func (d *Document) checkAcceptedLoss() error {
+	losses, err := d.Losses(*d.Replacing)
+	if err != nil {
+		return err
+	}
+	losses = slices.DeleteFunc(losses, func(l client.Loss) bool { return slices.Contains(d.ReplacingLoses, l.Keyspace) })
+	if len(losses) == 0 {
+		return nil
+	}
+	return Conflictf("node %[1]s is to be replaced, but has the last replicas of:\n%[2]s"+
+		"Start it again, take the order back (dunlin layout abort), or accept the loss (dunlin node replace %[1]s --accept-data-loss)",
+		d.Replacing, describe(losses))
+}
+
+// errLoss refuses to give up nodes without an acceptance of the loss.
+func errLoss(ids []ring.NodeID, losses []client.Loss) error {
+	return Conflictf("with %s the cluster would lose the last replicas of:\n%s"+
+		"Start it again if its disk can be read. If it is lost for good, add --accept-data-loss: those ranges start again empty, and all others keep their rows",
+		names(ids), describe(losses))
+}
+
+// describe lists losses for an error, a line each, shortened to a size that can be read.
+func describe(losses []client.Loss) string {
+	const most = 16
+	var b strings.Builder
+	for _, l := range losses[:min(len(losses), most)] {
+		if more := len(l.Tables) - most; more > 0 {
+			l.Tables = append(l.Tables[:most:most], fmt.Sprintf("and %d more", more))
+		}
+		fmt.Fprintf(&b, "  %s\n", l)
+	}
+	if more := len(losses) - most; more > 0 {
+		fmt.Fprintf(&b, "  and %d more keyspaces (--accept-data-loss --dry-run lists all)\n", more)
+	}
+	return b.String()
+}

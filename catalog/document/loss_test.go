@@ -1,0 +1,62 @@
+package document
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// withSingle adds a keyspace that has one replica.
+func withSingle(d Document, name string) Document {
+	d = d.Clone()
+	single := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 1}}
+	d.Schema.Keyspaces = append(d.Schema.Keyspaces, schema.Keyspace{Name: name, Replication: single})
+	return d
+}
+
+func accepting(r *client.ChangeRequest) *client.ChangeRequest {
+	r.AcceptDataLoss = true
+	return r
+}
+
+// TestAcceptanceIsForWhatWasShown: a keyspace that is created between the order to replace a node
+// and the new node's join needs an acceptance of its own.
+func TestAcceptanceIsForWhatWasShown(t *testing.T) {
+	d := withSingle(loaded(t, 4, 3), "shown")
+	d.Format = NewestFormat()
+	d = withSingle(begun(t, d, accepting(ask(client.KindReplace, 4))), "later")
+	_, err := WithMember(d.Clone(), kit.Member(10), 1)
+	if err == nil || !strings.Contains(err.Error(), "keyspace later") || strings.Contains(err.Error(), "keyspace shown") {
+		t.Fatalf("the join: %v", err)
+	}
+	if err := refused(d, ask(client.KindReplace, 4)); err == nil || errors.Is(err, ErrPrepared) {
+		t.Errorf("ordered again without the acceptance: %v", err)
+	}
+	next, err := WithMember(begun(t, d, accepting(ask(client.KindReplace, 4))), kit.Member(10), 1)
+	if err != nil || next.Replacing != nil || next.ReplacingLoses != nil {
+		t.Errorf("after the acceptance: replacing %v, losing %v: %v", next.Replacing, next.ReplacingLoses, err)
+	}
+}
+
+// TestAcceptanceLiftsNoOtherRefusal, and only replace waits for the feature level: the lost node
+// may be the one that keeps the cluster from reaching it.
+func TestAcceptanceLiftsNoOtherRefusal(t *testing.T) {
+	d := withSingle(loaded(t, 4, 3), "single")
+	for want, err := range map[string]error{
+		"is alive":               refused(d, accepting(ask(client.KindRemove, 4)), 4),
+		"too few":                refused(d, accepting(ask(client.KindRemove, 3, 4))),
+		"until all members run ": refused(d, accepting(ask(client.KindReplace, 4))),
+	} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+	if left := carried(t, begun(t, d, accepting(ask(client.KindRemove, 4))), "").Layout.Members; len(left) != 3 {
+		t.Errorf("%d members are left", len(left))
+	}
+}
