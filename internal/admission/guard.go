@@ -61,6 +61,8 @@ type peer struct {
 	saved Step // the one on disk
 	// cleared is the start that has inquired, and whose predecessor was found to be gone.
 	cleared uuid.UUID
+	// starting is held by the process that has inquired, until it is admitted here.
+	starting reservation
 	// unmet: it was a member when this node started, and has not accepted this node since.
 	unmet bool
 }

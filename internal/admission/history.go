@@ -41,7 +41,7 @@ type history []Step
 
 // historyMax limits the starts that are kept, so that a history fits in a hello. A peer that has
 // missed more starts than this cannot judge the history; the other peers and the fence still can.
-const historyMax = 32
+const historyMax = 24
 
 // head is the latest step; zero if there is none.
 func (h history) head() Step {

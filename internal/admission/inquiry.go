@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -41,8 +40,7 @@ func (g *Guard) recordedAddress() string {
 	return me.Internode
 }
 
-// inquire asks at some addresses, and then wherever a witness has found the original. Peers that
-// are not among the witnesses are not counted.
+// inquire asks at some addresses, and then wherever a witness has found the original.
 func (g *Guard) inquire(ctx context.Context, addresses []string) evidence {
 	responses := g.askAll(ctx, addresses)
 	suspect := []string{g.recordedAddress()}
@@ -116,7 +114,7 @@ func (g *Guard) weighTwin(e *evidence, r response, suspect bool) {
 	case !suspect && !moved:
 	case admitted:
 		e.original = fmt.Sprintf("node %s responds at %s", g.self.Node, r.address)
-	case suspect || bytes.Compare(start[:], g.self.Start[:]) < 0:
+	case candidate{start: start, home: suspect}.precedes(candidate{start: g.self.Start, home: !moved}):
 		e.undecided = true // both are starting, and the other one goes first
 	}
 }

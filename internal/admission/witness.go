@@ -59,7 +59,7 @@ type testimony struct {
 	Objection string `json:"objection,omitempty"`
 	// RunningAt is where another process of the caller's node has just responded.
 	RunningAt string `json:"running_at,omitempty"`
-	// Undecided: such a process is connected, and has not responded.
+	// Undecided: such a process is connected and has not responded, or is starting too.
 	Undecided bool `json:"undecided,omitempty"`
 }
 
@@ -226,11 +226,25 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 	case refused != nil:
 		g.env.Catalog.CountRefusal(from, refused)
 	case !t.Undecided:
-		g.mu.Lock()
-		g.peer(m.ID).cleared = c.Start
-		g.mu.Unlock()
+		t.Undecided = !g.clear(m, c)
 	}
 	return t
+}
+
+// clear lets a process take the member's place here, unless another one is about to.
+func (g *Guard) clear(m ring.Member, c credentials) bool {
+	last, _ := g.env.Catalog.LastSeen(m.ID)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	p := g.peer(m.ID)
+	if p.starting.holder.start == last.Start {
+		p.starting = reservation{}
+	}
+	if !p.starting.claim(candidate{start: c.Start, address: c.Address, home: c.Address == m.Internode}, time.Now()) {
+		return false
+	}
+	p.cleared = c.Start
+	return true
 }
 
 // findOriginal looks for the process of a member that was admitted last, if that is not the caller.

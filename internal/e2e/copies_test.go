@@ -31,8 +31,8 @@ func (n *node) awaitRefusal(says ...string) {
 // TestRollingCopyIsRestoredBesideOriginal: the copies are refused as they are. After one command
 // they are a cluster of their own, and neither cluster sees the other's writes.
 func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
-	originals := startNodes(t, 231, 3)
-	copies := newNodes(t, 234, 3)
+	originals := startNodes(t, 171, 3)
+	copies := newNodes(t, 174, 3)
 	appendAll := func(nodes []*node, data string) {
 		t.Helper()
 		c := connect(t, 1, nodes...)
@@ -79,7 +79,7 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 	expect := func(n *node, has, lacks string) {
 		t.Helper()
 		await(t, 10*time.Second, n.host+" to have its own events", func() bool {
-			_, body := get(n.url() + "/v1/stream?stream=s&r=all")
+			_, body := get(n.url() + "/v1/streams/s/events?r=all")
 			return strings.Contains(body, "copied") && strings.Contains(body, has) && !strings.Contains(body, lacks)
 		})
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/sim/network"
 	"github.com/dunlindb/dunlin/node"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -374,6 +375,51 @@ func TestColdCopyReplacesOriginal(t *testing.T) {
 		}
 		original.start(s.at(2)[0])
 		s.refused(original, older)
+	})
+}
+
+// TestEqualCopiesStartTogether while the original is gone: exactly one becomes the member.
+func TestEqualCopiesStartTogether(t *testing.T) {
+	runCopyStory(t, 3, 3, func(s *copyStory) {
+		s.set("k", "v")
+		s.c.Stop(2)
+		twins := []*snapshot{s.copyOf(2), s.copyOf(2)}
+		for i, c := range twins { // each is nearer to another peer
+			slow := network.Profile{MinDelay: 50 * time.Millisecond, MaxDelay: 51 * time.Millisecond}
+			s.c.net.SetProfile(spareAddress(i), s.at(i)[0], &slow)
+			c.start(spareAddress(i))
+		}
+		time.Sleep(time.Minute)
+		var running []int
+		for i, c := range twins {
+			select {
+			case <-c.boot.done:
+				s.refused(c, duplicate)
+			default:
+				running = append(running, i)
+			}
+		}
+		if len(running) != 1 {
+			s.t.Fatalf("copies %v run", running)
+		}
+		s.expectAt(spareAddress(running[0]), "k", "all", "v")
+	})
+}
+
+// TestPausedOriginalIsNotDisplaced by a snapshot, although it does not respond.
+func TestPausedOriginalIsNotDisplaced(t *testing.T) {
+	runCopyStory(t, 3, 3, func(s *copyStory) {
+		c := s.copyOf(2)
+		time.Sleep(10 * time.Second)
+		pause, resume := s.c.blocks(s.c.isolating(2))
+		pause()
+		mend := s.isolate(spareAddress(0), 2)
+		time.Sleep(time.Minute)
+		c.start(spareAddress(0))
+		s.refused(c, older)
+		mend()
+		resume()
+		s.serving()
 	})
 }
 
