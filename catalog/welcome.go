@@ -138,7 +138,7 @@ func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 	}
 	if m, ok := cur.doc.Member(id); ok {
 		if m.Key != req.Member.Key {
-			return false, &document.RefusedError{Node: id.String(), Reason: "key", Detail: "the catalog has another key of it: wipe its directory and join as a new node"}
+			return false, &document.RefusedError{Node: id.String(), Reason: "key", Detail: "the catalog has another key of it: keep its directory, and join as a new node with an empty one"}
 		}
 		return true, nil
 	}

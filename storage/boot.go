@@ -2,22 +2,12 @@ package storage
 
 import (
 	"encoding/binary"
-	"errors"
 	"path/filepath"
 )
 
 // OpenTentative is Open for a start that may yet be refused: Identity has the next boot number,
 // but the directory does not until CountBoot is called.
-func OpenTentative(cfg Config, env Env) (*Engine, error) {
-	e, err := Open(cfg, env)
-	if err != nil || e.identity.New {
-		return e, err
-	}
-	if err := e.facts.Set(keyBoot, binary.AppendUvarint(nil, e.identity.Boot-1)); err != nil {
-		return nil, errors.Join(err, e.Close())
-	}
-	return e, nil
-}
+func OpenTentative(cfg Config, env Env) (*Engine, error) { return open(cfg, env, true) }
 
 // CountBoot makes the boot number of this start durable. It must precede showing that number to
 // another node.

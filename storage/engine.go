@@ -45,6 +45,7 @@ type Engine struct {
 	pace              *scheduler // of the row store's compactions
 	facts             *Meta
 	identity          Identity
+	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
 	readers           sync.Pool // of *slicer
@@ -74,11 +75,14 @@ type Identity struct {
 
 // Open opens the stores, making them at the very first start. The errors are
 // ErrInUse, *FormatError and *PartialError, each one clear line, and others.
-func Open(cfg Config, env Env) (*Engine, error) {
+func Open(cfg Config, env Env) (*Engine, error) { return open(cfg, env, false) }
+
+func open(cfg Config, env Env, tentative bool) (*Engine, error) {
 	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
 		return nil, err
 	}
 	e := newEngine(cfg, env)
+	e.tentative = tentative
 	if !offHeap {
 		env.Logger.Warn("built without cgo: caches and memtables are halved to keep within the memory budget")
 	}
@@ -338,7 +342,10 @@ func (e *Engine) identify() error {
 		return &PartialError{Dir: e.cfg.Dir, Reason: "its boot number is missing"}
 	}
 	e.identity = Identity{Store: ids[0], Boot: boot + 1}
-	return e.facts.Set(keyBoot, binary.AppendUvarint(nil, boot+1))
+	if e.tentative {
+		return nil
+	}
+	return e.CountBoot()
 }
 
 // unused reports that nothing but the first steps of a first start was ever

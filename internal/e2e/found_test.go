@@ -229,7 +229,7 @@ func TestWhoMayJoin(t *testing.T) {
 			t.Errorf("%s: exit code %d:\n%s", what, code, leaver.log)
 		}
 	}
-	refused("removed", invite("1h").Token, "wipe its directory to join as a new node")
+	refused("removed", invite("1h").Token, "join as a new node with an empty directory")
 	if err := os.RemoveAll(leaver.dir); err != nil {
 		t.Fatal(err)
 	}
