@@ -275,7 +275,7 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 	if p.Status == http.StatusUnauthorized {
 		login.Challenge(out.Header(), r)
 	}
-	p = forSender(r, p)
+	p = forSender(r, p, err)
 	// A client of HTTP/2 can leave hundreds of bodies unread on each connection, but no header.
 	headerOnly := r.ProtoMajor == 2 && out.place(r) != nil
 	asEvent := retriesAsEvent(r, p)
@@ -288,22 +288,28 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 		out.Header().Set("Retry-After", "1")
 		out.WriteHeader(p.Status)
 	default:
-		out.problem(p)
+		out.problem(r, p)
 	}
 }
 
 // problem writes a problem as the whole answer.
-func (w *answer) problem(p client.Problem) {
+func (w *answer) problem(r *http.Request, p client.Problem) {
 	h := w.Header()
-	h.Set("Content-Type", "application/problem+json")
+	media, body := problemBody(r, p)
+	h.Set("Content-Type", media)
 	h.Set("Cache-Control", "no-store")
 	if p.RetryAfter > 0 {
 		h.Set("Retry-After", strconv.Itoa(p.RetryAfter))
 	}
 	w.WriteHeader(p.Status)
-	body, err := json.Marshal(p)
-	if err != nil {
-		return // no field of a problem can fail
+	w.Write(body)
+}
+
+// problemBody is a problem in the form that the request's protocol has for errors.
+func problemBody(r *http.Request, p client.Problem) (media string, body []byte) {
+	if r.URL.Path == logsPath && r.Method == http.MethodPost {
+		return logsError(r, p)
 	}
-	w.Write(append(body, '\n'))
+	body, _ = json.Marshal(p) // no field of a problem can fail
+	return "application/problem+json", append(body, '\n')
 }

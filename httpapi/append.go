@@ -25,7 +25,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if media == ingest.MediaType {
 		return a.ingest(w, r)
 	}
-	q, err := a.request(r, "w", "sloppy", "receipt", "key", "sender")
+	q, err := a.request(r, "w", "sloppy", "receipt", "key", "sender", "time_format", "tz")
 	if err != nil {
 		return err
 	}
@@ -37,12 +37,12 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	body, err := a.readBody(w, r, "event", a.cfg.EventBytes)
+	body, err := a.readText(w, r, "event", a.cfg.EventBytes)
 	if err != nil {
 		return err
 	}
 	var ev event.Event
-	if err := a.limits.Scan(body, &ev); err != nil {
+	if err := a.limits.ScanWith(body, &ev, &q.times); err != nil {
 		return err
 	}
 	if ev.HasStream && string(ev.Stream) != string(q.stream) {

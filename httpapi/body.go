@@ -1,9 +1,7 @@
 package httpapi
 
 import (
-	"bufio"
-	"compress/gzip"
-	"compress/zlib"
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,29 +11,29 @@ import (
 	"strings"
 	"time"
 
-	"github.com/klauspost/compress/zstd"
+	"golang.org/x/text/encoding"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/textfile"
 	"github.com/dunlindb/dunlin/rows"
 )
-
-// windowMax bounds the memory that a zstd body can ask for. It is the least that
-// every decoder must offer (RFC 8878).
-const windowMax = 8 << 20
 
 // A body may not become more than unfoldMax times as large as it was sent, once it
 // has more than unfoldFree bytes. Programs that ship events may send many that are alike.
 const (
 	unfoldMax     = 200
 	unfoldFree    = 1 << 20
-	unfoldShipped = 32 << 20
+	unfoldShipped = 64 << 20
 )
 
 // unfolding says how a body becomes what is read.
 type unfolding struct {
-	free int64                     // bytes that it may have, however small it was
-	turn func(io.Reader) io.Reader // what is inside into what is read; nil: it stays
+	free int64 // bytes that it may have, however small it was
+	// sniff unpacks a body that is compressed although no header says so, as when a file is sent as
+	// it is. It is not for bodies that may be any bytes.
+	sniff bool
+	text  bool // it is read as UTF-8, whatever it came in
 }
 
 // bodyReader returns a request's body, decompressed as it is read: a small body
@@ -43,31 +41,50 @@ type unfolding struct {
 // The errors of its Read are for clients, or io.EOF. What it reads from is r.Body in
 // some form; r.Body itself stays, since net/http looks at how far it was read.
 func (a *API) bodyReader(w *answer, r *http.Request, from io.ReadCloser, u unfolding) (io.ReadCloser, error) {
-	encoding := strings.ToLower(strings.Join(r.Header.Values("Content-Encoding"), ", "))
-	plain := encoding == "" || encoding == "identity"
-	if plain && u.turn == nil {
+	coding := strings.ToLower(strings.Join(r.Header.Values("Content-Encoding"), ", "))
+	return a.unfold(w, r, from, coding, u)
+}
+
+func (a *API) unfold(w *answer, r *http.Request, from io.ReadCloser, coding string, u unfolding) (io.ReadCloser, error) {
+	plain := coding == "" || coding == "identity"
+	if plain && !u.sniff && !u.text {
 		return typedBody{from}, nil
 	}
 	sent := &countedBody{ReadCloser: from}
-	body := io.ReadCloser(sent)
+	unpack := func(coding string, packed io.Reader) (io.Reader, error) {
+		inside, err := a.decompress(r.Context(), w, coding, packed)
+		return &unfoldedBody{Reader: inside, sent: sent, free: u.free, client: r.Context()}, err
+	}
+	body := io.Reader(sent)
+	closer := io.Closer(from)
 	if !plain {
 		var err error
-		if body, err = a.decompress(w, r, encoding, sent); err != nil {
+		if body, err = unpack(coding, body); err != nil {
 			return nil, err
 		}
-		if u.turn != nil { // which makes more of it again, and is held against what it gets
-			sent = &countedBody{ReadCloser: &unfoldedBody{Reader: body, Closer: body, sent: sent, free: u.free, client: r.Context()}}
-			body = sent
-		}
+		closer = http.NoBody // what follows an error is still to be read past
 	}
-	read := io.Reader(body)
-	if u.turn != nil {
-		read = u.turn(body)
+	if u.sniff {
+		body = lazily(body, func(body io.Reader) (io.Reader, error) { return sniffed(body, unpack) })
 	}
-	return typedBody{&unfoldedBody{Reader: read, Closer: body, sent: sent, free: u.free, client: r.Context()}}, nil
+	if u.text {
+		body = textfile.NewBodyReader(body, declaredCharset(r.Header))
+	}
+	return typedBody{struct {
+		io.Reader
+		io.Closer
+	}{body, closer}}, nil
 }
 
-// countedBody counts what is read, and keeps why it ended.
+// declaredCharset is the encoding that Content-Type names; nil if that is UTF-8, or none that is known.
+func declaredCharset(h http.Header) encoding.Encoding {
+	_, name := mediaType(h)
+	enc, _ := textfile.Declared(name) // routes that refuse an unknown one have done so
+	return enc
+}
+
+// countedBody counts what is read, and keeps why it ended. It repeats that error, which a
+// reader that looks ahead would swallow: net/http reports a cut body only once.
 type countedBody struct {
 	io.ReadCloser
 	n   int64
@@ -75,6 +92,9 @@ type countedBody struct {
 }
 
 func (c *countedBody) Read(p []byte) (int, error) {
+	if c.err != nil {
+		return 0, c.err
+	}
 	n, err := c.ReadCloser.Read(p)
 	c.n += int64(n)
 	c.err = err
@@ -85,7 +105,6 @@ func (c *countedBody) Read(p []byte) (int, error) {
 // client has gone: what had come by then may still hold millions of lines.
 type unfoldedBody struct {
 	io.Reader
-	io.Closer
 	sent    *countedBody
 	n, free int64
 	client  context.Context
@@ -96,7 +115,7 @@ func (u *unfoldedBody) Read(p []byte) (int, error) {
 	case u.client.Err() != nil:
 		return 0, problem.BadInput("body", "was not read on: its client has gone")
 	case u.n > u.free && u.n > unfoldMax*u.sent.n:
-		return 0, problem.Damaged(fmt.Sprintf("unfolds to more than %d times what was sent: send it with less compression, or none", unfoldMax))
+		return 0, problem.BadInput("body", fmt.Sprintf("unfolds to more than %d times what was sent: send it with less compression, or none", unfoldMax))
 	}
 	n, err := u.Reader.Read(p)
 	u.n += int64(n)
@@ -111,7 +130,7 @@ func (u *unfoldedBody) fault(err error) error {
 	switch {
 	case u.sent.err != nil && u.sent.err != io.EOF:
 		return u.sent.err
-	case isOurs(err), errors.As(err, new(*problem.DamagedError)):
+	case isOurs(err), errors.As(err, new(*problem.InputError)): // of a decoder further in
 		return err
 	}
 	return &problem.DamagedError{Err: bodyError(err)}
@@ -133,92 +152,6 @@ func (t typedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (a *API) decompress(w *answer, r *http.Request, encoding string, sent io.Reader) (io.ReadCloser, error) {
-	switch encoding {
-	case "gzip", "x-gzip":
-		return lazily(sent, func(b io.Reader) (io.Reader, error) {
-			z, err := gzip.NewReader(b)
-			return z, unlessOther(encoding, err, gzip.ErrHeader)
-		}), nil
-	case "deflate", "zlib":
-		return lazily(sent, func(b io.Reader) (io.Reader, error) {
-			z, err := zlib.NewReader(b)
-			return z, unlessOther(encoding, err, zlib.ErrHeader)
-		}), nil
-	case "snappy", "x-snappy-framed":
-		return lazily(sent, func(b io.Reader) (io.Reader, error) { return a.openSnappy(r.Context(), w, b) }), nil
-	case "zstd":
-		return a.zstdBody(w, r, sent)
-	default:
-		return nil, &problem.MediaTypeError{Header: "Content-Encoding", Value: encoding, Want: "gzip, zstd, deflate, snappy or identity"}
-	}
-}
-
-// unlessOther returns an error of opening a body. If that does not even begin as it should, it is not
-// damaged: the sender says that it compresses, and does not, or otherwise.
-func unlessOther(encoding string, err, other error) error {
-	if !errors.Is(err, other) {
-		return err
-	}
-	return &problem.MediaTypeError{Header: "Content-Encoding", Value: encoding, Want: "what the body is, which does not begin like that"}
-}
-
-// zstdBody takes a place among the zstd bodies for the rest of the request.
-func (a *API) zstdBody(w *answer, r *http.Request, sent io.Reader) (io.ReadCloser, error) {
-	if err := a.zstd.Take(r.Context(), w.holder, 1); err != nil {
-		return nil, err
-	}
-	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true),
-		zstd.WithDecoderMaxWindow(windowMax), zstd.WithDecoderMaxMemory(windowMax))
-	if err != nil {
-		return nil, fmt.Errorf("httpapi: make a zstd decoder: %w", err)
-	}
-	body := lazily(sent, func(b io.Reader) (io.Reader, error) {
-		in := bufio.NewReader(b)
-		head, _ := in.Peek(zstd.HeaderMaxSize) // less, if there is no more
-		var h zstd.Header
-		err := h.Decode(head)
-		switch {
-		case errors.Is(err, zstd.ErrMagicMismatch):
-			return nil, unlessOther("zstd", err, err)
-		case err == nil && (h.WindowSize > windowMax || h.SingleSegment && h.FrameContentSize > windowMax):
-			return nil, errWindow
-		}
-		return d, d.Reset(in)
-	})
-	return struct {
-		io.Reader
-		io.Closer
-	}{body, d.IOReadCloser()}, nil
-}
-
-// errWindow is about the sender's setting: what it sends is whole.
-var errWindow = &problem.MediaTypeError{Header: "Content-Encoding", Value: "zstd", Want: "a window of at most 8 MiB, which lower levels of compression have, or gzip"}
-
-// lazyBody reads what a format begins with at the first Read, which may block.
-type lazyBody struct {
-	body io.Reader
-	open func(io.Reader) (io.Reader, error)
-	from io.Reader
-}
-
-func lazily(body io.Reader, open func(io.Reader) (io.Reader, error)) io.ReadCloser {
-	return &lazyBody{body: body, open: open}
-}
-
-func (l *lazyBody) Read(p []byte) (int, error) {
-	if l.from == nil {
-		from, err := l.open(l.body)
-		if err != nil {
-			return 0, err
-		}
-		l.from = from
-	}
-	return l.from.Read(p)
-}
-
-func (l *lazyBody) Close() error { return nil }
-
 // bodyError is what the end of a body that did not end well means.
 func bodyError(err error) error {
 	var (
@@ -237,33 +170,68 @@ func bodyError(err error) error {
 	}
 }
 
-// readBody reads a body of limited size; what it is called is for the error. Its
-// deadline (ServeHTTP) is lifted only when it has been read: net/http reads on
-// what a refused body still has.
+// whole describes a body that has to be in memory all at once.
+type whole struct {
+	what  string // it is called, for errors
+	limit int
+	huge  bool // its limit may be more than all memory for bodies
+}
+
+// readBody reads a body of limited size; what it is called is for the error.
 func (a *API) readBody(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
-	body, err := a.bodyReader(w, r, w.holder.Body(r.Body), unfolding{free: unfoldFree})
+	return a.readWhole(w, r, whole{what: what, limit: limit}, unfolding{free: unfoldFree})
+}
+
+// readText is readBody for a JSON object, which may come as a file that was saved in any way.
+func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]byte, error) {
+	body, err := a.readBody(w, r, what, limit)
+	if err != nil || bytes.HasPrefix(body, []byte(`{"`)) && declaredCharset(r.Header) == nil {
+		return body, err
+	}
+	text, err := a.unfold(w, r, io.NopCloser(bytes.NewReader(body)), "", unfolding{free: unfoldFree, sniff: true, text: true})
+	if err != nil {
+		return nil, err
+	}
+	return w.readAll(r.Context(), text, whole{what: what, limit: limit}, int64(len(body)))
+}
+
+// readWhole reads a body of limited size. Its deadline (ServeHTTP) is lifted only when it has
+// been read: net/http reads on what a refused body still has.
+func (a *API) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]byte, error) {
+	body, err := a.bodyReader(w, r, w.holder.Body(r.Body), u)
 	if err != nil {
 		return nil, err
 	}
 	defer body.Close()
-	if r.ContentLength > int64(limit) && r.Header.Get("Content-Encoding") == "" {
-		return nil, &rows.TooLargeError{Field: what, Limit: limit}
+	if r.ContentLength > int64(want.limit) && r.Header.Get("Content-Encoding") == "" {
+		return nil, &rows.TooLargeError{Field: want.what, Limit: want.limit}
 	}
+	all, err := w.readAll(r.Context(), body, want, r.ContentLength)
+	if err == nil {
+		w.rc.SetReadDeadline(time.Time{})
+	}
+	return all, err
+}
+
+// readAll reads what is expected to have so many bytes, and takes memory for it. With an error it
+// returns what has come.
+func (w *answer) readAll(ctx context.Context, body io.Reader, want whole, expected int64) ([]byte, error) {
+	limit := want.limit
 	size := 512
-	if r.ContentLength > 0 {
-		size = min(int(r.ContentLength)+1, freeBytes)
+	if expected > 0 {
+		size = min(int(expected)+1, freeBytes)
 	}
 	buf := make([]byte, 0, size)
 	for {
 		if len(buf) == cap(buf) {
 			// What a header promises takes nothing until some of it has come, and then all at
 			// once: large bodies that grow side by side would wait for one another.
-			size = min(4*cap(buf), limit+1)
-			if r.ContentLength >= int64(len(buf)) {
-				size = min(int(r.ContentLength), limit) + 1
+			size = min(grown(cap(buf)), limit+1)
+			if expected >= int64(len(buf)) {
+				size = min(int(expected), limit) + 1
 			}
-			if err := w.hold(r.Context(), size); err != nil {
-				return nil, err
+			if err := w.holdWhole(ctx, want, size); err != nil {
+				return buf, err
 			}
 			buf = append(make([]byte, 0, size), buf...)
 		}
@@ -271,12 +239,37 @@ func (a *API) readBody(w *answer, r *http.Request, what string, limit int) ([]by
 		buf = buf[:len(buf)+n]
 		switch {
 		case len(buf) > limit:
-			return nil, &rows.TooLargeError{Field: what, Limit: limit}
+			return buf, &rows.TooLargeError{Field: want.what, Limit: limit}
 		case err == io.EOF:
-			w.rc.SetReadDeadline(time.Time{})
 			return buf, nil
 		case err != nil:
-			return nil, err
+			return buf, err
 		}
 	}
+}
+
+// holdWhole takes memory for a buffer of a size. A huge body gets half of it at most, so that other
+// requests go on. For the rest it takes its turn with large pages, which may exceed their limit
+// one at a time; it asks once, since a second time it would wait for those who wait for it.
+func (w *answer) holdWhole(ctx context.Context, want whole, size int) error {
+	half := int(w.api.cfg.MemoryBytes / 2)
+	if !want.huge || size <= half {
+		return w.hold(ctx, size)
+	}
+	if w.large == 0 {
+		if err := w.api.pages.Take(ctx, w.holder, int64(want.limit)); err != nil {
+			return err
+		}
+		w.large = want.limit
+	}
+	return w.hold(ctx, half)
+}
+
+// grown is the next size of a buffer that is full. Large ones grow by less, since what they do not
+// use is memory that other requests lack.
+func grown(size int) int {
+	if size >= 1<<20 {
+		return size + size/2
+	}
+	return 4 * size
 }

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"errors"
+	"io"
 	"net/http"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -28,7 +29,7 @@ func (a *API) postEvents(w *answer, r *http.Request) error {
 
 // ingest stores the lines of a body.
 func (a *API) ingest(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy", "receipt", "ack", "key", "sender")
+	q, err := a.request(r, "w", "sloppy", "receipt", "ack", "key", "sender", "time_format", "tz")
 	if err != nil {
 		return err
 	}
@@ -40,11 +41,23 @@ func (a *API) ingest(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.serveBulk(w, r, &q, unfolding{free: unfoldFree}, ingest.Request{Stream: q.stream, Lines: lines, Form: form})
+	return a.serveText(w, r, &q, unfoldFree, ingest.Request{Stream: q.stream, Lines: lines, Form: form, Times: q.times})
 }
 
-// serveBulk stores what a body holds. The request lacks what is the same for all.
-func (a *API) serveBulk(w *answer, r *http.Request, q *request, u unfolding, bulk ingest.Request) error {
+// serveText stores the lines or the JSON of a body, which may unfold to so many bytes in any case.
+func (a *API) serveText(w *answer, r *http.Request, q *request, free int64, bulk ingest.Request) error {
+	if err := a.prepareBulk(w, r, q, &bulk); err != nil {
+		return err
+	}
+	body, err := a.bodyReader(w, r, r.Body, unfolding{free: free, sniff: true, text: true})
+	if err != nil {
+		return err
+	}
+	return a.serveBulk(w, r, body, bulk)
+}
+
+// prepareBulk adds to a request what is the same for all, before any of its body is read.
+func (a *API) prepareBulk(w *answer, r *http.Request, q *request, bulk *ingest.Request) error {
 	var err error
 	if bulk.Options, err = w.writeOptions(q, r.Header); err != nil {
 		return err
@@ -52,15 +65,15 @@ func (a *API) serveBulk(w *answer, r *http.Request, q *request, u unfolding, bul
 	if bulk.Options.Timeout == 0 {
 		bulk.Options.Timeout = a.cfg.WriteTimeout
 	}
-	if err := a.checkLevel(bulk.Options.Level); err != nil {
-		return err
-	}
-	body, err := a.bodyReader(w, r, r.Body, u)
-	if err != nil {
-		return err
-	}
-	bulk.Stamped, bulk.Holder, bulk.Allowed = w.seen, w.holder, w.allowedOn
-	err = a.bulk.Serve(w, r, body, bulk)
+	bulk.Stamped = w.seen
+	bulk.Holder = w.holder
+	bulk.Allowed = w.allowedOn
+	return a.checkLevel(bulk.Options.Level)
+}
+
+// serveBulk stores what a body holds, or the request's records.
+func (a *API) serveBulk(w *answer, r *http.Request, body io.ReadCloser, bulk ingest.Request) error {
+	err := a.bulk.Serve(w, r, body, bulk)
 	if clock := w.session(); err == nil && bulk.Form != ingest.Summary && clock > 0 {
 		w.Header().Set(http.TrailerPrefix+headerClock, clockText(clock)) // the header went out before anything was written
 	}

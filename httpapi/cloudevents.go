@@ -1,17 +1,21 @@
 package httpapi
 
 import (
-	"bytes"
 	"encoding/base64"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
+	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/loosejson"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -29,46 +33,145 @@ func isCloudEvent(h http.Header) bool {
 }
 
 // postCloudEvents stores CloudEvents in their JSON form, whichever they came in. Source and
-// id tell each from all others, by the standard. The answer is empty, since some senders
-// take a body for an event.
+// id tell each from all others, by the standard.
 func (a *API) postCloudEvents(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy")
+	q, err := a.request(r, "w", "sloppy", "time_format", "tz")
 	if err != nil {
 		return err
 	}
-	media, _, _ := strings.Cut(strings.ToLower(r.Header.Get("Content-Type")), ";")
-	var turn func(io.Reader) io.Reader
-	switch {
-	case media == typeCloudEvent, media == typeCloudEvents:
-	case strings.HasPrefix(media, "application/cloudevents"):
-		return &problem.MediaTypeError{Header: "Content-Type", Value: media, Want: typeCloudEvent + " or " + typeCloudEvents}
-	default:
-		turn = func(body io.Reader) io.Reader { return newBinaryEvent(r.Header, body) }
-	}
-	fields := rows.Fields{Stream: string(q.stream), Time: "time", Type: "type", Key: []string{"source", "id"}}
+	fields := rows.Fields{Stream: string(q.stream), Time: "time", Type: "type", Key: []string{"source", "id"}, Times: q.times}
 	if len(q.stream) == 0 {
 		fields.StreamFrom = "source"
 	}
-	return a.ship(w, r, &q, turn, ingest.Request{
-		Mapping: rows.NewMapping(fields),
-		Tell:    func(*ingest.Result) (int, string, []byte) { return http.StatusNoContent, "", nil },
-	})
+	bulk := q.shipped(w, r)
+	bulk.Mapping = rows.NewMapping(fields)
+	bulk.Tell = func(result *ingest.Result) (int, string, []byte) {
+		setCounts(w.Header(), result)
+		return http.StatusNoContent, "", nil
+	}
+	switch media, _ := mediaType(r.Header); {
+	case media == typeCloudEvent, media == typeCloudEvents:
+		return a.serveText(w, r, &q, unfoldShipped, bulk)
+	case strings.HasPrefix(media, "application/cloudevents"):
+		return &problem.MediaTypeError{Header: "Content-Type", Value: media, Want: typeCloudEvent + " or " + typeCloudEvents}
+	}
+	if err := a.prepareBulk(w, r, &q, &bulk); err != nil {
+		return err
+	}
+	record, err := a.readBinaryEvent(w, r)
+	if err != nil {
+		return err
+	}
+	bulk.Records = slices.Values([]ingest.Record{record})
+	return a.serveBulk(w, r, http.NoBody, bulk)
 }
 
-// binaryEvent is a CloudEvent in its JSON form, made of headers and of a body as it comes.
-type binaryEvent struct {
-	body        io.Reader
-	chunk       []byte
-	out         []byte // that is to be read
-	before, end string // of the body's text
-	encode      func(dst, chunk []byte) []byte
-	begun       bool
-	err         error
+// setCounts puts the counts of a summary into headers. The response to CloudEvents has no body,
+// since some senders take one for an event.
+func setCounts(h http.Header, result *ingest.Result) {
+	for _, count := range []struct {
+		name string
+		n    int
+	}{
+		{"Dunlin-Accepted", result.Accepted}, {"Dunlin-Refused", result.Refused}, {"Dunlin-Cut", result.Cut},
+		{"Dunlin-Not-Kept", result.NotKept}, {"Dunlin-Repaired", result.Repaired},
+		{"Dunlin-Time-Missing", result.TimeMissing}, {"Dunlin-May-Double", result.MayDouble},
+	} {
+		if count.n > 0 {
+			h.Set(count.name, strconv.Itoa(count.n))
+		}
+	}
 }
 
-func newBinaryEvent(h http.Header, body io.Reader) *binaryEvent {
-	b := &binaryEvent{body: body, chunk: make([]byte, 3<<10), out: []byte{'{'}} // whole groups of base64
-	names := []string{}
+// allowWebhook answers the handshake in which a sender of CloudEvents asks whether it may deliver here.
+func allowWebhook(w *answer, r *http.Request) error {
+	w.Header().Set("Allow", "GET, OPTIONS, POST")
+	if origin := r.Header.Get("WebHook-Request-Origin"); origin != "" {
+		w.Header().Set("WebHook-Allowed-Origin", origin)
+		w.Header().Set("WebHook-Allowed-Rate", "*")
+	}
+	w.WriteHeader(http.StatusOK)
+	return nil
+}
+
+// readBinaryEvent reads a CloudEvent in binary mode. Its body is read whole, since only then is it
+// known which form keeps it.
+func (a *API) readBinaryEvent(w *answer, r *http.Request) (ingest.Record, error) {
+	from, err := a.bodyReader(w, r, w.holder.Body(r.Body), unfolding{free: unfoldShipped})
+	if err != nil {
+		return ingest.Record{}, err
+	}
+	body, err := w.readAll(r.Context(), from, whole{what: "event", limit: a.cfg.EventBytes}, r.ContentLength)
+	unread := int64(0)
+	if errors.As(err, new(*rows.TooLargeError)) {
+		unread, err = io.Copy(io.Discard, from)
+	}
+	if err != nil {
+		return ingest.Record{}, err
+	}
+	w.rc.SetReadDeadline(time.Time{})
+	record := binaryEvent(r.Header, body, a.cfg.EventBytes)
+	if len(record.Text) > a.cfg.EventBytes {
+		record.Size = len(record.Text) + int(unread)
+		record.Err = &rows.TooLargeError{Field: "event", Limit: a.cfg.EventBytes}
+	}
+	return record, nil
+}
+
+// binaryEvent makes the JSON form of a CloudEvent from its headers and its body. The body is in data
+// if it is one JSON value or UTF-8 text, and says so or nothing; else it is in data_base64.
+func binaryEvent(h http.Header, body []byte, limit int) ingest.Record {
+	head, repaired := binaryAttributes(h)
+	with := func(member string, value []byte) ingest.Record {
+		return ingest.Record{Text: slices.Concat(head, []byte(member), value, []byte("}")), Repaired: repaired}
+	}
+	if len(body) == 0 {
+		return with("", nil)
+	}
+	media, _ := mediaType(h)
+	if (media == "" || media == typeJSON || strings.HasSuffix(media, "+json")) && event.CheckData(body) == nil {
+		record := with(`,"data":`, body)
+		if event.Pick(record.Text, nil, nil) == nil { // the event is one level deeper than its data
+			return record
+		}
+	}
+	if (media == "" || strings.HasPrefix(media, "text/")) && isUTF8(h, body) {
+		// Escapes can take more room than base64. Of a body that fits in no form, text shows more.
+		record := with(`,"data":`, event.AppendString(nil, body))
+		if len(record.Text) <= limit || len(body) > limit {
+			return record
+		}
+	}
+	return with(`,"data_base64":`, append(base64.StdEncoding.AppendEncode([]byte(`"`), body), '"'))
+}
+
+// isUTF8 reports whether a body is the same text in UTF-8 as in the charset that it declares.
+func isUTF8(h http.Header, body []byte) bool {
+	_, charset := mediaType(h)
+	charset = strings.ToLower(charset)
+	if !utf8.Valid(body) || strings.HasPrefix(charset, "utf-16") || strings.HasPrefix(charset, "utf-32") {
+		return false
+	}
+	enc := declaredCharset(h)
+	if enc == nil {
+		return true
+	}
+	decoded, err := enc.NewDecoder().Bytes(body)
+	return err == nil && string(decoded) == string(body)
+}
+
+// binaryAttributes returns the attributes in a request's headers, as an object that is not closed yet.
+func binaryAttributes(h http.Header) (object []byte, repaired bool) {
+	object = []byte{'{'}
+	add := func(name, value string) {
+		if len(object) > 1 {
+			object = append(object, ',')
+		}
+		text, changed := loosejson.ValidUTF8([]byte(value))
+		repaired = repaired || changed
+		object = event.AppendString(append(event.AppendString(object, []byte(name)), ':'), text)
+	}
+	var names []string
 	for name := range h {
 		if len(name) > len(cePrefix) && strings.HasPrefix(name, cePrefix) {
 			names = append(names, name)
@@ -76,73 +179,39 @@ func newBinaryEvent(h http.Header, body io.Reader) *binaryEvent {
 	}
 	slices.Sort(names) // the same event has the same text
 	for _, name := range names {
-		value := h.Get(name)
-		if plain, err := url.PathUnescape(value); err == nil {
-			value = plain
+		add(strings.ToLower(name[len(cePrefix):]), attributeValue(h.Get(name)))
+	}
+	if media := h.Get("Content-Type"); media != "" {
+		add("datacontenttype", media)
+	}
+	return object, repaired
+}
+
+// attributeValue decodes a header's value as the HTTP binding says: quotes first, then percent signs.
+func attributeValue(value string) string {
+	value = unquoted(value)
+	if plain, err := url.PathUnescape(value); err == nil {
+		return plain
+	}
+	return value
+}
+
+// unquoted returns what is inside a quoted string of HTTP (RFC 9110, 5.6.4), and any other value as it is.
+func unquoted(value string) string {
+	if !strings.HasPrefix(value, `"`) {
+		return value
+	}
+	var inside []byte
+	for i := 1; i < len(value); i++ {
+		switch {
+		case value[i] == '"' && i == len(value)-1:
+			return string(inside)
+		case value[i] == '"':
+			return value
+		case value[i] == '\\' && i+1 < len(value):
+			i++
 		}
-		b.attribute(strings.ToLower(name[len(cePrefix):]), value)
+		inside = append(inside, value[i])
 	}
-	media := h.Get("Content-Type")
-	if media != "" {
-		b.attribute("datacontenttype", media)
-	}
-	media, _, _ = strings.Cut(strings.ToLower(media), ";")
-	switch media = strings.TrimSpace(media); {
-	case media == "" || media == typeJSON || strings.HasSuffix(media, "+json"):
-		b.before, b.encode = `,"data":`, func(dst, chunk []byte) []byte { return append(dst, chunk...) }
-	case strings.HasPrefix(media, "text/"):
-		b.before, b.end, b.encode = `,"data":"`, `"`, appendInside
-	default:
-		b.before, b.end, b.encode = `,"data_base64":"`, `"`, base64.StdEncoding.AppendEncode
-	}
-	return b
-}
-
-func (b *binaryEvent) attribute(name, value string) {
-	if len(b.out) > 1 {
-		b.out = append(b.out, ',')
-	}
-	b.out = event.AppendString(append(event.AppendString(b.out, []byte(name)), ':'), bytes.ToValidUTF8([]byte(value), []byte("\uFFFD")))
-}
-
-// appendInside appends the inside of a JSON string.
-func appendInside(dst, chunk []byte) []byte {
-	from := len(dst)
-	dst = event.AppendString(dst, chunk)
-	return slices.Delete(dst[:len(dst)-1], from, from+1)
-}
-
-// Read reads the event's JSON.
-func (b *binaryEvent) Read(p []byte) (int, error) {
-	for len(b.out) == 0 {
-		if b.err != nil {
-			return 0, b.err
-		}
-		b.fill()
-	}
-	n := copy(p, b.out)
-	b.out = b.out[n:]
-	return n, nil
-}
-
-func (b *binaryEvent) fill() {
-	n, err := 0, error(nil)
-	for n < len(b.chunk) && err == nil { // io.ReadFull cannot tell an end from a broken connection
-		var more int
-		more, err = b.body.Read(b.chunk[n:])
-		n += more
-	}
-	b.out = b.out[:0]
-	if n > 0 && !b.begun {
-		b.begun = true
-		b.out = append(b.out, b.before...)
-	}
-	b.out = b.encode(b.out, b.chunk[:n])
-	b.err = err
-	if err == io.EOF {
-		if b.begun {
-			b.out = append(b.out, b.end...)
-		}
-		b.out = append(b.out, '}')
-	}
+	return value
 }

@@ -27,7 +27,7 @@ type slice struct {
 
 // getEvents reads a page of a stream.
 func (a *API) getEvents(w *answer, r *http.Request) error {
-	q, err := a.request(r, "from", "to", "after", "limit", "order", "r", "cursor", "receipt")
+	q, err := a.request(r, "from", "to", "time_format", "tz", "after", "limit", "order", "r", "cursor", "receipt")
 	if err != nil {
 		return err
 	}
@@ -94,7 +94,7 @@ func (a *API) slice(q *request) (*slice, error) {
 	default:
 		return nil, problem.BadInput("order", "is "+problem.Quoted(q.query["order"])+": give asc or desc")
 	}
-	if err := s.bounds(q.query); err != nil {
+	if err := s.bounds(q); err != nil {
 		return nil, err
 	}
 	return s, s.resume(q.query)
@@ -102,7 +102,7 @@ func (a *API) slice(q *request) (*slice, error) {
 
 // bounds sets where the slice begins and ends: from is inclusive; to and after
 // are exclusive.
-func (s *slice) bounds(q query) error {
+func (s *slice) bounds(q *request) error {
 	from, given, err := q.time("from")
 	if err != nil {
 		return err
@@ -117,7 +117,7 @@ func (s *slice) bounds(q query) error {
 	if given {
 		s.read.End = rows.EventSuffix(s.read.Table, event.FirstID(to))
 	}
-	if text, given := q["after"]; given {
+	if text, given := q.query["after"]; given {
 		id, err := event.ParseID(text)
 		if err != nil {
 			return problem.BadInput("after", err.Error())

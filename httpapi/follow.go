@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/timeparse"
 )
 
 // followStream follows the events of one stream.
@@ -23,7 +25,7 @@ func (a *API) followEvents(w *answer, r *http.Request) error {
 }
 
 func (a *API) follow(w *answer, r *http.Request, known ...string) error {
-	q, err := a.request(r, known...)
+	q, err := a.request(r, append(known, "time_format", "tz")...)
 	if err != nil {
 		return err
 	}
@@ -48,7 +50,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 			return problem.BadInput("part", err.Error())
 		}
 	}
-	if f.After, err = a.after(q.query, r.Header); err != nil {
+	if f.After, err = a.after(&q, r.Header); err != nil {
 		return err
 	}
 	if r.Method == http.MethodHead { // the mux takes it for GET
@@ -65,17 +67,26 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 
 // after reads where a client wants to go on: one cursor or, with commas, those of several
 // parts. A browser that has lost its connection names the last one in a header.
-func (a *API) after(q query, h http.Header) ([]cursor.Cursor, error) {
-	text, given := q["after"]
+func (a *API) after(q *request, h http.Header) ([]cursor.Cursor, error) {
+	text, given := q.query["after"]
+	times := q.times
 	if last := h.Get("Last-Event-ID"); last != "" {
 		text, given = last, true
+		times = timeparse.Parser{}
 	}
 	if !given {
 		text = "now"
 	}
+	at, notTime := times.ParseParameter(text) // before it is split: a time may have a comma too
+	if notTime == nil {
+		text = string(event.AppendTime(nil, at))
+	}
 	var all []cursor.Cursor
 	for one := range strings.SplitSeq(text, ",") {
 		c, err := cursor.Parse(one, a.tails.Now())
+		if err != nil && notTime != nil && !strings.ContainsAny(text, ",~") {
+			return nil, problem.BadInput("after", err.Error()+". It "+notTime.Error())
+		}
 		if err != nil {
 			return nil, problem.BadInput("after", err.Error())
 		}

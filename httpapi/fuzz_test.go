@@ -46,7 +46,7 @@ func FuzzQuery(f *testing.F) {
 		if d, err := q.duration("timeout", time.Hour); err == nil && (d < 0 || d > time.Hour) {
 			t.Fatalf("timeout %s", d)
 		}
-		if at, given, err := q.time("from"); err == nil && given && event.CheckTime(at) != nil {
+		if at, given, err := (&request{query: q}).time("from"); err == nil && given && event.CheckTime(at) != nil {
 			t.Fatalf("from %s", at)
 		}
 	})

@@ -10,8 +10,14 @@ info:
     go on when it is cut off: what a `local_quorum` write stored, `local_quorum` reads in the same datacenter see. `each_quorum` needs a
     majority in every datacenter. Where a keyspace has no replicas in the datacenter, `local_quorum` is `quorum` and `local_one` is `one`.
 
-    Times in requests are RFC 3339 or Unix time, whose unit its size tells: below 10^11 seconds, below 10^14 milliseconds, below 10^17
-    microseconds, else nanoseconds, all with a fraction if need be. In answers they are the shortest RFC 3339 (to 100 ns).
+    Times in requests may be written in any way that names one instant: RFC 3339, what loggers write, a plain date, or Unix time, whose unit
+    its size tells: below 10^11 seconds, below 10^14 milliseconds, below 10^17 microseconds, else nanoseconds, all with a fraction if need be.
+    Without a zone they are in UTC, or in `tz`. What has two plausible readings, such as `20260314` or `01/02/2026`, is refused with both, unless
+    `time_format` decides. In answers they are the shortest RFC 3339 (to 100 ns).
+
+    Bodies of events may have a byte order mark, be in UTF-16 or in the `charset` of their `Content-Type`, end their lines with CR, and be
+    compressed by gzip or zstd without a header that says so.
+
     Unknown parameters and fields are refused. Errors are `application/problem+json` (RFC 9457).
 
     Answers carry `Dunlin-Clock`, unless the node's own clock is off. A client that sends the last one back with its next request
@@ -59,6 +65,7 @@ paths:
 
         CloudEvents become events whose `data` is the CloudEvent in its JSON form. `source` and `id` make the id together with `time`, so that one that
         is delivered twice is stored once. Sent to `/v1/events`, `source` is the stream. The answer is 204, or as for `/v1/ingest`.
+        In binary mode the body is in `data` if it is one JSON value or UTF-8 text and `Content-Type` says so or is missing; else it is in `data_base64`.
       parameters: &write
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -67,6 +74,8 @@ paths:
         - {$ref: "#/components/parameters/ack"}
         - {$ref: "#/components/parameters/key"}
         - {$ref: "#/components/parameters/sender"}
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
         - {$ref: "#/components/parameters/clock"}
         - {$ref: "#/components/parameters/timestamp"}
       requestBody: &eventBody
@@ -78,8 +87,18 @@ paths:
           application/cloudevents-batch+json: {schema: {type: array, description: CloudEvents}}
       responses: &appended
         "201": {$ref: "#/components/responses/Appended"}
-        "204": {description: The CloudEvents are stored.}
+        "204": {$ref: "#/components/responses/CloudEvents"}
         "200": {$ref: "#/components/responses/Bulk"}
+        default: {$ref: "#/components/responses/Problem"}
+    options: &webhook
+      summary: The handshake of CloudEvents' webhooks. It needs the right to append.
+      parameters: [{name: WebHook-Request-Origin, in: header, schema: {type: string}}]
+      responses:
+        "200":
+          description: The sender may deliver here.
+          headers:
+            WebHook-Allowed-Origin: {description: the origin that asked, schema: {type: string}}
+            WebHook-Allowed-Rate: {schema: {const: "*"}}
         default: {$ref: "#/components/responses/Problem"}
     get:
       summary: Read a page of events, by time.
@@ -91,6 +110,8 @@ paths:
       parameters: &readEvents
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Time"}}
         - {name: to, in: query, schema: {$ref: "#/components/schemas/Time"}}
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
         - {name: after, in: query, description: an event's id, schema: {type: string, format: uuid}}
         - {name: order, in: query, schema: {enum: [asc, desc], default: asc}}
         - {$ref: "#/components/parameters/limit"}
@@ -117,6 +138,7 @@ paths:
   /v1/stream/events:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
     post: {summary: "The sibling of POST /v1/streams/{stream}/events.", parameters: *write, requestBody: *eventBody, responses: *appended}
+    options: *webhook
     get: {summary: "The sibling of GET /v1/streams/{stream}/events.", parameters: *readEvents, responses: *events}
   /v1/streams/{stream}/events/{id}:
     parameters:
@@ -165,6 +187,8 @@ paths:
         about a quarter of an hour later. Where 1000 of them do it is refused with 409 `conflict`: delete before a later time, or try again later.
       parameters: &deleteStream
         - {name: before, in: query, description: delete only events before this time, schema: {$ref: "#/components/schemas/Time"}}
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
         - {$ref: "#/components/parameters/timeout"}
@@ -265,8 +289,9 @@ paths:
           application/cloudevents-batch+json: {schema: {type: array, description: CloudEvents}}
       responses:
         "200": {$ref: "#/components/responses/Bulk"}
-        "204": {description: The CloudEvents are stored.}
+        "204": {$ref: "#/components/responses/CloudEvents"}
         default: {$ref: "#/components/responses/Problem"}
+    options: *webhook
     head:
       summary: Answers 200 to programs that try whether they can send events here.
       responses: {"200": {description: This node takes requests.}}
@@ -299,6 +324,8 @@ paths:
           description: |
             where to begin: `after` of a mark, a time (of writing, not the events' own), `start`, or `now`. The header `Last-Event-ID` comes before it.
           schema: {type: string, default: now}
+        - &timeFormat {$ref: "#/components/parameters/time_format"}
+        - &tz {$ref: "#/components/parameters/tz"}
         - &tailWait
           name: wait
           in: query
@@ -327,15 +354,22 @@ paths:
         JSON of any form: objects one after the other, on lines or not, or in arrays; `Content-Type` does not matter. Each object is an event and
         becomes its `data`, whole. The parameters name the fields of it that tell the rest; `a.b` is the field of that name, or `b` inside `a`.
 
-        There are two answers. 200: every object is decided. What is no event is in the stream `dunlin/refused` with its reason, for a week (100 MiB a
-        day and node; what is more is counted). 503: keep all of it and send it again, also when a parameter is wrong, and `detail` says so.
-        With `key` that stores nothing twice. `docs/ingest.md` has configurations for many programs.
+        A line that is no JSON is one refusal, whole, and costs no other line. A byte that is not UTF-8 becomes U+FFFD, a raw control character
+        or an unknown escape is escaped, and `NaN` and the infinities become strings; such events are stored, and counted in `repaired`.
 
-        Bodies may be compressed: gzip, zstd, deflate, snappy (up to 16 MiB unless it is framed).
+        - 200: the body was read to its end, and every object is decided. What is no event is in the stream `dunlin/refused` with its reason, for
+          a week: up to 8 KiB of what is no JSON or too large, and 100 MiB a day and node. `cut` and `not_kept` count what is beyond that.
+        - 503: keep all of it and send it again, also when a parameter is wrong, and `detail` says so. With `key` that stores nothing twice.
+        - 400: the compressed body is damaged, and would be the next time. What came before the damage is stored and counted.
+
+        Bodies may be compressed: gzip, zstd, deflate (with zlib's header or without), snappy (up to 16 MiB unless it is framed); to no less than
+        a 200th once they have more than 64 MiB. `docs/ingest.md` has configurations for many programs.
       parameters:
         - {name: stream, in: query, description: "the events' stream; with `stream_field`, of events without that field", schema: {$ref: "#/components/schemas/Name"}}
         - {name: stream_field, in: query, description: the field that names the stream, schema: {type: string}}
-        - {name: time, in: query, description: "the field with the time; without it, events have that of their arrival", schema: {type: string}}
+        - {name: time, in: query, description: "the field with the time; events without it have that of their arrival, and count in `time_missing`", schema: {type: string}}
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
         - {name: type, in: query, description: the field with the type, schema: {type: string}}
         - name: key
           in: query
@@ -362,8 +396,19 @@ paths:
       summary: Take log records from OpenTelemetry (OTLP over HTTP).
       description: |
         The stream is the resource's `service.name`, the type the event's name or the severity. `data` has the body, the attributes, the resource, the
-        scope and the trace, in plain JSON. The records of one resource, and a request in JSON, may have up to 32 MiB. A request that is repeated stores nothing twice. The answers are as for `/v1/ingest`.
+        scope and the trace, in plain JSON. A request may have up to 64 MiB, after decompression.
+
+        A request that is repeated stores nothing twice, unless it has only one record: that cannot be told from the next equal one.
+
+        Values are repaired as for `/v1/ingest`. Names in snake_case, plain JSON in the place of an `AnyValue`, and several requests in one body are
+        read too, and JSON is told from protobuf by the content. Members of a record that cannot be read are kept in `data.unreadable`. A record whose
+        time cannot be read, or would be recent only in another unit than nanoseconds, is refused; so is content without any record.
+
+        `partial_success` counts what is in `dunlin/refused`; its message also counts what was repaired, and what was cut or not kept there.
+        400: the request cannot be decoded. 413: it is too large. Nothing is stored of either. All else is 503: send it again.
       parameters:
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
         - {$ref: "#/components/parameters/sender"}
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -379,13 +424,17 @@ paths:
           content:
             application/x-protobuf: {schema: {}}
             application/json: {schema: {type: object}}
-        default: {$ref: "#/components/responses/Problem"}
+        default:
+          description: google.rpc.Status, in the form of the request.
+          content:
+            application/x-protobuf: {schema: {}}
+            application/json: {schema: {type: object, properties: {code: {type: integer}, message: {type: string}}}}
   /v1/streams/{stream}/tail:
     parameters: [{$ref: "#/components/parameters/stream"}]
     get:
       summary: Follow the events of a stream, as they are written.
       description: As `GET /v1/events`, for one stream.
-      parameters: &tailStream [*tailType, *tailAfter, *tailWait, *tailLevel, {$ref: "#/components/parameters/clock"}]
+      parameters: &tailStream [*tailType, *tailAfter, *timeFormat, *tz, *tailWait, *tailLevel, {$ref: "#/components/parameters/clock"}]
       responses: *tail
   /v1/stream/tail:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
@@ -485,6 +534,15 @@ components:
         address in `X-Forwarded-For`, else the one that the request came from. Name it where several senders share an address (behind a
         proxy without that header, or NAT), and where a sender may come back with another one.
       schema: {type: string}
+    time_format:
+      name: time_format
+      in: query
+      description: |
+        how the request's times are written, where that is not evident. A unit of Unix time: `s`, `ms`, `us`, `ns`, or `unix` for the one that
+        the size tells. Another form of number: `ticks`, `filetime`, `spreadsheet`, `julian`, `digits` (20260314). The order of day and month: `dmy`,
+        `mdy`. Or a layout as strftime, Java or Go has it: `%d.%m.%Y %H:%M`, `dd.MM.yyyy HH:mm`, `02.01.2006 15:04`.
+      schema: {type: string}
+    tz: {name: tz, in: query, description: "the zone of times that have none, such as Europe/Berlin or -05:00", schema: {type: string, default: UTC}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}}
     cursor: {name: cursor, in: query, description: "`next` of the page before", schema: {type: string}}
     clock: {name: Dunlin-Clock, in: header, description: the last one that this client was answered with, schema: {type: integer}}
@@ -492,7 +550,7 @@ components:
   schemas:
     Name: {type: string, minLength: 1, maxLength: 1024, description: UTF-8 of 1 to 1024 bytes}
     Level: {type: string, examples: [one, quorum, all, local_quorum, each_quorum, "2"], default: quorum}
-    Time: {type: string, description: RFC 3339 or Unix time, examples: ["2026-01-02T03:04:05.678Z", "1767323045", "1767323045678"]}
+    Time: {type: string, description: "RFC 3339, Unix time, or another spelling of one instant", examples: ["2026-01-02T03:04:05.678Z", "2026-01-02", "1767323045", "1767323045678"]}
     Stream:
       type: object
       description: a stream as one replica has it
@@ -518,7 +576,7 @@ components:
             place among the events of the same time, such as Kafka's offset, of which the last 32 bits count; it goes with `key`, and is part of
             what makes the id. Without it events with a key are in no order within one instant. It leaves 26 bits of the id to the key,
             or more if it is below 2^27: leave it out where strangers choose keys, since they could find one that replaces somebody else's event.
-        type: {type: string}
+        type: {type: [string, "null"], description: null is none}
         data: {description: any JSON value; it is kept byte for byte}
         stream: {$ref: "#/components/schemas/Name"}
     Event:
@@ -596,6 +654,10 @@ components:
         accepted: {type: integer}
         failed: {type: integer}
         refused: {type: integer, description: "of `/v1/ingest`: those that are no events, and are in the stream `dunlin/refused`"}
+        cut: {type: integer, description: "those refused of which `dunlin/refused` has only the first 8 KiB"}
+        not_kept: {type: integer, description: "those refused that are not in `dunlin/refused`, since it has reached its limit for the day"}
+        repaired: {type: integer, description: "those accepted that had a bad byte, a raw control character or NaN"}
+        time_missing: {type: integer, description: "those accepted that lack the field named in `time`, and have the time of their arrival"}
         may_double: {type: integer, description: "with `key=line`: events that have no time, and are stored again if the request is repeated"}
         errors:
           type: array
@@ -637,6 +699,16 @@ components:
               acks: {type: integer}
               replicas: {type: integer}
               receipt: {$ref: "#/components/schemas/Receipt"}
+    CloudEvents:
+      description: Every CloudEvent is decided. The headers have the counts of a Summary that are not 0.
+      headers:
+        Dunlin-Accepted: &count {schema: {type: integer}}
+        Dunlin-Refused: *count
+        Dunlin-Cut: *count
+        Dunlin-Not-Kept: *count
+        Dunlin-Repaired: *count
+        Dunlin-Time-Missing: *count
+        Dunlin-May-Double: *count
     Bulk:
       description: What became of the lines.
       headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}}

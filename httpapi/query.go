@@ -1,7 +1,9 @@
 package httpapi
 
 import (
+	"errors"
 	"fmt"
+	"mime"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,10 +13,11 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/timeparse"
 )
 
 // The headers that carry clock values, in microseconds.
@@ -59,6 +62,7 @@ type request struct {
 	timeout time.Duration
 	session hlc.Timestamp
 	receipt bool
+	times   timeparse.Parser // by time_format and tz, on routes that know them
 }
 
 // request reads the parameters and headers of a route that knows the given
@@ -79,6 +83,9 @@ func (a *API) request(r *http.Request, known ...string) (request, error) {
 		return q, err
 	}
 	if q.receipt, err = q.flag("receipt"); err != nil {
+		return q, err
+	}
+	if q.times, err = q.timeParser(); err != nil {
 		return q, err
 	}
 	if stream := q.name(r, "stream"); stream != "" || slices.Contains(names, "stream") {
@@ -145,13 +152,26 @@ func (q query) limit(unset, most int) (int, error) {
 	return n, nil
 }
 
+// timeParser reads how the request's times are written.
+func (q query) timeParser() (timeparse.Parser, error) {
+	if q["time_format"] == "" && q["tz"] == "" {
+		return timeparse.Parser{}, nil
+	}
+	zone := strings.ReplaceAll(q["tz"], " ", "+") // no zone has a space, but a + that was not escaped is one
+	p, err := timeparse.New(q["time_format"], zone)
+	if wrong, ok := errors.AsType[*timeparse.OptionError](err); ok {
+		return p, problem.BadInput(wrong.Option, wrong.Reason)
+	}
+	return p, err
+}
+
 // time reads a time.
-func (q query) time(name string) (t time.Time, given bool, err error) {
-	text, given := q[name]
+func (q *request) time(name string) (t time.Time, given bool, err error) {
+	text, given := q.query[name]
 	if !given {
 		return t, false, nil
 	}
-	if t, err = event.ParseTime(text); err != nil {
+	if t, err = q.times.ParseParameter(text); err != nil {
 		return t, true, problem.BadInput(name, err.Error())
 	}
 	return t, true, nil
@@ -218,15 +238,30 @@ const typeJSON = "application/json"
 // types need no preflight in a browser, or do not say what they are.
 func contentType(h http.Header) (string, error) {
 	value := h.Get("Content-Type")
-	media, parameters, _ := strings.Cut(value, ";")
-	media = strings.ToLower(strings.TrimSpace(media))
-	switch strings.ToLower(strings.ReplaceAll(strings.TrimSpace(parameters), `"`, "")) {
-	case "", "charset=utf-8":
-		if media == typeJSON || media == ingest.MediaType {
-			return media, nil
-		}
+	media, charset := mediaType(h)
+	_, parameters, _ := strings.Cut(value, ";")
+	onlyCharset := strings.TrimSpace(parameters) == "" || charset != "" && !strings.Contains(parameters, ";")
+	if !onlyCharset || media != typeJSON && media != ingest.MediaType {
+		return "", &problem.MediaTypeError{Header: "Content-Type", Value: value, Want: typeJSON + " or " + ingest.MediaType}
 	}
-	return "", &problem.MediaTypeError{Header: "Content-Type", Value: value, Want: typeJSON + " or " + ingest.MediaType}
+	if _, err := textfile.Declared(charset); err != nil {
+		return "", &problem.MediaTypeError{Header: "Content-Type", Value: value, Want: "a known charset, such as utf-8, windows-1252 or utf-16le"}
+	}
+	return media, nil
+}
+
+// mediaType returns the type that Content-Type names, in small letters, and its charset if it has one.
+func mediaType(h http.Header) (media, charset string) {
+	value := h.Get("Content-Type")
+	media, parameters, _ := strings.Cut(value, ";")
+	switch parameters = strings.TrimSpace(parameters); {
+	case strings.EqualFold(parameters, "charset=utf-8"): // the usual one, without the cost of a map
+		charset = "utf-8"
+	case parameters != "":
+		_, named, _ := mime.ParseMediaType(value) // nothing, if they are not well-formed
+		charset = named["charset"]
+	}
+	return strings.ToLower(strings.TrimSpace(media)), charset
 }
 
 // accepts reports whether a request's Accept header names a media type.

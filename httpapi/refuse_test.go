@@ -193,7 +193,7 @@ func TestWhoIsServed(t *testing.T) {
 	if f.want(r, http.StatusServiceUnavailable); !strings.Contains(r.body, `\"db2\": add the name to its setting http.hosts`) {
 		t.Errorf("it does not say which setting to change: %s", r.body)
 	}
-	if r := f.do("PATCH /v1/streams/s/events", ""); r.Header.Get("Allow") != "GET, POST" {
+	if r := f.do("PATCH /v1/streams/s/events", ""); r.Header.Get("Allow") != "GET, OPTIONS, POST" {
 		t.Errorf("Allow: %s", r.Header.Get("Allow"))
 	}
 }

@@ -25,6 +25,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 		"GET /v1/events": {"read s*", "prefix=s&wait=1ms"}, "GET /v1/streams": {"read s*", "prefix=s"},
 	}
 	list := func(pattern, least, query string) { listed[pattern] = struct{ least, query string }{least, query} }
+	list("OPTIONS /v1/events", "append s", "stream=s")
 	for at, query := range map[string]string{"/v1/kv/{bucket}/{key}": "", "/v1/kv": "bucket=s&key=s"} {
 		list("GET "+at, "read"+kv, query)
 		list("PUT "+at, "write"+kv, query)
@@ -32,6 +33,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	}
 	for at, query := range map[string]string{"/v1/streams/{stream}": "", "/v1/stream": "stream=s"} {
 		list("POST "+at+"/events", "append s", query)
+		list("OPTIONS "+at+"/events", "append s", query)
 		list("GET "+at+"/events", "read s", query)
 		list("GET "+at+"/events/{id}", "read s", query)
 		list("GET "+at+"/tail", "read s", query+"&wait=1ms")
@@ -63,7 +65,8 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			r := f.do(fill(rt.pattern)+"?"+want.query, body, login, "Content-Type: "+media)
 			audited := f.users.Audited()
 			right := (r.StatusCode < 300 || r.StatusCode == 404) && len(audited) == 0
-			if want.least != "" && has != want.least && has != wider[want.least] {
+			anyStream := rt.pattern == "OPTIONS /v1/events" && has == "write other*" // the handshake names none
+			if want.least != "" && has != want.least && has != wider[want.least] && !anyStream {
 				right = slices.Contains(refusals, r.StatusCode) && strings.Contains(r.body, "dunlin user ") && len(audited) == 1
 			}
 			if !right {

@@ -25,6 +25,7 @@ func (a *API) routes() []route {
 	routes := []route{
 		{"GET /{$}", anybody, a.getRoot},
 		{"POST /v1/events", need{access.Append, eachLine}, a.postEvents},
+		{"OPTIONS /v1/events", need{access.Append, eachLine}, allowWebhook},
 		{"HEAD /v1/events", anybody, takesEvents},
 		{"GET /v1/events", need{access.Read, prefix}, a.followEvents},
 		{"POST /v1/ingest", need{access.Append, eachLine}, a.postIngest},
@@ -43,6 +44,7 @@ func (a *API) routes() []route {
 	for _, at := range []string{"/v1/streams/{stream}", "/v1/stream"} {
 		routes = append(routes, []route{
 			{"POST " + at + "/events", need{access.Append, oneStream}, a.postStreamEvents},
+			{"OPTIONS " + at + "/events", need{access.Append, oneStream}, allowWebhook},
 			{"GET " + at + "/events", need{access.Read, oneStream}, a.getEvents},
 			{"GET " + at + "/events/{id}", need{access.Read, oneStream}, a.getEvent},
 			{"DELETE " + at + "/events/{id}", need{access.Write, oneStream}, a.deleteEvent},
@@ -104,8 +106,8 @@ func (a *API) serve(rt route) http.Handler {
 func (a *API) wrongMethod(allowed string) func(*answer, *http.Request) error {
 	return func(w *answer, r *http.Request) error {
 		w.Header().Set("Allow", allowed)
-		w.problem(forSender(r, problem.New("method-not-allowed", http.StatusMethodNotAllowed,
-			problem.Quoted(r.Method)+" is not allowed here: use "+allowed)))
+		p := problem.New("method-not-allowed", http.StatusMethodNotAllowed, problem.Quoted(r.Method)+" is not allowed here: use "+allowed)
+		w.problem(r, forSender(r, p, nil))
 		return nil
 	}
 }

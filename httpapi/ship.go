@@ -2,44 +2,42 @@ package httpapi
 
 import (
 	"context"
-	"io"
 	"net/http"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
-	"github.com/dunlindb/dunlin/httpapi/otlp"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/rows"
 )
 
 // Programs that ship events know two answers: "done", and "all of it again". They drop what
-// they have at most others, so the handlers of this file give no others: what is no event is
-// kept in ingest.RefusedStream, and whatever else is wrong is mended while the program waits.
+// they have at most others. So what is no event is kept in ingest.RefusedStream, and whatever else
+// is wrong is mended while the program waits. Only a body that can never be read gets a 4xx.
 
 // ships reports whether a request is from such a program.
 func ships(r *http.Request) bool {
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
+	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions {
 		return false
 	}
-	return r.URL.Path == "/v1/ingest" || r.URL.Path == "/v1/logs" || isCloudEvent(r.Header)
+	return r.URL.Path == "/v1/ingest" || r.URL.Path == logsPath || isCloudEvent(r.Header)
 }
 
-// forSender gives a problem the status that keeps its sender from dropping what it has.
-func forSender(r *http.Request, p client.Problem) client.Problem {
+// forSender gives the problem of an error the status that its sender should act on.
+func forSender(r *http.Request, p client.Problem, err error) client.Problem {
 	if ships(r) {
-		p.Status = problem.Again
+		p.Status = problem.ForShipper(err)
 	}
 	return p
 }
 
 // postIngest takes any JSON.
 func (a *API) postIngest(w *answer, r *http.Request) error {
-	q, err := a.request(r, "stream", "stream_field", "time", "type", "key", "sender", "w", "sloppy")
+	q, err := a.request(r, "stream", "stream_field", "time", "time_format", "tz", "type", "key", "sender", "w", "sloppy")
 	if err != nil {
 		return err
 	}
-	fields := rows.Fields{Stream: q.query["stream"], StreamFrom: q.query["stream_field"], Time: q.query["time"], Type: q.query["type"]}
+	fields := rows.Fields{Stream: q.query["stream"], StreamFrom: q.query["stream_field"], Time: q.query["time"], Type: q.query["type"], Times: q.times}
 	if fields.Stream == "" && fields.StreamFrom == "" {
 		return problem.BadInput("stream", "is missing: give the name of the stream, or in stream_field the field that has it")
 	}
@@ -48,7 +46,7 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 			return err
 		}
 	}
-	bulk := ingest.Request{}
+	bulk := q.shipped(w, r)
 	if fields.StreamFrom == "" {
 		bulk.Stream = []byte(fields.Stream)
 	}
@@ -63,7 +61,7 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 		return err
 	}
 	bulk.Mapping = rows.NewMapping(fields)
-	return a.ship(w, r, &q, nil, bulk)
+	return a.serveText(w, r, &q, unfoldShipped, bulk)
 }
 
 // checkFields refuses names that lead nowhere.
@@ -79,10 +77,9 @@ func checkFields(f *rows.Fields) error {
 	return nil
 }
 
-// ship stores the events of a body. turn makes lines or JSON of what is inside it.
-func (a *API) ship(w *answer, r *http.Request, q *request, turn func(io.Reader) io.Reader, bulk ingest.Request) error {
-	bulk.Refuse, bulk.Sender, bulk.User = true, q.sender(r), w.caller.Name
-	return a.serveBulk(w, r, q, unfolding{free: unfoldShipped, turn: turn}, bulk)
+// shipped begins the bulk request of a program that ships events.
+func (q *request) shipped(w *answer, r *http.Request) ingest.Request {
+	return ingest.Request{Refuse: true, Sender: q.sender(r), User: w.caller.Name}
 }
 
 // sender is who sent a request, by its own words or its address.
@@ -91,34 +88,6 @@ func (q *request) sender(r *http.Request) string {
 		return name
 	}
 	return senderOf(r)
-}
-
-const typeProtobuf = "application/x-protobuf"
-
-// otlpMax bounds what of a request of OpenTelemetry has to be there together. Its own
-// receivers take 20 MiB.
-const otlpMax = 32 << 20
-
-// postLogs takes log records as OpenTelemetry sends them. Their times are fine enough to
-// tell a record that is sent again from the next one, so nothing is stored twice.
-func (a *API) postLogs(w *answer, r *http.Request) error {
-	q, err := a.request(r, "sender", "w", "sloppy")
-	if err != nil {
-		return err
-	}
-	media, _, _ := strings.Cut(r.Header.Get("Content-Type"), ";")
-	media = strings.ToLower(strings.TrimSpace(media))
-	if media != typeProtobuf && media != typeJSON {
-		return &problem.MediaTypeError{Header: "Content-Type", Value: media, Want: typeProtobuf + " or " + typeJSON}
-	}
-	limits := otlp.Limits{EventBytes: a.cfg.EventBytes, RequestBytes: otlpMax, Hold: a.holder(r.Context(), w)}
-	turn := func(body io.Reader) io.Reader { return otlp.NewReader(body, media == typeJSON, limits) }
-	return a.ship(w, r, &q, turn, ingest.Request{
-		Lines: rows.NewLines(q.sender(r)),
-		Tell: func(result *ingest.Result) (int, string, []byte) {
-			return http.StatusOK, media, otlp.Answer(media == typeJSON, result.Refused, ingest.RefusedStream)
-		},
-	})
 }
 
 // holder takes memory for a request until its end.

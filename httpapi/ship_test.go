@@ -26,19 +26,20 @@ import (
 
 const refusedQuery = "stream/events?stream=" + ingest.RefusedStream
 
-// refusals are what is kept of what is no event.
-func (f *front) refusals() (all []struct {
+// refusal is an event of dunlin/refused.
+type refusal struct {
 	Reason, Stream, Sender, Text, Type string
+	Raw                                []byte `json:"text_base64"`
 	Bytes                              int
+	Cut                                bool
 	Event                              json.RawMessage
-}) {
+}
+
+// refusals are what is kept of what is no event.
+func (f *front) refusals() (all []refusal) {
 	f.t.Helper()
-	for _, line := range f.read(refusedQuery) {
-		var v struct {
-			Reason, Stream, Sender, Text, Type string
-			Bytes                              int
-			Event                              json.RawMessage
-		}
+	for _, line := range f.read(refusedQuery + "&limit=10000") {
+		var v refusal
 		head, data, _ := strings.Cut(line, "{")
 		if err := json.Unmarshal([]byte("{"+data), &v); err != nil {
 			f.t.Fatalf("%s: %v", line, err)
@@ -133,12 +134,12 @@ func TestRefused(t *testing.T) {
 	store := newFakeStore(t)
 	f := start(t, store, func(c *Config) { c.EventBytes = 10_000 })
 	body := strings.Join([]string{
-		`{"s":"a","t":1767323045}`, `{"s":"a","t":"noon","x":[1]}`, "plain text\x00\xff", `{"s":["a"],"t":1}`, `{"s":null}`, `{"t":1}`, `{"s":"a","v":NaN}`, `[]`, `42`,
+		`{"s":"a","t":1767323045}`, `{"s":"a","t":"noon","x":[1]}`, "plain text\x00\xff", `{"s":["a"],"t":1}`, `{"s":null}`, `{"t":1}`, `{"s":"a","v":None}`, `[]`, `42`,
 		`{"s":"a","long":"` + strings.Repeat("x", 20_000) + `"}`, `{"s":7,"t":1767323045}`, `{"s":"","t":1}`, `{"s":"a","t":99999999999}`, `{"s":"a","s":"b","t":1767323045}`,
 		`{"s":"a","deep":` + strings.Repeat(`[`, 4000) + strings.Repeat(`]`, 4000) + `}`, `{"s":"a","half":`,
 	}, "\n")
 	v := f.want(f.do("POST /v1/ingest?stream_field=s&time=t&sender=web-1", body), 200)
-	if v["accepted"] != 3.0 || v["refused"] != 12.0 || v["failed"] != 0.0 {
+	if v["accepted"] != 3.0 || v["refused"] != 12.0 || v["cut"] != 1.0 || v["failed"] != 0.0 {
 		t.Errorf("%v", v)
 	}
 	for stream, want := range map[string]int{"a": 1, "7": 1, "b": 1} {
@@ -148,7 +149,7 @@ func TestRefused(t *testing.T) {
 	}
 	got := f.refusals()
 	if len(got) != 12 || string(got[0].Event) != `{"s":"a","t":"noon","x":[1]}` || !strings.Contains(got[0].Reason, "t is no time") || got[0].Sender != "web-1" || got[0].Type != "bad-input" ||
-		got[1].Text != "plain text\x00\uFFFD" {
+		got[1].Text != "plain text\x00\uFFFD" || string(got[1].Raw) != "plain text\x00\xff" {
 		t.Errorf("%d: %+v", len(got), got)
 	}
 	for _, r := range got {
@@ -199,7 +200,9 @@ func TestShippersHearDoneOrAgain(t *testing.T) {
 		{"/v1/events", `{}`, "Content-Type: application/cloudevents+avro", "cloudevents+json"},
 	} {
 		r := f.do("POST "+c.request, c.body, cmp.Or(c.header, "Content-Type: application/json"))
-		if f.want(r, 503); !strings.Contains(r.body, c.says) || !strings.Contains(r.body, `"status":503`) {
+		f.want(r, 503)
+		isProblem := !strings.HasPrefix(c.request, logsPath)
+		if !strings.Contains(r.body, c.says) || strings.Contains(r.body, `"status":503`) != isProblem {
 			t.Errorf("%v: %s", c, r.body)
 		}
 	}
@@ -249,9 +252,9 @@ func TestShippersCompress(t *testing.T) {
 		if want += 20_001; v["accepted"] != 20_001.0 {
 			t.Errorf("%s: %v", name, v)
 		}
-		// Damage is the same the next time: what came before it is stored.
+		// Damage is the same the next time: what came before it is stored, and the request fails for good.
 		before := len(f.refusals())
-		v = f.want(f.do("POST /v1/ingest?stream=s", b.String()[:b.Len()*2/3], "Content-Encoding: "+name), 200)
+		v = f.want(f.do("POST /v1/ingest?stream=s", b.String()[:b.Len()*2/3], "Content-Encoding: "+name), 400)
 		if v["refused"] != 1.0 || len(f.refusals()) != before+1 {
 			t.Errorf("%s, cut: %v", name, v)
 		}
@@ -324,13 +327,15 @@ func TestBombs(t *testing.T) {
 	w := gzip.NewWriter(&b)
 	io.Copy(w, &generator{n: size, line: []byte(strings.Repeat(" ", 1<<10))})
 	w.Close()
-	v := f.want(f.do("POST /v1/ingest?stream=s", b.String(), "Content-Encoding: gzip"), 200)
-	got := f.refusals()
-	if v["refused"] != 1.0 || len(got) != 1 || !strings.Contains(got[0].Reason, "200 times") {
-		t.Errorf("%v %+v", v, got)
+	for _, header := range []string{"Content-Encoding: gzip", "Content-Encoding: identity"} {
+		r := f.do("POST /v1/ingest?stream=s", b.String(), header)
+		f.want(r, 503)
+		if !strings.Contains(r.body, "200 times") {
+			t.Errorf("%s: %s", header, r.body)
+		}
 	}
 	bomb := append([]byte{0xff, 0xff, 0xff, 0x07}, 0, 'a') // a block of snappy that says that it has 16 MB
-	v = f.want(f.do("POST /v1/ingest?stream=s", string(bomb), "Content-Encoding: snappy"), 200)
+	v := f.want(f.do("POST /v1/ingest?stream=s", string(bomb), "Content-Encoding: snappy"), 400)
 	if v["refused"] != 1.0 {
 		t.Errorf("%v", v)
 	}
@@ -408,15 +413,16 @@ func TestLogs(t *testing.T) {
 		}
 	}
 	got := f.read("streams/shop/events")
-	if len(got) != 1 || !strings.HasSuffix(got[0], `Z INFO {"body":"made","severity":"INFO","resource":{"service.name":"shop"}}`) {
+	if len(got) != 2 || !strings.HasSuffix(got[0], `Z INFO {"body":"made","severity":"INFO","resource":{"service.name":"shop"}}`) {
 		t.Errorf("%q", got)
 	}
 	r := f.do("POST /v1/logs", `{"resourceLogs":[{"scopeLogs":[{"logRecords":[7,{"body":{"stringValue":"a"}}]}]}]}`, "Content-Type: application/json")
 	if v := f.want(r, 200); v["partialSuccess"] == nil || len(f.refusals()) != 1 || len(f.read("streams/unknown_service/events")) != 1 {
 		t.Errorf("%s", r.body)
 	}
-	f.want(f.do("POST /v1/logs", body[:20], "Content-Type: application/x-protobuf"), 200)
-	if got := f.refusals(); len(got) != 2 || !strings.Contains(got[1].Reason, "protobuf") {
-		t.Errorf("%+v", got)
+	r = f.do("POST /v1/logs", body[:20], "Content-Type: application/x-protobuf")
+	f.want(r, 400)
+	if !strings.Contains(r.body, "protobuf") {
+		t.Errorf("%q", r.body)
 	}
 }

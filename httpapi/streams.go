@@ -117,7 +117,7 @@ func streamsOf(t *schema.TableView, all []coordinator.Listed, details bool) (any
 // delete is stamped now, so that what is written later shows, however old its
 // time.
 func (a *API) deleteStream(w *answer, r *http.Request) error {
-	q, err := a.request(r, "before", "w", "sloppy", "receipt")
+	q, err := a.request(r, "before", "time_format", "tz", "w", "sloppy", "receipt")
 	if err != nil {
 		return err
 	}

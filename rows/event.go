@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/timeparse"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -86,10 +87,15 @@ func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *recor
 
 // Scan reads the JSON of one event.
 func (l *Limits) Scan(text []byte, ev *event.Event) error {
+	return l.ScanWith(text, ev, &timeparse.Parser{})
+}
+
+// ScanWith is Scan with a parser for the event's time.
+func (l *Limits) ScanWith(text []byte, ev *event.Event, times *timeparse.Parser) error {
 	if len(text) > l.EventBytes {
 		return &TooLargeError{Field: "event", Limit: l.EventBytes}
 	}
-	return event.Scan(text, ev)
+	return event.ScanWith(text, ev, times)
 }
 
 // CheckName checks a stream's name, a bucket, a key.

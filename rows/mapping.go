@@ -1,12 +1,15 @@
 package rows
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
 	"strconv"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/timeparse"
 )
 
 // Fields names the fields of foreign JSON that tell what Dunlin needs to know of an event.
@@ -17,6 +20,8 @@ type Fields struct {
 	Time       string
 	Type       string
 	Key        []string // what together tells one event from all others
+
+	Times timeparse.Parser // reads the field Time
 }
 
 // KeyFieldsMax is how many fields a key may have.
@@ -30,6 +35,8 @@ type Mapping struct {
 	found  [][]byte
 	joined []byte
 	key    [sha256.Size]byte
+
+	spelled []byte // a field of the key, in the one spelling
 }
 
 // NewMapping makes one.
@@ -44,14 +51,39 @@ func NewMapping(f Fields) *Mapping {
 	return m
 }
 
-// Event reads an event, which aliases text and the mapping until the next one. It reports
-// whether the event is stored again when it is sent again, though a key was asked for.
+// Notes is what the sender of an event that is stored should hear.
+type Notes struct {
+	MayDouble   bool // it is stored again when it is sent again, though a key was asked for
+	Repaired    bool // a value was changed, see loosejson.Repair
+	TimeMissing bool // it lacks the field that was named for the time
+}
+
+// Event is Read for callers that only want to know whether the event may double.
 func (m *Mapping) Event(text []byte, ev *event.Event) (mayDouble bool, err error) {
-	*ev = event.Event{}
+	notes, err := m.Read(text, ev)
+	return notes.MayDouble, err
+}
+
+// Read reads an event, which aliases text and the mapping until the next one.
+func (m *Mapping) Read(text []byte, ev *event.Event) (Notes, error) {
+	var notes Notes
+	*ev = event.Event{Data: text}
 	if err := event.Pick(text, m.names, m.found); err != nil {
-		return false, err
+		ev.Data, notes.Repaired = loosejson.Repair(nil, text)
+		if !notes.Repaired || event.Pick(ev.Data, m.names, m.found) != nil {
+			return Notes{}, err // its offset is in the text that was sent
+		}
 	}
-	ev.Data = text
+	if err := m.readFields(ev); err != nil {
+		return Notes{}, err
+	}
+	notes.TimeMissing = m.fields.Time != "" && !ev.HasTime
+	notes.MayDouble = len(m.fields.Key) > 0 && !m.identify(ev, text, notes.Repaired)
+	return notes, nil
+}
+
+// readFields sets the stream, the time and the type from what was found.
+func (m *Mapping) readFields(ev *event.Event) (err error) {
 	rest := m.found[len(m.fields.Key):]
 	next := func(name string) (value []byte) {
 		if name == "" {
@@ -64,19 +96,17 @@ func (m *Mapping) Event(text []byte, ev *event.Event) (mayDouble bool, err error
 		return value
 	}
 	if err := m.stream(ev, next(m.fields.StreamFrom)); err != nil {
-		return false, err
+		return err
 	}
 	if at := next(m.fields.Time); at != nil {
-		if err := setTime(ev, m.fields.Time, at); err != nil {
-			return false, err
+		if err := m.setTime(ev, at); err != nil {
+			return err
 		}
 	}
 	if typ := next(m.fields.Type); typ != nil {
-		if ev.Type, err = scalar(m.fields.Type, typ); err != nil {
-			return false, err
-		}
+		ev.Type, err = scalar(m.fields.Type, typ)
 	}
-	return len(m.fields.Key) > 0 && !m.identify(ev), nil
+	return err
 }
 
 func (m *Mapping) stream(ev *event.Event, value []byte) error {
@@ -93,12 +123,13 @@ func (m *Mapping) stream(ev *event.Event, value []byte) error {
 	return err
 }
 
-func setTime(ev *event.Event, field string, value []byte) error {
+func (m *Mapping) setTime(ev *event.Event, value []byte) error {
+	field := m.fields.Time
 	text, err := scalar(field, value)
 	if err != nil {
 		return err
 	}
-	if ev.Time, err = event.ParseTime(string(text)); err != nil {
+	if ev.Time, err = m.fields.Times.Parse(string(text)); err != nil {
 		return &event.FieldError{Field: field, Reason: err.Error()}
 	}
 	ev.HasTime = true
@@ -120,7 +151,7 @@ func scalar(field string, value []byte) ([]byte, error) {
 // identify makes the event's key. If the last field is a whole number, such as an offset,
 // events of one instant are in its order. An event that lacks a field, or a time, has no
 // key: it could be taken for another one.
-func (m *Mapping) identify(ev *event.Event) bool {
+func (m *Mapping) identify(ev *event.Event, sent []byte, repaired bool) bool {
 	if !ev.HasTime {
 		return false
 	}
@@ -130,7 +161,11 @@ func (m *Mapping) identify(ev *event.Event) bool {
 		if last == nil || string(last) == "null" {
 			return false
 		}
-		m.joined = append(binary.AppendUvarint(m.joined, uint64(len(last))), last...)
+		value := m.spell(last)
+		m.joined = append(binary.AppendUvarint(m.joined, uint64(len(value))), value...)
+	}
+	if repaired && bytes.Contains(m.joined, []byte("\uFFFD")) {
+		m.joined = append(m.joined, sent...) // keys that differ only in bad bytes are not equal
 	}
 	if text, err := event.Plain(last); err == nil {
 		n, err := strconv.ParseUint(string(text), 10, 64)
@@ -139,4 +174,18 @@ func (m *Mapping) identify(ev *event.Event) bool {
 	m.key = sha256.Sum256(m.joined)
 	ev.Key, ev.HasKey = m.key[:], true
 	return true
+}
+
+// spell returns a string with only the escapes that JSON demands, so that "\u0026" and "&" are one
+// key. It stays JSON text because stored ids were made from that, and must be made again.
+func (m *Mapping) spell(value []byte) []byte {
+	if value[0] != '"' || bytes.IndexByte(value, '\\') < 0 {
+		return value
+	}
+	text, err := event.Plain(value)
+	if err != nil { // half of a surrogate pair
+		return value
+	}
+	m.spelled = event.AppendString(m.spelled[:0], text)
+	return m.spelled
 }

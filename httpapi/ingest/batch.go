@@ -28,11 +28,12 @@ type line struct {
 	number int
 	row    int // in the batch's write, or noRow
 	id     event.ID
-	made   bool  // id is there
-	double bool  // it is stored again if the request is repeated
+	made   bool // id is there
+	notes  rows.Notes
 	err    error // why it has no row, unless the batch has an error
 	why    error // it is no event; its row says so
 	kept   int   // bytes of that row, which count in refusals
+	cut    bool  // that row has only the beginning of the line
 }
 
 const noRow = -1

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/loosejson"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -37,7 +39,7 @@ type bulk struct {
 	reading     context.Context
 	stopReading context.CancelCauseFunc
 
-	split    splitter
+	split    loosejson.Splitter
 	event    event.Event
 	maker    rows.Maker
 	lines    int       // that were seen
@@ -70,14 +72,17 @@ func (b *bulk) run(body io.Reader) error {
 	filling.Go(func() { b.fill(body, full, free) })
 	answering.Go(b.answerAll)
 	stopped := b.read(full, free)
-	told := b.settle(stopped)
+	if stopped == nil && b.request.Records != nil {
+		stopped = b.readRecords()
+	}
+	b.refuseRest(stopped)
 	b.send()
 	close(b.queue)
 	b.request.Holder.Wait() // what is left to do is the commits' and the client's
 	answering.Wait()
 	var err error
 	if !b.report.broken {
-		err = b.report.finish(b.lines, told)
+		err = b.report.finish(b.lines, stopped)
 	}
 	whole := b.drop(full, free, stopped)
 	close(free)
@@ -152,15 +157,16 @@ func (b *bulk) read(full <-chan chunk, free chan<- []byte) error {
 			b.report.begin()
 		}
 		b.g.metrics.bodyBytes.Add(float64(len(c.bytes)))
-		err = b.cut(c.bytes)
+		b.split.Feed(c.bytes)
+		if c.err == io.EOF {
+			b.split.End()
+		}
+		err = b.cut()
 		free <- c.bytes[:cap(c.bytes)]
 		switch {
 		case err != nil:
 			return err
 		case c.err == io.EOF:
-			if line, long, ok := b.split.last(); ok {
-				return b.take(line, long)
-			}
 			return nil
 		case c.err != nil:
 			return c.err
@@ -168,24 +174,38 @@ func (b *bulk) read(full <-chan chunk, free chan<- []byte) error {
 	}
 }
 
-// cut takes the lines that end in a chunk.
-func (b *bulk) cut(rest []byte) error {
+// readRecords takes the records that the handler has decoded.
+func (b *bulk) readRecords() error {
+	for r := range b.request.Records {
+		if b.reading.Err() != nil {
+			return context.Cause(b.reading)
+		}
+		b.g.metrics.bodyBytes.Add(float64(len(r.Text)))
+		b.lines++
+		if err := b.put(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cut takes the lines that end in the splitter's chunk.
+func (b *bulk) cut() error {
 	for {
-		line, long, after, ok := b.split.cut(rest)
+		r, ok := b.split.Next()
 		if !ok {
 			return b.hold()
 		}
-		if err := b.take(line, long); err != nil {
+		if err := b.take(r); err != nil {
 			return err
 		}
-		rest = after
 	}
 }
 
 // hold takes memory for what is kept of a line that spans chunks; the batch that the
 // line comes to gives it back.
 func (b *bulk) hold() error {
-	more := int64(cap(b.split.carry)-b.g.cfg.ChunkBytes) - b.held
+	more := int64(b.split.Buffered()-b.g.cfg.ChunkBytes) - b.held
 	if more <= 0 {
 		return nil
 	}
@@ -231,28 +251,42 @@ func (b *bulk) next(full <-chan chunk) (chunk, error) {
 }
 
 // take adds a line to the open batch. The error ends the request.
-func (b *bulk) take(text []byte, long bool) error {
+func (b *bulk) take(r loosejson.Record) error {
 	b.lines++
-	if !long && blank(text) {
-		if b.held > 0 {
-			b.g.env.Memory.Give(b.request.Holder, b.held)
-			b.held, b.split.carry = 0, nil
-		}
-		return nil
+	switch {
+	case r.Long:
+		return b.put(Record{Text: r.Text, Size: r.Size, Err: b.tooLarge()})
+	case !blank(r.Text):
+		return b.put(Record{Text: r.Text})
+	case b.held > 0:
+		b.g.env.Memory.Give(b.request.Holder, b.takeHeld())
 	}
-	if long {
-		return b.put(text, &rows.TooLargeError{Field: "event", Limit: b.g.limits.EventBytes})
-	}
-	return b.put(text, nil)
+	return nil
 }
 
-// put adds a line to the open batch; wrong is why it is no event, if that is known. The
-// error ends the request.
-func (b *bulk) put(text []byte, wrong error) error {
-	l := line{number: b.lines, row: noRow, err: wrong}
+// blank reports whether a line has nothing but white space.
+func blank(line []byte) bool {
+	return len(line) == 0 || line[0] <= ' ' && len(bytes.Trim(line, " \t\r")) == 0
+}
+
+func (b *bulk) tooLarge() error {
+	return &rows.TooLargeError{Field: "event", Limit: b.g.limits.EventBytes}
+}
+
+// takeHeld ends the splitter's use of the memory for a long line, and returns how much that is.
+func (b *bulk) takeHeld() int64 {
+	held := b.held
+	b.held = 0
+	b.split.Shrink()
+	return held
+}
+
+// put adds a record to the open batch. The error ends the request.
+func (b *bulk) put(r Record) error {
+	l := line{number: b.lines, row: noRow, err: r.Err, notes: rows.Notes{Repaired: r.Repaired}}
 	var stream []byte
 	if l.err == nil {
-		stream, l.err = b.parse(text, &l)
+		stream, l.err = b.parse(r.Text, &l)
 	}
 	if stream == nil {
 		stream = b.request.Stream // which its refusal names
@@ -266,16 +300,15 @@ func (b *bulk) put(text []byte, wrong error) error {
 		return err
 	}
 	if l.err == nil {
-		l.err = b.add(stream, text, &l)
+		l.err = b.add(stream, r.Text, &l)
 	}
 	if l.err != nil && b.request.Refuse {
-		b.refuse(text, &l)
+		b.refuse(r, &l)
 	}
 	b.open.lines = append(b.open.lines, l)
-	b.open.bytes += len(text)
+	b.open.bytes += len(r.Text)
 	if b.held > 0 {
-		b.open.held += b.held
-		b.held, b.split.carry = 0, nil
+		b.open.held += b.takeHeld()
 	}
 	if len(b.open.lines) >= b.g.cfg.BatchLines || b.open.bytes >= b.g.cfg.BatchBytes {
 		b.send()
@@ -299,7 +332,7 @@ func (b *bulk) despair(err error) error {
 // parse reads a line's event, and returns its stream. The error is the line's.
 func (b *bulk) parse(text []byte, l *line) (stream []byte, err error) {
 	ev := &b.event
-	if l.double, err = b.scan(text, ev); err != nil {
+	if err := b.scan(text, l); err != nil {
 		return nil, err
 	}
 	switch stream = b.request.Stream; {
@@ -320,7 +353,9 @@ func (b *bulk) parse(text []byte, l *line) (stream []byte, err error) {
 func (b *bulk) add(stream, text []byte, l *line) error {
 	ev := &b.event
 	b.tick()
-	l.double = b.request.Lines.Identify(ev, l.number, text) || l.double
+	if b.request.Lines.Identify(ev, l.number, text) {
+		l.notes.MayDouble = true
+	}
 	id, err := b.g.limits.Identify(ev, b.now, b.g.env.IDs)
 	if err != nil {
 		return err
@@ -342,11 +377,17 @@ func (b *bulk) tick() {
 }
 
 // scan reads a line's event.
-func (b *bulk) scan(text []byte, ev *event.Event) (mayDouble bool, err error) {
-	if b.request.Mapping != nil {
-		return b.request.Mapping.Event(text, ev)
+func (b *bulk) scan(text []byte, l *line) error {
+	if b.request.Mapping == nil {
+		return b.g.limits.ScanWith(text, &b.event, &b.request.Times)
 	}
-	return false, b.g.limits.Scan(text, ev)
+	notes, err := b.request.Mapping.Read(text, &b.event)
+	notes.Repaired = notes.Repaired || l.notes.Repaired
+	l.notes = notes
+	if err == nil && len(b.event.Data) > b.g.limits.EventBytes { // repairs make it longer
+		return b.tooLarge()
+	}
+	return err
 }
 
 // openWrite sees that the open batch has a write; false: there can be none.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"iter"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -12,9 +13,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/timeparse"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -96,12 +100,26 @@ type Request struct {
 
 	// Mapping reads any JSON as events; nil: each line is one in Dunlin's own form.
 	Mapping *rows.Mapping
+	// Times reads the times of events in Dunlin's own form.
+	Times timeparse.Parser
+	// Records takes the place of the body's lines, for a handler that has decoded the body itself.
+	Records iter.Seq[Record]
 	// Refuse keeps what is no event in the stream RefusedStream, for clients that drop what
-	// is refused. They are answered with 200 or 503, and nothing else.
+	// is refused. They get 200, or the status that problem.ForShipper gives.
 	Refuse       bool
 	Sender, User string // for what is refused
 	// Tell makes the answer when all is decided; nil: the summary.
 	Tell func(*Result) (status int, media string, body []byte)
+	// TellError makes the response when not all is decided; nil: the summary.
+	TellError func(client.Problem) (media string, body []byte)
+}
+
+// Record is what should become one event.
+type Record struct {
+	Text     []byte
+	Size     int   // bytes that were sent, if Text is only their beginning; else 0
+	Repaired bool  // a value had to be changed to make Text
+	Err      error // why it is no event, if that is known
 }
 
 // ErrUnread means that all was answered, but that the body was not read to its end. What
@@ -120,13 +138,16 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 	}
 	b := &bulk{
 		g: g, request: request, raw: r.Body, rc: http.NewResponseController(w), report: newReport(&request, w, r, g),
-		split:    splitter{max: g.limits.EventBytes},
+		split:    loosejson.Lines(g.limits.EventBytes),
 		queue:    make(chan *batch, g.cfg.Pipeline),
 		pipeline: make(chan struct{}, g.cfg.Pipeline),
 		trouble:  trouble{giveUp: make(chan error, 1)},
 	}
 	if request.Mapping != nil {
-		b.split.values = &values{}
+		b.split = loosejson.Values(g.limits.EventBytes)
+	}
+	if request.Records != nil {
+		b.raw = http.NoBody // the handler has read it to its end
 	}
 	// A client that is gone shows in the body. Lines that came whole are stored even
 	// then, so only answers that cannot be written cancel.

@@ -1,15 +1,17 @@
 package ingest
 
 import (
-	"bytes"
+	"encoding/base64"
 	"errors"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/loosejson"
 )
 
 // RefusedStream has what shippers sent that is no event, for a week.
@@ -43,19 +45,21 @@ func (r *refusals) allow(now time.Time, bytes int) bool {
 
 // refuse turns a line that is no event into one that says so. If that cannot be written
 // now, the line has failed, and is sent again.
-func (b *bulk) refuse(text []byte, l *line) {
+func (b *bulk) refuse(r Record, l *line) {
 	p := problem.Of(l.err)
 	if problem.Retriable(&p) {
 		return
 	}
-	l.why, l.err, l.double = l.err, nil, false
+	l.why = l.err
+	l.err = nil
 	b.tick()
-	data := b.refusal(p.Detail, text)
+	data, cut := b.refusal(p.Detail, r)
 	if !b.g.refusals.allow(b.now, len(data)) {
 		b.g.metrics.notKept.Inc()
 		return
 	}
 	l.kept = len(data)
+	l.cut = cut
 	if !b.openWrite() {
 		return
 	}
@@ -69,35 +73,57 @@ func (b *bulk) refuse(text []byte, l *line) {
 	l.row, l.id, l.made = row, id, true
 }
 
-// refusal is the data of an event in RefusedStream. What was sent is in event, if it is a
-// JSON object, else its beginning is in text.
-func (b *bulk) refusal(reason string, text []byte) []byte {
-	out := event.AppendString([]byte(`{"reason":`), []byte(reason))
+// refusal is the data of an event in RefusedStream. What was sent is in event, if it is a JSON
+// object. Else its beginning is in text, and in text_base64 too if that is not UTF-8.
+func (b *bulk) refusal(reason string, r Record) (data []byte, cut bool) {
+	data = appendText([]byte(`{"reason":`), []byte(reason))
 	for _, f := range []struct{ name, value string }{{"stream", string(b.request.Stream)}, {"sender", b.request.Sender}, {"user", b.request.User}} {
 		if f.value != "" {
-			out = append(append(append(out, `,"`...), f.name...), `":`...)
-			out = event.AppendString(out, bytes.ToValidUTF8([]byte(f.value), replacement))
+			data = append(append(append(data, `,"`...), f.name...), `":`...)
+			data = appendText(data, []byte(f.value))
 		}
 	}
-	out = strconv.AppendInt(append(out, `,"bytes":`...), int64(b.split.size), 10)
-	if event.Pick(text, nil, nil) == nil {
-		out = append(append(out, `,"event":`...), text...)
-	} else {
-		out = event.AppendString(append(out, `,"text":`...), bytes.ToValidUTF8(text[:min(len(text), keptBytes)], replacement))
+	size := max(r.Size, len(r.Text))
+	data = strconv.AppendInt(append(data, `,"bytes":`...), int64(size), 10)
+	if size == len(r.Text) && size <= b.g.limits.EventBytes && event.Pick(r.Text, nil, nil) == nil {
+		return append(append(append(data, `,"event":`...), r.Text...), '}'), false
 	}
-	return append(out, '}')
+	text := r.Text[:min(len(r.Text), loosejson.HeadBytes)]
+	cut = len(text) < size
+	if cut {
+		text = trimPartialRune(text)
+		data = append(data, `,"cut":true`...)
+	}
+	data = appendText(append(data, `,"text":`...), text)
+	if !utf8.Valid(text) {
+		data = append(base64.StdEncoding.AppendEncode(append(data, `,"text_base64":"`...), text), '"')
+	}
+	return append(data, '}'), cut
 }
 
-var replacement = []byte("\uFFFD")
+func appendText(dst, text []byte) []byte {
+	text, _ = loosejson.ValidUTF8(text)
+	return event.AppendString(dst, text)
+}
 
-// settle ends a body that cannot be read on and would be no better the next time: what is
-// left of it is refused. The error is why the request is not decided.
-func (b *bulk) settle(stopped error) error {
+// trimPartialRune removes the character that a cut has gone through.
+func trimPartialRune(text []byte) []byte {
+	for i := len(text) - 1; i >= 0 && i > len(text)-utf8.UTFMax; i-- {
+		if utf8.RuneStart(text[i]) && !utf8.FullRune(text[i:]) {
+			return text[:i]
+		}
+	}
+	return text
+}
+
+// refuseRest leaves a trace of a damaged body in RefusedStream. The request fails all the same,
+// but its sender is about to drop it, and many senders do not log responses.
+func (b *bulk) refuseRest(stopped error) {
 	var damaged *problem.DamagedError
 	if !b.request.Refuse || !errors.As(stopped, &damaged) {
-		return stopped
+		return
 	}
-	text, _, _ := b.split.last()
+	rest := b.split.Rest()
 	b.lines++
-	return b.put(text, damaged.Err)
+	_ = b.put(Record{Text: rest.Text, Size: rest.Size, Err: damaged.Err}) // the damage is the error to report
 }

@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -25,8 +26,16 @@ type lineError struct {
 type Result struct {
 	Accepted int `json:"accepted"`
 	Failed   int `json:"failed"`
-	// Refused are no events. They are in the stream RefusedStream.
+	// Refused are no events. They are in the stream RefusedStream, except for NotKept of them,
+	// since that stream had reached its limit for the day. Of Cut of them it has only the beginning.
 	Refused int `json:"refused,omitempty"`
+	Cut     int `json:"cut,omitempty"`
+	NotKept int `json:"not_kept,omitempty"`
+	// Repaired is how many of those accepted had a value that JSON cannot hold as it came.
+	Repaired int `json:"repaired,omitempty"`
+	// TimeMissing is how many of those accepted lack the field that was named for the time,
+	// and have the time of their arrival.
+	TimeMissing int `json:"time_missing,omitempty"`
 	// MayDouble is how many of those accepted are stored again if the request is repeated.
 	MayDouble int         `json:"may_double,omitempty"`
 	Errors    []lineError `json:"errors"`
@@ -44,8 +53,7 @@ type report struct {
 	http1   bool
 	begun   bool // the header is sent
 	summary Result
-	refuse  bool // no status may tell the client to drop what it has
-	tell    func(*Result) (status int, media string, body []byte)
+	request *Request
 	retry   *client.Problem // of the first line that may be tried again
 	through int             // the last line whose fate is known
 	said    int             // the last through that was sent
@@ -63,7 +71,7 @@ type report struct {
 
 func newReport(q *Request, w http.ResponseWriter, r *http.Request, g *Ingester) *report {
 	return &report{
-		form: q.Form, refuse: q.Refuse, tell: q.Tell, w: w, http1: r.ProtoMajor == 1, rc: http.NewResponseController(w), g: g,
+		form: q.Form, request: q, w: w, http1: r.ProtoMajor == 1, rc: http.NewResponseController(w), g: g,
 		summary: Result{Errors: []lineError{}},
 	}
 }
@@ -86,6 +94,7 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		result, err := x.fate(l)
 		if err == nil && l.why != nil {
 			r.lineFailed(l, l.why)
+			r.summary.countRefused(l)
 			kept++
 			continue
 		}
@@ -94,9 +103,7 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		}
 		if err == nil {
 			stored++
-			if l.double {
-				r.summary.MayDouble++
-			}
+			r.summary.countStored(l)
 			if r.form == Lines {
 				r.lineStored(l, result)
 			}
@@ -112,14 +119,35 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 	r.through = x.lines[len(x.lines)-1].number
 	r.summary.Accepted += stored
 	r.summary.Failed += refused + failed
-	r.summary.Refused += kept
 	return stored, refused + kept, failed
+}
+
+func (s *Result) countStored(l *line) {
+	if l.notes.MayDouble {
+		s.MayDouble++
+	}
+	if l.notes.Repaired {
+		s.Repaired++
+	}
+	if l.notes.TimeMissing {
+		s.TimeMissing++
+	}
+}
+
+func (s *Result) countRefused(l *line) {
+	s.Refused++
+	switch {
+	case l.row == noRow:
+		s.NotKept++
+	case l.cut:
+		s.Cut++
+	}
 }
 
 func (r *report) lineStored(l *line, result *coordinator.GroupResult) {
 	r.buf = strconv.AppendInt(append(r.buf, `{"line":`...), int64(l.number), 10)
 	r.buf = append(l.id.AppendText(append(r.buf, `,"id":"`...)), `","status":"ok"`...)
-	if l.double {
+	if l.notes.MayDouble {
 		r.buf = append(r.buf, `,"may_double":true`...)
 	}
 	if result.Receipt != nil {
@@ -274,14 +302,23 @@ func (r *report) finishSummary(err error) error {
 			r.w.Header().Set("Retry-After", strconv.Itoa(r.retry.RetryAfter))
 		}
 	}
-	if r.refuse && status != http.StatusOK {
+	if r.request.Refuse && status != http.StatusOK {
 		status = problem.Again
+		if r.retry == nil && r.summary.Failed == 0 {
+			status = problem.ForShipper(err)
+		}
 		if p := r.summary.Error; p != nil && p.Denied() {
 			p.Status = status
 		}
 	}
-	if r.tell != nil && status == http.StatusOK {
-		return r.answer(r.tell(&r.summary))
+	if status == http.StatusOK && r.request.Tell != nil {
+		return r.answer(r.request.Tell(&r.summary))
+	}
+	if status != http.StatusOK && r.request.TellError != nil {
+		p := *cmp.Or(r.summary.Error, r.retry, &r.lastProblem)
+		p.Status = status
+		media, body := r.request.TellError(p)
+		return r.answer(status, media, body)
 	}
 	body, err := json.Marshal(&r.summary)
 	if err != nil {

@@ -2,240 +2,300 @@ package otlp
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/hex"
 	"errors"
-	"io"
+	"fmt"
+	"iter"
 	"strconv"
-	"unicode/utf8"
+	"strings"
 
-	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/loosejson"
 )
 
-// jsonBody walks an ExportLogsServiceRequest in JSON. Its fields come in any order, so the
-// whole has to be there first.
-type jsonBody struct {
-	body      io.Reader
-	limits    Limits
-	read      bool
-	resources event.Array // that are still to come, and so on
-	scopes    event.Array
-	records   event.Array
-	origin    origin
+// jsonSeparators may stand between the requests of a body, as in the collector's files.
+const jsonSeparators = " \t\r\n,\x1e"
+
+var (
+	errNotJSON   = problem.Damaged("is no ExportLogsServiceRequest in JSON: it does not begin with {")
+	errNotObject = problem.BadInput("record", "must be a JSON object")
+)
+
+// checkJSON checks that a body is JSON values, one after the other.
+func checkJSON(body []byte) *problem.DamagedError {
+	for rest := bytes.TrimLeft(body, jsonSeparators); len(rest) > 0; {
+		end, err := loosejson.Check(rest)
+		if wrong, ok := errors.AsType[*loosejson.SyntaxError](err); ok {
+			at := len(body) - len(rest) + wrong.Offset
+			return problem.Damaged(fmt.Sprintf("is no JSON at byte %d: %s", at, problem.Quoted(string(body[at:min(len(body), at+40)]))))
+		}
+		if err != nil {
+			return problem.Damaged("ends in the middle of its JSON")
+		}
+		rest = bytes.TrimLeft(rest[end:], jsonSeparators)
+	}
+	return nil
 }
 
-// next appends the next record.
-func (j *jsonBody) next(dst []byte) ([]byte, error) {
-	if !j.read {
-		if err := j.readAll(); err != nil {
-			return dst, err
+// jsonWalk walks requests in JSON, which checkJSON has passed. It reads more than the protocol
+// allows, as people write requests by hand and print them with protobuf libraries.
+type jsonWalk struct {
+	yield   func(entry) bool
+	entries int
+}
+
+func walkJSON(body []byte, yield func(entry) bool) {
+	w := &jsonWalk{yield: yield}
+	for rest := bytes.TrimLeft(body, jsonSeparators); len(rest) > 0; {
+		end, _ := loosejson.Check(rest)
+		for request := range each(rest[:end]) {
+			if !w.message(request, origin{}, 0) {
+				return
+			}
+		}
+		rest = bytes.TrimLeft(rest[end:], jsonSeparators)
+	}
+}
+
+func (w *jsonWalk) emit(raw []byte, o *origin, stray error) bool {
+	if raw[0] != '{' {
+		stray = errNotObject
+	}
+	w.entries++
+	return w.yield(entry{origin: o, raw: raw, stray: stray})
+}
+
+// scopeLevel is that of ScopeLogs; a request is at 0.
+const scopeLevel = 2
+
+// message walks a request, ResourceLogs or ScopeLogs. They are read alike, so a level that
+// is left out loses nothing. It returns false when the walk is to stop.
+func (w *jsonWalk) message(m []byte, o origin, level int) bool {
+	if m[0] != '{' || level > scopeLevel {
+		return w.emit(m, &o, errNoRecords)
+	}
+	unknown := o.readJSON(m)
+	before := w.entries
+	var buf nameBuffer
+	for name, value := range loosejson.Members(m) {
+		switch string(buf.fold(name)) {
+		case "resourcelogs", "scopelogs", "instrumentationlibrarylogs":
+			for child := range each(value) {
+				if !w.message(child, o, level+1) {
+					return false
+				}
+			}
+		case "logrecords":
+			for record := range each(value) {
+				if !w.emit(record, &o, nil) {
+					return false
+				}
+			}
 		}
 	}
-	for {
-		if b, ok := j.records.Next(); ok {
-			r, err := readJSONRecord(b)
-			if err != nil {
-				return appendUnread(dst, err), nil
-			}
-			return r.appendLine(dst, &j.origin), nil
+	// The protocol has unknown members ignored; but without records they may be what was meant.
+	return !unknown || w.entries > before || w.emit(m, &o, errNoRecords)
+}
+
+// readJSON reads the resource or the scope of a message, and reports whether that has unknown members.
+func (o *origin) readJSON(m []byte) (unknown bool) {
+	var buf nameBuffer
+	for name, value := range loosejson.Members(m) {
+		switch string(buf.fold(name)) {
+		case "resource":
+			o.readJSONResource(value)
+		case "scope", "instrumentationlibrary":
+			o.readJSONScope(value)
+		case "resourcelogs", "scopelogs", "instrumentationlibrarylogs", "logrecords", "schemaurl":
+		default:
+			unknown = true
 		}
-		if b, ok := j.scopes.Next(); ok {
-			if err := j.enterScope(b); err != nil {
-				return dst, err
-			}
+	}
+	return unknown
+}
+
+func (o *origin) readJSONResource(resource []byte) {
+	var v values
+	resource = v.repair(resource)
+	var attributes []byte
+	plain := true // it has none of the protocol's members, so it is the attributes themselves
+	var buf nameBuffer
+	for name, value := range loosejson.Members(resource) {
+		switch string(buf.fold(name)) {
+		case "attributes":
+			attributes = value
+		case "droppedattributescount":
+			o.dropped, _ = whole(value)
+		default:
 			continue
 		}
-		b, ok := j.resources.Next()
+		plain = false
+	}
+	if plain {
+		attributes = resource
+	}
+	o.setResource(v.appendPairs(nil, attributes, 0), v.repaired)
+}
+
+func (o *origin) readJSONScope(scope []byte) {
+	var v values
+	var name, version, attributes []byte
+	var dropped uint64
+	scope = v.repair(scope)
+	if scope[0] == '"' {
+		name = scope
+	}
+	var buf nameBuffer
+	for key, value := range given(scope) {
+		switch string(buf.fold(key)) {
+		case "name":
+			name = value
+		case "version":
+			version = value
+		case "attributes":
+			attributes = v.appendPairs(nil, value, 0)
+		case "droppedattributescount":
+			dropped, _ = whole(value)
+		}
+	}
+	o.setScope(scopeJSON(name, version, attributes, dropped), v.repaired)
+}
+
+// readJSON reads a LogRecord. Members that cannot be read are kept as they came.
+func (r *record) readJSON(raw []byte, v *values) {
+	*r = record{body: r.body[:0], attributes: r.attributes[:0]}
+	raw = v.repair(raw)
+	var unknown [][2][]byte
+	var buf nameBuffer
+	for name, value := range given(raw) {
+		ok := true
+		switch string(buf.fold(name)) {
+		case "timeunixnano":
+			r.time = value
+		case "observedtimeunixnano":
+			r.observed = value
+		case "severitynumber":
+			r.number, ok = severityNumber(value)
+		case "severitytext":
+			r.severity, ok = jsonString(value)
+		case "eventname":
+			r.name, ok = jsonString(value)
+		case "body":
+			r.body = v.appendJSONAny(r.body[:0], value, 0)
+		case "attributes":
+			r.attributes = v.appendPairs(r.attributes[:0], value, 0)
+		case "droppedattributescount":
+			r.dropped, ok = whole(value)
+		case "flags":
+			r.flags, ok = whole(value)
+		case "traceid":
+			r.trace, ok = traceID(value, 16)
+		case "spanid":
+			r.span, ok = traceID(value, 8)
+		default:
+			unknown = append(unknown, [2][]byte{name, value})
+		}
 		if !ok {
-			return dst, io.EOF
+			r.keep(name, value)
 		}
-		if err := j.enterResource(b); err != nil {
-			return dst, err
+	}
+	if len(r.body) == 0 { // then the message is likely to be among them
+		for _, member := range unknown {
+			r.keep(member[0], member[1])
 		}
 	}
 }
 
-// readAll reads the body.
-func (j *jsonBody) readAll() error {
-	j.read = true
-	all, err := bounds.ReadAll(j.body, j.limits.RequestBytes, j.limits.Hold)
-	if errors.Is(err, bounds.ErrLong) {
-		return errLong(j.limits.RequestBytes)
-	}
-	if err == nil && !utf8.Valid(all) { // of one record, mostly: the others are not to go with it
-		if err = j.limits.Hold(len(all)); err == nil {
-			all = bytes.ToValidUTF8(all, []byte{'?'}) // which is never longer
+// nameBuffer holds a member's name while it is compared.
+type nameBuffer [32]byte
+
+// fold returns a name without quotes, underscores and capitals, so that resourceLogs and
+// resource_logs are one.
+func (b *nameBuffer) fold(quoted []byte) []byte {
+	name, _ := event.Plain(quoted) // a name that cannot be read is unknown
+	folded := b[:0]
+	for _, c := range name {
+		if c >= 'A' && c <= 'Z' {
+			c += 'a' - 'A'
+		}
+		if c != '_' && len(folded) < len(b) {
+			folded = append(folded, c)
 		}
 	}
+	return folded
+}
+
+func isNull(value []byte) bool { return len(value) == 0 || string(value) == "null" }
+
+// given returns the members of an object that are not null.
+func given(object []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, value []byte) bool) {
+		for name, value := range loosejson.Members(object) {
+			if !isNull(value) && !yield(name, value) {
+				return
+			}
+		}
+	}
+}
+
+// each returns the elements of a repeated field, which may lack its brackets if it has only one.
+func each(value []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		switch {
+		case isNull(value):
+		case value[0] == '[':
+			loosejson.Elements(value)(yield)
+		default:
+			yield(value)
+		}
+	}
+}
+
+func jsonString(value []byte) ([]byte, bool) {
+	if value[0] != '"' {
+		return nil, false
+	}
+	return value, true
+}
+
+// whole reads a number that may be in quotes.
+func whole(value []byte) (uint64, bool) {
+	n, err := strconv.ParseUint(string(bytes.Trim(value, `"`)), 10, 64)
 	if err != nil {
-		return err
+		return 0, false
 	}
-	found, err := pick(all, "resourceLogs")
-	if err == nil {
-		j.resources = found[0]
-	}
-	return err
+	return n, true
 }
 
-// pick finds fields of an object.
-func pick(object []byte, names ...string) ([][]byte, error) {
-	found := make([][]byte, len(names))
-	if err := event.Pick(object, names, found); err != nil {
-		return nil, problem.Damaged("is no request of OpenTelemetry: " + err.Error())
+// severityNumber reads a number, or a name such as SEVERITY_NUMBER_ERROR2.
+func severityNumber(value []byte) (uint64, bool) {
+	if n, ok := whole(value); ok {
+		return n, true
 	}
-	for i := range found {
-		if string(found[i]) == "null" {
-			found[i] = nil
+	name := strings.TrimPrefix(strings.ToUpper(strings.Trim(string(value), `"`)), "SEVERITY_NUMBER_")
+	for i, level := range []string{"TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL"} {
+		for step, suffix := range []string{"", "2", "3", "4"} {
+			if name == level+suffix {
+				return uint64(4*i + step + 1), true
+			}
 		}
 	}
-	return found, nil
+	return 0, name == "UNSPECIFIED"
 }
 
-func (j *jsonBody) enterResource(b []byte) error {
-	found, err := pick(b, "resource.attributes", "scopeLogs")
-	if err != nil {
-		return err
+// traceID returns an id in small hexadecimal letters, as from protobuf. Protobuf libraries print it in base64.
+func traceID(value []byte, size int) ([]byte, bool) {
+	if value[0] != '"' {
+		return nil, false
 	}
-	j.origin, j.scopes = origin{}, found[1]
-	if j.origin.resource, err = appendPairs(nil, found[0], 0); err != nil {
-		return err
+	text, _ := event.Plain(value) // nothing, if it cannot be read
+	if id, err := hex.AppendDecode(nil, text); err == nil && len(id) > 0 {
+		return hexJSON(id), true
 	}
-	j.origin.service = serviceOf(j.origin.resource)
-	j.origin.bound()
-	return nil
-}
-
-func (j *jsonBody) enterScope(b []byte) error {
-	found, err := pick(b, "logRecords", "scope.name", "scope.version", "scope.attributes")
-	if err != nil {
-		return err
+	if id, err := base64.StdEncoding.AppendDecode(nil, text); err == nil && len(id) == size {
+		return hexJSON(id), true
 	}
-	j.records = found[0]
-	scope := []byte{'{'}
-	for i, name := range []string{`"name":`, `"version":`} {
-		if value := found[i+1]; value != nil {
-			scope = append(append(comma(scope), name...), value...)
-		}
-	}
-	if found[3] != nil {
-		if scope, err = appendPairs(append(comma(scope), `"attributes":`...), found[3], 0); err != nil {
-			return err
-		}
-	}
-	j.origin.scope = append(scope, '}')
-	j.origin.bound()
-	return nil
-}
-
-func readJSONRecord(b []byte) (*record, error) {
-	found, err := pick(b, "timeUnixNano", "observedTimeUnixNano", "severityNumber", "severityText", "body", "attributes", "traceId", "spanId", "flags", "eventName")
-	if err != nil {
-		return nil, err
-	}
-	whole := func(i int) uint64 {
-		text, err := event.Plain(found[i])
-		if err != nil {
-			return 0
-		}
-		n, _ := strconv.ParseUint(string(text), 10, 64) // 0 where it is none
-		return n
-	}
-	r := &record{
-		time: int64(whole(0)), observed: int64(whole(1)), number: whole(2), flags: whole(8),
-		severity: text(found[3]), trace: text(found[6]), span: text(found[7]), name: text(found[9]),
-	}
-	if found[4] != nil {
-		if r.body, err = appendJSONAny(nil, found[4], 0); err != nil {
-			return nil, err
-		}
-	}
-	r.attributes, err = appendPairs(nil, found[5], 0)
-	return r, err
-}
-
-// text is a value if it is a string.
-func text(value []byte) []byte {
-	if len(value) == 0 || value[0] != '"' {
-		return nil
-	}
-	return value
-}
-
-// appendPairs appends an array of keys and values as an object.
-func appendPairs(dst []byte, pairs event.Array, depth int) ([]byte, error) {
-	dst = append(dst, '{')
-	for {
-		b, ok := pairs.Next()
-		if !ok {
-			return append(dst, '}'), nil
-		}
-		found, err := pick(b, "key", "value")
-		if err != nil {
-			return dst, err
-		}
-		key := text(found[0])
-		if key == nil {
-			key = []byte(`""`)
-		}
-		dst = append(append(comma(dst), key...), ':')
-		if dst, err = appendJSONAny(dst, found[1], depth+1); err != nil {
-			return dst, err
-		}
-	}
-}
-
-// appendJSONAny appends an AnyValue as plain JSON.
-func appendJSONAny(dst, value []byte, depth int) ([]byte, error) {
-	if value == nil {
-		return append(dst, "null"...), nil
-	}
-	if depth > depthMax {
-		return append(dst, tooDeep...), nil
-	}
-	found, err := pick(value, "stringValue", "boolValue", "doubleValue", "bytesValue", "intValue", "arrayValue", "kvlistValue")
-	if err != nil {
-		return dst, err
-	}
-	for _, plain := range found[:4] {
-		if plain != nil {
-			return append(dst, plain...), nil
-		}
-	}
-	switch {
-	case found[4] != nil:
-		text, err := event.Plain(found[4]) // a string, so that JavaScript keeps all digits
-		if err == nil {
-			_, err = strconv.ParseInt(string(text), 10, 64)
-		}
-		if err != nil {
-			return append(dst, found[4]...), nil
-		}
-		return append(dst, text...), nil
-	case found[5] != nil:
-		return appendJSONList(dst, found[5], depth)
-	case found[6] != nil:
-		values, err := pick(found[6], "values")
-		if err != nil {
-			return dst, err
-		}
-		return appendPairs(dst, values[0], depth)
-	}
-	return append(dst, "null"...), nil
-}
-
-func appendJSONList(dst, list []byte, depth int) ([]byte, error) {
-	found, err := pick(list, "values")
-	if err != nil {
-		return dst, err
-	}
-	dst = append(dst, '[')
-	for values := event.Array(found[0]); ; {
-		b, ok := values.Next()
-		if !ok {
-			return append(dst, ']'), nil
-		}
-		if dst, err = appendJSONAny(comma(dst), b, depth+1); err != nil {
-			return dst, err
-		}
-	}
+	return value, true
 }

@@ -141,7 +141,7 @@ func TestJSON(t *testing.T) {
 // TestJSONOfOtherEncodings: a text that is no UTF-8 takes no records with it.
 func TestJSONOfOtherEncodings(t *testing.T) {
 	const body = `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"stringValue":"gr` + "\xfc\xdf" + `e"}},{"body":{"stringValue":"next"}}]}]}]}`
-	if got := read(t, strings.NewReader(body), true); !strings.Contains(got, `"body":"gr?e"`) || !strings.Contains(got, `"body":"next"`) {
+	if got := read(t, strings.NewReader(body), true); !strings.Contains(got, "\"body\":\"gr\uFFFD\uFFFDe\"") || !strings.Contains(got, `"body":"next"`) {
 		t.Errorf("%q", got)
 	}
 }
@@ -156,19 +156,22 @@ func TestLongRecords(t *testing.T) {
 	}
 }
 
-// TestLongRecordsShareMemory: however many there are, a request takes that of one.
-func TestLongRecordsShareMemory(t *testing.T) {
+// TestLongRecordsAreNotCopied: however long they are, only their beginnings become events.
+func TestLongRecordsAreNotCopied(t *testing.T) {
 	r := request()
 	r.ResourceLogs[0].ScopeLogs[0].LogRecords[0].Body = str(strings.Repeat("a", 1<<20))
-	held := 0
-	l := limits()
-	l.Hold = func(bytes int) error {
-		held += bytes
-		return nil
+	decoded, err := Decode(bytes.Repeat(marshal(t, r), 5), Options{EventBytes: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
 	}
-	body := bytes.Repeat(marshal(t, r), 20)
-	if out, err := io.ReadAll(NewReader(bytes.NewReader(body), false, l)); err != nil || len(out) < 20<<20 || held > 4<<20 {
-		t.Errorf("%d bytes are held for %d (%v)", held, len(out), err)
+	long := 0
+	for record := range decoded.Records() {
+		if record.Err != nil && record.Size > 1<<20 && len(record.Text) < 2*cutBytes {
+			long++
+		}
+	}
+	if long != 5 {
+		t.Errorf("%d long records", long)
 	}
 }
 

@@ -1,7 +1,6 @@
 package otlp
 
 import (
-	"bytes"
 	"encoding/base64"
 	"math"
 	"strconv"
@@ -9,13 +8,20 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/loosejson"
 )
 
 // field is one of a message that was read whole.
 type field struct {
 	number protowire.Number
+	kind   protowire.Type
 	value  uint64
 	bytes  []byte
+}
+
+// is reports whether a field has a number, and holds a message or a string.
+func (f field) is(number protowire.Number) bool {
+	return f.number == number && f.kind == protowire.BytesType
 }
 
 // fields calls f for each field of a message. cut: its end may be missing.
@@ -40,7 +46,8 @@ func take(b []byte, cut bool) (f field, rest []byte, err error) {
 	if n < 0 {
 		return f, nil, unless(cut)
 	}
-	b, f.number = b[n:], number
+	b = b[n:]
+	f = field{number: number, kind: kind}
 	switch kind {
 	case protowire.VarintType:
 		f.value, n = protowire.ConsumeVarint(b)
@@ -56,7 +63,7 @@ func take(b []byte, cut bool) (f field, rest []byte, err error) {
 			f.bytes, n = b[size:], len(b)
 		}
 	default:
-		n = -1
+		n = protowire.ConsumeFieldValue(number, kind, b)
 	}
 	if n < 0 {
 		return f, nil, unless(cut)
@@ -68,7 +75,7 @@ func unless(cut bool) error {
 	if cut {
 		return nil
 	}
-	return errEarly
+	return errNotProto
 }
 
 // depthMax is how deep values may be nested, which is what most protobuf libraries read.
@@ -77,18 +84,28 @@ const depthMax = 100
 // tooDeep is in the place of those that are deeper.
 const tooDeep = `"(nested deeper than 100)"`
 
+// values turns the protocol's values into plain JSON.
+type values struct {
+	cut      bool // only the beginning of the message is there
+	repaired bool // a value could not be kept as it came
+}
+
 // appendAny appends an AnyValue as plain JSON.
-func appendAny(dst, b []byte, cut bool, depth int) ([]byte, error) {
+func (v *values) appendAny(dst, b []byte, depth int) ([]byte, error) {
 	if depth > depthMax {
+		v.repaired = true
 		return append(dst, tooDeep...), nil
 	}
 	from := len(dst)
 	dst = append(dst, "null"...)
-	err := fields(b, cut, func(f field) (err error) {
+	err := fields(b, v.cut, func(f field) (err error) {
+		if f.number > 7 { // of a later protocol
+			return nil
+		}
 		dst = dst[:from]
 		switch f.number {
 		case 1:
-			dst = appendText(dst, f.bytes)
+			dst = v.appendText(dst, f.bytes)
 		case 2:
 			dst = strconv.AppendBool(dst, f.value != 0)
 		case 3:
@@ -96,35 +113,33 @@ func appendAny(dst, b []byte, cut bool, depth int) ([]byte, error) {
 		case 4:
 			dst = appendFloat(dst, math.Float64frombits(f.value))
 		case 5:
-			dst, err = appendList(dst, f.bytes, cut, depth)
+			dst, err = v.appendList(dst, f.bytes, depth)
 		case 6:
-			dst, err = appendMap(dst, f.bytes, cut, depth)
+			dst, err = v.appendMap(dst, f.bytes, depth)
 		case 7:
 			dst = append(base64.StdEncoding.AppendEncode(append(dst, '"'), f.bytes), '"')
-		default:
-			dst = append(dst, "null"...)
 		}
 		return err
 	})
 	return dst, err
 }
 
-func appendList(dst, b []byte, cut bool, depth int) ([]byte, error) {
+func (v *values) appendList(dst, b []byte, depth int) ([]byte, error) {
 	dst = append(dst, '[')
-	err := fields(b, cut, func(f field) (err error) {
+	err := fields(b, v.cut, func(f field) (err error) {
 		if f.number == 1 {
-			dst, err = appendAny(comma(dst), f.bytes, cut, depth+1)
+			dst, err = v.appendAny(comma(dst), f.bytes, depth+1)
 		}
 		return err
 	})
 	return append(dst, ']'), err
 }
 
-func appendMap(dst, b []byte, cut bool, depth int) ([]byte, error) {
+func (v *values) appendMap(dst, b []byte, depth int) ([]byte, error) {
 	dst = append(dst, '{')
-	err := fields(b, cut, func(f field) (err error) {
+	err := fields(b, v.cut, func(f field) (err error) {
 		if f.number == 1 {
-			dst, err = appendKeyValue(comma(dst), f.bytes, cut, depth+1)
+			dst, err = v.appendKeyValue(comma(dst), f.bytes, depth+1)
 		}
 		return err
 	})
@@ -132,24 +147,24 @@ func appendMap(dst, b []byte, cut bool, depth int) ([]byte, error) {
 }
 
 // appendAttribute appends a KeyValue to an object that closed will close.
-func appendAttribute(dst, b []byte, cut bool) ([]byte, error) {
+func (v *values) appendAttribute(dst, b []byte) ([]byte, error) {
 	if len(dst) == 0 {
 		dst = append(dst, '{')
 	}
-	return appendKeyValue(comma(dst), b, cut, 0)
+	return v.appendKeyValue(comma(dst), b, 0)
 }
 
-// closed ends an object of attributes.
+// closed ends an object that is not empty; else it returns nil.
 func closed(attributes []byte) []byte {
 	if len(attributes) == 0 {
-		return []byte("{}")
+		return nil
 	}
 	return append(attributes, '}')
 }
 
-func appendKeyValue(dst, b []byte, cut bool, depth int) ([]byte, error) {
+func (v *values) appendKeyValue(dst, b []byte, depth int) ([]byte, error) {
 	var key, value []byte
-	err := fields(b, cut, func(f field) error {
+	err := fields(b, v.cut, func(f field) error {
 		switch f.number {
 		case 1:
 			key = f.bytes
@@ -161,7 +176,7 @@ func appendKeyValue(dst, b []byte, cut bool, depth int) ([]byte, error) {
 	if err != nil {
 		return dst, err
 	}
-	return appendAny(append(appendText(dst, key), ':'), value, cut, depth)
+	return v.appendAny(append(v.appendText(dst, key), ':'), value, depth)
 }
 
 // comma separates what is appended next from what is there.
@@ -173,8 +188,10 @@ func comma(dst []byte) []byte {
 }
 
 // appendText appends a JSON string.
-func appendText(dst, text []byte) []byte {
-	return event.AppendString(dst, bytes.ToValidUTF8(text, []byte("\uFFFD")))
+func (v *values) appendText(dst, text []byte) []byte {
+	text, changed := loosejson.ValidUTF8(text)
+	v.repaired = v.repaired || changed
+	return event.AppendString(dst, text)
 }
 
 // appendFloat appends a number, or the name of one that JSON lacks.
@@ -196,13 +213,4 @@ func number(n uint64) []byte {
 		return nil
 	}
 	return strconv.AppendUint(nil, n, 10)
-}
-
-// serviceOf finds the name of the service in a resource.
-func serviceOf(resource []byte) []byte {
-	found := make([][]byte, 1)
-	if event.Pick(resource, []string{"service.name"}, found) != nil || len(found[0]) < 3 || found[0][0] != '"' {
-		return nil
-	}
-	return found[0]
 }

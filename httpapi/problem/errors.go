@@ -45,7 +45,7 @@ type BadLinesError struct {
 }
 
 func (e *BadLinesError) Error() string {
-	return strconv.Itoa(e.Count) + " lines in a row are bad, and the rest was not read; the last one: " + Printable(e.Last.Error())
+	return strconv.Itoa(e.Count) + " lines in a row are bad, and the rest was not read; the last one: " + Of(e.Last).Detail
 }
 
 // DamagedError ends a body that came whole and cannot be read to its end: it would be the

@@ -65,7 +65,8 @@ func requestProblem(err error) (client.Problem, bool) {
 	case errors.As(err, &input):
 		return bad(input.Field, err.Error())
 	case errors.As(err, &field):
-		return bad(Printable(field.Field), Printable(err.Error()))
+		short := event.FieldError{Field: Printable(field.Field), Reason: field.Reason} // only the name can have any length
+		return bad(short.Field, short.Error())
 	case errors.As(err, &level):
 		return bad("r", level.Error())
 	case errors.As(err, &cursor):

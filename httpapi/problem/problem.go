@@ -1,6 +1,7 @@
 package problem
 
 import (
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -49,6 +50,15 @@ func Retriable(p *client.Problem) bool {
 	return p.Status >= http.StatusInternalServerError || p.Status == http.StatusTooManyRequests
 }
 
-// Again is the status that all problems have for programs that ship events: at most others
+// Again is the status that problems have for programs that ship events: at most others
 // some of them drop what they have, at 429 too (syslog-ng, rsyslog).
 const Again = http.StatusServiceUnavailable
+
+// ForShipper returns the status of an error for such a program. It is Again, except for a body that
+// no setting can make readable: sent again for ever, it would hold up all that follow it.
+func ForShipper(err error) int {
+	if errors.As(err, new(*DamagedError)) {
+		return Of(err).Status
+	}
+	return Again
+}

@@ -86,6 +86,7 @@ func (s *Splitter) Next() (Record, bool) {
 			s.extend()
 		case !s.ended:
 			s.save()
+			s.Feed(nil) // its owner may reuse the chunk
 			return Record{}, false
 		case s.start == len(s.window) && !s.long:
 			return Record{}, false
