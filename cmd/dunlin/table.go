@@ -1,16 +1,12 @@
 package main
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
@@ -31,7 +27,7 @@ type tableSet struct {
 
 func newTableCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "table", Short: "Change tables", Example: "  dunlin table set dunlin.events --retention 30d"}
-	set := tableSet{canAsk: func() bool { return term.IsTerminal(int(os.Stdin.Fd())) && interactive() }}
+	set := tableSet{canAsk: func() bool { return onTerminal(cmd) && interactive() }}
 	cmd.AddCommand(set.command())
 	return cmd
 }
@@ -89,7 +85,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	}
 	ask := limited && !s.yes && s.canAsk()
 	if ask {
-		if err := s.confirm(cmd, c, table); err != nil {
+		if err := s.askFirst(cmd, c, table); err != nil {
 			return wrap("table set", err)
 		}
 	}
@@ -140,8 +136,8 @@ func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) er
 	return err
 }
 
-// confirm shows what a shorter retention deletes, and returns nil if the person agrees.
-func (s *tableSet) confirm(cmd *cobra.Command, c *client.Admin, table string) error {
+// askFirst shows what a shorter retention deletes, and returns nil if the person agrees.
+func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) error {
 	loud := cmd.ErrOrStderr()
 	switch plan, err := s.plan(cmd, c, table); {
 	case errors.Is(err, errCannotPlan):
@@ -153,22 +149,10 @@ func (s *tableSet) confirm(cmd *cobra.Command, c *client.Admin, table string) er
 	default:
 		printLoss(loud, plan)
 	}
-	fmt.Fprint(loud, "Set this retention? [y/N] ")
-	// A read of the terminal cannot be interrupted, so Ctrl-C leaves it behind to end with the process.
-	replies := make(chan string, 1)
-	go func() {
-		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n') // the end of input is no yes
-		replies <- strings.ToLower(strings.TrimSpace(line))
-	}()
-	select {
-	case reply := <-replies:
-		if reply == "y" || reply == "yes" {
-			return nil
-		}
-	case <-cmd.Context().Done():
-		fmt.Fprintln(loud)
+	if !confirm(cmd, "Set this retention?") {
+		return errors.New("not confirmed: nothing was changed")
 	}
-	return errors.New("not confirmed: nothing was changed")
+	return nil
 }
 
 // windowsShown is how many windows are listed at each end of a long list.

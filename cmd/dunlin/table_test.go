@@ -53,7 +53,7 @@ It may be more: 1 member is not counted, being down or of an older release.
 func TestShorterRetention(t *testing.T) {
 	const (
 		changed  = "k.t: changed\n"
-		question = "Set this retention? [y/N] "
+		question = "\nSet this retention? [y/N] "
 		dry      = "Nothing was changed (--dry-run).\n"
 		blind    = "k.t: every window that ended more than 30d ago is deleted for good; this node is of an older release, and cannot tell what would be deleted.\n"
 	)
