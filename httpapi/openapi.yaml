@@ -631,6 +631,7 @@ components:
             - urn:dunlin:problem:not-implemented
             - urn:dunlin:problem:overloaded
             - urn:dunlin:problem:unavailable
+            - urn:dunlin:problem:disk-full
             - urn:dunlin:problem:timeout
             - urn:dunlin:problem:skewed
             - urn:dunlin:problem:not-serving

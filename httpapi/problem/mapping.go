@@ -144,7 +144,11 @@ func clusterProblem(err error) (client.Problem, bool) {
 	case errors.As(err, &overloaded):
 		return later("overloaded", http.StatusServiceUnavailable, overloaded.RetryAfter)
 	case errors.As(err, &unavailable):
-		p := New("unavailable", http.StatusServiceUnavailable, err.Error())
+		kind := "unavailable"
+		if unavailable.DiskFull {
+			kind = "disk-full"
+		}
+		p := New(kind, http.StatusServiceUnavailable, err.Error())
 		p.Need, p.Alive, p.Datacenter = &unavailable.Need, &unavailable.Alive, unavailable.Datacenter
 		return p, true
 	case errors.As(err, &timeout):
