@@ -2,7 +2,7 @@
 # Plants bugs into the nodes, one at a time, and requires that the simulator's
 # checkers find each. The sources stay as they are: Go's -overlay puts changed
 # copies in their place. With an argument, only bugs whose name contains it; with PART=2/3,
-# only the second of each three.
+# only the second of each three. PART=none runs none, and only checks that each still applies.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 only=${1:-}
@@ -23,12 +23,13 @@ plant() {
   local name=$1 file=$2 promises=$3 change=$4 code=${5:-}
   [[ $name == *"$only"* ]] || return 0
   count=$((count + 1))
-  ((count % ${PART#*/} == ${PART%/*} % ${PART#*/})) || return 0
   sed -e "$change" "$file" >"$work/bug.go"
   if cmp -s "$file" "$work/bug.go"; then
     echo "planted: '$name' does not apply to $file any more" >&2
     exit 1
   fi
+  [[ $PART != none ]] || return 0
+  ((count % ${PART#*/} == ${PART%/*} % ${PART#*/})) || return 0
   printf '%s\n' "$code" >>"$work/bug.go"
   printf '{"Replace": {"%s": "%s"}}\n' "$PWD/$file" "$work/bug.go" >"$work/overlay.json"
   echo "== $name"
