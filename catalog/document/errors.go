@@ -129,7 +129,7 @@ func (e *GoneError) Error() string {
 		return fmt.Sprintf("catalog: this node's joining was aborted (catalog version %d): start it again to join again", e.Version)
 	}
 	return fmt.Sprintf("catalog: this node was taken out of the cluster (%s, catalog version %d) and cannot come back under its identity: "+
-		"join as a new node with an empty directory, and keep this one if it may be needed as a backup (dunlin restore)", e.Kind, e.Version)
+		"join as a new node with an empty directory, and keep this one if it may be needed as a backup (dunlin node restore)", e.Kind, e.Version)
 }
 
 // Wanted reports whether the node was taken out in good order, or not taken in: then

@@ -132,7 +132,7 @@ reads and writes tuned per request, last write wins, over a Pebble LSM store.`,
 	root.AddCommand(
 		newServeCommand(), newInitCommand(), newDevCommand(),
 		newStatusCommand(), newLayoutCommand(), newTableCommand(),
-		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(), newRestoreCommand(),
+		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newHintsCommand(), newRepairCommand(),
 		newEventCommand(), newStreamCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),

@@ -14,7 +14,7 @@ import (
 func newNodeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "Invite nodes, take them out of the cluster, replace dead ones, change zones",
+		Short: "Invite nodes, take them out of the cluster, replace dead ones, change zones, restore copies",
 		Long: `Change which nodes hold data. Nodes come in by being started with --join and the token
 of an invitation; the other commands take them out, let a new one take the place of a dead one, or tell that a
 node has moved to another zone. Data is copied in the background while all nodes
@@ -23,7 +23,7 @@ serve; one such change is on its way at a time (dunlin layout status).
 A node may be given by the beginning of its id, as "dunlin status" shows it.`,
 		Example: "  dunlin node decommission 461eee54 --dry-run\n  dunlin node decommission 461eee54 --wait",
 	}
-	cmd.AddCommand(newInviteCommand(), newDecommissionCommand(), newRemoveCommand(), newReplaceCommand(), newZoneCommand())
+	cmd.AddCommand(newInviteCommand(), newDecommissionCommand(), newRemoveCommand(), newReplaceCommand(), newZoneCommand(), newNodeRestoreCommand())
 	return cmd
 }
 

@@ -17,7 +17,7 @@ type CopyError struct {
 
 // Error says what was found, and the ways on.
 func (e *CopyError) Error() string {
-	const restore = `run "dunlin restore --name NAME --data-dir DIR" on it, which makes it part of a separate cluster`
+	const restore = `run "dunlin node restore --name NAME --data-dir DIR" on it, which makes it part of a separate cluster`
 	if !e.Older {
 		return fmt.Sprintf("this data directory is a copy of a node that is running: %s. Its data is untouched. "+
 			"To move the node, stop the original and copy it again. To read this copy, or to run it beside the original, %s",

@@ -41,7 +41,7 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 			return err == nil
 		})
 	}
-	restore := []string{"restore", "--name", "again"}
+	restore := []string{"node", "restore", "--name", "again"}
 	for i, n := range originals {
 		appendAll(originals, `"copied"`)
 		n.signal(syscall.SIGTERM)
@@ -57,11 +57,11 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 		n.start()
 	}
 	for _, n := range copies {
-		n.awaitRefusal("is a copy of a node that is running", "dunlin restore")
+		n.awaitRefusal("is a copy of a node that is running", "dunlin node restore")
 	}
 
 	for dir, says := range map[string]string{originals[0].dir: "in use", filepath.Join(t.TempDir(), "none"): "not a data directory"} {
-		if code, out := cli(t, "restore", "--name", "again", "--data-dir", dir); code != 1 || !strings.Contains(out, says) {
+		if code, out := cli(t, "node", "restore", "--name", "again", "--data-dir", dir); code != 1 || !strings.Contains(out, says) {
 			t.Errorf("restore %s: exit code %d: %s", dir, code, out)
 		}
 	}

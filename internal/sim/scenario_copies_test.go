@@ -488,7 +488,7 @@ func TestRestoreRollingCopy(t *testing.T) {
 		s.c.each(s.c.Stop)
 		all[2].start(s.at(2)[0])
 		all[0].start(s.at(0)[0])
-		if got := s.refused(all[0], older); !strings.Contains(got.Error(), "dunlin restore") {
+		if got := s.refused(all[0], older); !strings.Contains(got.Error(), "dunlin node restore") {
 			s.t.Errorf("the way on is not named: %v", got)
 		}
 		if err := all[2].stop(); err != nil {

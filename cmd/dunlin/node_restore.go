@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/node"
 )
 
-func newRestoreCommand() *cobra.Command {
+func newNodeRestoreCommand() *cobra.Command {
 	var dirs []string
 	var opts node.RestoreOptions
 	cmd := &cobra.Command{
@@ -33,8 +33,8 @@ of a live cluster, use "dunlin node replace" instead.
 If the copies were made so far apart that tombstones were purged in between, the
 earlier ones are still refused, since deleted rows would come back. Replace those
 nodes, or run the command on them again with --allow-deleted-rows.`,
-		Example: `  dunlin restore --name prod-2 --data-dir /var/lib/dunlin
-  dunlin restore --name staging --data-dir backup/n1 --data-dir backup/n2 --data-dir backup/n3`,
+		Example: `  dunlin node restore --name prod-2 --data-dir /var/lib/dunlin
+  dunlin node restore --name staging --data-dir backup/n1 --data-dir backup/n2 --data-dir backup/n3`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(dirs) == 0 || opts.Name == "" {
