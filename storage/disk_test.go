@@ -71,6 +71,35 @@ func TestCompactionsShareTheFreeSpace(t *testing.T) {
 	}
 }
 
+// TestBacklogIsLimitedByFreeSpace, and only while a compaction is there to end it.
+func TestBacklogIsLimitedByFreeSpace(t *testing.T) {
+	for _, c := range []struct {
+		sublevels           int32
+		level0, base, free  int64 // MiB
+		running, inProgress int64
+		want                bool
+	}{
+		{sublevels: 8, level0: 128, base: 64, free: 256, running: 1},
+		{sublevels: 16, level0: 256, base: 64, free: 256, running: 1, want: true},
+		{sublevels: 4, level0: 64, base: 300, free: 256, running: 1, want: true},
+		{sublevels: 16, level0: 256, base: 64, free: 256, running: 1, inProgress: 100},
+		{sublevels: 16, level0: 256, base: 64, free: 256},
+		{sublevels: 31, level0: 496, base: 64, free: 1024, running: 1},
+		{sublevels: 4, level0: 1500, base: 64, free: 256, running: 1}, // windows side by side
+	} {
+		var m pebble.Metrics
+		m.Levels[0].Sublevels = c.sublevels
+		m.Levels[0].TablesSize = c.level0 * mib
+		m.Levels[5].TablesSize = c.base * mib
+		m.Levels[6].TablesSize = gib
+		m.Compact.NumInProgress = c.running
+		m.Compact.InProgressBytes = c.inProgress * mib
+		if got := backlogExceeds(&m, 16*mib, uint64(c.free*mib)); got != c.want {
+			t.Errorf("%+v: %t", c, got)
+		}
+	}
+}
+
 // TestWritesResumeWithTheReserveFree: the margin above it only delays that.
 func TestWritesResumeWithTheReserveFree(t *testing.T) {
 	start := time.Unix(0, 0)

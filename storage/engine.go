@@ -107,6 +107,7 @@ func newEngine(cfg Config, env Env) *Engine {
 		memory: splitMemory(cfg.Memory, offHeap), metrics: newMetrics(env.Registerer),
 	}
 	e.pressure.measure = func() int { return e.Pressure().Sublevels }
+	e.pressure.cramped = e.cramped
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}

@@ -46,7 +46,7 @@ const l0CompactionThreshold = 8
 
 // A compaction keeps its inputs until its output is whole, so the reserve must hold the output.
 // Pebble lets a file overlap ten times its size in the next level, and widens a compaction to
-// at most compactionFiles files; one of level 0 adds up to 128 MiB to a base level of 64.
+// at most compactionFiles files. For level 0, see backlogExceeds.
 const (
 	compactionFiles    = 25
 	fileBytesMax       = 64 << 20

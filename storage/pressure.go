@@ -3,6 +3,8 @@ package storage
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 )
 
 // Writes are refused from shedFrom sublevels of level 0 on, until no more than
@@ -17,6 +19,8 @@ const (
 type pressureGuard struct {
 	// measure counts the sublevels of level 0. It may take a moment.
 	measure func() (sublevels int)
+	// cramped reports that the compaction of a longer backlog would not fit on the disk; nil: it would.
+	cramped func() bool
 	// tell hears when refusing begins and ends.
 	tell func(shedding bool, sublevels int)
 
@@ -40,9 +44,42 @@ func (g *pressureGuard) look(now time.Time) {
 		return
 	}
 	before, n := g.high.Load(), g.measure()
-	high := n >= shedFrom || before && n > shedUntil
+	high := n >= shedFrom || before && n > shedUntil || g.cramped != nil && g.cramped()
 	if high != before {
 		g.high.Store(high)
 		g.tell(high, n)
 	}
+}
+
+// cramped reports whether the backlog of level 0 has outgrown the free space.
+func (e *Engine) cramped() bool {
+	if !e.gate.enter() {
+		return false
+	}
+	defer e.gate.leave()
+	s := e.disk.look()
+	// A full disk refuses writes by itself, and must go on taking deletions.
+	return s != nil && !s.full && s.reserve > 0 && backlogExceeds(e.rows.Metrics(), e.memory.memtable, s.free)
+}
+
+// backlogExceeds reports whether a compaction of level 0 may write more than is free, once one
+// more memtable is flushed.
+//
+// It is the one compaction that the size of files does not limit: it takes all sublevels and the
+// base level along, over 500 MiB where writes have outrun compactions. The result is true only
+// while a compaction runs, so that waiting helps.
+func backlogExceeds(m *pebble.Metrics, memtable, free uint64) bool {
+	sublevels := uint64(m.Levels[0].Sublevels)
+	if sublevels < l0CompactionThreshold/2 || m.Compact.NumInProgress == 0 {
+		return false
+	}
+	backlog := memtable + min(uint64(m.Levels[0].TablesSize), sublevels*memtable)
+	// The last level is the base level only in a store that the reserve holds whole.
+	for level := 1; level < len(m.Levels)-1; level++ {
+		if size := m.Levels[level].TablesSize; size > 0 {
+			backlog += uint64(size)
+			break
+		}
+	}
+	return backlog > free+uint64(max(0, m.Compact.InProgressBytes))
 }
