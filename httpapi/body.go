@@ -203,14 +203,31 @@ func (a *API) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]
 		return nil, err
 	}
 	defer body.Close()
-	if r.ContentLength > int64(want.limit) && r.Header.Get("Content-Encoding") == "" {
-		return nil, &rows.TooLargeError{Field: want.what, Limit: want.limit}
+	var all []byte
+	tooLong := r.ContentLength > int64(want.limit) && r.Header.Get("Content-Encoding") == ""
+	if tooLong {
+		err = &rows.TooLargeError{Field: want.what, Limit: want.limit}
+	} else {
+		all, err = w.readAll(r.Context(), body, want, r.ContentLength)
 	}
-	all, err := w.readAll(r.Context(), body, want, r.ContentLength)
 	if err == nil {
 		w.rc.SetReadDeadline(time.Time{})
+		return all, nil
 	}
-	return all, err
+	waitsToSend := tooLong && r.Header.Get("Expect") != ""
+	if want.huge && !waitsToSend {
+		w.skipBody(r)
+	}
+	return nil, err
+}
+
+// skipBody reads past the rest of a refused body, until its deadline. Many clients read no response
+// before they have sent all: they would see a broken connection, and try again for ever.
+func (w *answer) skipBody(r *http.Request) {
+	w.api.pages.Give(w.holder, int64(w.large))
+	w.large = 0
+	_ = w.hold(r.Context(), 0)                        // giving back cannot fail
+	_, _ = io.Copy(io.Discard, w.holder.Body(r.Body)) // the refusal is the error to report
 }
 
 // readAll reads what is expected to have so many bytes, and takes memory for it. With an error it
@@ -229,6 +246,9 @@ func (w *answer) readAll(ctx context.Context, body io.Reader, want whole, expect
 			size = min(grown(cap(buf)), limit+1)
 			if expected >= int64(len(buf)) {
 				size = min(int(expected), limit) + 1
+			}
+			if w.exceedsShare(want, size) && expected < int64(len(buf)) {
+				size = limit + 1 // each step on the way would be garbage of this order
 			}
 			if err := w.holdWhole(ctx, want, size); err != nil {
 				return buf, err
@@ -252,8 +272,7 @@ func (w *answer) readAll(ctx context.Context, body io.Reader, want whole, expect
 // requests go on. For the rest it takes its turn with large pages, which may exceed their limit
 // one at a time; it asks once, since a second time it would wait for those who wait for it.
 func (w *answer) holdWhole(ctx context.Context, want whole, size int) error {
-	half := int(w.api.cfg.MemoryBytes / 2)
-	if !want.huge || size <= half {
+	if !w.exceedsShare(want, size) {
 		return w.hold(ctx, size)
 	}
 	if w.large == 0 {
@@ -262,7 +281,11 @@ func (w *answer) holdWhole(ctx context.Context, want whole, size int) error {
 		}
 		w.large = want.limit
 	}
-	return w.hold(ctx, half)
+	return w.hold(ctx, int(w.api.cfg.MemoryBytes/2))
+}
+
+func (w *answer) exceedsShare(want whole, size int) bool {
+	return want.huge && int64(size) > w.api.cfg.MemoryBytes/2
 }
 
 // grown is the next size of a buffer that is full. Large ones grow by less, since what they do not

@@ -240,3 +240,19 @@ func TestWebhookHandshake(t *testing.T) {
 		}
 	}
 }
+
+// TestIDsOfReleases: a request that is repeated across an upgrade must get the ids that it had.
+// These are from release 0.2, each of the last event of its request.
+func TestIDsOfReleases(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for _, c := range []struct{ stream, path, media, body, id string }{
+		{"a", "/v1/ingest?stream=a&time=t&key=line", typeJSON, "[{\"t\":1773469800},\r\n {\"t\":1773469800}]", "39fe6400-1f6f-11f1-97d3-94f65aebd9e3"},
+		{"b", "/v1/ingest?stream=b&time=t&key=f,o", typeJSON, `{"t":1773469800,"f":"C:\\ü","o":5}`, "39fe6400-1f6f-11f1-840b-ff78174c82b4"},
+		{"c", "/v1/streams/c/events?key=line", "application/x-ndjson", "\r\n{\"time\":1773469800,\"data\":1}\r\n", "39fe6400-1f6f-11f1-8a74-89a5ddeef47e"},
+		{"d", "/v1/streams/d/events", typeCloudEvent, `{"id":"1","source":"/a&b","time":"2026-03-14T06:30:00Z"}`, "39fe6400-1f6f-11f1-8104-bddf150c0cfa"},
+		{"e", logsPath, typeJSON, logsJSON("e", logAt(0, "a"), logAt(1, "b")), "3a96fa80-1f6f-11f1-8aa2-e296d67016b3"},
+	} {
+		f.do("POST "+c.path, c.body, "Content-Type: "+c.media)
+		f.want(f.do("GET /v1/streams/"+c.stream+"/events/"+c.id, ""), 200)
+	}
+}

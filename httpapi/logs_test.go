@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -160,6 +161,26 @@ func TestLargestLogsRequest(t *testing.T) {
 			t.Errorf("one byte more: %d %q", w.Code, w.Body)
 		}
 	}
+}
+
+// TestTooLargeIsHeard by a client that sends all before it reads.
+func TestTooLargeIsHeard(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	conn, err := net.Dial("tcp", strings.TrimPrefix(f.url, "http://"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	const mebibytes = otlpMax>>20 + 1
+	fmt.Fprintf(conn, "POST %s HTTP/1.1\r\nHost: localhost\r\n%s\r\nContent-Length: %d\r\n\r\n", logsPath, protobufType, mebibytes<<20)
+	if _, err := io.Copy(conn, &generator{n: mebibytes, line: make([]byte, 1<<20)}); err != nil {
+		t.Fatal(err)
+	}
+	r, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err != nil || r.StatusCode != http.StatusRequestEntityTooLarge {
+		t.Fatalf("%v %v", r, err)
+	}
+	r.Body.Close()
 }
 
 // watched calls a function when the response begins.

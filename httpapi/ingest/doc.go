@@ -6,6 +6,8 @@
 //     bounded number of batches, of a request and of all requests.
 //   - Lines are answered in their order, each when its level is reached or missed. A
 //     bad line fails alone.
+//   - Success is reported only for a body that was read to its end, and only if each
+//     of its records is stored, or refused and counted.
 //   - What cannot be stored is not read: while this node or replicas have no room,
 //     the body waits.
 //   - A client that asked for answers and does not read them is cut off; until then
