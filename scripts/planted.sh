@@ -260,3 +260,11 @@ plant 'copies: a restored cluster keeps its id' catalog/restore.go '' \
 
 plant 'copies: the newest catalog of a restore does not win' catalog/restore.go '' \
   's/return d.Generation + d.Number/return d.Generation/'
+
+package=./httpapi
+scenario=TestNoSuccessForWhatIsLost
+plant 'ingest: a damaged body counts as read' httpapi/ingest/bulk.go '' \
+  's/^\tb.refuseRest(stopped)/&\n\tif errors.As(stopped, new(*problem.DamagedError)) {\n\t\tstopped = nil\n\t}/'
+
+plant 'ingest: a cut line takes the next one with it' internal/loosejson/values.go '' \
+  's/if v.fallback == 0 || s.long {/if v.fallback >= 0 {/'
