@@ -1,4 +1,5 @@
-// Package access says who may do what: users, their secrets, and their rights.
+// Package access is the model of authentication and authorization: users, password hashes, and
+// permissions (rights) on keyspaces, tables and streams.
 //
 // Users is what the catalog keeps, and a Change makes the next Users of it. A Policy is one
 // version made ready to ask, for each request. Nothing of them changes once it is made.

@@ -1,5 +1,5 @@
-// Package admin is the port for people and machines that look after a node:
-// health, metrics, profiles, status, and the few operations there are.
+// Package admin is the HTTP API of the admin port: health checks, Prometheus metrics, profiles,
+// cluster status, and operator commands.
 //
 // It says what the node tells it (the Node interface, which package node
 // implements) and holds no state. The JSON types here are the contract; package

@@ -1,6 +1,5 @@
-// Package antientropy makes replicas equal. It is the one way in which a range of this node
-// gets what another replica has: after an outage, for a node that joins, and where a disk
-// has lost something.
+// Package antientropy is Merkle-tree repair between replicas. The same protocol repairs a replica
+// after an outage, streams ranges to a new replica, and refills data lost to corruption.
 //
 // What is compared is a tree. A leaf is rows of one table and range, and in windowed tables
 // of one window; or partition heads. Its content is hashed in canonical form (record.Canon),

@@ -1,5 +1,5 @@
-// Package batchlog holds logged batches for their coordinators, and finishes those that it is not
-// told to forget in time (ADR 42).
+// Package batchlog is the batchlog, as in Cassandra: it stores logged batches for their
+// coordinators, and replays those that are not reported complete in time (ADR 42).
 //
 // A batch is to its holder what a counted hint is, and lies in the same store. But it is for no one
 // replica, and nearly always forgotten a moment later, so it is in no queue: each has its key, and

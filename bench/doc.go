@@ -1,4 +1,4 @@
-// Package bench generates load and measures what clients see.
+// Package bench is the load generator. It measures throughput and latency as clients see them.
 //
 // Run drives a Target with a number of workers for a length of time. With a rate
 // the load is open: every operation has a moment at which it is due, and its

@@ -1,7 +1,7 @@
-// Package bounds shares what a node has little of among its clients: places for
-// connections and requests, and bytes of memory. It is the one way in which the
-// front doors bound anything. On the ports for other nodes, a Lobby has the connections of
-// which it is not known yet whose they are. Turns shares the CPU that they may have.
+// Package bounds has the frontends' limiters, which share connections, request permits and memory
+// fairly among tenants (parties). A Bound is a limiter, and a Holder a lease on it. A Lobby
+// limits internode connections that have not authenticated yet. Turns limits the CPU spent on
+// unauthenticated clients.
 //
 // Invariants:
 //   - What is held of a Bound is never more than its size, unless a single holder

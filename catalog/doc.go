@@ -1,5 +1,5 @@
-// Package catalog keeps the one document that the nodes agree on: who the members
-// are, who owns which range, which tables exist.
+// Package catalog is the cluster's metadata store: one versioned document, replicated by Paxos,
+// with the members, the ring, the schema and the users.
 //
 // Document v+1 is decided by single-decree Paxos among the voters of document v:
 // there is no leader, no log and no election, and a majority of voters is needed to

@@ -1,5 +1,5 @@
-// Package certs is TLS for clients: the cluster's own authority, the certificate that a node
-// shows, and a listener that speaks TLS to those who begin with it.
+// Package certs provides TLS for client connections: the cluster's certificate authority, each
+// node's certificate, and a listener that serves TLS and plaintext on one port.
 //
 // Each node signs its own certificate, so none waits for another. That happens when one is
 // needed, and so does the look at files: there is no goroutine. Open connections are never touched.

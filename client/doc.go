@@ -1,4 +1,4 @@
-// Package client is Dunlin's Go client, over HTTP.
+// Package client is the Go client for Dunlin's HTTP API.
 //
 // A Client knows several nodes and goes round them. A request that a node cannot
 // serve now (no connection, half an answer, 429, 503, 504) is tried on the next

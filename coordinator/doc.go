@@ -1,6 +1,7 @@
-// Package coordinator turns a client's request into requests to replicas and
-// their answers into one: quorum writes and reads at a level that the request
-// chooses, lists of names, and the exact errors when a level is not reached.
+// Package coordinator is the request coordinator of the Dynamo paper. It sends a client's write,
+// read, scan or listing to the replicas, waits for the requested consistency level, and merges
+// the responses. It also starts hinted handoff and read repair, and reports exactly why a level
+// was not reached.
 //
 // A write is stamped by the hybrid logical clock. Writes that come at the same moment
 // leave in one delivery: its rows are grouped by table and replica set, and each group

@@ -1,5 +1,6 @@
-// Package cql is the front door for Cassandra's drivers: connections, logins,
-// bounds and events. What statements mean is the business of its sub-packages.
+// Package cql is the frontend for Cassandra's drivers: a native-protocol server that handles
+// connections, authentication, limits and pushed events. Its sub-packages parse, plan and execute
+// statements.
 //
 // A connection has one reader and one writer. Each statement runs in a goroutine
 // of its own, but the prepared writes that one read has brought run together. The

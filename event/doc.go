@@ -1,5 +1,5 @@
-// Package event is what the event store adds to rows: event ids, the strict JSON
-// of events, and their times.
+// Package event defines the event format: time-ordered ids, the strict JSON form, and event
+// times.
 //
 // An event's id is a timeuuid (RFC 4122 version 1) whose time is exactly the
 // event's, to 100 ns. Of its other 62 free bits the first 32 are a counter and the

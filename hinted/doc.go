@@ -1,5 +1,6 @@
-// Package hinted keeps groups of writes for replicas that missed them, and replays
-// them when those replicas are back: hinted handoff.
+// Package hinted implements hinted handoff: it stores mutation batches (groups) for replicas that
+// missed them, and replays them when those replicas return. Hints are best-effort (plain), or
+// count toward a sloppy quorum (counted).
 //
 // There is a durable queue for each class and target, in the order of keeping.
 // Plain hints (Keep) help convergence: they are written without a sync of their

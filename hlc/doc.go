@@ -1,4 +1,4 @@
-// Package hlc is the hybrid logical clock that stamps writes.
+// Package hlc is the hybrid logical clock that timestamps writes for last-write-wins.
 //
 // A timestamp is in microseconds since the Unix epoch. It follows physical time
 // as long as that moves, and counts up from the largest value issued or seen

@@ -1,5 +1,5 @@
-// Package httpapi is the HTTP front door: events by stream, keys and values, and
-// bulk ingest of NDJSON, in JSON over HTTP/1.1 and HTTP/2 without TLS.
+// Package httpapi is the HTTP frontend: event streams, keys and values, and bulk ingest, as JSON
+// over HTTP/1.1 and HTTP/2. TLS is the listener's job (package certs).
 //
 // An event is one row of dunlin.events, a value one row of dunlin.kv; this package
 // makes those rows and reads them back, and the coordinator does the rest. The
@@ -8,7 +8,8 @@
 //
 // Invariants:
 //   - A write is answered only when its level is reached. Every answer carries
-//     Dunlin-Clock, and every error is application/problem+json, made in one place.
+//     Dunlin-Clock, and every error is application/problem+json, made in one place. Only
+//     /v1/logs sends its errors as google.rpc.Status, as OTLP requires.
 //   - No page of another site can use a node that its reader can reach: unknown names
 //     of the node, foreign origins and Content-Types that need no preflight are refused.
 //   - Nothing that is not understood is ignored: unknown parameters, fields and

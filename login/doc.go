@@ -1,5 +1,5 @@
-// Package login finds out who calls, and whether they may, for all front doors. It also writes
-// the audit log.
+// Package login authenticates and authorizes the requests of all frontends, and writes the audit
+// log.
 //
 // Invariants:
 //   - Every answer is by the present catalog, also for a Caller that has logged in long ago.

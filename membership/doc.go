@@ -1,7 +1,6 @@
-// Package membership tells which nodes of the cluster are alive, and spreads
-// one small versioned notice per node (which catalog it has, and where it is). It is
-// an adapter of hashicorp/memberlist: SWIM probing with the Lifeguard refinements,
-// gossip over datagrams, push/pull over streams.
+// Package membership is gossip and failure detection. It reports which nodes are alive, and
+// spreads each node's catalog version and address. It wraps hashicorp/memberlist: SWIM probing
+// with the Lifeguard refinements, gossip over datagrams, and push/pull over streams.
 //
 // Invariants:
 //

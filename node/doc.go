@@ -1,6 +1,6 @@
-// Package node wires the packages of Dunlin into one running node. It is the
-// only place that knows how they fit together: everything below it states what
-// it needs as a small interface or a function, and gets it here.
+// Package node wires Dunlin's packages into one running server, and orders their startup and
+// shutdown. It is the only package that knows how they fit together: each declares its
+// dependencies as small interfaces or functions, which node injects.
 //
 // Open acquires what can fail at once (the data directory, the listeners) and
 // starts no goroutine; Run starts the parts in the order of the diagram, waits,

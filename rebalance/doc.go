@@ -1,5 +1,6 @@
-// Package rebalance carries changes of the layout out: it moves data to where it
-// belongs, and takes a change from phase to phase as soon as that is safe.
+// Package rebalance runs topology changes. It tracks the streaming of ranges to their new
+// replicas, and its coordinator (the driver) advances a change through its phases, including the
+// cutover (flip), as soon as each step is safe.
 //
 // Moving data is making replicas equal, which anti-entropy does: a replica that is new
 // to a range is complete when it was verified with those that lose it (or, if more come

@@ -1,5 +1,5 @@
-// Package record defines what Dunlin stores: keys, row fragments and partition
-// heads, how they merge, what a reader may see of them, and their digests.
+// Package record is the storage format: keys, row fragments, partition headers (heads) and
+// tombstones (deletions), with their last-write-wins merge, visibility rules and digests.
 //
 // A row is a join-semilattice: every write is a fragment (the cells, deletion or
 // liveness that it touched), and merging fragments is commutative, associative and

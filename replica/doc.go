@@ -1,5 +1,5 @@
-// Package replica is this node as a holder of ranges: it applies groups of
-// writes, and answers reads, digests and listings.
+// Package replica is a node's replica role. It applies mutation batches (groups), serves reads,
+// digests, scans and listings from local storage, and tracks dirty Merkle leaves.
 //
 // Client writes, hints, repair and what is pulled from other replicas all end in
 // Apply. A group becomes one item of work on the committer that writes its ranges

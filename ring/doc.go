@@ -1,4 +1,5 @@
-// Package ring decides who holds what.
+// Package ring is the token ring and replica placement: it assigns token ranges to nodes,
+// computes each range's preference list, and plans topology changes.
 //
 // A Layout is the data that the catalog agrees on: the members, and an explicit
 // owner for each of the token.Ranges ranges. It is data and not a function that

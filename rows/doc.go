@@ -1,6 +1,6 @@
-// Package rows turns events and values into rows of their tables and back, for every
-// front door. It is the one place that knows how an event lies in dunlin.events: which
-// partition a stream is, which columns an append writes, and which deletion a delete is.
+// Package rows maps events and key-value pairs to table rows and back, for the frontends. It
+// defines how an event is stored in dunlin.events: a stream's partition, the columns that an
+// append writes, and the tombstone that a delete writes.
 //
 // Every write is stamped by the coordinator's clock, whatever the time of the
 // event, so that events which are deleted and written again show again.

@@ -1,5 +1,5 @@
-// Package schema defines keyspaces, types, tables and columns: the part of the catalog
-// that says what bytes mean, and the view that a node serves by.
+// Package schema defines keyspaces, user-defined types, tables and columns, and the View: the
+// immutable snapshot of a catalog version that requests use.
 //
 // A Schema is a document that the nodes agree on. It is a value: every change
 // returns a new one, and Validate and CheckChange say whether it may follow. Ids

@@ -1,6 +1,5 @@
-// Package scrub reads all rows of this node again and again, slowly, so that data that rots
-// is found before it is wanted: in key order, with a position that survives restarts, at a
-// pace that makes one pass in Config.Pass. What cannot be read is reported, with its
-// range, and the pass goes on behind that leaf. Blocks that are in the block cache
-// are not read from the disk; a later pass meets them.
+// Package scrub is the background scrubber. It rereads all of a node's rows in key order, to find
+// corruption before a client does. Its position survives restarts, and it is throttled to one
+// pass per Config.Pass. Unreadable data is reported with its range, and the pass continues after
+// that Merkle leaf. Blocks in the block cache are not read from disk; a later pass covers them.
 package scrub

@@ -1,5 +1,5 @@
-// Package sieve decides what a scan answers: which rows are visible and pass its filter, which
-// of their cells are wanted, and where a limit ends it.
+// Package sieve evaluates (sifts) a scan: it applies tombstones, the filter and the column
+// projection to rows, and decides where a limit ends the scan.
 //
 // A replica sifts what it has stored. Where replicas differ, the coordinator merges what they
 // have stored (Merge) and sifts that, by the same code.

@@ -1,4 +1,5 @@
-// Package storage keeps a node's data on disk. It is the only user of Pebble.
+// Package storage is the storage engine: LSM stores with group commit. It is the only package
+// that uses Pebble.
 //
 // An Engine has three stores under one directory: rows, hints (whose churn must not
 // sit among the rows), and meta (identity, catalog, Paxos state; always synced).

@@ -1,5 +1,6 @@
-// Package survey asks all members about partitions: whether what was deleted is gone from all disks,
-// which are the heaviest, and how much a retention would delete.
+// Package survey runs cluster-wide queries about partitions: whether deleted data is erased from
+// all members' files, which partitions are largest or written most, and how much a retention
+// period would delete.
 //
 // A deletion hides data at once. The bytes go in steps: each replica drops the rows that it hides,
 // then, when no member can bring them back, the deletion itself (antientropy/purge); and files keep

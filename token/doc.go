@@ -1,4 +1,4 @@
-// Package token maps partition keys to places on the ring.
+// Package token is the partitioner: it hashes partition keys to tokens on the ring.
 //
 // A token is the signed 64-bit Murmur3 hash of a partition key, exactly as
 // Cassandra's Murmur3Partitioner computes it (tail bytes are sign-extended), so

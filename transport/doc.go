@@ -1,5 +1,5 @@
-// Package transport carries everything that nodes say to each other, except
-// gossip.
+// Package transport is the internode RPC layer: mutually authenticated, multiplexed connections
+// (lines) that carry all traffic between nodes except gossip.
 //
 // A connection is a channel on which both ends have proven which key they have (TLS 1.3),
 // then a hello from each, then frames. The catalog says whose a key is. A node opens two

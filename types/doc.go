@@ -1,5 +1,5 @@
-// Package types has CQL's types, and all that can be done with a value of one:
-// check it, order it, take it apart, and turn it into a key, a literal or JSON and back.
+// Package types is CQL's type system. It validates, compares and decomposes values, and converts
+// them to and from byte-comparable keys, literals and JSON.
 //
 // A value is the bytes that CQL's protocol carries. Nil is null. No bytes, but not nil,
 // is the empty value, which every scalar type has and which sorts before all others.

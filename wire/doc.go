@@ -1,6 +1,6 @@
-// Package wire is the language between nodes: what they say to each other (groups of
-// writes, reads, listings, control calls), what they answer (verdicts, rows, digests,
-// refusals), and how that is written as bytes. It is pure: no I/O and no clock.
+// Package wire is the codec for the internode protocol: requests (mutation batches, reads,
+// listings, control calls), responses (statuses, rows, digests, errors), and their binary
+// encoding. It is pure: no I/O and no clock.
 //
 // Bytes from outside never make it panic, and every length is checked against
 // what is left before it is used, so decoding allocates no more than the bytes

@@ -1,5 +1,5 @@
-// Package ledger remembers when ranges were last verified, which is to say found or made
-// equal, with their other replicas. It counts rounds: times that all of them were.
+// Package ledger records when anti-entropy last verified each range with each other replica, by
+// finding no difference or by repairing it. It counts rounds: passes in which all were verified.
 //
 // Nothing of it is on disk. The hashes of leaves are, so that after a restart one
 // comparison of them fills the ledger again.

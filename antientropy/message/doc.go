@@ -1,4 +1,4 @@
-// Package message is what nodes ask each other to make ranges equal, as bytes.
+// Package message encodes and decodes the requests and responses of the anti-entropy protocol.
 //
 // Every message begins with its version; others are refused. Decoders check all
 // lengths before they allocate, take no more than is there, and refuse what is

@@ -1,6 +1,7 @@
-// Package order puts a session's work in the order of partitions. On disk a partition lies in
-// several leaves: its head in one, its rows in another, or in one for each window. Who always goes
-// on with the part that is farthest behind has seen all of the partitions before it.
+// Package order sorts a repair session's work by partition, so that each partition can be applied
+// atomically. A partition spans several Merkle leaves: its header is in one, and its rows in
+// another, or in one for each time window. Always advancing the leaf that is furthest behind
+// ensures that all earlier partitions are complete.
 //
 // It does no I/O.
 package order

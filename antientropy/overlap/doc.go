@@ -1,3 +1,3 @@
-// Package overlap says what two nodes are both replicas of under a view of the catalog:
-// ranges, each in a placement, and their leaves. All functions are pure.
+// Package overlap computes what two nodes both replicate under a catalog version, and so must
+// compare: the token ranges of each placement, and their Merkle leaves. All functions are pure.
 package overlap

@@ -1,6 +1,6 @@
-// Package purge agrees with the other nodes on the horizon: up to when deletions and expired
-// data may be dropped, so that nothing that they hide can come back. There is one for the
-// cluster.
+// Package purge computes the cluster's GC horizon: the time up to which tombstones and expired
+// data can be dropped (purged) without resurrecting anything. It takes the place of Cassandra's
+// gc_grace_seconds, and rests on write fences and completed anti-entropy rounds (ADR 27).
 //
 // A node refuses groups by when they were born: up to its fence. Behind it a round begins, in
 // which every range is compared with every other replica. When it is over, all that was born

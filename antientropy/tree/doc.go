@@ -1,5 +1,5 @@
-// Package tree walks through leaves in canonical form, a piece at a time: what anti-entropy
-// hashes, compares, copies and purges.
+// Package tree iterates over the rows of Merkle leaves in canonical form, one limited piece at a
+// time. Anti-entropy uses it to hash, compare and stream rows, and to collect tombstones.
 //
 // All that one piece sees is of one moment, heads included. The package starts no goroutine; a
 // Walker belongs to one at a time.

@@ -1,5 +1,5 @@
-// Package document is the catalog's document: what all nodes agree on, and what may
-// follow from it.
+// Package document defines the catalog's contents (members, ring, schema and users) and the valid
+// transitions from one version to the next.
 //
 // A Document says who is a member, who holds what, and which tables there are.
 // Changes are functions from one document to the next; CheckSuccessor says whether a

@@ -1,6 +1,6 @@
-// Package invite makes join tokens, by which a new node and a member of a cluster trust each
-// other. Both prove that they know the token, and neither tells it: a proof is bound to the
-// channel on which it is given, so that whoever stands between the two has nothing to relay.
+// Package invite implements join tokens, by which a new node and a member authenticate each
+// other. Both prove that they know the token without revealing it. A proof is bound to its TLS
+// channel, so a man in the middle cannot relay it.
 //
 // Everything here is pure: no I/O, no clock, no goroutine.
 package invite

@@ -1,6 +1,5 @@
-// Package pace decides how hard background work may go, by how long clients' requests
-// take meanwhile: while ranges move, the p99 of requests may be a few
-// times as long as without, and no longer.
+// Package pace is the feedback controller that throttles rebalancing by client latency: while
+// ranges move, it keeps the p99 of requests within a factor of its baseline.
 //
 // Time is cut into windows. Those in which nothing moves tell what is usual; during a
 // change the pace follows how much longer than usual requests take, quickly down and

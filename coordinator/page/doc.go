@@ -1,5 +1,5 @@
-// Package page merges the answers of several replicas to one slice of a partition,
-// row by row in walk order, into one page of visible rows.
+// Package page reconciles a read: it merges several replicas' responses for one slice of a
+// partition, tombstones included, into one page of live rows.
 //
 // Each replica is a source, which covers the slice up to where a limit cut its
 // answer off. Rows up to a point are merged only when enough sources cover it:

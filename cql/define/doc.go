@@ -1,5 +1,5 @@
-// Package define turns CREATE, ALTER, DROP and TRUNCATE into changes of the schema, by
-// Cassandra's rules and with its error texts.
+// Package define implements CQL's DDL. It turns CREATE, ALTER, DROP and TRUNCATE into schema
+// changes, with Cassandra's rules and error messages.
 //
 // It does no I/O. All that depends on the schema is checked within the change, against the
 // very schema that the catalog applies it to: so statements that come to several nodes at

@@ -1,5 +1,5 @@
-// Package exec runs CQL statements. Packages plan and define have decided what a statement
-// means; here is what that takes of the node: the coordinator, the catalog, rights and clocks.
+// Package exec is the CQL executor. It runs what packages plan and define have analyzed: it
+// checks permissions, assigns timestamps, and calls the coordinator and the catalog.
 //
 // Invariants:
 //   - Every request gets an Answer by its session's Deadline.

@@ -1,4 +1,4 @@
-// Package parse turns the text of a CQL statement into a syntax tree.
+// Package parse is the CQL parser: it turns a statement's text into a syntax tree.
 //
 // It knows Cassandra 5's grammar and no schema. Text that is not CQL is a syntax
 // error with its line and column; CQL that Dunlin lacks is an invalid request that

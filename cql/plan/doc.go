@@ -1,5 +1,5 @@
-// Package plan analyses SELECT, INSERT, UPDATE, DELETE and BATCH: from a statement and a
-// schema to a Plan, by Cassandra's rules and with its words for what is refused.
+// Package plan is the CQL query planner. It checks SELECT, INSERT, UPDATE, DELETE and BATCH
+// against a schema and compiles them to a Plan, with Cassandra's rules and error messages.
 //
 // A Plan is made once and never changes. With the values of one request, a Run, a Write gives
 // the fragments to store, and a Select gives a Page, which says what to read and makes the

@@ -1,4 +1,5 @@
-// Package roles runs CQL's statements about roles and permissions on the catalog's users.
+// Package roles executes CQL's role and permission statements, such as CREATE ROLE and GRANT, on
+// the users in the catalog.
 //
 // Invariants:
 //   - Only superusers change roles; everybody else can change its own password. Who has not

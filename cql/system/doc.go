@@ -1,4 +1,5 @@
-// Package system has the tables by which drivers and tools learn of a cluster, and DESCRIBE.
+// Package system implements DESCRIBE, and the virtual system tables from which drivers and tools
+// learn the topology and the schema.
 //
 // Nothing of them is stored. Their rows are made when they are asked for, from a view of the
 // catalog and from what this node knows of itself. Package plan treats them as it does other

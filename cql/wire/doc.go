@@ -1,5 +1,5 @@
-// Package wire is Cassandra's native protocol, versions 4 and 5: what clients
-// and a node say to each other, as types and as bytes.
+// Package wire is the codec for Cassandra's native protocol, versions 4 and 5: the message types
+// and their encoding.
 //
 // A frame is one message: a header of nine bytes and a body. (The specification
 // of version 5 calls it an envelope.) After the handshake of version 5, frames

@@ -1,5 +1,5 @@
-// Package ingest stores NDJSON bodies of any length: an event a line, written in
-// batches, several of which are on their way at a time.
+// Package ingest is the bulk-ingest pipeline. It streams a request body of any length, such as
+// NDJSON, into batches of events, and keeps several batches in flight, with backpressure.
 //
 // Invariants:
 //   - Memory is constant: two chunks of the body, one line that spans chunks, and a

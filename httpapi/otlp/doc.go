@@ -1,5 +1,5 @@
-// Package otlp reads the log records that OpenTelemetry sends over HTTP, in protobuf or
-// JSON, as Dunlin's own events, which package ingest stores like any others.
+// Package otlp converts OpenTelemetry log records (OTLP over HTTP, in protobuf or JSON) into
+// Dunlin events, which package ingest stores.
 //
 // The stream is the resource's service.name, the type the event's name or the severity, and
 // data has the rest, with attributes as plain JSON.

@@ -1,5 +1,6 @@
-// Package tail lets clients follow events in the order in which they were written: those of
-// a stream, of streams whose names begin alike, or of a part of everything.
+// Package tail is the change feed. Consumers (readers) tail one stream, a prefix of stream names,
+// or one part of all streams, in ingest order, and resume from watermarks (marks). The consumers
+// on a node share a poller (follower).
 //
 // Between two marks come the events that were written meanwhile. Who goes on from a mark, at
 // any node, misses nothing and hears nothing twice. The marks are the coordinator's; this

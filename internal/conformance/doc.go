@@ -1,6 +1,6 @@
-// Package conformance says in text files what CQL statements answer. Each file
-// in testdata gets a simulated node of its own, in virtual time that begins at
-// 2026-01-01T00:00Z, and a connection that uses the keyspace ks.
+// Package conformance is the data-driven CQL test suite: text files of statements and their
+// expected results. Each file in testdata gets its own simulated node, in virtual time that
+// begins at 2026-01-01T00:00Z, and a connection that uses the keyspace ks.
 //
 //	go test ./internal/conformance -run TestFiles/NAME [-rewrite]
 //

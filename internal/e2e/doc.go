@@ -1,5 +1,5 @@
-// Package e2e tests the binary as it is shipped: real processes on loopback
-// addresses, real disks, kill -9.
+// Package e2e has the end-to-end tests of the shipped binary: real processes on loopback
+// addresses, real disks, and kill -9.
 //
 // There are few of these tests, because the simulator shows the same things under
 // far more schedules; what they add is the process: signals, sockets, exit codes,

@@ -1,6 +1,6 @@
-// Package kit is what tests begin with: the members of a small cluster, its catalog and the
-// views of it, tables with their keys and rows, and a store in memory. A test says first what
-// the cluster looks like, and then what happens to it:
+// Package kit provides test fixtures: a small cluster's members, catalog and views, tables with
+// keys and rows, and an in-memory store. A test first describes the cluster, then what happens to
+// it:
 //
 //	three := kit.Cluster(t, kit.Members(3), 2, kit.Rows) // two replicas of everything, and a table
 //	joining := three.Announce(ring.Plan{Kind: "join", Join: []ring.Member{kit.Member(4)}}).Advance()

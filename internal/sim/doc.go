@@ -1,7 +1,6 @@
-// Package sim runs a whole cluster in one process and in virtual time
-// (testing/synctest): the real nodes, over an in-memory network with faults, on
-// in-memory disks that lose what was not synced when they crash, with clocks
-// that are wrong.
+// Package sim is the cluster simulator for fault-injection tests. It runs real nodes in one
+// process and in virtual time (testing/synctest), with a faulty in-memory network, disks that
+// lose unsynced data in a crash, and skewed clocks.
 //
 // Most crashes come in the middle of a node's work: before its n-th write to a log or
 // sync of one. A report tells how many have lost data.

@@ -1,8 +1,8 @@
-// Package tidy holds the rules of the house as tests.
+// Package tidy is the project's linter: rules for layering and style, run as tests.
 //
 // A rule that nobody runs is met only in part, so every rule that matters is
 // checked on each build: which package may import which (layers), who may use
-// which library, how long functions, files and packages may be, that
+// which library, how long functions and files may be, that
 // interfaces stay small, that packages say what they are, and that nothing
 // keeps global state. The tests parse the source; they run none of it, own no
 // goroutines and need no network.

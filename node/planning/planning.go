@@ -1,5 +1,4 @@
-// Package planning works out, without doing anything, what a change of the layout
-// would move.
+// Package planning is the dry run of a topology change: it computes what would move.
 //
 // Invariants: nothing here changes the catalog or asks another node; what is refused
 // here is what the catalog would refuse, since both ask the document; a plan of

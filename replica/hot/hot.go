@@ -1,4 +1,4 @@
-// Package hot finds the partitions that are written most, from a sample of rows in bounded memory.
+// Package hot detects hot partitions, those written most, by sampling rows in limited memory.
 //
 // While few rows come, each is counted. The more there are, the fewer are looked at, and each of
 // these stands for more: so a row costs a subtraction, however many there are. When too many

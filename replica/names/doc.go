@@ -1,4 +1,5 @@
-// Package names is the directory of the partitions that a replica has, in order of name.
+// Package names is a replica's local index (directory) of partition names, in name order. Streams
+// are listed from it.
 //
 // An entry says that a partition may have rows in a window. Entries lie below all tables, in
 // the store of the rows, and are written in the batches of the rows that they tell of: so

@@ -1,5 +1,5 @@
-// Package slot is the table of requests that a peer has not answered: a bounded
-// set of slots with their deadlines, in the order in which they were opened.
+// Package slot is a connection's table of in-flight requests: a limited number of slots with
+// their deadlines, in the order in which they were opened.
 //
 // A slot is freed by its answer, or all are when the connection ends; a deadline
 // only makes it overdue. So a peer that hangs fills its table, after which

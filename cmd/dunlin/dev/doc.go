@@ -1,6 +1,6 @@
-// Package dev runs a whole cluster on this machine, for trying and developing: its
-// nodes are child processes, n1, n2, …, each with an address (or ports) of its own
-// that follows from its number, so that another process finds them without being told.
+// Package dev runs a development cluster on one machine. Its nodes are child processes, n1, n2,
+// …, whose addresses (or ports) follow from their numbers, so other processes can find them
+// without configuration.
 //
 // Run starts a cluster and stays with it. Add starts one more node of a cluster that
 // another process runs, as a child of its own; Remove takes a node out of it, whoever

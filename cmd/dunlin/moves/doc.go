@@ -1,6 +1,5 @@
-// Package moves is what the commands about changes of the layout share: which
-// member an id means, what a plan and its progress look like, and how a change is
-// followed until it is over.
+// Package moves has what the commands for topology changes share: resolving node ids, rendering
+// plans and progress, and watching a change until it finishes.
 //
 // Plans and progress are written by pure functions, so that tests hold them against
 // golden strings; what is drawn anew on a terminal goes through one Show. A Cluster

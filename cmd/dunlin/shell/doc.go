@@ -1,4 +1,5 @@
-// Package shell is `dunlin cql`: it sends statements to a node and shows the answers.
+// Package shell is `dunlin cql`, a CQL shell like cqlsh: it sends statements to a node and prints
+// the results.
 //
 // A script ends at its first error, a conversation on a terminal does not. A connection
 // that has ended is made again for the next statement, but no statement is ever sent

@@ -1,4 +1,4 @@
-// Package text writes what the commands show: sizes, times, ids and tables.
+// Package text formats command-line output: sizes, times, ids and tables.
 //
 // What a command prints is read by people and, in tests, held against golden
 // strings: so the same thing is written in the same way everywhere, and nothing

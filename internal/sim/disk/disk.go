@@ -1,5 +1,5 @@
-// Package disk is a node's disk in memory: a file system that can crash, losing
-// what was not synced, and fail on demand.
+// Package disk is the simulator's in-memory file system. It injects I/O errors, and crashes that
+// lose unsynced data.
 //
 // Invariants:
 //

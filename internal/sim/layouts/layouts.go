@@ -1,4 +1,5 @@
-// Package layouts watches the layouts that nodes of a simulated cluster serve by.
+// Package layouts is the simulator's checker of topologies (layouts): it observes the catalog
+// versions that nodes adopt.
 //
 // Invariants that it checks: a version of the catalog says the same on all nodes; a
 // version is followed by the next one alone, so that they form one chain; no range

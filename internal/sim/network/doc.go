@@ -1,7 +1,7 @@
-// Package network is an in-memory network with faults, for clusters that run in
-// one process and in virtual time. Hosts have IP addresses, listeners, stream
-// connections with deadlines and flow control, and datagram sockets; links are
-// directed and have delay, loss, duplication, bandwidth and partitions.
+// Package network is the simulator's in-memory network, with fault injection in virtual time.
+// Hosts have IP addresses, listeners, stream connections with deadlines and flow control, and
+// datagram sockets. Links are directed, and have delay, loss, duplication, bandwidth and
+// partitions.
 //
 // Invariants:
 //
