@@ -141,6 +141,11 @@ fuzz-cql: ## fuzz CQL's frames, segments, statements and paging states: FUZZ=200
 bench: ## the Go benchmarks, with allocations
 	$(GO) test -run '^$$' -bench . -benchmem ./...
 
+.PHONY: bench-growth
+bench-growth: ## what each thing that users make many of costs at 1x and 10x: ONLY=regexp picks cases, e.g. Data/map
+	$(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
+	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/growth/ratios.awk
+
 .PHONY: marks
 marks: build ## measure the marks of docs/results.md on this machine (ratios, interleaved)
 	bash scripts/marks.sh
