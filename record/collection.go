@@ -35,10 +35,7 @@ func notNull(value []byte) []byte {
 // CellsOf returns the cells of a column, of a row that was decoded or merged.
 func (r *Row) CellsOf(column uint16) []Cell {
 	from := sort.Search(len(r.Cells), func(i int) bool { return r.Cells[i].Column >= column })
-	to := from
-	for to < len(r.Cells) && r.Cells[to].Column == column {
-		to++
-	}
+	to := from + sort.Search(len(r.Cells)-from, func(i int) bool { return r.Cells[from+i].Column > column })
 	return r.Cells[from:to:to]
 }
 

@@ -259,3 +259,19 @@ func BenchmarkGrowthMerge(b *testing.B) {
 		})
 	}
 }
+
+// BenchmarkGrowthRepair cuts a large row into the pieces of a read repair.
+func BenchmarkGrowthRepair(b *testing.B) {
+	growth.Run(b, "pieces", 50_000, func(b *testing.B, n int) func() {
+		var row Row
+		for i := range n {
+			row.Cells = append(row.Cells, element(number(i), i, number(i)))
+		}
+		fragment := row.Append(nil)
+		return func() {
+			if _, err := Pieces(SpaceRows, fragment, 256<<10); err != nil {
+				b.Fatal(err)
+			}
+		}
+	})
+}

@@ -23,20 +23,51 @@ func Piece(space Space, fragment, from []byte, most int) (piece, next []byte, er
 	if from == nil && len(fragment) <= most {
 		return fragment, nil, nil
 	}
-	var h Head
+	h, err := decodeWhole(space, fragment)
+	if err != nil {
+		return nil, nil, err
+	}
+	piece, next = h.piece(space, from, most)
+	return piece, next, nil
+}
+
+// Pieces returns all pieces of a fragment, which it decodes once; a loop over Piece would
+// decode it for each. The errors are ErrPoison and ErrCorrupt.
+func Pieces(space Space, fragment []byte, most int) (pieces [][]byte, err error) {
+	if len(fragment) <= most {
+		return [][]byte{fragment}, nil
+	}
+	h, err := decodeWhole(space, fragment)
+	if err != nil {
+		return nil, err
+	}
+	for from := []byte(nil); pieces == nil || from != nil; {
+		var piece []byte
+		piece, from = h.piece(space, from, most)
+		pieces = append(pieces, piece)
+	}
+	return pieces, nil
+}
+
+// decodeWhole decodes a head, or a row as the static row of one.
+func decodeWhole(space Space, fragment []byte) (h Head, err error) {
 	if space == SpaceHeads {
 		err = DecodeHead(fragment, &h)
 	} else {
 		err = DecodeRow(fragment, &h.Static)
 	}
-	if err != nil {
-		return nil, nil, err
+	return h, err
+}
+
+// piece encodes one piece, and leaves the head as it is.
+func (h *Head) piece(space Space, from []byte, most int) (piece, next []byte) {
+	part := *h
+	part.skipTo(from)
+	next = part.keepFirst(most)
+	if space == SpaceHeads {
+		return part.Append(nil), next
 	}
-	h.skipTo(from)
-	if next = h.keepFirst(most); space == SpaceHeads {
-		return h.Append(nil), next, nil
-	}
-	return h.Static.Append(nil), next, nil
+	return part.Static.Append(nil), next
 }
 
 func rangePosition(suffix []byte) []byte { return append([]byte{amongRanges}, suffix...) }

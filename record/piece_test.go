@@ -18,6 +18,9 @@ func TestPiecesMakeTheWhole(t *testing.T) {
 			return new(genRow(t, "row")).Append(nil)
 		}
 		whole, most := mergeAll(space, gen(), gen()), rapid.IntRange(1, 3*partBytes).Draw(t, "most")
+		if pieces, err := Pieces(space, whole, most); err != nil || !bytes.Equal(mergeAll(space, pieces...), whole) {
+			t.Fatalf("%x in pieces is %x: %v", whole, pieces, err)
+		}
 		var arrived [][]byte
 		for from := []byte(nil); arrived == nil || from != nil; {
 			piece, next, err := Piece(space, whole, from, most)

@@ -48,6 +48,17 @@ func (c Condition) Holds(t *types.Type, value []byte) bool {
 	})
 }
 
+// Narrow returns a condition that holds of a value if c does, and has at most one operand.
+// The operands of an In have to be sorted by compare, which is the order of the column's type.
+func (c Condition) Narrow(value []byte, compare func(operand, value []byte) int) Condition {
+	if c.Op == In && value != nil {
+		at, _ := slices.BinarySearchFunc(c.Values, value, compare)
+		c.Values = c.Values[at:]
+	}
+	c.Values = c.Values[:min(1, len(c.Values))]
+	return c
+}
+
 // Bytes is the size of the operands.
 func (c Condition) Bytes() int {
 	n := len(c.Key) + len(c.Values)

@@ -3,6 +3,8 @@ package sieve
 import (
 	"cmp"
 	"context"
+	"math/bits"
+	"slices"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -22,13 +24,40 @@ type filter struct {
 type condition struct {
 	schema.Condition
 	column *schema.Column
+	sorted bool // it is an IN whose values can be searched
+}
+
+func newCondition(t *schema.TableView, w wire.Condition) condition {
+	c := condition{Condition: schema.Condition{Column: w.Column, Op: schema.Op(w.Op), Key: w.Key, Values: w.Values}, column: t.Column(w.Column)}
+	null := func(v []byte) bool { return v == nil }
+	if c.column != nil && c.Op == schema.In && !slices.ContainsFunc(c.Values, null) {
+		c.sorted = slices.IsSortedFunc(c.Values, c.column.Type.Compare) // CQL sends them so
+	}
+	return c
+}
+
+// comparisons is how many operands a value is compared with.
+func (c *condition) comparisons() int {
+	if c.sorted {
+		return bits.Len(uint(len(c.Values)))
+	}
+	return len(c.Values)
+}
+
+func (c *condition) holds(value []byte) bool {
+	t := c.column.Type
+	if !c.sorted {
+		return c.Holds(t, value)
+	}
+	stored := t.Against(value)
+	return c.Narrow(value, func(operand, _ []byte) int { return stored.Order(operand) }).Holds(t, value)
 }
 
 func newFilter(t *schema.TableView, all []wire.Condition) filter {
 	f := filter{shape: &t.Shape}
 	for _, w := range all {
-		c := condition{schema.Condition{Column: w.Column, Op: schema.Op(w.Op), Key: w.Key, Values: w.Values}, t.Column(w.Column)}
-		f.operands += len(c.Values)
+		c := newCondition(t, w)
+		f.operands += c.comparisons()
 		switch {
 		case c.column == nil:
 			f.never = true
@@ -70,7 +99,7 @@ func (f *filter) passes(ctx context.Context, suffix []byte, row *record.Row) (ok
 // holdOfKey and holdOfCells give up when ctx ends: thousands of conditions may each walk a large collection.
 func holdOfKey(ctx context.Context, all []condition, values [][]byte) bool {
 	for _, c := range all {
-		if ctx.Err() != nil || c.column.Position >= len(values) || !c.Holds(c.column.Type, values[c.column.Position]) {
+		if ctx.Err() != nil || c.column.Position >= len(values) || !c.holds(values[c.column.Position]) {
 			return false
 		}
 	}
@@ -79,7 +108,7 @@ func holdOfKey(ctx context.Context, all []condition, values [][]byte) bool {
 
 func holdOfCells(ctx context.Context, all []condition, row *record.Row) bool {
 	for _, c := range all {
-		if ctx.Err() != nil || !c.Holds(c.column.Type, row.Value(c.Column, c.column.Type)) {
+		if ctx.Err() != nil || !c.holds(row.Value(c.Column, c.column.Type)) {
 			return false
 		}
 	}

@@ -6,9 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 func TestAFilterCannotKeepAReplica(t *testing.T) {
@@ -17,7 +19,7 @@ func TestAFilterCannotKeepAReplica(t *testing.T) {
 	list := &schema.Column{ID: 1, Type: types.ListOf(types.Decimal).Freeze()}
 	row := &record.Row{Cells: []record.Cell{{Column: 1, Value: list.Type.Join(append(slices.Repeat([][]byte{short}, 500), long))}}}
 	contains := func(v []byte) *filter {
-		return &filter{regular: []condition{{schema.Condition{Column: 1, Op: schema.Contains, Values: [][]byte{v}}, list}}}
+		return &filter{regular: []condition{{Condition: schema.Condition{Column: 1, Op: schema.Contains, Values: [][]byte{v}}, column: list}}}
 	}
 	allocations := testing.AllocsPerRun(1, func() {
 		if ok, err := contains(long).passes(t.Context(), nil, row); !ok || err != nil {
@@ -31,6 +33,26 @@ func TestAFilterCannotKeepAReplica(t *testing.T) {
 	cancel()
 	if ok, err := contains(short).passes(ctx, nil, row); ok || err == nil {
 		t.Errorf("after the request's end: %v, %v", ok, err)
+	}
+}
+
+// An IN is searched if its values are sorted, and means the same if they are not.
+func TestInFiltersInAnyOrder(t *testing.T) {
+	view := kit.Cluster(t, kit.Members(1), 1, kit.Rows).View().Table(kit.Rows.ID)
+	for values, sorted := range map[string]bool{"": true, "b": true, "bdfh": true, "bddf": true, "hbfd": false} {
+		w := wire.Condition{Column: kit.Column, Op: uint8(schema.In)}
+		for _, v := range []byte(values) {
+			w.Values = append(w.Values, []byte{v})
+		}
+		c := newCondition(view, w)
+		if c.sorted != sorted || c.holds(nil) {
+			t.Errorf("IN %q: sorted %t, and holds of null: %t", values, c.sorted, c.holds(nil))
+		}
+		for _, v := range "abcdefghi" {
+			if got := c.holds([]byte{byte(v)}); got != strings.ContainsRune(values, v) {
+				t.Errorf("%c IN %q: %t", v, values, got)
+			}
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func TestReadRequestRoundTrip(t *testing.T) {
 			Start:     drawBound(t, "start"), End: drawBound(t, "end"),
 			Reverse: rapid.Bool().Draw(t, "reverse"), Digest: rapid.Bool().Draw(t, "digest"),
 			MaxRows: rapid.IntRange(0, 1<<31-1).Draw(t, "rows"), MaxBytes: rapid.IntRange(0, 1<<31-1).Draw(t, "bytes"),
-			Now: rapid.Int64().Draw(t, "now"),
+			Now: rapid.Int64().Draw(t, "now"), Tombstones: record.TombstoneScope(rapid.IntRange(0, 2).Draw(t, "tombstones")),
 		}
 		b := AppendReadRequest(nil, &q)
 		if len(b) != ReadRequestSize(&q) {

@@ -3,6 +3,7 @@ package plan
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/record"
@@ -61,15 +62,58 @@ func (a *analysis) keyed(e parse.Expr, what string) (term, receiver) {
 func (a *analysis) element(e *parse.Element) term {
 	of, keys := a.keyed(e.Of, "Element")
 	key, width := a.term(e.Key, keys).needed("Invalid unset value for element selection on %s", e.Of), len(of.typ.Of)
+	entries := a.entries(e.Of, of)
 	return term{typ: of.typ.Of[width-1], eval: func(r *Run) []byte {
 		wanted := keyOf(r, key, e.Of)
-		for entry := range slices.Chunk(r.split(of), width) {
+		for entry := range slices.Chunk(entries(r, func() (_, _ []byte) { return wanted, wanted }), width) {
 			if r.comparing(keys.typ)(entry[0], wanted) == 0 {
 				return entry[width-1]
 			}
 		}
 		return nil
 	}}
+}
+
+// entries returns how to get the parts of a set or map: at least those whose keys lie between two
+// bounds, which are inclusive, and nil if open. Of a column with a cell for each element it gets no
+// others, so that the cost of a selector does not depend on the size of the collection. The
+// bounds are not asked for if the collection is null.
+func (a *analysis) entries(e parse.Expr, of term) func(r *Run, bounds func() (first, last []byte)) [][]byte {
+	name, isColumn := e.(*parse.Column)
+	if !isColumn || !of.typ.MultiCell() {
+		return func(r *Run, _ func() (_, _ []byte)) [][]byte { return r.split(of) }
+	}
+	c := a.column(name.Name)
+	return func(r *Run, bounds func() (first, last []byte)) [][]byte {
+		if r.row.virtual != nil {
+			return r.split(of)
+		}
+		cells := r.row.rowOf(c).CellsOf(c.ID)
+		if len(cells) == 0 {
+			return nil
+		}
+		pathOf := func(key []byte) []byte {
+			if key == nil {
+				return nil
+			}
+			r.work(len(key))
+			return record.AppendPath(nil, c.Type.Of[0], key)
+		}
+		first, last := bounds()
+		part := record.Row{Cells: cellsBetween(cells, pathOf(first), pathOf(last))}
+		value := part.Value(c.ID, c.Type)
+		r.spend(len(value))
+		return split(c.Type, value)
+	}
+}
+
+// cellsBetween returns the cells of a column from one path to another, inclusive; nil is open.
+func cellsBetween(cells []record.Cell, first, last []byte) []record.Cell {
+	cells = cells[sort.Search(len(cells), func(i int) bool { return bytes.Compare(cells[i].Path, first) >= 0 }):]
+	if last == nil {
+		return cells
+	}
+	return cells[:sort.Search(len(cells), func(i int) bool { return bytes.Compare(cells[i].Path, last) > 0 })]
 }
 
 func keyOf(r *Run, key term, of parse.Expr) []byte {
@@ -83,9 +127,18 @@ func keyOf(r *Run, key term, of parse.Expr) []byte {
 func (a *analysis) slice(e *parse.Slice) term {
 	of, keys := a.keyed(e.Of, "Slice")
 	from, to := a.term(e.From, keys), a.term(e.To, keys)
+	entries := a.entries(e.Of, of)
 	return term{typ: of.typ, eval: func(r *Run) []byte {
+		all := entries(r, func() (first, last []byte) {
+			if !from.absent(r) {
+				first = keyOf(r, from, e.Of)
+			}
+			if !to.absent(r) {
+				last = to.eval(r) // null is refused below, by the first entry that gets there
+			}
+			return first, last
+		})
 		var kept [][]byte
-		all := r.split(of)
 		for entry := range slices.Chunk(all, len(of.typ.Of)) {
 			if (from.absent(r) || r.comparing(keys.typ)(entry[0], keyOf(r, from, e.Of)) >= 0) &&
 				(to.absent(r) || r.comparing(keys.typ)(entry[0], keyOf(r, to, e.Of)) <= 0) {
@@ -166,9 +219,10 @@ func (a *analysis) cells(e parse.Expr, asker string) (_ func(*Run) []record.Cell
 			return all
 		}
 		first, last := paths(r)
-		return slices.DeleteFunc(slices.Clone(all), func(c record.Cell) bool {
-			return bytes.Compare(c.Path, first) < 0 || bytes.Compare(c.Path, last) > 0
-		})
+		if last == nil {
+			return nil
+		}
+		return cellsBetween(all, first, last)
 	}, many && c.Type.MultiCell()
 }
 
