@@ -79,6 +79,10 @@ func (c *Canon) Row(key, suffix, fragment []byte) (sum Digest, ok bool, err erro
 	d := &c.digester
 	d.Now = c.Now
 	d.sum.Reset()
+	if isLarge(fragment, largeCells) && c.asStored(suffix, fragment) {
+		d.add(key, fragment)
+		return d.Sum(), true, nil
+	}
 	if err := c.takeRow(suffix, fragment); err != nil {
 		return Digest{}, false, err
 	}

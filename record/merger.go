@@ -2,6 +2,7 @@ package record
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 )
 
@@ -14,7 +15,8 @@ import (
 //
 // An operand is merged at once only if that costs about as much as reading it. Otherwise
 // its cells are collected, and sorted into the result at a checkpoint. Checkpoints are
-// spaced in proportion to the result, so their total cost is linear too.
+// spaced in proportion to the result, so their total cost is linear too. A row with very many
+// cells is kept encoded: see largeCells.
 type Merger struct {
 	space Space
 	count int // operands added
@@ -25,6 +27,8 @@ type Merger struct {
 	unsorted bool   // merged.Static waits for a checkpoint
 	incoming Head   // the operand at hand
 	sorter   sorter
+	runs     runs // more of the result, encoded
+	large    int  // in the place of largeCells, for tests
 
 	// Decoded cells and ranges alias copies of their operands. A block of copies is never
 	// moved: a full one is left to those aliases, and a new one begins.
@@ -57,6 +61,7 @@ func (m *Merger) Reset(space Space) {
 	m.checkpoint = foldBytes
 	m.poisoned = false
 	m.undecodable = nil
+	m.runs = nil
 	m.forget()
 }
 
@@ -111,13 +116,30 @@ func (m *Merger) Finish(dst []byte) []byte {
 	}
 	m.settle()
 	if !m.poisoned {
-		return m.encode(dst)
+		return m.appendResult(dst)
 	}
 	operands := slices.Clone(m.undecodable)
-	if m.decoded {
-		operands = append(operands, m.encode(nil))
+	if m.decoded || len(m.runs) > 0 {
+		operands = append(operands, m.appendResult(nil))
 	}
 	return appendPoison(dst, operands)
+}
+
+// appendResult appends the merge of all operands that could be decoded.
+func (m *Merger) appendResult(dst []byte) []byte {
+	if len(m.runs) == 0 {
+		return m.encode(dst)
+	}
+	all := m.runs
+	if m.decoded {
+		all = append(slices.Clip(all), m.encode(nil))
+	}
+	return append(dst, all.merged()...)
+}
+
+// keepsEncoded reports whether a row of so many cells belongs among the runs.
+func (m *Merger) keepsEncoded(cells int) bool {
+	return m.space != SpaceHeads && cells >= cmp.Or(m.large, largeCells)
 }
 
 // Retained is about the memory that the merger keeps between uses, in bytes.
@@ -126,14 +148,18 @@ func (m *Merger) Retained() int {
 	cells := cap(m.merged.Static.Cells) + cap(m.incoming.Static.Cells) + cap(m.loose)
 	ranges := cap(m.merged.Ranges) + cap(m.incoming.Ranges)
 	keys := cap(m.sorter.keys) + cap(m.sorter.spare)
-	return cap(m.block) + cap(m.spare) + m.retired + cells*cellSize + ranges*rangeSize + keys*sortKeySize
+	size := cap(m.block) + cap(m.spare) + m.retired
+	for _, run := range m.runs {
+		size += cap(run)
+	}
+	return size + cells*cellSize + ranges*rangeSize + keys*sortKeySize
 }
 
 // hold returns a copy of an operand that stays valid until the next compaction.
 func (m *Merger) hold(operand []byte) []byte {
 	if len(operand) > cap(m.block)-len(m.block) {
 		if len(m.block) > 0 {
-			m.retired += cap(m.block)
+			m.retire()
 		}
 		m.block = make([]byte, 0, max(len(operand), min(2*(m.held+len(operand)), foldBytes)))
 	}
@@ -158,6 +184,9 @@ func (m *Merger) absorb(operand []byte) {
 
 // merge adds a held operand to the result; false means that it cannot be decoded.
 func (m *Merger) merge(operand []byte) bool {
+	if m.space != SpaceHeads && isLarge(operand, cmp.Or(m.large, largeCells)) {
+		return m.addRun(operand)
+	}
 	if m.decode(operand) != nil {
 		return false
 	}
@@ -180,6 +209,22 @@ func (m *Merger) merge(operand []byte) bool {
 	m.loose = appendDoubling(m.loose, in.Cells)
 	m.unsorted = true
 	return true
+}
+
+// addRun is merge for a large row.
+func (m *Merger) addRun(operand []byte) bool {
+	if eachChunk(operand, func(*Row) bool { return true }) != nil {
+		return false
+	}
+	m.runs = m.runs.push(operand)
+	m.retire() // the block is the run's, and must not be reused
+	return true
+}
+
+// retire leaves the block to what aliases it.
+func (m *Merger) retire() {
+	m.retired += cap(m.block)
+	m.block = nil
 }
 
 // appendDoubling is append with less copying: append grows a large slice by a quarter.
@@ -226,6 +271,11 @@ func (m *Merger) fold() {
 	m.settle()
 	m.undecodable = sortedSet(m.undecodable)
 	live := m.merged.sizeBound()
+	if m.keepsEncoded(len(m.merged.Static.Cells)) {
+		m.runs = m.runs.push(m.encode(nil))
+		m.forget()
+		live = 0
+	}
 	if m.held > live+live/2 {
 		m.compact()
 	}

@@ -130,6 +130,7 @@ func TestMergerMatchesTheReference(t *testing.T) {
 		}
 		want := referenceMerge(h.space, operands)
 		r.Shuffle(len(operands), func(i, j int) { operands[i], operands[j] = operands[j], operands[i] })
+		m.large = []int{0, 30, 300}[seed%3]
 		m.Reset(h.space)
 		for _, operand := range operands {
 			m.Add(operand)

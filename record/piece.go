@@ -23,6 +23,9 @@ func Piece(space Space, fragment, from []byte, most int) (piece, next []byte, er
 	if from == nil && len(fragment) <= most {
 		return fragment, nil, nil
 	}
+	if space != SpaceHeads && isLarge(fragment, largeCells) {
+		return largePiece(fragment, from, most)
+	}
 	h, err := decodeWhole(space, fragment)
 	if err != nil {
 		return nil, nil, err

@@ -31,6 +31,9 @@ func (c *Canon) PurgeHead(dst, fragment []byte) ([]byte, error) {
 // head hides and the horizon has passed: nothing, if nothing is. The errors are
 // ErrPoison and ErrCorrupt.
 func (c *Canon) PurgeRow(dst, suffix, fragment []byte) ([]byte, error) {
+	if isLarge(fragment, largeCells) && c.asStored(suffix, fragment) {
+		return append(dst, fragment...), nil
+	}
 	d := &c.digester
 	if err := c.takeRow(suffix, fragment); err != nil || d.row.IsZero() {
 		return dst, err
@@ -76,11 +79,16 @@ func (c *Canon) takeRow(suffix, fragment []byte) error {
 	if err := DecodeRow(fragment, r); err != nil {
 		return err
 	}
+	c.reduceRow(suffix, r)
+	return nil
+}
+
+// reduceRow drops what does not count of a row behind the head.
+func (c *Canon) reduceRow(suffix []byte, r *Row) {
 	before := r.parts()
 	r.hide(c.digester.head.ShadowAt(suffix))
 	c.purgeRow(r)
 	c.Purgeable = r.parts() < before || c.holdsExpired(r)
-	return nil
 }
 
 // purgeHead drops the deletions that the horizon has passed. They hide rows

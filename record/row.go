@@ -104,6 +104,16 @@ func (r *Row) Append(dst []byte) []byte {
 	if !r.canonical() {
 		r = r.normalized()
 	}
+	base := r.base()
+	dst = r.appendStart(dst, base, len(r.Cells))
+	for i := range r.Cells {
+		dst = r.Cells[i].append(dst, base)
+	}
+	return dst
+}
+
+// appendStart appends what precedes the cells.
+func (r *Row) appendStart(dst []byte, base int64, cells int) []byte {
 	flags := byte(0)
 	if !r.Liveness.IsZero() {
 		flags |= rowLive
@@ -114,7 +124,6 @@ func (r *Row) Append(dst []byte) []byte {
 	if !r.Deletion.IsZero() {
 		flags |= rowDeleted
 	}
-	base := r.base()
 	dst = appendSigned(append(dst, rowVersion, flags), base)
 	if flags&rowExpiring != 0 {
 		dst = binary.AppendUvarint(dst, uint64(r.Liveness.TTL))
@@ -124,11 +133,7 @@ func (r *Row) Append(dst []byte) []byte {
 		dst = appendSigned(dst, r.Deletion.Timestamp-base)
 		dst = appendSigned(dst, r.Deletion.Seconds)
 	}
-	dst = binary.AppendUvarint(dst, uint64(len(r.Cells)))
-	for i := range r.Cells {
-		dst = r.Cells[i].append(dst, base)
-	}
-	return dst
+	return binary.AppendUvarint(dst, uint64(cells))
 }
 
 func (c *Cell) append(dst []byte, base int64) []byte {
@@ -168,22 +173,11 @@ func (c *Cell) append(dst []byte, base int64) []byte {
 // cells is reused. The errors are ErrPoison and ErrCorrupt.
 func DecodeRow(b []byte, r *Row) error {
 	*r = Row{Cells: r.Cells[:0]}
-	b, flags, err := takeHeader(b, rowVersion, rowFlags)
+	base, n, b, err := r.takeStart(b)
 	if err != nil {
 		return err
 	}
-	base, b, err := takeSigned(b)
-	if err != nil {
-		return err
-	}
-	if b, err = r.takeFixed(b, flags, base); err != nil {
-		return err
-	}
-	n, b, err := takeUvarint(b)
-	if err != nil || n > uint64(len(b))/3 { // a cell has at least three bytes
-		return ErrCorrupt
-	}
-	r.Cells = slices.Grow(r.Cells, int(n))
+	r.Cells = slices.Grow(r.Cells, n)
 	for range n {
 		r.Cells = append(r.Cells, Cell{})
 		if b, err = r.Cells[len(r.Cells)-1].take(b, base); err != nil {
@@ -194,6 +188,25 @@ func DecodeRow(b []byte, r *Row) error {
 		return ErrCorrupt
 	}
 	return nil
+}
+
+// takeStart takes what precedes the cells.
+func (r *Row) takeStart(b []byte) (base int64, cells int, rest []byte, err error) {
+	b, flags, err := takeHeader(b, rowVersion, rowFlags)
+	if err != nil {
+		return 0, 0, nil, err
+	}
+	if base, b, err = takeSigned(b); err != nil {
+		return 0, 0, nil, err
+	}
+	if b, err = r.takeFixed(b, flags, base); err != nil {
+		return 0, 0, nil, err
+	}
+	n, b, err := takeUvarint(b)
+	if err != nil || n > uint64(len(b))/3 { // a cell has at least three bytes
+		return 0, 0, nil, ErrCorrupt
+	}
+	return base, int(n), b, nil
 }
 
 // takeHeader takes version and flags, and refuses what it does not know.
