@@ -26,9 +26,10 @@ GOTEST := $(GO) test -count=1 -vet=off
 # Go reports a skipped test only with -v.
 REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/e2e)"
 
+# The two longest packages start first. One more runs than there are cores: real clusters mostly wait.
 .PHONY: test
 test: vet ## the quick tests, with real clusters and the simulator; needs only Go and a C compiler
-	$(GOTEST) -short -timeout 15m ./...
+	$(GOTEST) -short -timeout 15m -p $$(($(JOBS) + 1)) ./internal/sim ./internal/e2e ./...
 	$(REPORT_SKIPPED)
 
 .PHONY: test-all test-packages test-sim
@@ -60,7 +61,7 @@ compat: ## hold this tree against each release in scripts/compat/releases: Go AP
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/conformance
+	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/admission ./internal/conformance
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults

@@ -36,6 +36,9 @@ func TestMarksAreTrue(t *testing.T) {
 		"": 8, "late appends do not count": 20, "places stay": 20, "late rows get another place": 20, "quorums overlap": 20,
 	} {
 		t.Run("without "+rule, func(t *testing.T) {
+			if testing.Short() && rule != "" {
+				t.Skip("long: make test-all shows that the model finds each broken rule")
+			}
 			fault := ""
 			for seed := 1; seed <= seeds && fault == ""; seed++ {
 				synctest.Test(t, func(t *testing.T) { fault = runSchedule(t, uint64(seed), rule) })

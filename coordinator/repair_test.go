@@ -175,7 +175,11 @@ func TestQuorumReadsAreMonotonic(t *testing.T) {
 // read may end in a timeout; but what it has answered, later reads answer too.
 func TestWhatWasShownStaysWhoeverFalters(t *testing.T) {
 	answered := 0
-	for seed := range uint64(300) {
+	seeds := uint64(300)
+	if testing.Short() {
+		seeds = 60
+	}
+	for seed := range seeds {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			cl := newCluster(t, 3, 3, nil)

@@ -70,6 +70,9 @@ func judge(t testing.TB, before, after Layout, p Placement) quality {
 // TestGrowth joins nodes one by one, in several arrangements of zones, and holds
 // balance and movement to their bounds after every join.
 func TestGrowth(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
 	for _, tc := range []struct {
 		name  string
 		zones string // of the i-th node, repeating

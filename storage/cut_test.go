@@ -53,6 +53,9 @@ func errorsOf(err error) int {
 // TestCutsLeaveTheRest: wherever a block of a table is damaged, the damage is found
 // and cut out, little goes with it, all else can be read, and compactions succeed.
 func TestCutsLeaveTheRest(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
 	const flips = 12
 	cut := 0
 	for i := range flips {

@@ -69,6 +69,7 @@ func TestJoinerDies(t *testing.T) {
 // replica comes back, and dies again when reads ask the others already: then
 // it is given up, and back after the end it cleans up and harms nothing.
 func TestDisplacedReplicaIsDown(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowingOf(t, 4, 3, alike)
 		defer o.end()
@@ -133,6 +134,7 @@ func TestJoinerWithAWrongAddress(t *testing.T) {
 // TestFactorGrowsUnderLoad: from three replicas down to one, up again, and to more than
 // there are nodes: then each of them has everything.
 func TestFactorGrowsUnderLoad(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 4, 4)
 		defer o.end()
@@ -198,6 +200,7 @@ func TestTwoOperators(t *testing.T) {
 
 // TestAwayForManyVersions: a node that has missed dozens of versions catches up.
 func TestAwayForManyVersions(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 4, 4)
 		defer o.end()

@@ -72,6 +72,7 @@ func (o *outage) must(op Op) Op {
 // everything is deleted, and purged on all members; then it joins with what it has.
 // Nothing comes back.
 func TestRejoinAfterAbort(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowingOf(t, 4, 3, alike)
 		defer o.end()

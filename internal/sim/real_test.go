@@ -12,6 +12,7 @@ import (
 // TestUnsyncedAcknowledgementsAreFound runs the real nodes with a promise that
 // is too weak on purpose, durability periodic: the checkers must see the loss.
 func TestUnsyncedAcknowledgementsAreFound(t *testing.T) {
+	skipIfShort(t)
 	launch := func(e Env) (Node, error) {
 		cfg := nodeConfig(e)
 		cfg.Storage.Durability, cfg.Storage.SyncInterval = "periodic", 10*time.Second

@@ -76,6 +76,7 @@ func unseeded(started *bool) mechanisms {
 // TestTwoNodesSwapAddresses while the others run: at once, or the second one much later,
 // or when the first has taken the address of one that was killed.
 func TestTwoNodesSwapAddresses(t *testing.T) {
+	skipIfShort(t)
 	for _, pause := range []time.Duration{0, 3 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
 			started := false
@@ -163,6 +164,7 @@ func TestAllAddressesAreNew(t *testing.T) {
 // TestRollingRestartWithOtherAddresses: each node in turn is started with the address that
 // the one before has left, while clients write at quorum.
 func TestRollingRestartWithOtherAddresses(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		started := false
 		o := newGrowingOf(t, 4, 4, unseeded(&started))
@@ -190,6 +192,7 @@ func TestRollingRestartWithOtherAddresses(t *testing.T) {
 // TestMinorityMoves: most nodes stay away, and the two that come back have other addresses.
 // Nothing can be agreed on, but they find each other, and serve what they can.
 func TestMinorityMoves(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		started := false
 		o := newGrowingOf(t, 5, 5, unseeded(&started))

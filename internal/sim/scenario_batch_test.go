@@ -208,6 +208,7 @@ func TestFencesWaitForABatch(t *testing.T) {
 // TestHolderLeaves: the only holder of a batch that is half written is taken out of the cluster
 // before the batch is due. It stays until it has finished it.
 func TestHolderLeaves(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 4, 1, mechanisms{antiEntropy: true, change: func(c *node.Config) {
 			c.Zone, c.Timeouts.CQL, c.AntiEntropy.PurgeLag = "z1", time.Minute, 3*time.Minute
@@ -261,6 +262,7 @@ func TestMutationsAreSeenWhole(t *testing.T) {
 
 // TestLargestBatches: the largest batch that a coordinator accepts, holders and replicas take too.
 func TestLargestBatches(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 3, 3, everyday)
 		defer s.end()

@@ -155,6 +155,7 @@ func (o *outage) changed(node int, patience time.Duration) {
 // TestReplaceBesideDamage: a node is lost for good, and another one has a damaged block. The
 // first can be replaced all the same.
 func TestReplaceBesideDamage(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 4, 3)
 		defer o.end()

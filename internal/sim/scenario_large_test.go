@@ -22,6 +22,7 @@ func (s *cqlStory) grow(table string, elements int) {
 
 // TestReadsRepairRowsThatOutgrowWrites, and so do scans.
 func TestReadsRepairRowsThatOutgrowWrites(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 2, 2, mechanisms{})
 		defer s.end()

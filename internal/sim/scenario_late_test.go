@@ -57,6 +57,7 @@ func TestLateRepairBringsNothingBack(t *testing.T) {
 // reaches a node that joins, and that has neither the deletions nor a past of its own. It
 // refuses that as the others do.
 func TestJoinerRefusesWhatIsLate(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		const joiner = 3
 		o := newGrowing(t, 4, joiner)

@@ -133,6 +133,7 @@ func (o *outage) links(from int, p *network.Profile, to ...int) {
 // and compared with. What is acknowledged at all replicas is on the node that joins as
 // soon as reads ask it.
 func TestWritesInFlight(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		// The only node of its zone coordinates: it has everything, and hands nothing over.
 		const from, source, joiner, late = 2, 1, 4, 100

@@ -72,6 +72,7 @@ func TestOldMajorityWasOnlyCutOff(t *testing.T) {
 // TestRecoveredAgain: one more survivor burns while all fill up what was lost. The status
 // says what can be done, and that is done; what one of the last two had is there.
 func TestRecoveredAgain(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowing(t, 6, 6)
 		defer o.end()

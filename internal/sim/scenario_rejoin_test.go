@@ -103,6 +103,7 @@ func TestJoinerIsDroppedWhileDown(t *testing.T) {
 
 // TestJoinerIsDroppedByARecovery while it is down. It is not among those that were given up.
 func TestJoinerIsDroppedByARecovery(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowingOf(t, 5, 4, everyday.with(func(c *node.Config) { c.ReplicationFactor, c.Zone = 2, "z1" }))
 		defer o.end()
@@ -134,6 +135,7 @@ func TestJoinerIsDroppedByARecovery(t *testing.T) {
 // TestJoinerIsCutOffDuringARecovery: it runs all the while, and ends when it hears that it was
 // dropped. Started again it joins.
 func TestJoinerIsCutOffDuringARecovery(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newGrowingOf(t, 5, 4, everyday.with(func(c *node.Config) { c.ReplicationFactor, c.Zone = 2, "z1" }))
 		defer o.end()
@@ -172,6 +174,7 @@ func TestJoinerIsCutOffDuringARecovery(t *testing.T) {
 // TestJoinerRestarts while it joins: it goes on with what it has, also without seeds. If it was
 // dropped meanwhile, without seeds it does not join anew but says how to.
 func TestJoinerRestarts(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		seeds := true
 		o := newGrowingOf(t, 4, 3, everyday.with(func(c *node.Config) {

@@ -107,6 +107,7 @@ func TestScansWhileNodesComeAndGo(t *testing.T) {
 
 // TestScanMeetsDamage: the replica that is asked first has a damaged block, until that is mended.
 func TestScanMeetsDamage(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, everyday)
 		defer o.end()

@@ -31,6 +31,7 @@ func (o *outage) latencies(level string, writes int) (all []time.Duration) {
 // are made, altered and dropped, writes to another take as long as without, though their
 // nodes serve by many versions.
 func TestSchemaChangesDisturbTheirTable(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 3, mechanisms{readRepair: true})
 		defer o.end()

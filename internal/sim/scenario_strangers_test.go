@@ -15,6 +15,7 @@ import (
 // TestJoinerWithAWrongSeed finds nobody: it waits, is nobody's member, and joins when it is
 // started with the right one.
 func TestJoinerWithAWrongSeed(t *testing.T) {
+	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		seed := "10.0.0.99:7481"
 		o := newGrowingOf(t, 4, 3, everyday.at("10.0.0.4", func(c *node.Config) { c.Join = []string{seed} }))

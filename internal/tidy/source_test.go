@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -53,6 +54,20 @@ func (f sourceFile) imports() []string {
 // sources parses every Go file of the repository except generated ones.
 func sources(t *testing.T) []sourceFile {
 	t.Helper()
+	files, err := parseOnce()
+	if err != nil {
+		t.Fatalf("reading the source: %v", err)
+	}
+	if len(files) < 20 {
+		t.Fatalf("found only %d Go files: is the test run inside the repository?", len(files))
+	}
+	return files
+}
+
+// parseOnce shares the syntax trees among the tests, which only read them.
+var parseOnce = sync.OnceValues(parseSources)
+
+func parseSources() ([]sourceFile, error) {
 	root := filepath.Join("..", "..")
 	var files []sourceFile
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
@@ -91,11 +106,5 @@ func sources(t *testing.T) []sourceFile {
 		})
 		return nil
 	})
-	if err != nil {
-		t.Fatalf("reading the source: %v", err)
-	}
-	if len(files) < 20 {
-		t.Fatalf("found only %d Go files: is the test run inside the repository?", len(files))
-	}
-	return files
+	return files, err
 }
