@@ -123,14 +123,14 @@ func TestOneTimeIsTheWholeText(t *testing.T) {
 func TestParse(t *testing.T) {
 	for text, want := range map[string]hlc.Timestamp{
 		"start": 0, "now": now, "1970-01-01T00:00:00Z": 0, "2026-03-14T07:00:31+01:00": 1_773_468_031_000_000,
-		"1773468031": 1_773_468_031_000_000, "1773468031000001": 1_773_468_031_000_001,
+		"1773468031": 1_773_468_031_000_000, "1773468031000001": 1_773_468_031_000_001, "2026-03-14": 1_773_446_400_000_000,
 	} {
 		if c, err := Parse(text, now); err != nil || c.Low() != want || len(c.Spans) != 1 {
 			t.Errorf("%s: %+v, %v", text, c, err)
 		}
 	}
 	for text, want := range map[string]string{
-		"": "is no place", "harbour": "is no place", "2026-03-14": "is no place", "2026-03-14T06:00:31Z~": "is damaged",
+		"": "is no place", "harbour": "is no place", "20260314": "is no place", "2026-03-14T06:00:31Z~": "is damaged",
 		"2026-03-14T06:00:31Z~AQAA": "is damaged", "2100-01-01T00:00:00Z": "lies", strings.Repeat("1", textMax+1): "is no place",
 	} {
 		if _, err := Parse(text, now); err == nil || !strings.HasPrefix(err.Error(), want) {
