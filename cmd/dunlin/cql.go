@@ -24,7 +24,7 @@ func newCQLCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "cql",
 		Short: "Run CQL: in a shell, from the command line, or from a file",
-		Long: shell.Help + `
+		Long: shell.FullHelp() + `
 
 A script (-e, -f, or standard input) ends at its first error, with exit code 1.
 It may be in UTF-8 or UTF-16, and compressed by gzip or zstd.

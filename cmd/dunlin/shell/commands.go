@@ -18,8 +18,12 @@ const Help = `Statements end with a semicolon, and may take several lines. Besid
   PAGING [ON | OFF | n];   how many rows are shown at once
   HELP;
   EXIT;                    or Ctrl-D
-As in cqlsh, these need no semicolon at the end of a line, except USE.
 Ctrl-C drops what is typed, or stops waiting for an answer.`
+
+// FullHelp is Help and what it lacks. It is a function because the value of an exported constant is part of the API.
+func FullHelp() string {
+	return Help + "\nAs in cqlsh, the shell's commands need no semicolon at the end of a line, except USE."
+}
 
 var errExit = errors.New("exit")
 
@@ -27,7 +31,7 @@ var errExit = errors.New("exit")
 var commands = map[string]func(s *Shell, argument string) error{
 	"CONSISTENCY": (*Shell).consistency,
 	"PAGING":      (*Shell).paging,
-	"HELP":        func(s *Shell, _ string) error { return s.say(Help) },
+	"HELP":        func(s *Shell, _ string) error { return s.say(FullHelp()) },
 	"EXIT":        func(*Shell, string) error { return errExit },
 	"QUIT":        func(*Shell, string) error { return errExit },
 
