@@ -321,6 +321,7 @@ func (c *committer) answer() {
 // marked experimental; Apply(batch, Sync) would be the other way). With periodic
 // durability the syncer follows within its interval.
 func (e *Engine) apply(b *pebble.Batch) error {
+	e.bulkKeys.noteBatch(b)
 	if e.cfg.Durability == Periodic {
 		err := e.rows.Apply(b, pebble.NoSync)
 		e.syncer.dirty()

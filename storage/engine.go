@@ -48,6 +48,7 @@ type Engine struct {
 	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
+	bulkKeys          bulkKeys
 	readers           sync.Pool // of *slicer
 	committers        []*committer
 	syncer            *syncer
@@ -197,7 +198,7 @@ func (e *Engine) openStores() error {
 			}
 		}
 	}
-	return nil
+	return e.bulkKeys.load(e.rows)
 }
 
 // complete is a file that exists once all three stores were made, so that a

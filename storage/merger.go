@@ -31,6 +31,7 @@ func (e *Engine) merger() *pebble.Merger {
 			space, _ := record.KeySpace(key) // of an unreadable key: any, the result is poison
 			m.merge.Reset(space)
 			m.merge.Add(value)
+			e.bulkKeys.note(key, value) // it may have grown by merges, or come from the log
 			return m, nil
 		},
 	}

@@ -73,6 +73,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o := e.baseOptions(cache, openFiles)
 	e.pace = o.Experimental.CompactionScheduler.(*scheduler)
 	o.Merger = e.merger()
+	o.Experimental.SpanPolicyFunc = e.bulkKeys.spanPolicy
 	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
 	}

@@ -1,0 +1,59 @@
+package storage
+
+import (
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+func TestReadsBesideABulkRowDoNotLoadIt(t *testing.T) {
+	fs, shape := vfs.NewMem(), &record.Shape{Table: 7}
+	key := func(n byte) []byte {
+		k, err := shape.AppendRowKey(nil, 1, []byte{n}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return k
+	}
+	check := func(e *Engine, when string) {
+		t.Helper()
+		for _, n := range []byte{1, 2, 4, 5} {
+			iter, err := e.rows.NewIter(&pebble.IterOptions{LowerBound: key(n), UpperBound: append(key(n), 0)})
+			if err != nil {
+				t.Fatal(err)
+			}
+			iter.First()
+			if loaded := iter.Stats().InternalStats.BlockBytes; loaded > 32<<10 {
+				t.Errorf("%s: the read of row %d loads %d bytes", when, n, loaded)
+			}
+			if err := iter.Close(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	compact := func(e *Engine) {
+		put(t, e, key(1), liveRow(1))
+		put(t, e, key(5), liveRow(1))
+		if err := e.rows.Compact(t.Context(), key(0), key(9), false); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	e := mustOpen(t, testConfig(), fs)
+	row := record.Row{Cells: []record.Cell{{Column: 1, Timestamp: 1, Value: make([]byte, 3<<20)}}}
+	put(t, e, key(1), liveRow(1))
+	put(t, e, key(3), row.Append(nil))
+	compact(e)
+	check(e, "after a compaction")
+	if err := e.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	e = mustOpen(t, testConfig(), fs)
+	defer e.Close()
+	compact(e)
+	check(e, "after a restart and another one")
+}
