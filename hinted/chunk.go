@@ -3,6 +3,7 @@ package hinted
 import (
 	"sync"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -39,6 +40,9 @@ func newChunk() *chunk { return &chunk{done: make(chan struct{}, 1)} }
 func (c *chunk) reset() {
 	clear(c.kept)
 	clear(c.boxes)
+	if len(c.data) > bulk.Threshold { // the transport has not copied it, and may still be sending it
+		c.data = nil
+	}
 	c.data, c.kept, c.boxes = c.data[:0], c.kept[:0], c.boxes[:0]
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/transport/slot"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -266,7 +267,7 @@ func (s *asker) answer(id uint32, v wire.Verdict) {
 	})
 }
 
-// answerWith settles a request with the payload of an answer.
+// answerWith settles a request with the payload of an answer, which it may keep.
 func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
 	if limit := int(min(s.limits.AnswerBytes, s.from.Limits.AnswerBytes)); len(payload) > limit {
 		v := wire.Verdict{Code: wire.TooLarge, Detail: fmt.Sprintf("the answer has %d bytes, at most %d", len(payload), limit)}
@@ -277,6 +278,10 @@ func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
 		return
 	}
 	s.settle(id, func(q *wire.Queue) {
+		if len(payload) > bulk.Threshold {
+			q.Lend(s.t.now(), wire.AppendItem(nil, kind, id, 0, len(payload)), payload)
+			return
+		}
 		f := q.Room(s.t.now(), len(payload))
 		*f.Buf = append(wire.AppendItem(*f.Buf, kind, id, 0, len(payload)), payload...)
 	})

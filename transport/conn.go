@@ -220,9 +220,17 @@ func (c *conn) writeFrame(f wire.Frame) error {
 		Physical: t.env.Machine().UnixMicro(),
 		Version:  t.env.CatalogVersion(),
 	})
-	t.metrics.sentBytes.Add(float64(len(*f.Buf)))
+	var tail []byte
+	if f.Tail != nil {
+		tail = *f.Tail
+		binary.BigEndian.PutUint32(*f.Buf, uint32(len(*f.Buf)+len(tail)-wire.LengthSize))
+	}
+	t.metrics.sentBytes.Add(float64(len(*f.Buf) + len(tail)))
 	_, err := c.Write(*f.Buf)
 	t.pool.Put(f.Buf)
+	if err == nil && tail != nil {
+		_, err = c.Write(tail)
+	}
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -256,8 +257,11 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 		return endedError(it.Payload)
 	case wire.KindReadAnswer, wire.KindListAnswer, wire.KindCallAnswer, wire.KindScanAnswer:
 		want := wire.KindRead + it.Kind - wire.KindReadAnswer
-		// The caller owns its answer, while the frame goes back to the pool.
-		own := append(make([]byte, 0, len(it.Payload)), it.Payload...)
+		// The caller owns its answer, while the frame goes back to the pool. That drops large ones.
+		own := it.Payload
+		if len(own) <= bulk.Threshold {
+			own = append(make([]byte, 0, len(own)), own...)
+		}
 		d.outcomes, err = d.line.answered(d.ids, want, wire.Verdict{}, own, d.outcomes)
 	}
 	return err

@@ -99,6 +99,11 @@ func newLine(p *peer, purpose wire.Purpose) *line {
 // enter takes a slot for a request of size encoded bytes, and with a non-nil
 // encode puts it into the current frame. It neither blocks nor tells the caller.
 func (l *line) enter(kind wire.Kind, size int, deadline time.Time, o caller, encode func([]byte) []byte) (id uint32, refused wire.Verdict) {
+	return l.enterLending(kind, size, deadline, o, encode, nil)
+}
+
+// enterLending is enter for a request that may end with a tail, which encode leaves out: see wire.Queue.Lend.
+func (l *line) enterLending(kind wire.Kind, size int, deadline time.Time, o caller, encode func([]byte) []byte, tail []byte) (id uint32, refused wire.Verdict) {
 	now := l.t.now()
 	end := l.t.at(deadline)
 	if end <= now {
@@ -117,9 +122,11 @@ func (l *line) enter(kind wire.Kind, size int, deadline time.Time, o caller, enc
 		return 0, verdictFull
 	}
 	wakeSweeper := l.slots.Open() == 1
-	wakeSender := false
-	if encode != nil {
-		wakeSender = l.queue.Empty()
+	wakeSender := encode != nil && l.queue.Empty()
+	switch {
+	case tail != nil:
+		l.queue.Lend(now, encode(wire.AppendItem(nil, kind, id, budget(end-now), size)), tail)
+	case encode != nil:
 		f := l.queue.Room(now, size)
 		b := wire.AppendItem(*f.Buf, kind, id, budget(end-f.Opened), size)
 		*f.Buf = encode(b)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -13,6 +14,8 @@ import (
 // once: from inside this call if the group is refused here (and possibly so if
 // the node is this one). A timeout counts from the deadline; the answer of a
 // group that was sent may still come later, and is only counted. The id is for GiveUp.
+//
+// Entries of more than 2 MiB are not copied, and must never change afterwards.
 func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) (id uint32) {
 	p := t.peer(to)
 	if p == nil {
@@ -23,7 +26,12 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 	if p.local {
 		return p.applyHere(g, deadline, o)
 	}
-	id, refused := p.requests.enter(wire.KindApply, wire.GroupSize(g), deadline, o, func(b []byte) []byte { return wire.AppendGroup(b, g) })
+	head, tail := *g, []byte(nil)
+	if len(g.Entries) > bulk.Threshold {
+		head.Entries, tail = nil, g.Entries
+	}
+	encode := func(b []byte) []byte { return wire.AppendGroup(b, &head) }
+	id, refused := p.requests.enterLending(wire.KindApply, wire.GroupSize(g), deadline, o, encode, tail)
 	if refused.Code != wire.OK {
 		sink.Done(tag, refused)
 	}
@@ -164,16 +172,20 @@ func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]
 }
 
 // applyHere gives a group to this node's own handler, with a private copy of
-// its entries. It takes a slot like any other, so bounds, deadline and metrics
+// its entries unless they are bulk. It takes a slot like any other, so bounds, deadline and metrics
 // are the same.
 func (p *peer) applyHere(g *wire.Group, deadline time.Time, o caller) (id uint32) {
-	o.entries = p.t.pool.Get(len(g.Entries))
-	copy(*o.entries, g.Entries)
 	own := *g
-	own.Entries = *o.entries
+	if len(g.Entries) <= bulk.Threshold {
+		o.entries = p.t.pool.Get(len(g.Entries))
+		copy(*o.entries, g.Entries)
+		own.Entries = *o.entries
+	}
 	id, refused := p.requests.enter(wire.KindApply, wire.GroupSize(g), deadline, o, nil)
 	if refused.Code != wire.OK {
-		p.t.pool.Put(o.entries)
+		if o.entries != nil {
+			p.t.pool.Put(o.entries)
+		}
 		o.sink.Done(o.tag, refused)
 		return 0
 	}

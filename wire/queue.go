@@ -7,6 +7,8 @@ type Frame struct {
 	Buf    *[]byte // of the queue's pool; nil: no frame
 	Items  int
 	Opened int64 // ns; budgets in the frame refer to it
+	// Tail, unless nil, is the end of the frame's one item, to be sent after Buf. See Queue.Lend.
+	Tail *[]byte
 }
 
 // Queue collects items into frames, in order: callers encode straight into the
@@ -64,6 +66,20 @@ func (q *Queue) Room(now int64, size int) *Frame {
 	return c
 }
 
+// Lend adds one item, header first, as a frame of its own. Its tail is not copied, and must never
+// change: the frame may be sent long after its caller has stopped waiting.
+func (q *Queue) Lend(now int64, head, tail []byte) {
+	if q.current.Buf != nil {
+		q.closed = append(q.closed, q.current)
+		q.current = Frame{}
+	}
+	buf := q.Pool.Get(HeaderSize + len(head))
+	copy((*buf)[HeaderSize:], head)
+	q.closed = append(q.closed, Frame{Buf: buf, Items: 1, Opened: now, Tail: &tail})
+	q.items++
+	q.bytes += len(head) + len(tail)
+}
+
 // grow makes room for size more bytes.
 func (q *Queue) grow(f *Frame, size int) {
 	old := f.Buf
@@ -75,8 +91,8 @@ func (q *Queue) grow(f *Frame, size int) {
 	q.Pool.Put(old)
 }
 
-// Take removes the next frame, with all acks that wait, whatever its size. ok is
-// false if there is nothing.
+// Take removes the next frame, with all acks that wait, whatever its size, unless it has a
+// tail. ok is false if there is nothing.
 func (q *Queue) Take(now int64) (f Frame, ok bool) {
 	switch {
 	case q.head < len(q.closed):
@@ -94,6 +110,11 @@ func (q *Queue) Take(now int64) (f Frame, ok bool) {
 		return Frame{}, false
 	}
 	q.bytes -= len(*f.Buf) - HeaderSize
+	if f.Tail != nil {
+		q.bytes -= len(*f.Tail)
+		q.items--
+		return f, true
+	}
 	q.items -= f.Items + len(q.acks)
 	if n := len(q.acks); n > 0 {
 		q.grow(&f, ItemSize+4*n)
