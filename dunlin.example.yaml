@@ -209,6 +209,11 @@ limits:
   # --limits-key-bytes, DUNLIN_LIMITS_KEY_BYTES
   key_bytes: 1KiB
 
+  # Largest row, statement or batch that this node takes over CQL, up to 32MiB; 64KiB more are allowed for keys
+  # and encoding. Nodes may differ in it. During an upgrade from 0.2 that release's lower limits hold.
+  # --limits-cql-row-bytes, DUNLIN_LIMITS_CQL_ROW_BYTES
+  cql_row_bytes: 16MiB
+
 timeouts:
   # Deadline of a write that names none (timeout=).
   # --timeouts-write, DUNLIN_TIMEOUTS_WRITE

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/antientropy/ledger"
 	"github.com/dunlindb/dunlin/antientropy/message"
@@ -117,19 +118,21 @@ func (e *Env) validate() error {
 
 // AntiEntropy keeps this node's ranges equal to its peers'. It is safe for concurrent use.
 type AntiEntropy struct {
-	cfg      Config
-	env      Env
-	metrics  *metrics
-	throttle throttle
-	purge    *purge.Keeper
-	ledger   *ledger.Ledger
-	walks    sync.Pool     // of *tree.Walker
-	pages    sync.Pool     // of *[]byte: room for the rows of an answer
-	serving  chan struct{} // slots of answers that read rows
-	kept     atomic.Int64  // bytes in all intakes
-	large    chan struct{} // slots of intakes that keep much
-	wake     chan struct{} // one slot
-	hashing  hashing       // belongs to Run's second goroutine
+	cfg       Config
+	env       Env
+	metrics   *metrics
+	throttle  throttle
+	purge     *purge.Keeper
+	ledger    *ledger.Ledger
+	walks     sync.Pool           // of *tree.Walker
+	pages     sync.Pool           // of *[]byte: room for the rows of an answer
+	serving   chan struct{}       // slots of answers that read rows
+	kept      atomic.Int64        // bytes in all intakes
+	large     chan struct{}       // slots of intakes that keep much
+	bulk      *semaphore.Weighted // one permit: intake.bulk
+	bulkWalks bulkWalks
+	wake      chan struct{} // one slot
+	hashing   hashing       // belongs to Run's second goroutine
 
 	mu        sync.Mutex // guards the fields below
 	summaries [token.Ranges]*summary
@@ -162,7 +165,9 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		cfg: cfg, env: env, metrics: newMetrics(env.Registerer, env.Pace),
 		throttle: throttle{calm: float64(cfg.CalmBytes), urgent: moveCost * float64(cfg.UrgentBytes), pace: env.Pace},
 		serving:  make(chan struct{}, cfg.Serving), wake: make(chan struct{}, 1),
-		large: make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
+		bulkWalks: bulkWalks{turn: make(chan struct{}, 1)},
+		bulk:      semaphore.NewWeighted(1),
+		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
 	a.hashing.corrupt = map[record.Leaf]struct{}{}
@@ -234,10 +239,16 @@ func (a *AntiEntropy) walk(ctx context.Context, urgent bool, s tree.Span, f tree
 	f.Now, f.Dropped = a.env.Clock.Confirmed().Seconds(), droppedColumns(a.env.Replica.View(), s.Leaf)
 	s.Gap = a.gap(s, f.Past)
 	read := 0
+	leave, err := a.bulkWalks.enter(ctx, s.Leaf.Table)
+	if err != nil {
+		return tree.Walked{}, err
+	}
 	at, err := w.Walk(s, f, limits, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		read += len(key) + len(fragment) + rowCost
+		a.bulkWalks.note(s.Leaf.Table, len(fragment))
 		return see(key, fragment, sum, counts)
 	})
+	leave()
 	if err == nil && s.Gap == nil && a.gap(s, f.Past) != nil {
 		err = storage.ErrGap // what is missing may have gone under the walk
 	}

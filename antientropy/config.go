@@ -30,6 +30,8 @@ type Config struct {
 	AnswerBytes int
 	// WholeBytes bounds the rows of a session that wait for the rest of their partitions.
 	WholeBytes int
+	// MutationBytes, if more, replaces WholeBytes for one pull at a time.
+	MutationBytes int
 	// Serving is how many answers that read rows are worked on at once; more wait.
 	Serving int
 	// CallTimeout bounds a call to a peer. A pull, which makes calls itself, has a multiple.

@@ -131,7 +131,7 @@ func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*p
 		if err := in.room(ctx); err != nil {
 			return parts, graver(stored(), err)
 		}
-		page, err := s.a.page(ctx, s.peer, &s.subject, parts)
+		page, err := s.a.page(ctx, s.peer, &s.subject, parts, &in)
 		if err := stored(); err != nil {
 			return parts, err
 		}
@@ -141,8 +141,16 @@ func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*p
 		if see(&page, parts); s.whole {
 			page.Groups = in.add(page.Groups, order.Sort(page.rest))
 		}
-		parts, stored = page.rest, s.a.store(ctx, s.peer, page.Groups)
+		stored = s.a.store(ctx, s.peer, page.Groups)
 		s.pulled.add(page.amount)
+		if in.bulk { // not two such pages in memory
+			if err := stored(); err != nil {
+				return page.rest, err
+			}
+			stored = func() error { return nil }
+			in.stored()
+		}
+		parts = page.rest
 	}
 	return nil, stored()
 }

@@ -26,6 +26,9 @@ type intake struct {
 	a     *AntiEntropy
 	rows  order.Buffer
 	large bool // it has one of the slots to go on
+	// bulk says that it has the node's one permit for bulk data: to fetch a bulk row, or to keep
+	// more than Config.WholeBytes. Who has it waits for no other intake.
+	bulk bool
 
 	ticket uint64    // while it is parked between two pulls of a peer
 	parked time.Time // since when
@@ -34,6 +37,13 @@ type intake struct {
 // add takes a page's groups, and returns those to be stored now.
 func (in *intake) add(groups []wire.Group, front order.Position) []wire.Group {
 	before, most := in.rows.Bytes(), in.a.cfg.WholeBytes
+	incoming := 0
+	for i := range groups {
+		incoming += len(groups[i].Entries)
+	}
+	if before+incoming > most && in.a.cfg.MutationBytes > most && in.tryBulk() {
+		most = in.a.cfg.MutationBytes
+	}
 	if in.rows.Older(in.a.env.Clock.Physical().Add(-in.a.cfg.Purge.Lag / 2)) {
 		most = 0 // before the fence refuses them
 	}
@@ -59,7 +69,7 @@ func (in *intake) fail(ctx context.Context, from ring.NodeID, cause error) error
 func (in *intake) room(ctx context.Context) error {
 	if in.rows.Bytes() <= smallBytes {
 		in.yield()
-	} else if !in.large && in.a.kept.Load() > sharedParts*int64(in.a.cfg.WholeBytes) {
+	} else if !in.large && !in.bulk && in.a.kept.Load() > sharedParts*int64(in.a.cfg.WholeBytes) {
 		select {
 		case in.a.large <- struct{}{}:
 			in.large = true
@@ -73,6 +83,44 @@ func (in *intake) room(ctx context.Context) error {
 func (in *intake) close() {
 	in.a.kept.Add(-int64(in.rows.Bytes()))
 	in.yield()
+	in.releaseBulk()
+}
+
+// tryBulk takes the permit for bulk data if it is free.
+func (in *intake) tryBulk() bool {
+	in.bulk = in.bulk || in.a.bulk.TryAcquire(1)
+	return in.bulk
+}
+
+// awaitBulk waits for the permit for bulk data. Under a peer's deadline it leaves time to use it.
+func (in *intake) awaitBulk(ctx context.Context) error {
+	if in.tryBulk() {
+		return nil
+	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	if in.a.bulk.Acquire(ctx, 1) != nil {
+		return refusal(reasonBusy, "another large row is being pulled")
+	}
+	in.bulk = true
+	return nil
+}
+
+// stored says that all that add has returned is on disk.
+func (in *intake) stored() {
+	if in.rows.Bytes() <= smallBytes {
+		in.releaseBulk()
+	}
+}
+
+func (in *intake) releaseBulk() {
+	if in.bulk {
+		in.bulk = false
+		in.a.bulk.Release(1)
+	}
 }
 
 // yield gives the slot back.

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -15,10 +17,13 @@ import (
 const piecesMax = 64
 
 // complete fetches the fragment that was too large for an answer's rows, if there is one.
-func (a *AntiEntropy) complete(ctx context.Context, from ring.NodeID, about *message.Subject, rows []byte) ([]byte, error) {
+func (a *AntiEntropy) complete(ctx context.Context, from ring.NodeID, about *message.Subject, rows []byte, in *intake) ([]byte, error) {
 	key, fragment, rest, err := record.NextEntry(rows)
 	if err != nil || len(fragment) > 0 {
 		return rows, nil // they are checked later
+	}
+	if err := in.awaitBulk(ctx); err != nil {
+		return nil, err
 	}
 	var whole record.Merger
 	space, _ := record.KeySpace(key)
@@ -33,12 +38,20 @@ func (a *AntiEntropy) complete(ctx context.Context, from ring.NodeID, about *mes
 		if err != nil || len(piece.Rows) == 0 { // it was deleted meanwhile
 			return rest, err
 		}
+		if m.From == nil && piece.Through == nil {
+			return prependEntry(key, piece.Rows, rest), nil
+		}
 		whole.Add(piece.Rows)
 		if m.From = piece.Through; m.From == nil {
-			return append(record.AppendEntry(nil, key, whole.Finish(nil)), rest...), nil
+			return prependEntry(key, whole.Finish(nil), rest), nil
 		}
 	}
 	return nil, fmt.Errorf("antientropy: the row with the key %.200x has more than %d pieces: delete it", key, piecesMax)
+}
+
+func prependEntry(key, fragment, rest []byte) []byte {
+	rows := make([]byte, 0, record.EntrySize(key, fragment)+len(rest))
+	return append(record.AppendEntry(rows, key, fragment), rest...)
 }
 
 func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []byte) ([]byte, error) {
@@ -72,4 +85,29 @@ func (a *AntiEntropy) servePiece(ctx context.Context, from ring.NodeID, body []b
 		return nil, err
 	}
 	return answer.Encode(), nil
+}
+
+// bulkWalks lets one walk at a time into the tables in which a bulk row has been seen. Each walk
+// holds a few copies of the row at hand, and dozens of sessions may be walking.
+type bulkWalks struct {
+	tables sync.Map      // their ids
+	turn   chan struct{} // one slot
+}
+
+func (b *bulkWalks) note(table uint32, fragmentBytes int) {
+	if fragmentBytes > bulk.Threshold {
+		b.tables.Store(table, nil)
+	}
+}
+
+func (b *bulkWalks) enter(ctx context.Context, table uint32) (leave func(), err error) {
+	if _, seen := b.tables.Load(table); !seen {
+		return func() {}, nil
+	}
+	select {
+	case b.turn <- struct{}{}:
+		return func() { <-b.turn }, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
 }

@@ -1,7 +1,9 @@
 package antientropy
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/kit"
@@ -19,8 +21,10 @@ func TestRowsOutgrowMessages(t *testing.T) {
 		leaf, _ := record.LeafOf(kit.Rows.Key("p", 2))
 		about := a.ae.subject(a.view, shared{a.view.Ring.PlacementName(0), leaf.Range})
 		var got amount
+		in := intake{a: a.ae}
+		defer in.close()
 		for parts := []message.Part{{Leaf: leaf}}; len(parts) > 0; {
-			p, err := a.ae.page(t.Context(), kit.Node(2), &about, parts)
+			p, err := a.ae.page(t.Context(), kit.Node(2), &about, parts, &in)
 			if err == nil {
 				err = a.ae.store(t.Context(), kit.Node(2), p.Groups)()
 			}
@@ -32,6 +36,33 @@ func TestRowsOutgrowMessages(t *testing.T) {
 		}
 		if got.rows != 3 || got.bytes/1e6 != 9 {
 			t.Errorf("%+v have travelled", got)
+		}
+	})
+}
+
+// TestACellOutgrowsAPiece: one value cannot be cut, and travels whole.
+func TestACellOutgrowsAPiece(t *testing.T) {
+	bubble(t, func(*Config) {}, func(t *testing.T, _ *cluster, a, b *node) {
+		row := record.Row{Cells: []record.Cell{{Column: 3, Timestamp: 1, Value: make([]byte, 16<<20)}}}
+		b.apply(t, record.AppendEntry(nil, kit.Rows.Key("p", 2), row.Append(nil)))
+		leaf, _ := record.LeafOf(kit.Rows.Key("p", 2))
+		about := a.ae.subject(a.view, shared{a.view.Ring.PlacementName(0), leaf.Range})
+		pull := func(in *intake) (page, error) {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return a.ae.page(ctx, kit.Node(2), &about, []message.Part{{Leaf: leaf}}, in)
+		}
+		first, second := intake{a: a.ae}, intake{a: a.ae}
+		defer second.close()
+		if p, err := pull(&first); err != nil || p.bytes>>20 != 16 {
+			t.Fatalf("%+v have travelled: %v", p.amount, err)
+		}
+		if _, err := pull(&second); reasonOf(err) != reasonBusy {
+			t.Errorf("while the first is in memory: %v", err)
+		}
+		first.stored()
+		if _, err := pull(&second); err != nil {
+			t.Errorf("after the first is stored: %v", err)
 		}
 	})
 }

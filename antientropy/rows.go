@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/order"
 	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -153,7 +154,7 @@ type page struct {
 }
 
 // page asks a peer for the next rows of parts.
-func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message.Subject, parts []message.Part) (p page, err error) {
+func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message.Subject, parts []message.Part, in *intake) (p page, err error) {
 	v, err := a.current(about)
 	if err != nil {
 		return p, err
@@ -175,7 +176,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 		return p, err
 	}
 	p.rest = slices.Concat(p.rest, parts[len(m.Parts):])
-	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows); err != nil {
+	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows, in); err != nil {
 		return p, err
 	}
 	if p.Checked, err = answer.Check(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {
@@ -313,8 +314,8 @@ func (a *AntiEntropy) copyRows(ctx context.Context, about *message.Subject, p *m
 			if full = len(answer.Rows) > 0 && len(answer.Rows)+len(key)+len(fragment) > a.cfg.AnswerBytes; full {
 				return false
 			}
-			if len(fragment) > message.FragmentMax {
-				fragment = nil // it is asked for in pieces
+			if len(fragment) > bulk.Threshold {
+				fragment = nil // it is asked for in pieces, when the peer has memory for it
 			}
 			answer.Rows = record.AppendEntry(answer.Rows, key, fragment)
 		}

@@ -332,12 +332,13 @@ func (a *AntiEntropy) pull(ctx context.Context, from ring.NodeID, m *message.Pul
 	if err := in.room(waiting); err != nil {
 		return p, err
 	}
-	if p, err = a.page(ctx, from, &m.Subject, m.Parts); err != nil {
+	if p, err = a.page(ctx, from, &m.Subject, m.Parts, in); err != nil {
 		return p, in.fail(ctx, from, err)
 	}
 	if m.Whole {
 		p.Groups = in.add(p.Groups, order.Sort(slices.Concat(p.rest, m.Later)))
 	}
+	defer in.stored()
 	return p, a.store(ctx, from, p.Groups)()
 }
 

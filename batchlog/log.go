@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -121,11 +122,11 @@ func (l *Log) admit(a arrival) wire.Verdict {
 		return wire.Verdict{Code: wire.Failed, Detail: "a batch with the same id is held"}
 	case len(l.held) >= l.cfg.Batches || l.bytes+a.bytes > l.cfg.Bytes:
 		return wire.Verdict{Code: wire.Overloaded, Detail: "too many batches are not finished"}
-	case l.buffered > 0 && l.buffered+a.bytes > l.cfg.BufferBytes:
+	case l.buffered > 0 && l.buffered+bulk.Cost(a.bytes) > l.cfg.BufferBytes:
 		return wire.Verdict{Code: wire.Overloaded, Detail: "too many batches wait for the disk"}
 	}
 	l.add(a.batch)
-	l.arrived, l.buffered = append(l.arrived, a), l.buffered+a.bytes
+	l.arrived, l.buffered = append(l.arrived, a), l.buffered+bulk.Cost(a.bytes)
 	l.nudge()
 	return wire.Verdict{}
 }

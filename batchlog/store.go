@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -159,7 +160,7 @@ func (l *Log) refuseUnlessFreeing(arrived []arrival, pairs []storage.HintPair, f
 func (l *Log) answer(arrived []arrival, v wire.Verdict) {
 	l.mu.Lock()
 	for _, a := range arrived {
-		l.buffered -= a.bytes
+		l.buffered -= bulk.Cost(a.bytes)
 		if v.Code == wire.OK {
 			a.state = stored
 			continue

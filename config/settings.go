@@ -160,6 +160,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Limits.ValueBytes }},
 		{key: "limits.key_bytes", kind: kindBytes, help: "Longest stream name, bucket or key.",
 			field: func(c *Config) any { return &c.Node.Limits.KeyBytes }},
+		{key: "limits.cql_row_bytes", kind: kindBytes, help: "Largest row, statement or batch that this node takes over CQL, up to 32MiB; 64KiB more are allowed for keys\nand encoding. Nodes may differ in it. During an upgrade from 0.2 that release's lower limits hold.",
+			field: func(c *Config) any { return &c.Node.Limits.CQLRowBytes }},
 		{key: "timeouts.write", kind: kindDuration, help: "Deadline of a write that names none (timeout=).",
 			field: func(c *Config) any { return &c.Node.Timeouts.Write }},
 		{key: "timeouts.read", kind: kindDuration, help: "Deadline of a read that names none (timeout=).",

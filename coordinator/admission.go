@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
 // admissionLimits bound the work in flight.
@@ -39,6 +40,7 @@ type admission struct {
 	mu         sync.Mutex // guards the fields below
 	inFlight   int64      // bytes of writes not answered
 	straggling int64      // bytes of answered writes with acknowledgements missing
+	bulk       int64      // bytes of bulk writes, answered or not, which count for neither of the above
 	stragglers openWrites // the ring of them: newer is the oldest, older the newest
 	reads      int        // reads and listings not answered
 	open       int        // writes with acknowledgements missing, and goroutines of reads
@@ -56,6 +58,9 @@ func newAdmission(limits admissionLimits) *admission {
 // BeginWrite admits a write of so many bytes, or says why not. A write larger
 // than the bound is admitted alone. One replica that hangs must not stop all writes:
 // those that have waited for it too long, or are too many, are given up before.
+//
+// Bulk writes have a limit of their own, so that they and small ones never refuse each other.
+// It covers their stragglers too: to give one up only makes another copy of it, as a hint.
 func (a *admission) BeginWrite(bytes int64, now time.Time) error {
 	for {
 		late, err := a.beginWrite(bytes, now)
@@ -79,17 +84,25 @@ func (a *admission) beginWrite(bytes int64, now time.Time) (late waiter, err err
 	if err := a.refusal(bytes); err != nil {
 		return nil, err
 	}
-	a.inFlight += bytes
+	*a.counter(bytes, &a.inFlight) += bytes
 	a.open++
 	return nil, nil
 }
 
+// counter returns where a write of so many bytes counts: in the given counter, unless it is bulk.
+func (a *admission) counter(bytes int64, small *int64) *int64 {
+	if bytes > bulk.Threshold {
+		return &a.bulk
+	}
+	return small
+}
+
 // refusal says why a write is not admitted; mu is held.
 func (a *admission) refusal(bytes int64) error {
-	switch {
+	switch used := *a.counter(bytes, &a.inFlight); {
 	case a.stopping:
 		return ErrStopping
-	case a.inFlight > 0 && a.inFlight+bytes > a.limits.InFlightBytes:
+	case used > 0 && used+bytes > a.limits.InFlightBytes:
 		return &quorum.OverloadedError{Local: true, Detail: "too many bytes of writes in flight", RetryAfter: quorum.RetryAfter}
 	case a.straggling >= a.limits.StragglerBytes:
 		return &quorum.OverloadedError{Local: true, Detail: "too many answered writes wait for slow replicas", RetryAfter: quorum.RetryAfter}
@@ -100,7 +113,7 @@ func (a *admission) refusal(bytes int64) error {
 // CancelWrite forgets an admitted write that is not sent.
 func (a *admission) CancelWrite(bytes int64) {
 	a.mu.Lock()
-	a.inFlight -= bytes
+	*a.counter(bytes, &a.inFlight) -= bytes
 	a.close(1)
 	a.mu.Unlock()
 }
@@ -108,8 +121,8 @@ func (a *admission) CancelWrite(bytes int64) {
 // AnswerWrites moves admitted writes from in flight to straggling.
 func (a *admission) AnswerWrites(w *openWrites, now time.Time) {
 	a.mu.Lock()
-	a.inFlight -= w.bytes
-	a.straggling += w.bytes
+	*a.counter(w.bytes, &a.inFlight) -= w.bytes
+	*a.counter(w.bytes, &a.straggling) += w.bytes
 	w.answered, w.waits = now, true
 	w.older, w.newer = a.stragglers.older, &a.stragglers
 	w.older.newer, w.newer.older = w, w
@@ -119,7 +132,7 @@ func (a *admission) AnswerWrites(w *openWrites, now time.Time) {
 // EndWrites forgets answered writes: all replicas have been heard.
 func (a *admission) EndWrites(w *openWrites) {
 	a.mu.Lock()
-	a.straggling -= w.bytes
+	*a.counter(w.bytes, &a.straggling) -= w.bytes
 	w.leave()
 	a.close(w.writes)
 	a.mu.Unlock()
@@ -210,5 +223,5 @@ func (a *admission) close(pieces int) {
 func (a *admission) Load() (inFlight, straggling int64, reads int) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.inFlight, a.straggling, a.reads
+	return a.inFlight + a.bulk, a.straggling, a.reads
 }

@@ -110,12 +110,19 @@ func (d *delivery) load() {
 	case !sorted:
 		slices.SortFunc(d.order, rowRef.compare)
 	}
-	d.entries = slices.Grow(d.entries, int(d.open.bytes))
+	// A bulk row is not copied. Its write is too large to be pooled, so its bytes never change.
+	borrowed := len(d.order) == 1 && len(first.added) > maxPooled
+	if borrowed {
+		d.entries = first.added
+	} else {
+		d.entries = slices.Grow(d.entries, int(d.open.bytes))
+	}
 	for first, at := 0, 0; first < len(d.order); {
 		next, size := cut(first)
 		for _, p := range d.order[first:next] {
-			r := p.at()
-			d.entries = append(d.entries, p.w.added[r.start:r.end]...)
+			if r := p.at(); !borrowed {
+				d.entries = append(d.entries, p.w.added[r.start:r.end]...)
+			}
 		}
 		d.groups = append(d.groups, group{first: first, next: next})
 		d.groups[len(d.groups)-1].fill(d, d.entries[at:at+size:at+size])

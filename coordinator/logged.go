@@ -25,9 +25,9 @@ func (c *Coordinator) CommitLogged(ctx context.Context, w *Write) (*Result, erro
 		size += w.rows[i].size()
 		several = several || w.rows[i].partition() != w.rows[0].partition()
 	}
-	switch {
-	case size > c.cfg.MutationBytes:
-		return nil, &TooLargeError{What: "batch", Bytes: size, Max: c.cfg.MutationBytes}
+	switch limit := w.limit(c.cfg.MutationBytes); {
+	case size > limit:
+		return nil, &TooLargeError{What: "batch", Bytes: size, Max: limit}
 	case !several:
 		return c.Commit(ctx, w)
 	}

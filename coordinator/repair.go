@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/page"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -38,8 +39,11 @@ const pieceBytes = 1 << 20
 
 // repairBytes is up to which size the repair of a partition is one group: as far as a mutation is.
 func (c *Coordinator) repairBytes(v *schema.View) int {
-	if !v.Upgraded {
+	switch {
+	case !v.Upgraded:
 		return pieceBytes
+	case v.Features >= schema.FeatureLargeRows:
+		return bulk.MutationMax
 	}
 	return c.cfg.MutationBytes
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -27,9 +28,28 @@ func (r *row) size() int {
 	return r.end - r.start
 }
 
+// limit applies WriteOptions.MaxBytes to a configured limit, which is what older members accept.
+func (w *Write) limit(configured int) int {
+	switch {
+	case w.maxBytes == 0:
+		return configured
+	case w.terms.view.Features < schema.FeatureLargeRows:
+		return min(configured, w.maxBytes)
+	}
+	return w.maxBytes
+}
+
+// rowLimit is the largest row of a table. Those of the built-in ones must stay readable over HTTP.
+func (w *Write) rowLimit(t *schema.TableView) int {
+	if t.Keyspace == schema.BuiltinKeyspace {
+		return w.c.cfg.RowBytes
+	}
+	return w.limit(w.c.cfg.RowBytes)
+}
+
 // weigh counts the last row to its mutation. The error is that this has become too large.
 func (w *Write) weigh() error {
-	limit, last := w.c.cfg.MutationBytes, len(w.rows)-1
+	limit, last := w.limit(w.c.cfg.MutationBytes), len(w.rows)-1
 	if w.sizes == nil {
 		if len(w.added)+len(w.rows)*placedMore <= limit {
 			return nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -31,6 +32,10 @@ type WriteOptions struct {
 	// all of it at once, or nothing, and all its rows have the same result. It may have
 	// Config.MutationBytes.
 	Whole bool
+	// MaxBytes, unless 0, limits a mutation and a logged batch instead of Config.MutationBytes, and a
+	// row of any but the built-in tables instead of Config.RowBytes. It can raise those only from
+	// schema.FeatureLargeRows on.
+	MaxBytes int
 }
 
 // Write is one client write of any number of rows: NewWrite, Add for each row,
@@ -40,6 +45,7 @@ type Write struct {
 	c               *Coordinator
 	terms           terms
 	receipt         bool
+	maxBytes        int // WriteOptions.MaxBytes
 	timestamp, born hlc.Timestamp
 	place           hlc.Timestamp // of what it appends
 	tries           int           // that have failed before, for whatever reason
@@ -119,6 +125,7 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt, w.timestamp, w.place, w.born = opts.Receipt, timestamp, place, min(place, c.env.Clock.Begun())
 	w.start, w.deadline = start, start.Add(timeout)
+	w.maxBytes = min(opts.MaxBytes, bulk.MutationMax)
 	return w, nil
 }
 
@@ -185,8 +192,8 @@ func (w *Write) Born() hlc.Timestamp { return w.born }
 // encoded fragment. Both are copied. It returns the row's number.
 // Errors: *TooLargeError, *RetiredError; the write can go on without the row.
 func (w *Write) Add(t *schema.TableView, tok token.Token, key, value []byte) (int, error) {
-	if n := len(key) + len(value); n > w.c.cfg.RowBytes {
-		return 0, &TooLargeError{What: "row", Bytes: n, Max: w.c.cfg.RowBytes}
+	if n, limit := len(key)+len(value), w.rowLimit(t); n > limit {
+		return 0, &TooLargeError{What: "row", Bytes: n, Max: limit}
 	}
 	if t.Floor > 0 {
 		if err := checkFloor(t, key); err != nil {
@@ -273,7 +280,11 @@ func (w *Write) admit(ctx context.Context) error {
 			return err
 		}
 	}
-	return w.c.admission.BeginWrite(int64(len(w.added)), w.start)
+	now := w.start
+	if len(w.added) > bulk.Threshold { // it may be trying again and again, behind a straggler
+		now = time.Now()
+	}
+	return w.c.admission.BeginWrite(int64(len(w.added)), now)
 }
 
 // send delivers an admitted write, and finds out what becomes of its rows.

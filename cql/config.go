@@ -21,7 +21,7 @@ type Config struct {
 	Statements  int // that run at once; writes that run together are one, a large page is several
 	FrameBytes  int // the body of one request
 	// MemoryBytes is for requests until they are answered, and for answers until
-	// their clients have read them.
+	// their clients have read them. Requests of more than 2 MiB have four fifths as much again.
 	MemoryBytes int64
 	// StatementTimeout bounds the time from a request to its answer. With 0 that goes by the
 	// client's driver, and is ReplicaTimeout at least.

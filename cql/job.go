@@ -65,8 +65,15 @@ func (c *conn) end() {
 func (c *conn) run(j *job) {
 	out := c.server.buffer()
 	var deadline time.Time
+	var release func()
+	defer func() {
+		if release != nil {
+			release()
+		}
+	}()
 	err := c.guard(func() error {
 		for i, a := range c.execute(j) {
+			release = a.Release // only a job of one call has one
 			switch result := a.Result.(type) {
 			case wire.SetKeyspace:
 				c.use(string(result))
@@ -77,7 +84,9 @@ func (c *conn) run(j *job) {
 				c.server.metrics.panics.Inc()
 			}
 			out.bytes = c.appendAnswer(out.bytes, j.calls[i], a)
-			if !j.blind && a.Err == nil { // large pages that time out must not make room for more
+			// Large pages that time out must not make room for more. Those with a permit of their own
+			// do not count: statements that wait for that permit would take all places.
+			if !j.blind && a.Err == nil && release == nil {
 				c.page.Store(max(int64(len(out.bytes)), c.page.Load()/4*3))
 			}
 		}
@@ -145,6 +154,10 @@ func (c *conn) release(calls ...*call) {
 	var held int64
 	for _, k := range calls {
 		held, k.held = held+k.held, 0
+		if k.bulk > 0 {
+			c.server.bulkRequests.Give(c.traffic, k.bulk)
+			k.bulk = 0
+		}
 		if k.footprint() <= callBytesMax {
 			c.server.calls.Put(k)
 		}

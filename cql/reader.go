@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
 // reader is what belongs to the goroutine that reads a connection.
@@ -28,6 +29,7 @@ type call struct {
 	body, expanded []byte
 	request        wire.Request
 	held           int64 // of Server.requests
+	bulk           int64 // of Server.bulkRequests
 }
 
 const (
@@ -127,10 +129,9 @@ func (r *reader) read() error {
 func (r *reader) receive(h wire.Header) error {
 	k := r.server.calls.Get().(*call)
 	k.header = h
+	k.body = k.body[:0]
 	if refusal := r.grow(k, &k.body, h.Length); refusal != nil {
-		r.refuse(refusal, k)
-		defer r.heard()
-		return r.in.Skip(h.Length)
+		return r.skip(k, refusal)
 	}
 	r.inBody = true
 	err := r.in.Body(k.body)
@@ -147,12 +148,35 @@ func (r *reader) receive(h wire.Header) error {
 	return err
 }
 
+// skipFirstMax is the longest body that is skipped before its refusal is sent. A longer one is
+// more likely a wrong length, whose bytes will never come.
+const skipFirstMax = 256 << 20
+
+// skip refuses a call whose body has not been read. Python's driver fails the requests that follow
+// a response which comes while it is still writing a bulk body.
+func (r *reader) skip(k *call, refusal *wire.Error) error {
+	length := k.header.Length
+	if length > bulk.Threshold && length <= skipFirstMax {
+		defer r.refuse(refusal, k)
+	} else {
+		r.refuse(refusal, k)
+	}
+	defer r.heard()
+	return r.in.Skip(length)
+}
+
 // grow gives a body of a call a length, if the bounds allow it.
 func (r *reader) grow(k *call, body *[]byte, n int) *wire.Error {
 	if most := r.server.cfg.FrameBytes; n > most {
-		return wire.Errorf(wire.CodeInvalid, "Request is too big: length %d exceeds maximum allowed length %d.", n, most)
+		return tooBig(n, most)
 	}
-	if !r.hold(k, k.footprint()+max(n-cap(*body), 0)) {
+	var held bool
+	if n > bulk.Threshold {
+		held = r.holdBulk(k, n)
+	} else {
+		held = r.hold(k, k.smallBytes()+max(n-cap(*body), 0))
+	}
+	if !held {
 		return errNoMemory
 	}
 	if n > cap(*body) {
@@ -195,6 +219,7 @@ func (r *reader) plain(k *call) ([]byte, error) {
 	if refusal := r.grow(k, &k.expanded, n); refusal != nil {
 		return nil, refusal
 	}
+	defer r.shrinkBulk(k)
 	return k.expanded, r.in.Compression.Expand(k.expanded, k.body)
 }
 
@@ -229,7 +254,7 @@ func (r *reader) statement(k *call, body []byte) error {
 	if err := k.request.Decode(k.header, body); err != nil {
 		return err
 	}
-	if !r.hold(k, k.footprint()) {
+	if !r.hold(k, k.smallBytes()) {
 		return errNoMemory
 	}
 	if clock := r.server.env.Clock; clock != nil {
@@ -266,6 +291,7 @@ func (r *reader) start(j *job) {
 		return
 	}
 	j.session.Arrived = r.arrived
+	j.session.Releases = true
 	r.jobs.Go(func() {
 		r.run(j)
 		r.server.statements.Give(r.traffic, places)

@@ -24,6 +24,7 @@ type Server struct {
 
 	connections, statements     *bounds.Bound
 	segments, requests, answers memory
+	bulkRequests                memory
 	waiting                     atomic.Int64 // bytes of large rows that wait for the memory of answers
 	calls                       sync.Pool    // of *call
 	buffers                     sync.Pool    // of *buffer
@@ -51,15 +52,17 @@ func New(cfg Config, env Env) (_ *Server, err error) {
 	}
 	s := &Server{
 		cfg: cfg, env: env, conns: map[*conn]struct{}{},
-		connections: bounds.New("connections", int64(cfg.Connections), bounds.Patience),
-		statements:  bounds.NewStrict("statements", int64(cfg.Statements)),
-		segments:    newMemory("bytes of large segments", cfg.MemoryBytes/5),
-		requests:    newMemory("bytes of requests", cfg.MemoryBytes/5*2),
-		answers:     newMemory("bytes of answers", cfg.MemoryBytes/5*2),
-		calls:       sync.Pool{New: func() any { return new(call) }},
-		buffers:     sync.Pool{New: func() any { return new(buffer) }},
+		connections:  bounds.New("connections", int64(cfg.Connections), bounds.Patience),
+		statements:   bounds.NewStrict("statements", int64(cfg.Statements)),
+		segments:     newMemory("bytes of large segments", cfg.MemoryBytes/5),
+		requests:     newMemory("bytes of requests", cfg.MemoryBytes/5*2),
+		bulkRequests: newMemory("bytes of large requests", cfg.MemoryBytes/5*4),
+		answers:      newMemory("bytes of answers", cfg.MemoryBytes/5*2),
+		calls:        sync.Pool{New: func() any { return new(call) }},
+		buffers:      sync.Pool{New: func() any { return new(buffer) }},
 	}
-	if s.metrics, err = newMetrics(env.Registerer, s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.answers.Bound); err != nil {
+	limiters := []*bounds.Bound{s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.bulkRequests.Bound, s.answers.Bound}
+	if s.metrics, err = newMetrics(env.Registerer, limiters...); err != nil {
 		return nil, fmt.Errorf("cql: register metrics: %w", err)
 	}
 	return s, nil

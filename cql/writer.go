@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
 // buffer is whole frames on their way to a client.
@@ -104,9 +106,15 @@ func (c *conn) write() {
 		queue, closed = c.out.swap(queue[:0])
 		for rest := queue; len(rest) > 0; {
 			var out *buffer
-			out, rest = c.gather(rest)
-			if c.ctx.Err() == nil && c.flush(out.bytes) != nil {
-				c.abort()
+			if len(rest[0].bytes) > bulk.Threshold {
+				out, rest[0] = rest[0], nil
+				rest = rest[1:]
+				for piece := range c.framing.Pieces(out.bytes) {
+					c.flushOrAbort(piece)
+				}
+			} else {
+				out, rest = c.gather(rest)
+				c.flushOrAbort(out.bytes)
 			}
 			c.server.answers.Give(c.traffic, out.held)
 			c.server.recycle(out)
@@ -117,7 +125,7 @@ func (c *conn) write() {
 // gather makes one buffer of the first ones of a queue, as they travel.
 func (c *conn) gather(queue []*buffer) (out *buffer, rest []*buffer) {
 	n, size := 0, 0
-	for ; n < len(queue) && size < pieceBytes; n++ {
+	for ; n < len(queue) && size < pieceBytes && len(queue[n].bytes) <= bulk.Threshold; n++ {
 		size += len(queue[n].bytes) + bufferBytes
 	}
 	out = c.server.buffer()
@@ -129,6 +137,12 @@ func (c *conn) gather(queue []*buffer) (out *buffer, rest []*buffer) {
 	}
 	clear(queue[:n])
 	return out, queue[n:]
+}
+
+func (c *conn) flushOrAbort(b []byte) {
+	if c.ctx.Err() == nil && c.flush(b) != nil {
+		c.abort()
+	}
 }
 
 func (c *conn) flush(b []byte) error {

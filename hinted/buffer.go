@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -68,7 +69,7 @@ func (b *buffer) put(it item, g *wire.Group) (refused reason) {
 		return corrupt // an entry has at least its two lengths
 	case it.id.class == Counted && g.Born <= b.promised:
 		return fenced
-	case held > 0 && held+size > b.limit:
+	case held > 0 && held+bulk.Cost(size) > b.limit:
 		return bufferFull
 	}
 	n := &b.next
@@ -78,7 +79,7 @@ func (b *buffer) put(it item, g *wire.Group) (refused reason) {
 	})
 	it.end = len(n.data)
 	n.items = append(n.items, it)
-	b.bytes[it.id.class] += it.end - it.start
+	b.bytes[it.id.class] += bulk.Cost(it.end - it.start)
 	if it.id.class == Counted {
 		n.born = min(n.born, g.Born)
 	}
@@ -110,7 +111,7 @@ func (b *buffer) written(done batch) {
 	defer b.mu.Unlock()
 	for i := range done.items {
 		it := &done.items[i]
-		b.bytes[it.id.class] -= it.end - it.start
+		b.bytes[it.id.class] -= bulk.Cost(it.end - it.start)
 	}
 	b.writing = never
 	if cap(done.data) <= keepArena {

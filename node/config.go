@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/invite"
+	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
 // Config is everything that a node's operator can choose. Package config
@@ -114,6 +115,7 @@ type Limits struct {
 	EventBytes      int
 	ValueBytes      int
 	KeyBytes        int
+	CQLRowBytes     int           // a row, statement or batch over CQL; 0: the default
 	EventsMaxFuture time.Duration // how far ahead an event's time may lie
 	InFlightBytes   int64         // writes admitted but not answered; 0: from the memory budget
 }
@@ -126,6 +128,9 @@ type Timeouts struct {
 	// CQLStatement is for all of a statement; 0: a little less than its driver waits.
 	CQLStatement time.Duration
 }
+
+// defaultCQLRowBytes is what Cassandra accepts by default.
+const defaultCQLRowBytes = 16 << 20
 
 // DefaultConfig returns the settings of a node that is told nothing else.
 func DefaultConfig() Config {
@@ -144,7 +149,7 @@ func DefaultConfig() Config {
 		Hints:       Hints{Enabled: true, MaxAge: 3 * time.Hour, TargetBytes: 2 << 30, TotalBytes: 8 << 30, ReplayRate: 16 << 20},
 		Rebalance:   Rebalance{GiveUp: 10 * time.Minute, BytesPerSecond: 64 << 20, LatencyPercent: 200},
 		AntiEntropy: AntiEntropy{Enabled: true, CPUPercent: 3, PurgeLag: 5 * time.Minute, PurgePace: 10 * time.Minute, ScrubPass: 7 * 24 * time.Hour},
-		Limits:      Limits{EventBytes: 1 << 20, ValueBytes: 1 << 20, KeyBytes: 1 << 10, EventsMaxFuture: time.Hour},
+		Limits:      Limits{EventBytes: 1 << 20, ValueBytes: 1 << 20, KeyBytes: 1 << 10, CQLRowBytes: defaultCQLRowBytes, EventsMaxFuture: time.Hour},
 		Timeouts:    Timeouts{Write: 5 * time.Second, Read: 10 * time.Second, CQL: 1800 * time.Millisecond},
 	}
 }
@@ -199,6 +204,9 @@ func (c Config) Validate() error {
 	}
 	if c.ReplicationFactor < 1 || c.ReplicationFactor > 15 {
 		bad("replication_factor", "is %d: give 1 to 15", c.ReplicationFactor)
+	}
+	if n := c.Limits.CQLRowBytes; n != 0 && (n < 64<<10 || n > bulk.RowMax) {
+		bad("limits.cql_row_bytes", "is %d bytes: give 64KiB to %dMiB", n, bulk.RowMax>>20)
 	}
 	c.validateListen(bad)
 	c.validateBounds(bad)

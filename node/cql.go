@@ -59,7 +59,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 	limits := n.cfg.Limits
 	env := exec.Env{
-		Timeout: n.cfg.Timeouts.CQL, Budget: n.cfg.Storage.MemoryBudget, MaxSkew: n.cfg.Clock.MaxSkew,
+		Timeout: n.cfg.Timeouts.CQL, Budget: n.cfg.Storage.MemoryBudget, MaxSkew: n.cfg.Clock.MaxSkew, MutationBytes: n.cfg.cqlBytes(),
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
 		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
 		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"net"
 
 	"github.com/dunlindb/dunlin/antientropy"
@@ -9,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/cql"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/httpapi"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/ring"
@@ -71,11 +73,18 @@ func (c Config) rowBytes() int {
 	return max(c.Limits.EventBytes, c.Limits.ValueBytes) + 2*c.Limits.KeyBytes + 64<<10
 }
 
+// cqlBytes limits a row, statement or batch over CQL, with its keys and encoding.
+func (c Config) cqlBytes() int {
+	return cmp.Or(c.Limits.CQLRowBytes, defaultCQLRowBytes) + bulk.Overhead
+}
+
 func (c Config) transport() transport.Config {
 	s := transport.DefaultConfig()
-	s.RequestBytes = max(s.RequestBytes, c.coordinator().MutationBytes+63<<10)
-	s.QueueBytes = max(s.QueueBytes, int(2*c.inFlightBytes())) + s.RequestBytes // stragglers too
-	s.LargeBytes = max(s.LargeBytes, 2*s.RequestBytes)
+	// What peers may send does not depend on this node's limits: theirs may be higher.
+	s.RequestBytes = bulk.MutationMax + 63<<10
+	s.ControlBytes = bulk.MutationMax + 1<<20 // anti-entropy's pieces
+	s.QueueBytes = int(3*c.inFlightBytes()) + s.RequestBytes // in flight, stragglers, and bulk writes
+	s.LargeBytes = max(s.LargeBytes, int(2*c.inFlightBytes()))
 	return s
 }
 
@@ -117,6 +126,7 @@ func (c Config) antientropy() antientropy.Config {
 	s := antientropy.DefaultConfig()
 	s.CalmBytes, s.UrgentBytes = c.AntiEntropy.CPUPercent*coreBytes/100, int(c.Rebalance.BytesPerSecond)
 	s.Purge.Lag, s.Purge.Pace, s.Purge.Skew = c.AntiEntropy.PurgeLag, c.AntiEntropy.PurgePace, c.Clock.MaxSkew
+	s.MutationBytes = max(c.cqlBytes(), defaultCQLRowBytes+bulk.Overhead)
 	s.Purge.Every = min(s.Purge.Every, s.Purge.Lag/5)
 	return s
 }
@@ -145,7 +155,7 @@ func (c Config) cql() cql.Config {
 	s.Connections = min(places(2), int(c.Storage.MemoryBudget/connectionBytes))
 	s.MemoryBytes = c.Storage.MemoryBudget / budgetParts * bodiesParts
 	s.Statements = max(s.Statements, int(c.Storage.MemoryBudget>>20))
-	s.FrameBytes = max(s.FrameBytes, c.rowBytes())
+	s.FrameBytes = max(c.cqlBytes(), c.rowBytes())
 	s.StatementTimeout, s.ReplicaTimeout = c.Timeouts.CQLStatement, c.Timeouts.CQL
 	s.StopTimeout = c.StopTimeout
 	return s

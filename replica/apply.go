@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -104,7 +105,7 @@ func (a *apply) concern(committer int) {
 }
 
 // Bytes is what the part counts in its queue.
-func (p *part) Bytes() int { return len(p.a.group.Entries)/len(p.a.parts) + 1 }
+func (p *part) Bytes() int { return bulk.Cost(len(p.a.group.Entries))/len(p.a.parts) + 1 }
 
 // Frees reports whether the group only deletes.
 func (p *part) Frees() bool { return p.a.group.OnlyDeletes() }

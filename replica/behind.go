@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -46,7 +47,7 @@ type waitingRoom struct {
 func (w *waitingRoom) enter(a *apply, most int) (first, ok bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	size := len(a.group.Entries)
+	size := bulk.Cost(len(a.group.Entries))
 	if len(w.groups) > 0 && w.bytes+size > most {
 		return false, false
 	}
@@ -75,7 +76,7 @@ func (w *waitingRoom) leave(which func(*apply) bool) (gone []*apply) {
 		if !which(a) {
 			return false
 		}
-		w.bytes -= len(a.group.Entries)
+		w.bytes -= bulk.Cost(len(a.group.Entries))
 		gone = append(gone, a)
 		return true
 	})

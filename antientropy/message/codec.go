@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -26,9 +27,8 @@ const (
 // messageVersion is the first byte of every message; others are refused.
 const messageVersion = 6
 
-// bodyMax bounds a message: an answer may carry one row that alone is larger than
-// what this node would put together.
-const bodyMax = 8 << 20
+// bodyMax bounds a message. The largest is a piece that is a single cell, which cannot be cut.
+const bodyMax = bulk.MutationMax + 1<<20
 
 // ErrMessage is a message that cannot be read, or that says what it must not.
 var ErrMessage = errors.New("antientropy: a message cannot be read")

@@ -7,7 +7,7 @@ import (
 
 // FragmentMax is the largest fragment that a RowsAnswer has. A larger one is its first row, is
 // empty there, and has to be asked for piece by piece.
-const FragmentMax = bodyMax - 1<<20
+const FragmentMax = 7 << 20
 
 // PieceRequest asks for a record.Piece of one key. In the RowsAnswer, Rows is that fragment (none if
 // the key is gone), and Through is where the next piece begins.

@@ -37,6 +37,9 @@ func (c *cache) get(key []byte) *statement {
 	return s
 }
 
+// textCopies is how often a plan has the bytes of its text: as text, in the tree, and as values.
+const textCopies = 3
+
 // weigh is about what a statement takes in memory.
 func weigh(s *statement) int {
 	const fixed, term = 1024, 256
@@ -44,7 +47,7 @@ func weigh(s *statement) int {
 	if p.Select == nil && p.Writes == nil {
 		return fixed + len(s.keyspace) + 32*s.textSize // its tree
 	}
-	return fixed + 3*s.textSize + term*(p.Terms+len(p.columns)+2*len(p.Writes))
+	return fixed + textCopies*s.textSize + term*(p.Terms+len(p.columns)+2*len(p.Writes))
 }
 
 func (c *cache) put(s *statement) error {

@@ -26,6 +26,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
@@ -46,13 +47,15 @@ type Catalog interface {
 	Refresh(context.Context) error
 }
 
-// Env is what an Executor uses of the node around it. Every field is needed.
+// Env is what an Executor uses of the node around it. Every field but MutationBytes is needed.
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
 	Budget  int64 // of the node's memory
 	MaxSkew time.Duration
 	Limits  rows.Limits // of dunlin.events, as over HTTP
+	// MutationBytes limits a row, a mutation and a logged batch; 0 leaves that to the Coordinator.
+	MutationBytes int
 
 	Self        ring.NodeID
 	Coordinator Coordinator
@@ -74,6 +77,7 @@ type Session struct {
 	Timeout  time.Duration // of a request, with all that it waits for
 	Patient  bool          // its Timeout is longer than usual
 	Arrived  time.Time     // of the requests at hand
+	Releases bool          // the caller calls Answer.Release
 }
 
 // Deadline is when the requests at hand are answered at the latest.
@@ -84,6 +88,9 @@ type Answer struct {
 	Result   wire.Result
 	Err      *wire.Error
 	Warnings []string
+	// Release, unless nil, is to be called once the rows are sent or dropped. Until then a very large
+	// result keeps its permit, so that slow clients cannot pile them up. It needs Session.Releases.
+	Release func()
 }
 
 // Executor runs statements. It is safe for concurrent use.
@@ -92,9 +99,11 @@ type Executor struct {
 	functions function.Env
 	prepared  cache
 	places    [huge + 1]*places // of requests that need much memory, by size
+	rowSizes  sync.Map          // of *rowSizes, by the table's identity
 	writers   sync.Pool         // of *writer
 	metrics   *metrics
 	spare     *semaphore.Weighted // reads, for INs
+	bulkReads *semaphore.Weighted // bytes of bulk rows that replicas are being asked for
 
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
@@ -107,6 +116,7 @@ func New(env Env) (_ *Executor, err error) {
 	}
 	e := &Executor{env: env, places: newPlaces(env.Budget), random: rand.NewChaCha8(env.Seed)}
 	e.spare = semaphore.NewWeighted(spareReads)
+	e.bulkReads = semaphore.NewWeighted(e.bulkReadBytes())
 	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
 	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
 	return e, err
@@ -129,6 +139,8 @@ type call struct {
 	kind     kind
 	writing  wire.WriteType // empty: it has not got that far
 	sent     bool           // some of it may be stored
+	input    int            // bytes of the request's texts and values
+	bulk     bool           // it writes bulk data, or expects to read some
 	warnings []string
 	size     size          // of the place that it has
 	counted  chan struct{} // in which part of its user's allowance
@@ -139,7 +151,15 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	ctx, cancel := context.WithDeadline(ctx, s.Deadline())
 	defer cancel()
 	c, began := call{Executor: e, ctx: ctx, session: s, request: r}, time.Now()
-	defer c.shrink()
+	c.input = inputBytes(r)
+	c.bulk = c.input > bulk.Threshold
+	defer func() {
+		if s.Releases && c.size == huge && a.Result != nil {
+			a.Release = c.shrink
+		} else {
+			c.shrink()
+		}
+	}()
 	defer func() { // drivers would take the statement from node to node
 		if bug := recover(); bug != nil {
 			e.env.Logger.Error("a statement has panicked", "panic", bug, "stack", string(debug.Stack()))

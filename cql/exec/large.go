@@ -123,7 +123,7 @@ func enter(ctx context.Context, places chan<- struct{}) bool {
 func (c *call) grow(to size) error {
 	wait := time.Until(c.session.Deadline()) / 4 * 3
 	if c.kind != kindSelect { // a write's own time may be running
-		wait = min(wait, c.env.Timeout/2)
+		wait = min(wait, c.timeout()/2)
 	}
 	return c.growWithin(to, wait)
 }

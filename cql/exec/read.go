@@ -42,6 +42,8 @@ type reading struct {
 	table    *schema.TableView
 	page     *plan.Page
 	from     plan.Position
+	sizes    *rowSizes
+	sawBulk  bool
 	options  coordinator.ReadOptions
 	deadline time.Time // of computing. It is late only for who may read stored rows.
 }
@@ -51,7 +53,7 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	if r.from, err = decodePaging(slices.Clone(c.request.PagingState), b); err != nil {
 		return nil, err
 	}
-	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix(), Allow: r.allow}
+	run := &plan.Run{Values: b.values, Functions: &c.functions, Now: c.env.Clock.Physical().Unix(), Allow: r.allow, InputBytes: c.input}
 	r.deadline = time.Now().Add(c.env.Timeout)
 	if r.page, err = b.Select.Page(run, max(c.request.PageSize, 0), r.from); err != nil {
 		return nil, err
@@ -98,7 +100,7 @@ func (c *call) readOptions() (coordinator.ReadOptions, error) {
 	if level == quorum.Any {
 		err = wire.Invalidf("ANY ConsistencyLevel is only supported for writes")
 	}
-	return coordinator.ReadOptions{Level: level, Timeout: c.env.Timeout}, err
+	return coordinator.ReadOptions{Level: level, Timeout: c.timeout()}, err
 }
 
 func (r *reading) fill(b *bound) (err error) {
@@ -108,6 +110,9 @@ func (r *reading) fill(b *bound) (err error) {
 	if r.options, err = r.readOptions(); err != nil {
 		return err
 	}
+	r.sizes = r.rowSizesOf(r.table)
+	r.awaitProbe()
+	defer r.endRead()
 	if b.Select.Scans() {
 		return r.scan()
 	}
@@ -132,6 +137,9 @@ func (r *reading) fill(b *bound) (err error) {
 
 // some reads the first partitions, as many as there are spare reads for.
 func (r *reading) some(keys [][]byte, most int) (rest [][]byte, err error) {
+	if r.bulk || !r.sizes.known.Load() { // each may bring a bulk row
+		most = 1
+	}
 	n := 1
 	for n < min(most, len(keys)) && r.spare.TryAcquire(1) {
 		n++
@@ -148,7 +156,12 @@ func (r *reading) step() int { return largeBytes << min(r.size, large) }
 // goOn is asked before replicas are. A page that has had its share of time or memory ends early if it can.
 func (r *reading) goOn() (bool, error) {
 	r.deadline = r.session.Deadline()
-	needs := sizeOf(r.page.Bytes())
+	expected := r.sizes.needs()
+	if expected > small {
+		r.bulk = true
+		r.options.Timeout = r.timeout()
+	}
+	needs := max(sizeOf(r.page.Bytes()), expected)
 	if later := r.from.Partition != nil; later && !r.page.Done() {
 		share := min(r.env.Timeout, r.session.Timeout)/2 - time.Since(r.session.Arrived)
 		if share <= 0 || r.growWithin(needs, share) != nil {
@@ -202,7 +215,7 @@ func (r *reading) scan() error {
 		}
 		request := coordinator.ScanRequest{After: after, MaxBytes: r.step(), Options: r.options}
 		r.page.Narrow(&request)
-		result, err := r.env.Coordinator.Scan(r.ctx, &request)
+		result, err := askReplicas(r, r.env.Coordinator.Scan, &request)
 		if err != nil {
 			return err
 		}
@@ -211,10 +224,12 @@ func (r *reading) scan() error {
 		}
 		for i := range result.Partitions {
 			p := &result.Partitions[i]
+			r.noteRows(&p.Static, p.Rows)
 			if err := r.page.Add(p.Key, &p.Static, p.Rows); err != nil {
 				return err
 			}
 		}
+		r.sizes.note(0)
 		if after = result.End; !result.More {
 			return nil
 		}
@@ -277,12 +292,13 @@ func (r *reading) ask(key, after []byte, maxBytes int) (*coordinator.ReadResult,
 	if request.Start, request.End = span.Start, span.End; span.Empty() {
 		return &coordinator.ReadResult{}, nil
 	}
-	return r.env.Coordinator.Read(r.ctx, request)
+	return askReplicas(r, r.env.Coordinator.Read, request)
 }
 
 func (r *reading) partition(key []byte, result *coordinator.ReadResult) (err error) {
 	for seen := r.resumed(key).Taken; ; {
 		r.warnOfPartition(seen, result)
+		r.noteRows(&result.Static, result.Rows)
 		if seen += len(result.Rows); len(result.Rows) > 0 || seen == 0 && !result.More && len(result.Static.Cells) > 0 {
 			if err := r.page.Add(key, &result.Static, result.Rows); err != nil {
 				return err

@@ -81,7 +81,7 @@ func (e *Executor) writeShares(ctx context.Context, shares []share) {
 	others.SetLimit(readsAtOnce)
 	defer others.Wait()
 	for len(shares) > 0 {
-		w, err := e.newWriter(ctx, shares[0].request.Consistency)
+		w, err := e.newWriter(ctx, shares[0].request.Consistency, e.env.Timeout)
 		if err != nil {
 			shares[0].err, shares = err, shares[1:]
 			continue

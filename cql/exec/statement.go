@@ -63,8 +63,10 @@ func (c *call) parse(text []byte) (*statement, error) {
 	if !qualified(ast) { // else USE must not change the id: the Java driver does not recover from that
 		s.keyspace = cmp.Or(string(c.request.Keyspace), c.session.Keyspace)
 	}
-	sum := sha256.Sum256(append(append(binary.AppendUvarint(nil, uint64(len(s.keyspace))), s.keyspace...), text...))
-	copy(s.id[:], sum[:])
+	hash := sha256.New()
+	hash.Write(append(binary.AppendUvarint(nil, uint64(len(s.keyspace))), s.keyspace...))
+	hash.Write(text)
+	copy(s.id[:], hash.Sum(nil))
 	return s, nil
 }
 

@@ -14,16 +14,14 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/cql/plan"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
-const (
-	requestBytes   = 8 << 20 // of mutations that one request makes
-	manyPartitions = 10      // a batch over more is warned of
-)
+const manyPartitions = 10 // a batch over more is warned of
 
 func (c *call) batch() error {
 	if c.kind = kindBatch; c.request.BatchKind == wire.BatchCounter {
@@ -41,7 +39,10 @@ func (c *call) batch() error {
 		if c.request.Batch[i].ID == nil {
 			weight += weigh(all[i].statement)
 		}
-		if err := c.hold(weight, cacheBytes); err != nil {
+		if limit := cacheBytes + textCopies*c.input; weight > limit {
+			return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", limit>>20)
+		}
+		if err := c.hold(weight); err != nil {
 			return err
 		}
 	}
@@ -49,11 +50,8 @@ func (c *call) batch() error {
 }
 
 // hold lets a write have so many bytes.
-func (c *call) hold(bytes, most int) error {
-	switch {
-	case bytes > most:
-		return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", most>>20)
-	case bytes > largeBytes:
+func (c *call) hold(bytes int) error {
+	if bytes > largeBytes {
 		return c.grow(large)
 	}
 	return nil
@@ -61,7 +59,7 @@ func (c *call) hold(bytes, most int) error {
 
 // write runs the statements of one request as one write.
 func (c *call) write(all []bound, logged bool) error {
-	w, err := c.newWriter(c.ctx, c.request.Consistency)
+	w, err := c.newWriter(c.ctx, c.request.Consistency, c.timeout())
 	if err != nil {
 		return err
 	}
@@ -80,13 +78,13 @@ func (c *call) write(all []bound, logged bool) error {
 	var result *coordinator.Result
 	if logged && several {
 		c.writing = wire.WriteBatch
-		result, err = c.env.Coordinator.CommitLogged(c.ctx, w.write)
+		result, err = w.commitLogged(c.ctx)
 		c.sent = err == nil
 	} else {
 		result, err = w.commit(c.ctx)
 	}
 	if err != nil {
-		return err
+		return w.explainSize(err, nil)
 	}
 	return c.outcome(result, 0, result.Rows())
 }
@@ -107,6 +105,7 @@ type writer struct {
 	write    *coordinator.Write
 	run      plan.Run
 	bytes    int
+	timeout  time.Duration
 	deadline time.Time // of computing; zero: there was little of it so far
 
 	call       *call
@@ -124,12 +123,12 @@ type partition struct {
 	token      token.Token
 }
 
-func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency) (*writer, error) {
+func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency, timeout time.Duration) (*writer, error) {
 	level, err := levelOf(consistency)
 	if err != nil {
 		return nil, err
 	}
-	write, err := e.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: level, Timeout: e.env.Timeout, Whole: true})
+	write, err := e.env.Coordinator.NewWrite(ctx, coordinator.WriteOptions{Level: level, Timeout: timeout, Whole: true, MaxBytes: e.env.MutationBytes})
 	if err != nil {
 		return nil, err
 	}
@@ -139,6 +138,7 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency) 
 		w.run.Allow = w.allow
 	}
 	w.deadline = time.Time{}
+	w.timeout = timeout
 	w.write, w.run.Now, w.bytes, w.shared = write, write.Born().Seconds(), 0, false
 	return w, nil
 }
@@ -146,7 +146,7 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency) 
 // allow is plan.Run.Allow.
 func (w *writer) allow(bytes int) error {
 	if w.deadline.IsZero() {
-		w.deadline = time.Now().Add(w.env.Timeout)
+		w.deadline = time.Now().Add(w.timeout)
 	}
 	if w.shared && bytes > largeValues {
 		return errAlone
@@ -159,7 +159,14 @@ func (w *writer) allow(bytes int) error {
 }
 
 func (w *writer) commit(ctx context.Context) (*coordinator.Result, error) {
-	return rows.Commit(ctx, w.env.Coordinator, w.write, w.env.Timeout, func() {})
+	return rows.Commit(ctx, w.env.Coordinator, w.write, w.timeout, func() {})
+}
+
+func (w *writer) commitLogged(ctx context.Context) (*coordinator.Result, error) {
+	if w.bytes > bulk.Threshold { // it has to wait for its turn even on a healthy node
+		return rows.Commit(ctx, logging{w.env.Coordinator}, w.write, w.timeout, func() {})
+	}
+	return w.env.Coordinator.CommitLogged(ctx, w.write)
 }
 
 func (w *writer) release() {
@@ -175,6 +182,7 @@ func (w *writer) add(c *call, all []bound) error {
 	var clock stamps
 	for i := range all {
 		w.run.Values = all[i].values
+		w.run.InputBytes = max(c.input, all[i].textSize)
 		for _, write := range all[i].Writes {
 			timestamp, err := w.stamp(write, &clock)
 			if err != nil {
@@ -207,19 +215,24 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 	} else {
 		w.fragment = f.Row.Append(w.fragment[:0])
 	}
-	if w.bytes += len(w.key) + len(w.fragment); !w.shared {
-		err = w.call.hold(w.bytes, requestBytes)
-	} else if w.bytes > largeBytes {
-		err = errAlone
+	w.bytes += len(w.key) + len(w.fragment)
+	if w.shared && w.bytes > largeBytes {
+		return errAlone
 	}
-	if err != nil {
+	if err := w.call.hold(w.bytes); err != nil {
 		return err
 	}
 	if p := (partition{t.ID, crc32.ChecksumIEEE(f.Partition), tok}); len(w.partitions) <= manyPartitions && !slices.Contains(w.partitions, p) {
 		w.partitions = append(w.partitions, p)
 	}
-	_, err = w.write.Add(t, tok, w.key, w.fragment)
-	return err
+	if _, err := w.write.Add(t, tok, w.key, w.fragment); err != nil {
+		return w.explainSize(err, t)
+	}
+	if len(w.fragment) > bulk.Threshold {
+		w.rowSizesOf(t).note(len(w.fragment))
+		w.fragment = nil // the write has a copy
+	}
+	return w.checkRequest()
 }
 
 // admit checks the caller's right. It makes of an event what HTTP would have.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -49,6 +50,7 @@ type Page struct {
 	values      [][]byte
 	block       []byte   // that values are copied to
 	order       [][]byte // of each row, if they are to be sorted
+	borrows     bool     // a bulk value was not copied
 	rows, bytes int
 	done, more  bool
 }
@@ -158,7 +160,10 @@ func (p *Page) Done() bool { return p.done }
 func (p *Page) Bytes() int { return p.bytes }
 
 // Keeps reports whether the page goes on using what it is handed, after Add has returned.
-func (p *Page) Keeps() bool { return p.s.grouped || p.s.total() }
+func (p *Page) Keeps() bool { return p.folds() || p.borrows }
+
+// folds reports whether a row of the result is made of several that are read.
+func (p *Page) folds() bool { return p.s.grouped || p.s.total() }
 
 // Sated reports that no more rows of a partition are needed.
 func (p *Page) Sated(partition []byte) bool {
@@ -168,11 +173,11 @@ func (p *Page) Sated(partition []byte) bool {
 // Wants returns how many rows that pass the filter are worth reading, in all and of one
 // partition; 0 is any number. It is one more than fit, which tells whether the page is the last.
 func (p *Page) Wants() (rows, perPartition int) {
-	if p.perPartition < noLimit && (!p.Keeps() || p.s.distinct) {
+	if p.perPartition < noLimit && (!p.folds() || p.s.distinct) {
 		perPartition = p.perPartition
 	}
 	switch left := p.limit - p.at.Given; {
-	case p.Keeps() || p.order != nil:
+	case p.folds() || p.order != nil:
 	case p.size > 0:
 		rows = min(left, p.size-p.rows+1)
 	default:
@@ -241,7 +246,7 @@ func (p *Page) offer() {
 	}
 	p.advance()
 	p.rows, p.at.Given = p.rows+1, p.at.Given+1
-	if p.at.Taken++; p.Keeps() {
+	if p.at.Taken++; p.folds() {
 		p.begin()
 		p.aggregate()
 	} else {
@@ -307,7 +312,7 @@ func (p *Page) emit(row *source) {
 	for i := range p.s.outputs {
 		p.values = append(p.values, p.keep(p.s.outputs[i].eval(p.run)))
 	}
-	if p.bytes > unpagedBytes {
+	if p.bytes > unpagedBytes && p.size == 0 && p.rows > 1 { // a page ends by itself, and one row is limited
 		refuse("The result has more than %d MiB: ask for pages, or give a LIMIT", unpagedBytes>>20)
 	}
 	if p.order == nil {
@@ -319,12 +324,17 @@ func (p *Page) emit(row *source) {
 	}
 }
 
-// keep copies a value, so that the page holds on to nothing else that was read.
+// keep copies a value, so that the page holds on to nothing else that was read. A bulk value
+// is most of what was read with it, and is borrowed.
 func (p *Page) keep(value []byte) []byte {
 	const least, most = 256, 64 << 10
 	p.run.spend(len(value))
 	if p.bytes += sliceSize + len(value); value == nil {
 		return nil
+	}
+	if len(value) > bulk.Threshold {
+		p.borrows = true
+		return value
 	}
 	if cap(p.block)-len(p.block) <= len(value) {
 		p.block = make([]byte, 0, max(least, len(value), min(p.bytes, most)))

@@ -21,6 +21,8 @@ type Run struct {
 	// Allow, if set, is asked now and then while much is computed, with about how many bytes
 	// that takes beside the page. Its error ends the statement.
 	Allow func(bytes int) error
+	// InputBytes is the size of the request's text and values. Large input may make more values.
+	InputBytes int
 
 	row        *source               // that selectors look at
 	aggregates []function.Aggregator // of the group at hand
@@ -35,14 +37,24 @@ type Run struct {
 }
 
 // madeMax bounds what is computed for a row: a short expression can double a value many times.
-const madeMax = 16 << 20
+// To that come a few copies of the input, so that every row that was written can be selected.
+const (
+	madeMax     = 16 << 20
+	inputCopies = 3
+)
 
 func (r *Run) spend(bytes int) {
-	if r.made += bytes; r.made > madeMax {
-		refuse("The statement makes more than %d MiB of values for one row", madeMax>>20)
+	r.made += bytes
+	if r.made > r.madeLimit() && r.row != nil { // measured late, since most rows never get here
+		r.InputBytes = max(r.InputBytes, r.row.bytes())
+	}
+	if r.made > r.madeLimit() {
+		refuse("The statement makes more than %d MiB of values for one row", r.madeLimit()>>20)
 	}
 	r.work(bytes)
 }
+
+func (r *Run) madeLimit() int { return madeMax + inputCopies*r.InputBytes }
 
 // work counts a step that looks at so many bytes, and reserve one that may make as many.
 func (r *Run) work(bytes int)    { r.count(bytes, 0) }
@@ -73,6 +85,16 @@ type source struct {
 	virtual       [][]byte // of a system table: its values in the order of the columns
 
 	partition, clustering [][]byte // decoded when first asked for
+}
+
+// bytes is the size of the row's cells.
+func (s *source) bytes() (n int) {
+	for _, row := range [...]*record.Row{s.static, s.cells} {
+		for i := 0; row != nil && i < len(row.Cells); i++ {
+			n += len(row.Cells[i].Path) + len(row.Cells[i].Value)
+		}
+	}
+	return n
 }
 
 func (s *source) value(c *schema.Column) []byte {

@@ -1,5 +1,7 @@
 package wire
 
+import "iter"
+
 // Framing is how frames travel, once STARTUP is answered. Until then it is the zero value.
 type Framing struct {
 	Segments    bool // version 5
@@ -31,6 +33,27 @@ func (f Framing) Append(b, frames []byte) []byte {
 		frames = frames[n:]
 	}
 	return b
+}
+
+// Pieces is Append for a large frame, without a copy of all of it where that can be avoided. Each
+// piece is good until the next one.
+func (f Framing) Pieces(frames []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		switch n := len(frames); {
+		case !f.Segments && f.Compression == Uncompressed:
+			yield(frames)
+		case f.Segments && n > payloadMax && n == headerBytes+parseHeader(frames).Length:
+			var segment []byte
+			for at := 0; at < n; at += payloadMax {
+				segment = appendSegment(segment[:0], frames[at:min(at+payloadMax, n)], false, f.Compression)
+				if !yield(segment) {
+					return
+				}
+			}
+		default:
+			yield(f.Append(nil, frames))
+		}
+	}
 }
 
 // fitting is the length of the first frames that one segment holds.
