@@ -116,6 +116,12 @@ storage:
   # --storage-committers, DUNLIN_STORAGE_COMMITTERS
   committers: 0
 
+  # Free space that is kept for compactions: while less is free, writes are refused and deletions go on.
+  # 0: a tenth of what is stored, at least 256MiB and at most the larger of that and 5% of the volume.
+  # Any other size (16MiB or more) is fixed. Below 256MiB a compaction may not fit.
+  # --storage-disk-reserve, DUNLIN_STORAGE_DISK_RESERVE
+  disk_reserve: 0
+
 memory:
   # Memory of the node: bytes (64MiB or more), or a share such as 25% of the machine's memory or the cgroup's limit,
   # whichever is less. Memtables, block cache, frames, admission and the Go heap share it.

@@ -117,6 +117,8 @@ func storageSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Storage.SyncInterval }},
 		{key: "storage.committers", kind: kindInt, help: "Goroutines that commit writes. 0: one per four cores.",
 			field: func(c *Config) any { return &c.Node.Storage.Committers }},
+		{key: "storage.disk_reserve", kind: kindBytes, help: "Free space that is kept for compactions: while less is free, writes are refused and deletions go on.\n0: a tenth of what is stored, at least 256MiB and at most the larger of that and 5% of the volume.\nAny other size (16MiB or more) is fixed. Below 256MiB a compaction may not fit.",
+			field: func(c *Config) any { return &c.Node.Storage.DiskReserve }},
 		{key: "memory.budget", kind: kindMemory, help: "Memory of the node: bytes (64MiB or more), or a share such as 25% of the machine's memory or the cgroup's limit,\nwhichever is less. Memtables, block cache, frames, admission and the Go heap share it.\nThe heap's part is its GOMEMLIMIT, unless that is set, or nearly all of it is in use, as with a thousand connections.\nAn eighth of the budget is for bodies and\nanswers of HTTP requests on their way, another for those of CQL. It bounds the connections of each: one for each 64 KiB.",
 			field: func(c *Config) any { return &c.Node.Storage.MemoryBudget }},
 	}

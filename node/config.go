@@ -73,6 +73,7 @@ type Storage struct {
 	SyncInterval time.Duration // for periodic
 	MemoryBudget int64         // bytes for the whole node
 	Committers   int           // 0: one per four cores
+	DiskReserve  int64         // bytes kept free for compactions; 0: it grows with the store
 }
 
 // Clock bounds how far clocks may differ.
@@ -247,6 +248,9 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 func (c Config) validateBounds(bad func(string, string, ...any)) {
 	if d := c.Storage.Durability; d != "sync" && d != "periodic" {
 		bad("storage.durability", "is %q: give sync or periodic", d)
+	}
+	if r := c.Storage.DiskReserve; r != 0 && r < 16<<20 {
+		bad("storage.disk_reserve", "is %d bytes: give at least 16MiB, or 0 for one that grows with the store", r)
 	}
 	if c.Storage.MemoryBudget < 64<<20 {
 		bad("memory.budget", "is %d bytes: give at least 64MiB", c.Storage.MemoryBudget)

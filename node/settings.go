@@ -42,6 +42,10 @@ func (c Config) storage() storage.Config {
 	s.SyncInterval = c.Storage.SyncInterval
 	s.Memory = c.Storage.MemoryBudget / budgetParts * storageParts
 	s.Committers = c.Storage.Committers
+	if c.Storage.DiskReserve > 0 {
+		s.DiskReserve = c.Storage.DiskReserve
+		s.DiskReserveGrows = false
+	}
 	s.QueueBytes = int(c.inFlightBytes())
 	return s
 }
@@ -82,7 +86,7 @@ func (c Config) transport() transport.Config {
 	s := transport.DefaultConfig()
 	// What peers may send does not depend on this node's limits: theirs may be higher.
 	s.RequestBytes = bulk.MutationMax + 63<<10
-	s.ControlBytes = bulk.MutationMax + 1<<20 // anti-entropy's pieces
+	s.ControlBytes = bulk.MutationMax + 1<<20                // anti-entropy's pieces
 	s.QueueBytes = int(3*c.inFlightBytes()) + s.RequestBytes // in flight, stragglers, and bulk writes
 	s.LargeBytes = max(s.LargeBytes, int(2*c.inFlightBytes()))
 	return s
