@@ -179,7 +179,8 @@ func (l *Log) Promise(limit hlc.Timestamp) (hlc.Timestamp, error) {
 	promised := l.promised
 	l.mu.Unlock()
 	// The sync also keeps a crash from bringing back the batches that were removed.
-	if err := l.env.Store.Write([]storage.HintPair{encodePromised(promised)}, true); err != nil {
+	// All members wait for this promise to purge, so a full disk must take it.
+	if err := l.env.Store.WriteFreeing([]storage.HintPair{encodePromised(promised)}); err != nil {
 		return 0, fmt.Errorf("batchlog: promise that no older batches are held: %w", err)
 	}
 	return promised, nil

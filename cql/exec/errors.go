@@ -36,6 +36,7 @@ func (c *call) tell(err error) *wire.Error {
 		told.WriteType = wire.WriteBatchLog
 	}
 	switch {
+	case c.tellOfFullDisk(told, err):
 	case c.tellOfReplicas(told, err):
 	case c.sent: // whatever went wrong: only a timeout says that a write may be stored
 		c.timedOut(told, 1, 0)

@@ -133,17 +133,18 @@ func (e *Executor) uuid() [16]byte {
 // call is one request on its way.
 type call struct {
 	*Executor
-	ctx      context.Context
-	session  *Session
-	request  *wire.Request
-	kind     kind
-	writing  wire.WriteType // empty: it has not got that far
-	sent     bool           // some of it may be stored
-	input    int            // bytes of the request's texts and values
-	bulk     bool           // it writes bulk data, or expects to read some
-	warnings []string
-	size     size          // of the place that it has
-	counted  chan struct{} // in which part of its user's allowance
+	ctx          context.Context
+	session      *Session
+	request      *wire.Request
+	kind         kind
+	writing      wire.WriteType // empty: it has not got that far
+	sent         bool           // some of it may be stored
+	input        int            // bytes of the request's texts and values
+	bulk         bool           // it writes bulk data, or expects to read some
+	unrepeatable bool           // running it again may store something twice
+	warnings     []string
+	size         size          // of the place that it has
+	counted      chan struct{} // in which part of its user's allowance
 }
 
 // Do runs a request. The answer may alias it.

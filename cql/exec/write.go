@@ -181,6 +181,7 @@ func (w *writer) add(c *call, all []bound) error {
 	w.call, w.partitions = c, w.partitions[:0]
 	var clock stamps
 	for i := range all {
+		c.unrepeatable = c.unrepeatable || all[i].Unrepeatable
 		w.run.Values = all[i].values
 		w.run.InputBytes = max(c.input, all[i].textSize)
 		for _, write := range all[i].Writes {
