@@ -17,10 +17,11 @@ import (
 // snapshot is a copy of a machine's disk, which can be started like a node: beside the original
 // or in its place, and any number of times. Its methods belong to one goroutine.
 type snapshot struct {
-	c    *Cluster
-	of   *machine
-	disk *disk.Disk
-	id   uint64 // among all snapshots of the cluster
+	c     *Cluster
+	of    *machine
+	disk  *disk.Disk
+	clock *Clock
+	id    uint64 // among all snapshots of the cluster
 
 	boots int
 	boot  *boot // nil while it is not started
@@ -29,7 +30,7 @@ type snapshot struct {
 
 // snapshot copies the disk of a machine, whose node may be running.
 func (c *Cluster) snapshot(i int) *snapshot {
-	s := &snapshot{c: c, of: c.machines[i], id: c.snapshots.Add(1)}
+	s := &snapshot{c: c, of: c.machines[i], clock: c.machines[i].clock, id: c.snapshots.Add(1)}
 	s.disk = disk.New(c.seed<<16 + s.id)
 	s.disk.Restore(s.of.disk.Copy())
 	return s
@@ -43,7 +44,7 @@ func (s *snapshot) env() Env {
 	s.boots++
 	m := s.of
 	return Env{
-		Index: m.index, FS: s.disk.FS(), Clock: m.clock.Now, Slept: m.clock.Slept, MaxSkew: s.c.maxSkew, Zone: m.zone, Datacenter: m.datacenter,
+		Index: m.index, FS: s.disk.FS(), Clock: s.clock.Now, Slept: s.clock.Slept, MaxSkew: s.c.maxSkew, Zone: m.zone, Datacenter: m.datacenter,
 		Rand:     rand.New(rand.NewPCG(s.c.seed, 1<<63|s.id<<32|uint64(s.boots))),
 		Logger:   slog.New(s.c.log).With("copy", m.index, "boot", s.boots),
 		Registry: prometheus.NewRegistry(),

@@ -229,7 +229,7 @@ func TestCopyBesideOriginal(t *testing.T) {
 	}
 }
 
-// TestCopyThatCannotReachOriginal is told by the peers, although it is as new as the original.
+// TestCopyThatCannotReachOriginal is told by the peers that it runs.
 func TestCopyThatCannotReachOriginal(t *testing.T) {
 	runCopyStory(t, 3, 3, func(s *copyStory) {
 		s.isolate(spareAddress(0), 2)
@@ -241,17 +241,20 @@ func TestCopyThatCannotReachOriginal(t *testing.T) {
 	})
 }
 
-// TestCopyThatStartsCutOff serves, as any node does that reaches nobody. When it reaches the
-// peers, they hold it back and it ends: at whatever moment between two steps it was made.
+// TestCopyThatStartsCutOff goes on, as any node does that reaches nobody. When it reaches the peers
+// they hold it back, and it ends: also if its original has taken no step since it was made.
 func TestCopyThatStartsCutOff(t *testing.T) {
 	runCopyStory(t, 3, 3, func(s *copyStory) {
-		for k := range 6 {
+		for k := range 5 {
 			address := spareAddress(k)
 			s.isolate(address, 2)
 			mend := s.isolate(address, 0, 1)
 			s.undisturbed(0, func() {
-				time.Sleep(900 * time.Millisecond)
+				// Once in each second of the five between two steps.
+				const period = 30 * time.Second
+				time.Sleep(period - s.c.Elapsed()%period + time.Duration(k)*time.Second)
 				c := s.copyOf(2)
+				c.clock = NewClock(4*time.Second, 0) // so that it need not wait for its clock's ceiling
 				c.start(address)
 				time.Sleep(3100 * time.Millisecond)
 				mend()
@@ -316,6 +319,7 @@ func TestOlderCopyInPlace(t *testing.T) {
 	for _, cold := range []bool{false, true} {
 		t.Run(fmt.Sprint("cold ", cold), func(t *testing.T) {
 			runCopyStory(t, 3, 3, func(s *copyStory) {
+				time.Sleep(10 * time.Second) // so that the snapshot knows the start in which it is made
 				c := s.copyOf(2)
 				if cold {
 					c = s.coldCopyOf(2)
@@ -505,6 +509,7 @@ func TestRestoreRollingCopy(t *testing.T) {
 					s.t.Errorf("restored as %+v, and then as %+v", first, second)
 				}
 				c.start(spareAddress(i), spareAddress(0))
+				time.Sleep(20 * time.Second) // the earlier two agree on their addresses without the newest
 			}
 			s.expectAt(spareAddress(1), "k", "all", "copied")
 			time.Sleep(time.Minute)
