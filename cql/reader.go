@@ -167,7 +167,11 @@ func (r *reader) skip(k *call, refusal *wire.Error) error {
 
 // grow gives a body of a call a length, if the bounds allow it.
 func (r *reader) grow(k *call, body *[]byte, n int) *wire.Error {
-	if most := r.server.cfg.FrameBytes; n > most {
+	most := r.server.cfg.FrameBytes
+	if body == &k.body && r.in.Compressed(k.header) {
+		most += most / 128 // compression makes random bytes a little longer
+	}
+	if n > most {
 		return tooBig(n, most)
 	}
 	var held bool
@@ -260,7 +264,8 @@ func (r *reader) statement(k *call, body []byte) error {
 	if clock := r.server.env.Clock; clock != nil {
 		exec.ClampTimestamp(clock, &k.request)
 	}
-	if !r.server.env.Executor.Blind(&k.request) {
+	// Writes that run together are answered together, so a bulk one runs alone.
+	if k.bulk > 0 || !r.server.env.Executor.Blind(&k.request) {
 		r.start(&job{calls: []*call{k}})
 	} else if r.gathered = append(r.gathered, k); len(r.gathered) == gatheredMax {
 		r.startGathered()
