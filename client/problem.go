@@ -24,6 +24,7 @@ type Problem struct {
 	Got            *int   `json:"got,omitempty"`              // replicas that answered
 	Datacenter     string `json:"datacenter,omitempty"`       // where they are too few, if the level counts by datacenter
 	MayHaveApplied bool   `json:"may_have_applied,omitempty"` // the write may be stored, or yet be
+	DiskFull       bool   `json:"disk_full,omitempty"`        // a replica has refused it because its disk is full
 	RetryAfter     int    `json:"retry_after,omitempty"`      // seconds
 
 	body []byte // the answer, when it is no problem in JSON

@@ -631,7 +631,6 @@ components:
             - urn:dunlin:problem:not-implemented
             - urn:dunlin:problem:overloaded
             - urn:dunlin:problem:unavailable
-            - urn:dunlin:problem:disk-full
             - urn:dunlin:problem:timeout
             - urn:dunlin:problem:skewed
             - urn:dunlin:problem:not-serving
@@ -647,6 +646,7 @@ components:
         got: {type: integer, description: replicas that answered in time}
         datacenter: {type: string, description: "where they are too few, if the level counts by datacenter"}
         may_have_applied: {type: boolean, description: the write may be stored, or yet be}
+        disk_full: {type: boolean, description: "with `unavailable`: a replica has refused the write because its disk is full"}
         retry_after: {type: integer, description: seconds}
     Summary:
       type: object

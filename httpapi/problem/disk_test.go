@@ -8,10 +8,10 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 )
 
-// TestFullDisk has a type of its own, and a status at which programs keep their data.
+// TestFullDisk says so, with the type and the status at which programs keep their data.
 func TestFullDisk(t *testing.T) {
 	p := OfWrite(&quorum.UnavailableError{Need: 2, Alive: 1, Sent: true, DiskFull: true, Detail: "node n: 3 MiB are free"})
-	if p.Type != TypePrefix+"disk-full" || p.Status != http.StatusServiceUnavailable || !p.MayHaveApplied || *p.Need != 2 {
+	if p.Type != TypePrefix+"unavailable" || !p.DiskFull || p.Status != http.StatusServiceUnavailable || !p.MayHaveApplied || *p.Need != 2 {
 		t.Errorf("%+v", p)
 	}
 	if !strings.HasPrefix(p.Detail, "a replica's disk is full") || !strings.Contains(p.Detail, "node n") {

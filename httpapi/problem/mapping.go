@@ -144,11 +144,11 @@ func clusterProblem(err error) (client.Problem, bool) {
 	case errors.As(err, &overloaded):
 		return later("overloaded", http.StatusServiceUnavailable, overloaded.RetryAfter)
 	case errors.As(err, &unavailable):
-		kind := "unavailable"
-		if unavailable.DiskFull {
-			kind = "disk-full"
+		p := New("unavailable", http.StatusServiceUnavailable, err.Error())
+		if unavailable.DiskFull { // the type stays the one that programs already retry on
+			p.Title = "A replica's disk is full"
+			p.DiskFull = true
 		}
-		p := New(kind, http.StatusServiceUnavailable, err.Error())
 		p.Need, p.Alive, p.Datacenter = &unavailable.Need, &unavailable.Alive, unavailable.Datacenter
 		return p, true
 	case errors.As(err, &timeout):

@@ -29,7 +29,6 @@ var kinds = map[string]string{
 	"not-implemented":    "Not implemented yet",
 	"overloaded":         "Too much work at a time",
 	"unavailable":        "Too few replicas are alive",
-	"disk-full":          "A replica's disk is full",
 	"timeout":            "Too few replicas answered in time",
 	"skewed":             "This node takes no writes",
 	"not-serving":        "This node is not serving now",
