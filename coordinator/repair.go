@@ -178,15 +178,12 @@ func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.La
 // inPieces adds a row or head in fragments that fit a group: it may have grown beyond any write.
 func inPieces(key, fragment []byte, add func(key, piece []byte)) {
 	space, _ := record.KeySpace(key)
-	for from := []byte(nil); ; {
-		piece, next, err := record.Piece(space, fragment, from, pieceBytes)
-		if err != nil {
-			piece = fragment // for the replica to judge
-		}
-		if add(key, piece); next == nil {
-			return
-		}
-		from = next
+	pieces, err := record.Pieces(space, fragment, pieceBytes)
+	if err != nil {
+		pieces = [][]byte{fragment} // for the replica to judge
+	}
+	for _, piece := range pieces {
+		add(key, piece)
 	}
 }
 

@@ -258,7 +258,12 @@ func (p *Page) passes() bool {
 	for i := range p.filter {
 		c := p.s.Table.Column(p.filter[i].Column)
 		value := p.row.value(c)
-		if p.run.work(len(value) + p.filter[i].Bytes()); !p.filter[i].Holds(c.Type, value) {
+		condition := p.filter[i]
+		if len(condition.Values) > 1 { // choices has sorted them
+			condition = condition.Narrow(value, p.run.comparing(c.Type))
+		}
+		p.run.work(len(value) + condition.Bytes())
+		if !condition.Holds(c.Type, value) {
 			return false
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -46,6 +47,7 @@ func run(b *testing.B, nodes int, cases []growthCase) {
 // the first one. The keyspace ks has a replica on each.
 type cluster struct {
 	b     *testing.B
+	nodes int
 	net   *network.Network
 	first *node.Node
 	host  *network.Host // the client's
@@ -56,7 +58,7 @@ type cluster struct {
 func address(number int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(number)}) }
 
 func newCluster(b *testing.B, nodes int) *cluster {
-	c := &cluster{b: b, net: network.New(1, network.Profile{})}
+	c := &cluster{b: b, nodes: nodes, net: network.New(1, network.Profile{})}
 	c.host = c.net.Boot(address(100))
 	c.first = c.start(1)
 	for number := 2; number <= nodes; number++ {
@@ -84,8 +86,8 @@ func (c *cluster) start(number int) *node.Node {
 	cfg.JoinToken = "the-token-of-all-measured-nodes"
 	cfg.ReplicationFactor = 1
 	cfg.Storage.Durability = "periodic"
-	cfg.AntiEntropy.Enabled = number > 1 // a join needs it; elsewhere its work would count as the job's
-	env, err := node.SystemEnv(slog.New(slog.DiscardHandler))
+	cfg.AntiEntropy.Enabled = c.nodes > 1 // a join needs it; elsewhere its work would count as the job's
+	env, err := node.SystemEnv(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	c.check(err)
 	env.Network, env.Handshake = c.net.Boot(address(number)), network.Vouch
 	n, err := node.Open(cfg, env)
@@ -93,13 +95,17 @@ func (c *cluster) start(number int) *node.Node {
 
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { _ = n.Run(ctx) }) // a node that ends early fails the requests
+	running.Go(func() {
+		if err := n.Run(ctx); err != nil && ctx.Err() == nil {
+			c.b.Errorf("node %d: %v", number, err)
+		}
+	})
 	c.b.Cleanup(func() {
 		cancel()
 		running.Wait()
 	})
 	for began := time.Now(); len(n.Unready()) > 0 || n.View().Ring.Change() != nil; time.Sleep(10 * time.Millisecond) {
-		if time.Since(began) > time.Minute {
+		if time.Since(began) > time.Minute || c.b.Failed() {
 			c.b.Fatalf("node %d does not get ready: %v", number, n.Unready())
 		}
 	}

@@ -82,7 +82,7 @@ func statement(name string, n int, format, pattern, separator string, setup ...s
 		text := fmt.Sprintf(format, list(n, pattern, separator))
 		return func() {
 			request := driver.Query(text)
-			request.PageSize = 5000
+			request.PageSize = 100_000 // each page would send and plan the statement again
 			c.do(request)
 		}
 	}}
