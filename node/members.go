@@ -72,3 +72,34 @@ func (n *Node) gossipPeers(v *schema.View) (peers []membership.Peer) {
 	}
 	return peers
 }
+
+// dialledPeers are the members that a node keeps a connection to.
+//
+// While a single node gathers its first joiners, these connect to it alone. They have nothing to
+// ask of each other yet, and their handshakes, one for each pair and most of them refused by a node
+// that lacks the catalog, would take the CPU from the one node that all are waiting for.
+func dialledPeers(v *schema.View, self ring.NodeID) []transport.Peer {
+	var all, full []transport.Peer
+	joining := false
+	// Each node begins with the member after itself, so that not all dial the same one first.
+	first, _ := v.Ring.Index(self)
+	for i := range v.Ring.Members() {
+		m := v.Ring.Member(uint16((int(first) + i) % v.Ring.Members()))
+		if m.ID == self {
+			joining = m.State == ring.Joining
+			continue
+		}
+		if !isPeer(v, m.ID) {
+			continue
+		}
+		peer := transport.Peer{ID: m.ID, Address: m.Internode}
+		all = append(all, peer)
+		if m.State != ring.Joining {
+			full = append(full, peer)
+		}
+	}
+	if joining && len(full) == 1 && v.Ring.Change().Phase == ring.Announced {
+		return full
+	}
+	return all
+}

@@ -325,13 +325,7 @@ func (n *Node) adopt(v *schema.View) error {
 
 // setPeers tells transport and membership whom to be in touch with.
 func (n *Node) setPeers(v *schema.View) {
-	var peers []transport.Peer
-	for i := range v.Ring.Members() {
-		if m := v.Ring.Member(uint16(i)); m.ID != n.catalog.Self() && isPeer(v, m.ID) {
-			peers = append(peers, transport.Peer{ID: m.ID, Address: m.Internode})
-		}
-	}
-	n.transport.SetPeers(peers)
+	n.transport.SetPeers(dialledPeers(v, n.catalog.Self()))
 	if m := n.gossip(); m != nil {
 		m.SetPeers(n.gossipPeers(v))
 		version, hash := n.catalog.Durable()

@@ -21,6 +21,7 @@ func (l *line) keepOpen(ctx context.Context) {
 			l.t.metrics.reconnects.Inc()
 		}
 		began := l.t.now()
+		drain(l.to.back)
 		admitted := l.attempt(ctx)
 		if ctx.Err() != nil {
 			return
@@ -28,19 +29,29 @@ func (l *line) keepOpen(ctx context.Context) {
 		if time.Duration(l.t.now()-began) > 2*l.t.cfg.BackoffMax {
 			failures = 0
 		}
-		select {
-		case <-l.to.back: // it was there before; only who comes back now is dialled at once
-		default:
+		pause := l.t.backoff(failures)
+		if !admitted && !l.to.unreachable.Load() {
+			pause = max(pause, l.t.handshakePause())
 		}
-		if !admitted {
+		if admitted {
+			drain(l.to.back) // it was there before; only who comes back now is dialled at once
+		} else {
 			l.to.tryNext()
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(l.t.backoff(failures)):
+		case <-time.After(pause):
 		case <-l.to.back:
 		}
 		failures++
+	}
+}
+
+// drain takes a pending signal out of a channel.
+func drain(signal chan struct{}) {
+	select {
+	case <-signal:
+	default:
 	}
 }
 
@@ -89,9 +100,15 @@ func (t *Transport) backoff(failures int) time.Duration {
 // open dials, exchanges hellos, and serves the connection until it ends; the error says
 // why it did.
 func (l *line) open(parent context.Context, address string) (admitted bool, err error) {
+	permit, err := l.t.awaitDialPermit(parent, l.to)
+	if err != nil {
+		return false, err
+	}
 	ctx, cancel := context.WithTimeout(parent, l.t.cfg.DialTimeout)
 	defer cancel()
-	c, theirs, err := l.t.dial(ctx, address, l.purpose, l.to.ID)
+	c, theirs, err := l.t.dialWith(ctx, permit, address, l.purpose, l.to.ID)
+	permit.done()
+	l.to.unreachable.Store(!permit.reached)
 	if err != nil {
 		return false, err
 	}

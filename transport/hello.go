@@ -45,10 +45,16 @@ func (t *Transport) admit(theirs wire.Hello) error {
 // dial opens a connection to whoever listens at an address, and exchanges hellos. ctx
 // bounds only that.
 func (t *Transport) dial(ctx context.Context, address string, purpose wire.Purpose, wanted ring.NodeID) (*conn, wire.Hello, error) {
+	return t.dialWith(ctx, nil, address, purpose, wanted)
+}
+
+// dialWith is dial under a permit, which may be nil.
+func (t *Transport) dialWith(ctx context.Context, permit *dialPermit, address string, purpose wire.Purpose, wanted ring.NodeID) (*conn, wire.Hello, error) {
 	under, err := t.env.Dial(ctx, address)
 	if err != nil {
 		return nil, wire.Hello{}, err
 	}
+	permit.connected()
 	stop := context.AfterFunc(ctx, func() { under.Close() })
 	c, theirs, err := t.introduce(under, purpose, wanted)
 	if !stop() {

@@ -32,6 +32,7 @@ type peer struct {
 	clockAhead    atomic.Int64 // the value of its clock, of its physical time, ns
 	clockIsSkewed atomic.Bool
 	hello         atomic.Pointer[wire.Hello]
+	unreachable   atomic.Bool // the last dial got no TCP connection
 }
 
 func newPeer(t *Transport, p Peer) *peer {

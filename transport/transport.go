@@ -39,6 +39,7 @@ type Transport struct {
 	arriving, strangers       *bounds.Lobby
 	requestsRoom, answersRoom *room
 	desk                      *desk
+	dials                     chan struct{} // permits to open a connection to a peer
 	onceRoom                  *room         // of calls by address: a member may make any number, and hold up no lines
 	sweep                     chan struct{} // a table has an open request
 	drained                   chan struct{} // a closing peer may have none any more
@@ -93,6 +94,7 @@ func New(cfg Config, env Env) (*Transport, error) {
 		answersRoom:  newRoom(cfg.LargeBytes),
 		onceRoom:     newRoom(cfg.largestFrame()),
 		desk:         newDesk(),
+		dials:        make(chan struct{}, dialsMax),
 		sweep:        make(chan struct{}, 1),
 		drained:      make(chan struct{}, 1),
 		stopping:     make(chan struct{}),
