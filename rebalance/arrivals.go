@@ -6,10 +6,11 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// The first change of a cluster waits for one more joiner: gatherEach for each that has come,
-// and at most gatherMax.
+// The first change of a cluster waits for one more joiner: gatherMin, gatherEach more for each
+// that has come, and at most gatherMax.
 const (
-	gatherEach = 150 * time.Millisecond
+	gatherMin  = 500 * time.Millisecond
+	gatherEach = 100 * time.Millisecond
 	gatherMax  = 2 * time.Second
 )
 
@@ -35,5 +36,5 @@ func (a *arrivals) expected(r *ring.Ring, now time.Time) bool {
 	if joiners != a.joiners {
 		*a = arrivals{joiners: joiners, last: now}
 	}
-	return now.Sub(a.last) < min(time.Duration(joiners)*gatherEach, gatherMax)
+	return now.Sub(a.last) < min(gatherMin+time.Duration(joiners)*gatherEach, gatherMax)
 }
