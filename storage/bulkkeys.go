@@ -27,8 +27,6 @@ type bulkKeys struct {
 const (
 	bulkKeysBytes = 4 << 20 // beyond that, half of the keys are forgotten
 	keyOverhead   = 16
-	// bulkFileBytes is less than any bulk row takes when it is compressed.
-	bulkFileBytes = bulk.Threshold / 32
 )
 
 // note records a key if its value is bulk.
@@ -75,7 +73,7 @@ func (b *bulkKeys) noteBatch(batch *pebble.Batch) {
 	}
 }
 
-// load finds the rows that an earlier run has given files of their own.
+// load finds the rows that an earlier run has given files of their own. Few other files have one key.
 func (b *bulkKeys) load(db *pebble.DB) error {
 	levels, err := db.SSTables()
 	if err != nil {
@@ -83,7 +81,8 @@ func (b *bulkKeys) load(db *pebble.DB) error {
 	}
 	for _, file := range slices.Concat(levels...) {
 		first, last := string(file.Smallest.UserKey), string(file.Largest.UserKey)
-		if file.Size > bulkFileBytes && (last == first || last == first+"\x00") { // a range tombstone ends just after it
+		// Its size tells nothing, since a row may compress to almost nothing. A range tombstone ends just after the key.
+		if last == first || last == first+"\x00" {
 			b.add(first)
 		}
 	}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"math/rand/v2"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -43,7 +44,9 @@ func TestReadsBesideABulkRowDoNotLoadIt(t *testing.T) {
 	}
 
 	e := mustOpen(t, testConfig(), fs)
-	row := record.Row{Cells: []record.Cell{{Column: 1, Timestamp: 1, Value: make([]byte, 3<<20)}}}
+	value := make([]byte, 3<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // blocks count as they are compressed
+	row := record.Row{Cells: []record.Cell{{Column: 1, Timestamp: 1, Value: value}}}
 	put(t, e, key(1), liveRow(1))
 	put(t, e, key(3), row.Append(nil))
 	compact(e)
