@@ -64,6 +64,7 @@ func newCluster(b *testing.B, nodes int) *cluster {
 	for number := 2; number <= nodes; number++ {
 		c.start(number)
 	}
+	c.awaitReady(c.first)
 	c.http = &http.Client{Transport: &http.Transport{
 		MaxIdleConnsPerHost: 64,
 		DialContext:         func(ctx context.Context, _, to string) (net.Conn, error) { return c.host.Dial(ctx, to) },
@@ -85,6 +86,7 @@ func (c *cluster) start(number int) *node.Node {
 	}
 	cfg.JoinToken = "the-token-of-all-measured-nodes"
 	cfg.ReplicationFactor = 1
+	cfg.Timeouts.CQL = time.Minute // a slow read is to be measured
 	cfg.Storage.Durability = "periodic"
 	cfg.AntiEntropy.Enabled = c.nodes > 1 // a join needs it; elsewhere its work would count as the job's
 	env, err := node.SystemEnv(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
@@ -104,12 +106,19 @@ func (c *cluster) start(number int) *node.Node {
 		cancel()
 		running.Wait()
 	})
-	for began := time.Now(); len(n.Unready()) > 0 || n.View().Ring.Change() != nil; time.Sleep(10 * time.Millisecond) {
+	c.awaitReady(n)
+	return n
+}
+
+// awaitReady polls, since a node has no signal for being ready and having its ranges.
+func (c *cluster) awaitReady(n *node.Node) {
+	poll := time.NewTicker(10 * time.Millisecond)
+	defer poll.Stop()
+	for began := time.Now(); len(n.Unready()) > 0 || n.View().Ring.Change() != nil; <-poll.C {
 		if time.Since(began) > time.Minute || c.b.Failed() {
-			c.b.Fatalf("node %d does not get ready: %v", number, n.Unready())
+			c.b.Fatalf("a node does not get ready: %v", n.Unready())
 		}
 	}
-	return n
 }
 
 func (c *cluster) check(err error) {

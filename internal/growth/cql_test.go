@@ -55,7 +55,7 @@ func BenchmarkGrowthData(b *testing.B) {
 		afterWrites("beside-overwrites", 10_000, "SELECT v FROM ks.t"+oneRow, overwrite),
 		afterWrites("beside-overwrites-sliced", 10_000, "SELECT v FROM ks.t WHERE p = 1", overwrite),
 		afterWrites("beside-overwrites-reversed", 10_000, "SELECT v FROM ks.t WHERE p = 1 ORDER BY a DESC", overwrite),
-		afterWrites("beside-static-overwrites", 10_000, "SELECT x FROM ks.t"+oneRow, "UPDATE ks.t SET x = ? WHERE p = 1"),
+		afterWrites("beside-static-overwrites", 10_000, "SELECT x, v FROM ks.t"+oneRow, "UPDATE ks.t SET x = ? WHERE p = 1"),
 		afterWrites("beside-collection-overwrites", 5000, "SELECT s FROM ks.t"+oneRow, "UPDATE ks.t SET s = {?}"+oneRow),
 		afterWrites("beside-range-tombstones", 20_000, "SELECT v FROM ks.t"+oneRow, deleteRange),
 		afterWrites("beside-range-tombstones-sliced", 20_000, "SELECT v FROM ks.t WHERE p = 1 LIMIT 1", deleteRange),
