@@ -75,8 +75,13 @@ func (f *fleet) start(n node) (*child, error) {
 		return nil, errors.Join(err, log.Close())
 	}
 	c := &child{node: n, cmd: cmd, log: log, done: make(chan struct{})}
+	pidFile := n.dir + ".pid"
+	if err := os.WriteFile(pidFile, fmt.Appendln(nil, cmd.Process.Pid), 0o600); err != nil {
+		return nil, errors.Join(err, cmd.Process.Kill(), cmd.Wait(), log.Close())
+	}
 	go func() {
 		c.err = errors.Join(cmd.Wait(), log.Close())
+		_ = os.Remove(pidFile) // the process id may be reused; the file may be gone already
 		close(c.done)
 		f.deaths <- c
 	}()
