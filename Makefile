@@ -148,7 +148,7 @@ bench-growth: ## what each thing that users make many of costs at 1x and 10x: ON
 	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/growth/ratios.awk
 
 .PHONY: marks
-marks: build ## measure the marks of docs/results.md on this machine (ratios, interleaved)
+marks: build ## measure the marks of docs/performance.md on this machine (ratios, interleaved)
 	bash scripts/marks.sh
 
 .PHONY: heal

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures for docs/results.md what statements through gocql cost three nodes, at QUORUM: a prepared
+# Measures for docs/performance.md what statements through gocql cost three nodes, at QUORUM: a prepared
 # INSERT of 200 bytes, and a small table's SELECT * against a point read. Linux; needs a built bin/dunlin.
 #   TURNS=5 EACH=5s scripts/cql.sh
 set -euo pipefail

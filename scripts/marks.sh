@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures the marks of docs/results.md on this machine, as ratios: rounds of the
+# Measures the marks of docs/performance.md on this machine, as ratios: rounds of the
 # two sides alternate, because machines are noisy. Linux; needs a built bin/dunlin.
 #   ROUNDS=3 BYTES=2147483648 SECONDS_EACH=10 scripts/marks.sh
 set -euo pipefail

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures for docs/results.md what TLS for clients costs, and what others feel when a thousand
+# Measures for docs/performance.md what TLS for clients costs, and what others feel when a thousand
 # clients connect at once. Linux; needs a built bin/dunlin.
 #   TURNS=7 scripts/protection.sh
 set -euo pipefail

@@ -67,7 +67,7 @@ func (c Config) targetFileSizes() [7]int64 {
 	return sizes
 }
 
-// rowOptions are Pebble's options for the row store; docs/results.md and the
+// rowOptions are Pebble's options for the row store; docs/performance.md and the
 // decisions beside it say where the numbers come from.
 func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
 	o := e.baseOptions(cache, openFiles)

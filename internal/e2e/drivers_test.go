@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -316,27 +315,20 @@ func (h *harbour) login(t *testing.T) {
 	}
 }
 
-// TestDriversOfTheReadme runs its commands and programs as they are printed, but for the address.
-func TestDriversOfTheReadme(t *testing.T) {
+// TestDriversOfTheExamples runs the programs in examples as they are, but for the address.
+func TestDriversOfTheExamples(t *testing.T) {
 	fetched(t, "")
 	host := startNodes(t, 211, 3)[0].host
-	_, section, _ := strings.Cut(contents("../../README.md"), "\n## Use any Cassandra driver\n")
-	block := func(language string) string {
-		found := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(section)
-		if found == nil {
-			t.Fatalf("the README has no block in %s", language)
-		}
-		return strings.NewReplacer("127.0.0.1", host, "$ bin/dunlin cql", binary+" cql --host "+host).Replace(found[1])
-	}
-	prints(t, exec.Command("sh", "-ec", block("console")))
-	for _, c := range []struct{ language, file, ship string }{
-		{"go", "main.go", "Calidris"}, {"python", "tugs.py", "Alpina"}, {"js", "tugs.js", "Tringa"}, {"java", "Tugs.java", "Limosa"},
+	prints(t, exec.Command(binary, "cql", "--host", host, "-f", "../../examples/schema.cql"))
+	for _, c := range []struct{ path, ship string }{
+		{"go/main.go", "Calidris"}, {"python/tugs.py", "Alpina"}, {"node/tugs.js", "Tringa"}, {"java/Tugs.java", "Limosa"},
 	} {
-		file := filepath.Join(t.TempDir(), c.file)
-		if err := os.WriteFile(file, []byte(block(c.language)), 0o600); err != nil {
+		file := filepath.Join(t.TempDir(), filepath.Base(c.path))
+		source := strings.ReplaceAll(contents("../../examples/"+c.path), "127.0.0.1", host)
+		if err := os.WriteFile(file, []byte(source), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		t.Logf("%s:\n%s", c.language, prints(t, withDriver(t, file), "Calidris", c.ship))
+		t.Logf("%s:\n%s", c.path, prints(t, withDriver(t, file), "Calidris", c.ship))
 	}
 }
 

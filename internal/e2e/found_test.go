@@ -42,19 +42,19 @@ func contents(path string) string {
 	return string(text)
 }
 
-// TestThreeCommands: the commands in docs/operations.md found a cluster on three machines, as
-// they are printed there; only the token is the one that the first of them shows.
+// TestThreeCommands: the commands in docs/install.md found a cluster on three machines, as
+// they are printed there; only the token, which the first of them shows, and the directory differ.
 func TestThreeCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the short run keeps to the loss of nodes")
 	}
-	commands := threeCommands(t, "docs/operations.md", "Found a cluster")
+	commands := threeCommands(t, "docs/install.md", "Bootstrap a cluster")
 	w := newNetwork(t, 3)
 	screens := make([]*screen, 3)
 	token := "dj-…"
 	shown := regexp.MustCompile(`DUNLIN_JOIN_TOKEN=(dj-\S+) dunlin serve --join 10\.0\.0\.1 `)
 	for i, c := range commands {
-		line := strings.ReplaceAll(c[2], "dj-…", token)
+		line := strings.NewReplacer("dj-…", token, "/var/lib/dunlin", t.TempDir()).Replace(c[2])
 		if err := w.inside(i+1, func() { screens[i] = typeLine(t, line) }); err != nil {
 			t.Fatal(err)
 		}

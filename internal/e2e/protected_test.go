@@ -120,7 +120,7 @@ func (w *network) shell(i int, lib, line string) (*exec.Cmd, *buffer) {
 	return cmd, out
 }
 
-// TestRunItForReal: the README's three commands, as they are printed, give a protected cluster.
+// TestRunItForReal: the install page's three commands, as they are printed, give a protected cluster.
 // No secret is anywhere that others can look.
 func TestRunItForReal(t *testing.T) {
 	w := newNetwork(t, 3)
@@ -130,7 +130,7 @@ func TestRunItForReal(t *testing.T) {
 	}
 	var logs []*buffer
 	var password, token string
-	for i, c := range threeCommands(t, "README.md", "Run it for real") {
+	for i, c := range threeCommands(t, "docs/install.md", "Bootstrap a cluster") {
 		_, log := w.shell(i+1, libs[i], strings.ReplaceAll(c[2], "dj-…", token))
 		logs = append(logs, log)
 		await(t, readyDeadline, "the first login", func() bool { return file(0, client.FirstLoginFile) != "" })

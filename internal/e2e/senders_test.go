@@ -40,6 +40,7 @@ var senders = map[string]sender{
   interval = "200ms"
   flush_interval = "200ms"
   omit_hostname = true
+  metric_buffer_limit = 1000000
 [[inputs.tail]]
   files = ["FILE"]
   initial_read_offset = "beginning"
@@ -62,7 +63,7 @@ var senders = map[string]sender{
 receivers:
   file_log: {include: [FILE], start_at: beginning, poll_interval: 100ms, resource: {service.name: collector}}
 exporters:
-  otlp_http: {endpoint: "URL", headers: {Authorization: "Basic BASIC"}, tls: {ca_file: TRUST}, retry_on_failure: {initial_interval: 500ms, max_elapsed_time: 0}}
+  otlp_http: {endpoint: "URL", headers: {Authorization: "Basic BASIC"}, tls: {ca_file: TRUST}, retry_on_failure: {initial_interval: 500ms, max_elapsed_time: 0}, sending_queue: {block_on_overflow: true}}
 service:
   pipelines: {logs: {receivers: [file_log], exporters: [otlp_http]}}
   telemetry: {metrics: {level: none}}
