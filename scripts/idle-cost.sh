@@ -20,7 +20,7 @@ done
 # cpu_ticks is the CPU time of all nodes so far.
 cpu_ticks() { for pid in "${pids[@]}"; do cat "/proc/$pid/stat"; done | awk '{ sum += $14 + $15 } END { print sum }'; }
 sent_bytes() { awk '$1 == "lo:" { print $10 }' /proc/net/dev; }
-full_members() { curl -s http://127.0.80.1:7483/v1/status | grep -o '"state": *"normal"' | wc -l; }
+full_members() { curl -s -m 3 http://127.0.80.1:7483/v1/status | grep -o '"state": *"normal"' | wc -l; }
 hz=$(getconf CLK_TCK)
 
 until "$binary" init --data-dir "$dir/n1" >/dev/null 2>&1; do sleep 0.5; done
@@ -30,7 +30,7 @@ until [ "$(full_members)" = "$nodes" ]; do
     echo "only $(full_members) of $nodes nodes are members after $SECONDS s" >&2
     exit 1
   fi
-  sleep 1
+  sleep 4 # a status during a change queries all members
 done
 echo "$nodes nodes formed a cluster in $SECONDS s, with $(($(cpu_ticks) / hz)) s of CPU in all"
 
