@@ -31,7 +31,7 @@ type metrics struct {
 func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 	with := promauto.With(reg)
 	with.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_antientropy_pace_ratio", Help: "Which part of its ordinary speed urgent work may have here, as far as clients allow.",
+		Name: "dunlin_antientropy_pace_ratio", Help: "Fraction of full speed at which priority repair and streaming run on this node. It falls to protect client latency.",
 	}, pace)
 	counter := func(name, help string) prometheus.Counter {
 		return with.NewCounter(prometheus.CounterOpts{Name: "dunlin_antientropy_" + name, Help: help})
@@ -43,26 +43,26 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		return with.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_antientropy_" + name, Help: help}, []string{label})
 	}
 	return &metrics{
-		sessions:   vector("sessions_total", "Sessions with peers about one range, by outcome.", "outcome"),
-		compared:   counter("equal_ranges_total", "Ranges verified because a peer's root was equal."),
-		rowsPulled: counter("pulled_rows_total", "Rows pulled from peers."),
-		bytePulled: counter("pulled_bytes_total", "Bytes of keys and fragments pulled from peers."),
-		sent:       counter("sent_bytes_total", "Bytes of questions to peers and of answers to them."),
-		received:   counter("received_bytes_total", "Bytes of answers from peers and of their questions."),
-		leaves:     counter("hashed_leaves_total", "Leaves hashed because they were written."),
-		rowsRead:   counter("read_rows_total", "Rows read to hash and to compare leaves, and to answer peers."),
-		refused:    vector("refused_requests_total", "Questions of peers that were refused, by reason.", "reason"),
-		corrupt:    counter("corrupt_reads_total", "Walks through leaves that met corrupt data and ended."),
-		conflicts:  counter("conflicts_total", "Rows of append-only tables that a peer has with another payload for the id."),
-		divided:    counter("divided_partitions_total", "Times that a partition was repaired in several commits: too much of it differed, or the rest was slow to come or could not be read."),
-		oldest:     gauge("oldest_unverified_seconds", "Age of the oldest verification of any range with any peer; of ranges never verified, the time since that was first wanted."),
-		never:      gauge("never_verified_ranges", "Ranges, by keyspace and peer, that were never verified."),
-		dirty:      gauge("dirty_leaves", "Leaves that were written since they were hashed."),
-		clean:      gauge("clean_leaves", "Leaves whose hash is valid."),
+		sessions:   vector("sessions_total", "Anti-entropy sessions, each comparing one range with one peer, by outcome.", "outcome"),
+		compared:   counter("equal_ranges_total", "Ranges verified without a transfer, because a peer's Merkle root matched."),
+		rowsPulled: counter("pulled_rows_total", "Rows that anti-entropy pulled from peers."),
+		bytePulled: counter("pulled_bytes_total", "Bytes of rows that anti-entropy pulled from peers."),
+		sent:       counter("sent_bytes_total", "Bytes of anti-entropy requests and responses sent to peers."),
+		received:   counter("received_bytes_total", "Bytes of anti-entropy requests and responses received from peers."),
+		leaves:     counter("hashed_leaves_total", "Merkle leaves rehashed after a write."),
+		rowsRead:   counter("read_rows_total", "Rows that anti-entropy read to hash or compare Merkle leaves, or to respond to peers."),
+		refused:    vector("refused_requests_total", "Anti-entropy requests from peers that this node refused, by reason.", "reason"),
+		corrupt:    counter("corrupt_reads_total", "Anti-entropy reads that stopped at corrupt data."),
+		conflicts:  counter("conflicts_total", "Rows of append-only tables for which a peer has a different payload under the same id."),
+		divided:    counter("divided_partitions_total", "Partitions repaired in several commits instead of atomically, because the difference was too large, arrived too slowly or was partly unreadable."),
+		oldest:     gauge("oldest_unverified_seconds", "Longest time for which any range has not been verified against one of its other replicas."),
+		never:      gauge("never_verified_ranges", "Ranges never verified against another replica, counted once for each keyspace and peer."),
+		dirty:      gauge("dirty_leaves", "Merkle leaves written since they were last hashed."),
+		clean:      gauge("clean_leaves", "Merkle leaves whose hash is current."),
 		waiting: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_purge_waiting_seconds", Help: "Age of the oldest deletion or expired data that is not purged yet; 0 if there is none.",
+			Name: "dunlin_purge_waiting_seconds", Help: "Age of the oldest tombstone or expired data that awaits tombstone GC; 0 if there is none.",
 		}),
-		rebuilt: counter("rebuilt_ranges_total", "Ranges that could not be read and were filled again from other replicas."),
-		lost:    counter("lost_ranges_total", "Ranges of which something cannot be read that no other replica has."),
+		rebuilt: counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
+		lost:    counter("lost_ranges_total", "Damaged ranges with data that no replica can read. That data is lost."),
 	}
 }

@@ -28,14 +28,14 @@ func newMetrics(r prometheus.Registerer, l *Log) *metrics {
 	with := promauto.With(r)
 	m := &metrics{
 		refused: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dunlin_batchlog_refused_batches_total", Help: "Batches that this node did not take, by verdict.",
+			Name: "dunlin_batchlog_refused_batches_total", Help: "Logged batches that this node refused to store in its batchlog, by status code.",
 		}, []string{"code"}),
 		failures: with.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_batchlog_finish_failures_total", Help: "Tries to finish a batch after which it is still held.",
+			Name: "dunlin_batchlog_finish_failures_total", Help: "Failed attempts to replay a logged batch. The batch stays in the batchlog.",
 		}),
 	}
 	all := with.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_batchlog_batches_total", Help: "Batches that were held, by outcome: forgotten at their coordinator's word, finished here, or given_up.",
+		Name: "dunlin_batchlog_batches_total", Help: "Batches removed from this node's batchlog, by outcome: forgotten (its coordinator completed it), finished (replayed by this node) or given_up.",
 	}, []string{"outcome"})
 	for o, label := range [outcomes]string{forgotten: "forgotten", finished: "finished", givenUp: "given_up"} {
 		m.ended[o] = all.WithLabelValues(label)
@@ -47,9 +47,9 @@ func newMetrics(r prometheus.Registerer, l *Log) *metrics {
 			return value()
 		})
 	}
-	gauge("held_batches", "Batches that this node holds.", func() float64 { return float64(len(l.held)) })
-	gauge("held_bytes", "Bytes of the batches that this node holds.", func() float64 { return float64(l.bytes) })
-	gauge("oldest_age_seconds", "For how long the oldest batch has been held, since the start at most.", func() (age float64) {
+	gauge("held_batches", "Batches in this node's batchlog.", func() float64 { return float64(len(l.held)) })
+	gauge("held_bytes", "Bytes of the batches in this node's batchlog.", func() float64 { return float64(l.bytes) })
+	gauge("oldest_age_seconds", "Age of the oldest batch in this node's batchlog, at most the node's uptime; 0 if there is none.", func() (age float64) {
 		now := time.Now()
 		for _, b := range l.held {
 			age = max(age, now.Sub(b.since).Seconds())

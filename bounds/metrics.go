@@ -7,10 +7,10 @@ func Collector(prefix string, all ...*Bound) prometheus.Collector {
 	labels := []string{"bound"}
 	return &collector{
 		all:     all,
-		used:    prometheus.NewDesc(prefix+"_bound_used", "What is held of what the front door bounds: places, or bytes.", labels, nil),
-		size:    prometheus.NewDesc(prefix+"_bound_size", "How much there is of it.", labels, nil),
-		ended:   prometheus.NewDesc(prefix+"_bound_ended_total", "Requests and connections that were ended because others needed their places: they had waited longest for their clients.", labels, nil),
-		refused: prometheus.NewDesc(prefix+"_bound_refused_total", "Requests and connections that were refused because the bound was full.", labels, nil),
+		used:    prometheus.NewDesc(prefix+"_bound_used", "Current use of the limit in the label, in slots or bytes.", labels, nil),
+		size:    prometheus.NewDesc(prefix+"_bound_size", "Capacity of the limit in the label, in slots or bytes.", labels, nil),
+		ended:   prometheus.NewDesc(prefix+"_bound_ended_total", "Requests and connections evicted from a full limit, because they had waited longest for their clients.", labels, nil),
+		refused: prometheus.NewDesc(prefix+"_bound_refused_total", "Requests and connections refused because the limit in the label was full.", labels, nil),
 	}
 }
 

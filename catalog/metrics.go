@@ -36,21 +36,21 @@ func newMetrics(r prometheus.Registerer) *metrics {
 		return with.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_catalog_" + name, Help: help}, labels)
 	}
 	return &metrics{
-		generation: gauge("generation", "Generation of the catalog document that this node serves by."),
-		version:    gauge("version", "Version of the catalog document that this node serves by; 0: none."),
-		format:     gauge("format", "Format of that document. From 6 on all members run a version with CQL, and it is served."),
+		generation: gauge("generation", "Generation of this node's catalog. It rises when the catalog is recovered after the loss of a majority."),
+		version:    gauge("version", "Version of this node's catalog (members, schema and users); 0 before the node has one."),
+		format:     gauge("format", "Format of this node's catalog. CQL is served from format 6, which needs all members to run 0.2 or later."),
 		features:   gauge("feature_level", "Feature level of the cluster. It rises when all members support a higher one; older releases are then refused."),
-		members:    gauge("members", "Members of the cluster, by this node's document."),
-		replacing:  gauge("replacing", "1 when the next node that joins takes the place of a dead one."),
-		adoptions:  counter("adoptions_total", "Catalog documents that this node adopted."),
-		proposals:  counters("proposals_total", "Proposals made on this node, by outcome.", "outcome"),
-		ballots:    counter("ballots_total", "Paxos ballots begun on this node."),
-		retries:    counter("retries_total", "Ballots tried again after a refusal, or without a majority."),
-		pulls:      counters("pulls_total", "Calls for a newer document, by outcome.", "outcome"),
-		refusals:   counters("refusals_total", "Nodes refused under the identity they showed, by reason.", "reason"),
-		conflicts:  counter("conflicts_total", "Documents seen that contradict this node's: agreement was broken."),
-		dropped:    counter("news_dropped_total", "News of later catalog versions that were not followed up, because enough others wait."),
-		takenBack:  counter("replacements_taken_back_total", "Times that this node was to be replaced, and took that back because it is alive."),
+		members:    gauge("members", "Number of cluster members in this node's catalog."),
+		replacing:  gauge("replacing", "1 while the next node to join will replace a dead member, else 0."),
+		adoptions:  counter("adoptions_total", "New catalog versions that this node applied."),
+		proposals:  counters("proposals_total", "Catalog changes proposed by this node, by outcome.", "outcome"),
+		ballots:    counter("ballots_total", "Paxos ballots that this node started to change the catalog."),
+		retries:    counter("retries_total", "Paxos ballots retried because they were rejected or reached no majority."),
+		pulls:      counters("pulls_total", "Requests to peers for a newer catalog, by outcome.", "outcome"),
+		refusals:   counters("refusals_total", "Peers refused because of the identity they presented, by reason.", "reason"),
+		conflicts:  counter("conflicts_total", "Catalogs seen on peers that contradict this node's. Any value above 0 means that consensus was violated."),
+		dropped:    counter("news_dropped_total", "Announcements of a newer catalog that were dropped because too many were queued."),
+		takenBack:  counter("replacements_taken_back_total", "Times that this node cancelled its own pending replacement, because it is alive."),
 	}
 }
 

@@ -54,10 +54,10 @@ func New(cfg Config, env Env) (*Keeper, error) {
 		return nil, err
 	}
 	k.handshakes = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_tls_handshakes_total", Help: "Handshakes with clients, by whether they succeeded.",
+		Name: "dunlin_tls_handshakes_total", Help: "TLS handshakes with clients, by whether they succeeded.",
 	}, []string{"ok"})
 	expiry := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_tls_certificate_expiry_seconds", Help: "Time until the certificate for clients runs out; +Inf without one.",
+		Name: "dunlin_tls_certificate_expiry_seconds", Help: "Time until the certificate that this node presents to clients expires; +Inf if it has none.",
 	}, k.left)
 	return k, errors.Join(env.Registerer.Register(k.handshakes), env.Registerer.Register(expiry))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-var update = flag.Bool("update", false, "write dunlin.example.yaml from the code")
+var update = flag.Bool("update", false, "rewrite the files that are generated from the settings")
 
 const examplePath = "../dunlin.example.yaml"
 

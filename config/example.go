@@ -9,9 +9,9 @@ import (
 // meaning, its flag, its environment variable and its default.
 func Example() string {
 	var b strings.Builder
-	b.WriteString(`# Dunlin's settings, each with its default. A file like this one is given with
-# dunlin serve --config FILE. Precedence: flags, then environment, then file.
-# This text is generated from the code: go test ./config -run TestExample -update
+	b.WriteString(`# All of Dunlin's settings, with their defaults. Pass a file like this one with
+# dunlin serve --config FILE. Flags override environment variables, which override the file.
+# This file is generated from the code: go test ./config -run TestExample -update
 `)
 	group := ""
 	for _, s := range settings() {

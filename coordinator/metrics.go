@@ -58,42 +58,42 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m := &metrics{pacer: p}
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_coordinator_request_duration_seconds",
-		Help:                            "Time from accepting a request to answering it, by operation and level.",
+		Help:                            "Latency of the requests that this node coordinates, by operation and consistency level.",
 		Buckets:                         []float64{.0002, .0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,
 		NativeHistogramMinResetDuration: time.Hour,
 	}, []string{"op", "level"})
-	m.errors = counters("request_errors_total", "Requests, or groups of writes, that failed, by operation and kind of error.", "op", "kind")
-	m.retries = counters("catalog_retries_total", "Requests tried again with a newer catalog.", "op")
-	m.hedges = counters("hedges_total", "Spare replicas asked because another was slow or failed.", "op", "reason")
-	missed := counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason; it is behind until repaired.", "reason")
-	m.rowsWritten = counter("rows_written_total", "Rows of writes that were sent.")
-	m.lateGroups = counter("late_groups_total", "Groups of appends that were written again, since readers had closed the past before they came.")
-	m.batches = counters("logged_batches_total", "Batches for the batch log, by outcome: done, left to their holders, or not_logged.", "outcome")
-	m.deliveries = counter("deliveries_total", "Deliveries of writes to their replicas; writes that come at the same moment share one.")
-	m.rowsRead = counter("rows_read_total", "Rows returned by reads.")
-	m.mismatches = counter("digest_mismatches_total", "Reads whose replicas disagreed.")
-	m.shortReads = counter("short_read_requests_total", "Further requests to replicas whose rows did not fill a merged page.")
-	m.scanLegs = counter("scan_legs_total", "Legs of scans, each of which asks a node once. A page takes one or more.")
-	m.rawLegs = counter("scan_raw_legs_total", "Legs of scans that were merged and filtered here, because replicas disagreed.")
-	m.conflicts = counter("conflicts_total", "Rows read of append-only tables that have two payloads for one id.")
-	m.repairs = counters("read_repairs_total", "Reads that found replicas behind and repaired them, by mode.", "mode")
-	m.repairFailures = counters("read_repair_failures_total", "Groups of read repairs that a replica did not acknowledge, by reason.", "reason")
+	m.errors = counters("request_errors_total", "Coordinated requests or mutation batches that failed, by operation and kind of error.", "op", "kind")
+	m.retries = counters("catalog_retries_total", "Coordinated requests retried with a newer catalog, by operation.", "op")
+	m.hedges = counters("hedges_total", "Speculative requests sent to another replica because one was slow or failed, by operation and reason.", "op", "reason")
+	missed := counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason. Hints or anti-entropy deliver them later.", "reason")
+	m.rowsWritten = counter("rows_written_total", "Rows that this node sent to replicas as coordinator, each counted once.")
+	m.lateGroups = counter("late_groups_total", "Batches of appends that were written again because they arrived behind the tail watermark.")
+	m.batches = counters("logged_batches_total", "Logged batches that this node coordinated, by outcome: done, left (for the batchlog replicas to replay) or not_logged.", "outcome")
+	m.deliveries = counter("deliveries_total", "Write batches sent to replica sets. Concurrent writes to the same replicas share one.")
+	m.rowsRead = counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
+	m.mismatches = counter("digest_mismatches_total", "Reads for which replicas returned different data.")
+	m.shortReads = counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
+	m.scanLegs = counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
+	m.rawLegs = counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
+	m.conflicts = counter("conflicts_total", "Rows read from append-only tables that have two different payloads under one id.")
+	m.repairs = counters("read_repairs_total", "Reads that found stale replicas and repaired them, by mode.", "mode")
+	m.repairFailures = counters("read_repair_failures_total", "Read repair batches that a replica did not acknowledge, by reason.", "reason")
 	m.repairedRows = counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
-	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs left to anti-entropy because too many were open.")
+	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs skipped because too many were in progress. Anti-entropy repairs those rows.")
 	for _, c := range []prometheus.Collector{
 		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanLegs, m.rawLegs,
 		duration, m.errors, m.retries, m.hedges, missed, m.deliveries, m.lateGroups, m.rowsWritten, m.rowsRead, m.mismatches, m.shortReads,
-		gauge("writes_in_flight_bytes", "Bytes of writes that are not answered yet.", func() float64 {
+		gauge("writes_in_flight_bytes", "Bytes of writes whose clients are waiting for a response.", func() float64 {
 			n, _, _ := a.Load()
 			return float64(n)
 		}),
-		gauge("writes_straggling_bytes", "Bytes of answered writes that wait for the rest of their replicas.", func() float64 {
+		gauge("writes_straggling_bytes", "Bytes of acknowledged writes that still wait for their remaining replicas.", func() float64 {
 			_, n, _ := a.Load()
 			return float64(n)
 		}),
-		gauge("reads_in_flight", "Reads and listings that are not answered yet.", func() float64 {
+		gauge("reads_in_flight", "Reads and listings that this node is coordinating.", func() float64 {
 			_, _, n := a.Load()
 			return float64(n)
 		}),
@@ -126,8 +126,8 @@ func paceGauges(r prometheus.Registerer, p *pace.Pacer) error {
 			name, help string
 			value      func(pace.Kind) float64
 		}{
-			{"p99_moving_seconds", "99th percentile of how long requests take while data moves; 0: none does, or few requests come.", p.Moving},
-			{"p99_usual_seconds", "The same while no data moves: what rebalance.latency_percent is of.", p.Usual},
+			{"p99_moving_seconds", "99th percentile of request latency during rebalancing; 0 if no data is moving or there are too few requests.", p.Moving},
+			{"p99_usual_seconds", "99th percentile of request latency while no data is moving: the baseline for rebalance.latency_percent.", p.Usual},
 		} {
 			errs = errors.Join(errs, r.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "dunlin_coordinator_" + g.name, Help: g.help, ConstLabels: prometheus.Labels{"requests": requests},

@@ -19,14 +19,14 @@ func newMetrics(r prometheus.Registerer, all ...*bounds.Bound) (*metrics, error)
 		return prometheus.CounterOpts{Name: name, Help: help}
 	}
 	m := &metrics{
-		connections: prometheus.NewCounterVec(opts("dunlin_cql_connections_total", "Connections that became ready, by the version of their protocol."), []string{"version"}),
-		refusals:    prometheus.NewCounterVec(opts("dunlin_cql_refusals_total", "Requests that the front door refused itself, by the code of the error."), []string{"code"}),
-		received:    prometheus.NewCounter(opts("dunlin_cql_received_bytes_total", "What was read from clients.")),
-		sent:        prometheus.NewCounter(opts("dunlin_cql_sent_bytes_total", "What was written to clients.")),
-		events:      prometheus.NewCounter(opts("dunlin_cql_events_total", "Events, for each connection that was sent one.")),
-		panics:      prometheus.NewCounter(opts("dunlin_cql_panics_total", "Requests that ran into a bug. The log has each.")),
+		connections: prometheus.NewCounterVec(opts("dunlin_cql_connections_total", "CQL connections established, by protocol version."), []string{"version"}),
+		refusals:    prometheus.NewCounterVec(opts("dunlin_cql_refusals_total", "CQL requests refused before execution, by error code."), []string{"code"}),
+		received:    prometheus.NewCounter(opts("dunlin_cql_received_bytes_total", "Bytes received from CQL clients.")),
+		sent:        prometheus.NewCounter(opts("dunlin_cql_sent_bytes_total", "Bytes sent to CQL clients.")),
+		events:      prometheus.NewCounter(opts("dunlin_cql_events_total", "Schema, topology and status events pushed to CQL clients, counted once for each connection.")),
+		panics:      prometheus.NewCounter(opts("dunlin_cql_panics_total", "CQL requests that failed because of a bug in Dunlin. Each is logged.")),
 		together: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "dunlin_cql_gathered_writes", Help: "Prepared writes that one read of a connection brought, and that ran together.", Buckets: prometheus.ExponentialBuckets(1, 4, 5),
+			Name: "dunlin_cql_gathered_writes", Help: "Number of prepared writes that arrived together on a connection and were executed together.", Buckets: prometheus.ExponentialBuckets(1, 4, 5),
 		}),
 	}
 	var errs []error

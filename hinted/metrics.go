@@ -19,14 +19,14 @@ type metrics struct {
 
 func newMetrics(r prometheus.Registerer, h *Handoff) (*metrics, error) {
 	m := &metrics{}
-	kept := counters("kept_rows_total", "Rows written to disk as hints, by class.", "class")
-	replayed := counters("replayed_rows_total", "Rows of hints that their replicas acknowledged, by class.", "class")
-	m.replayedBytes = counter("replayed_bytes_total", "Bytes of hints that their replicas acknowledged.")
-	m.replayErrors = counters("replay_errors_total", "Hints that stopped a replay, by the replica's verdict.", "code")
-	m.refused = counters("refused_rows_total", "Rows that were not taken as counted hints, by reason.", "reason")
-	m.droppedRows = counters("dropped_rows_total", "Rows of hints that were dropped, by reason; anti-entropy repairs them.", "reason")
+	kept := counters("kept_rows_total", "Rows stored as hints, by class: counted (toward a write's consistency level) or plain (best effort).", "class")
+	replayed := counters("replayed_rows_total", "Hinted rows that their target replicas acknowledged, by class.", "class")
+	m.replayedBytes = counter("replayed_bytes_total", "Bytes of hints that their target replicas acknowledged.")
+	m.replayErrors = counters("replay_errors_total", "Hint replays that stopped at an error, by the replica's status code.", "code")
+	m.refused = counters("refused_rows_total", "Rows that this node refused to store as hints that count toward a consistency level, by reason.", "reason")
+	m.droppedRows = counters("dropped_rows_total", "Hinted rows that were dropped, by reason. Anti-entropy delivers them instead.", "reason")
 	m.droppedBytes = counters("dropped_bytes_total", "Bytes of hints that were dropped, by reason.", "reason")
-	m.damaged = counter("damaged_segments_total", "Segments of hints that could not be read.")
+	m.damaged = counter("damaged_segments_total", "Segments of stored hints that could not be read.")
 	collectors := []prometheus.Collector{
 		kept, replayed, m.replayedBytes, m.replayErrors, m.refused, m.droppedRows, m.droppedBytes, m.damaged,
 	}
@@ -50,16 +50,16 @@ func (h *Handoff) gauges(class Class) []prometheus.Collector {
 		}, f)
 	}
 	return []prometheus.Collector{
-		gauge("stored_hints", "Hints on disk.", func() float64 { return float64(h.held(class).hints) }),
+		gauge("stored_hints", "Hints on disk, by class.", func() float64 { return float64(h.held(class).hints) }),
 		gauge("stored_bytes", "Bytes of the hints on disk, before compression.", func() float64 { return float64(h.held(class).bytes) }),
-		gauge("disk_bytes", "Bytes that table files take for hints, those deleted but not compacted yet included.", func() float64 {
+		gauge("disk_bytes", "Disk space used by hints, including deleted ones that await compaction.", func() float64 {
 			size, err := h.store.Size([]byte{byte(class)}, []byte{byte(class) + 1})
 			if err != nil {
 				return 0 // the store is closed, or reports the damage itself
 			}
 			return float64(size)
 		}),
-		gauge("queues", "Targets that hints are kept for.", func() float64 { n, _ := h.oldest(class); return float64(n) }),
+		gauge("queues", "Nodes for which this node holds hints.", func() float64 { n, _ := h.oldest(class); return float64(n) }),
 		gauge("oldest_age_seconds", "Age of the oldest hint; 0 if there is none.", func() float64 {
 			n, at := h.oldest(class)
 			if n == 0 || at.IsZero() {
@@ -67,7 +67,7 @@ func (h *Handoff) gauges(class Class) []prometheus.Collector {
 			}
 			return max(h.env.Physical().Sub(at).Seconds(), 0)
 		}),
-		gauge("buffered_bytes", "Bytes of hints that wait for the disk.", func() float64 { return float64(h.buffer.size(class)) }),
+		gauge("buffered_bytes", "Bytes of hints in memory that wait to be written to disk.", func() float64 { return float64(h.buffer.size(class)) }),
 	}
 }
 

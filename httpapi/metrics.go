@@ -37,11 +37,11 @@ func (m *routeMetrics) observe(status int, d time.Duration) {
 func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, error) {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "dunlin_httpapi_requests_total",
-		Help: "Requests by route and class of status; none: the client was gone before its answer.",
+		Help: "HTTP requests, by route and status class. The class none means that the client disconnected before the response.",
 	}, []string{"route", "class"})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_httpapi_request_duration_seconds",
-		Help:                            "Time from a request's header to the end of its answer, by route.",
+		Help:                            "Time from receiving an HTTP request's header to the end of its response, by route.",
 		Buckets:                         []float64{.0002, .0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,
@@ -51,17 +51,17 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		routes: map[string]*routeMetrics{},
 		behind: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "dunlin_httpapi_timestamps_behind_total",
-			Help: "Writes whose client chose a timestamp far behind this node's clock: newer ones hide them.",
+			Help: "HTTP writes whose client timestamp was far behind this node's clock. Existing data with a later timestamp shadows them.",
 		}),
 		pauses: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "dunlin_httpapi_pauses_total",
-			Help: "Writes, but for bulk, that had to wait since too many bytes were in flight.",
+			Help: "HTTP writes, other than bulk requests, that had to wait because too many bytes were in flight.",
 		}),
 	}
 	for _, c := range []prometheus.Collector{
 		requests, duration, m.behind, m.pauses, bounds.Collector("dunlin_httpapi", a.connections, a.requests, a.zstd, a.memory, a.pages),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "dunlin_httpapi_requests_in_flight", Help: "Requests that are not answered yet.",
+			Name: "dunlin_httpapi_requests_in_flight", Help: "HTTP requests in progress.",
 		}, func() float64 { return float64(a.requests.Load().Used) }),
 	} {
 		if err := r.Register(c); err != nil {

@@ -52,10 +52,10 @@ func New(env Env) (*Logins, error) {
 	l := &Logins{
 		env: env, turns: bounds.NewTurns("checks of chosen passwords", runtime.GOMAXPROCS(0)),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "dunlin_login_refusals_total", Help: "Requests that were refused: their login was missing, wrong, or plain (without TLS); a right was denied; or too many passwords waited (busy).",
+			Name: "dunlin_login_refusals_total", Help: "Requests refused by authentication or authorization, by reason: missing or wrong credentials, plain (sent without TLS), denied (no permission) or busy (too many password checks queued).",
 		}, []string{"reason"}),
 		slow: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_login_slow_hashes_total", Help: "Chosen passwords that were checked by bcrypt.",
+			Name: "dunlin_login_slow_hashes_total", Help: "Checks of user-chosen passwords with bcrypt.",
 		}),
 	}
 	for _, reason := range []string{"missing", "wrong", "plain", "denied", "busy"} {

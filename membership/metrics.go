@@ -25,17 +25,17 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 	m := &metrics{
 		alive: prometheus.NewGauge(prometheus.GaugeOpts{
 			Name: "dunlin_membership_alive_nodes",
-			Help: "Nodes alive as this node's gossip sees it, itself included.",
+			Help: "Nodes that are alive according to this node's gossip, including itself.",
 		}),
 		refused: counters("refused_total",
-			"Packets, streams and nodes refused: garbage, a wrong key, another cluster, over a bound.", "kind", "reason"),
+			"Gossip packets, streams and nodes refused, by reason: malformed, wrong key, another cluster, or over a limit.", "kind", "reason"),
 		sentBytes:     counters("sent_bytes_total", "Gossip bytes sent.", "kind"),
-		receivedBytes: counters("received_bytes_total", "Gossip bytes received, refused ones included.", "kind"),
-		joins:         counters("joins_total", "Attempts to reach a peer that is not alive.", "result"),
-		transitions:   counters("transitions_total", "Nodes that became alive or dead in this node's view.", "to"),
+		receivedBytes: counters("received_bytes_total", "Gossip bytes received, including refused traffic.", "kind"),
+		joins:         counters("joins_total", "Attempts to reach a peer that gossip does not see as alive, by result.", "result"),
+		transitions:   counters("transitions_total", "Times that this node's gossip saw a peer become alive or dead.", "to"),
 		suppressed: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "dunlin_membership_suppressed_log_lines_total",
-			Help: "Log lines about gossip left out to bound their rate.",
+			Help: "Gossip log lines suppressed by rate limiting.",
 		}),
 	}
 	all = append(all, m.alive, m.suppressed)

@@ -19,23 +19,23 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	return &metrics{
 		jobSteps: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dunlin_node_job_steps_total",
-			Help: "Background steps that succeeded, by job.",
+			Help: "Successful runs of background jobs, by job.",
 		}, []string{"job"}),
 		jobFailures: with.NewCounterVec(prometheus.CounterOpts{
 			Name: "dunlin_node_job_failures_total",
-			Help: "Background steps that failed, by job.",
+			Help: "Failed runs of background jobs, by job.",
 		}, []string{"job"}),
 		skewed: with.NewGauge(prometheus.GaugeOpts{
 			Name: "dunlin_node_clock_skewed",
-			Help: "1 while this node's clock is off from most peers and it coordinates no writes.",
+			Help: "1 while this node coordinates no writes because its clock differs too much from most peers' clocks, else 0.",
 		}),
 		clockJump: with.NewGauge(prometheus.GaugeOpts{
 			Name: "dunlin_node_clock_jump_seconds",
-			Help: "How far this node's clock was set, as long as that is not believed; else 0.",
+			Help: "Size of a jump of the system clock that peers have not confirmed; 0 if there is none.",
 		}),
 		info: with.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "dunlin_node_info",
-			Help: "Always 1; the labels say which node of which cluster runs which version.",
+			Help: "Always 1. The labels give the node's id, its cluster and its version.",
 		}, []string{"node", "cluster", "version"}),
 	}
 }
@@ -45,7 +45,7 @@ func (n *Node) watch() {
 	with := promauto.With(n.env.Registry)
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_node_ready",
-		Help: "1 while /readyz says so.",
+		Help: "1 while the node is ready to serve, as /readyz reports, else 0.",
 	}, func() float64 {
 		if len(n.Unready()) > 0 {
 			return 0
@@ -54,7 +54,7 @@ func (n *Node) watch() {
 	})
 	with.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_node_ranges_without_quorum",
-		Help: "Ranges in which this node reaches fewer replicas than a quorum of at least one keyspace.",
+		Help: "Ranges for which this node cannot reach a quorum of replicas, in at least one keyspace.",
 	}, func() float64 { return float64(n.rangesWithoutQuorum()) })
 }
 

@@ -40,38 +40,38 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_replica_" + name, Help: help})
 	}
 	m := &metrics{
-		appliedRows:   counter("applied_rows_total", "Rows applied and synced, repeated ones included."),
-		appliedBytes:  counter("applied_bytes_total", "Bytes of keys and fragments applied and synced."),
-		retiredRows:   counter("retired_rows_total", "Rows dropped because they lie below their table's retention floor."),
-		lateRows:      counter("late_rows_total", "Rows refused because they were born at or below the fence; anti-entropy has carried them."),
-		droppedTables: counter("dropped_tables_total", "Tables of which rows were removed because they were dropped."),
-		purgedKeys:    counter("purged_keys_total", "Rows and heads of which deletions, deleted or expired data were dropped."),
-		purgedBytes:   counter("purged_bytes_total", "Bytes of keys and fragments that purging has dropped."),
+		appliedRows:   counter("applied_rows_total", "Rows written to this replica, including duplicates."),
+		appliedBytes:  counter("applied_bytes_total", "Bytes of rows written to this replica."),
+		retiredRows:   counter("retired_rows_total", "Incoming rows dropped because they are older than their table's retention cutoff."),
+		lateRows:      counter("late_rows_total", "Rows refused because they took longer than antientropy.purge_lag to reach this replica. Anti-entropy delivers them instead."),
+		droppedTables: counter("dropped_tables_total", "Dropped tables whose rows this replica has deleted."),
+		purgedKeys:    counter("purged_keys_total", "Rows and partition headers from which tombstone GC removed tombstones, deleted data or expired data."),
+		purgedBytes:   counter("purged_bytes_total", "Bytes removed by tombstone GC."),
 		catchUps:      counter("catalog_waits_total", "Requests that waited for this node's catalog to catch up."),
-		corrupt:       counter("corrupt_reads_total", "Reads and listings that met corrupt data and were refused."),
-		readRows:      counter("read_rows_total", "Visible rows found by reads."),
-		lookedRows:    counter("looked_rows_total", "Rows that reads and listings looked at, deleted ones too, and windows that they looked into."),
-		entries:       counter("name_entries_total", "Entries of the directory of partitions written; repeated ones included."),
-		staleEntries:  counter("stale_name_entries_total", "Entries of the directory removed because nothing is left of their partitions in their windows."),
+		corrupt:       counter("corrupt_reads_total", "Reads and listings that this replica refused because they found corrupt data."),
+		readRows:      counter("read_rows_total", "Live rows that reads found on this replica."),
+		lookedRows:    counter("looked_rows_total", "Rows, tombstones and time windows that reads and listings examined on this replica."),
+		entries:       counter("name_entries_total", "Entries written to the partition directory, which serves listings of streams, including duplicates."),
+		staleEntries:  counter("stale_name_entries_total", "Entries removed from the partition directory because the partition has no data left in that time window."),
 	}
 	refused := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_replica_refused_groups_total", Help: "Groups of writes refused, by reason.",
+		Name: "dunlin_replica_refused_groups_total", Help: "Mutation batches that this replica refused, by reason.",
 	}, []string{"reason"})
 	m.refusedReads = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_replica_refused_reads_total", Help: "Reads and listings refused, by reason.",
+		Name: "dunlin_replica_refused_reads_total", Help: "Reads and listings that this replica refused, by reason.",
 	}, []string{"reason"})
 	m.version = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "dunlin_replica_catalog_version", Help: "Catalog version that the replica serves by.",
+		Name: "dunlin_replica_catalog_version", Help: "Catalog version that this replica uses to serve requests.",
 	})
 	m.fence = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "dunlin_replica_fence_seconds", Help: "The fence, in Unix seconds: groups born at or before it are refused.",
+		Name: "dunlin_replica_fence_seconds", Help: "Write fence, as a Unix time. This replica refuses writes that a coordinator accepted at or before it.",
 	})
 	m.quarantined = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "dunlin_replica_quarantined_ranges", Help: "Ranges of which something cannot be read: they take writes and answer no reads.",
+		Name: "dunlin_replica_quarantined_ranges", Help: "Ranges with damaged data on this replica. Reads of the damaged keys use other replicas; other reads and all writes continue.",
 	})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_replica_request_duration_seconds",
-		Help:                            "Time that reads, digests, scans, listings and questions for changes took on this replica, waiting for the catalog included.",
+		Help:                            "Time that this replica took to serve read requests, including any wait for the catalog, by operation.",
 		Buckets:                         []float64{.00002, .00005, .0001, .0002, .0005, .001, .002, .005, .01, .05, .1, .5, 1, 5},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,

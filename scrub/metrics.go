@@ -13,8 +13,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return promauto.With(reg).NewCounter(prometheus.CounterOpts{Name: "dunlin_scrub_" + name, Help: help})
 	}
 	return &metrics{
-		read:    counter("read_bytes_total", "Bytes of keys and fragments read again to find data that rots."),
-		passes:  counter("passes_total", "Times that everything was read."),
-		damaged: counter("damaged_leaves_total", "Leaves of which something could not be read."),
+		read:    counter("read_bytes_total", "Bytes that the background scrub read to detect corruption."),
+		passes:  counter("passes_total", "Completed scrubs of all data on this node."),
+		damaged: counter("damaged_leaves_total", "Merkle leaves in which the scrub found unreadable data."),
 	}
 }

@@ -46,7 +46,7 @@ func newHeadCache(e *Engine) *headCache {
 	c := &headCache{engine: e, limit: int(e.cfg.Memory / 4), heads: map[string]*cachedHead{}}
 	promauto.With(e.env.Registerer).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_storage_range_tombstone_cache_bytes",
-		Help: "Memory that holds the range tombstones of partitions that have many.",
+		Help: "Memory used to cache the range tombstones of partitions that have many.",
 	}, func() float64 {
 		c.mu.Lock()
 		defer c.mu.Unlock()

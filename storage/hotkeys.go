@@ -112,7 +112,7 @@ func newHotKeys(e *Engine) *hotKeys {
 		histories: map[uint32]keyHistory{}, pending: map[string]hotKey{},
 		collapsed: promauto.With(e.env.Registerer).NewCounter(prometheus.CounterOpts{
 			Name: "dunlin_storage_collapsed_keys_total",
-			Help: "Times that a key that is written often was replaced by the merge of its writes, to keep its reads fast.",
+			Help: "Times that the versions of a frequently written key were merged into one, to keep its reads fast.",
 		}),
 	}
 }

@@ -34,27 +34,27 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		return with.NewCounter(prometheus.CounterOpts{Name: "dunlin_storage_" + name, Help: help})
 	}
 	m := &metrics{
-		overloads:      counter("queue_overloads_total", "Writes refused because a committer's queue was full, or compactions are behind."),
-		lingerSeconds:  counter("linger_seconds_total", "Time for which committers have left a busy core to others, so that more writes share a sync."),
-		commitFailures: counter("commit_failures_total", "Batches that could not be committed."),
-		poison:         counter("poisoned_merges_total", "Merges that met an operand of an unknown encoding and kept all operands."),
-		stalls:         counter("write_stalls_total", "Times that the row store stopped writes because it was behind."),
+		overloads:      counter("queue_overloads_total", "Writes refused because a commit queue was full or compactions were behind."),
+		lingerSeconds:  counter("linger_seconds_total", "Time that committers waited on a busy CPU so that more writes could share one fsync."),
+		commitFailures: counter("commit_failures_total", "Write batches that the storage engine failed to commit."),
+		poison:         counter("poisoned_merges_total", "Row merges that found a value in an unknown encoding, and kept all versions unmerged."),
+		stalls:         counter("write_stalls_total", "Times that the row store stalled writes because flushes or compactions were behind."),
 		slow:           counter("slow_disk_operations_total", "Disk operations that took unusually long."),
-		background:     counter("background_errors_total", "Flushes and compactions that failed and will be tried again."),
-		corruption:     counter("corrupt_blocks_total", "Damaged blocks that reads or compactions met."),
-		diskFull:       counter("disk_full_refusals_total", "Batches of writes refused because less than the reserve was free."),
+		background:     counter("background_errors_total", "Flushes and compactions that failed. They are retried."),
+		corruption:     counter("corrupt_blocks_total", "Corrupt blocks found by reads or compactions."),
+		diskFull:       counter("disk_full_refusals_total", "Write batches refused because free disk space was below the reserve."),
 		reclaims:       counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
-		reclaimedBytes: counter("reclaimed_bytes_total", "Estimated bytes of table files that compactions started for deleted data have freed."),
+		reclaimedBytes: counter("reclaimed_bytes_total", "Estimated disk space freed by compactions that were started for deleted data."),
 		batchItems: with.NewHistogram(prometheus.HistogramOpts{
-			Name: "dunlin_storage_batch_items", Help: "Items in each drained queue of a committer.",
+			Name: "dunlin_storage_batch_items", Help: "Number of items that a committer took from its queue at once.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 12), NativeHistogramBucketFactor: 1.1,
 		}),
 		batchBytes: with.NewHistogram(prometheus.HistogramOpts{
-			Name: "dunlin_storage_batch_bytes", Help: "Size of each committed batch.",
+			Name: "dunlin_storage_batch_bytes", Help: "Size of each batch committed to the row store.",
 			Buckets: prometheus.ExponentialBuckets(256, 4, 8), NativeHistogramBucketFactor: 1.1,
 		}),
 		commitSeconds: with.NewHistogram(prometheus.HistogramOpts{
-			Name: "dunlin_storage_commit_seconds", Help: "Time from a batch's commit until it is as durable as configured: with sync durability, mostly the fsync.",
+			Name: "dunlin_storage_commit_seconds", Help: "Time to commit a batch with the configured durability. With sync durability, this is mostly the fsync.",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 21), NativeHistogramBucketFactor: 1.1,
 		}),
 		pebble: newPebbleCollector(),
@@ -101,34 +101,34 @@ func newPebbleCollector() *pebbleCollector {
 	add := func(name, help string, kind prometheus.ValueType, read func(*pebble.Metrics) float64) {
 		c.gauges = append(c.gauges, gauge{prometheus.NewDesc("dunlin_storage_pebble_"+name, help, []string{"store"}, nil), kind, read})
 	}
-	c.levels = prometheus.NewDesc("dunlin_storage_pebble_level_bytes", "Size of each level of the row store.", []string{"level"}, nil)
-	c.queued = prometheus.NewDesc("dunlin_storage_queue_bytes", "Bytes of the items that each committer has not answered.", []string{"committer"}, nil)
-	c.free = prometheus.NewDesc("dunlin_storage_disk_free_bytes", "Room for this node on the file system of its data directory.", nil, nil)
+	c.levels = prometheus.NewDesc("dunlin_storage_pebble_level_bytes", "Size of each LSM level of the row store.", []string{"level"}, nil)
+	c.queued = prometheus.NewDesc("dunlin_storage_queue_bytes", "Bytes of writes queued or in progress in each committer.", []string{"committer"}, nil)
+	c.free = prometheus.NewDesc("dunlin_storage_disk_free_bytes", "Free space available to this node on the file system of its data directory.", nil, nil)
 	c.total = prometheus.NewDesc("dunlin_storage_disk_total_bytes", "Size of the file system of the data directory.", nil, nil)
-	c.reserve = prometheus.NewDesc("dunlin_storage_disk_reserve_bytes", "Free space that is kept for compactions: writes are refused while less is free.", nil, nil)
+	c.reserve = prometheus.NewDesc("dunlin_storage_disk_reserve_bytes", "Disk space reserved for compactions. Writes are refused while less than this is free.", nil, nil)
 	const g, n = prometheus.GaugeValue, prometheus.CounterValue
-	add("disk_bytes", "Bytes on disk, logs and obsolete files included.", g, func(m *pebble.Metrics) float64 { return float64(m.DiskSpaceUsage()) })
+	add("disk_bytes", "Disk space used by the store, including logs and obsolete files.", g, func(m *pebble.Metrics) float64 { return float64(m.DiskSpaceUsage()) })
 	add("wal_bytes", "Size of the live write-ahead log.", g, func(m *pebble.Metrics) float64 { return float64(m.WAL.Size) })
 	add("wal_written_bytes_total", "Bytes written to the write-ahead log.", n, func(m *pebble.Metrics) float64 { return float64(m.WAL.BytesWritten) })
-	add("memtable_bytes", "Memory of the memtables.", g, func(m *pebble.Metrics) float64 { return float64(m.MemTable.Size) })
+	add("memtable_bytes", "Memory used by the store's memtables.", g, func(m *pebble.Metrics) float64 { return float64(m.MemTable.Size) })
 	add("memtables", "Number of memtables.", g, func(m *pebble.Metrics) float64 { return float64(m.MemTable.Count) })
 	add("flushes_total", "Memtables flushed.", n, func(m *pebble.Metrics) float64 { return float64(m.Flush.Count) })
-	add("compactions_total", "Compactions done.", n, func(m *pebble.Metrics) float64 { return float64(m.Compact.Count) })
-	add("compaction_debt_bytes", "Bytes that compactions still have to move.", g, func(m *pebble.Metrics) float64 { return float64(m.Compact.EstimatedDebt) })
+	add("compactions_total", "Compactions completed.", n, func(m *pebble.Metrics) float64 { return float64(m.Compact.Count) })
+	add("compaction_debt_bytes", "Estimated bytes that compactions must rewrite to catch up.", g, func(m *pebble.Metrics) float64 { return float64(m.Compact.EstimatedDebt) })
 	add("compactions_running", "Compactions in progress.", g, func(m *pebble.Metrics) float64 { return float64(m.Compact.NumInProgress) })
-	add("read_amplification", "Sorted runs that a read may have to look at.", g, func(m *pebble.Metrics) float64 { return float64(m.ReadAmp()) })
-	add("level0_sublevels", "Sublevels of level 0; writes stop at 40.", g, func(m *pebble.Metrics) float64 { return float64(m.Levels[0].Sublevels) })
+	add("read_amplification", "Number of sorted runs that a read may have to examine.", g, func(m *pebble.Metrics) float64 { return float64(m.ReadAmp()) })
+	add("level0_sublevels", "Sublevels in LSM level 0. Writes stall at 40.", g, func(m *pebble.Metrics) float64 { return float64(m.Levels[0].Sublevels) })
 	add("failed_compactions_total", "Compactions that failed.", n, func(m *pebble.Metrics) float64 { return float64(m.Compact.FailedCount) })
-	add("flushed_bytes_total", "Bytes of tables that flushes wrote.", n, func(m *pebble.Metrics) float64 { return float64(m.Levels[0].TableBytesFlushed) })
-	add("compacted_bytes_total", "Bytes of tables that compactions wrote.", n, compacted)
-	add("tables", "Table files.", g, func(m *pebble.Metrics) float64 { return float64(m.Total().TablesCount) })
-	add("obsolete_bytes", "Table files that are no longer needed, or only by open reads.", g, func(m *pebble.Metrics) float64 { return float64(m.Table.ObsoleteSize + m.Table.ZombieSize) })
-	add("log_queue", "Mean length of the queue of log blocks to be written.", g, func(m *pebble.Metrics) float64 { return m.LogWriter.PendingBufferLen.Mean() })
-	add("block_cache_bytes", "Size of the block cache, which the stores share.", g, func(m *pebble.Metrics) float64 { return float64(m.BlockCache.Size) })
+	add("flushed_bytes_total", "Bytes of SSTables written by flushes.", n, func(m *pebble.Metrics) float64 { return float64(m.Levels[0].TableBytesFlushed) })
+	add("compacted_bytes_total", "Bytes of SSTables written by compactions.", n, compacted)
+	add("tables", "Number of SSTables.", g, func(m *pebble.Metrics) float64 { return float64(m.Total().TablesCount) })
+	add("obsolete_bytes", "Bytes of SSTables that await deletion, or that only open reads still use.", g, func(m *pebble.Metrics) float64 { return float64(m.Table.ObsoleteSize + m.Table.ZombieSize) })
+	add("log_queue", "Mean number of blocks waiting to be written to the write-ahead log.", g, func(m *pebble.Metrics) float64 { return m.LogWriter.PendingBufferLen.Mean() })
+	add("block_cache_bytes", "Size of the block cache. The stores share one cache, so do not sum this metric.", g, func(m *pebble.Metrics) float64 { return float64(m.BlockCache.Size) })
 	add("block_cache_hits_total", "Block cache hits.", n, func(m *pebble.Metrics) float64 { return float64(m.BlockCache.Hits) })
 	add("block_cache_misses_total", "Block cache misses.", n, func(m *pebble.Metrics) float64 { return float64(m.BlockCache.Misses) })
-	add("filter_hits_total", "Reads that a bloom filter spared.", n, func(m *pebble.Metrics) float64 { return float64(m.Filter.Hits) })
-	add("filter_misses_total", "Reads that a bloom filter let through.", n, func(m *pebble.Metrics) float64 { return float64(m.Filter.Misses) })
+	add("filter_hits_total", "Block reads that a Bloom filter avoided.", n, func(m *pebble.Metrics) float64 { return float64(m.Filter.Hits) })
+	add("filter_misses_total", "Block reads that a Bloom filter could not avoid.", n, func(m *pebble.Metrics) float64 { return float64(m.Filter.Misses) })
 	return c
 }
 

@@ -65,9 +65,9 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		all = append(all, h)
 		return h
 	}
-	answers := histogram("answer_seconds", "Time from queueing a request to its answer, by operation.", "op",
+	answers := histogram("answer_seconds", "Time from queueing a request for a peer to its response, by operation.", "op",
 		prometheus.ExponentialBuckets(100e-6, 2, 16))
-	items := histogram("frame_items", "Requests or answers in one sent frame.", "role",
+	items := histogram("frame_items", "Number of requests or responses in each frame sent to a peer.", "role",
 		prometheus.ExponentialBuckets(1, 2, 12))
 	m := &metrics{
 		applySeconds:       answers.WithLabelValues("apply"),
@@ -77,20 +77,20 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		callSeconds:        answers.WithLabelValues("control"),
 		requestItems:       items.WithLabelValues("request"),
 		answerItems:        items.WithLabelValues("answer"),
-		sentBytes:          counter("sent_bytes_total", "Bytes of frames sent, before encryption."),
-		receivedBytes:      counter("received_bytes_total", "Bytes of frames received."),
-		timeouts:           counter("timeouts_total", "Requests to peers whose deadline passed without an answer."),
-		overloads:          counter("overloads_total", "Requests refused here because a peer's slots or bytes were used up."),
-		lateAnswers:        counter("late_answers_total", "Answers that came after the request had timed out or been given up."),
-		unknownAnswers:     counter("unknown_answers_total", "Answers to requests that nobody owes: repeated, or never asked."),
-		expired:            counter("expired_requests_total", "Requests of peers dropped because their budget was used up."),
-		shed:               counters("shed_requests_total", "Requests of peers refused because a bound was reached, by bound.", "bound"),
+		sentBytes:          counter("sent_bytes_total", "Bytes sent to peers, before encryption."),
+		receivedBytes:      counter("received_bytes_total", "Bytes received from peers, after decryption."),
+		timeouts:           counter("timeouts_total", "Requests to peers that timed out."),
+		overloads:          counter("overloads_total", "Requests not sent because too many requests or bytes were in flight to the peer."),
+		lateAnswers:        counter("late_answers_total", "Responses from peers that arrived after the request had timed out or been cancelled."),
+		unknownAnswers:     counter("unknown_answers_total", "Responses from peers that match no open request."),
+		expired:            counter("expired_requests_total", "Requests from peers dropped because their deadline had passed."),
+		shed:               counters("shed_requests_total", "Requests from peers refused because a limit was reached, by limit.", "bound"),
 		reconnects:         counter("reconnects_total", "Attempts to connect to a peer after the first."),
-		refusedConnections: counters("refused_connections_total", "Accepted connections closed before they were greeted, by reason.", "reason"),
-		refusedHellos:      counters("refused_hellos_total", "Hellos not admitted, by the end that refused.", "end"),
-		refusedFrames:      counter("refused_frames_total", "Frames that could not be decoded; each ended its connection."),
-		sweeps:             counter("sweeps_total", "Passes over the deadlines of requests; none while no request is open."),
-		skewedFrames:       counter("skewed_frames_total", "Frames whose clock was too far ahead to be merged."),
+		refusedConnections: counters("refused_connections_total", "Inbound internode connections closed before the handshake completed, by reason.", "reason"),
+		refusedHellos:      counters("refused_hellos_total", "Internode handshakes refused, by the end that refused: ours or theirs.", "end"),
+		refusedFrames:      counter("refused_frames_total", "Frames from peers that could not be decoded. Each closes its connection."),
+		sweeps:             counter("sweeps_total", "Checks of open internode requests for expired deadlines. None run while no request is open."),
+		skewedFrames:       counter("skewed_frames_total", "Frames from peers whose timestamp was ignored because it was too far ahead of this node's clock."),
 	}
 	for _, c := range all {
 		if err := reg.Register(c); err != nil {
@@ -116,12 +116,12 @@ func newPeerCollector(t *Transport) *peerCollector {
 		return prometheus.NewDesc("dunlin_transport_peer_"+name, help, []string{"peer"}, nil)
 	}
 	return &peerCollector{t: t, d: peerDescs{
-		connected: desc("connected", "1 if the connection to the peer is open and admitted."),
-		slots:     desc("slots_in_flight", "Unanswered requests to the peer."),
-		bytes:     desc("queue_bytes", "Encoded bytes of unanswered requests to the peer."),
-		owes:      desc("owes_writes_seconds", "How long the peer has owed answers to writes and taken none; over three seconds, it is not alive for writes."),
-		latency:   desc("latency_seconds", "Moving average of the time to an answer of the peer."),
-		offset:    desc("clock_offset_seconds", "The peer's physical clock against ours, one-way delay included."),
+		connected: desc("connected", "1 if this node has an established connection to the peer, else 0."),
+		slots:     desc("slots_in_flight", "Requests to the peer that await a response."),
+		bytes:     desc("queue_bytes", "Bytes of the requests to the peer that await a response."),
+		owes:      desc("owes_writes_seconds", "How long the peer has had pending writes without acknowledging any. Above 3 seconds, it counts as dead for writes."),
+		latency:   desc("latency_seconds", "Moving average of the peer's response time."),
+		offset:    desc("clock_offset_seconds", "The peer's clock minus this node's clock, including the one-way network delay."),
 	}}
 }
 

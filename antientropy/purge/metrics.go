@@ -15,10 +15,10 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 	with := promauto.With(reg)
 	return &metrics{
 		horizon: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_purge_horizon_seconds", Help: "The horizon, in Unix seconds: deletions made and data expired at or before it may go.",
+			Name: "dunlin_purge_horizon_seconds", Help: "GC horizon, as a Unix time. Tombstones written and data expired at or before it can be removed.",
 		}),
 		blocked: with.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "dunlin_purge_blocked_seconds", Help: "For how long a node has kept deletions and expired data from being purged.",
+			Name: "dunlin_purge_blocked_seconds", Help: "How long the node in the label has blocked tombstone GC.",
 		}, []string{"node"}),
 	}
 }

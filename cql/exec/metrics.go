@@ -63,25 +63,25 @@ func newMetrics(r prometheus.Registerer, prepared *cache) (m *metrics, err error
 		err = errors.Join(err, r.Register(c))
 		return c
 	}
-	skewed := counter("dunlin_cql_skewed_timestamps_total", "Writes whose driver's clock was off by more than clock.max_skew: ahead (replaced) or behind (kept).", "direction")
-	routed := counter("dunlin_cql_routed_total", "Prepared statements of one partition, by whether this node is a replica of it.", "to")
+	skewed := counter("dunlin_cql_skewed_timestamps_total", "CQL writes whose client timestamp was off by more than clock.max_skew, by direction: ahead (capped) or behind (kept).", "direction")
+	routed := counter("dunlin_cql_routed_total", "Prepared single-partition statements, by whether this node is a replica of the partition. It shows whether drivers are token-aware.", "to")
 	m = &metrics{
-		errors: counter("dunlin_cql_statement_errors_total", "Statements that were answered with an error.", "kind", "code"),
+		errors: counter("dunlin_cql_statement_errors_total", "CQL statements that failed, by kind of statement and error code.", "kind", "code"),
 		ahead:  skewed.WithLabelValues("ahead"), behind: skewed.WithLabelValues("behind"),
 		toReplica: routed.WithLabelValues("replica"), toOther: routed.WithLabelValues("other"),
 	}
 	seconds := prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "dunlin_cql_statement_seconds", Help: "How long statements took.", Buckets: prometheus.ExponentialBuckets(250e-6, 2, 16),
+		Name: "dunlin_cql_statement_seconds", Help: "Latency of CQL statements, by kind.", Buckets: prometheus.ExponentialBuckets(250e-6, 2, 16),
 	}, []string{"kind"})
 	for k, name := range kindNames {
 		m.seconds[k] = seconds.WithLabelValues(name)
 	}
 	return m, errors.Join(err, r.Register(seconds),
 		r.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "dunlin_cql_prepared_bytes", Help: "Memory of prepared statements.",
+			Name: "dunlin_cql_prepared_bytes", Help: "Memory used by the cache of prepared statements.",
 		}, prepared.gauge(&prepared.bytes))),
 		r.Register(prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "dunlin_cql_prepared_evictions_total", Help: "Prepared statements that have made room for others.",
+			Name: "dunlin_cql_prepared_evictions_total", Help: "Prepared statements evicted from the full cache.",
 		}, prepared.gauge(&prepared.evicted))))
 }
 

@@ -19,7 +19,7 @@ type metrics struct {
 func newMetrics(r prometheus.Registerer, g *Ingester) (*metrics, error) {
 	lines := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "dunlin_httpapi_bulk_lines_total",
-		Help: "Lines of bulk requests: stored; refused, because they are bad; failed, and may be tried again.",
+		Help: "Records in bulk requests, by outcome: stored, refused (invalid) or failed (can be retried).",
 	}, []string{"outcome"})
 	m := &metrics{
 		stored:  lines.WithLabelValues("stored"),
@@ -27,19 +27,19 @@ func newMetrics(r prometheus.Registerer, g *Ingester) (*metrics, error) {
 		failed:  lines.WithLabelValues("failed"),
 		batches: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name:    "dunlin_httpapi_bulk_batch_lines",
-			Help:    "Lines of the batches that bulk requests are written in.",
+			Help:    "Number of records in each write batch of a bulk request.",
 			Buckets: prometheus.ExponentialBuckets(1, 4, 8),
 		}),
-		bodyBytes: counter("body_bytes_total", "Bytes of bulk requests' bodies, decompressed."),
-		pauses:    counter("pauses_total", "Times that bulk bodies were not read on because of overload."),
-		cutOffs:   counter("cut_offs_total", "Bulk requests cut off because their answers were not read."),
-		notKept:   counter("not_kept_total", "What shippers sent that is no event, and was not kept in "+RefusedStream+" either, since that had enough that day."),
+		bodyBytes: counter("body_bytes_total", "Bytes of bulk request bodies, after decompression."),
+		pauses:    counter("pauses_total", "Times that reading a bulk request was paused because of overload (backpressure)."),
+		cutOffs:   counter("cut_offs_total", "Bulk requests aborted because the client did not read the response."),
+		notKept:   counter("not_kept_total", "Invalid records from log shippers that were not saved in "+RefusedStream+", because that stream had reached its daily limit."),
 	}
 	for _, c := range []prometheus.Collector{
 		lines, m.batches, m.bodyBytes, m.pauses, m.cutOffs, m.notKept, bounds.Collector("dunlin_httpapi_bulk", g.requests, g.slots),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "dunlin_httpapi_bulk_batches_in_flight",
-			Help: "Batches of bulk requests that are being filled, written or answered.",
+			Help: "Write batches of bulk requests that are in progress.",
 		}, func() float64 { return float64(g.slots.Load().Used) }),
 	} {
 		if err := r.Register(c); err != nil {

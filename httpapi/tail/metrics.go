@@ -15,16 +15,16 @@ type metrics struct {
 
 func newMetrics(r prometheus.Registerer, t *Tailer) (*metrics, error) {
 	m := &metrics{
-		events:   counter("events_total", "Events that were given to those who follow them."),
-		pages:    counter("pages_total", "Pages of new events that were read, for one reader or for all."),
-		alone:    counter("alone_total", "Of these, pages for a single reader, which was further behind than the others."),
-		failures: counter("failures_total", "Questions for new events that failed; they are put again."),
+		events:   counter("events_total", "Events delivered to tailing consumers."),
+		pages:    counter("pages_total", "Pages of new events read for tailing consumers, shared or not."),
+		alone:    counter("alone_total", "Pages of new events read for a single consumer that lagged behind the others."),
+		failures: counter("failures_total", "Reads of new events for tailing consumers that failed. They are retried."),
 	}
 	for _, c := range []prometheus.Collector{
 		m.events, m.pages, m.alone, m.failures, bounds.Collector("dunlin_tail", t.readers),
-		gauge("readers", "Clients that follow events.", func() float64 { return float64(t.readers.Load().Used) }),
-		gauge("lag_seconds", "How far what is complete lies behind the clock, where it is furthest; 0: nobody follows anything.", func() float64 { return t.behind().Seconds() }),
-		gauge("kept_bytes", "Bytes of the latest events that are kept for all who follow them.", func() float64 { return float64(t.kept()) }),
+		gauge("readers", "Consumers that are tailing events through this node.", func() float64 { return float64(t.readers.Load().Used) }),
+		gauge("lag_seconds", "Largest lag of a tail watermark behind the clock; 0 if no consumer is tailing.", func() float64 { return t.behind().Seconds() }),
+		gauge("kept_bytes", "Bytes of recent events buffered for tailing consumers.", func() float64 { return float64(t.kept()) }),
 	} {
 		if err := r.Register(c); err != nil {
 			return nil, err

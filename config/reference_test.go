@@ -1,0 +1,68 @@
+package config
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+)
+
+const referencePath = "../docs/reference/configuration.md"
+
+const referenceIntro = `# Configuration reference
+
+<!-- Generated from config/settings.go: go test ./config -run TestReference -update -->
+
+'dunlin serve' takes each setting from a flag, an environment variable, or the YAML file that '--config' names, in that order of precedence. Settings are read once, at the start. An unknown key or 'DUNLIN_' variable is an error.
+
+In the file, the part of a key before the dot is a section, as in [dunlin.example.yaml](../../dunlin.example.yaml). Sizes are in bytes, or have the unit 'KiB', 'MiB', 'GiB' or 'TiB'. Durations look like '500ms', '5s' or '1h30m'. In a flag or a variable, a list is separated by commas.
+`
+
+// reference renders the page that lists all settings.
+func reference() string {
+	var b strings.Builder
+	b.WriteString(strings.ReplaceAll(referenceIntro, "'", "`"))
+	sections := map[string]string{
+		"cluster_name":       "Cluster and node",
+		"listen.host":        "Network",
+		"storage.durability": "Storage and memory",
+		"hints.enabled":      "Hints, repair and rebalancing",
+		"clock.max_skew":     "Limits and timeouts",
+		"log.level":          "Logs",
+	}
+	for _, s := range settings() {
+		if title, first := sections[s.key]; first {
+			fmt.Fprintf(&b, "\n## %s\n\n| key | flag and variable | default | meaning |\n|---|---|---|---|\n", title)
+		}
+		flag := "`--" + s.flag() + "`"
+		if s.secret {
+			flag = "no flag"
+		}
+		value := "`" + s.unset + "`"
+		if s.unset == "" {
+			value = "empty"
+		}
+		fmt.Fprintf(&b, "| `%s` | %s<br>`%s` | %s | %s |\n", s.key, flag, s.environment(), value, strings.ReplaceAll(s.help, "\n", " "))
+	}
+	b.WriteString("\n## Settings without effect\n\nThese are accepted with a warning, so that an older configuration still starts.\n\n")
+	for _, s := range retiredSettings() {
+		fmt.Fprintf(&b, "- `%s`: %s.\n", s.key, s.help)
+	}
+	return b.String()
+}
+
+func TestReferenceIsCurrent(t *testing.T) {
+	want := reference()
+	if *update {
+		if err := os.WriteFile(referencePath, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	got, err := os.ReadFile(referencePath)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if string(got) != want {
+		t.Errorf("%s differs from the code; run: go test ./config -run TestReference -update", referencePath)
+	}
+}
