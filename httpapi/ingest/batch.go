@@ -78,6 +78,9 @@ func (b *bulk) send() {
 		return
 	}
 	b.open = nil
+	if !b.request.Refuse {
+		b.ids.reset() // see claimID
+	}
 	b.g.metrics.batches.Observe(float64(len(x.lines)))
 	if x.write == nil {
 		x.done <- struct{}{}

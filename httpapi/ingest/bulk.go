@@ -42,6 +42,7 @@ type bulk struct {
 	split    loosejson.Splitter
 	event    event.Event
 	maker    rows.Maker
+	ids      idTable
 	lines    int       // that were seen
 	bad      int       // of them, in a row and last
 	held     int64     // of memory, for the line that spans chunks
@@ -288,6 +289,9 @@ func (b *bulk) put(r Record) error {
 	if l.err == nil {
 		stream, l.err = b.parse(r.Text, &l)
 	}
+	if l.err == nil {
+		l.err = b.identify(stream, r.Text, &l)
+	}
 	if stream == nil {
 		stream = b.request.Stream // which its refusal names
 	}
@@ -300,7 +304,7 @@ func (b *bulk) put(r Record) error {
 		return err
 	}
 	if l.err == nil {
-		l.err = b.add(stream, r.Text, &l)
+		l.err = b.add(stream, &l)
 	}
 	if l.err != nil && b.request.Refuse {
 		b.refuse(r, &l)
@@ -349,9 +353,10 @@ func (b *bulk) parse(text []byte, l *line) (stream []byte, err error) {
 	return stream, nil
 }
 
-// add adds that event to the open batch's write. The error is the line's.
-func (b *bulk) add(stream, text []byte, l *line) error {
+// identify makes that event's id. The error is the line's.
+func (b *bulk) identify(stream, text []byte, l *line) error {
 	ev := &b.event
+	chosen := ev.HasID || ev.HasKey
 	b.tick()
 	if b.request.Lines.Identify(ev, l.number, text) {
 		l.notes.MayDouble = true
@@ -361,11 +366,18 @@ func (b *bulk) add(stream, text []byte, l *line) error {
 		return err
 	}
 	l.id, l.made = id, true
-	x := b.open
+	if !chosen {
+		return nil
+	}
+	return b.claimID(stream, l)
+}
+
+// add adds that event to the open batch's write. The error is the line's.
+func (b *bulk) add(stream []byte, l *line) (err error) {
 	if !b.openWrite() {
 		return nil // the line shares why
 	}
-	l.row, err = b.maker.Append(x.write, stream, id, ev.Type, ev.Data)
+	l.row, err = b.maker.Append(b.open.write, stream, l.id, b.event.Type, b.event.Data)
 	return err
 }
 

@@ -1,0 +1,76 @@
+package ingest
+
+import (
+	"fmt"
+	"hash/maphash"
+
+	"github.com/dunlindb/dunlin/event"
+)
+
+// collisionWindow is how many of a request's last ids are remembered at least. Only events of one
+// instant can share an id, and those are close together. It limits a table to about 300 KiB.
+const collisionWindow = 4096
+
+var collisionSeed = maphash.MakeSeed()
+
+// idTable remembers the ids that a request's events have chosen, in two generations.
+type idTable struct {
+	current, previous map[uint64]idOwner // by a hash of stream and id
+}
+
+type idOwner struct {
+	content uint32 // a hash of type and data
+	line    uint32
+}
+
+// claim remembers an event. If an earlier one has its id and other content, it returns that one's
+// line instead.
+func (t *idTable) claim(stream []byte, l *line, ev *event.Event) (earlier uint32, collides bool) {
+	name := hashPair(stream, l.id[:])
+	content := uint32(hashPair(ev.Type, ev.Data))
+	owner, found := t.current[name]
+	if !found {
+		owner, found = t.previous[name]
+	}
+	if found {
+		return owner.line, owner.content != content
+	}
+	if len(t.current) == collisionWindow {
+		t.current, t.previous = t.previous, t.current
+		clear(t.current)
+	}
+	if t.current == nil {
+		t.current = map[uint64]idOwner{}
+	}
+	t.current[name] = idOwner{content: content, line: uint32(l.number)}
+	return 0, false
+}
+
+func (t *idTable) reset() {
+	clear(t.current)
+	clear(t.previous)
+}
+
+func hashPair(a, b []byte) uint64 {
+	return 3*maphash.Bytes(collisionSeed, a) + maphash.Bytes(collisionSeed, b)
+}
+
+// claimID keeps two different events with one id out of one write, which would store either and
+// acknowledge both. The error is the line's.
+//
+// A shipper's key is only a guess at what is unique, so its later event is refused. In Dunlin's own
+// format an id names the event, and the later line replaces the earlier one: it goes into the next
+// batch, which has a later timestamp.
+func (b *bulk) claimID(stream []byte, l *line) error {
+	earlier, collides := b.ids.claim(stream, l, &b.event)
+	if !collides {
+		return nil
+	}
+	if b.request.Refuse {
+		return &event.FieldError{Reason: fmt.Sprintf("the event has the time and the key of record %d but other content, and would replace it: "+
+			"name fields in key= that tell them apart, or give each CloudEvent its own id", earlier)}
+	}
+	b.send()
+	b.ids.claim(stream, l, &b.event)
+	return nil
+}
