@@ -267,4 +267,4 @@ plant 'ingest: a damaged body counts as read' httpapi/ingest/bulk.go '' \
   's/^\tb.refuseRest(stopped)/&\n\tif errors.As(stopped, new(*problem.DamagedError)) {\n\t\tstopped = nil\n\t}/'
 
 plant 'ingest: a cut line takes the next one with it' internal/loosejson/values.go '' \
-  's/if v.fallback == 0 || s.long {/if v.fallback >= 0 {/'
+  's/if v.fallback == 0 || s.long {/if v.fallback >= 0 {/; s/s.cutLineEnd(); ok {/s.cutLineEnd(); ok \&\& end < 0 {/'

@@ -108,6 +108,55 @@ func TestCutLines(t *testing.T) {
 	}
 }
 
+// TestCutLinesAmongIndentedOnes: a sound line stays, however deep it is indented.
+func TestCutLinesAmongIndentedOnes(t *testing.T) {
+	const line = `{"n":-2.5,"user":{"tags":["a\"",{"x":null},[true]],"b":{}},"c":"{"}`
+	const sound = `{"n":{"m":3}}`
+	for seed := range uint64(3000) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		var text strings.Builder
+		var want []string
+		for range 6 {
+			want = append(want, sound)
+			if random.IntN(2) == 0 {
+				want = append(want, line[:1+random.IntN(len(line)-1)], sound)
+			}
+		}
+		for _, record := range want {
+			text.WriteString(strings.Repeat(" ", random.IntN(4)) + record + "\n")
+		}
+		if got := split(text.String(), 1+random.IntN(40)); !slices.Equal(got, want) {
+			t.Fatalf("seed %d: %q became %q", seed, &text, got)
+		}
+	}
+}
+
+// TestCutLineBeforeManyIndentedOnes, which together are over the limit for a record.
+func TestCutLineBeforeManyIndentedOnes(t *testing.T) {
+	for _, size := range []int{1, 100, 1 << 20} {
+		all := records(Values(1000), "{\"cut\":\n"+strings.Repeat("\t{\"n\":1}\r\n", 1000), size)
+		if len(all) != 1001 || string(all[0].Text) != `{"cut":` || all[1000].Line != 1001 {
+			t.Errorf("in chunks of %d: %d records", size, len(all))
+		}
+	}
+}
+
+// TestPiecesOfCutObjectsAreNoRecords, although they stand alone on their lines.
+func TestPiecesOfCutObjectsAreNoRecords(t *testing.T) {
+	for _, text := range []string{
+		"{\"items\": [\n  {\"sku\":1},\n  {\"sku\":2}",
+		"{\"items\": [\n  {\"sku\":1}\n  ,{\"sku\":2}",
+		"{\"items\": [\n  {\"sku\":1}\n  ], \"more\":",
+		"{\"items\": [\n  {\"sku\":1}\n  {\"sku\":2}\n]}",
+		"{\n  \"items\": [\n    {\"sku\":1}",
+		"INFO items: [\n  {\"sku\":1}\n]",
+	} {
+		if got := split(text+"\n{}", 5); !slices.Equal(got, []string{text, "{}"}) {
+			t.Errorf("%q became %q", text, got)
+		}
+	}
+}
+
 // TestDamagedIndentedObject takes each byte out of an indented object. No piece of it passes for
 // an object, and its neighbours stay.
 func TestDamagedIndentedObject(t *testing.T) {

@@ -24,6 +24,8 @@ import (
 //   - Any other line begins a new record, unless JSON allows it where it stands. Then there are
 //     two readings, such as for `{"user":` before `{"n":3}`. The scan goes on, and if the object
 //     does not end well, it falls back to the end of the line before and scans the rest again.
+//   - A record whose brackets never close falls back to its first line if the indented lines after
+//     that are records, not members: see recordsFollow.
 type valueScan struct {
 	lineStart bool // only white space has come on this line
 	indent    int  // of this line
@@ -32,6 +34,8 @@ type valueScan struct {
 	// Offsets up to which the text is scanned for the second time.
 	rescanUntil int64 // after a fallback; no second one is tried, which keeps the cost linear
 	arrayUntil  int64 // it was found to be an array, although it begins with no object
+
+	rescanned int64 // bytes, after recordsFollow
 
 	recordScan
 }
@@ -379,11 +383,49 @@ func (s *Splitter) cutBroken() (Record, bool) {
 	if v.wholeLine {
 		v.body = v.begin
 	}
+	if end, ok := s.cutLineEnd(); ok {
+		v.rescanned += s.here() - end
+		return s.cutTrimmed(v.body, end, end), true
+	}
 	if v.fallback == 0 || s.long {
 		return s.cutTrimmed(v.body, v.lineEnd, s.here()), true
 	}
 	v.rescanUntil = s.here()
 	return s.cutTrimmed(v.body, v.fallback, v.fallback), true
+}
+
+// cutLineEnd returns where the first line of the record at hand ends, if that line was cut and the
+// others are no part of it.
+func (s *Splitter) cutLineEnd() (int64, bool) {
+	const rescansMax = 16 // times the text so far, which keeps the cost linear
+	v := &s.scan
+	if s.long || v.depth == 0 || v.lineEnd <= v.body || v.rescanned > rescansMax*s.here() {
+		return 0, false
+	}
+	first, rest, _ := bytes.Cut(s.window[s.index(v.body):s.index(v.lineEnd)], []byte{'\n'})
+	return v.body + int64(len(first)), recordsFollow(rest)
+}
+
+// recordsFollow reports whether a line with a whole object comes before any sign that the lines
+// continue a value, and is not followed by one.
+func recordsFollow(lines []byte) bool {
+	sound := false
+	for line := range bytes.Lines(lines) {
+		line = bytes.TrimSpace(line)
+		switch {
+		case len(line) == 0:
+		case strings.IndexByte(`",]}`, line[0]) >= 0:
+			return false
+		case sound:
+			return true
+		case line[len(line)-1] == ',':
+			return false
+		case line[0] == '{':
+			end, _ := Check(line)
+			sound = end == len(line)
+		}
+	}
+	return sound
 }
 
 func (s *Splitter) cutTrimmed(from, to, next int64) Record {
@@ -418,11 +460,14 @@ func (s *Splitter) enterArray(to int64) bool {
 // overflow decides about a record that has reached the limit without an end.
 func (s *Splitter) overflow() (Record, bool) {
 	v := &s.scan
+	_, cutLine := s.cutLineEnd()
 	switch {
 	case v.phase == lead:
 		s.dropLead()
 	case v.end > 0:
 		return s.cutObject(), true
+	case cutLine:
+		return s.cutBroken()
 	case v.doubts == 1: // a cut line before a long one; more are the elements of a long list
 		return s.cutBroken()
 	case v.phase == nextLine && v.lineEnd-v.body <= int64(s.max):
