@@ -18,8 +18,8 @@ func TestRefusalsNameTheField(t *testing.T) {
 	for text, field := range map[string]string{
 		`{"data":1,"type":true}`:                      "type",
 		`{"data":1,"type":"\ud800"}`:                  "type",
-		`{"data":1,"id":null}`:                        "id",
-		`{"data":1,"time":null}`:                      "time",
+		`{"data":1,"id":false}`:                       "id",
+		`{"data":1,"time":false}`:                     "time",
 		`{"data":1,"time":"2026-01-02T33:04:05Z"}`:    "time",
 		`{"data":1,"time":"2026-01-02 03:04:05 CST"}`: "time",
 		`{"data":1,"time":1e30}`:                      "time",
@@ -41,6 +41,20 @@ func TestRefusalsNameTheField(t *testing.T) {
 		var ev Event
 		if err := Scan([]byte(text), &ev); err != nil {
 			t.Errorf("%.120s: %v", text, err)
+		}
+	}
+}
+
+// TestNullIsNotGiven, as serializers write fields that are not set.
+func TestNullIsNotGiven(t *testing.T) {
+	var ev Event
+	err := Scan([]byte(`{"stream":null,"id":null,"time": null,"key":null,"seq":null,"type":null,"data":null}`), &ev)
+	if err != nil || ev.HasStream || ev.HasID || ev.HasTime || ev.HasKey || ev.HasSeq || ev.HasType || string(ev.Data) != "null" {
+		t.Errorf("%+v, %v", ev, err)
+	}
+	for _, text := range []string{`{"data":1,"other":null}`, `{"data":1,"time":nullx}`, `{"data":1,"key":"k","key":null}`} {
+		if Scan([]byte(text), &ev) == nil {
+			t.Errorf("%s was accepted", text)
 		}
 	}
 }

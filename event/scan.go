@@ -48,7 +48,7 @@ const depthMax = 512
 // data and stream, none twice and no other. The error is a *FieldError. Exactly the
 // valid JSON (in UTF-8, nested no deeper than 512) that has these fields is
 // accepted; which of them must be there, and go together, is for the caller.
-// A type that is null is not given.
+// A field other than data that is null is not given.
 func Scan(text []byte, ev *Event) error { return ScanWith(text, ev, &timeparse.Parser{}) }
 
 // ScanWith is Scan with a parser for the event's time.
@@ -136,6 +136,9 @@ func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 		return s.syntax()
 	}
 	s.space()
+	if bytes.HasPrefix(s.text[s.at:], []byte("null")) && ev.lacks(name) {
+		return s.word("null")
+	}
 	switch string(name) {
 	case "data":
 		return s.data(ev)
@@ -148,14 +151,30 @@ func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 	case "seq":
 		return s.seq(ev)
 	case "type":
-		if !ev.HasType && bytes.HasPrefix(s.text[s.at:], []byte("null")) {
-			return s.word("null")
-		}
 		return s.text1("type", &ev.Type, &ev.HasType)
 	case "stream":
 		return s.text1("stream", &ev.Stream, &ev.HasStream)
 	}
 	return &FieldError{Field: string(name), Reason: "is no field of an event; put it inside data"}
+}
+
+// lacks reports whether a name is that of an optional field which has not been given.
+func (ev *Event) lacks(name []byte) bool {
+	switch string(name) {
+	case "id":
+		return !ev.HasID
+	case "time":
+		return !ev.HasTime
+	case "key":
+		return !ev.HasKey
+	case "seq":
+		return !ev.HasSeq
+	case "type":
+		return !ev.HasType
+	case "stream":
+		return !ev.HasStream
+	}
+	return false
 }
 
 func twice(field string) error { return &FieldError{Field: field, Reason: "is given twice"} }

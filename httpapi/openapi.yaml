@@ -377,6 +377,7 @@ paths:
             `line`: a request that is repeated as it was stores nothing twice. Or up to 13 fields, with commas, which together tell an event from all
             others of its time, such as `host,file,offset`: then nothing is stored twice whatever the batches and the sender's address. If the last one
             is a whole number, events of one instant are in its order. Events without time, or without one of the fields, are counted in `may_double`.
+            An event with the time and the key of one of the 4,096 before it in the request, but other content, is refused.
           schema: {type: string}
         - {$ref: "#/components/parameters/sender"}
         - {$ref: "#/components/parameters/w"}
@@ -398,7 +399,7 @@ paths:
         The stream is the resource's `service.name`, the type the event's name or the severity. `data` has the body, the attributes, the resource, the
         scope and the trace, in plain JSON. A request may have up to 64 MiB, after decompression.
 
-        A request that is repeated stores nothing twice, unless it has only one record: that cannot be told from the next equal one.
+        A request that is repeated byte for byte stores nothing twice, unless it has only one record: that cannot be told from the next equal one.
 
         Values are repaired as for `/v1/ingest`. Names in snake_case, plain JSON in the place of an `AnyValue`, and several requests in one body are
         read too, and JSON is told from protobuf by the content. Members of a record that cannot be read are kept in `data.unreadable`. A record whose
@@ -566,11 +567,11 @@ components:
       required: [data]
       additionalProperties: false
       properties:
-        id: {type: string, format: uuid, description: a timeuuid (version 1); its time is the event's}
-        time: {anyOf: [{$ref: "#/components/schemas/Time"}, {type: number, description: Unix time}]}
-        key: {type: string, minLength: 1, maxLength: 1024, description: makes the id together with time, which it needs}
+        id: {type: [string, "null"], format: uuid, description: a timeuuid (version 1); its time is the event's}
+        time: {anyOf: [{$ref: "#/components/schemas/Time"}, {type: number, description: Unix time}, {type: "null"}]}
+        key: {type: [string, "null"], minLength: 1, maxLength: 1024, description: makes the id together with time, which it needs}
         seq:
-          type: integer
+          type: [integer, "null"]
           minimum: 0
           description: |
             place among the events of the same time, such as Kafka's offset, of which the last 32 bits count; it goes with `key`, and is part of
@@ -578,7 +579,7 @@ components:
             or more if it is below 2^27: leave it out where strangers choose keys, since they could find one that replaces somebody else's event.
         type: {type: [string, "null"], description: null is none}
         data: {description: any JSON value; it is kept byte for byte}
-        stream: {$ref: "#/components/schemas/Name"}
+        stream: {anyOf: [{$ref: "#/components/schemas/Name"}, {type: "null"}]}
     Event:
       type: object
       required: [id, time, data]

@@ -24,7 +24,7 @@ func TestEventsOfOneInstantKeepTheirOrder(t *testing.T) {
 	for _, event := range []string{
 		`{"seq":1,"time":1767323045,"data":1}`, `{"seq":1,"id":"a5d06a00-0000-11f1-8000-000000000000","data":1}`,
 		`{"seq":-1,"key":"k","time":1767323045,"data":1}`, `{"seq":1.5,"key":"k","time":1767323045,"data":1}`,
-		`{"seq":"","key":"k","time":1767323045,"data":1}`, `{"seq":null,"key":"k","time":1767323045,"data":1}`,
+		`{"seq":"","key":"k","time":1767323045,"data":1}`, `{"seq":true,"key":"k","time":1767323045,"data":1}`,
 		`{"seq":1,"seq":1,"key":"k","time":1767323045,"data":1}`, `{"seq":99999999999999999999,"key":"k","time":1767323045,"data":1}`,
 	} {
 		if v := f.want(f.post("s", event), 400); v["field"] != "seq" {
