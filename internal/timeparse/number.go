@@ -50,9 +50,11 @@ const (
 const (
 	recentFromUnix = 946684800
 	recentEndUnix  = 4102444800
-	// dayCountYearsAhead ends the recent dates earlier for counts of days. They are
-	// small numbers, which tests and counters use as Unix times too.
+	// Counts of days are small numbers, which tests and counters use as Unix times too.
+	// So they are recent only up to dayCountYearsAhead, and whole ones, such as 43200,
+	// only within wholeDaysAround of the present.
 	dayCountYearsAhead = 5
+	wholeDaysAround    = 366 * daySeconds * time.Second
 )
 
 // rivals are the forms whose recent dates look like Unix times of decades ago.
@@ -136,7 +138,7 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 	}
 	for _, rival := range rivals {
 		other, ok := p.inForm(n, rival.form)
-		if !ok || !p.recent(other, rival.form) {
+		if !ok || !p.recent(other, rival.form, n) {
 			continue
 		}
 		asUnix := "after 2200"
@@ -149,12 +151,18 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 	return t, nil
 }
 
-func (p *Parser) recent(t time.Time, form numberForm) bool {
+// recent reports whether t, which is n in a form, is a plausible time for an event.
+func (p *Parser) recent(t time.Time, form numberForm, n decimal) bool {
 	if t.Unix() < recentFromUnix || t.Unix() >= recentEndUnix {
 		return false
 	}
-	countsDays := form == spreadsheet || form == julian
-	return !countsDays || t.Year() <= p.now().Year()+dayCountYearsAhead
+	switch {
+	case form != spreadsheet && form != julian:
+		return true
+	case nanosOf(n.fraction) == 0:
+		return t.Sub(p.now()).Abs() <= wholeDaysAround
+	}
+	return t.Year() <= p.now().Year()+dayCountYearsAhead
 }
 
 // inForm reads a number in one form. Only a date in digits can fail: the others

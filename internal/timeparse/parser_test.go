@@ -60,6 +60,10 @@ func TestRulesAndOptions(t *testing.T) {
 		{"", "", "Feb 29 00:00:01", "2024-02-29T00:00:01Z"},
 		{"", "", "0", "1970-01-01T00:00:00Z"},
 		{"", "", "86400", "1970-01-02T00:00:00Z"},
+		{"", "", "43200", "1970-01-01T12:00:00Z"},
+		{"", "", "45000.0", "1970-01-01T12:30:00Z"},
+		{"", "", "46800", "1970-01-01T13:00:00Z"},
+		{"", "", "2460000", "1970-01-29T11:20:00Z"},
 		{"", "", "60000", "1970-01-01T16:40:00Z"},
 		{"", "", "20261399", "1970-08-23T12:09:59Z"},
 		{"", "", "1000000000", "2001-09-09T01:46:40Z"},
@@ -130,6 +134,8 @@ func TestRefusalsShowTheValueAndTheFix(t *testing.T) {
 		{"", "", "20260314063000123456", "2026-03-14T06:30:00Z as a date in digits"},
 		{"", "", "20260314.063", "2026-03-14T06:30:00Z as a date in digits"},
 		{"", "", "46095.27", "2026-03-14T06:28:48Z as a spreadsheet's days"},
+		{"", "", "46095", "2026-03-14T00:00:00Z as a spreadsheet's days"},
+		{"", "", "43200.25", "2018-04-10T06:00:00Z as a spreadsheet's days"},
 		{"s", "", "1773469800000", "1970 to 2200"},
 		{"digits", "", "1773469800", "does not fit"},
 		{"dmy", "", "03/14/2026", "calendar"},
@@ -206,6 +212,9 @@ func TestNumbersAreNeverMisread(t *testing.T) {
 		} {
 			if got, err := parser(t, format, "").Parse(text); err != nil || !got.Equal(at) {
 				t.Fatalf("%s as %s: %v, %v, want %v", text, format, got, err, at)
+			}
+			if format == "spreadsheet" && seconds%daySeconds == 0 {
+				continue // whole days of years ago are Unix times
 			}
 			got, err := parser(t, "", "").Parse(text)
 			if isUnix := len(format) <= 2; isUnix != (err == nil) || isUnix && !got.Equal(at) {
