@@ -43,14 +43,22 @@ func TestAcceptanceIsForWhatWasShown(t *testing.T) {
 	}
 }
 
-// TestAcceptanceLiftsNoOtherRefusal, and only replace waits for the feature level: the lost node
-// may be the one that keeps the cluster from reaching it.
+// TestLostNodeIsReplacedAtAnyFeatureLevel: it keeps the level from rising, and a cluster with as
+// many nodes as replicas cannot remove it instead.
+func TestLostNodeIsReplacedAtAnyFeatureLevel(t *testing.T) {
+	d := withSingle(loaded(t, 3, 3), "single")
+	d.Format = FormatOf(schema.FeatureCQL)
+	next, err := WithMember(begun(t, d, accepting(ask(client.KindReplace, 3))), kit.Member(10), 1)
+	if err != nil || next.Layout.Change.Kind != client.KindReplace {
+		t.Fatalf("the join: %v", err)
+	}
+}
+
 func TestAcceptanceLiftsNoOtherRefusal(t *testing.T) {
 	d := withSingle(loaded(t, 4, 3), "single")
 	for want, err := range map[string]error{
-		"is alive":               refused(d, accepting(ask(client.KindRemove, 4)), 4),
-		"too few":                refused(d, accepting(ask(client.KindRemove, 3, 4))),
-		"until all members run ": refused(d, accepting(ask(client.KindReplace, 4))),
+		"is alive": refused(d, accepting(ask(client.KindRemove, 4)), 4),
+		"too few":  refused(d, accepting(ask(client.KindRemove, 3, 4))),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%v, want %q", err, want)

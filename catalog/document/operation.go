@@ -7,7 +7,6 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // Begin is the document with a change of the layout begun that somebody asks for. Dry runs
@@ -173,11 +172,9 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLo
 		return d, err
 	case len(losses) > 0 && !acceptLoss:
 		return d, errLoss([]ring.NodeID{id}, losses)
-	case len(losses) > 0 && d.FeatureLevel() < schema.FeatureLargeRows:
-		// The member that the new node asks may be one that does not know of the acceptance.
-		return d, Conflictf("node %s cannot be replaced with a loss of data until all members run this release: "+
-			"use dunlin node remove --accept-data-loss, and let the new node join afterwards", id)
 	}
+	// This needs no feature level, which the lost node may hold back. A member of an earlier release
+	// ignores ReplacingLoses, and so refuses the new node: that must join at another member.
 	d.Replacing, d.ReplacingLoses = &id, nil
 	for _, l := range losses {
 		d.ReplacingLoses = append(d.ReplacingLoses, l.Keyspace)
