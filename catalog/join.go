@@ -134,7 +134,7 @@ func (e *joinError) Unwrap() error { return e.error }
 // said is what another node has answered, for people.
 func said(err error) string {
 	if typed := (*wire.ControlError)(nil); errors.As(err, &typed) {
-		return strings.TrimPrefix(strings.TrimPrefix(typed.Text, "catalog: "), "join: ")
+		return strings.TrimPrefix(strings.TrimPrefix(typed.Detail(), "catalog: "), "join: ")
 	}
 	return err.Error()
 }

@@ -37,7 +37,7 @@ on serving; then reads ask them, the node leaves, and its process ends with exit
 code 0. Nothing is lost, and every keyspace keeps its number of replicas.
 
 Undo it with "dunlin layout abort" until reads ask the new replicas; after that,
-wipe the node's data directory and start it with --join, as a new node.
+start it with an empty data directory and --join, as a new node.
 Refused: when too few nodes would stay for a keyspace's replicas, and while
 another change is on its way.`,
 		Example: "  dunlin node decommission 461eee54 --dry-run\n  dunlin node decommission 461eee54 --wait",
@@ -64,7 +64,7 @@ Give all nodes that are lost at once: the change for one would wait for the othe
 
 Undo it with "dunlin layout abort" until reads ask the new replicas: the node is
 then a member as before, and may be started again. After that it is refused, and its
-data directory must be wiped before it can join as a new node.
+machine can only join as a new node, with an empty data directory.
 Refused: for a node that is alive, when too few nodes would stay, and while another
 change is on its way. A change that reads follow already goes on without the node;
 it is removed when that has finished.`,

@@ -37,7 +37,7 @@ generation and makes the survivors, all of which must be alive, its only members
 then they fill up what the others held, as far as any of them has it.
 
   - Everything that only the lost nodes had is LOST, acknowledged or not.
-  - The lost nodes are refused from then on: wipe them before they join as new nodes.
+  - The lost nodes are refused from then on: they can only join as new nodes, with empty directories.
   - If "lost" nodes are only cut off and still serve, what they take from then on is
     LOST: stop them first, everywhere.
   - It CANNOT BE UNDONE.
