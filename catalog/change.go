@@ -92,14 +92,22 @@ func (c *Catalog) takeBack(ctx context.Context) error {
 	})
 }
 
-// runAddresses proposes this node's addresses once if they differ from those in
-// the document: it was restarted with others. It can be reached meanwhile, since it
-// tells everybody that it meets.
+// runAddresses proposes this node's addresses if they differ from those in the document: it was
+// restarted with others. It can be reached meanwhile, since it tells everybody that it meets.
+//
+// It does so once in each generation, because a later generation is adopted without votes and may
+// lack what was agreed in an earlier one.
 func (c *Catalog) runAddresses(ctx context.Context) {
-	select {
-	case <-c.entered:
-	case <-ctx.Done():
+	due := func(*document.Document) bool { return true }
+	for c.await(ctx, due) {
+		generation := c.Document().Generation
+		c.agreeAddresses(ctx)
+		due = func(d *document.Document) bool { return d.Generation > generation }
 	}
+}
+
+// agreeAddresses repeats proposeAddresses until it succeeds or ctx ends.
+func (c *Catalog) agreeAddresses(ctx context.Context) {
 	wait := backoff{}
 	for ctx.Err() == nil {
 		err := c.proposeAddresses(ctx)

@@ -41,6 +41,11 @@ func Restored(meta Meta, name string) (map[string][]byte, error) {
 	d.Name = name
 	d.Cluster = uuid.NewSHA1(d.Cluster, []byte("restored as "+name))
 	d.Generation = restoredGeneration(stored.doc)
+	// Drivers would follow these addresses into the original cluster, which accepts their logins.
+	// Each member records its own again when it runs.
+	for i := range d.Layout.Members {
+		d.Layout.Members[i].CQL = ""
+	}
 	encoded, err := document.Encode(&d, stored.encoded)
 	if err != nil {
 		return nil, err
@@ -57,6 +62,12 @@ func Restored(meta Meta, name string) (map[string][]byte, error) {
 		values[peerPrefix+m.ID.String()] = nil
 	}
 	return values, nil
+}
+
+// RestoredAs reports whether a document is that of a cluster which was restored under a name.
+// The id tells: a founded cluster's is random (version 4), a restored one's is a hash (version 5).
+func RestoredAs(d *document.Document, name string) bool {
+	return d.Name == name && d.Cluster.Version() == 5
 }
 
 // restoredGeneration makes the newest of the copies' documents win. The copies were made at

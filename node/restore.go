@@ -28,7 +28,7 @@ type RestoreOptions struct {
 type Restored struct {
 	Cluster uuid.UUID
 	Members int
-	// Already says that the directory had been restored under this name, and stays in that cluster.
+	// Already says that the directory's cluster had been restored under this name. It stays in that cluster.
 	Already bool
 }
 
@@ -52,26 +52,22 @@ func Restore(cfg Config, env Env, opts RestoreOptions) (_ Restored, err error) {
 		return Restored{}, err
 	}
 	defer func() { err = errors.Join(err, engine.Close()) }()
-	r := admission.Restoration{Name: opts.Name}
+	var r admission.Restoration
 	if opts.AllowDeletedRows {
 		r.FenceFloor = hlc.FromTime(env.Physical())
 	}
-	return restoreMeta(engine.Meta(), r)
+	return restoreMeta(engine.Meta(), opts.Name, r)
 }
 
-func restoreMeta(meta *storage.Meta, r admission.Restoration) (Restored, error) {
+func restoreMeta(meta *storage.Meta, name string, r admission.Restoration) (Restored, error) {
 	doc, err := catalog.StoredDocument(meta)
 	if err != nil {
 		return Restored{}, err
 	}
-	earlier, err := admission.RestoredAs(meta)
-	if err != nil {
-		return Restored{}, err
-	}
-	already := earlier == r.Name
+	already := catalog.RestoredAs(doc, name)
 	values := map[string][]byte{}
 	if !already {
-		if values, err = catalog.Restored(meta, r.Name); err != nil {
+		if values, err = catalog.Restored(meta, name); err != nil {
 			return Restored{}, err
 		}
 		maps.Copy(values, replica.Restored(&doc.Schema))

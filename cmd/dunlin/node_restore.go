@@ -21,9 +21,10 @@ func newNodeRestoreCommand() *cobra.Command {
 from copies that were made at different times, to run a staging cluster, or to read
 a backup beside the live cluster.
 
-Run it on the copy of each node, with the same --name, while no node runs on it. Then
-start the nodes with "dunlin serve", all of them before clients use any. At new
-addresses, give them --join with one of the new addresses.
+Run it on the copy of each node, with the same --name, while no node runs on it, and
+as the account that runs the node. Then start the nodes with "dunlin serve", all of
+them before clients use any. At new addresses, give them --join with one of the new
+addresses.
 
 The new cluster has the members, tables, users and rows of the copies, and a new id.
 It cannot connect to the original cluster, nor that to it. This cannot be undone, so
@@ -67,8 +68,11 @@ func restoreDirectory(out, log io.Writer, dir string, opts node.RestoreOptions) 
 		return err
 	}
 	if restored.Already {
-		fmt.Fprintf(out, "%s was restored as %q before, and stays in that cluster (%s). To make another cluster of it, give another name.\n",
-			dir, opts.Name, restored.Cluster)
+		next := "If it was refused for its write fence, add --allow-deleted-rows. To make another cluster, restore all copies under another name."
+		if opts.AllowDeletedRows {
+			next = "Its write fence no longer keeps it out: start it."
+		}
+		fmt.Fprintf(out, "%s already belongs to the restored cluster %q (%s), and stays in it. %s\n", dir, opts.Name, restored.Cluster, next)
 		return nil
 	}
 	fmt.Fprintf(out, "%s belongs to the new cluster %q (%s), of %d members.\n", dir, opts.Name, restored.Cluster, restored.Members)

@@ -17,8 +17,11 @@ const (
 	CQLVersion     = "3.4.7"
 )
 
-// Env is what the tables know besides a view. Every field is needed.
+// Env is what the tables know besides a view. Every field is needed, unless said otherwise.
 type Env struct {
+	// CQL is this node's own address, which the catalog may not have yet. Empty: the catalog's.
+	CQL string
+
 	Self    ring.NodeID
 	Started time.Time
 	Cluster func() string // its name

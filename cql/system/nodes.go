@@ -1,6 +1,7 @@
 package system
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"net/netip"
@@ -38,6 +39,7 @@ func (q *query) local(ctx context.Context) error {
 		return wire.Errorf(wire.CodeBootstrapping, "This node is no member of its cluster: ask another")
 	}
 	self := everybody(q.view.Ring)[i]
+	self.CQL = cmp.Or(q.env.CQL, self.CQL)
 	at := q.Locate(ctx, self.CQL)
 	if !at.IsValid() {
 		return wire.Errorf(wire.CodeServer, "This node cannot find the IP address of %q, where it is said to be: see its advertise.host", self.CQL)

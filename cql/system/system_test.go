@@ -189,6 +189,15 @@ func TestHostNames(t *testing.T) {
 	})
 }
 
+// TestLocalHasOwnAddress: a node that has moved needs a majority to record that in the catalog.
+func TestLocalHasOwnAddress(t *testing.T) {
+	all := members(3)
+	env := testEnv(t)
+	env.Self = all[0].ID
+	env.CQL = "10.9.9.9:9042"
+	same(t, shown(t, New(env), kit.Cluster(t, all, 2).View(), "system.local", "rpc_address"), "10.9.9.9")
+}
+
 func TestEstimatesOfAllNodesCoverTheRing(t *testing.T) {
 	all := members(3)
 	all[2].Datacenter = "far"

@@ -30,8 +30,6 @@ type state struct {
 	Joined hlc.Timestamp `json:"joined,omitempty"`
 	// Refused keeps an older copy from serving at a later start, when no peer can be reached.
 	Refused *refusal `json:"refused,omitempty"`
-	// RestoredAs is the name under which this directory was last restored.
-	RestoredAs string `json:"restored_as,omitempty"`
 }
 
 type refusal struct {
@@ -120,17 +118,10 @@ func (g *Guard) save(change func(*state)) error {
 
 // Restoration is what Restored does to a directory.
 type Restoration struct {
-	Name string
 	// Forget are the members whose marks go: their copies may be older than this one.
 	Forget []ring.Member
 	// FenceFloor is as in state; zero leaves it.
 	FenceFloor hlc.Timestamp
-}
-
-// RestoredAs returns the name under which a directory was last restored; empty if it never was.
-func RestoredAs(meta catalog.Meta) (string, error) {
-	s, err := loadState(meta)
-	return s.RestoredAs, err
 }
 
 // Restored returns the changes to the meta store that let a directory start in a restored
@@ -141,7 +132,6 @@ func Restored(meta catalog.Meta, r Restoration) (map[string][]byte, error) {
 		return nil, err
 	}
 	s.Refused = nil
-	s.RestoredAs = r.Name
 	s.FenceFloor = max(s.FenceFloor, r.FenceFloor)
 	text, err := json.Marshal(s)
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,6 +13,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/sim/network"
@@ -518,8 +520,61 @@ func TestRestoreRollingCopy(t *testing.T) {
 			if got := len(c.boot.node.(*node.Node).View().Tables()); got != tables {
 				s.t.Errorf("restored node %d has %d tables, want %d", i, got, tables)
 			}
+			want := []netip.Addr{spareAddress(0), spareAddress(1), spareAddress(2)}
+			if got := driverAddresses(c); !slices.Equal(got, want) {
+				s.t.Errorf("restored node %d sends drivers to %v, want %v", i, got, want)
+			}
 		}
 		s.expectAt(s.at(0)[0], "k", "all", "original")
+	})
+}
+
+// driverAddresses are the addresses that a started copy gives to CQL drivers, sorted.
+func driverAddresses(c *snapshot) (all []netip.Addr) {
+	for _, p := range system.Peers(c.boot.node.(*node.Node).View()) {
+		all = append(all, netip.MustParseAddrPort(p.CQL).Addr())
+	}
+	slices.SortFunc(all, netip.Addr.Compare)
+	return all
+}
+
+// TestRestoredNodeHidesOriginalCluster: a driver would follow its peers table, and send statements
+// that are meant for the copy to the original cluster, where its login is valid too.
+func TestRestoredNodeHidesOriginalCluster(t *testing.T) {
+	runCopyStory(t, 3, 3, func(s *copyStory) {
+		s.set("k", "copied")
+		c := s.coldCopyOf(2)
+		s.restore(c, node.RestoreOptions{Name: "rescue"})
+		c.start(spareAddress(0))
+		s.expectAt(spareAddress(0), "k", "one", "copied")
+		if got := driverAddresses(c); len(got) > 0 {
+			s.t.Errorf("drivers are sent to %v", got)
+		}
+	})
+}
+
+// TestRestoreWithSameNameKeepsMembersTogether, also one that has joined since the first restore.
+func TestRestoreWithSameNameKeepsMembersTogether(t *testing.T) {
+	runCopyStory(t, 4, 3, func(s *copyStory) {
+		opts := node.RestoreOptions{Name: "again"}
+		var first node.Restored
+		s.c.each(s.c.Stop)
+		for i := range 3 {
+			c := s.copyOf(i)
+			first = s.restore(c, opts)
+			s.c.machines[i].disk.Restore(c.disk.Copy())
+		}
+		for i := range 3 {
+			s.c.Start(i)
+		}
+		s.serving()
+		s.c.Enter(3)
+		s.serving()
+		for _, i := range []int{0, 3} {
+			if got := s.restore(s.copyOf(i), opts); got.Cluster != first.Cluster {
+				s.t.Errorf("node %d is restored as %+v, want cluster %s", i, got, first.Cluster)
+			}
+		}
 	})
 }
 
