@@ -64,10 +64,10 @@ func TestRefusalsNameTheCommand(t *testing.T) {
 	role := NewPolicy(Users{{Name: "tugs", Grants: []Grant{{Read, Streams("harbour/")}}}}, true).Role("tugs")
 	for g, want := range map[Grant]string{
 		{Read, Stream("weather/x")}: `tugs may not read stream "weather/x": dunlin user grant tugs --read 'weather/x'`,
-		{Read, Streams("")}:         `tugs may not read all streams, but those with the prefix "harbour/": dunlin user grant tugs --read '*'`,
+		{Read, Streams("")}:         `tugs may not read all streams, only those with the prefix "harbour/": dunlin user grant tugs --read '*'`,
 		{Append, Stream("*")}:       `tugs may not append to stream "*": dunlin user grant tugs --append 'stream:*'`,
 		{Write, Stream("';rm")}:     `tugs may not write to stream "';rm": dunlin user grant tugs --write ''\'';rm'`,
-		Administer():                `tugs is no administrator: dunlin user grant tugs --administrator`,
+		Administer():                `tugs is not an administrator: dunlin user grant tugs --administrator`,
 	} {
 		if got := role.Deny(g).Error(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
@@ -82,18 +82,18 @@ func TestTheLifeOfAUser(t *testing.T) {
 		Change
 		want string // the user's salts and grants, or the error
 	}{
-		{Change{AddUser, "a:b", nil, Hash{}}, "no name of a user"},
+		{Change{AddUser, "a:b", nil, Hash{}}, "not a valid user name"},
 		{Change{AddGrants, "u", harbour, Hash{}}, "there is no user u"},
 		{Change{AddUser, "u", harbour, Hash{Salt: "1"}}, "[1 --read 'harbour/*']"},
 		{Change{AddUser, "u", nil, Hash{}}, "already"},
-		{Change{AddGrants, "u", []Grant{{Admin, Stream("x")}}, Hash{}}, "admin is on keyspace:*"},
-		{Change{AddGrants, "u", []Grant{{Right: Read}}, Hash{}}, "what it is on"},
+		{Change{AddGrants, "u", []Grant{{Admin, Stream("x")}}, Hash{}}, "admin applies only to keyspace:*"},
+		{Change{AddGrants, "u", []Grant{{Right: Read}}, Hash{}}, "a permission and a resource"},
 		{Change{AddGrants, "u", harbour, Hash{}}, "[1 --read 'harbour/*']"},
-		{Change{RevokeGrants, "u", tugs, Hash{}}, "revoked as they were granted"},
+		{Change{RevokeGrants, "u", tugs, Hash{}}, "exactly as it was granted"},
 		{Change{RevokeGrants, "u", harbour, Hash{}}, "[1 ]"},
-		{Change{DropOldSecret, "u", nil, Hash{}}, "it stays valid"},
+		{Change{DropOldSecret, "u", nil, Hash{}}, "which stays valid"},
 		{Change{AddSecret, "u", nil, Hash{Salt: "2"}}, "[12 ]"},
-		{Change{AddSecret, "u", nil, Hash{Salt: "3"}}, "two secrets already"},
+		{Change{AddSecret, "u", nil, Hash{Salt: "3"}}, "already has two passwords"},
 		{Change{DropOldSecret, "u", nil, Hash{}}, "[2 ]"},
 		{Change{AddGrants, "u", []Grant{{Read, Stream(strings.Repeat("<", bytesMax/5))}}, Hash{}}, "at most"},
 		{Change{DropUser, "u", nil, Hash{}}, "[]"},

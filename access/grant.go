@@ -32,7 +32,7 @@ func (r Right) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 func (r *Right) UnmarshalText(text []byte) error {
 	i := slices.Index(rightNames[:], string(text))
 	if i < 1 {
-		return fmt.Errorf("%q is no right: give read, append, write, define or admin", text)
+		return fmt.Errorf("%q is not a permission: use read, append, write, define or admin", text)
 	}
 	*r = Right(i)
 	return nil
@@ -85,7 +85,7 @@ func ParseScope(text string) (s Scope, err error) {
 		s = Stream(text)
 	}
 	if s.Keyspace == "" || !utf8.ValidString(text) {
-		return Scope{}, fmt.Errorf("there can be no right on %q: give %s", text, ScopeForms)
+		return Scope{}, fmt.Errorf("cannot grant a permission on %q: use %s", text, ScopeForms)
 	}
 	return s, nil
 }

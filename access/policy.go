@@ -117,12 +117,12 @@ func (r *Role) Deny(g Grant) *DeniedError {
 
 // Error names the command that helps.
 func (e *DeniedError) Error() string {
-	what := "is no administrator"
+	what := "is not an administrator"
 	if e.Lacks.Right != Admin {
 		what = "may not " + [...]string{Read: "read ", Append: "append to ", Write: "write to ", Define: "define "}[e.Lacks.Right] + e.Lacks.On.words()
 	}
 	if e.Part != "" {
-		what += fmt.Sprintf(", but those with the prefix %q", e.Part)
+		what += fmt.Sprintf(", only those with the prefix %q", e.Part)
 	}
 	return fmt.Sprintf("%[1]s %[2]s: dunlin user grant %[1]s %[3]s", e.User, what, e.Lacks)
 }

@@ -24,7 +24,7 @@ type Hash struct {
 const secretMax = 72
 
 // ErrPassword refuses a secret that cannot be chosen.
-var ErrPassword = fmt.Errorf("a password has 1 to %d bytes, none of them zero", secretMax)
+var ErrPassword = fmt.Errorf("a password must have 1 to %d bytes, and no NUL byte", secretMax)
 
 // Generate makes a secret of 128 random bits.
 func Generate() (secret string, h Hash) {

@@ -74,18 +74,18 @@ func (c *Change) validate() error {
 	ofGrants := c.Kind == AddGrants || c.Kind == RevokeGrants
 	switch {
 	case !userName.MatchString(c.Name):
-		return fmt.Errorf("%.130q is no name of a user: give up to 128 letters, digits and _ . @ -", c.Name)
+		return fmt.Errorf("%.130q is not a valid user name: use up to 128 letters, digits and _ . @ -", c.Name)
 	case ofGrants && len(c.Grants) == 0:
-		return fmt.Errorf("there is nothing to %s: give --read, --append, --write, --define or --administrator", c.Kind)
+		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --define or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:
-		return fmt.Errorf("rights do not go with %q", c.Kind)
+		return fmt.Errorf("permissions cannot be combined with %q", c.Kind)
 	}
 	for _, g := range c.Grants {
 		if g.Right == 0 || g.On == (Scope{}) || g.Right == Admin && g != Administer() {
-			return fmt.Errorf("a grant has a right, and what it is on; admin is on %s", Everything())
+			return fmt.Errorf("a grant needs a permission and a resource; admin applies only to %s", Everything())
 		}
 		if g.Right == Define && g.On.Stream != "" {
-			return fmt.Errorf("%.70q is a stream: define is on table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)
+			return fmt.Errorf("%.70q is a stream: define applies only to table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)
 		}
 	}
 	return nil
@@ -100,11 +100,11 @@ func (c *Change) Apply(before Users) (Users, error) {
 	at, found := all.Find(c.Name)
 	switch {
 	case found && c.Kind == AddUser:
-		return nil, conflictf(`there is a user %[1]s already: "dunlin user secret %[1]s" gives it another secret`, c.Name)
+		return nil, conflictf(`user %[1]s already exists: "dunlin user secret %[1]s" generates a new password for it`, c.Name)
 	case c.Kind == AddUser:
 		all = slices.Insert(all, at, User{Name: c.Name, Secrets: []Hash{c.Secret}})
 	case !found:
-		return nil, conflictf(`there is no user %s: "dunlin user list" shows all`, c.Name)
+		return nil, conflictf(`there is no user %s: "dunlin user list" shows all users`, c.Name)
 	case c.Kind == DropUser:
 		return all.Without(c.Name), nil
 	}
@@ -127,22 +127,22 @@ func (c *Change) edit(u *User) error {
 	case RevokeGrants:
 		for _, g := range c.Grants {
 			if !slices.Contains(u.Grants, g) {
-				return conflictf("%s was not granted %s, but %.500s: rights are revoked as they were granted", u.Name, g, cmp.Or(Flags(u.Grants), "nothing"))
+				return conflictf("%s was not granted %s, but %.500s: revoke a permission exactly as it was granted", u.Name, g, cmp.Or(Flags(u.Grants), "nothing"))
 			}
 		}
 		u.Grants = slices.DeleteFunc(u.Grants, func(g Grant) bool { return slices.Contains(c.Grants, g) })
 	case AddSecret:
 		if len(u.Secrets) > 1 {
-			return conflictf(`%[1]s has two secrets already: "dunlin user secret %[1]s --drop-old" ends the older one`, u.Name)
+			return conflictf(`%[1]s already has two passwords: "dunlin user secret %[1]s --drop-old" revokes the older one`, u.Name)
 		}
 		u.Secrets = append(slices.Clone(u.Secrets), c.Secret)
 	case DropOldSecret:
 		if len(u.Secrets) < 2 {
-			return conflictf(`%[1]s has one secret, and it stays valid: "dunlin user secret %[1]s" makes a new one first`, u.Name)
+			return conflictf(`%[1]s has only one password, which stays valid: first generate a new one with "dunlin user secret %[1]s"`, u.Name)
 		}
 		u.Secrets = u.Secrets[1:]
 	default:
-		return fmt.Errorf("%.70q is no change of a user: give add, grant, revoke, secret, drop-old-secret or drop", c.Kind)
+		return fmt.Errorf("%.70q is not a user operation: use add, grant, revoke, secret, drop-old-secret or drop", c.Kind)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (all Users) checkBounds() error {
 	}
 	text, err := json.Marshal(grants)
 	if len(all) > usersMax || len(grants)+roles > grantsMax || len(text) > bytesMax {
-		return conflictf("a cluster has at most %d users, and %d grants of %d KiB in all: drop some, or grant a prefix in the place of its streams", usersMax, grantsMax, bytesMax>>10)
+		return conflictf("a cluster has at most %d users, and %d grants of %d KiB in total: drop some, or grant a prefix instead of single streams", usersMax, grantsMax, bytesMax>>10)
 	}
 	return err
 }

@@ -32,7 +32,7 @@ func (a *AntiEntropy) show(ctx context.Context, v *schema.View, peer ring.NodeID
 			return err
 		}
 		if bytes.Compare(answer.Through, p.After) <= 0 {
-			return fmt.Errorf("%w: it does not go on", message.ErrMessage)
+			return fmt.Errorf("%w: it makes no progress", message.ErrMessage)
 		}
 		p.After = answer.Through
 	}
@@ -90,7 +90,7 @@ func (a *AntiEntropy) lacks(ctx context.Context, peer ring.NodeID, about message
 	for len(keys) > 0 {
 		c, err := a.differ(ctx, peer, about, p)
 		if err != nil {
-			a.env.Logger.Debug("anti-entropy: a replica does not say what was deleted", "node", peer, "error", err)
+			a.env.Logger.Debug("anti-entropy: cannot fetch tombstones from a replica", "node", peer, "error", err)
 			return nil, ctx.Err()
 		}
 		missing = append(missing, c.names...)

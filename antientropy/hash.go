@@ -127,7 +127,7 @@ func (a *AntiEntropy) unreadable(err error) error {
 	}
 	if _, told := h.corrupt[c.Leaf]; !told && len(h.corrupt) < corruptMax {
 		h.corrupt[c.Leaf] = struct{}{}
-		a.env.Logger.Error("anti-entropy: a leaf cannot be read and is not compared", "table", c.Table, "range", c.Range, "error", err)
+		a.env.Logger.Error("anti-entropy: skipped an unreadable Merkle leaf", "table", c.Table, "range", c.Range, "error", err)
 	}
 	return nil
 }

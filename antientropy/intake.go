@@ -160,7 +160,7 @@ func (a *AntiEntropy) resume(p pair, ticket uint64) (*intake, error) {
 	}
 	switch {
 	case ticket != 0:
-		return nil, refusal(reasonBusy, "rows of range %d were not kept until the rest came", p.id)
+		return nil, refusal(reasonBusy, "staged rows of range %d were discarded before the rest arrived", p.id)
 	case others >= parkedMax:
 		return nil, refusal(reasonBusy, "%d ranges are being pulled for peers", others)
 	}

@@ -107,7 +107,7 @@ func (r *rebuild) drop(ctx context.Context, v *schema.View, g storage.Gap) error
 	}
 	dropped, err := r.a.env.Gaps.Drop(ctx, g)
 	if err == nil && dropped && lost {
-		r.a.env.Logger.Error("what could not be read is lost: no other replica is left that had it", "ranges", g.Ranges, "since", g.Since, "error", g.Reason)
+		r.a.env.Logger.Error("damaged data is lost: no remaining replica has a copy", "ranges", g.Ranges, "since", g.Since, "error", g.Reason)
 		r.a.metrics.lost.Add(float64(len(g.Ranges)))
 	}
 	return err
@@ -121,7 +121,7 @@ func (r *rebuild) shown(ctx context.Context, v *schema.View, p storage.Gap, othe
 		}
 		err := r.peers.show(ctx, v, id, p)
 		if err != nil {
-			r.a.env.Logger.Debug("a replica cannot show what is damaged here", "node", id, "range", p.Leaf.Range, "error", err)
+			r.a.env.Logger.Debug("a replica cannot supply the damaged keys", "node", id, "range", p.Leaf.Range, "error", err)
 		}
 		return err == nil
 	})
@@ -142,7 +142,7 @@ func (r *rebuild) fill(ctx context.Context, v *schema.View, g storage.Gap) error
 		}
 		if err != nil {
 			left = true
-			r.a.env.Logger.Debug("a gap is not filled from a replica", "node", id, "range", g.Leaf.Range, "error", err)
+			r.a.env.Logger.Debug("cannot restore a damaged span from a replica", "node", id, "range", g.Leaf.Range, "error", err)
 			continue
 		}
 		r.filled[by] = struct{}{}
@@ -182,7 +182,7 @@ func (r *rebuild) checkNext(ctx context.Context, v *schema.View, g storage.Gap, 
 		if err == nil {
 			return next, true
 		}
-		r.a.env.Logger.Debug("rows are not compared with a replica", "node", id, "range", g.Leaf.Range, "error", err)
+		r.a.env.Logger.Debug("cannot compare rows with a replica", "node", id, "range", g.Leaf.Range, "error", err)
 		if shown {
 			continue
 		}
@@ -201,7 +201,7 @@ func (r *rebuild) finish(g storage.Gap) error {
 	if slices.ContainsFunc(r.a.env.Gaps.Gaps(), func(o storage.Gap) bool { return slices.Contains(o.Ranges, g.Leaf.Range) }) {
 		return nil
 	}
-	r.a.env.Logger.Info("a range is whole again", "range", g.Leaf.Range, "after", g.Reason)
+	r.a.env.Logger.Info("range restored; quarantine lifted", "range", g.Leaf.Range, "after", g.Reason)
 	r.a.metrics.rebuilt.Inc()
 	r.a.Urge(Scope{Ranges: []token.RangeID{g.Leaf.Range}})
 	return nil

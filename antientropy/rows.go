@@ -203,14 +203,14 @@ func (a *AntiEntropy) store(ctx context.Context, from ring.NodeID, groups []wire
 				return err
 			}
 			if pause > a.cfg.BackoffMin || wait(ctx, pause) != nil {
-				return fmt.Errorf("antientropy: %d groups that were pulled find no room", len(busy))
+				return fmt.Errorf("antientropy: no capacity to apply %d pulled batches", len(busy))
 			}
 			done = a.apply(ctx, from, busy)
 		}
 	}
 }
 
-var errNotStored = errors.New("antientropy: the store does not take what was pulled")
+var errNotStored = errors.New("antientropy: the store refused the pulled rows")
 
 // apply applies groups. What it returns waits for them all, and lists those that the store
 // had no room for.
@@ -231,7 +231,7 @@ func (a *AntiEntropy) apply(ctx context.Context, from ring.NodeID, groups []wire
 			case v.Code == wire.Failed:
 				err = fmt.Errorf("%w: %w", errNotStored, v.Err())
 			case v.Code != wire.OK && err == nil:
-				err = fmt.Errorf("antientropy: apply what was pulled: %w", v.Err())
+				err = fmt.Errorf("antientropy: apply pulled rows: %w", v.Err())
 			}
 		}
 		return busy, err
@@ -284,7 +284,7 @@ func (a *AntiEntropy) reportConflicts(v *schema.View, l record.Leaf, rows []byte
 	n, example, err := tree.Conflicts(a.env.Engine, l, rows)
 	if n > 0 {
 		a.metrics.conflicts.Add(float64(n))
-		a.env.Logger.Warn("rows with one id have different payloads; the later write is kept",
+		a.env.Logger.Warn("rows with the same id have different payloads; the later write wins",
 			"table", t.FullName(), "partition", string(example), "rows", n)
 	}
 	return err

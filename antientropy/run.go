@@ -20,8 +20,8 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.tend) })
-	work.Go(func() { a.repeat(ctx, "fill again what cannot be read", newRebuild(a, a).step) })
-	work.Go(func() { a.repeat(ctx, "drop what peers have left", a.abandon) })
+	work.Go(func() { a.repeat(ctx, "restore damaged data", newRebuild(a, a).step) })
+	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.abandon) })
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))
@@ -126,12 +126,12 @@ func (a *AntiEntropy) failed(plan *schedule, now time.Time, p *peer, op string, 
 	case reasonBusy, reasonMoved, reasonPartly, reasonStale:
 		return
 	case reasonCorrupt:
-		a.env.Logger.Error("anti-entropy: rows cannot be read and were not compared", "peer", p.id, "error", err)
+		a.env.Logger.Error("anti-entropy: skipped unreadable rows", "peer", p.id, "error", err)
 		return
 	}
 	first := p.failures == 0
 	if pause := plan.failed(now, p); first {
-		a.env.Logger.Warn("anti-entropy: a peer failed", "op", op, "peer", p.id, "pause", pause, "error", err)
+		a.env.Logger.Warn("anti-entropy: a request to a peer failed", "op", op, "peer", p.id, "pause", pause, "error", err)
 	}
 }
 
@@ -154,7 +154,7 @@ func (a *AntiEntropy) compareRoots(ctx context.Context, v *schema.View, peer rin
 		}
 		answer, err := message.DecodeLikenesses(body)
 		if err != nil || len(answer) != len(asked) {
-			return fmt.Errorf("%w: %d answers to %d roots", message.ErrMessage, len(answer), len(asked))
+			return fmt.Errorf("%w: %d responses to %d roots", message.ErrMessage, len(answer), len(asked))
 		}
 		if err := a.inherit(ctx, v, peer); err != nil {
 			return err

@@ -92,7 +92,7 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	case a.serving <- struct{}{}:
 		defer func() { <-a.serving }()
 	case <-ctx.Done():
-		return nil, refusal(reasonBusy, "%d answers are being worked on", a.cfg.Serving)
+		return nil, refusal(reasonBusy, "%d requests are already in progress", a.cfg.Serving)
 	}
 	switch kind {
 	case message.Compare:
@@ -110,7 +110,7 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 func (a *AntiEntropy) current(about *message.Subject) (*schema.View, error) {
 	v := a.env.Replica.View()
 	if v == nil || v.Version.Generation != about.Changed.Generation || v.Ring.ChangedAt(about.ID) != about.Changed.Number {
-		return nil, refusal(reasonStale, "range %d has not changed last in catalog version %s here", about.ID, about.Changed)
+		return nil, refusal(reasonStale, "range %d was last changed in a catalog version other than %s on this node", about.ID, about.Changed)
 	}
 	return v, nil
 }
@@ -119,7 +119,7 @@ func (a *AntiEntropy) current(about *message.Subject) (*schema.View, error) {
 func (a *AntiEntropy) admit(from ring.NodeID, about *message.Subject, parts ...message.Part) (*schema.View, overlap.Range, error) {
 	v, t, err := a.shares(from, about, parts...)
 	if err == nil && a.awaits(v, shared{about.Placement, about.ID}) {
-		err = refusal(reasonBusy, "range %d is new here and has not come yet", about.ID)
+		err = refusal(reasonBusy, "range %d is new on this node and has not been transferred yet", about.ID)
 	}
 	return v, t, err
 }

@@ -281,7 +281,7 @@ func (s *session) theirs(ctx context.Context) (all []record.LeafState, err error
 			continue
 		}
 		if n := len(answer.Leaves); n == 0 && answer.More || n > 0 && m.After != nil && answer.Leaves[0].Compare(*m.After) <= 0 {
-			return nil, fmt.Errorf("%w: it does not go on", message.ErrMessage)
+			return nil, fmt.Errorf("%w: it makes no progress", message.ErrMessage)
 		}
 		if all = append(all, answer.Leaves...); !answer.More {
 			return all, nil

@@ -36,7 +36,7 @@ func (l *Log) Step(ctx context.Context) (idle bool, err error) {
 		due, failure = due[len(errs):], cmp.Or(failure, cmp.Or(errs...))
 	}
 	if failure != nil && ctx.Err() == nil {
-		l.env.Logger.Warn("logged batches cannot be finished yet", "held", l.Held(), "error", failure)
+		l.env.Logger.Warn("cannot replay logged batches yet", "held", l.Held(), "error", failure)
 	}
 	return true, nil
 }
@@ -71,7 +71,7 @@ func (l *Log) try(ctx context.Context, b *batch) error {
 	case err == nil:
 		l.end(b.name, finished)
 	case hopeless(err):
-		l.env.Logger.Error("a logged batch cannot be finished here, and is left to its other holder", "born", b.born.Time(), "error", err)
+		l.env.Logger.Error("cannot replay a logged batch here; leaving it to the other batchlog replica", "born", b.born.Time(), "error", err)
 		l.end(b.name, givenUp)
 	default:
 		l.metrics.failures.Inc()

@@ -117,13 +117,13 @@ func (l *Log) admit(a arrival) wire.Verdict {
 	case l.closed:
 		return wire.Verdict{Code: wire.Overloaded, Detail: "the node is stopping"}
 	case a.born <= l.promised:
-		return wire.Verdict{Code: wire.Fenced, Detail: "born too long ago to be held"}
+		return wire.Verdict{Code: wire.Fenced, Detail: "the batch is too old to be logged"}
 	case l.held[a.name] != nil:
-		return wire.Verdict{Code: wire.Failed, Detail: "a batch with the same id is held"}
+		return wire.Verdict{Code: wire.Failed, Detail: "a batch with the same id is already logged"}
 	case len(l.held) >= l.cfg.Batches || l.bytes+a.bytes > l.cfg.Bytes:
-		return wire.Verdict{Code: wire.Overloaded, Detail: "too many batches are not finished"}
+		return wire.Verdict{Code: wire.Overloaded, Detail: "too many unfinished logged batches"}
 	case l.buffered > 0 && l.buffered+bulk.Cost(a.bytes) > l.cfg.BufferBytes:
-		return wire.Verdict{Code: wire.Overloaded, Detail: "too many batches wait for the disk"}
+		return wire.Verdict{Code: wire.Overloaded, Detail: "too many batches are waiting for the disk"}
 	}
 	l.add(a.batch)
 	l.arrived, l.buffered = append(l.arrived, a), l.buffered+bulk.Cost(a.bytes)

@@ -55,7 +55,7 @@ func (l *Log) get(key []byte) (value []byte, err error) {
 	case err != nil || len(value) == 0:
 		return nil, err
 	case value[0] != version:
-		return nil, fmt.Errorf("batchlog: a value of version %d: a newer node has written it", value[0])
+		return nil, fmt.Errorf("batchlog: an entry has version %d: a newer release wrote it", value[0])
 	}
 	return value[1:], nil
 }
@@ -83,7 +83,7 @@ func (l *Log) findBatches() error {
 		return true
 	})
 	if errors.Is(err, storage.ErrCorrupt) {
-		l.env.Logger.Error("a part of the batch log cannot be read; its batches are left to their other holders", "error", err)
+		l.env.Logger.Error("part of the batch log is unreadable; leaving its batches to the other batchlog replicas", "error", err)
 		l.metrics.ended[givenUp].Inc()
 		return nil
 	}
@@ -99,7 +99,7 @@ func (l *Log) Run(ctx context.Context) error {
 		case <-l.wake:
 		}
 		if err := l.remove(); err != nil {
-			return fmt.Errorf("batchlog: remove batches that are done: %w", err)
+			return fmt.Errorf("batchlog: remove finished batches: %w", err)
 		}
 		l.write(l.take(false))
 	}
@@ -119,7 +119,7 @@ func (l *Log) write(arrived []arrival) {
 	if len(arrived) == 0 {
 		return
 	}
-	verdict := wire.Verdict{Code: wire.Failed, Detail: "the store of hints has failed"}
+	verdict := wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"}
 	// Deferred, because a store whose log fails ends the goroutine that it fails on.
 	defer func() { l.answer(arrived, verdict) }()
 	pairs := make([]storage.HintPair, len(arrived))

@@ -24,9 +24,9 @@ type FullError struct {
 
 func (e *FullError) Error() string {
 	if e.Ended {
-		return fmt.Sprintf("this node has %d %s in flight, which is the most, and this one had waited longest for its client", e.Size, e.What)
+		return fmt.Sprintf("this node is at its limit of %d %s, and evicted this request because its client had been idle longest", e.Size, e.What)
 	}
-	return fmt.Sprintf("this node has %d %s in flight, which is the most", e.Size, e.What)
+	return fmt.Sprintf("this node is at its limit of %d %s", e.Size, e.What)
 }
 
 // Bound is a number of places, or of bytes.

@@ -6,7 +6,7 @@ import (
 )
 
 // ErrLong means that there is more to be read than the limit.
-var ErrLong = errors.New("bounds: there is more to be read than may be held")
+var ErrLong = errors.New("bounds: the input exceeds the size limit")
 
 // ReadAll reads what must be there whole, up to about twice the limit. hold takes memory for
 // so many bytes more, before they are used.

@@ -105,7 +105,7 @@ func (a *admission) refusal(bytes int64) error {
 	case used > 0 && used+bytes > a.limits.InFlightBytes:
 		return &quorum.OverloadedError{Local: true, Detail: "too many bytes of writes in flight", RetryAfter: quorum.RetryAfter}
 	case a.straggling >= a.limits.StragglerBytes:
-		return &quorum.OverloadedError{Local: true, Detail: "too many answered writes wait for slow replicas", RetryAfter: quorum.RetryAfter}
+		return &quorum.OverloadedError{Local: true, Detail: "too many acknowledged writes are waiting for slow replicas", RetryAfter: quorum.RetryAfter}
 	}
 	return nil
 }

@@ -187,11 +187,11 @@ func (s *slice) run(ctx context.Context) error {
 		}
 		k, err := record.ParseKey(s.from)
 		if err != nil || k.Table != s.table.ID || k.Space != s.table.Shape.Space() {
-			return &CursorError{Reason: "its place is in no row of the table"}
+			return &CursorError{Reason: "its position is not a row of the table"}
 		}
 		// Else a reader could find names that it may not know, by trying where walks end.
 		if len(k.Partition) > 0 && (!bytes.HasPrefix(k.Partition, s.q.Prefix) || len(s.q.Partition) > 0 && !bytes.Equal(k.Partition, s.q.Partition)) {
-			return &CursorError{Reason: "it belongs to another request"}
+			return &CursorError{Reason: "it belongs to a different request"}
 		}
 	}
 	shares := s.shares()

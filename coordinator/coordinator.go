@@ -137,7 +137,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 		return nil
 	case <-timer.C:
 		inFlight, straggling, reads := c.admission.Load()
-		return fmt.Errorf("coordinator: not drained after %s: %d bytes in flight, %d bytes wait for replicas, %d reads",
+		return fmt.Errorf("coordinator: not drained after %s: %d bytes in flight, %d bytes waiting for replicas, %d reads",
 			c.cfg.DrainTimeout, inFlight, straggling, reads)
 	}
 }
@@ -168,7 +168,7 @@ func (c *Coordinator) newer(ctx context.Context, than *schema.View, from ring.No
 		return v, true
 	}
 	if err := c.env.CatchUp(ctx, from, version); err != nil {
-		c.env.Logger.Warn("a replica knows a newer catalog, but it cannot be had",
+		c.env.Logger.Warn("cannot fetch a newer catalog version from a replica",
 			"replica", from, "catalog_version", version, "error", err)
 		return nil, false
 	}

@@ -63,7 +63,7 @@ func ParseCursor(s string) (Cursor, error) {
 		return c, &CursorError{Reason: "its checksum is wrong"}
 	}
 	if body[0] != cursorVersion || body[1] > 1 {
-		return c, &CursorError{Reason: "it was made by another version"}
+		return c, &CursorError{Reason: "it was created by another version of Dunlin"}
 	}
 	c.Reverse = body[1] == 1
 	c.Table = binary.BigEndian.Uint32(body[2:])
@@ -76,7 +76,7 @@ func ParseCursor(s string) (Cursor, error) {
 		return Cursor{}, &CursorError{Reason: "it is damaged"}
 	}
 	if c.Token != token.Of(c.Partition) {
-		return Cursor{}, &CursorError{Reason: "its token is not its partition's"}
+		return Cursor{}, &CursorError{Reason: "its token does not match its partition"}
 	}
 	return c, nil
 }
@@ -96,5 +96,5 @@ type CursorError struct{ Reason string }
 
 // Error describes the error for people.
 func (e *CursorError) Error() string {
-	return "coordinator: the cursor is not valid: " + e.Reason + "; begin again without one"
+	return "coordinator: the cursor is not valid: " + e.Reason + "; start again without a cursor"
 }

@@ -12,7 +12,7 @@ import (
 var ErrNoCatalog = errors.New("coordinator: this node has no catalog yet: it has not joined a cluster")
 
 // ErrStopping means that this node is shutting down; another one may serve.
-var ErrStopping = errors.New("coordinator: this node is stopping; ask another one")
+var ErrStopping = errors.New("coordinator: this node is stopping; retry on another node")
 
 // SkewedError: a timestamp lies too far ahead. Client says whose fault it is:
 // the client's timestamp or session token, or else this node's own clock.
@@ -27,7 +27,7 @@ func (e *SkewedError) Error() string {
 	if e.Client {
 		return "coordinator: the " + e.Field + " is refused: " + e.Err.Error()
 	}
-	return "coordinator: this node takes no writes: " + e.Err.Error()
+	return "coordinator: this node cannot coordinate writes: " + e.Err.Error()
 }
 
 // Unwrap returns the clock's error.
@@ -52,7 +52,7 @@ type RetiredError struct {
 
 // Error describes the error for people.
 func (e *RetiredError) Error() string {
-	return fmt.Sprintf("coordinator: %s keeps nothing from before %s", e.Table, e.Floor.UTC().Format(time.RFC3339))
+	return fmt.Sprintf("coordinator: the time is past the retention period: %s keeps nothing from before %s", e.Table, e.Floor.UTC().Format(time.RFC3339))
 }
 
 // LogError: too few holders have said that they have a batch. The coordinator has applied nothing

@@ -249,7 +249,7 @@ func (l *lister) unavailable() error {
 			return err
 		}
 	}
-	err := &quorum.UnavailableError{Need: 1, Sent: true, Detail: fmt.Sprintf("something of range %d cannot be read, or is not listed yet", l.need.Range)}
+	err := &quorum.UnavailableError{Need: 1, Sent: true, Detail: fmt.Sprintf("part of range %d is unreadable, or not indexed yet", l.need.Range)}
 	if l.last != nil {
 		err.Detail = verdictOf(l.last).Detail
 	}
@@ -271,7 +271,7 @@ func (l *lister) result() (*ListResult, error) {
 				err = wire.DecodeOutline(outline, &p.Outline)
 			}
 			if err != nil {
-				return nil, fmt.Errorf("coordinator: list names: a replica's answer cannot be read: %w", err)
+				return nil, fmt.Errorf("coordinator: list names: cannot decode a replica's response: %w", err)
 			}
 			result.Partitions, rest = append(result.Partitions, p), next
 		}

@@ -198,7 +198,7 @@ func (w *Write) addHeld(g *wire.Group) error {
 		case t != nil:
 			w.addRow(t, k.Token, key, fragment) // replicas drop what is retired by now
 		case view.Version.Number < g.Version:
-			return fmt.Errorf("table %d is of catalog version %d, and this node has %d", k.Table, g.Version, view.Version.Number)
+			return fmt.Errorf("table %d needs catalog version %d, but this node has %d", k.Table, g.Version, view.Version.Number)
 		}
 		rest = next
 	}

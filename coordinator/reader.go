@@ -240,7 +240,7 @@ func (r *reader) nextRound() error {
 // take gives a replica's rows to the page. If they make no sense, the replica has failed.
 func (r *reader) take(i int, a *wire.ReadAnswer) error {
 	if err := r.page.Take(i, a); err != nil {
-		r.c.env.Logger.Error("a replica's answer is not readable", "replica", r.candidates[i].id, "table", r.of.Table, "error", err)
+		r.c.env.Logger.Error("cannot decode a replica's response", "replica", r.candidates[i].id, "table", r.of.Table, "error", err)
 		r.active.Remove(i)
 		return r.fail(i, errors.Join(err), r.page.Ahead())
 	}

@@ -167,7 +167,7 @@ func (r *reader) repairGroups(t *schema.TableView, candidate int, rows []page.La
 	for _, row := range rows {
 		key, err := t.Shape.AppendRowKey(nil, r.token, r.wire.Partition, row.Suffix)
 		if err != nil { // a replica has answered a row that the table cannot have
-			r.c.env.Logger.Error("a row cannot be repaired", "table", t.FullName(), "replica", r.candidates[candidate].id, "error", err)
+			r.c.env.Logger.Error("read repair skipped an invalid row", "table", t.FullName(), "replica", r.candidates[candidate].id, "error", err)
 			continue
 		}
 		inPieces(key, row.Fragment, add)
@@ -242,6 +242,6 @@ func (p *repair) missing() error {
 // logs them.
 func (c *Coordinator) reportConflicts(t *schema.TableView, partition []byte, rows int) {
 	c.metrics.conflicts.Add(float64(rows))
-	c.env.Logger.Warn("rows with one id have different payloads; the later write is shown",
+	c.env.Logger.Warn("rows with the same id have different payloads; the later write wins",
 		"table", t.FullName(), "partition", string(partition), "rows", rows)
 }

@@ -125,7 +125,7 @@ func (w *Write) placeAnew(ctx context.Context) error {
 	defer cancel()
 	place, err := w.c.env.Clock.Stamp(ctx)
 	if err != nil {
-		return fmt.Errorf("coordinator: place what is appended: %w", err)
+		return fmt.Errorf("coordinator: assign the ingest time: %w", err)
 	}
 	added := make([]byte, 0, len(w.added)+len(w.rows)*placedMore)
 	for i := range w.rows {

@@ -78,7 +78,7 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 		return nil, &SkewedError{Client: true, Field: "session", Err: err}
 	}
 	if record.CheckPartition(req.After.Partition) != nil {
-		return nil, &CursorError{Reason: "its place is in no row of the table"}
+		return nil, &CursorError{Reason: "its position is not a row of the table"}
 	}
 	view := c.env.View()
 	if view == nil {

@@ -205,7 +205,7 @@ func (l *leg) hear(q *question) {
 			rest.hear(i, v)
 			l.panels = append(l.panels, &rest)
 		}
-		p.hear(i, wire.Verdict{Code: wire.Quarantined, Detail: "a range is in quarantine on a replica: something of the table cannot be read"})
+		p.hear(i, wire.Verdict{Code: wire.Quarantined, Detail: "a range is in quarantine on a replica: part of the table is unreadable"})
 	}
 }
 

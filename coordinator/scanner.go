@@ -123,7 +123,7 @@ func (s *scanner) leg(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return l.panels[0].sets.Timeout(l.panels[0].tracker.Acks, false)
 		}
-		return fmt.Errorf("coordinator: scan %s: a replica's answer cannot be read: %w", s.table.FullName(), err)
+		return fmt.Errorf("coordinator: scan %s: cannot decode a replica's response: %w", s.table.FullName(), err)
 	}
 	if disputed := s.next.Raw && !l.wire.Raw; !disputed && !s.done {
 		s.learn(l.wire.First, cost)

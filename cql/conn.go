@@ -63,7 +63,7 @@ func (c *conn) serve() {
 	if err == nil {
 		err = c.converse(r)
 	}
-	c.server.env.Logger.Debug("a CQL connection ends", "from", c.socket.RemoteAddr().String(), "error", err)
+	c.server.env.Logger.Debug("CQL connection closed", "from", c.socket.RemoteAddr().String(), "error", err)
 	if c.traffic != nil || errors.As(err, new(*wire.Error)) {
 		c.linger()
 	}
@@ -99,7 +99,7 @@ func (c *conn) guard(f func() error) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			c.server.metrics.panics.Inc()
-			c.server.env.Logger.Error("a CQL request ran into a bug", "from", c.socket.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
+			c.server.env.Logger.Error("internal error in a CQL request", "from", c.socket.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
 			err = exec.ErrBug
 		}
 	}()
@@ -124,7 +124,7 @@ func (c *conn) endIfRetired() {
 	}
 }
 
-var errLoginGone = wire.Errorf(wire.CodeUnauthorized, "You have not logged in: since this connection was made, the cluster was protected, or its user or password was dropped. Connect again")
+var errLoginGone = wire.Errorf(wire.CodeUnauthorized, "You have not logged in: since this connection was opened, authentication was turned on, or its user or password was dropped. Connect again")
 
 // checkLogin retires a connection whose login holds no more. Its driver then connects again, and
 // is asked for one.

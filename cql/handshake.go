@@ -40,9 +40,9 @@ func compressions(version int) []string {
 }
 
 var (
-	errNotUpgraded = wire.Errorf(wire.CodeBootstrapping, "CQL is served once all members of the cluster run a version of Dunlin that has it: finish the upgrade")
-	errPlain       = wire.Errorf(wire.CodeBadCredentials, `This cluster needs TLS: switch it on in the driver, and trust the file that "dunlin ca" prints`)
-	errEarlyBulk   = wire.Errorf(wire.CodeProtocol, "Until it is ready, a connection may send %d frames of %d bytes", handshakeFrames, handshakeFrameBytes)
+	errNotUpgraded = wire.Errorf(wire.CodeBootstrapping, "CQL is not available until all members of the cluster run a version of Dunlin that supports it: finish the upgrade")
+	errPlain       = wire.Errorf(wire.CodeBadCredentials, `This cluster needs TLS: enable it in the driver, and trust the CA certificate that "dunlin ca" prints`)
+	errEarlyBulk   = wire.Errorf(wire.CodeProtocol, "Before the handshake completes, a connection may send at most %d frames of %d bytes", handshakeFrames, handshakeFrameBytes)
 )
 
 // handshake answers one frame after the other until the connection is ready. A refusal ends it.
@@ -157,9 +157,9 @@ func (c *conn) login(h wire.Header, body []byte, reply wire.Reply) error {
 	switch {
 	case len(parts) < 3 || parts[1] == "":
 		_ = caller.Refuse("login", "", login.ErrMissing) // its words are for HTTP
-		return wire.Errorf(wire.CodeBadCredentials, `Authentication ID must not be null: this cluster needs a name and a password, which "dunlin user add" makes`)
+		return wire.Errorf(wire.CodeBadCredentials, `Authentication ID must not be null: this cluster needs a user name and password, which "dunlin user add" creates`)
 	case parts[0] != "" && parts[0] != parts[1]:
-		return caller.Refuse("login", "", wire.Errorf(wire.CodeBadCredentials, "A user cannot act for another: give no authorization ID"))
+		return caller.Refuse("login", "", wire.Errorf(wire.CodeBadCredentials, "A user cannot act as another user: omit the authorization ID"))
 	}
 	switch err := caller.Login(c.ctx, parts[1], parts[2]); {
 	case errors.Is(err, login.ErrWrong):

@@ -19,9 +19,9 @@ type job struct {
 // of the statements, which slow readers must not have for long.
 const rowsPatience = 5 * time.Second
 
-var errUnread = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state. The memory for answers is used up by those that clients have not read yet")
+var errUnread = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state. The memory for responses is full of responses that clients have not read yet")
 
-const untraced = "Dunlin does not trace requests: this one ran without a trace"
+const untraced = "Dunlin does not support tracing: this request ran without a trace"
 
 // A page is made before its size is known. So a statement takes a place for each placeBytes
 // that the answers of its connection had lately.

@@ -43,7 +43,7 @@ const (
 func (k *call) footprint() int { return cap(k.body) + cap(k.expanded) + k.request.Footprint() }
 
 var (
-	errNoMemory = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state. Cannot accept more requests at this point: their memory is used up")
+	errNoMemory = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state. Cannot accept more requests at this point: the memory for requests is full")
 	errNoPlace  = wire.Errorf(wire.CodeOverloaded, "Server is in overloaded state. Cannot accept more requests at this point: too many statements are running")
 )
 
@@ -101,7 +101,7 @@ func (r *reader) next() (wire.Header, error) {
 	switch {
 	case err != nil:
 	case h.Response || h.Stream < 0:
-		h.Stream, err = 0, wire.Protocolf("Wrong protocol direction: a client sends requests, on streams that are not negative")
+		h.Stream, err = 0, wire.Protocolf("Wrong protocol direction: a client must send requests, with non-negative stream ids")
 	case r.version != 0 && h.Version != r.version:
 		err = wire.Protocolf("Invalid message version. Got %d/v%[1]d but previous messages on this connection had version %d/v%[2]d", h.Version, r.version)
 	}

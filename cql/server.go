@@ -106,7 +106,7 @@ func (s *Server) accept(ctx context.Context, l net.Listener, serve func(net.Conn
 		case errors.Is(err, net.ErrClosed):
 			return fmt.Errorf("cql: serve %s: %w", l.Addr(), err)
 		default:
-			s.env.Logger.Warn("a CQL connection could not be accepted", "error", err)
+			s.env.Logger.Warn("cannot accept a CQL connection", "error", err)
 			time.Sleep(acceptPause)
 		}
 	}

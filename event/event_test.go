@@ -162,7 +162,7 @@ func TestScan(t *testing.T) {
 		`{"type":"a","type":"b"}`: "type is given twice",
 		`{"data":1,"data":1}`:     "data is given twice",
 		`{"type":1}`:              "type must be a string",
-		`{"id":"x"}`:              "id is no timeuuid",
+		`{"id":"x"}`:              "id is not a timeuuid",
 		`{"time":"noon"}`:         "time is no time",
 		`{"time":20260102}`:       "time is ambiguous",
 		`{"data":1}{"data":2}`:    "one event a line",

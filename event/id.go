@@ -32,7 +32,7 @@ const gregorianTicks = 122192928000000000
 // CheckTime reports a time that no event may have.
 func CheckTime(t time.Time) error {
 	if t.Before(MinTime) || !t.Before(MaxTime) {
-		return errors.New("must lie from 1970 to 2200")
+		return errors.New("must be between 1970 and 2200")
 	}
 	return nil
 }
@@ -168,11 +168,11 @@ func ParseID(s string) (ID, error) { return parseID([]byte(s)) }
 
 func parseID(s []byte) (ID, error) {
 	if len(s) != 36 || bytes.IndexByte(s, '{') >= 0 {
-		return ID{}, fmt.Errorf("is no timeuuid: give 36 characters such as %s", FirstID(MinTime))
+		return ID{}, fmt.Errorf("is not a timeuuid: use 36 characters such as %s", FirstID(MinTime))
 	}
 	u, err := uuid.ParseBytes(s)
 	if err != nil {
-		return ID{}, fmt.Errorf("is no timeuuid: give 36 characters such as %s", FirstID(MinTime))
+		return ID{}, fmt.Errorf("is not a timeuuid: use 36 characters such as %s", FirstID(MinTime))
 	}
 	id := ID(u)
 	if u.Version() != 1 || u.Variant() != uuid.RFC4122 {

@@ -24,7 +24,7 @@ func Pick(text []byte, names []string, found [][]byte) error {
 	}
 	s.space()
 	if s.at < len(text) {
-		return &FieldError{Reason: fmt.Sprintf("something follows the event at byte %d", s.at)}
+		return &FieldError{Reason: fmt.Sprintf("unexpected data after the event at byte %d", s.at)}
 	}
 	return nil
 }

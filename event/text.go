@@ -35,7 +35,7 @@ func unescape(s []byte) ([]byte, error) {
 					low, _ = hex4(s[i+3:])
 				}
 				if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
-					return nil, &FieldError{Reason: "a string has half of a surrogate pair"}
+					return nil, &FieldError{Reason: "a string has an unpaired surrogate"}
 				}
 				i += 6
 			}

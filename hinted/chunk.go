@@ -130,7 +130,7 @@ func (c *chunk) verdict(k *kept) (fate, wire.Verdict) {
 		return later, wire.Verdict{Code: wire.StaleCatalog, Detail: "this node's catalog is older than the hint"}
 	}
 	if k.unfollowed != nil {
-		return refused, wire.Verdict{Code: wire.Failed, Detail: "its events cannot be brought to followers: " + k.unfollowed.Error()}
+		return refused, wire.Verdict{Code: wire.Failed, Detail: "its events cannot be delivered to tailing consumers: " + k.unfollowed.Error()}
 	}
 	if k.unsent {
 		if f, v := settle(c.verdicts[k.from:k.to]); f == later {

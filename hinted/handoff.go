@@ -137,7 +137,7 @@ func (h *Handoff) Hold(target ring.NodeID, g *wire.Group, sink wire.Sink, tag ui
 	h.metrics.refused.WithLabelValues(string(refused)).Add(float64(g.Count))
 	v := wire.Verdict{Code: wire.Overloaded, Detail: "no room for another hint: " + string(refused)}
 	if refused == fenced {
-		v = wire.Verdict{Code: wire.Fenced, Detail: "born too long ago to be held as a hint"}
+		v = wire.Verdict{Code: wire.Fenced, Detail: "the write is too old to be stored as a hint"}
 	}
 	sink.Done(tag, v)
 }

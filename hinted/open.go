@@ -41,7 +41,7 @@ func (h *Handoff) find() error {
 		}
 		h.stored[q.id.class].add(q.tally)
 		if q.hints > 0 {
-			h.env.Logger.Info("hints were found", "target", q.id.target, "class", q.id.class.String(),
+			h.env.Logger.Info("found stored hints", "target", q.id.target, "class", q.id.class.String(),
 				"hints", q.hints, "rows", q.rows, "bytes", q.bytes)
 		}
 	}
@@ -61,12 +61,12 @@ func (h *Handoff) findSummaries() (map[queueID][]*segment, error) {
 		return true
 	})
 	if errors.Is(err, storage.ErrCorrupt) {
-		h.env.Logger.Error("the summaries of hints are damaged; all hints are read instead", "error", err)
+		h.env.Logger.Error("hint summaries are damaged; reading all hints instead", "error", err)
 		return nil, h.store.Delete([]byte{spaceSummaries}, []byte{spaceSummaries + 1})
 	}
 	for id, is := range bad {
 		if is {
-			h.env.Logger.Error("a summary of hints cannot be decoded; the queue is read instead", "target", id.target, "class", id.class.String())
+			h.env.Logger.Error("cannot decode a hint summary; reading the queue instead", "target", id.target, "class", id.class.String())
 			delete(found, id)
 			err = errors.Join(err, h.store.Delete(id.summaryKey(0), id.summaryKey(1<<64-1)))
 		}
@@ -95,7 +95,7 @@ func (h *Handoff) findQueues(class Class, ids map[queueID]bool) error {
 			return false
 		})
 		if errors.Is(err, storage.ErrCorrupt) {
-			h.env.Logger.Error("a queue of hints cannot be read; it is known by its summaries only", "class", class.String(), "error", err)
+			h.env.Logger.Error("cannot read a hint queue; using only its summaries", "class", class.String(), "error", err)
 			return nil
 		}
 		if err != nil {
@@ -144,7 +144,7 @@ func (h *Handoff) fill(q *queue, summaries []*segment) error {
 	for _, s := range q.segments {
 		q.add(s.tally)
 		if s.damaged {
-			h.env.Logger.Error("a segment of hints cannot be read", "target", q.id.target, "class", q.id.class.String(),
+			h.env.Logger.Error("cannot read a hint segment", "target", q.id.target, "class", q.id.class.String(),
 				"since", time.UnixMicro(s.oldest), "bytes", s.bytes)
 		}
 	}

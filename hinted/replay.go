@@ -28,7 +28,7 @@ type verdictError struct{ wire.Verdict }
 func (e verdictError) Error() string { return e.Verdict.Err().Error() }
 
 // errAway says that the target is not there: no failure.
-var errAway = errors.New("hinted: the target is away")
+var errAway = errors.New("hinted: the target is down")
 
 // errDamaged says that a hint cannot be read.
 var errDamaged = errors.New("hinted: a hint cannot be read")
@@ -239,7 +239,7 @@ func (h *Handoff) tries(q *queue, k *kept) bool { return q.attempts[k.seq] >= h.
 // come through: a plain one is dropped, a counted one goes to the end of the queue.
 func (r *replay) giveUp(ctx context.Context, k *kept, why wire.Verdict) (fate, error) {
 	h, id := r.h, r.q.id
-	h.env.Logger.Error("a replica fails to apply a hint", "target", id.target, "class", id.class.String(),
+	h.env.Logger.Error("a replica repeatedly failed to apply a hint", "target", id.target, "class", id.class.String(),
 		"attempts", h.cfg.Attempts, "rows", k.Count, "born", k.Born.Time(), "error", why.Err())
 	if id.class == Plain {
 		var m marks
@@ -310,7 +310,7 @@ func (r *replay) pass(s *segment, seq uint64, done tally) error {
 		err = h.store.Delete(q.id.key(from), q.id.key(seq+1))
 	}
 	if err != nil {
-		return fmt.Errorf("hinted: delete hints that are done: %w", err)
+		return fmt.Errorf("hinted: delete delivered hints: %w", err)
 	}
 	return nil
 }
@@ -322,7 +322,7 @@ func (h *Handoff) damage(q *queue, s *segment, cause error) error {
 	s.damaged = true
 	left := s.tally
 	h.mu.Unlock()
-	h.env.Logger.Error("a segment of hints cannot be read", "target", q.id.target, "class", q.id.class.String(),
+	h.env.Logger.Error("cannot read a hint segment", "target", q.id.target, "class", q.id.class.String(),
 		"hints", left.hints, "bytes", left.bytes, "error", cause)
 	h.metrics.damaged.Inc()
 	return h.evict()

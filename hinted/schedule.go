@@ -39,17 +39,17 @@ func (h *Handoff) schedule(ctx context.Context) {
 // woken.
 func (h *Handoff) tick(ctx context.Context, now time.Time) time.Duration {
 	if err := h.evict(); err != nil {
-		h.env.Logger.Error("old hints cannot be deleted", "error", err)
+		h.env.Logger.Error("cannot evict hints", "error", err)
 	}
 	view := h.env.View()
 	waiting, pause := h.waiting(now)
 	if view != nil {
 		if err := h.forgetTables(view); err != nil {
-			h.env.Logger.Error("hints for dropped tables cannot be deleted", "error", err)
+			h.env.Logger.Error("cannot delete hints for dropped tables", "error", err)
 		}
 		for _, q := range waiting {
 			if err := h.consider(ctx, now, view, q); err != nil {
-				h.env.Logger.Error("hints for a node that has left cannot be deleted", "target", q.id.target, "error", err)
+				h.env.Logger.Error("cannot delete hints for a node that has left", "target", q.id.target, "error", err)
 			}
 		}
 		h.mu.Lock()
@@ -114,7 +114,7 @@ func (r *replay) began() {
 	hints, bytes := q.hints, q.bytes
 	q.progress.begin(time.Now())
 	h.mu.Unlock()
-	h.env.Logger.Info("replay of hints begins", "target", q.id.target, "class", q.id.class.String(), "hints", hints, "bytes", bytes)
+	h.env.Logger.Info("hint replay started", "target", q.id.target, "class", q.id.class.String(), "hints", hints, "bytes", bytes)
 }
 
 // ended notes why a replay stopped, and when the next may begin.
@@ -145,7 +145,7 @@ func (r *replay) ended(start time.Time, err error) {
 	if err != nil {
 		args = append(args, "stopped_by", err)
 	}
-	h.env.Logger.Info("replay of hints ended", args...)
+	h.env.Logger.Info("hint replay ended", args...)
 }
 
 // progressed notes what a chunk has done.

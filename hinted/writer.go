@@ -60,7 +60,7 @@ func (h *Handoff) abort() {
 	b := h.buffer.take()
 	for i := range b.items {
 		if it := &b.items[i]; it.sink != nil {
-			it.sink.Done(it.tag, wire.Verdict{Code: wire.Failed, Detail: "the store of hints has failed"})
+			it.sink.Done(it.tag, wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"})
 		}
 	}
 	h.buffer.written(b)
@@ -73,7 +73,7 @@ func (w *writer) sync() {
 	}
 	w.dirty = false
 	if err := w.h.store.Sync(); err != nil {
-		w.h.env.Logger.Error("hints cannot be synced", "error", err)
+		w.h.env.Logger.Error("cannot sync hints to disk", "error", err)
 	}
 }
 
@@ -81,7 +81,7 @@ func (w *writer) sync() {
 func (w *writer) flush() {
 	h := w.h
 	b := h.buffer.take()
-	verdict := wire.Verdict{Code: wire.Failed, Detail: "the store of hints has failed"}
+	verdict := wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"}
 	// Deferred, because a store whose log fails ends the goroutine that it fails on.
 	defer func() {
 		for i := range b.items {
@@ -117,7 +117,7 @@ func (w *writer) flush() {
 	h.count(b)
 	if h.crowded() {
 		if err := h.evict(); err != nil {
-			h.env.Logger.Error("hints over a bound cannot be deleted", "error", err)
+			h.env.Logger.Error("cannot evict hints that exceed a limit", "error", err)
 		}
 	}
 }

@@ -198,7 +198,7 @@ func understandCloudEvents(w *httptest.ResponseRecorder) outcome {
 	return outcome{true, counts{count("Dunlin-Accepted"), count("Dunlin-Refused") - count("Dunlin-Not-Kept"), count("Dunlin-Cut")}}
 }
 
-var cutInMessage = regexp.MustCompile(`(\d+) of them cut`)
+var cutInMessage = regexp.MustCompile(`(\d+) of them truncated`)
 
 func understandLogs(w *httptest.ResponseRecorder) outcome {
 	if w.Code != http.StatusOK {

@@ -129,7 +129,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		stranger := a.env.Logins.Anonymous(r.RemoteAddr)
 		a.fail(out, r, stranger.Refuse("request", "", err))
 	case !canonical(r.URL.EscapedPath()):
-		a.fail(out, r, &problem.NotFoundError{Detail: "the path has empty or dotted segments: give a name like that in ?stream="})
+		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=`})
 	default:
 		a.mux.ServeHTTP(out, r)
 	}

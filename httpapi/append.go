@@ -46,7 +46,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 		return err
 	}
 	if ev.HasStream && string(ev.Stream) != string(q.stream) {
-		return &event.FieldError{Field: "stream", Reason: "is not the stream of the path"}
+		return &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
 	}
 	mayDouble := lines.Identify(&ev, 1, body)
 	id, err := a.limits.Identify(&ev, a.env.Physical(), a.env.IDs)

@@ -113,9 +113,9 @@ type unfoldedBody struct {
 func (u *unfoldedBody) Read(p []byte) (int, error) {
 	switch {
 	case u.client.Err() != nil:
-		return 0, problem.BadInput("body", "was not read on: its client has gone")
+		return 0, problem.BadInput("body", "was not read to the end: the client disconnected")
 	case u.n > u.free && u.n > unfoldMax*u.sent.n:
-		return 0, problem.BadInput("body", fmt.Sprintf("unfolds to more than %d times what was sent: send it with less compression, or none", unfoldMax))
+		return 0, problem.BadInput("body", fmt.Sprintf("decompresses to more than %d times its size: send it with less compression, or none", unfoldMax))
 	}
 	n, err := u.Reader.Read(p)
 	u.n += int64(n)
@@ -162,7 +162,7 @@ func bodyError(err error) error {
 	case errors.As(err, &bad), errors.As(err, &full), errors.As(err, new(*problem.MediaTypeError)):
 		return err
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		return problem.BadInput("body", "did not come in time")
+		return problem.BadInput("body", "did not arrive in time")
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return problem.BadInput("body", "ends too early")
 	default:

@@ -100,9 +100,9 @@ func answerForm(q *request, h http.Header) (ingest.Form, error) {
 	ack, given := q.query["ack"]
 	switch {
 	case given && ack != "errors":
-		return 0, problem.BadInput("ack", "is "+problem.Quoted(ack)+": give errors, or leave it out")
+		return 0, problem.BadInput("ack", "is "+problem.Quoted(ack)+": use errors, or omit it")
 	case q.receipt && (given || !accepts(h, ingest.MediaType)):
-		return 0, problem.BadInput("receipt", "needs an answer line for each line: send Accept: "+ingest.MediaType+", without ack")
+		return 0, problem.BadInput("receipt", "needs one response line for each input line: send Accept: "+ingest.MediaType+", and omit ack")
 	case given:
 		return ingest.Errors, nil
 	case accepts(h, ingest.MediaType):

@@ -78,7 +78,7 @@ func TestRequestsWithoutTheirBodiesKeepNobodyOut(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, err := io.ReadAll(resp.Body)
-		if resp.StatusCode != 429 || resp.Header.Get("Retry-After") == "" || !strings.Contains(string(text), "longest for its client") {
+		if resp.StatusCode != 429 || resp.Header.Get("Retry-After") == "" || !strings.Contains(string(text), "its client had been idle longest") {
 			t.Errorf("who lost its place was told %s %q, %v", resp.Status, text, err)
 		}
 	})
@@ -349,7 +349,7 @@ func TestBulkEndsAfterTooManyBadLinesInARow(t *testing.T) {
 	f.want(f.do("POST /v1/streams/s/events", bad+`{"data":1}`+"\n"+bad, ndjson), 422)
 	r := f.do("POST /v1/streams/s/events", bad+"x\n"+strings.Repeat(`{"data":1}`+"\n", 50_000), ndjson)
 	v := f.want(r, 422)
-	if v["accepted"] != 0.0 || v["failed"] != 10_000.0 || !strings.Contains(fmt.Sprint(v["error"]), "10000 lines in a row") {
+	if v["accepted"] != 0.0 || v["failed"] != 10_000.0 || !strings.Contains(fmt.Sprint(v["error"]), "10000 consecutive lines") {
 		t.Errorf("%v accepted, %v failed, error %v", v["accepted"], v["failed"], v["error"])
 	}
 }

@@ -40,7 +40,7 @@ func (a *API) decompress(ctx context.Context, w *answer, coding string, packed i
 // otherCoding is the error for a body that does not even begin as it should. It is not damaged:
 // the sender says that it compresses, and does not, or otherwise.
 func otherCoding(coding string) error {
-	return &problem.MediaTypeError{Header: "Content-Encoding", Value: coding, Want: "what the body is, which does not begin like that"}
+	return &problem.MediaTypeError{Header: "Content-Encoding", Value: coding, Want: "the encoding that the body really has; its first bytes do not match this one"}
 }
 
 // magics are what compressed bodies begin with. No text does, and no request in protobuf.
@@ -118,7 +118,7 @@ func (m *members) next() error {
 	member, err := m.open(m.in)
 	switch {
 	case m.begun && errors.As(err, new(*problem.MediaTypeError)):
-		return errors.New("something follows the compressed data")
+		return errors.New("unexpected bytes after the compressed data")
 	case err == io.EOF:
 		return io.ErrUnexpectedEOF
 	case err != nil:
@@ -185,7 +185,7 @@ func openZstd(packed io.Reader) (io.Reader, error) {
 }
 
 // errWindow is about the sender's setting: what it sends is whole.
-var errWindow = &problem.MediaTypeError{Header: "Content-Encoding", Value: "zstd", Want: "a window of at most 8 MiB, which lower levels of compression have, or gzip"}
+var errWindow = &problem.MediaTypeError{Header: "Content-Encoding", Value: "zstd", Want: "a window of at most 8 MiB (use a lower compression level), or gzip"}
 
 // lazyBody reads what a format begins with at the first Read, which may block.
 type lazyBody struct {

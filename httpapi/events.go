@@ -92,7 +92,7 @@ func (a *API) slice(q *request) (*slice, error) {
 	case "desc":
 		s.read.Reverse = true
 	default:
-		return nil, problem.BadInput("order", "is "+problem.Quoted(q.query["order"])+": give asc or desc")
+		return nil, problem.BadInput("order", "is "+problem.Quoted(q.query["order"])+": use asc or desc")
 	}
 	if err := s.bounds(q); err != nil {
 		return nil, err
@@ -145,10 +145,10 @@ func (s *slice) resume(q query) error {
 		return err
 	}
 	if c.Table != s.read.Table.ID || c.Reverse != s.read.Reverse || string(c.Partition) != string(s.partition) {
-		return &coordinator.CursorError{Reason: "it belongs to another request"}
+		return &coordinator.CursorError{Reason: "it belongs to a different request"}
 	}
 	if _, err := s.read.Table.Shape.DecodeSuffix(c.Suffix); err != nil {
-		return &coordinator.CursorError{Reason: "its position is no event"}
+		return &coordinator.CursorError{Reason: "its position is not an event id"}
 	}
 	if !s.read.Reverse {
 		s.startAt(rows.Beyond(c.Suffix))

@@ -86,7 +86,7 @@ func TestDeletionsByTimeHaveABound(t *testing.T) {
 	for i := range deletionsMax {
 		before(first-i, 200)
 	}
-	if r := before(first-deletionsMax, 409); !strings.Contains(r.body, `"field":"before"`) || !strings.Contains(r.body, "delete before a later time") {
+	if r := before(first-deletionsMax, 409); !strings.Contains(r.body, `"field":"before"`) || !strings.Contains(r.body, "delete up to a later time") {
 		t.Errorf("refused with %s", r.body)
 	}
 	f.want(f.do("DELETE /v1/streams/other?before=1700000000000", ""), 200)

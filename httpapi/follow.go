@@ -40,7 +40,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 		return err
 	}
 	if q.timeout > 0 {
-		return problem.BadInput("timeout", "is not for following events: wait says how long an answer may take")
+		return problem.BadInput("timeout", "does not apply to tailing: use wait to limit how long a response takes")
 	}
 	if f.Wait, err = q.duration("wait", a.cfg.TimeoutMax); err != nil {
 		return err

@@ -134,9 +134,9 @@ func TestFollowersDoNotHoldUpTheEnd(t *testing.T) {
 func TestFollowRefuses(t *testing.T) {
 	f := start(t, newFakeStore(t), func(c *Config) { c.Tail.Readers = 1 })
 	for query, want := range map[string]string{
-		"after=yesterday": "after is no place to go on from", "after=2026-03-14T06:00:31Z~AAAA": "after is damaged",
-		"part=9/8": "part must be such as 2/8", "wait=forever": "give a length of time", "r=any": "for writes only", "r=9": "asks for more replicas",
-		"from=now": "is no parameter", "timeout=5s": "wait says", "part=1/2&after=" + partOfTwo(t, f): "is of another part",
+		"after=yesterday": "after is not a valid position", "after=2026-03-14T06:00:31Z~AAAA": "after is a damaged cursor",
+		"part=9/8": "part must have the form 2/8", "wait=forever": "use a duration", "r=any": "for writes only", "r=9": "asks for more replicas",
+		"from=now": "is not a parameter", "timeout=5s": "use wait", "part=1/2&after=" + partOfTwo(t, f): "belongs to a different part",
 	} {
 		if r := f.do("GET /v1/events?"+query, ""); r.StatusCode != 400 || !strings.Contains(r.body, want) {
 			t.Errorf("%s: %d %s", query, r.StatusCode, r.body)
@@ -148,7 +148,7 @@ func TestFollowRefuses(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer first.Body.Close()
-	if r := f.do("GET /v1/events", ""); r.StatusCode != 429 || !strings.Contains(r.body, "this node has 1 readers that follow events in flight, which is the most") {
+	if r := f.do("GET /v1/events", ""); r.StatusCode != 429 || !strings.Contains(r.body, "this node is at its limit of 1 readers that follow events") {
 		t.Errorf("one too many: %d %s", r.StatusCode, r.body)
 	}
 }

@@ -50,7 +50,7 @@ func (g *Guard) Host(r *http.Request) error {
 // Page refuses a request that a page of another site makes, whatever its method, with a
 // *problem.ForbiddenError. Programs that are no browsers send neither header.
 func (g *Guard) Page(r *http.Request) error {
-	const reason = "%s: pages of other sites may not use this node"
+	const reason = "%s: cross-origin browser requests are not allowed"
 	site, origin := r.Header.Get("Sec-Fetch-Site"), r.Header.Get("Origin")
 	switch site {
 	case "same-origin", "none":

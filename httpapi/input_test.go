@@ -65,7 +65,7 @@ func TestBadValuesCostNoEvent(t *testing.T) {
 		t.Errorf("%d %v", r.StatusCode, r.Header)
 	}
 	f.wantData("cloud", `{"data":`+stored+`}`)
-	if r := f.do("POST /v1/logs", logsJSON("otlp", `{"body":`+sent+`}`), jsonType); !strings.Contains(r.body, `"rejectedLogRecords":"0","errorMessage":"1 stored with a value`) {
+	if r := f.do("POST /v1/logs", logsJSON("otlp", `{"body":`+sent+`}`), jsonType); !strings.Contains(r.body, `"rejectedLogRecords":"0","errorMessage":"1 stored with a repaired or unreadable value`) {
 		t.Errorf("%d %s", r.StatusCode, r.body)
 	}
 	f.wantData("otlp", `{"body":`+stored+`,"resource":{"service.name":"otlp"}}`)

@@ -42,7 +42,7 @@ func (a *API) valueKey(q *request, r *http.Request) ([]byte, error) {
 func refuseConditions(h http.Header) error {
 	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If-Modified-Since"} {
 		if h.Get(name) != "" {
-			return &problem.NotImplementedError{Detail: name + " is not supported on writes: there are no conditional writes yet"}
+			return &problem.NotImplementedError{Detail: name + " is not supported on writes: Dunlin has no conditional writes yet"}
 		}
 	}
 	return nil
@@ -164,7 +164,7 @@ func (a *API) getValue(w *answer, r *http.Request) error {
 		return err
 	}
 	if len(result.Rows) == 0 || result.Rows[0].Row.Cell(schema.KVValue) == nil { // CQL can leave a row without a value
-		return &problem.NotFoundError{Detail: "there is no such key"}
+		return &problem.NotFoundError{Detail: "the key does not exist"}
 	}
 	return w.value(r, &result.Rows[0].Row)
 }

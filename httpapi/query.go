@@ -40,12 +40,12 @@ func parseQuery(raw string, known ...string) (query, error) {
 	}
 	values, err := url.ParseQuery(raw)
 	if err != nil {
-		return nil, problem.BadInput("query", "is not well-formed: "+err.Error())
+		return nil, problem.BadInput("query", "is malformed: "+err.Error())
 	}
 	q := make(query, len(values))
 	for name, v := range values {
 		if !slices.Contains(known, name) {
-			return nil, problem.BadInput(problem.Printable(name), "is no parameter of this request; known are "+strings.Join(known, ", "))
+			return nil, problem.BadInput(problem.Printable(name), "is not a parameter of this request; valid parameters are "+strings.Join(known, ", "))
 		}
 		if len(v) > 1 {
 			return nil, problem.BadInput(name, "is given more than once")
@@ -123,7 +123,7 @@ func (q query) duration(name string, most time.Duration) (time.Duration, error) 
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d > most {
-		return 0, problem.BadInput(name, fmt.Sprintf("is %s: give a length of time such as 500ms or 5s, at most %s", problem.Quoted(text), most))
+		return 0, problem.BadInput(name, fmt.Sprintf("is %s: use a duration such as 500ms or 5s, at most %s", problem.Quoted(text), most))
 	}
 	return d, nil
 }
@@ -136,7 +136,7 @@ func (q query) flag(name string) (bool, error) {
 	case "1":
 		return true, nil
 	}
-	return false, problem.BadInput(name, "is "+problem.Quoted(q[name])+": give 1 or 0")
+	return false, problem.BadInput(name, "is "+problem.Quoted(q[name])+": use 1 or 0")
 }
 
 // limit reads a number of rows.
@@ -147,7 +147,7 @@ func (q query) limit(unset, most int) (int, error) {
 	}
 	n, err := strconv.Atoi(text)
 	if err != nil || n < 1 || n > most {
-		return 0, problem.BadInput("limit", fmt.Sprintf("is %s: give 1 to %d", problem.Quoted(text), most))
+		return 0, problem.BadInput("limit", fmt.Sprintf("is %s: use 1 to %d", problem.Quoted(text), most))
 	}
 	return n, nil
 }
@@ -185,7 +185,7 @@ func clockHeader(h http.Header, name string) (hlc.Timestamp, error) {
 	}
 	n, err := strconv.ParseInt(values[0], 10, 64)
 	if err != nil || n < 1 || len(values) > 1 {
-		return 0, problem.BadInput(name, "must be one number of microseconds since 1970, as answers carry it")
+		return 0, problem.BadInput(name, "must be a single number of microseconds since 1970, as in responses")
 	}
 	return hlc.Timestamp(n), nil
 }
@@ -219,7 +219,7 @@ func (q *request) writeOptions(h http.Header) (coordinator.WriteOptions, error) 
 	case "true":
 		opts.Sloppy = true
 	default:
-		return opts, problem.BadInput("sloppy", "is "+problem.Quoted(q.query["sloppy"])+": give true or false")
+		return opts, problem.BadInput("sloppy", "is "+problem.Quoted(q.query["sloppy"])+": use true or false")
 	}
 	opts.Timestamp, err = clockHeader(h, headerTimestamp)
 	return opts, err

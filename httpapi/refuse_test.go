@@ -190,7 +190,7 @@ func TestWhoIsServed(t *testing.T) {
 		f.want(f.do("GET /v1/kv/b/k", "", headers...), 200)
 	}
 	r := f.do("GET /v1/kv/b/k", "", "Host: db2:7480")
-	if f.want(r, http.StatusServiceUnavailable); !strings.Contains(r.body, `\"db2\": add the name to its setting http.hosts`) {
+	if f.want(r, http.StatusServiceUnavailable); !strings.Contains(r.body, `\"db2\": add the name to the http.hosts setting`) {
 		t.Errorf("it does not say which setting to change: %s", r.body)
 	}
 	if r := f.do("PATCH /v1/streams/s/events", ""); r.Header.Get("Allow") != "GET, OPTIONS, POST" {

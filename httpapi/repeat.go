@@ -16,9 +16,9 @@ func (q *request) lines(r *http.Request) (*rows.Lines, error) {
 	sender, named := q.query["sender"]
 	switch {
 	case asked && key != "line":
-		return nil, problem.BadInput("key", "is "+problem.Quoted(key)+": give line, or leave it out")
+		return nil, problem.BadInput("key", "is "+problem.Quoted(key)+": use line, or omit it")
 	case named && !asked:
-		return nil, problem.BadInput("sender", "goes with key=line")
+		return nil, problem.BadInput("sender", "requires key=line")
 	case named && sender == "":
 		return nil, problem.BadInput("sender", "is empty")
 	case !asked:

@@ -39,7 +39,7 @@ func (a *API) postIngest(w *answer, r *http.Request) error {
 	}
 	fields := rows.Fields{Stream: q.query["stream"], StreamFrom: q.query["stream_field"], Time: q.query["time"], Type: q.query["type"], Times: q.times}
 	if fields.Stream == "" && fields.StreamFrom == "" {
-		return problem.BadInput("stream", "is missing: give the name of the stream, or in stream_field the field that has it")
+		return problem.BadInput("stream", "is missing: set it to the stream name, or set stream_field to the field that contains the name")
 	}
 	if fields.Stream != "" {
 		if err := a.limits.CheckName("stream", []byte(fields.Stream)); err != nil {
@@ -71,7 +71,7 @@ func checkFields(f *rows.Fields) error {
 	}
 	for _, name := range f.Key {
 		if name == "" {
-			return problem.BadInput("key", "has an empty name: give line, or names of fields with commas between them")
+			return problem.BadInput("key", "has an empty field name: use line, or a comma-separated list of fields")
 		}
 	}
 	return nil

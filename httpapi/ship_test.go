@@ -191,7 +191,7 @@ func TestShippersHearDoneOrAgain(t *testing.T) {
 	logs := "application/x-protobuf"
 	for _, c := range []struct{ request, body, header, says string }{
 		{"/v1/ingest", `{}`, "", "stream is missing"},
-		{"/v1/ingest?stream=s&tiem=t", `{}`, "", "tiem is no parameter"},
+		{"/v1/ingest?stream=s&tiem=t", `{}`, "", "tiem is not a parameter"},
 		{"/v1/ingest?stream=s&key=a,,b", `{}`, "", "key"},
 		{"/v1/ingest?stream=s&w=9", `{}`, "", "w"},
 		{"/v1/ingest?stream=s", `{}`, "Content-Encoding: br", "give gzip"},
@@ -291,7 +291,7 @@ func TestWrongCompressionDropsNothing(t *testing.T) {
 	}
 	for _, name := range []string{"gzip", "deflate", "zstd"} {
 		r := f.do("POST /v1/ingest?stream=s", `{"not":"compressed"}`, "Content-Encoding: "+name)
-		if f.want(r, 503); !strings.Contains(r.body, "does not begin like that") || len(f.refusals()) > 0 {
+		if f.want(r, 503); !strings.Contains(r.body, "first bytes do not match") || len(f.refusals()) > 0 {
 			t.Errorf("%s that is none: %s", name, r.body)
 		}
 	}

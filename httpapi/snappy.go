@@ -53,4 +53,4 @@ func (a *API) openSnappy(ctx context.Context, w *answer, body io.Reader) (io.Rea
 	return bytes.NewReader(plain), err
 }
 
-var errSnappy = &problem.MediaTypeError{Header: "Content-Encoding", Value: "snappy", Want: "gzip or zstd for bodies of more than 16 MiB, or make them smaller"}
+var errSnappy = &problem.MediaTypeError{Header: "Content-Encoding", Value: "snappy", Want: "gzip or zstd for bodies over 16 MiB, or send smaller bodies"}

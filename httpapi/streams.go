@@ -82,9 +82,9 @@ func streamsAfter(q query) (string, error) {
 	case !given:
 		return q["after"], nil
 	case both:
-		return "", problem.BadInput("cursor", "is another name for after: give one of them")
+		return "", problem.BadInput("cursor", "is an alias of after: use only one of them")
 	case cursor == "":
-		return "", problem.BadInput("cursor", "is empty: leave it out for the first page")
+		return "", problem.BadInput("cursor", "is empty: omit it for the first page")
 	}
 	return cursor, nil
 }
@@ -151,7 +151,7 @@ func (a *API) getErased(w *answer, r *http.Request) error {
 	}
 	at, err := strconv.ParseInt(q.query["at"], 10, 64)
 	if err != nil || at < 1 {
-		return problem.BadInput("at", "must be the timestamp that the deletion was answered with")
+		return problem.BadInput("at", "must be the timestamp from the response to the delete")
 	}
 	t, err := rows.Table(a.env.View(), schema.EventsTable)
 	if err != nil {
@@ -199,7 +199,7 @@ func (a *API) checkDeletions(ctx context.Context, stream []byte, before time.Tim
 	}
 	if farther >= deletionsMax {
 		return &problem.ConflictError{Field: "before", Reason: fmt.Sprintf(
-			"is earlier than in %d deletions of this stream, which all have to be kept for now: delete before a later time, which replaces them, or try again when they are purged, in about a quarter of an hour", farther)}
+			"is earlier than that of %d pending deletes of this stream, which is the limit: delete up to a later time, which replaces them, or retry after tombstone GC, in about 15 minutes", farther)}
 	}
 	return nil
 }

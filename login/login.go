@@ -20,9 +20,9 @@ import (
 
 // Why a caller is not known. One that is known and lacks a right gets an *access.DeniedError.
 var (
-	ErrMissing = errors.New(`this needs a login: give name and secret (curl -u, or DUNLIN_USER and DUNLIN_PASSWORD); "dunlin user add" makes them`)
-	ErrWrong   = errors.New(`name or secret is wrong: "dunlin user list" shows the names, "dunlin user secret NAME" makes a new secret`)
-	ErrPlain   = errors.New(`this cluster needs TLS: use https, and trust the file that "dunlin ca" prints`)
+	ErrMissing = errors.New(`authentication is required: send a user name and password (curl -u, or DUNLIN_USER and DUNLIN_PASSWORD); "dunlin user add" creates them`)
+	ErrWrong   = errors.New(`wrong user name or password: "dunlin user list" shows the users, "dunlin user secret NAME" generates a new password`)
+	ErrPlain   = errors.New(`this cluster needs TLS: use https, and trust the CA certificate that "dunlin ca" prints`)
 )
 
 // Env is what Logins uses of the node around it.
@@ -50,7 +50,7 @@ type chosen struct{ user, hash string }
 // New registers metrics.
 func New(env Env) (*Logins, error) {
 	l := &Logins{
-		env: env, turns: bounds.NewTurns("checks of chosen passwords", runtime.GOMAXPROCS(0)),
+		env: env, turns: bounds.NewTurns("password checks", runtime.GOMAXPROCS(0)),
 		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "dunlin_login_refusals_total", Help: "Requests refused by authentication or authorization, by reason: missing or wrong credentials, plain (sent without TLS), denied (no permission) or busy (too many password checks queued).",
 		}, []string{"reason"}),

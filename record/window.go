@@ -10,7 +10,7 @@ const windowOffset = 1 << 31
 
 // The times that a windowed table may hold.
 var (
-	errWindowTime = errors.New("record: the time of a windowed row must lie from 1970 to 2200")
+	errWindowTime = errors.New("record: the time of a windowed row must be between 1970 and 2200")
 	errNoWindow   = errors.New("record: the table has no windows")
 )
 

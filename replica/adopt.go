@@ -31,7 +31,7 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 	}
 	// Also for a view that was adopted before: its windows may not be gone yet.
 	if err := r.removeWindows(ctx, r.adopted.Load()); err != nil {
-		return fmt.Errorf("replica: remove windows below the floor: %w", err)
+		return fmt.Errorf("replica: remove windows past the retention cutoff: %w", err)
 	}
 	if err := r.removeTables(ctx, r.adopted.Load()); err != nil {
 		return fmt.Errorf("replica: remove dropped tables: %w", err)
@@ -73,7 +73,7 @@ func (r *Replica) removeWindows(ctx context.Context, v *schema.View) error {
 			return fmt.Errorf("table %s: %w", t.FullName(), err)
 		}
 		r.removed[t.ID] = t.Floor
-		r.env.Logger.Info("retention: windows are removed", "table", t.FullName(),
+		r.env.Logger.Info("retention: dropped expired windows", "table", t.FullName(),
 			"before", t.Shape.WindowStart(t.Floor))
 	}
 	return nil
@@ -104,7 +104,7 @@ func (r *Replica) removeTables(ctx context.Context, v *schema.View) error {
 			return err
 		}
 		r.metrics.droppedTables.Inc()
-		r.env.Logger.Info("the rows of a dropped table are removed", "table", table, "catalog_version", v.Version.Number)
+		r.env.Logger.Info("removed the rows of a dropped table", "table", table, "catalog_version", v.Version.Number)
 	}
 	return nil
 }

@@ -79,11 +79,11 @@ func (a *apply) plan() wire.Verdict {
 	for rest := a.group.Entries; len(rest) > 0; {
 		key, _, next, err := record.NextEntry(rest)
 		if err != nil {
-			return wire.Verdict{Code: wire.Failed, Detail: "a group cannot be read"}
+			return wire.Verdict{Code: wire.Failed, Detail: "cannot decode a mutation batch"}
 		}
 		k, err := record.ParseKey(key)
 		if err != nil {
-			return wire.Verdict{Code: wire.Failed, Detail: "a row's key cannot be read"}
+			return wire.Verdict{Code: wire.Failed, Detail: "cannot decode a row key"}
 		}
 		if _, v := tableOf(a.view, k.Table, k.Token.Range(), a.group.Version); v.Code != wire.OK {
 			return v
@@ -202,7 +202,7 @@ func (p *part) Done(err error) {
 			m.retiredRows.Add(float64(p.retired))
 		}
 		if p.tooLate {
-			a.refuse(wire.Verdict{Code: wire.Late, Detail: "readers have been told that nothing more comes at its place"})
+			a.refuse(wire.Verdict{Code: wire.Late, Detail: "the write is behind the tail watermark"})
 		}
 	case errors.Is(err, storage.ErrOverloaded):
 		a.refuse(wire.Verdict{Code: wire.Overloaded, Detail: err.Error()})

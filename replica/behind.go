@@ -26,7 +26,7 @@ func tableOf(v *schema.View, table uint32, id token.RangeID, version uint64) (*s
 	if changed := v.ChangedAt(t, id); version < changed {
 		return nil, wire.Verdict{
 			Code:    wire.StaleCatalog,
-			Detail:  fmt.Sprintf("range %d or table %s changed in catalog version %d, the request's sender knows version %d of them", id, t.FullName(), changed, version),
+			Detail:  fmt.Sprintf("range %d or table %s changed in catalog version %d, but the sender has version %d", id, t.FullName(), changed, version),
 			Version: v.Version.Number,
 		}
 	}
@@ -94,7 +94,7 @@ func (r *Replica) startLater(a *apply) {
 	}
 	first, ok := r.behind.enter(a, r.cfg.CatchUpBytes)
 	if !ok {
-		a.end(wire.Verdict{Code: wire.Overloaded, Detail: "too many groups wait for a newer catalog"})
+		a.end(wire.Verdict{Code: wire.Overloaded, Detail: "too many writes are waiting for a newer catalog"})
 	}
 	if first {
 		go r.startBehind()
@@ -153,7 +153,7 @@ func (r *Replica) catchUp(ctx context.Context, from ring.NodeID, version uint64)
 	case errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil:
 		return nil, wire.Verdict{Code: wire.Expired, Detail: fmt.Sprintf("the deadline passed while waiting for catalog version %d", version)}
 	case err != nil:
-		return nil, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("catalog version %d cannot be had: %v", version, err)}
+		return nil, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("cannot fetch catalog version %d: %v", version, err)}
 	}
 	return nil, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("catalog version %d was not adopted", version)}
 }

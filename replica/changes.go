@@ -39,12 +39,12 @@ func (r *Replica) Closed() hlc.Timestamp { return hlc.Timestamp(r.past.Load()) }
 // counts at such places can be read then.
 func (r *Replica) closePast(ctx context.Context, to hlc.Timestamp) (hlc.Timestamp, error) {
 	if r.env.Clock == nil {
-		return 0, errors.New("replica: there is no clock to close the past by")
+		return 0, errors.New("replica: no clock to advance the watermark with")
 	}
 	to = min(to, r.env.Clock.Last()-closeBehind, r.env.Clock.Ceiling())
 	// If the machine's clock is set back a little, what is appended must not come too late.
 	if err := r.env.Clock.Observe(to); err != nil {
-		return 0, fmt.Errorf("replica: close the past: %w", err)
+		return 0, fmt.Errorf("replica: advance the watermark: %w", err)
 	}
 	return to, r.closeTo(ctx, to)
 }
@@ -56,10 +56,10 @@ func (r *Replica) Inherit(ctx context.Context, closed hlc.Timestamp) error {
 	}
 	if r.env.Clock.Ceiling() < closed {
 		if err := r.env.Clock.Observe(closed); err != nil {
-			return fmt.Errorf("replica: inherit what is closed: %w", err)
+			return fmt.Errorf("replica: inherit the watermark: %w", err)
 		}
 		if _, err := r.env.Clock.Stamp(ctx); err != nil { // above it, and so is the ceiling
-			return fmt.Errorf("replica: inherit what is closed: %w", err)
+			return fmt.Errorf("replica: inherit the watermark: %w", err)
 		}
 	}
 	return r.closeTo(ctx, closed)
@@ -74,7 +74,7 @@ func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
 	case r.closing <- struct{}{}:
 		defer func() { <-r.closing }()
 	case <-ctx.Done():
-		return fmt.Errorf("replica: close the past: %w", ctx.Err())
+		return fmt.Errorf("replica: advance the watermark: %w", ctx.Err())
 	}
 	if to <= r.Closed() { // another reader's doing
 		return nil
@@ -86,7 +86,7 @@ func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
 			err = r.engine.Between(ctx, i, func() error { raise(); return nil })
 		}
 		if err != nil {
-			return fmt.Errorf("replica: close the past: %w", err)
+			return fmt.Errorf("replica: advance the watermark: %w", err)
 		}
 	}
 	r.past.Store(int64(to))
@@ -103,14 +103,14 @@ func (r *Replica) Reopen(ctx context.Context) error {
 	case r.closing <- struct{}{}:
 		defer func() { <-r.closing }()
 	case <-ctx.Done():
-		return fmt.Errorf("replica: open the future: %w", ctx.Err())
+		return fmt.Errorf("replica: lower the watermark: %w", ctx.Err())
 	}
 	to := r.env.Clock.Last()
 	r.past.Store(int64(to)) // first, so that readers close again what is open soon
 	for i := range r.committers {
 		err := r.engine.Between(ctx, i, func() error { r.committers[i].closed = to; return nil })
 		if err != nil {
-			return fmt.Errorf("replica: open the future: %w", err)
+			return fmt.Errorf("replica: lower the watermark: %w", err)
 		}
 	}
 	return nil
@@ -132,7 +132,7 @@ func (r *Replica) Changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	a := wire.ChangesAnswer{}
 	defer r.following.Add(-1)
 	if r.following.Add(1) > changesAtOnce {
-		a.Verdict = wire.Verdict{Code: wire.Overloaded, Detail: "too many ask for changes at once"}
+		a.Verdict = wire.Verdict{Code: wire.Overloaded, Detail: "too many concurrent tail requests"}
 	} else {
 		a.Verdict = r.changes(ctx, from, q, &a)
 	}
@@ -186,7 +186,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		return r.failure("changes", t.ID, rangeAfter(&q.Ranges, s.Last), err)
 	}
 	if r.quarantine.reads.Load() != gaps {
-		return wire.Verdict{Code: wire.Quarantined, Detail: "something may have been dropped under the read"}
+		return wire.Verdict{Code: wire.Quarantined, Detail: "damaged data may have been dropped during the read"}
 	}
 	a.Digest, a.Last, a.More = digester.Sum(), s.Last, s.More
 	// A range may have moved away, or the table was dropped, and the data with it, meanwhile.

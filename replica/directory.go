@@ -134,7 +134,7 @@ func (r *Replica) cutNames(ctx context.Context, damage *storage.CorruptError) er
 	if span = span.Both(storage.Span{Lower: lower, Upper: upper}); span.Empty() {
 		return nil
 	}
-	r.env.Logger.Warn("names of streams cannot be read, and are written again", "error", damage)
+	r.env.Logger.Warn("the index of stream names is damaged; rebuilding it", "error", damage)
 	if err := r.engine.Quiesce(ctx, func() error { return r.engine.CutOwn(span) }); err != nil {
 		return fmt.Errorf("replica: drop names that cannot be read: %w", err)
 	}

@@ -19,7 +19,7 @@ func (r *Replica) Locate(ctx context.Context, g storage.Gap) error {
 	case err != nil:
 		return fmt.Errorf("replica: locate damage: %w", err)
 	case !found:
-		r.env.Logger.Warn("what could not be read can be read now", "ranges", g.Ranges, "error", g.Reason)
+		r.env.Logger.Warn("quarantined data is readable again", "ranges", g.Ranges, "error", g.Reason)
 		return r.Filled(g)
 	}
 	return r.damaged(ctx, g, span)
@@ -51,7 +51,7 @@ func (r *Replica) damaged(ctx context.Context, g storage.Gap, span storage.Span)
 		}
 		all = append(all, doubted...)
 	}
-	r.env.Logger.Warn("it is known what cannot be read", "ranges", next.Ranges, "from", fmt.Sprintf("%x", next.Lower), "to", fmt.Sprintf("%x", next.Upper))
+	r.env.Logger.Warn("located the damaged key span", "ranges", next.Ranges, "from", fmt.Sprintf("%x", next.Lower), "to", fmt.Sprintf("%x", next.Upper))
 	return r.changeGaps(func(gaps []storage.Gap) []storage.Gap {
 		return append(append(slices.DeleteFunc(gaps, replaced), all...), next)
 	})
@@ -119,7 +119,7 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	if g.Stage == storage.Damaged {
 		err := r.readAll(g.Span)
 		if err == nil {
-			r.env.Logger.Warn("what could not be read can be read now: nothing is dropped", "ranges", g.Ranges, "error", g.Reason)
+			r.env.Logger.Warn("quarantined data is readable again; nothing was dropped", "ranges", g.Ranges, "error", g.Reason)
 			return false, r.Filled(g)
 		}
 		if !errors.Is(err, storage.ErrCorrupt) {
@@ -145,7 +145,7 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	if err != nil {
 		return false, fmt.Errorf("replica: drop damaged data: %w", err)
 	}
-	r.env.Logger.Warn("what cannot be read was dropped, and is filled again from other replicas", "ranges", g.Ranges)
+	r.env.Logger.Warn("dropped damaged data; restoring it from other replicas", "ranges", g.Ranges)
 	return true, r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(without(gaps, g), parts...) })
 }
 

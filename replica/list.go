@@ -90,7 +90,7 @@ type lister struct {
 	slice  storage.Slice
 }
 
-var errUndecided = errors.New("the page has taken its time")
+var errUndecided = errors.New("the page's time limit has passed")
 
 // undecided ends the page before the name at hand: so many rows of it are deleted that there was no
 // time to look for others. If it is the first one, it is listed: rows that are hidden go within a

@@ -82,9 +82,9 @@ func (r *Replica) loadFence() error {
 // may have come before the fence, on their committers.
 func (p *part) late() {
 	a := p.a
-	if a.refuse(wire.Verdict{Code: wire.Fenced, Detail: "born at or below the fence"}) {
+	if a.refuse(wire.Verdict{Code: wire.Fenced, Detail: "the write is older than the write fence"}) {
 		a.r.metrics.lateRows.Add(float64(a.group.Count))
-		a.r.env.Logger.Warn("a group came later than the fence and was refused; anti-entropy carries what it held",
+		a.r.env.Logger.Warn("refused a write that arrived after the write fence; anti-entropy will deliver its rows",
 			"from", a.from, "rows", a.group.Count, "born", a.group.Born.Time())
 	}
 }

@@ -106,7 +106,7 @@ func (r *Replica) changeGaps(change func([]storage.Gap) []storage.Gap) error {
 		err = r.engine.Meta().Set(gapsKey, b)
 	}
 	if err != nil {
-		return fmt.Errorf("replica: persist what cannot be read: %w", err)
+		return fmt.Errorf("replica: persist the quarantine: %w", err)
 	}
 	return nil
 }
@@ -157,10 +157,10 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 		return gaps
 	})
 	if err != nil {
-		r.env.Logger.Error("what cannot be read could not be persisted", "range", id, "error", err)
+		r.env.Logger.Error("cannot persist the quarantine", "range", id, "error", err)
 	}
 	if added {
-		r.env.Logger.Error("something of a range cannot be read: it is in quarantine until other replicas have filled it again",
+		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until it is restored from other replicas",
 			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
 	}
 }

@@ -126,14 +126,14 @@ func (r *Replica) beside(gaps *storage.Gaps, read func() error) error {
 // the coordinator asks another replica.
 func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) wire.Verdict {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
-		return wire.Verdict{Code: wire.Expired, Detail: "nobody waits for the answer any more"}
+		return wire.Verdict{Code: wire.Expired, Detail: "the request was canceled"}
 	}
 	if errors.Is(err, storage.ErrGap) {
-		return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("range %d is in quarantine on this replica: something that the %s needs cannot be read", id, op)}
+		return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("range %d is in quarantine on this replica: data that the %s needs is unreadable", id, op)}
 	}
 	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
 		r.metrics.corrupt.Inc()
-		r.env.Logger.Error("corrupt data is not served", "range", id, "table", table, "op", op, "error", err)
+		r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
 		r.Quarantine(id, err)
 		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + err.Error()}
 	}

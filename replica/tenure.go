@@ -274,7 +274,7 @@ func (r *Replica) FrozenFence(ctx context.Context) (hlc.Timestamp, error) {
 		return 0, ctx.Err()
 	}
 	if v := r.adopted.Load(); v == nil || v.Ring.Change() == nil {
-		return 0, fmt.Errorf("replica: there is no change of the layout")
+		return 0, fmt.Errorf("replica: no topology change is in progress")
 	}
 	return r.Fence(), nil
 }

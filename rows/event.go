@@ -30,7 +30,7 @@ type TooLargeError struct {
 }
 
 func (e *TooLargeError) Error() string {
-	return "the " + e.Field + " has more than " + strconv.Itoa(e.Limit) + " bytes"
+	return "the " + e.Field + " is larger than " + strconv.Itoa(e.Limit) + " bytes"
 }
 
 // Identify checks what an event says of itself and returns its id, made if the
@@ -39,19 +39,19 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 	id := ev.ID
 	switch {
 	case ev.Data == nil:
-		return id, &event.FieldError{Field: "data", Reason: "is missing: give any JSON value"}
+		return id, &event.FieldError{Field: "data", Reason: "is missing: it can be any JSON value"}
 	case ev.HasKey && ev.HasID:
-		return id, &event.FieldError{Field: "key", Reason: "makes the id: give one of them"}
+		return id, &event.FieldError{Field: "key", Reason: "cannot be combined with id: send only one of them"}
 	case ev.HasKey && !ev.HasTime:
-		return id, &event.FieldError{Field: "key", Reason: "needs a time: the id is made from both"}
+		return id, &event.FieldError{Field: "key", Reason: "requires a time: the id is derived from both"}
 	case ev.HasKey && len(ev.Key) == 0:
 		return id, &event.FieldError{Field: "key", Reason: "is empty"}
 	case len(ev.Key) > l.KeyBytes:
 		return id, &TooLargeError{Field: "key", Limit: l.KeyBytes}
 	case ev.HasSeq && !ev.HasKey:
-		return id, &event.FieldError{Field: "seq", Reason: "goes with a key: the id is made from both"}
+		return id, &event.FieldError{Field: "seq", Reason: "requires a key: the id is derived from both"}
 	case ev.HasID && ev.HasTime && !ev.Time.Equal(id.Time()):
-		return id, &event.FieldError{Field: "time", Reason: "is not the time of the id: leave one of them out"}
+		return id, &event.FieldError{Field: "time", Reason: "does not match the time in the id: omit one of them"}
 	case ev.HasSeq:
 		id = event.KeySeqID(ev.Time, ev.Key, ev.Seq)
 	case ev.HasKey:
@@ -66,7 +66,7 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 
 func (l *Limits) checkAhead(id event.ID, now time.Time) error {
 	if ahead := id.Time().Sub(now); ahead > l.MaxFuture {
-		return &event.FieldError{Field: "time", Reason: fmt.Sprintf("lies %s ahead: at most %s is accepted",
+		return &event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
 			ahead.Round(time.Millisecond), l.MaxFuture)}
 	}
 	return nil
@@ -76,7 +76,7 @@ func (l *Limits) checkAhead(id event.ID, now time.Time) error {
 func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *record.Row, now time.Time) error {
 	id, err := EventID(t, suffix)
 	if err != nil || uuid.UUID(id).Variant() != uuid.RFC4122 {
-		return &event.FieldError{Field: "id", Reason: "is no timeuuid of RFC 4122"}
+		return &event.FieldError{Field: "id", Reason: "is not an RFC 4122 timeuuid"}
 	}
 	data := Cell(row, schema.EventsData)
 	if len(data)+len(Cell(row, schema.EventsType)) > l.EventBytes {

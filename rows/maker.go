@@ -72,7 +72,7 @@ func (m *Maker) AppendFor(w *coordinator.Write, keep time.Duration, stream []byt
 func (m *Maker) rowKey(t *schema.TableView, stream []byte, id event.ID) error {
 	window, err := t.Shape.WindowAt(id.Time())
 	if err != nil {
-		return &event.FieldError{Field: "time", Reason: "must lie from 1970 to 2200"}
+		return &event.FieldError{Field: "time", Reason: "must be between 1970 and 2200"}
 	}
 	m.place(StreamPartition(stream))
 	m.id = id

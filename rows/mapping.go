@@ -114,7 +114,7 @@ func (m *Mapping) stream(ev *event.Event, value []byte) error {
 	if value == nil {
 		ev.Stream = []byte(m.fields.Stream)
 		if len(ev.Stream) == 0 {
-			return &event.FieldError{Field: m.fields.StreamFrom, Reason: "is missing: it names the stream; give ?stream= for events without it"}
+			return &event.FieldError{Field: m.fields.StreamFrom, Reason: "is missing: it names the stream; set ?stream= as the default for events without it"}
 		}
 		return nil
 	}
@@ -143,7 +143,7 @@ func scalar(field string, value []byte) ([]byte, error) {
 	}
 	text, err := event.Plain(value)
 	if err != nil {
-		return nil, &event.FieldError{Field: field, Reason: fmt.Sprintf("is wrong: %v", err)}
+		return nil, &event.FieldError{Field: field, Reason: fmt.Sprintf("is invalid: %v", err)}
 	}
 	return text, nil
 }

@@ -40,7 +40,7 @@ func (e *Engine) seek(key []byte, back bool) error {
 }
 
 // ErrOwn is a span with something in it that the node keeps of itself.
-var ErrOwn = errors.New("storage: the damage reaches into what the node keeps of itself: remove its directory and join anew")
+var ErrOwn = errors.New("storage: the damage includes the node's own metadata: replace the node, with an empty data directory (see docs/cluster.md)")
 
 // Cut removes everything that is stored from lower (inclusive) to upper (exclusive),
 // readable or not, while nobody writes there. ErrCorrupt: a bound lies in damaged

@@ -245,7 +245,7 @@ func (w *storeIterator) Step() bool {
 	return w.it.Next()
 }
 
-var errNoIterator = errors.New("the iterator could not be made anew")
+var errNoIterator = errors.New("the iterator could not be reopened")
 
 // At is the key at hand, and why there is none.
 func (w *storeIterator) At() ([]byte, error) {

@@ -32,8 +32,7 @@ type DiskFullError struct {
 // Error says how much is free and how much has to be. Coordinators recognise its first words
 // in a replica's response, whatever the replica's release: see wire.Verdict.DiskFull.
 func (e *DiskFullError) Error() string {
-	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are kept for compactions (storage.disk_reserve); "+
-		"delete data or add space, and writes resume", e.Free>>20, e.Dir, e.Reserve>>20)
+	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are reserved for compactions (storage.disk_reserve); delete data or add space, and writes resume", e.Free>>20, e.Dir, e.Reserve>>20)
 }
 
 // reserveFor is how many bytes must stay free on a volume whose stores have a given size.
@@ -105,7 +104,7 @@ func (g *diskGuard) measure(now time.Time) {
 	g.state.Store(&after)
 	switch {
 	case after.full && !before.full:
-		e.env.Logger.Warn("storage: the disk is full: writes are refused, reads and deletions go on",
+		e.env.Logger.Warn("storage: the disk is full: writes are refused, reads and deletes continue",
 			"free_bytes", after.free, "reserve_bytes", after.reserve)
 		e.reclaimer.diskFilled()
 	case before.full && !after.full:

@@ -19,7 +19,7 @@ var (
 	// ErrCorrupt: stored bytes cannot be read or decoded.
 	ErrCorrupt = errors.New("storage: corrupt data")
 	// ErrGap: what was asked for comes by a gap: something of it is missing here.
-	ErrGap = errors.New("storage: something of it cannot be read here, or is not back yet")
+	ErrGap = errors.New("storage: part of the data is damaged on this node, or not restored yet")
 	// ErrInUse: another process has the directory open.
 	ErrInUse = errors.New("storage: the data directory is in use by another process")
 )
@@ -56,7 +56,7 @@ func (e *FormatError) Error() string {
 		return fmt.Sprintf("storage: %s has format version %d, this binary reads version %d: "+
 			"keep the directory, run the older release that wrote it, and see docs/upgrade.md", e.Dir, e.Found, e.Known)
 	}
-	return fmt.Sprintf("storage: %s has format version %d; this binary knows up to %d: run the newer binary again", e.Dir, e.Found, e.Known)
+	return fmt.Sprintf("storage: %s has format version %d; this binary supports up to %d: run the newer binary again", e.Dir, e.Found, e.Known)
 }
 
 // PartialError is a directory whose stores do not belong together.
@@ -67,7 +67,7 @@ type PartialError struct {
 
 // Error says what is missing or does not match.
 func (e *PartialError) Error() string {
-	return fmt.Sprintf("storage: %s is not a whole data directory: %s; restore it whole, or keep it and replace the node with one that has an empty directory", e.Dir, e.Reason)
+	return fmt.Sprintf("storage: %s is not a complete data directory: %s; restore all of it, or set it aside and replace the node, with an empty directory", e.Dir, e.Reason)
 }
 
 // corrupted marks Pebble's errors about damaged bytes with ErrCorrupt. (They carry

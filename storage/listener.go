@@ -21,7 +21,7 @@ func (e *Engine) listener() pebble.EventListener {
 		},
 		BackgroundError: func(err error) {
 			e.metrics.background.Inc()
-			warn("storage: background work failed and will be tried again", "error", err)
+			warn("storage: background work failed and will be retried", "error", err)
 		},
 		// Left nil this would end the process: what is damaged is refused to the
 		// reader instead, with ErrCorrupt.

@@ -37,7 +37,7 @@ const (
 func (n *newest) load(meta *pebble.DB) error {
 	iter, err := meta.NewIter(&pebble.IterOptions{LowerBound: []byte(newestPrefix), UpperBound: []byte(newestPrefixEnd)})
 	if err != nil {
-		return corrupted("storage: find the newest place", err)
+		return corrupted("storage: find the newest ingest time", err)
 	}
 	found := time.Now().UnixMicro() // for stores that were written without
 	for ok := iter.First(); ok; ok = iter.Next() {
@@ -46,7 +46,7 @@ func (n *newest) load(meta *pebble.DB) error {
 		}
 	}
 	n.at.Store(found)
-	return corrupted("storage: find the newest place", iter.Close())
+	return corrupted("storage: find the newest ingest time", iter.Close())
 }
 
 // raise is called before rows are committed.

@@ -45,7 +45,7 @@ func (p reclaimPolicy) worth(g garbage) bool {
 }
 
 // errNoRoom postpones a sweep: a compaction would fail, or be larger than the reserve allows for.
-var errNoRoom = errors.New("too little of the disk is free to compact, or flushes and compactions are behind")
+var errNoRoom = errors.New("too little free disk space to compact, or flushes and compactions are behind")
 
 // reclaimer frees the disk space of deleted data.
 //
@@ -146,7 +146,7 @@ func (r *reclaimer) run(ctx context.Context) {
 		err := r.cycle(ctx)
 		if err != nil && ctx.Err() == nil {
 			if !failing {
-				e.env.Logger.Warn("storage: the space of deleted data cannot be freed yet, and will be tried again", "error", err)
+				e.env.Logger.Warn("storage: cannot reclaim the space of deleted data yet; will retry", "error", err)
 			}
 			sleep(ctx, reclaimDelay, nil)
 		}

@@ -238,7 +238,7 @@ func (v *visibility) setHead(fragment []byte) error {
 		return nil
 	}
 	if err := record.DecodeHead(fragment, &v.head); err != nil {
-		return fmt.Errorf("%w: partition head: %w", ErrCorrupt, err)
+		return fmt.Errorf("%w: partition header: %w", ErrCorrupt, err)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 	}
 	for _, s := range []store{{name: rowsDir, db: e.rows}, {name: hintsDir, db: e.hints}} {
 		if err := e.awaitGone(ctx, s); err != nil {
-			return fmt.Errorf("storage: old files of %s stay: %w", s.name, err)
+			return fmt.Errorf("storage: old files of %s remain: %w", s.name, err)
 		}
 	}
 	return nil

@@ -378,11 +378,11 @@ func TestBadFramesEndTheStream(t *testing.T) {
 		text  string
 	}{
 		"noise":             {[]byte("\x00\x00\x00\x2dno frame at all, but long enough to have a header"), "unknown format"},
-		"empty":             {make([]byte, 4), "cut short"},
+		"empty":             {make([]byte, 4), "truncated"},
 		"trailing junk":     {longer(frameOf(wire.Header{}, apply(1))), "after its last item"},
 		"more than allowed": {[]byte{0xff, 0xff, 0xff, 0xff}, "more was sent than this node reads"},
-		"a control call":    {frameOf(wire.Header{}, wire.Item{Kind: wire.KindCall, Arg: 1e6}), "cannot come this way"},
-		"an answer":         {frameOf(wire.Header{}, acks(1)), "cannot come this way"},
+		"a control call":    {frameOf(wire.Header{}, wire.Item{Kind: wire.KindCall, Arg: 1e6}), "not valid in this direction"},
+		"an answer":         {frameOf(wire.Header{}, acks(1)), "not valid in this direction"},
 		"a slot too high":   {frameOf(wire.Header{}, apply(8192)), "slot 8192 of 8192"},
 		"a slot twice":      {frameOf(wire.Header{}, apply(1), apply(1<<16+1)), "slot 1 is in use"},
 		"a group cut short": {frameOf(wire.Header{}, wire.Item{Kind: wire.KindApply, Arg: 1e6}), "layout"},

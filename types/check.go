@@ -26,7 +26,7 @@ func (t *Type) Check(v []byte) error {
 func omissionsMax(v []byte) int { return 1<<16 + len(v) }
 
 func (t *Type) tooSparse() error {
-	return refuse("Too many fields of %s are left out: give them as null", t)
+	return refuse("Too many fields of %s are omitted: set them to null", t)
 }
 
 func (t *Type) check(v []byte, omissions *int) error {

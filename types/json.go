@@ -106,7 +106,7 @@ func decodeJSON(raw []byte) (tree any, err error) {
 		return nil, refuse("Could not decode JSON string '%.80s': %v", raw, err)
 	}
 	if _, err := d.Token(); err != io.EOF {
-		return nil, refuse("Could not decode JSON string '%.80s': there is more after its end", raw)
+		return nil, refuse("Could not decode JSON string '%.80s': unexpected data after the value", raw)
 	}
 	return tree, nil
 }

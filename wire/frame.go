@@ -73,7 +73,7 @@ type Item struct {
 
 // Errors of decoding. A peer that causes them is broken, or is not a peer.
 var (
-	errShort    = errors.New("frame is cut short")
+	errShort    = errors.New("frame is truncated")
 	errFormat   = errors.New("frame has an unknown format or flags")
 	errTrailing = errors.New("frame has bytes after its last item")
 )
@@ -138,7 +138,7 @@ func Decode(frame []byte, accept func(Kind) bool, items []Item) (Header, []Item,
 			return h, items, errShort
 		}
 		if !accept(it.Kind) {
-			return h, items, fmt.Errorf("frame has an item of kind %d, which cannot come this way", it.Kind)
+			return h, items, fmt.Errorf("frame has an item of kind %d, which is not valid in this direction", it.Kind)
 		}
 		it.Payload, rest = rest[:n:n], rest[n:]
 		items = append(items, it)

@@ -106,7 +106,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		return h, fmt.Errorf("hello cannot be read: %w", err)
 	}
 	if h.Protocol != Protocol {
-		return h, fmt.Errorf("protocol version %d is spoken there, %d here", h.Protocol, Protocol)
+		return h, fmt.Errorf("the peer speaks protocol version %d, this node %d", h.Protocol, Protocol)
 	}
 	if h.Node == (uuid.UUID{}) {
 		return h, errors.New("hello names no node")

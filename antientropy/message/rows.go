@@ -134,7 +134,7 @@ func (r *reader) reached() Reached { return Reached{int(r.UpTo(bodyMax)), r.byte
 // Rest are the parts that are left. The error is ErrMessage.
 func (m *Reached) Rest(parts []Part) ([]Part, error) {
 	if m.Done == 0 && m.Through == nil || m.Done > len(parts) || m.Done == len(parts) && m.Through != nil {
-		return nil, fmt.Errorf("%w: it does not go on", ErrMessage)
+		return nil, fmt.Errorf("%w: it makes no progress", ErrMessage)
 	}
 	rest := parts[m.Done:len(parts):len(parts)]
 	if m.Through == nil {
@@ -143,7 +143,7 @@ func (m *Reached) Rest(parts []Part) ([]Part, error) {
 	next := rest[0]
 	l, ok := record.LeafOf(m.Through)
 	if !ok || l != next.Leaf || bytes.Compare(m.Through, next.After) <= 0 || next.Through != nil && bytes.Compare(m.Through, next.Through) > 0 {
-		return nil, fmt.Errorf("%w: it does not go on", ErrMessage)
+		return nil, fmt.Errorf("%w: it makes no progress", ErrMessage)
 	}
 	next.After = m.Through
 	return append([]Part{next}, rest[1:]...), nil
@@ -169,7 +169,7 @@ func checksum(b []byte) uint32 { return crc32.Checksum(b, crc32.MakeTable(crc32.
 func DecodeRowsAnswer(b []byte) (m RowsAnswer, err error) {
 	r := newReader(b)
 	if sum := r.Take(4); r.Bad || binary.BigEndian.Uint32(sum) != checksum(r.B) {
-		return m, fmt.Errorf("%w: %d bytes were damaged on their way", ErrMessage, len(b))
+		return m, fmt.Errorf("%w: %d bytes were corrupted in transit", ErrMessage, len(b))
 	}
 	m.Reached = r.reached()
 	m.Rows, r.B = r.B, nil

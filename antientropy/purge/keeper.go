@@ -222,7 +222,7 @@ func (k *Keeper) ask(ctx context.Context, members []ring.NodeID) {
 				m, err = message.DecodePurgeState(body)
 			}
 			if err != nil {
-				k.env.Logger.Debug("purge: a member does not answer", "node", id, "error", err)
+				k.env.Logger.Debug("tombstone GC: a member does not respond", "node", id, "error", err)
 				return
 			}
 			k.hear(id, m)

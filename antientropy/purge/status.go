@@ -27,9 +27,9 @@ type Status struct {
 // Reasons why a node blocks purging.
 const (
 	silent    = "does not answer"
-	holding   = "holds hints that were not replayed, or logged batches that are not finished"
+	holding   = "has undelivered hints or unfinished logged batches"
 	comparing = "has not verified all of its ranges with its peers"
-	apart     = "does not hear from node %s, which others hear from: look at the network between the two"
+	apart     = "cannot reach node %s, although other nodes can: check the network between the two"
 )
 
 // late is how much longer than it should something may take before it is told.
@@ -123,9 +123,9 @@ func (k *Keeper) tell() {
 		if is != m.told {
 			lines = append(lines, func() {
 				if is {
-					k.env.Logger.Warn("purging of deletions and expired data waits for a node", "node", id, "since", b.Since, "reason", b.Why)
+					k.env.Logger.Warn("tombstone GC is blocked by a node", "node", id, "since", b.Since, "reason", b.Why)
 				} else {
-					k.env.Logger.Info("purging waits for a node no more", "node", id)
+					k.env.Logger.Info("tombstone GC is no longer blocked by a node", "node", id)
 				}
 			})
 		}

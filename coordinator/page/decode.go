@@ -45,23 +45,23 @@ func (p *Page) decode(a *wire.ReadAnswer, digest *record.Digester) (d decoded, e
 	d.of = a
 	if len(a.Head) > 0 {
 		if err := record.DecodeHead(a.Head, &d.head); err != nil {
-			return d, fmt.Errorf("page: a replica's partition head: %w", err)
+			return d, fmt.Errorf("page: a replica's partition header: %w", err)
 		}
 	}
 	if digest != nil {
 		digest.Reset()
 		if err := digest.AddHead(a.Head); err != nil {
-			return d, fmt.Errorf("page: a replica's partition head: %w", err)
+			return d, fmt.Errorf("page: a replica's partition header: %w", err)
 		}
 	}
 	d.rows = p.memory.takeRows(min(a.Live, len(a.Rows)/rowMin) + 1) // a replica says what it likes of Live
 	for rest := a.Rows; len(rest) > 0; {
 		suffix, fragment, next, err := record.NextEntry(rest)
 		if err != nil {
-			return d, fmt.Errorf("page: a replica's answer: %w", err)
+			return d, fmt.Errorf("page: a replica's response: %w", err)
 		}
 		if last := d.last(); last != nil && p.compare(last, suffix) >= 0 {
-			return d, errors.New("page: a replica's answer: rows are not in order")
+			return d, errors.New("page: a replica's response: rows are not in order")
 		}
 		if suffix == nil {
 			suffix = []byte{} // nil means none here
@@ -77,7 +77,7 @@ func (p *Page) decode(a *wire.ReadAnswer, digest *record.Digester) (d decoded, e
 		rest = next
 	}
 	if a.More && len(d.rows) == 0 {
-		return d, errors.New("page: a replica's answer: more rows, but none to go on from")
+		return d, errors.New("page: a replica's response: announces more rows, but has no row to resume from")
 	}
 	return d, nil
 }

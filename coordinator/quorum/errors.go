@@ -10,8 +10,8 @@ import (
 const RetryAfter = time.Second
 
 // ErrRowTooLarge says that a read needs a row which its replica cannot send. No other try will help.
-var ErrRowTooLarge = errors.New("coordinator: a row, with its partition's static row and deletions, has grown beyond the 32 MiB that can be read: " +
-	"delete it, or replace its largest collection")
+var ErrRowTooLarge = errors.New("coordinator: a row, with its partition's static row and tombstones, exceeds the read limit of 32 MiB: delete it, " +
+	"or replace its largest collection")
 
 // UnavailableError: too few replicas can be reached for the level. With Sent
 // false nothing was sent; with Sent true replicas failed after sending, and a
@@ -32,7 +32,7 @@ func (e *UnavailableError) Error() string {
 	}
 	text := fmt.Sprintf("coordinator: unavailable: need %d replicas%s, %d alive", e.Need, in(e.Datacenter), e.Alive)
 	if e.Next {
-		text += " among those that the range is being moved to"
+		text += " among the new replicas of a range that is moving"
 	}
 	if e.Detail != "" {
 		text += " (" + e.Detail + ")"
@@ -60,7 +60,7 @@ func (e *TimeoutError) Error() string {
 	if e.Write {
 		return fmt.Sprintf("coordinator: timeout: need %d acknowledgements%s, got %d; the write may have been applied", e.Need, in(e.Datacenter), e.Got)
 	}
-	return fmt.Sprintf("coordinator: timeout: need %d answers%s, got %d", e.Need, in(e.Datacenter), e.Got)
+	return fmt.Sprintf("coordinator: timeout: need %d responses%s, got %d", e.Need, in(e.Datacenter), e.Got)
 }
 
 // OverloadedError: the request was refused to protect a node. Local means this
@@ -99,5 +99,5 @@ type UnknownTableError struct{ Table uint32 }
 
 // Error describes the error for people.
 func (e *UnknownTableError) Error() string {
-	return fmt.Sprintf("coordinator: table %d does not exist any more", e.Table)
+	return fmt.Sprintf("coordinator: table %d no longer exists", e.Table)
 }

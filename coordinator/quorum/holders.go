@@ -17,7 +17,7 @@ const BatchHolders = 2
 func Holders(r *ring.Ring, self ring.NodeID, level Level, alive func(ring.NodeID) bool, chance uint64) ([]ring.NodeID, error) {
 	at, ok := r.Index(self)
 	if !ok {
-		return nil, &UnavailableError{Need: 1, Detail: "to hold the batch: this node is no member"}
+		return nil, &UnavailableError{Need: 1, Detail: "cannot store the batch log: this node is not a cluster member"}
 	}
 	me := r.Member(at)
 	others := staying(r, at, func(m uint16) bool { return r.Member(m).Datacenter == me.Datacenter })
@@ -32,7 +32,7 @@ func Holders(r *ring.Ring, self ring.NodeID, level Level, alive func(ring.NodeID
 	case me.State == ring.Normal && (alone || level == Any):
 		return []ring.NodeID{self}, nil
 	}
-	return nil, &UnavailableError{Need: 1, Datacenter: me.Datacenter, Detail: "another node has to hold a logged batch"}
+	return nil, &UnavailableError{Need: 1, Datacenter: me.Datacenter, Detail: "a logged batch must be stored on another node first"}
 }
 
 // staying lists some of the other members that neither join nor leave.

@@ -49,10 +49,10 @@ func ParseLevel(s string) (Level, error) {
 	case s == "":
 		return Quorum, nil
 	case s == "serial", s == "local_serial":
-		return 0, &LevelError{Level: s, Reason: "is for conditional writes, which there are none of yet"}
+		return 0, &LevelError{Level: s, Reason: "is for conditional writes, which Dunlin does not support yet"}
 	case err != nil || n < 1 || n > MaxCount || s[0] == '+' || s[0] == '0':
 		return 0, &LevelError{Level: s, Reason: fmt.Sprintf(
-			"is no level: give any, one, two, three, quorum, all, local_one, local_quorum, each_quorum or a number from 1 to %d", MaxCount)}
+			"is not a consistency level: use any, one, two, three, quorum, all, local_one, local_quorum, each_quorum or a number from 1 to %d", MaxCount)}
 	}
 	return Level(n), nil
 }
@@ -138,7 +138,7 @@ func (l Level) among(sets Sets, at *Place, members []uint16, factors ring.Factor
 	case LocalOne, LocalQuorum:
 		self, ok := at.Ring.Index(at.Self)
 		if !ok {
-			return nil, &LevelError{Level: l.String(), Reason: "cannot be met: this node is no member, and of no datacenter"}
+			return nil, &LevelError{Level: l.String(), Reason: "cannot be met: this node is not a cluster member, so it has no datacenter"}
 		}
 		local := at.Ring.Member(self).Datacenter
 		if replicas := factors.In(local); replicas > 0 {

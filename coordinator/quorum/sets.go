@@ -140,7 +140,7 @@ func (s Sets) Unavailable(alive Replicas) *UnavailableError {
 	}
 	err := &UnavailableError{Need: set.Need, Alive: (set.Members & alive).Len(), Datacenter: set.Datacenter, Next: set.Next}
 	if set.Members.Len() < set.Need {
-		err.Detail = "there are no more: add nodes"
+		err.Detail = "the cluster has no more replicas: add nodes"
 	}
 	return err
 }

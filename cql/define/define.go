@@ -33,7 +33,7 @@ func Plan(stmt parse.Statement, keyspace string, v *schema.View) (*Definition, e
 		change = p.createKeyspace(s)
 	case *parse.AlterKeyspace:
 		if change = p.alterKeyspace(s); replicatedInCassandra(s.Keyspace) {
-			p.Warnings = []string{"Keyspace " + s.Keyspace + " needs no replication in Dunlin, where every node has all of it: nothing was changed"}
+			p.Warnings = []string{"Keyspace " + s.Keyspace + " needs no replication in Dunlin, because every node has a full copy: nothing was changed"}
 			p.Change = func(s schema.Schema) (schema.Schema, error) { return s, schema.ErrUnchanged }
 			return &p.Definition, nil
 		}
@@ -54,7 +54,7 @@ func Plan(stmt parse.Statement, keyspace string, v *schema.View) (*Definition, e
 	case *parse.DropType:
 		change = p.dropType(s)
 	default:
-		return nil, fmt.Errorf("define: %T is no definition", stmt)
+		return nil, fmt.Errorf("define: %T is not a DDL statement", stmt)
 	}
 	switch {
 	case p.keyspace == "":
@@ -139,7 +139,7 @@ const longName = `name must not be more than %d characters long (got %d characte
 // checkCount bounds the work of a change, for which others wait.
 func checkCount(n int, what string) error {
 	if n > schema.ColumnsMax {
-		return wire.Invalidf("Too many %s: %d, where %d are allowed", what, n, schema.ColumnsMax)
+		return wire.Invalidf("Too many %s: %d, but the limit is %d", what, n, schema.ColumnsMax)
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func (p *planner) keyspaceSettings(all []parse.Property, was ring.Placement) (to
 		case "timestamps":
 			to.StampHere = new(strings.EqualFold(prop.Value, "server"))
 			if !*to.StampHere && !strings.EqualFold(prop.Value, "client") {
-				err = wire.Configf("Invalid value %s for option 'timestamps': give 'client' or 'server'", prop.Value)
+				err = wire.Configf("Invalid value %s for option 'timestamps': use 'client' or 'server'", prop.Value)
 			}
 		}
 		if err != nil {
@@ -120,10 +120,10 @@ func (p *planner) warnOfAltered(all []parse.Property, was ring.Placement) {
 		return
 	}
 	if asked, err := p.keyspaceSettings(all, ring.Placement{}); err == nil && !asked.Replication.Equal(*to.Replication) {
-		p.warnf("Keyspace %s keeps the replication factors that it has: name a datacenter to change its factor", p.keyspace)
+		p.warnf("Keyspace %s keeps its current replication factors: name a datacenter to change its factor", p.keyspace)
 	}
 	hasTables := slices.ContainsFunc(p.view.Tables(), func(t *schema.TableView) bool { return t.Keyspace == p.keyspace })
 	if hasTables && !to.Replication.Equal(was) {
-		p.warnf("The rows of keyspace %s move by themselves, and no repair is needed. The new replication is shown once reads use it: see \"dunlin status\"", p.keyspace)
+		p.warnf(`The rows of keyspace %s are moved automatically, and no repair is needed. The new replication is shown once reads use it: see "dunlin status"`, p.keyspace)
 	}
 }

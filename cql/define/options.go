@@ -140,13 +140,13 @@ func (p *planner) warnOfOptions(all []parse.Property) {
 	for _, prop := range all {
 		switch on, _ := boolean(prop); {
 		case prop.Name == "cdc" && on:
-			p.warnf("cdc has no effect: Dunlin writes no log of changes for this table")
+			p.warnf("cdc has no effect: Dunlin writes no change log for this table")
 		case prop.Name == "gc_grace_seconds" && prop.Value != stored[prop.Name].usual.Text:
-			p.warnf("gc_grace_seconds has no effect: Dunlin drops a deletion when all replicas have it, and never before")
+			p.warnf("gc_grace_seconds has no effect: Dunlin drops a tombstone once all replicas have it, and never earlier")
 		case prop.Name == "compaction" && strings.HasSuffix(prop.Map["class"], "TimeWindowCompactionStrategy"):
-			p.warnf("compaction has no effect: to keep and drop rows by their time, create the table WITH windows = {'width': '1d', 'retention': '30d'}")
+			p.warnf("compaction has no effect: to store and expire rows by time, create the table WITH windows = {'width': '1d', 'retention': '30d'}")
 		case prop.Name == "id":
-			p.warnf("id has no effect: Dunlin gives each table a new one")
+			p.warnf("id has no effect: Dunlin assigns each table a new id")
 		}
 	}
 }
@@ -163,7 +163,7 @@ func checkForm(p parse.Property, isMap bool) error {
 	case !isMap && p.Map != nil:
 		return wire.Syntaxf("Invalid value for property '%s'. It should be a string", p.Name)
 	case len(p.Map) > subOptionsMax:
-		return wire.Configf("Too many sub-options of '%s': %d, where %d are allowed", p.Name, len(p.Map), subOptionsMax)
+		return wire.Configf("Too many sub-options of '%s': %d, but the limit is %d", p.Name, len(p.Map), subOptionsMax)
 	}
 	return nil
 }
@@ -303,7 +303,7 @@ func setReadRepair(t *schema.Table, p parse.Property) error {
 			return nil
 		}
 	}
-	return wire.Configf("Invalid value %s for option 'read_repair': give BLOCKING, ASYNC or NONE", p.Value)
+	return wire.Configf("Invalid value %s for option 'read_repair': use BLOCKING, ASYNC or NONE", p.Value)
 }
 
 // checkID lets a schema be made again that was described WITH INTERNALS.

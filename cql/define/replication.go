@@ -65,7 +65,7 @@ func (p *planner) placement(option map[string]string, was ring.Placement) (*ring
 	case to.Factor() == 0 && to.Strategy == ring.NetworkTopologyStrategy:
 		return nil, wire.Configf("Configuration for at least one datacenter must be present")
 	case to.Factor() == 0 || to.Factor() > ring.ReplicasMax:
-		return nil, wire.Configf("Keyspace %s would have %d replicas in all: give 1 to %d", p.keyspace, to.Factor(), ring.ReplicasMax)
+		return nil, wire.Configf("Keyspace %s would have %d replicas in total: use 1 to %d", p.keyspace, to.Factor(), ring.ReplicasMax)
 	}
 	return &to, nil
 }
@@ -98,7 +98,7 @@ func factor(text string) (int, error) {
 	case strings.Contains(text, "/"):
 		return 0, wire.Configf("Transient replication is not supported by Dunlin; found %s", text)
 	case err != nil:
-		return 0, wire.Configf(`For input string: "%s": a replication factor is a number`, text)
+		return 0, wire.Configf(`For input string: "%s": a replication factor must be a number`, text)
 	case n < 0:
 		return 0, wire.Configf("Replication factor must be non-negative, found %d", n)
 	case n > ring.FactorMax:

@@ -123,7 +123,7 @@ func (f forms) check(p parse.Property) error {
 
 func (f *form) check(p parse.Property, key string) error {
 	if !f.pattern.MatchString(p.Map[key]) {
-		return wire.Configf("Invalid value '%s' for %s sub-option '%s': give %s", p.Map[key], p.Name, key, f.words)
+		return wire.Configf("Invalid value '%s' for %s sub-option '%s': use %s", p.Map[key], p.Name, key, f.words)
 	}
 	return nil
 }

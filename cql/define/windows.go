@@ -23,9 +23,9 @@ func setWindows(t *schema.Table, p parse.Property) error {
 	case err != nil:
 		return err
 	case t.ID != 0 && (width != t.Window || !t.Windowed()):
-		return wire.Configf("Windows and their width are chosen when a table is created: only their retention can be altered")
+		return wire.Configf("Windows and their width are fixed when a table is created: only their retention can be altered")
 	case width == 0:
-		return wire.Configf("Missing sub-option 'width' for the 'windows' option: give one such as '1d'")
+		return wire.Configf("Missing sub-option 'width' for the 'windows' option: use a value such as '1d'")
 	}
 	t.Window = width
 	t.Retention, err = span(p.Map, "retention", 0)
@@ -40,8 +40,7 @@ func (p *planner) warnOfRetention(n parse.Name, all []parse.Property) {
 	}
 	after := *before.Table
 	if setOptions(&after, all) == nil && after.KeepsLessThan(before.Table) {
-		p.warnf("The retention of %s is shorter now: every window that ended more than %s ago is deleted, and a longer retention does not bring it back. "+
-			`"dunlin table set --dry-run" shows such a loss beforehand`, after.FullName(), showSpan(after.Retention))
+		p.warnf(`The retention of %s was shortened: every window that ended more than %s ago is deleted, and a longer retention does not restore it. "dunlin table set --dry-run" previews such a loss`, after.FullName(), showSpan(after.Retention))
 	}
 }
 
@@ -72,7 +71,7 @@ func span(option map[string]string, key string, otherwise schema.Seconds) (schem
 			return schema.Seconds(time.Duration(n) * unit), nil
 		}
 	}
-	return 0, wire.Configf("Invalid value '%s' for windows sub-option '%s': give a number with w, d, h or s, such as '30d', of up to 290 years", text, key)
+	return 0, wire.Configf("Invalid value '%s' for windows sub-option '%s': use a number with w, d, h or s, such as '30d', of up to 290 years", text, key)
 }
 
 func showSpan(s schema.Seconds) string {

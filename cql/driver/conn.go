@@ -53,7 +53,7 @@ func Connect(ctx context.Context, conn net.Conn, o Options) (*Conn, error) {
 		return nil, cmp.Or(ctx.Err(), err)
 	}
 	go func() {
-		c.why = fmt.Errorf("the connection to %s has ended: %w", conn.RemoteAddr(), c.read())
+		c.why = fmt.Errorf("the connection to %s was closed: %w", conn.RemoteAddr(), c.read())
 		conn.Close()
 		close(c.events)
 		close(c.ended)
@@ -99,7 +99,7 @@ func (c *Conn) send(stream int16, m wire.Message) error {
 func (c *Conn) receive() (stream int16, r wire.Response, err error) {
 	h, err := c.in.Next()
 	if errors.As(err, new(*wire.Error)) || err == nil && (!h.Response || h.Length > bodyMax) {
-		err = errors.New("what it says is not CQL's protocol: is that the right port?")
+		err = errors.New("the server does not speak the CQL protocol: is that the right port?")
 	}
 	if err != nil {
 		return 0, r, err
@@ -126,9 +126,9 @@ func (c *Conn) read() error {
 		case asker != nil:
 			asker <- r
 		case r.Event == nil:
-			return cmp.Or(refusal(r), fmt.Errorf("an answer came on stream %d, where nothing was asked", stream))
+			return cmp.Or(refusal(r), fmt.Errorf("unexpected response on stream %d", stream))
 		case len(c.events) == eventsMax:
-			return errors.New("its events are not read")
+			return errors.New("the server's events are not being read")
 		default:
 			c.events <- r.Event
 		}
@@ -166,7 +166,7 @@ func (c *Conn) ask(ctx context.Context, m wire.Message, answer chan wire.Respons
 	}
 	stream, ok := c.takeStream(answer)
 	if !ok {
-		return errors.New("all streams of the connection wait for answers")
+		return errors.New("all streams of the connection are waiting for responses")
 	}
 	defer context.AfterFunc(ctx, func() { c.conn.Close() })() // nothing can follow half a frame
 	return c.send(stream, m)

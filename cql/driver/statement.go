@@ -40,7 +40,7 @@ func (c *Conn) Prepare(ctx context.Context, text string) (*wire.Prepared, error)
 	r, err := c.Do(ctx, &wire.Request{Op: wire.OpPrepare, Statement: wire.Statement{Text: []byte(text)}})
 	p, ok := r.Result.(*wire.Prepared)
 	if err == nil && !ok {
-		err = errors.New("the answer to PREPARE is no prepared statement")
+		err = errors.New("the response to PREPARE is not a prepared statement")
 	}
 	return p, err
 }

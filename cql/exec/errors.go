@@ -18,7 +18,7 @@ import (
 )
 
 // ErrBug answers a request that has panicked.
-var ErrBug = wire.Errorf(wire.CodeServer, "This request ran into a bug of Dunlin's. The node's log says where: please report it")
+var ErrBug = wire.Errorf(wire.CodeServer, "This request hit a bug in Dunlin. The node's log has the details: please report it")
 
 func is[E error](err error) bool {
 	_, ok := errors.AsType[E](err)
@@ -53,7 +53,7 @@ func (c *call) tell(err error) *wire.Error {
 	case gone(err), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
 		c.timedOut(told, 1, 0)
 	default:
-		c.env.Logger.Error("a statement has failed", "kind", kindNames[c.kind], "error", err)
+		c.env.Logger.Error("statement failed", "kind", kindNames[c.kind], "error", err)
 		told.Code = wire.CodeServer
 	}
 	return told
@@ -79,14 +79,14 @@ func (c *call) tellOfReplicas(told *wire.Error, err error) bool {
 
 // tellOfVoters leaves the cause to the log: it is about one call between nodes.
 func (c *call) tellOfVoters(told *wire.Error, e *document.NoMajorityError) {
-	c.env.Logger.Info("a change of the catalog was not decided", "kind", kindNames[c.kind], "error", e)
+	c.env.Logger.Info("schema or role change did not reach a majority of voters", "kind", kindNames[c.kind], "error", e)
 	told.Consistency = wire.Quorum
 	if e.Offered || e.Alive >= e.Need {
-		told.Message = "the nodes have not agreed on the change in time; it may still be made: look before you repeat it"
+		told.Message = "the nodes did not agree on the change in time; it may still be applied: check before you retry"
 		c.timedOut(told, e.Need, min(e.Alive, e.Need-1))
 		return
 	}
-	told.Message = fmt.Sprintf(`a change of the schema or of roles needs %d of the %d nodes that vote, and %d answered in time: "dunlin status" shows whether any are down`, e.Need, e.Voters, e.Alive)
+	told.Message = fmt.Sprintf(`a schema or role change needs %d of the %d voting nodes, but %d responded in time: "dunlin status" shows whether any are down`, e.Need, e.Voters, e.Alive)
 	unavailable(told, e.Need, e.Alive)
 }
 
@@ -97,8 +97,8 @@ func unsure(why error) error {
 	if e, ok := errors.AsType[*document.NoMajorityError](why); ok {
 		need, alive = e.Need, min(e.Alive, e.Need-1)
 	}
-	told := &wire.Error{Consistency: wire.Quorum, Message: "the statement does not fit this node's schema, and too few other nodes have told " +
-		`in time whether there is a newer one: try again; "dunlin status" shows whether any are down`}
+	told := &wire.Error{Consistency: wire.Quorum, Message: "the statement does not match this node's schema, and too few nodes responded to " +
+		`tell whether a newer schema exists: try again; "dunlin status" shows whether any are down`}
 	unavailable(told, need, alive)
 	return told
 }
@@ -110,10 +110,9 @@ func unavailable(told *wire.Error, need, alive int) {
 
 func (c *call) timedOut(told *wire.Error, need, got int) {
 	told.Code, told.Required, told.Received, told.DataPresent = wire.CodeReadTimeout, need, got, got > 0
-	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s) To wait longer, raise the driver's timeout, and with it "+
-		"timeouts.cql_statement (%s for this client) or, for each answer of a replica, timeouts.cql (%s)", got, told.Message, c.session.Timeout, c.env.Timeout)
+	told.Message = fmt.Sprintf("Operation timed out - received only %d responses. (%s) To wait longer, raise the driver's timeout together with timeouts.cql_statement (%s for this client) or, for each replica response, timeouts.cql (%s)", got, told.Message, c.session.Timeout, c.env.Timeout)
 	// The Java and Node drivers put words of their own in the place of ours.
-	c.env.Logger.Warn("a statement has timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", told.Message)
+	c.env.Logger.Warn("statement timed out", "kind", kindNames[c.kind], "from", c.session.Caller.From, "error", told.Message)
 	if c.writing != "" || c.kind == kindDefinition || c.kind == kindRole {
 		told.Code, told.WriteType = wire.CodeWriteTimeout, cmp.Or(told.WriteType, wire.WriteSimple)
 	}

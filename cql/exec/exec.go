@@ -163,7 +163,7 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	}()
 	defer func() { // drivers would take the statement from node to node
 		if bug := recover(); bug != nil {
-			e.env.Logger.Error("a statement has panicked", "panic", bug, "stack", string(debug.Stack()))
+			e.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
 			a = c.answer(nil, ErrBug, time.Since(began))
 		}
 	}()
@@ -188,7 +188,7 @@ func (c *call) answer(result wire.Result, err error, took time.Duration) Answer 
 
 func (c *call) do() (wire.Result, error) {
 	if c.request.HasNow {
-		return nil, wire.Invalidf("now_in_seconds is not supported: no client's clock decides what has expired")
+		return nil, wire.Invalidf("now_in_seconds is not supported: expiry never depends on a client's clock")
 	}
 	switch c.request.Op {
 	case wire.OpPrepare:
@@ -305,7 +305,7 @@ var levels = map[wire.Consistency]quorum.Level{
 func levelOf(c wire.Consistency) (quorum.Level, error) {
 	level, ok := levels[c]
 	if !ok {
-		return 0, wire.Invalidf("You must use conditional updates for serializable writes. Dunlin has neither those nor reads at level %s yet", c)
+		return 0, wire.Invalidf("You must use conditional updates for serializable writes. Dunlin does not yet support them, or reads at level %s", c)
 	}
 	return level, nil
 }

@@ -50,7 +50,7 @@ type places struct {
 func newPlaces(budget int64) [huge + 1]*places {
 	times := max(budget/(256<<20), 1)
 	return [...]*places{
-		medium: {what: "statements with long pages", all: make(chan struct{}, 48*times)},
+		medium: {what: "statements with large pages", all: make(chan struct{}, 48*times)},
 		large:  {what: "large statements", all: make(chan struct{}, 8*times)},
 		huge:   {what: "very large statements", all: make(chan struct{}, 2*times)},
 	}
@@ -87,7 +87,7 @@ func (p *places) take(ctx context.Context, u user) (counted chan struct{}, err e
 		<-a.spare
 	}
 	if !enter(ctx, a.own) {
-		return nil, &bounds.FullError{What: p.what + " of one user", Size: int64(cap(a.own) + len(a.spare))}
+		return nil, &bounds.FullError{What: p.what + " per user", Size: int64(cap(a.own) + len(a.spare))}
 	}
 	if !enter(ctx, p.all) {
 		<-a.own
@@ -154,7 +154,7 @@ func (c *call) shrink() {
 func (c *call) compute(bytes int, deadline time.Time) error {
 	switch {
 	case time.Now().After(deadline):
-		return fmt.Errorf("the statement's values were not computed in time: make it simpler: %w", context.DeadlineExceeded)
+		return fmt.Errorf("the statement's values were not computed in time: simplify the statement: %w", context.DeadlineExceeded)
 	case bytes > largeValues && sizeOf(bytes) > c.size:
 		return c.grow(sizeOf(bytes))
 	}

@@ -38,7 +38,7 @@ func (w *writer) explainSize(err error, t *schema.TableView) error {
 	}
 	advice := w.sizeAdvice(e.Bytes)
 	if t != nil && t.Keyspace == schema.BuiltinKeyspace && e.What == "row" {
-		advice = fmt.Sprintf("Rows of %s follow limits.value_bytes and limits.event_bytes", t.FullName())
+		advice = fmt.Sprintf("Rows of %s are limited by limits.value_bytes and limits.event_bytes", t.FullName())
 	}
 	return wire.Invalidf("%v. %s", e, advice)
 }

@@ -45,7 +45,7 @@ func encodePaging(at plan.Position, b *bound, features schema.FeatureLevel) []by
 // in Cassandra, it is only for bytes that are no paging state at all.
 var (
 	errPagingMalformed = wire.Protocolf("Invalid value for the paging state")
-	errPagingForeign   = wire.Invalidf("Invalid value for the paging state: it is not of this statement: start again without it")
+	errPagingForeign   = wire.Invalidf("Invalid value for the paging state: it belongs to a different statement: start again without it")
 )
 
 // decodePaging reads a state, which the position aliases. An empty one is the beginning.

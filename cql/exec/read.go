@@ -72,7 +72,7 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 	if r.from.Partition == nil {
 		c.warnings = append(c.warnings, b.Select.Warnings...)
 		if more && result.Len() < c.request.PageSize {
-			c.warn("This page ends after %d rows, because they are large, and more follow: fetch the next page, or ask for smaller ones", result.Len())
+			c.warn("This page ends after %d rows because they are large, and more follow: fetch the next page, or use a smaller page size", result.Len())
 		}
 	}
 	switch {
@@ -325,6 +325,6 @@ func (r *reading) warnOfPartition(seen int, result *coordinator.ReadResult) {
 		r.warn("A partition of %s has more than %d rows, all on the same nodes: add a bucket, such as the day, to its key", r.table.FullName(), manyRows)
 	}
 	if seen == 0 && len(result.Deleted) >= manyRanges {
-		r.warn("A partition of %s has %d range deletions, which each read of it carries: delete fewer and wider ranges", r.table.FullName(), len(result.Deleted))
+		r.warn("A partition of %s has %d range tombstones, which slow down every read of it: delete fewer and wider ranges", r.table.FullName(), len(result.Deleted))
 	}
 }

@@ -69,7 +69,7 @@ func (e *Executor) bulkReadBytes() int64 { return max(e.env.Budget/10, bulk.Thre
 func askReplicas[Request, Result any](r *reading, read func(context.Context, Request) (*Result, error), request Request) (*Result, error) {
 	if expected := min(r.sizes.largest.Load(), r.bulkReadBytes()); r.bulk && expected > bulk.Threshold {
 		if err := r.bulkReads.Acquire(r.ctx, expected); err != nil {
-			return nil, fmt.Errorf("other reads of large rows took the time: a higher memory.budget allows more at once: %w", err)
+			return nil, fmt.Errorf("timed out waiting for other reads of large rows: a higher memory.budget allows more at once: %w", err)
 		}
 		defer r.bulkReads.Release(expected)
 	}

@@ -45,10 +45,10 @@ func (w *writer) stamp(write *plan.Write, s *stamps) (int64, error) {
 	case write.StampedHere || !r.HasTimestamp:
 	case r.Clamped || r.Timestamp > now+skew:
 		ClampTimestamp(w.env.Clock, r)
-		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write is stamped only that far ahead, and hides other clients' writes for as long")
+		w.skewed(s, w.metrics.ahead, "ahead of the cluster's: the write's timestamp is capped at that offset, and shadows other clients' writes for that long")
 		return r.Timestamp, nil
 	case r.Timestamp < now-skew:
-		w.skewed(s, w.metrics.behind, "behind the cluster's: the write may lose against earlier ones")
+		w.skewed(s, w.metrics.behind, "behind the cluster's: the write may lose to earlier writes")
 		fallthrough
 	default:
 		return inBounds(r.Timestamp)

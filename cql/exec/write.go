@@ -73,7 +73,7 @@ func (c *call) write(all []bound, logged bool) error {
 		c.writing = wire.WriteUnloggedBatch
 	}
 	if len(w.partitions) > manyPartitions && c.kind == kindBatch {
-		c.warn("This batch covers more than %d partitions, which one node has to wait for. Unless all or none must be written, single statements are faster", manyPartitions)
+		c.warn("This batch covers more than %d partitions, and one node must coordinate them all. Unless you need atomicity, single statements are faster", manyPartitions)
 	}
 	var result *coordinator.Result
 	if logged && several {
@@ -251,7 +251,7 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	live := row.Liveness
 	switch {
 	case live.IsZero() && len(row.Cells) > 0:
-		return wire.Invalidf("An event is deleted whole: name no columns in the DELETE, and set none to null")
+		return wire.Invalidf("An event can only be deleted as a whole: name no columns in the DELETE, and set none to null")
 	case live.IsZero():
 		return nil
 	}
@@ -262,7 +262,7 @@ func (w *writer) admit(of *plan.Write, f *plan.Fragment) error {
 	w.cells = append(w.cells, row.Cells...)
 	row.Cells = w.cells
 	if row.Cell(schema.EventsType) == nil || rows.Cell(row, schema.EventsData) == nil { // followers read no older fragments
-		return wire.Invalidf("An event is written whole: give its data, and in an UPDATE its type too")
+		return wire.Invalidf("An event can only be written as a whole: set its data, and in an UPDATE also its type")
 	}
 	return w.env.Limits.CheckRow(of.Table, f.Partition, f.Suffix, row, w.write.Born().Time())
 }
@@ -274,7 +274,7 @@ func (w *writer) Get(of *plan.Write, partition, suffix []byte, static bool) (*re
 		return nil, err
 	}
 	if options.Timeout -= w.env.Clock.Physical().Sub(w.write.Born().Time()); options.Timeout <= 0 {
-		return nil, fmt.Errorf("the lists that the statement changes were not all read in time: %w", context.DeadlineExceeded)
+		return nil, fmt.Errorf("timed out reading the lists that the statement changes: %w", context.DeadlineExceeded)
 	}
 	request := &coordinator.ReadRequest{Table: of.Table, Partition: slices.Clone(partition), MaxRows: 1, Options: options}
 	if len(suffix) > 0 {

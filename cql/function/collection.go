@@ -51,7 +51,7 @@ func overElements(takes func(*types.Type) bool, begin func(*types.Type) Aggregat
 					work += len(a.Result())
 				}
 				if work > digitsWork+2*len(v) {
-					return nil, fail("The collection has too many elements for numbers of so many digits")
+					return nil, fail("The collection has too many elements for numbers with this many digits")
 				}
 			}
 			return a.Result(), err

@@ -224,7 +224,7 @@ func (p *parser) createType() *CreateType {
 		p.next()
 	}
 	if p.tok.isNativeType() || p.tok.is("COUNTER") {
-		p.noneOf("a name that no type of CQL has")
+		p.noneOf("a name that is not a built-in CQL type")
 	}
 	s.Type.Name = p.name()
 	p.definitions(func() { s.Fields = append(s.Fields, p.fieldDef()) })

@@ -106,7 +106,7 @@ func (p *parser) primary() Expr {
 	case p.isCall(p.tok):
 		return p.call()
 	case !p.selecting:
-		p.noneOf("a value; a text is in single quotes")
+		p.noneOf("a value; strings need single quotes")
 	}
 	return p.column()
 }

@@ -21,7 +21,7 @@ const (
 // Parse reads one statement, and counts its markers. The error is a *wire.Error.
 func Parse(text string) (stmt Statement, markers int, err error) {
 	if len(text) > math.MaxInt32 || !utf8.ValidString(text) {
-		return nil, 0, wire.Syntaxf("line 1:0 a statement is text in UTF-8, of less than 2 GiB")
+		return nil, 0, wire.Syntaxf("line 1:0 a statement must be UTF-8 text of less than 2 GiB")
 	}
 	defer func() {
 		switch r := recover().(type) {
@@ -92,7 +92,7 @@ func (p *parser) next() token {
 		p.syntaxf("the string, name or comment that begins here is not closed")
 	}
 	if p.tokens++; p.tokens > tokensMax {
-		p.fail(wire.Invalidf("The statement has more than %d words and signs: split it, or bind large values to markers", tokensMax))
+		p.fail(wire.Invalidf("The statement has more than %d tokens: split it, or bind large values to markers", tokensMax))
 	}
 	return t
 }
@@ -148,7 +148,7 @@ func (p *parser) sink() { p.reach(p.deepest + 1) }
 
 func (p *parser) reach(depth int) {
 	if p.deepest = max(p.deepest, depth); depth > depthMax {
-		p.fail(wire.Invalidf("The statement nests more than %d brackets and operators: make it simpler", depthMax))
+		p.fail(wire.Invalidf("The statement nests more than %d brackets and operators: simplify it", depthMax))
 	}
 }
 
@@ -164,7 +164,7 @@ func (p *parser) name() string {
 		p.syntaxf("a name has at most %d bytes", nameMax)
 	case p.tok.isName():
 	case p.tok.kind == tokenWord:
-		p.noneOf("a name; a reserved word needs double quotes to be one")
+		p.noneOf("a name; a reserved word must be in double quotes")
 	default:
 		p.noneOf("a name")
 	}

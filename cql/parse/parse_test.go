@@ -108,7 +108,7 @@ func TestBounds(t *testing.T) {
 		{times("(", 20) + "a" + times(times("+a", 20)+")", 20), "nests"}, // no chain is long, but each is under the next
 		{"[" + times("a+a*a.b,", 1000) + "a]", "is named"},
 		{times("(", 190) + "a" + times(")", 190), "is named"},
-		{times("1,", tokensMax), "words and signs"},
+		{times("1,", tokensMax), "tokens: split it"},
 		{times("?,", markersMax) + "1", "is named"},
 		{times("?,", markersMax) + "?", "Too many markers"},
 		{times("a", nameMax+1), "a name has at most"},

@@ -54,7 +54,7 @@ func (a *analysis) call(c *parse.Call, to receiver) term {
 func called(c *parse.Call) parse.Name { return parse.Name{Keyspace: c.Keyspace, Name: c.Name} }
 
 func (a *analysis) unknown(c *parse.Call) {
-	const why = ": Dunlin has the native ones, but for those of masks and vectors"
+	const why = ": Dunlin supports the native functions, except those for masks and vectors"
 	if a.selecting {
 		refuse("Unknown function '%s'"+why, called(c))
 	}
@@ -242,7 +242,7 @@ func (a *analysis) negation(e *parse.Negation, to receiver) term {
 	of := a.operand(e.Expr, receiver{"arg0(system._negate)", to.typ}, nil)
 	f := function.Negate(of.typ)
 	if f == nil {
-		refuse(noSignature+": %s of type %s is no number", "system._negate", e.Expr, of.typ)
+		refuse(noSignature+": %s of type %s is not a number", "system._negate", e.Expr, of.typ)
 	}
 	return apply(f, of)
 }

@@ -61,7 +61,7 @@ func fieldsOfJSON(text []byte, t *schema.TableView) map[string]json.RawMessage {
 	var written map[string]json.RawMessage
 	if err := json.Unmarshal(text, &written); text != nil && err != nil {
 		if json.Valid(text) {
-			err = errors.New("it is no object")
+			err = errors.New("it is not an object")
 		}
 		refuse("Could not decode JSON string as a map: %v. (String was: %.200s)", err, text)
 	}

@@ -35,7 +35,7 @@ func (w *Write) Timestamp(r *Run) (timestamp int64, given bool, err error) {
 	value := w.timestamp.eval(r)
 	switch {
 	case w.StampedHere:
-		refuse("USING TIMESTAMP is not accepted for %s: its writes are stamped by the nodes", w.Table.FullName())
+		refuse("USING TIMESTAMP is not accepted for %s: its keyspace uses server-side timestamps", w.Table.FullName())
 	case len(value) == 0:
 		refuse("Invalid null value of timestamp")
 	}

@@ -82,10 +82,10 @@ func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 		p.filter = append(p.filter, rel.conditions(r)...)
 	}
 	if len(from.Partition) > 0 && (s.total() || p.order != nil) { // part of the rows would give a wrong result
-		refuse("Invalid value for the paging state: the result of this statement has one page: send it without a state")
+		refuse("Invalid value for the paging state: this statement's result has only one page: send it without a paging state")
 	}
 	if p.asks() > askedBytes {
-		refuse("The values of the WHERE clause take more than %d KiB, which is the most that replicas are sent: split its INs, or filter by shorter values", askedBytes>>10)
+		refuse("The values of the WHERE clause exceed the limit of %d KiB: split its IN lists, or filter by shorter values", askedBytes>>10)
 	}
 	if s.distinct {
 		p.perPartition = 1
@@ -138,7 +138,7 @@ func (p *Page) choosePartitions() {
 	if len(p.at.Partition) > 0 {
 		at := slices.IndexFunc(p.Partitions, p.isAt)
 		if at < 0 {
-			refuse("Invalid value for the paging state: it is of a partition that this statement does not read: start again without it")
+			refuse("Invalid value for the paging state: it belongs to a partition that this statement does not read: start again without it")
 		}
 		if p.Partitions = p.Partitions[at:]; len(p.at.Suffix) == 0 {
 			p.Partitions = p.Partitions[1:]
@@ -318,7 +318,7 @@ func (p *Page) emit(row *source) {
 		p.values = append(p.values, p.keep(p.s.outputs[i].eval(p.run)))
 	}
 	if p.bytes > unpagedBytes && p.size == 0 && p.rows > 1 { // a page ends by itself, and one row is limited
-		refuse("The result has more than %d MiB: ask for pages, or give a LIMIT", unpagedBytes>>20)
+		refuse("The result has more than %d MiB: use paging, or add a LIMIT", unpagedBytes>>20)
 	}
 	if p.order == nil {
 		p.done = p.at.Given >= p.limit

@@ -49,7 +49,7 @@ func (r *Run) spend(bytes int) {
 		r.InputBytes = max(r.InputBytes, r.row.bytes())
 	}
 	if r.made > r.madeLimit() {
-		refuse("The statement makes more than %d MiB of values for one row", r.madeLimit()>>20)
+		refuse("The statement produces more than %d MiB of values for one row", r.madeLimit()>>20)
 	}
 	r.work(bytes)
 }

@@ -83,7 +83,7 @@ func (s *Select) warn() {
 	switch {
 	case s.where.tokens != nil: // who splits the ring knows
 	case s.where.all != nil:
-		s.Warnings = []string{fmt.Sprintf("This query filters all of %s, and gets slower as that grows: restrict the partition key", s.Table.FullName())}
+		s.Warnings = []string{fmt.Sprintf("This query filters all of %s, and gets slower as the table grows: restrict the partition key", s.Table.FullName())}
 	case s.aggregates != nil:
 		s.Warnings = []string{"Aggregation query used without partition key"}
 	}

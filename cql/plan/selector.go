@@ -155,7 +155,7 @@ func (a *analysis) slice(e *parse.Slice) term {
 // ofCells is writetime, maxwritetime or ttl. Of a column with a cell for each part, it is a list.
 func (a *analysis) ofCells(c *parse.Call) term {
 	if len(c.Args) != 1 || !a.selecting {
-		refuse("%s takes one column, and is for the selection clause", c.Name)
+		refuse("%s takes one column, and is only allowed in the selection clause", c.Name)
 	}
 	cells, many := a.cells(c.Args[0], c.Name)
 	t, of := types.Bigint, func(_ *Run, c *record.Cell) []byte { return types.FromInt64(types.Bigint, c.Timestamp) }

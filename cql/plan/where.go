@@ -29,7 +29,7 @@ const (
 
 func checkChoices(n int) {
 	if n > choicesMax {
-		refuse("The IN restrictions make %d keys or more, at most %d are accepted: split the statement", n, choicesMax)
+		refuse("The IN restrictions expand to %d keys or more, at most %d are accepted: split the statement", n, choicesMax)
 	}
 }
 

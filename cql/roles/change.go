@@ -37,7 +37,7 @@ func (r request) scope(on parse.Resource) (access.Scope, error) {
 	case on.Keyspace == access.Everything().Keyspace:
 		return s, wire.Invalidf("Resource <keyspace %s> doesn't exist", on.Keyspace)
 	case schema.Reserved(s.Keyspace) && !r.doc.Has(s):
-		return s, wire.Invalidf("System keyspaces take no permissions in Dunlin: every role reads what drivers need of them")
+		return s, wire.Invalidf("System keyspaces take no permissions in Dunlin: every role can read the tables that drivers need")
 	case !r.doc.Has(s):
 		return s, wire.Invalidf("Resource %s doesn't exist", resource(s))
 	}
@@ -139,7 +139,7 @@ func (r request) grant(s *parse.Grant) (access.Users, error) {
 		u.Grants, had = toggled(u.Grants, g, !s.Revoke), had || role.May(&g)
 	}
 	if s.Revoke && had && len(u.Grants) == len(role.Grants) { // to say nothing would make it look revoked
-		return nil, wire.Invalidf("Role '%s' was not granted that on %s, but has it by a wider grant or another role: revoke it as it was granted", u.Name, resource(on))
+		return nil, wire.Invalidf("Role '%s' was not granted that permission on %s, but has it through a wider grant or another role: revoke it as it was granted", u.Name, resource(on))
 	}
 	return r.put(u)
 }

@@ -114,7 +114,7 @@ func authorizeAlter(me *access.Role, s *parse.AlterRole) error {
 	case s.Hashed: // hashing is what bounds how often a user can change the catalog
 		return wire.Unauthorizedf("You aren't allowed to alter HASHED_PASSWORD")
 	case slices.ContainsFunc(me.Secrets, func(h access.Hash) bool { return !h.Slow() }): // or who has stolen one could undo its replacement
-		return wire.Unauthorizedf(`User %[1]s has a generated secret, which only an administrator may replace: dunlin user secret %[1]s`, me.Name)
+		return wire.Unauthorizedf("User %[1]s has a generated password, which only an administrator may replace: dunlin user secret %[1]s", me.Name)
 	}
 	return nil
 }

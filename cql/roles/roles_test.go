@@ -164,5 +164,5 @@ func TestAThiefCannotKeepAUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	n.decided.Users = next
-	n.do(thief, "ALTER ROLE bo WITH PASSWORD = 'mine'", "generated secret")
+	n.do(thief, "ALTER ROLE bo WITH PASSWORD = 'mine'", "generated password")
 }

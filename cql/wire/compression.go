@@ -26,7 +26,7 @@ func (c Compression) ExpandedLen(body []byte) (int, error) {
 	n, read := uint64(0), 0
 	switch {
 	case c == Uncompressed:
-		return 0, Protocolf("Received a compressed frame, but STARTUP has named no compression")
+		return 0, Protocolf("Received a compressed frame, but STARTUP did not enable compression")
 	case c == Snappy:
 		n, read = binary.Uvarint(body)
 	case len(body) >= 4:

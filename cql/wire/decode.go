@@ -50,7 +50,7 @@ func (d *decoder) fail(format string, args ...any) {
 	d.rest = nil
 }
 
-const tooShort = "Not enough bytes: the message ends before what it announces"
+const tooShort = "Not enough bytes: the message is shorter than its declared length"
 
 func (d *decoder) take(n int) []byte {
 	if n < 0 || n > len(d.rest) {
@@ -216,7 +216,7 @@ func (r *Request) parameters(d *decoder, version int) {
 		flags = d.byte()
 	}
 	if r.Op == OpBatch && flags&(withValues|withNames) != 0 {
-		d.fail("The values of a BATCH go with its statements, and cannot have names")
+		d.fail("Named values are not supported in a BATCH")
 	}
 	if flags&withValues != 0 {
 		r.Values = r.bound(d, flags&withNames != 0)

@@ -80,7 +80,7 @@ func (r *Reader) Body(dst []byte) error {
 
 // Plain returns a body in memory of its own, expanded. It refuses one that has more than limit bytes, before or after.
 func (r *Reader) Plain(h Header, limit int) ([]byte, error) {
-	const tooLong = "A frame has %d bytes, where at most %d are accepted"
+	const tooLong = "A frame has %d bytes, but at most %d are accepted"
 	if h.Length > limit {
 		return nil, Protocolf(tooLong, h.Length, limit)
 	}

@@ -26,16 +26,16 @@ func Response(json bool, result *ingest.Result) []byte {
 func response(json bool, result *ingest.Result, stream string) []byte {
 	var says []string
 	if kept := result.Refused - result.NotKept; kept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and kept in the stream %s, with reasons", kept, stream))
+		says = append(says, fmt.Sprintf("%d refused and stored in the stream %s, with the reasons", kept, stream))
 	}
 	if result.Cut > 0 {
-		says = append(says, fmt.Sprintf("%d of them cut to 8 KiB there", result.Cut))
+		says = append(says, fmt.Sprintf("%d of them truncated to 8 KiB", result.Cut))
 	}
 	if result.NotKept > 0 {
-		says = append(says, fmt.Sprintf("%d refused and not kept, as %s has reached its limit for the day", result.NotKept, stream))
+		says = append(says, fmt.Sprintf("%d refused and not kept, because %s has reached its daily limit", result.NotKept, stream))
 	}
 	if result.Repaired > 0 {
-		says = append(says, fmt.Sprintf("%d stored with a value that was repaired or could not be read, such as a bad byte or NaN", result.Repaired))
+		says = append(says, fmt.Sprintf("%d stored with a repaired or unreadable value, such as an invalid byte or NaN", result.Repaired))
 	}
 	message := strings.Join(says, "; ")
 	switch {

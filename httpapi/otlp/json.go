@@ -19,7 +19,7 @@ import (
 const jsonSeparators = " \t\r\n,\x1e"
 
 var (
-	errNotJSON   = problem.Damaged("is no ExportLogsServiceRequest in JSON: it does not begin with {")
+	errNotJSON   = problem.Damaged("is not a JSON ExportLogsServiceRequest: it does not begin with {")
 	errNotObject = problem.BadInput("record", "must be a JSON object")
 )
 
@@ -29,7 +29,7 @@ func checkJSON(body []byte) *problem.DamagedError {
 		end, err := loosejson.Check(rest)
 		if wrong, ok := errors.AsType[*loosejson.SyntaxError](err); ok {
 			at := len(body) - len(rest) + wrong.Offset
-			return problem.Damaged(fmt.Sprintf("is no JSON at byte %d: %s", at, problem.Quoted(string(body[at:min(len(body), at+40)]))))
+			return problem.Damaged(fmt.Sprintf("is not valid JSON at byte %d: %s", at, problem.Quoted(string(body[at:min(len(body), at+40)]))))
 		}
 		if err != nil {
 			return problem.Damaged("ends in the middle of its JSON")

@@ -14,8 +14,8 @@ import (
 const resourceLogsTag = 1<<3 | byte(protowire.BytesType)
 
 var (
-	errNotProto  = problem.Damaged("is no ExportLogsServiceRequest in protobuf, or ends too early")
-	errNotRecord = problem.BadInput("record", "is no LogRecord in protobuf; traces and metrics are not taken here")
+	errNotProto  = problem.Damaged("is not a protobuf ExportLogsServiceRequest, or is truncated")
+	errNotRecord = problem.BadInput("record", "is not a protobuf LogRecord; this endpoint does not accept traces or metrics")
 	errNoRecords = problem.BadInput("body", "has content, but no log records: send an ExportLogsServiceRequest here, and other JSON to /v1/ingest")
 	errStop      = errors.New("otlp: the walk was stopped")
 )

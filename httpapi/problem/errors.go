@@ -18,7 +18,7 @@ type MediaTypeError struct{ Header, Value, Want string }
 
 func (e *MediaTypeError) Error() string {
 	if e.Value == "" {
-		return e.Header + " is missing: give " + e.Want
+		return e.Header + " is missing: use " + e.Want
 	}
 	return e.Header + " is " + Quoted(e.Value) + ": give " + e.Want
 }
@@ -45,7 +45,7 @@ type BadLinesError struct {
 }
 
 func (e *BadLinesError) Error() string {
-	return strconv.Itoa(e.Count) + " lines in a row are bad, and the rest was not read; the last one: " + Of(e.Last).Detail
+	return strconv.Itoa(e.Count) + " consecutive lines are invalid, so the rest was not read; the last error: " + Of(e.Last).Detail
 }
 
 // DamagedError ends a body that came whole and cannot be read to its end: it would be the
@@ -64,7 +64,7 @@ func (e *DamagedError) Unwrap() error { return e.Err }
 type UnknownHostError struct{ Host string }
 
 func (e *UnknownHostError) Error() string {
-	return "this node does not know that it is called " + Quoted(e.Host) + ": add the name to its setting http.hosts, or ask it by its address"
+	return "this node does not accept the host name " + Quoted(e.Host) + ": add the name to the http.hosts setting, or connect by IP address"
 }
 
 // ForbiddenError is a request that came from a wrong place.

@@ -29,7 +29,7 @@ func Of(err error) client.Problem {
 	if p, ok := clusterProblem(err); ok {
 		return p
 	}
-	return New("internal", http.StatusInternalServerError, "an unexpected error was logged by this node")
+	return New("internal", http.StatusInternalServerError, "an unexpected error occurred: see this node's log")
 }
 
 // requestProblem maps the faults of requests.

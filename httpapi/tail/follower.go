@@ -170,7 +170,7 @@ func (f *follower) note(ctx context.Context, err error) bool {
 	if failed {
 		f.t.metrics.failures.Inc()
 		if !f.failing {
-			f.t.env.Logger.Warn("new events cannot be read", "level", f.level, "error", err)
+			f.t.env.Logger.Warn("tailing failed: cannot read new events", "level", f.level, "error", err)
 		}
 	}
 	f.failing = failed

@@ -18,7 +18,7 @@ func TestANodeThatIsCutOffDeniesNoName(t *testing.T) {
 		c.net.Block(address(3), address(1))
 		_, err = other.Do(t.Context(), driver.Query("CREATE TABLE t (k int PRIMARY KEY)"))
 		c.check(err)
-		const words = "too few other nodes have told in time"
+		const words = "too few nodes responded"
 		prepare := &wire.Request{Op: wire.OpPrepare, Statement: wire.Statement{Text: []byte("SELECT * FROM t")}}
 		// The time of the first client ends while the others are asked.
 		for application, waits := range map[string]time.Duration{"timeout=100ms": 100 * time.Millisecond, "": 2 * time.Second} {

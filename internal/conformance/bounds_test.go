@@ -80,7 +80,7 @@ func TestDefinitionsAreAnsweredInTime(t *testing.T) {
 		c.net.Block(address(1), address(2))
 		for _, text := range []string{"DROP TABLE t", "CREATE TABLE IF NOT EXISTS t (k int PRIMARY KEY)", "CREATE ROLE pilot"} {
 			failsWithin(t, 2*time.Second, conn, driver.Query(text), wire.CodeUnavailable,
-				`(a change of the schema or of roles needs 2 of the 3 nodes that vote, and 1 answered in time: "dunlin status" shows whether any are down)`)
+				`(a schema or role change needs 2 of the 3 voting nodes, but 1 responded in time: "dunlin status" shows whether any are down)`)
 		}
 	})
 }
@@ -157,7 +157,7 @@ func TestRestrictionsThatNoReplicaTakesAreInvalid(t *testing.T) {
 		for column, fit := range map[string]int{"v": 360, "c": 180, "k = 0 AND c": 180} {
 			_, err := conn.Do(t.Context(), in(column, fit))
 			c.check(err)
-			failsWithin(t, time.Second, conn, in(column, fit*5/4), wire.CodeInvalid, "split its INs")
+			failsWithin(t, time.Second, conn, in(column, fit*5/4), wire.CodeInvalid, "split its IN lists")
 		}
 	})
 }

@@ -64,7 +64,7 @@ func TestFilesAsPeopleSaveThem(t *testing.T) {
 ]`, true)
 	says(1, "give --time-format dmy or --time-format mdy", "event", "load", "-f", events)
 	for range 2 {
-		says(1, "line 7: data is missing: give any JSON value\n1 stored, 1 refused",
+		says(1, "line 7: data is missing: it can be any JSON value\n1 stored, 1 refused",
 			"event", "load", "-f", events, "--key", "line", "--time-format", "dmy", "--tz", "Europe/Berlin")
 	}
 	says(0, `"time":"2026-01-31T23:30:00Z","data":{"tug": "Grüße"}}`, "event", "read", "quay", "--from", "2026-02-01", "--tz", "+01:00")

@@ -91,7 +91,7 @@ func TestAuthOn(t *testing.T) {
 	await(t, readyDeadline, "a new "+ca, func() bool { return contents(ca) != string(cfg.Login.CA) })
 	appends("harbour/tugs", "<nil>") // its connection is open
 	changeAccess(t, first, "user", "drop", "tugs")
-	appends("harbour/tugs", "name or secret is wrong")
+	appends("harbour/tugs", "wrong user name or password")
 	if did := fmt.Sprint(regexp.MustCompile(`did="[a-z ]+"`).FindAllString(contents(audit), -1)); did != `[did="user add" did="auth on" did="node join" did="ca rotate" did="user drop"]` {
 		t.Error(contents(audit))
 	}
@@ -156,7 +156,7 @@ func TestRunItForReal(t *testing.T) {
 	says(2, as("tugs", tugs)+`echo '{"data":"Knot"}' | dunlin event append harbour/tugs --w all --http https://10.0.0.1:7480`, "1 stored")
 	says(2, as("ali", "open-sesame")+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "Knot")
 	says(2, as("tugs", tugs)+"dunlin event read harbour/tugs --http https://10.0.0.2:7480", "tugs may not read")
-	says(2, as(password, tugs)+"dunlin status --admin https://10.0.0.1:7483", "name or secret is wrong")
+	says(2, as(password, tugs)+"dunlin status --admin https://10.0.0.1:7483", "wrong user name or password")
 	says(2, "dunlin event read harbour/tugs --http http://10.0.0.1:7480", "this cluster needs TLS")
 	says(2, "dunlin status --admin https://10.0.0.1:7483", "Set DUNLIN_CA")
 

@@ -120,7 +120,7 @@ func (c *Cursor) join(i int) {
 	c.Spans = slices.Delete(c.Spans, i+1, i+2)
 }
 
-var errOtherParts = errors.New("is of another part: give the cursors of all parts that there were, each as after=, or a time")
+var errOtherParts = errors.New("belongs to a different part: pass the cursors of all previous parts, each as after=, or a time")
 
 // Continue is the cursor of a reader of some ranges of a part that goes on from where one or
 // several others were. Of each range the one counts that has come least far.
@@ -153,7 +153,7 @@ type Part struct{ Number, Of int }
 func ParsePart(text string) (Part, error) {
 	var p Part
 	if n, err := fmt.Sscanf(text, "%d/%d", &p.Number, &p.Of); n < 2 || err != nil || p.String() != text || !p.valid() {
-		return Part{}, fmt.Errorf("must be such as 2/8, the second of eight, of at most %d", token.Ranges)
+		return Part{}, fmt.Errorf("must have the form 2/8 (the second of eight parts), with at most %d parts", token.Ranges)
 	}
 	return p, nil
 }

@@ -29,8 +29,8 @@ const (
 const textMax = 256 << 10
 
 var (
-	errText    = errors.New("is no place to go on from: give the last `after` of an answer, a time such as 2026-01-02T03:04:05Z, start, or now")
-	errDamaged = errors.New("is damaged: give it as it came, or only the time before the ~, from which some events come again")
+	errText    = errors.New("is not a valid position: use the `after` of the last watermark, a time such as 2026-01-02T03:04:05Z, start, or now")
+	errDamaged = errors.New("is a damaged cursor: pass it unchanged, or pass only the time before the ~, which repeats some events")
 )
 
 // String writes the cursor as clients keep it.
@@ -92,7 +92,7 @@ func Parse(text string, now hlc.Timestamp) (Cursor, error) {
 	}
 	at := hlc.FromTime(t)
 	if ahead := at.Time().Sub(now.Time()); ahead > aheadMax {
-		return Cursor{}, fmt.Errorf("lies %s ahead: events are followed in the order in which they were written, so there is nothing yet", ahead.Round(time.Second))
+		return Cursor{}, fmt.Errorf("is %s in the future: tailing goes by ingest time, so no event can be there yet", ahead.Round(time.Second))
 	}
 	if !long {
 		return At(at, Part{}), nil
@@ -112,7 +112,7 @@ func Parse(text string, now hlc.Timestamp) (Cursor, error) {
 func parseMore(at hlc.Timestamp, body []byte) (Cursor, error) {
 	d := wire.Decoder{B: body}
 	if d.Uint8() != version {
-		return Cursor{}, errors.New("was made by another version of Dunlin: give only the time before the ~, from which some events come again")
+		return Cursor{}, errors.New("is a cursor from another version of Dunlin: pass only the time before the ~, which repeats some events")
 	}
 	var c Cursor
 	if d.Flags(flagPart) == flagPart {
