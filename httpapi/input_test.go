@@ -242,7 +242,8 @@ func TestWebhookHandshake(t *testing.T) {
 }
 
 // TestIDsOfReleases: a request that is repeated across an upgrade must get the ids that it had.
-// These are from release 0.2, each of the last event of its request.
+// Each is of the last event of its request, and from release 0.2 except for OTLP's, where the ids
+// of that release did not tell all requests apart.
 func TestIDsOfReleases(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	for _, c := range []struct{ stream, path, media, body, id string }{
@@ -250,7 +251,7 @@ func TestIDsOfReleases(t *testing.T) {
 		{"b", "/v1/ingest?stream=b&time=t&key=f,o", typeJSON, `{"t":1773469800,"f":"C:\\ü","o":5}`, "39fe6400-1f6f-11f1-840b-ff78174c82b4"},
 		{"c", "/v1/streams/c/events?key=line", "application/x-ndjson", "\r\n{\"time\":1773469800,\"data\":1}\r\n", "39fe6400-1f6f-11f1-8a74-89a5ddeef47e"},
 		{"d", "/v1/streams/d/events", typeCloudEvent, `{"id":"1","source":"/a&b","time":"2026-03-14T06:30:00Z"}`, "39fe6400-1f6f-11f1-8104-bddf150c0cfa"},
-		{"e", logsPath, typeJSON, logsJSON("e", logAt(0, "a"), logAt(1, "b")), "3a96fa80-1f6f-11f1-8aa2-e296d67016b3"},
+		{"e", logsPath, typeJSON, logsJSON("e", logAt(0, "a"), logAt(1, "b")), "3a96fa80-1f6f-11f1-8fa8-44fdc3f4d1ee"},
 	} {
 		f.do("POST "+c.path, c.body, "Content-Type: "+c.media)
 		f.want(f.do("GET /v1/streams/"+c.stream+"/events/"+c.id, ""), 200)

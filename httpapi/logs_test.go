@@ -32,9 +32,9 @@ func logAt(second int, body string) string {
 // TestEqualLogRecords are distinct events, unless a request of several is repeated.
 func TestEqualLogRecords(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
-	a, b := logAt(0, "declined"), logAt(1, "declined")
+	a, b, c := logAt(0, "declined"), logAt(1, "declined"), logAt(1, "paid")
 	want := 0
-	for _, c := range []struct {
+	for _, request := range []struct {
 		records []string
 		fresh   int
 	}{
@@ -42,12 +42,24 @@ func TestEqualLogRecords(t *testing.T) {
 		{[]string{a, a}, 2}, {[]string{a, a}, 0},
 		{[]string{a, a, a}, 3},
 		{[]string{a, a, b}, 3}, {[]string{a, a, b}, 0},
+		{[]string{a, b}, 2}, {[]string{a, c}, 2}, {[]string{a, b, c}, 3}, {[]string{a, c}, 0},
 	} {
-		f.want(f.do("POST /v1/logs", logsJSON("s", c.records...), jsonType), 200)
-		want += c.fresh
+		f.want(f.do("POST /v1/logs", logsJSON("s", request.records...), jsonType), 200)
+		want += request.fresh
 		if got := len(f.data("s")); got != want {
-			t.Fatalf("%d events after %v, want %d", got, c.records, want)
+			t.Fatalf("%d events after %v, want %d", got, request.records, want)
 		}
+	}
+}
+
+// TestOneLogRecordBesideOtherContent is still a request of one record.
+func TestOneLogRecordBesideOtherContent(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for range 2 {
+		f.want(f.do("POST /v1/logs", logsJSON("s", logAt(0, "declined"))+`{"level":"info"}`, jsonType), 200)
+	}
+	if got := f.data("s"); len(got) != 2 {
+		t.Errorf("%q", got)
 	}
 }
 

@@ -69,7 +69,6 @@ type converter struct {
 	values  values
 	record  record
 	line    []byte
-	at      time.Time // of the last event; zero: it has none
 }
 
 const (
@@ -127,7 +126,6 @@ func (c *converter) makeLine(o *origin) error {
 		at = observed
 		err = observedErr
 	}
-	c.at = at
 	c.line = r.appendLine(c.line[:0], o, at, observed)
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"iter"
-	"time"
 
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
@@ -27,7 +26,7 @@ type Request struct {
 	body    []byte
 	json    bool
 	options Options
-	entries int
+	records int
 }
 
 // entry is a log record as it was sent, or what stands where records should be.
@@ -59,16 +58,16 @@ func Decode(body []byte, o Options) (*Request, error) {
 		r.body = body
 	}
 	repeated := int64(0)
-	hasRecords := false
 	err := r.walk(func(e entry) bool {
-		r.entries++
-		hasRecords = hasRecords || e.stray == nil
+		if e.stray == nil {
+			r.records++
+		}
 		repeated += int64(len(e.origin.resource) + len(e.origin.scope))
 		return true
 	})
 	limit := max(repeatedFree, repeatedRatio*int64(len(body)))
 	switch {
-	case !r.json && o.JSON && (err != nil || !hasRecords):
+	case !r.json && o.JSON && (err != nil || r.records == 0):
 		return nil, notJSON
 	case err != nil && notJSON != errNotJSON && body[0] != resourceLogsTag:
 		return nil, notJSON
@@ -120,35 +119,12 @@ func (r *Request) Records() iter.Seq[ingest.Record] {
 // repeats it; nil gives each event a new id.
 //
 // Records carry no id, and many senders have times in milliseconds: a loop that logs one message
-// makes equal records. Ids are made from a record's text and position, and from the first record of
-// its request. That tells the requests of a sender apart, with two exceptions:
-//   - A request of one record cannot be told from the next one, so it is never taken for a repeat.
-//   - After a request whose records are all of one instant, the next may begin with an equal
-//     record. So the ids of such a request depend on all of it.
+// makes equal records. So ids depend on the whole request, and only an identical one is a repeat.
+// A request of one record cannot be told from the next equal one, and is never taken for a repeat.
 func (r *Request) Lines(sender string) *rows.Lines {
-	if r.entries < 2 {
+	if r.records < 2 {
 		return nil
 	}
-	if r.oneInstant() {
-		sum := sha256.Sum256(r.body)
-		sender += "\x00" + string(sum[:])
-	}
-	return rows.NewLines(sender)
-}
-
-func (r *Request) oneInstant() bool {
-	c := converter{options: r.options, json: r.json}
-	var first time.Time
-	same := true
-	_ = r.walk(func(e entry) bool { // Decode has seen its errors
-		if c.convert(e).Err != nil {
-			return true
-		}
-		if first.IsZero() {
-			first = c.at
-		}
-		same = c.at.Equal(first)
-		return same
-	})
-	return same
+	sum := sha256.Sum256(r.body)
+	return rows.NewLines(sender + "\x00" + string(sum[:]))
 }
