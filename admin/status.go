@@ -85,7 +85,7 @@ type Storage struct {
 // Table is one table, with this node's share of it.
 type Table struct {
 	Name             string     `json:"name"`
-	Bytes            uint64     `json:"bytes"` // on this node's disk, logs not counted
+	Bytes            uint64     `json:"bytes"` // on this node's disk, with rows that are only in the log
 	Windows          int        `json:"windows,omitempty"`
 	WindowSeconds    int64      `json:"window_seconds,omitempty"`
 	RetentionSeconds int64      `json:"retention_seconds,omitempty"` // 0: unlimited

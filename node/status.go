@@ -127,8 +127,9 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 	}
 	var all []admin.Table
 	for _, t := range v.Tables() {
+		size := stats.Tables[t.ID]
 		row := admin.Table{
-			Name: t.Keyspace + "." + t.Name, Bytes: stats.Tables[t.ID].Bytes, Windows: stats.Tables[t.ID].Windows,
+			Name: t.Keyspace + "." + t.Name, Bytes: size.Bytes + size.Unflushed, Windows: size.Windows,
 			WindowSeconds:    int64(time.Duration(t.Window) / time.Second),
 			RetentionSeconds: int64(time.Duration(t.Retention) / time.Second),
 			Sloppy:           t.Sloppy, ReadRepair: string(cmp.Or(t.ReadRepair, schema.RepairBlocking)),

@@ -19,6 +19,7 @@ type Batch struct {
 	deleted []Span // where it deletes, for the reclaimer
 	failed  error
 
+	engine  *Engine       // counts unflushed bytes; nil: they are not counted
 	counter *writeCounter // nil: writes are not counted
 	hot     []hotKey      // what the counter has found
 	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
@@ -51,6 +52,9 @@ func (b *Batch) sort() {
 			b.heads = append(b.heads, r)
 		}
 		b.keep(b.b.Merge(r.key, r.value, nil))
+	}
+	if b.engine != nil {
+		b.engine.countUnflushed(b.rows)
 	}
 	clear(b.rows)
 	b.rows, b.size = b.rows[:0], 0

@@ -229,7 +229,7 @@ func (c *committer) commitAll() {
 // fatal error.
 func (c *committer) newBatch() *Batch {
 	c.full = c.engine.disk.check()
-	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, counter: &c.counter, windows: c.engine.windows, failed: c.engine.stopped()}
+	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, engine: c.engine, counter: &c.counter, windows: c.engine.windows, failed: c.engine.stopped()}
 }
 
 // Freeing is an Item that may say that its writes lead to space being freed. It is

@@ -65,6 +65,8 @@ type Engine struct {
 	written  atomic.Uint64 // fragments staged since the start
 	flushing atomic.Uint64 // written, when the last flush began
 	flushed  atomic.Uint64 // flushing, when the last flush ended
+
+	unflushed unflushed
 }
 
 // Identity tells this directory from all others, and this start from the last.

@@ -16,8 +16,9 @@ type Stats struct {
 
 // TableStats estimates one table from the sizes of its files.
 type TableStats struct {
-	Bytes   uint64 // on disk
-	Windows int
+	Bytes     uint64 // in table files
+	Unflushed uint64 // bytes in memtables and the write-ahead log, uncompressed
+	Windows   int
 }
 
 // Stats measures the stores; tables are the ids to report on. It costs some
@@ -36,7 +37,7 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		if err != nil {
 			return Stats{}, corrupted("storage: stats", err)
 		}
-		s.Tables[id] = TableStats{Bytes: n, Windows: len(e.windows.of(id))}
+		s.Tables[id] = TableStats{Bytes: n, Unflushed: e.unflushed.of(id, e.flushed.Load()), Windows: len(e.windows.of(id))}
 	}
 	return s, nil
 }

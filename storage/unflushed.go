@@ -1,0 +1,57 @@
+package storage
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// unflushed estimates the bytes that each table has in memtables. Pebble's own estimates see
+// only table files, so a new table would seem empty until the first flush.
+type unflushed struct {
+	mu          sync.Mutex // guards generations
+	generations []generation
+}
+
+// generation is what was written between the starts of two flushes.
+type generation struct {
+	began uint64 // Engine.flushing at the time: a flush that ends beyond it has taken these rows
+	bytes map[uint32]uint64
+}
+
+// countUnflushed counts rows that are about to be written. They are sorted by key.
+func (e *Engine) countUnflushed(rows []entry) {
+	for len(rows) > 0 {
+		table, _ := record.KeyTable(rows[0].key)
+		size := 0
+		for ; len(rows) > 0; rows = rows[1:] {
+			if other, _ := record.KeyTable(rows[0].key); other != table {
+				break
+			}
+			size += len(rows[0].key) + len(rows[0].value)
+		}
+		e.unflushed.add(table, uint64(size), e.flushing.Load(), e.flushed.Load())
+	}
+}
+
+func (u *unflushed) add(table uint32, bytes, flushing, flushed uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if n := len(u.generations); n == 0 || u.generations[n-1].began < flushing {
+		u.generations = slices.DeleteFunc(u.generations, func(g generation) bool { return g.began < flushed })
+		u.generations = append(u.generations, generation{began: flushing, bytes: map[uint32]uint64{}})
+	}
+	u.generations[len(u.generations)-1].bytes[table] += bytes
+}
+
+func (u *unflushed) of(table uint32, flushed uint64) (bytes uint64) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	for _, g := range u.generations {
+		if g.began >= flushed {
+			bytes += g.bytes[table]
+		}
+	}
+	return bytes
+}
