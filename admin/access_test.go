@@ -40,7 +40,7 @@ func (fakeAccess) RotateAuthority(context.Context, time.Duration) (a client.Auth
 // TestEveryRouteHasItsAudience. A new route fails here until it is listed.
 func TestEveryRouteHasItsAudience(t *testing.T) {
 	listed := [][]string{
-		anybody:   {"GET /healthz", "GET /readyz", "GET /metrics"},
+		anybody:   {"GET /{$}", "GET /healthz", "GET /readyz", "GET /metrics"},
 		onlookers: {"GET /v1/status", "GET /v1/layout", "GET /v1/layout/change", "GET /v1/streams/top", "GET /v1/hints", "GET /v1/repair", "GET /v1/users", "GET /v1/ca"},
 		administrators: {
 			"POST /v1/layout/plan", "POST /v1/layout/changes", "DELETE /v1/layout/change", "POST /v1/invitations", "PUT /v1/tables/{table}",
@@ -78,7 +78,7 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 			if who < 0 {
 				t.Fatalf("whom is %s for?", rt.pattern)
 			}
-			w := doFrom(c.Server, c.from, rt.pattern+"?seconds=1", "{}", c.header)
+			w := doFrom(c.Server, c.from, strings.TrimSuffix(rt.pattern, "{$}")+"?seconds=1", "{}", c.header)
 			if refused := slices.Contains([]int{401, 403, 503}, w.Code); refused != (int(c.is) < who) {
 				t.Errorf("%s, %s: %d %.200s", rt.pattern, name, w.Code, w.Body)
 			}

@@ -108,6 +108,7 @@ type route struct {
 
 func (s *Server) routes() []route {
 	return []route{
+		{"GET /{$}", anybody, showRoot},
 		{"GET /healthz", anybody, s.health},
 		{"GET /readyz", anybody, s.ready},
 		{"GET /metrics", anybody, promhttp.HandlerFor(s.env.Gatherer, promhttp.HandlerOpts{EnableOpenMetrics: true}).ServeHTTP},

@@ -1,0 +1,36 @@
+package admin
+
+import (
+	"io"
+	"net/http"
+)
+
+const rootPage = `This is the admin port of a Dunlin node. Data is read and written on the HTTP
+port (7480 by default) and the CQL port (9042).
+
+No credentials needed:
+  GET /healthz            liveness: the process is running
+  GET /readyz             readiness: 200, or 503 with the reasons
+  GET /metrics            Prometheus metrics
+
+JSON, for administrators if authentication is on:
+  GET /v1/status          members, tables and warnings (dunlin status)
+  GET /v1/layout          replicas per node (dunlin layout)
+  GET /v1/layout/change   the topology change in progress
+  GET /v1/hints           hinted handoff (dunlin hints)
+  GET /v1/repair          anti-entropy and tombstone GC (dunlin repair)
+  GET /v1/streams/top     the busiest or largest streams (dunlin stream top)
+  GET /v1/users           users and permissions (dunlin user list)
+  GET /v1/ca              the cluster's CA certificate (dunlin ca)
+
+With "Authorization: Bearer KEY", where KEY is admin.key in the data directory:
+  GET /debug/pprof/       Go profiles
+
+To change the cluster, use the dunlin command: see "dunlin --help".
+`
+
+// showRoot says what the port serves. It is public, so it says nothing about the cluster.
+func showRoot(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+	_, _ = io.WriteString(w, rootPage) // fails only if the client is gone
+}
