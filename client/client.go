@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,9 +16,11 @@ import (
 	"github.com/dunlindb/dunlin/event"
 )
 
-// Config is how a Client behaves.
+// Config is how a Client behaves. Only Nodes is required: other fields that are zero take the
+// values of DefaultConfig.
 type Config struct {
-	// Nodes are base URLs, such as http://127.0.0.1:7480.
+	// Nodes are base URLs, such as http://127.0.0.1:7480. HOST and HOST:PORT work too: the port
+	// defaults to 7480, and TLS is used if Login has a CA or a password that leaves this machine.
 	Nodes []string
 	// Login is for a protected cluster, whose URLs begin with https.
 	Login Login
@@ -46,6 +50,30 @@ func DefaultConfig() Config {
 		Timeout: 15 * time.Second, Stall: 30 * time.Second,
 		PauseMin: 50 * time.Millisecond, PauseMax: 2 * time.Second,
 	}
+}
+
+func (c *Config) setDefaults() {
+	d := DefaultConfig()
+	c.Attempts = cmp.Or(c.Attempts, d.Attempts)
+	c.Timeout = cmp.Or(c.Timeout, d.Timeout)
+	c.Stall = cmp.Or(c.Stall, d.Stall)
+	c.PauseMax = cmp.Or(c.PauseMax, max(d.PauseMax, c.PauseMin))
+	c.PauseMin = cmp.Or(c.PauseMin, min(d.PauseMin, c.PauseMax))
+}
+
+// baseURL completes an address that has no scheme.
+func (c *Config) baseURL(address string) string {
+	if address == "" || strings.Contains(address, "/") {
+		return address
+	}
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host, port = strings.Trim(address, "[]"), "7480"
+	}
+	if c.Login.CA != nil || c.Login.NeedsTLS(host) {
+		return "https://" + net.JoinHostPort(host, port)
+	}
+	return "http://" + net.JoinHostPort(host, port)
 }
 
 func (c *Config) validate() error {
@@ -78,6 +106,7 @@ type Client struct {
 
 // New checks the configuration. It connects to nothing.
 func New(cfg Config) (*Client, error) {
+	cfg.setDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
@@ -98,10 +127,11 @@ func New(cfg Config) (*Client, error) {
 		cfg: cfg, ids: event.NewIDs(cfg.Rand.Uint32()),
 		spread: rand.New(rand.NewPCG(cfg.Rand.Uint64(), cfg.Rand.Uint64())),
 	}
-	for _, n := range cfg.Nodes {
+	for _, address := range cfg.Nodes {
+		n := cfg.baseURL(address)
 		u, err := url.Parse(n)
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || (u.Path != "" && u.Path != "/") {
-			return nil, fmt.Errorf("client: %q is no node: give a URL such as http://127.0.0.1:7480", n)
+			return nil, fmt.Errorf("client: %q is not a valid node address: give a URL such as http://127.0.0.1:7480", address)
 		}
 		if err := cfg.Login.check(u); err != nil {
 			return nil, err

@@ -312,7 +312,7 @@ func TestLoadReportsTheSourcesError(t *testing.T) {
 }
 
 func TestBadConfigurations(t *testing.T) {
-	for _, nodes := range [][]string{nil, {"127.0.0.1:7480"}, {"http://a/path"}, {"ftp://a"}} {
+	for _, nodes := range [][]string{nil, {"127.0.0.1:7480/v1"}, {"http://a/path"}, {"ftp://a"}} {
 		cfg := DefaultConfig()
 		cfg.Nodes, cfg.Rand = nodes, rand.New(rand.NewPCG(1, 2))
 		if _, err := New(cfg); err == nil {

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -57,4 +58,54 @@ func (c *Client) Delete(ctx context.Context, bucket, key, level string) error {
 	setLevel(query, "w", level)
 	_, err := c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true})
 	return err
+}
+
+// Key is a key in a list.
+type Key struct {
+	Bucket string `json:"bucket"`
+	Name   string `json:"key"`
+}
+
+// KeyOptions say which keys to list, and from how many replicas.
+type KeyOptions struct {
+	Bucket string // empty: all buckets
+	Prefix string // of the keys' names
+	Level  string
+}
+
+// Keys lists keys, page after page, in no useful order. It scans all buckets, whatever the options.
+func (c *Client) Keys(ctx context.Context, o KeyOptions) iter.Seq2[Key, error] {
+	return func(yield func(Key, error) bool) {
+		for cursor := new(""); cursor != nil; {
+			page, err := c.keys(ctx, o, *cursor)
+			if err != nil {
+				yield(Key{}, err)
+				return
+			}
+			for _, k := range page.Keys {
+				if !yield(k, nil) {
+					return
+				}
+			}
+			cursor = page.Next
+		}
+	}
+}
+
+type keysPage struct {
+	Keys []Key   `json:"keys"`
+	Next *string `json:"next"`
+}
+
+func (c *Client) keys(ctx context.Context, o KeyOptions, cursor string) (page keysPage, err error) {
+	query := url.Values{"limit": {strconv.Itoa(pageNames)}}
+	set(query, "bucket", o.Bucket)
+	set(query, "prefix", o.Prefix)
+	set(query, "cursor", cursor)
+	setLevel(query, "r", o.Level)
+	a, err := c.do(ctx, &request{method: http.MethodGet, path: "/v1/keys", query: query})
+	if err == nil {
+		err = a.decode(&page)
+	}
+	return page, err
 }

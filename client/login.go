@@ -34,6 +34,9 @@ const (
 	CAVariable       = "DUNLIN_CA"
 )
 
+// NodeVariable gives the addresses of nodes to the dunlin command.
+const NodeVariable = "DUNLIN_NODE"
+
 // LoginFromEnvironment finds a login as the command dunlin does.
 func LoginFromEnvironment() (l Login, err error) {
 	l.User, l.Password = os.Getenv(UserVariable), os.Getenv(PasswordVariable)

@@ -174,7 +174,7 @@ var ofKubernetes = regexp.MustCompile(`^[A-Z0-9_]+_(SERVICE_(HOST|PORT(_[A-Z0-9_
 // unknownEnvironment refuses DUNLIN_ variables that no setting has: a
 // misspelt one would otherwise be ignored in silence.
 func unknownEnvironment(environ []string) error {
-	known := map[string]bool{client.UserVariable: true, client.PasswordVariable: true, client.CAVariable: true}
+	known := map[string]bool{client.UserVariable: true, client.PasswordVariable: true, client.CAVariable: true, client.NodeVariable: true}
 	for _, s := range acceptedSettings() {
 		known[s.environment()] = true
 	}

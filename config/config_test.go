@@ -138,3 +138,10 @@ func TestRefusals(t *testing.T) {
 		})
 	}
 }
+
+// TestClientVariables: a node starts in a shell that is set up for the other commands.
+func TestClientVariables(t *testing.T) {
+	if _, err := load(t, "", []string{"DUNLIN_NODE=10.0.0.1", "DUNLIN_USER=tugs", "DUNLIN_PASSWORD=secret", "DUNLIN_CA=ca.pem"}); err != nil {
+		t.Error(err)
+	}
+}

@@ -140,8 +140,9 @@ func (p *onePeer) Read(ctx context.Context, _ ring.NodeID, r *wire.ReadRequest) 
 	return a, a.Verdict.Err()
 }
 
-func (p *onePeer) Scan(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error) {
-	return wire.ScanAnswer{}, wire.Verdict{Code: wire.Failed, Detail: "not expected"}.Err()
+func (p *onePeer) Scan(ctx context.Context, _ ring.NodeID, r *wire.ScanRequest) (wire.ScanAnswer, error) {
+	a := p.replica.Scan(ctx, kit.Node(1), r)
+	return a, a.Verdict.Err()
 }
 
 func (p *onePeer) List(ctx context.Context, _ ring.NodeID, r *wire.ListRequest) (wire.ListAnswer, error) {

@@ -488,6 +488,33 @@ paths:
     put: *putValue
     get: *getValue
     delete: *deleteValue
+  /v1/keys:
+    get:
+      summary: List keys.
+      description: |
+        Keys come in token order, which is not the order of their names. Every listing scans all buckets. A page ends at `limit` keys, or when
+        half of its timeout has passed, so it may be short or empty: continue until `next` is null. Needs `read` on `table:dunlin.kv`.
+      parameters:
+        - {name: bucket, in: query, description: "only this bucket; default: all buckets", schema: {$ref: "#/components/schemas/Name"}}
+        - {name: prefix, in: query, description: only keys that start with this, schema: {type: string}}
+        - {$ref: "#/components/parameters/cursor"}
+        - {$ref: "#/components/parameters/limit"}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/timeout"}
+      responses:
+        "200":
+          description: A page of keys.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [keys, next]
+                properties:
+                  keys:
+                    type: array
+                    items: {type: object, required: [bucket, key], properties: {bucket: {type: string}, key: {type: string}}}
+                  next: {type: [string, "null"], description: "`cursor` of the next page"}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/openapi.yaml:
     get:
       summary: This document.

@@ -25,6 +25,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 		"GET /v1/events": {"read s*", "prefix=s&wait=1ms"}, "GET /v1/streams": {"read s*", "prefix=s"},
 	}
 	list := func(pattern, least, query string) { listed[pattern] = struct{ least, query string }{least, query} }
+	list("GET /v1/keys", "read"+kv, "bucket=s")
 	list("OPTIONS /v1/events", "append s", "stream=s")
 	for at, query := range map[string]string{"/v1/kv/{bucket}/{key}": "", "/v1/kv": "bucket=s&key=s"} {
 		list("GET "+at, "read"+kv, query)

@@ -32,6 +32,7 @@ func (a *API) routes() []route {
 		{"HEAD /v1/ingest", anybody, takesEvents},
 		{"POST /v1/logs", need{access.Append, eachLine}, a.postLogs},
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
+		{"GET /v1/keys", need{access.Read, values}, a.getKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}
 	for _, at := range []string{"/v1/kv/{bucket}/{key}", "/v1/kv"} {
