@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/schollz/progressbar/v3"
@@ -41,7 +40,7 @@ by kind; nothing is retried, unless --attempts allows more than one.`,
 			if err := cfg.Validate(); err != nil {
 				return &usageError{err}
 			}
-			if err := target.connect(nodes.nodes, ports, cfg.Clients); err != nil {
+			if err := target.connect(&nodes, ports, cfg.Clients); err != nil {
 				return &usageError{err}
 			}
 			if len(ports) > 0 {
@@ -87,7 +86,7 @@ type benchTarget struct {
 	attempts int
 }
 
-func (t *benchTarget) connect(nodes string, ports []string, clients int) (err error) {
+func (t *benchTarget) connect(nodes *httpFlag, ports []string, clients int) (err error) {
 	if t.Login, err = loginFromEnvironment(); err != nil {
 		return err
 	}
@@ -102,7 +101,11 @@ func (t *benchTarget) connect(nodes string, ports []string, clients int) (err er
 	if err != nil {
 		return err
 	}
-	return t.Connect(strings.Split(nodes, ","), clients, t.attempts, random)
+	urls, err := nodes.urls(t.Login)
+	if err != nil {
+		return err
+	}
+	return t.Connect(urls, clients, t.attempts, random)
 }
 
 // CPU adds up what the nodes whose admin ports are known have taken.

@@ -6,10 +6,12 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -17,21 +19,37 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-// httpFlag is --http: which nodes a command talks to.
-type httpFlag struct{ nodes string }
-
-func (h *httpFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&h.nodes, "http", fmt.Sprintf("http://127.0.0.1:%d", defaultHTTPPort), "nodes to talk to: URLs, comma separated; the next one is tried when one fails")
+// httpFlag is --node and --http: which nodes a command talks to.
+type httpFlag struct {
+	nodes string
+	node  nodeFlag
 }
 
-func (h *httpFlag) client() (*client.Client, error) {
-	random, err := newRandom()
-	if err != nil {
+func (h *httpFlag) add(cmd *cobra.Command) {
+	h.node.add(cmd)
+	cmd.Flags().StringVar(&h.nodes, "http", "", "exact `URLS` of the HTTP API, with commas; overrides --node")
+}
+
+func (h *httpFlag) urls(login client.Login) ([]string, error) {
+	if h.nodes != "" || h.node.given("http") {
+		return strings.Split(h.nodes, ","), nil
+	}
+	urls, err := h.node.urls(defaultHTTPPort, login)
+	if urls == nil {
+		urls = client.DefaultConfig().Nodes
+	}
+	return urls, err
+}
+
+func (h *httpFlag) client() (c *client.Client, err error) {
+	var cfg client.Config
+	if cfg.Rand, err = newRandom(); err != nil {
 		return nil, err
 	}
-	cfg := client.DefaultConfig()
-	cfg.Nodes, cfg.Rand = strings.Split(h.nodes, ","), random
 	if cfg.Login, err = loginFromEnvironment(); err != nil {
+		return nil, err
+	}
+	if cfg.Nodes, err = h.urls(cfg.Login); err != nil {
 		return nil, err
 	}
 	return client.New(cfg)
@@ -46,15 +64,33 @@ func newRandom() (*rand.Rand, error) {
 	return rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:]))), nil
 }
 
-// adminFlag is --admin and --data-dir: whose admin port a command talks to, and with which key.
-type adminFlag struct{ url, dir string }
+// adminFlag is --node, --admin and --data-dir: whose admin port a command talks to, and with which key.
+type adminFlag struct {
+	url, dir string
+	node     nodeFlag
+}
 
 var defaultAdmin = fmt.Sprintf("http://127.0.0.1:%d", defaultAdminPort)
 
+// probeTimeout limits the attempt to connect to one of several nodes.
+const probeTimeout = 2 * time.Second
+
 func (a *adminFlag) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.url, "admin", "", "`URL` of the admin port of any node (default: that of --data-dir, or "+defaultAdmin+")")
-	cmd.Flags().StringVar(&a.dir, "data-dir", "",
-		"data directory of a node on this machine: who can read it needs no login (default without DUNLIN_USER: DUNLIN_DATA_DIR, ./dunlin-data, ./dunlin-dev/n1, /var/lib/dunlin)")
+	a.node.add(cmd)
+	cmd.Flags().StringVar(&a.url, "admin", "", "exact `URL` of a node's admin port; overrides --node")
+	cmd.Flags().StringVar(&a.dir, "data-dir", "", "data `DIRECTORY` of a node on this machine: use that node, and authenticate with its admin.key\n"+
+		"(default without DUNLIN_USER: $DUNLIN_DATA_DIR, ./dunlin-data, ./dunlin-dev/n1 or /var/lib/dunlin)")
+}
+
+// urls are the admin ports that were named, if any. Like every flag, --data-dir overrides DUNLIN_NODE.
+func (a *adminFlag) urls(login client.Login) ([]string, error) {
+	switch {
+	case a.url != "":
+		return []string{a.url}, nil
+	case a.dir != "" && !a.node.given("node"):
+		return nil, nil
+	}
+	return a.node.urls(defaultAdminPort, login)
 }
 
 func (a *adminFlag) client() (*client.Admin, error) {
@@ -62,25 +98,53 @@ func (a *adminFlag) client() (*client.Admin, error) {
 	if err != nil {
 		return nil, err
 	}
+	urls, err := a.urls(login)
+	if err != nil {
+		return nil, err
+	}
 	var local client.Local
+	var url string
 	if a.dir != "" {
 		if local, err = client.ReadLocal(a.dir); err != nil {
 			return nil, err
 		}
-		if a.url != "" && !samePort(a.url, local.URL) {
-			return nil, fmt.Errorf("the key in %s is for %s alone: leave out --admin, or --data-dir", a.dir, local.URL)
+		if i := slices.IndexFunc(urls, func(u string) bool { return samePort(u, local.URL) }); i >= 0 {
+			url = urls[i]
+		} else if urls != nil {
+			return nil, fmt.Errorf("the key in %s is valid only for %s: give either --data-dir or an address (--node, --admin)", a.dir, local.URL)
 		}
-	} else if local = findLocal(a.url); login.User != "" { // who logs in acts as that user
-		local.Key = ""
-		if login.CA != nil {
-			local.URL = strings.Replace(local.URL, "http:", "https:", 1)
+	} else {
+		url = firstReachable(urls)
+		local = findLocal(url)
+		if login.User != "" { // credentials take precedence over the key
+			local.Key = ""
+			if login.CA != nil {
+				local.URL = strings.Replace(local.URL, "http:", "https:", 1)
+			}
 		}
 	}
-	url := cmp.Or(a.url, local.URL, defaultAdmin)
+	url = cmp.Or(url, local.URL, defaultAdmin)
 	if len(login.CA) == 0 && !strings.HasPrefix(url, "https:") {
 		login.CA = nil // "dunlin ca > ca.pem" has just emptied it
 	}
 	return client.NewAdmin(url, login, local.Key)
+}
+
+// firstReachable picks the first node that accepts a connection, or else the last. Admin requests
+// are not retried on another node, since they may have taken effect.
+func firstReachable(urls []string) string {
+	if len(urls) == 0 {
+		return ""
+	}
+	last := len(urls) - 1
+	for _, url := range urls[:last] {
+		_, hostPort, _ := strings.Cut(url, "://")
+		if conn, err := net.DialTimeout("tcp", hostPort, probeTimeout); err == nil {
+			_ = conn.Close() // nothing was sent
+			return url
+		}
+	}
+	return urls[last]
 }
 
 // findLocal looks where data directories usually are, for the node at a URL or else for the

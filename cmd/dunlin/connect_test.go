@@ -57,7 +57,7 @@ func TestNoPasswordCrossesTheNetworkUnasked(t *testing.T) {
 	t.Setenv(client.UserVariable, "tugs")
 	t.Setenv(client.PasswordVariable, "secret")
 	for url, safe := range map[string]bool{"http://10.0.0.1:7480": false, "https://10.0.0.1:7480": true, "http://127.0.0.1:7480": true} {
-		_, data := (&httpFlag{url}).client()
+		_, data := (&httpFlag{nodes: url}).client()
 		_, admin := (&adminFlag{url: url}).client()
 		if (data == nil) != safe || (admin == nil) != safe {
 			t.Errorf("%s: %v, %v", url, data, admin)

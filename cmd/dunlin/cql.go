@@ -18,6 +18,7 @@ import (
 func newCQLCommand() *cobra.Command {
 	var hosts, keyspace, statements, file, history string
 	var encoding encodingFlag
+	var node nodeFlag
 	if home, err := os.UserHomeDir(); err == nil {
 		history = filepath.Join(home, ".dunlin_history")
 	}
@@ -32,25 +33,25 @@ The login is DUNLIN_USER and DUNLIN_PASSWORD. TLS is used with DUNLIN_CA, and wh
 secret leaves this machine.`,
 		Example: `  dunlin cql
   dunlin cql -e "SELECT JSON * FROM dunlin.kv LIMIT 10"
-  dunlin cql --host 10.0.0.1,10.0.0.2 -k harbour -f migration.cql`,
+  dunlin cql --node 10.0.0.1,10.0.0.2 -k harbour -f migration.cql`,
 		Args: cobra.NoArgs,
 	}
 	f := cmd.Flags()
-	f.StringVar(&hosts, "host", "127.0.0.1", "nodes to talk to: HOST or HOST:PORT, comma separated; the first that answers is used")
+	node.add(cmd)
+	f.StringVar(&hosts, "host", "", "exact `ADDRESSES` of the CQL port, HOST or HOST:PORT, with commas; overrides --node")
 	f.StringVarP(&keyspace, "keyspace", "k", "", "the keyspace to begin in")
 	f.StringVarP(&statements, "execute", "e", "", "run these `STATEMENTS`")
 	f.StringVarP(&file, "file", "f", "-", "run the statements in `FILE`; - is standard input")
 	f.StringVar(&history, "history", history, "keep what is typed in `FILE`, but for statements with the word password; empty: nowhere")
 	encoding.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		login, err := loginFromEnvironment()
+		nodes, err := cqlNodes(&node, hosts)
 		if f.Changed("execute") && f.Changed("file") {
 			err = errors.New("give --execute or --file, not both")
 		}
 		if err != nil {
 			return &usageError{err}
 		}
-		nodes := shell.Nodes{Hosts: strings.Split(hosts, ","), Port: defaultCQLPort, Login: login}
 		s := shell.New(nodes.Dial, keyspace, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		defer s.Close()
 		switch {
@@ -66,6 +67,27 @@ secret leaves this machine.`,
 		return s.Run(cmd.Context(), string(script))
 	}
 	return cmd
+}
+
+// cqlNodes are the nodes of --host, or else of --node.
+func cqlNodes(node *nodeFlag, hosts string) (nodes shell.Nodes, err error) {
+	nodes.Port = defaultCQLPort
+	if nodes.Login, err = loginFromEnvironment(); err != nil {
+		return nodes, err
+	}
+	if node.given("host") {
+		nodes.Hosts = strings.Split(hosts, ",")
+		return nodes, nil
+	}
+	all, err := node.addresses(defaultCQLPort, nodes.Login)
+	for _, a := range all {
+		nodes.Hosts = append(nodes.Hosts, a.hostPort)
+		nodes.TLS = nodes.TLS || a.tls
+	}
+	if all == nil {
+		nodes.Hosts = []string{"127.0.0.1"}
+	}
+	return nodes, err
 }
 
 func readScript(cmd *cobra.Command, file string, encoding encodingFlag) ([]byte, error) {

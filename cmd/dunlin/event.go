@@ -7,7 +7,9 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"iter"
 	"os"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -29,18 +31,36 @@ func newEventRead() *cobra.Command {
 	var nodes httpFlag
 	var output outputFlag
 	var o client.ReadOptions
-	var order string
+	var order, prefix string
 	var times timeFlags
 	cmd := &cobra.Command{
-		Use:   "read STREAM",
-		Short: "Read a stream's events, in order of their ids",
-		Long: `Read a stream's events in order of their ids, which is their order in time.
-Polling with --after can miss events that arrive late with an earlier time: to follow
-a stream use "dunlin event tail".`,
+		Use:   "read STREAM|PREFIX*",
+		Short: "Read the events of a stream, or of all streams with a prefix",
+		Long: `Read a stream's events in id order, which is the order of their times.
+
+PREFIX* reads all streams whose names start with PREFIX, merged in that order. Quote
+it for the shell. If a stream has exactly that name, star included, only that stream
+is read: use --prefix in scripts. The streams are listed from one replica each, so a
+stream that was created just now may be missed.
+
+Polling with --after misses events that arrive late with an earlier time. To consume
+new events, use "dunlin event tail".`,
 		Example: `  dunlin event read sessions
-  dunlin event read sessions --from 2026-01-01 --to 2026-02-01T12:00:00Z --order desc --limit 10 -o table`,
-		Args: cobra.ExactArgs(1),
+  dunlin event read 'harbour/*' --order desc --limit 10 -o table
+  dunlin event read sessions --from 2026-01-01 --to 2026-02-01T12:00:00Z`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if !cmd.Flags().Changed("prefix") {
+				return cobra.ExactArgs(1)(cmd, args)
+			}
+			if len(args) > 0 {
+				return errors.New("give a stream or --prefix, not both")
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.Limit < 0 {
+				return &usageError{fmt.Errorf("--limit is %d: give at least 1, or 0 for all", o.Limit)}
+			}
 			if order != "asc" && order != "desc" {
 				return &usageError{fmt.Errorf("--order is %q: give asc or desc", order)}
 			}
@@ -52,7 +72,7 @@ a stream use "dunlin event tail".`,
 			if err != nil {
 				return &usageError{err}
 			}
-			return wrap("event read", readEvents(cmd, c, args[0], o, output))
+			return wrap("event read", readEvents(cmd, c, args, prefix, o, output))
 		},
 	}
 	nodes.add(cmd)
@@ -60,6 +80,7 @@ a stream use "dunlin event tail".`,
 	levelFlag(cmd, "r", &o.Level)
 	times.add(cmd)
 	f := cmd.Flags()
+	f.StringVar(&prefix, "prefix", "", "read all streams whose names start with `PREFIX`")
 	f.StringVar(&o.From, "from", "", "first time: a date, RFC 3339, Unix time, or as a log spells it")
 	f.StringVar(&o.To, "to", "", "end, exclusive; as --from")
 	f.StringVar(&o.After, "after", "", "go on after this id")
@@ -68,12 +89,23 @@ a stream use "dunlin event tail".`,
 	return cmd
 }
 
-func readEvents(cmd *cobra.Command, c *client.Client, stream string, o client.ReadOptions, form outputFlag) error {
+// readEvents prints the stream or streams of the argument, or without one those with the prefix.
+func readEvents(cmd *cobra.Command, c *client.Client, args []string, prefix string, o client.ReadOptions, form outputFlag) (err error) {
+	ctx, many := cmd.Context(), true
+	if len(args) > 0 {
+		if prefix, many, err = prefixOf(ctx, c, args[0], o.Level, cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+	}
+	events := eventsWithPrefix(ctx, c, prefix, o)
+	if !many {
+		events = c.Events(ctx, args[0], o)
+	}
 	out := bufio.NewWriter(cmd.OutOrStdout())
 	if form.value == "table" {
-		return readTable(cmd, c, stream, o, out)
+		return eventTable(out, events, many)
 	}
-	for ev, err := range c.Events(cmd.Context(), stream, o) {
+	for ev, err := range events {
 		if err != nil {
 			return errors.Join(err, out.Flush())
 		}
@@ -109,15 +141,21 @@ func oneLine(data []byte) []byte {
 	}, data)
 }
 
-func readTable(cmd *cobra.Command, c *client.Client, stream string, o client.ReadOptions, out *bufio.Writer) error {
+func eventTable(out *bufio.Writer, events iter.Seq2[client.Event, error], withStreams bool) error {
+	columns := func(all ...string) []string {
+		if withStreams {
+			return all
+		}
+		return slices.Delete(all, 1, 2)
+	}
 	var rows [][]string
-	for ev, err := range c.Events(cmd.Context(), stream, o) {
+	for ev, err := range events {
 		if err != nil {
 			return err
 		}
-		rows = append(rows, []string{ev.Time, ev.Type, string(oneLine(ev.Data))})
+		rows = append(rows, columns(ev.Time, ev.Stream, ev.Type, string(oneLine(ev.Data))))
 	}
-	return errors.Join(text.Table(out, []string{"TIME", "TYPE", "DATA"}, rows), out.Flush())
+	return errors.Join(text.Table(out, columns("TIME", "STREAM", "TYPE", "DATA"), rows), out.Flush())
 }
 
 // outIsTerminal reports whether a person reads the output.

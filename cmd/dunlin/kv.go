@@ -12,10 +12,10 @@ import (
 
 func newKVCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "kv", Short: "Put, get and delete values by bucket and key",
+		Use: "kv", Short: "Put, get, list and delete values by bucket and key",
 		Example: "  dunlin kv put settings colour blue\n  dunlin kv get settings colour",
 	}
-	cmd.AddCommand(newKVPut(), newKVGet(), newKVDelete())
+	cmd.AddCommand(newKVPut(), newKVGet(), newKVList(), newKVDelete())
 	return cmd
 }
 

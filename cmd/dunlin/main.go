@@ -97,15 +97,13 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 
 // advice is what may help with an error that no node could explain; empty: nothing is known.
 func advice(cmd *cobra.Command, err error) string {
-	const nobody = "No node listens there. Name one that runs with --%s, or start a cluster on this machine: dunlin dev"
+	const nobody = "No node is listening at that address. Give a running node with --node or DUNLIN_NODE, or start a local cluster: dunlin dev"
 	refused, untrusted := errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(x509.UnknownAuthorityError))
 	switch {
-	case refused && cmd.Flags().Lookup("http") != nil:
-		return fmt.Sprintf(nobody, "http")
-	case refused && cmd.Flags().Lookup("host") != nil:
-		return fmt.Sprintf(nobody, "host")
-	case refused && cmd.Flags().Lookup("admin") != nil:
-		return fmt.Sprintf(nobody, "admin") + "\nA node on this machine is found by --data-dir, if you may read that."
+	case refused && cmd.Flags().Lookup("node") != nil && cmd.Flags().Lookup("data-dir") != nil:
+		return nobody + "\nFor a node on this machine, you can also give its --data-dir."
+	case refused && cmd.Flags().Lookup("node") != nil:
+		return nobody
 	case untrusted && os.Getenv(client.CAVariable) == "":
 		return `Set DUNLIN_CA to a file with what "dunlin ca" prints: each node has it as ca.pem in its data directory.`
 	case untrusted:

@@ -66,7 +66,7 @@ func TestNobodyListens(t *testing.T) {
 	}
 	var loud bytes.Buffer
 	code := run(t.Context(), []string{"status", "--admin", free}, io.Discard, &loud)
-	if code != 1 || !strings.Contains(loud.String(), "No node listens there. Name one that runs with --admin, or start a cluster") {
+	if code != 1 || !strings.Contains(loud.String(), "No node is listening at that address. Give a running node with --node or DUNLIN_NODE, or start a local cluster") {
 		t.Errorf("%d %s", code, &loud)
 	}
 	if code := run(t.Context(), []string{"bench", "write", "--duration", "10ms", "--clients", "1", "--http", free}, io.Discard, io.Discard); code != 1 {

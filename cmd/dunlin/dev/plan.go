@@ -40,6 +40,14 @@ const (
 // nodesMax is the largest number of a node.
 const nodesMax = 50
 
+// portStep is the distance between the ports of two nodes that share an address.
+const portStep = 10
+
+// IsPortOffset reports whether a node's ports may be that far above the default ones.
+func IsPortOffset(offset int) bool {
+	return offset >= 0 && offset < nodesMax*portStep && offset%portStep == 0
+}
+
 // Validate reports what is wrong with the options.
 func (o Options) Validate() error {
 	if o.Nodes < 1 || o.Nodes > nodesMax {
@@ -81,8 +89,8 @@ func (o Options) node(number int, goos string) node {
 		n.host = net.IPv4(base[0], base[1], base[2], base[3]+byte(i)).String()
 	} else {
 		n.usual = i == 0
-		n.ports.HTTP, n.ports.Internode = n.ports.HTTP+10*i, n.ports.Internode+10*i
-		n.ports.Gossip, n.ports.Admin, n.ports.CQL = n.ports.Gossip+10*i, n.ports.Admin+10*i, n.ports.CQL+10*i
+		n.ports.HTTP, n.ports.Internode = n.ports.HTTP+portStep*i, n.ports.Internode+portStep*i
+		n.ports.Gossip, n.ports.Admin, n.ports.CQL = n.ports.Gossip+portStep*i, n.ports.Admin+portStep*i, n.ports.CQL+portStep*i
 	}
 	n.dir = filepath.Join(o.Dir, n.name)
 	return n

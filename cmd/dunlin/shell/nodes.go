@@ -25,6 +25,7 @@ type Nodes struct {
 	Hosts []string
 	Port  int // of those that name none
 	Login client.Login
+	TLS   bool // even if Login does not call for it
 }
 
 // Dial connects to the first node that answers.
@@ -56,7 +57,7 @@ func (n *Nodes) dial(ctx context.Context, host, port string) (*driver.Conn, erro
 		return nil, err
 	}
 	dial := trust.DialContext
-	if n.Login.CA != nil || n.Login.NeedsTLS(host) {
+	if n.TLS || n.Login.CA != nil || n.Login.NeedsTLS(host) {
 		dial = (&tls.Dialer{Config: trust.TLSClientConfig}).DialContext
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(host, port))

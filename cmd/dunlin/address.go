@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+)
+
+// nodeFlag is --node and DUNLIN_NODE: the addresses of nodes, whichever port a command needs.
+type nodeFlag struct {
+	value string
+	flags *pflag.FlagSet // nil: the flag belongs to no command
+}
+
+func (n *nodeFlag) add(cmd *cobra.Command) {
+	n.flags = cmd.Flags()
+	n.flags.StringVar(&n.value, "node", "", "`ADDRESS` of a node: HOST, HOST:PORT or a URL, or several with commas (default: $"+client.NodeVariable+", or 127.0.0.1)")
+}
+
+// given reports whether a flag of the command is on the command line.
+func (n *nodeFlag) given(flag string) bool { return n.flags != nil && n.flags.Changed(flag) }
+
+// addresses returns the nodes with the port of one service, named by its default. It returns nil
+// if neither the flag nor the variable is set.
+func (n *nodeFlag) addresses(service int, login client.Login) (all []address, err error) {
+	source, list := "--node", n.value
+	if !n.given("node") {
+		source, list = client.NodeVariable, os.Getenv(client.NodeVariable)
+		if list == "" {
+			return nil, nil
+		}
+	}
+	for text := range strings.SplitSeq(list, ",") {
+		a, err := parseAddress(strings.TrimSpace(text), service, login)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w: give HOST, HOST:PORT or a URL such as https://10.0.0.1:7480", source, err)
+		}
+		all = append(all, a)
+	}
+	return all, nil
+}
+
+// urls is addresses for the HTTP and admin ports.
+func (n *nodeFlag) urls(service int, login client.Login) (urls []string, err error) {
+	all, err := n.addresses(service, login)
+	for _, a := range all {
+		scheme := "http://"
+		if a.tls {
+			scheme = "https://"
+		}
+		urls = append(urls, scheme+a.hostPort)
+	}
+	return urls, err
+}
+
+// address is one port of a node.
+type address struct {
+	hostPort string
+	tls      bool
+}
+
+func parseAddress(text string, service int, login client.Login) (address, error) {
+	if strings.Contains(text, "@") { // not quoted: it may hold a password
+		return address{}, errors.New("credentials belong in DUNLIN_USER and DUNLIN_PASSWORD, not in the address")
+	}
+	whole := text
+	if ip, err := netip.ParseAddr(text); err == nil && ip.Is6() {
+		whole = "[" + text + "]"
+	}
+	if !strings.Contains(whole, "://") {
+		whole = "//" + whole
+	}
+	u, err := url.Parse(whole)
+	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"", "http", "https"}, u.Scheme) ||
+		strings.Trim(u.Path, "/")+u.RawQuery+u.Fragment != "" {
+		return address{}, fmt.Errorf("%q is not a valid address", text)
+	}
+	port := service
+	if u.Port() != "" {
+		given, err := strconv.ParseUint(u.Port(), 10, 16)
+		if err != nil || given == 0 {
+			return address{}, fmt.Errorf("%q has an invalid port", text)
+		}
+		port = portFor(service, int(given))
+	}
+	return address{
+		hostPort: net.JoinHostPort(u.Hostname(), strconv.Itoa(port)),
+		tls:      u.Scheme == "https" || u.Scheme == "" && (len(login.CA) > 0 || login.NeedsTLS(u.Hostname())),
+	}, nil
+}
+
+// portFor finds a service's port from any default port of the same node. Where the nodes of
+// "dunlin dev" share an address, all ports of a node have the same offset. Any other port is used
+// as it is: a guess could reach another cluster on that host.
+func portFor(service, given int) int {
+	for _, base := range []int{defaultHTTPPort, defaultInternodePort, defaultGossipPort, defaultAdminPort, defaultCQLPort} {
+		if offset := given - base; dev.IsPortOffset(offset) {
+			return service + offset
+		}
+	}
+	return given
+}

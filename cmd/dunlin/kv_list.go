@@ -1,0 +1,92 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+func newKVList() *cobra.Command {
+	var nodes httpFlag
+	var output outputFlag
+	var o client.KeyOptions
+	cmd := &cobra.Command{
+		Use:   "list [BUCKET [PREFIX]]",
+		Short: "List keys",
+		Long: `List the keys of a bucket, or those that start with PREFIX, one per line. Without
+BUCKET, list all buckets and their keys.
+
+Keys are spread over the cluster by hash, so every listing scans all buckets. Text
+is sorted, and printed when the scan ends. With -o ndjson, keys are printed as they
+arrive, unsorted.`,
+		Example: "  dunlin kv list\n  dunlin kv list settings\n  dunlin kv list pages blog/ -o ndjson",
+		Args:    cobra.MaximumNArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				if args[0] == "" {
+					return &usageError{errors.New("the bucket name is empty: leave it out to list all buckets")}
+				}
+				o.Bucket, o.Prefix = args[0], strings.Join(args[1:], "")
+			}
+			c, err := nodes.client()
+			if err != nil {
+				return &usageError{err}
+			}
+			return wrap("kv list", listKeys(cmd, c, o, output))
+		},
+	}
+	nodes.add(cmd)
+	output.add(cmd, "text", "ndjson")
+	levelFlag(cmd, "r", &o.Level)
+	return cmd
+}
+
+func listKeys(cmd *cobra.Command, c *client.Client, o client.KeyOptions, form outputFlag) error {
+	out := bufio.NewWriter(cmd.OutOrStdout())
+	lines := json.NewEncoder(out)
+	lines.SetEscapeHTML(false)
+	var keys []client.Key
+	for k, err := range c.Keys(cmd.Context(), o) {
+		if err != nil {
+			return errors.Join(err, out.Flush())
+		}
+		if form.value == "text" {
+			keys = append(keys, k)
+		} else if err := lines.Encode(k); err != nil {
+			return err
+		}
+	}
+	if form.value == "text" {
+		return errors.Join(printKeys(out, keys, o.Bucket == ""), out.Flush())
+	}
+	return out.Flush()
+}
+
+func printKeys(out io.Writer, keys []client.Key, withBuckets bool) error {
+	slices.SortFunc(keys, func(a, b client.Key) int {
+		return cmp.Or(strings.Compare(a.Bucket, b.Bucket), strings.Compare(a.Name, b.Name))
+	})
+	if withBuckets {
+		rows := make([][]string, len(keys))
+		for i, k := range keys {
+			rows[i] = []string{k.Bucket, k.Name}
+		}
+		return text.Table(out, []string{"BUCKET", "KEY"}, rows)
+	}
+	for _, k := range keys {
+		if _, err := fmt.Fprintln(out, text.Plain(k.Name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

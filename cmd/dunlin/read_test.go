@@ -1,0 +1,94 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+)
+
+// fakeNode serves a few keys and streams, one event a page. An event's data is its time in seconds.
+func fakeNode(t *testing.T) string {
+	t.Helper()
+	streams := map[string][]int{"a/x": {1, 4, 5}, "a/y": {2, 3}, "a/z": nil, "b*": {6}, "bb": {7}}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /v1/streams", func(w http.ResponseWriter, r *http.Request) {
+		names := slices.DeleteFunc(slices.Sorted(maps.Keys(streams)), func(s string) bool { return !strings.HasPrefix(s, r.FormValue("prefix")) })
+		_ = json.NewEncoder(w).Encode(map[string]any{"streams": names})
+	})
+	mux.HandleFunc("GET /v1/stream/events", func(w http.ResponseWriter, r *http.Request) {
+		times := slices.Clone(streams[r.FormValue("stream")])
+		if r.FormValue("order") == "desc" {
+			slices.Reverse(times)
+		}
+		var page client.Page
+		if i, _ := strconv.Atoi(r.FormValue("cursor")); i < len(times) {
+			id := event.FirstID(time.Unix(int64(times[i]), 0))
+			page.Events = []client.Event{{ID: id.String(), Time: "T", Data: fmt.Append(nil, times[i])}}
+			page.Next = new(strconv.Itoa(i + 1))
+		}
+		_ = json.NewEncoder(w).Encode(page)
+	})
+	mux.HandleFunc("GET /v1/keys", func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("cursor") == "" {
+			fmt.Fprintf(w, `{"keys":[{"bucket":"b","key":"%sz\n"}],"next":"more"}`, r.FormValue("prefix"))
+			return
+		}
+		fmt.Fprintf(w, `{"keys":[{"bucket":"b","key":"%sa"}],"next":null}`, r.FormValue("prefix"))
+	})
+	node := httptest.NewServer(mux)
+	t.Cleanup(node.Close)
+	return node.URL
+}
+
+func TestEventReadByPrefix(t *testing.T) {
+	t.Setenv(client.NodeVariable, fakeNode(t))
+	for line, want := range map[string]string{
+		"a/*":                        "a/x:1 a/y:2 a/y:3 a/x:4 a/x:5",
+		"a/* --order desc --limit 3": "a/x:5 a/x:4 a/y:3",
+		"* --order desc --limit 3":   "bb:7 b*:6 a/x:5",
+		"a/y":                        ":2 :3",
+		"c*":                         "",
+		"b*":                         ":6",
+		"--prefix b":                 "b*:6 bb:7",
+	} {
+		var out, loud bytes.Buffer
+		code := run(t.Context(), strings.Fields("event read "+line), &out, &loud)
+		var got []string
+		for row := range strings.Lines(out.String()) {
+			var ev client.Event
+			if err := json.Unmarshal([]byte(row), &ev); err != nil {
+				t.Fatal(err)
+			}
+			got = append(got, ev.Stream+":"+string(ev.Data))
+		}
+		if code != 0 || strings.Join(got, " ") != want || strings.Contains(loud.String(), "--prefix") != (line == "b*") {
+			t.Errorf("%s: %d %q, want %q\n%s", line, code, got, want, &loud)
+		}
+	}
+}
+
+func TestListings(t *testing.T) {
+	t.Setenv(client.NodeVariable, fakeNode(t))
+	for line, want := range map[string]string{
+		"kv list":                           "BUCKET  KEY\nb       a\nb       z\\n\n",
+		"kv list b p/":                      "p/a\np/z\\n\n",
+		"kv list b -o ndjson":               `{"bucket":"b","key":"z\n"}` + "\n" + `{"bucket":"b","key":"a"}` + "\n",
+		"event read a/* --limit 1 -o table": "TIME  STREAM  TYPE  DATA\nT     a/x           1\n",
+	} {
+		var out, loud bytes.Buffer
+		if code := run(t.Context(), strings.Fields(line), &out, &loud); code != 0 || out.String() != want {
+			t.Errorf("%s: %d %q, want %q\n%s", line, code, &out, want, &loud)
+		}
+	}
+}
