@@ -2,7 +2,9 @@ package storage
 
 import (
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -17,44 +19,79 @@ import (
 // previous key of the file and in whatever table, would read and decompress the row. An iterator
 // skips a file that lies outside its bounds, though, without opening it.
 //
+// Pebble does not say for which job it asks where to end a file. Ending one at every key would cut
+// each flush of small rows into as many files as the store has bulk rows between them. So a key
+// counts only while a flush or compaction may be writing its row.
+//
 // The set is only a hint: a missing key costs time, and a stale one a small file.
 type bulkKeys struct {
-	mu    sync.Mutex // guards the fields below
-	keys  []string   // sorted
-	bytes int
+	mu      sync.Mutex // guards the fields below
+	keys    []bulkKey  // sorted
+	bytes   int
+	flushes uint64 // that have ended
+}
+
+type bulkKey struct {
+	key         string
+	until       uint64 // it counts until so many flushes have ended
+	compactions int    // and while any of these runs, which have its file as an input
 }
 
 const (
 	bulkKeysBytes = 4 << 20 // beyond that, half of the keys are forgotten
-	keyOverhead   = 16
+	keyOverhead   = 32
+
+	// flushesToFile is after how many flushes a write is in a file: one that is running, one of
+	// older memtables, and its own, which may be that of the next memtable.
+	flushesToFile = 4
+	// untilAlone is the until of a row that shares its file: any compaction may come by it.
+	untilAlone = math.MaxUint64
 )
 
-// note records a key if its value is bulk.
+// note records a key if its value is bulk and no write has told of it.
 func (b *bulkKeys) note(key, value []byte) {
-	if len(value) > bulk.Threshold {
-		b.add(string(key))
+	if len(value) <= bulk.Threshold {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.find(string(key)) == nil {
+		b.add(string(key)).until = untilAlone
 	}
 }
 
-func (b *bulkKeys) add(key string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// find returns nil for a key that is not in the set. mu is held.
+func (b *bulkKeys) find(key string) *bulkKey {
+	if at, found := b.search(key); found {
+		return &b.keys[at]
+	}
+	return nil
+}
+
+func (b *bulkKeys) search(key string) (at int, found bool) {
+	return slices.BinarySearchFunc(b.keys, key, func(k bulkKey, key string) int { return strings.Compare(k.key, key) })
+}
+
+// add returns the entry of a key, which it makes if there is none. mu is held.
+func (b *bulkKeys) add(key string) *bulkKey {
 	if b.bytes > bulkKeysBytes {
 		b.halve()
 	}
-	if at, found := slices.BinarySearch(b.keys, key); !found {
-		b.keys = slices.Insert(b.keys, at, key)
+	at, found := b.search(key)
+	if !found {
+		b.keys = slices.Insert(b.keys, at, bulkKey{key: key})
 		b.bytes += len(key) + keyOverhead
 	}
+	return &b.keys[at]
 }
 
 // halve forgets every second key. mu is held.
 func (b *bulkKeys) halve() {
-	var kept []string
+	var kept []bulkKey
 	b.bytes = 0
 	for i := 0; i < len(b.keys); i += 2 {
 		kept = append(kept, b.keys[i])
-		b.bytes += len(b.keys[i]) + keyOverhead
+		b.bytes += len(b.keys[i].key) + keyOverhead
 	}
 	b.keys = kept
 }
@@ -64,12 +101,17 @@ func (b *bulkKeys) noteBatch(batch *pebble.Batch) {
 	if batch.Len() <= bulk.Threshold {
 		return
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for reader := batch.Reader(); ; {
 		_, key, value, ok, _ := reader.Next() // the commit reports a damaged batch
 		if !ok {
 			return
 		}
-		b.note(key, value)
+		if len(value) > bulk.Threshold {
+			k := b.add(string(key))
+			k.until = max(k.until, b.flushes+flushesToFile)
+		}
 	}
 }
 
@@ -79,25 +121,71 @@ func (b *bulkKeys) load(db *pebble.DB) error {
 	if err != nil {
 		return fmt.Errorf("storage: list the files of large rows: %w", err)
 	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
 	for _, file := range slices.Concat(levels...) {
-		first, last := string(file.Smallest.UserKey), string(file.Largest.UserKey)
-		// Its size tells nothing, since a row may compress to almost nothing. A range tombstone ends just after the key.
-		if last == first || last == first+"\x00" {
-			b.add(first)
+		// Its size tells nothing, since a row may compress to almost nothing.
+		if key, ok := onlyKey(file.TableInfo); ok {
+			b.add(key)
 		}
 	}
 	return nil
 }
 
-// spanPolicy is a pebble.SpanPolicyFunc that ends files before and after each bulk row.
+// onlyKey returns the key of a file that has just one. A range tombstone ends just after the key.
+func onlyKey(file pebble.TableInfo) (key string, ok bool) {
+	first, last := string(file.Smallest.UserKey), string(file.Largest.UserKey)
+	return first, last == first || last == first+"\x00"
+}
+
+// eachAlone calls f for the keys of the set that have one of some files to themselves.
+func (b *bulkKeys) eachAlone(files []pebble.TableInfo, f func(*bulkKey)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, file := range files {
+		key, ok := onlyKey(file)
+		if k := b.find(key); ok && k != nil {
+			f(k)
+		}
+	}
+}
+
+func (b *bulkKeys) flushEnded() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.flushes++
+}
+
+func (b *bulkKeys) compactionBegan(info pebble.CompactionInfo) {
+	for _, level := range info.Input {
+		b.eachAlone(level.Tables, func(k *bulkKey) { k.compactions++ })
+	}
+}
+
+func (b *bulkKeys) compactionEnded(info pebble.CompactionInfo) {
+	for _, level := range info.Input {
+		b.eachAlone(level.Tables, func(k *bulkKey) { k.compactions = max(0, k.compactions-1) })
+	}
+	b.eachAlone(info.Output.Tables, func(k *bulkKey) {
+		if k.until == untilAlone {
+			k.until = b.flushes + flushesToFile // a write to it may be waiting for a flush
+		}
+	})
+}
+
+// spanPolicy is a pebble.SpanPolicyFunc that ends files before and after each bulk row that counts.
 func (b *bulkKeys) spanPolicy(start []byte) (_ pebble.SpanPolicy, end []byte, _ error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	switch at, found := slices.BinarySearch(b.keys, string(start)); {
-	case found:
-		end = []byte(b.keys[at] + "\x00")
-	case at < len(b.keys):
-		end = []byte(b.keys[at])
+	at, _ := b.search(string(start))
+	for _, k := range b.keys[at:] {
+		switch {
+		case k.until <= b.flushes && k.compactions == 0:
+		case k.key == string(start):
+			return pebble.SpanPolicy{}, []byte(k.key + "\x00"), nil
+		default:
+			return pebble.SpanPolicy{}, []byte(k.key), nil
+		}
 	}
-	return pebble.SpanPolicy{}, end, nil
+	return pebble.SpanPolicy{}, nil, nil
 }

@@ -60,3 +60,46 @@ func TestReadsBesideABulkRowDoNotLoadIt(t *testing.T) {
 	compact(e)
 	check(e, "after a restart and another one")
 }
+
+func TestAFlushIsNotCutAtTheBulkRowsOfEarlierOnes(t *testing.T) {
+	const rows = 8
+	shape := &record.Shape{Table: 7}
+	key := func(n byte) []byte {
+		k, err := shape.AppendRowKey(nil, 1, []byte{n}, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return k
+	}
+	e := mustOpen(t, testConfig(), vfs.NewMem())
+	defer e.Close()
+	// flushBetween writes a small row after each bulk row, and returns how many files that makes.
+	flushBetween := func() int64 {
+		for n := range byte(rows) {
+			put(t, e, key(2*n+1), liveRow(1))
+		}
+		before := e.rows.Metrics().Levels[0].TablesFlushed
+		if err := e.rows.Flush(); err != nil {
+			t.Fatal(err)
+		}
+		files := e.rows.Metrics().Levels[0].TablesFlushed - before
+		if err := e.rows.Compact(t.Context(), key(0), key(2*rows), false); err != nil {
+			t.Fatal(err)
+		}
+		return int64(files)
+	}
+
+	row := record.Row{Cells: []record.Cell{{Column: 1, Timestamp: 1, Value: make([]byte, 3<<20)}}}
+	for n := range byte(rows) {
+		put(t, e, key(2*n), row.Append(nil))
+	}
+	for range 8 {
+		flushBetween()
+	}
+	if files := flushBetween(); files != 1 {
+		t.Errorf("%d small rows are flushed to %d files", rows, files)
+	}
+	if files := e.rows.Metrics().Total().TablesCount; files < 2*rows {
+		t.Errorf("compactions have left %d files, so some bulk rows share theirs", files)
+	}
+}

@@ -82,7 +82,10 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o.EventListener.FlushEnd = func(info pebble.FlushInfo) {
 		ended(info)
 		e.flushed.Store(e.flushing.Load())
+		e.bulkKeys.flushEnded()
 	}
+	o.EventListener.CompactionBegin = e.bulkKeys.compactionBegan
+	o.EventListener.CompactionEnd = e.bulkKeys.compactionEnded
 	o.MemTableSize = e.memory.memtable
 	o.MemTableStopWritesThreshold = memtableStop
 	o.L0CompactionThreshold = l0CompactionThreshold
