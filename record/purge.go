@@ -174,8 +174,25 @@ func Frees(space Space, fragment []byte) bool {
 	if len(fragment) > 1 && fragment[1]&rowLive != 0 {
 		return false // most rows
 	}
+	if hasLiveCell(fragment) {
+		return false // most updates
+	}
 	var r Row
 	return DecodeRow(fragment, &r) == nil && r.deletes() && !r.IsZero()
+}
+
+// hasLiveCell reports whether an encoded row has a cell that is no tombstone. It allocates nothing.
+func hasLiveCell(fragment []byte) bool {
+	var markers Row
+	base, left, rest, err := markers.takeStart(fragment)
+	for ; err == nil && left > 0; left-- {
+		var c Cell
+		rest, err = c.take(rest, base)
+		if err == nil && !c.Tombstone {
+			return true
+		}
+	}
+	return false
 }
 
 // deletes reports whether nothing in the row is alive.

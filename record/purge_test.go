@@ -123,3 +123,15 @@ func TestFrees(t *testing.T) {
 		t.Error("what cannot be read frees space")
 	}
 }
+
+// Committers ask it of every fragment.
+func TestFreesDoesNotDecodeAnUpdate(t *testing.T) {
+	update := Row{Cells: []Cell{
+		{Column: 1, Timestamp: 5, Tombstone: true, Expiry: 7},
+		{Column: 2, Timestamp: 5, Value: []byte("v")},
+	}}
+	fragment := update.Append(nil)
+	if n := testing.AllocsPerRun(10, func() { Frees(SpaceRows, fragment) }); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
