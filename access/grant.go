@@ -150,7 +150,11 @@ func (g Grant) String() string {
 		}
 		return r
 	}, g.On.String())
-	return fmt.Sprintf("--%s '%s'", g.Right, strings.ReplaceAll(on, "'", `'\''`))
+	flag := g.Right.String()
+	if g.Right == Define {
+		flag = "ddl"
+	}
+	return fmt.Sprintf("--%s '%s'", flag, strings.ReplaceAll(on, "'", `'\''`))
 }
 
 // Flags writes grants one behind the other.

@@ -76,7 +76,7 @@ func (c *Change) validate() error {
 	case !userName.MatchString(c.Name):
 		return fmt.Errorf("%.130q is not a valid user name: use up to 128 letters, digits and _ . @ -", c.Name)
 	case ofGrants && len(c.Grants) == 0:
-		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --define or --administrator", c.Kind)
+		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --ddl or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:
 		return fmt.Errorf("permissions cannot be combined with %q", c.Kind)
 	}

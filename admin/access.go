@@ -32,8 +32,8 @@ const (
 const keyHelps = "run the command on the node's machine, with --data-dir and its data directory"
 
 var (
-	errNoKey    = errors.New("this is for those who can read " + client.KeyFile + " of this node: " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
-	errWrongKey = errors.New("that is not the " + client.KeyFile + " of this node, which makes a new one at each start: " + keyHelps)
+	errNoKey    = errors.New("this request needs the node's " + client.KeyFile + ": " + keyHelps + `; or send the key as "Authorization: Bearer KEY"`)
+	errWrongKey = errors.New("the key does not match this node's " + client.KeyFile + ", which changes at each start: " + keyHelps)
 )
 
 // serve makes a route's handler, which lets in its audience and audits what they change.

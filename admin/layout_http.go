@@ -142,7 +142,7 @@ func readBody(w http.ResponseWriter, r *http.Request, into any) bool {
 	err := decoder.Decode(into)
 	if err == nil {
 		if _, more := decoder.Token(); !errors.Is(more, io.EOF) {
-			err = errors.New("something follows the JSON object")
+			err = errors.New("unexpected data after the JSON object")
 		}
 	}
 	if err == nil {

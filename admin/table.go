@@ -57,7 +57,7 @@ func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.env.Tables == nil {
-		fail(w, http.StatusNotImplemented, "this node does not plan changes of tables", "")
+		fail(w, http.StatusNotImplemented, "this node does not support dry runs of table changes", "")
 		return
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)

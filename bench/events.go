@@ -44,7 +44,7 @@ func (r *run) findEvents(ctx context.Context) error {
 	case err != nil:
 		return fmt.Errorf("bench: find events to read: %w", err)
 	case len(r.events) == 0:
-		return errors.New("bench: there are no events to read: write some before, with the same --streams")
+		return errors.New(`bench: there are no events to read: run "dunlin bench write" first, with the same --streams`)
 	}
 	return nil
 }

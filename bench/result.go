@@ -161,9 +161,9 @@ func corrected(h *hdrhistogram.Histogram) *hdrhistogram.Histogram {
 func (r Result) Print(out io.Writer) error {
 	loop := "closed loop, corrected for coordinated omission"
 	if r.OpenLoop {
-		loop = fmt.Sprintf("%g operations/s asked for, latency from the moment each was due", r.Rate)
+		loop = fmt.Sprintf("%g operations/s requested, latency from when each was due", r.Rate)
 	}
-	fmt.Fprintf(out, "%s: %d clients, %d events a write, %.1f s (%s)\n", r.Mode, r.Clients, r.Batch, r.Seconds, loop)
+	fmt.Fprintf(out, "%s: %d clients, %d events per write, %.1f s (%s)\n", r.Mode, r.Clients, r.Batch, r.Seconds, loop)
 	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', tabwriter.AlignRight)
 	fmt.Fprintln(w, "\top/s\tevents/s\tp50 ms\tp90\tp99\tp99.9\tmax\tfailed\t")
 	for _, row := range []struct {
@@ -179,7 +179,7 @@ func (r Result) Print(out io.Writer) error {
 		return err
 	}
 	if c := r.CPU; c != nil {
-		fmt.Fprintf(out, "CPU of all nodes: %.1f s, %.0f µs an operation, %.1f µs an event\n", c.Seconds, c.PerOperation, c.PerEvent)
+		fmt.Fprintf(out, "CPU of all nodes: %.1f s, %.0f µs per operation, %.1f µs per event\n", c.Seconds, c.PerOperation, c.PerEvent)
 	}
 	for _, kind := range slices.Sorted(maps.Keys(r.Errors)) {
 		fmt.Fprintf(out, "  %d × %s\n", r.Errors[kind], kind)

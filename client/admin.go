@@ -27,7 +27,7 @@ type Admin struct {
 func NewAdmin(base string, login Login, key string) (*Admin, error) {
 	u, err := url.Parse(base)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
-		return nil, fmt.Errorf("client: %q is no admin port: give a URL such as http://127.0.0.1:7483", base)
+		return nil, fmt.Errorf("client: %q is not a valid admin address: give a URL such as http://127.0.0.1:7483", base)
 	}
 	if err := login.check(u); err != nil && key == "" {
 		return nil, err
@@ -45,7 +45,7 @@ func (a *Admin) At(address string, protected bool) (*Admin, error) {
 	case !protected:
 		return NewAdmin("http://"+address, Login{}, "")
 	case a.login.User == "":
-		return nil, errors.New("other members cannot be asked without a login")
+		return nil, errors.New("other members cannot be queried without credentials")
 	}
 	return NewAdmin("https://"+address, a.login, "")
 }
@@ -112,7 +112,7 @@ func (a *Admin) TopStreams(ctx context.Context, by string, limit int) ([]HeavySt
 		Streams []HeavyStream `json:"streams"`
 	}
 	if err := json.Unmarshal(body, &answer); err != nil {
-		return nil, fmt.Errorf("client: read the answer: %w", err)
+		return nil, fmt.Errorf("client: read the response: %w", err)
 	}
 	return answer.Streams, nil
 }
@@ -165,7 +165,7 @@ func (a *Admin) call(ctx context.Context, method, path string, body []byte) (jso
 	defer resp.Body.Close()
 	data, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
 	if err != nil {
-		return nil, fmt.Errorf("client: read the answer: %w", err)
+		return nil, fmt.Errorf("client: read the response: %w", err)
 	}
 	if resp.StatusCode >= 400 {
 		return nil, newProblem(resp.StatusCode, resp.Header, data)

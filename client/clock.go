@@ -73,8 +73,8 @@ func (c *clock) hear(n *node, resp *http.Response) error {
 	case value == 0 && resp.StatusCode >= 400:
 		return newProblem(resp.StatusCode, resp.Header, nil)
 	case value == 0:
-		return &Problem{Status: http.StatusServiceUnavailable, Title: "The node does not tell the time",
-			Detail: "it is in no cluster yet, or its clock is off"}
+		return &Problem{Status: http.StatusServiceUnavailable, Title: "The node did not report its clock",
+			Detail: "the node cannot timestamp writes: it has not joined a cluster yet, or its clock is skewed"}
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

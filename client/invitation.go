@@ -57,21 +57,21 @@ func (i *Invitation) command() string {
 // Text tells a person what to do with it. It has the secrets.
 func (i *Invitation) Text() (text string) {
 	if i.Founded {
-		text = fmt.Sprintf("Cluster %q is founded. ", i.Cluster)
+		text = fmt.Sprintf("Cluster %q is bootstrapped. ", i.Cluster)
 	}
 	switch {
 	case i.First != nil:
-		text += fmt.Sprintf("It is protected. Shown once; also in %s, which only you can read:\n  administrator   %s  %s\n  other nodes     %s\n  clients trust   %s\n",
+		text += fmt.Sprintf("Authentication is on. Shown once; also in %s, which only you can read:\n  administrator   %s  %s\n  other nodes     %s\n  CA for clients  %s\n",
 			i.First.File, i.First.User, i.First.Secret, i.command(), i.First.CAFile)
 	case i.TokenFile != "":
-		text += "Nodes join that are given the same token file:\n  " + i.command() + "\n"
+		text += "Other nodes join with the same token file:\n  " + i.command() + "\n"
 	case i.Token != "":
 		text += "Start another node, on its own machine, with\n  " + i.command() + "\n"
 	default:
-		text += fmt.Sprintf("This node is a member of cluster %q already: there is nothing to found.\n", i.Cluster)
+		text += fmt.Sprintf("This node is already a member of cluster %q: there is nothing to bootstrap.\n", i.Cluster)
 	}
 	if i.Token != "" {
-		text += "The token lets nodes in until " + i.Expires.UTC().Format("2006-01-02 15:04Z") + ", and is not shown again.\n"
+		text += "The token is valid until " + i.Expires.UTC().Format("2006-01-02 15:04Z") + ", and is not shown again.\n"
 	}
 	return text
 }

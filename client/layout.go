@@ -139,7 +139,7 @@ func (r *ChangeRequest) Missing(planned bool) (field, detail string) {
 			return "node", "give the node's id"
 		}
 		if r.Kind == KindZone && r.Zone == "" {
-			return "zone", "give the zone that the node goes to"
+			return "zone", "give the node's new zone"
 		}
 	case KindReplication:
 		if r.Keyspace == "" {
@@ -168,7 +168,7 @@ func (r *ChangeRequest) Missing(planned bool) (field, detail string) {
 		return "kind", "give decommission, remove, replace, zone or replication; to plan also join"
 	}
 	if len(r.Add)+len(r.Remove) > 0 {
-		return "add", "add and remove go with kind join alone"
+		return "add", "add and remove are valid only with kind join"
 	}
 	return "", ""
 }

@@ -135,7 +135,7 @@ type loader struct {
 }
 
 // errSilent ends an attempt at a node that has not answered for too long.
-var errSilent = errors.New("the node does not answer")
+var errSilent = errors.New("the node does not respond")
 
 // reason is why an attempt decided nothing, if it ended without an error.
 func (l *loader) reason(err error) error {
@@ -145,7 +145,7 @@ func (l *loader) reason(err error) error {
 	case l.refused != nil:
 		return l.refused
 	}
-	return errors.New("the node ended its answer early")
+	return errors.New("the node ended its response early")
 }
 
 // read passes the source's lines on.
@@ -229,7 +229,7 @@ func (l *loader) attempt(ctx context.Context) error {
 	if resp.StatusCode >= 400 {
 		body, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
 		if err != nil {
-			return fmt.Errorf("client: read the answer of %s: %w", n.url, err)
+			return fmt.Errorf("client: read the response from %s: %w", n.url, err)
 		}
 		return newProblem(resp.StatusCode, resp.Header, body)
 	}
@@ -386,7 +386,7 @@ func (l *loader) answers(body io.Reader) error {
 	for scanner.Scan() {
 		var a answerLine
 		if err := json.Unmarshal(scanner.Bytes(), &a); err != nil {
-			return fmt.Errorf("client: the answer is not readable: %w", err)
+			return fmt.Errorf("client: the response is malformed: %w", err)
 		}
 		switch {
 		case a.Error != nil && a.Line == 0: // the whole request ends here
@@ -396,7 +396,7 @@ func (l *loader) answers(body io.Reader) error {
 		}
 		for ; decided < a.Through; decided++ {
 			if !l.decide(failed[decided+1]) {
-				return errors.New("client: the node decided lines that were not sent")
+				return errors.New("client: the node acknowledged lines that were not sent")
 			}
 			delete(failed, decided+1)
 		}

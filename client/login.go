@@ -59,7 +59,7 @@ func (l *Login) Transport() (*http.Transport, error) {
 	if l.CA != nil {
 		t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(charset.Decode(l.CA)) {
-			return nil, errors.New(`client: the CA has no certificate: give what "dunlin ca" prints`)
+			return nil, errors.New(`client: the CA file contains no PEM certificate: use the output of "dunlin ca"`)
 		}
 	}
 	return t, nil
@@ -73,7 +73,7 @@ func (l *Login) NeedsTLS(host string) bool {
 // check refuses a URL by which the secret would cross the network in the clear.
 func (l *Login) check(u *url.URL) error {
 	if u.Scheme == "http" && l.NeedsTLS(u.Hostname()) {
-		return fmt.Errorf("client: the secret would go to %[1]s without TLS: give https://%[1]s, or set DUNLIN_INSECURE=true if that is meant", u.Host)
+		return fmt.Errorf("client: the password would be sent to %[1]s without TLS: use https://%[1]s, or set DUNLIN_INSECURE=true to allow it", u.Host)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func ReadLocal(dir string) (Local, error) {
 	at, noURL := os.ReadFile(filepath.Join(dir, URLFile))
 	info, noTime := os.Stat(filepath.Join(dir, KeyFile))
 	if err := cmp.Or(noKey, noURL, noTime); err != nil {
-		return Local{}, fmt.Errorf("no node runs in %s, or it is another account's: %w", dir, err)
+		return Local{}, fmt.Errorf("no node is running in %s, or this account cannot read it: %w", dir, err)
 	}
 	return Local{URL: strings.TrimSpace(string(at)), Key: strings.TrimSpace(string(key)), Started: info.ModTime()}, nil
 }

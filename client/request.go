@@ -68,7 +68,7 @@ type answer struct {
 // decode reads a JSON answer.
 func (a *answer) decode(into any) error {
 	if err := json.Unmarshal(a.body, into); err != nil {
-		return fmt.Errorf("client: read the answer: %w", err)
+		return fmt.Errorf("client: read the response: %w", err)
 	}
 	return nil
 }
@@ -191,7 +191,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		err = fmt.Errorf("it is longer than %d bytes", answerMax)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("client: read the answer of %s: %w", n.url, err)
+		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
 	if resp.StatusCode >= 400 {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)

@@ -122,7 +122,7 @@ func (t *tail) once(ctx context.Context) error {
 	if resp.StatusCode >= http.StatusBadRequest {
 		body, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
 		if err != nil {
-			return fmt.Errorf("client: read the answer of %s: %w", n.url, err)
+			return fmt.Errorf("client: read the response from %s: %w", n.url, err)
 		}
 		return newProblem(resp.StatusCode, resp.Header, body)
 	}
@@ -135,7 +135,7 @@ func (t *tail) once(ctx context.Context) error {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("client: follow events at %s: %w", n.url, silence(ctx, err))
+			return fmt.Errorf("client: tail events from %s: %w", n.url, silence(ctx, err))
 		}
 		silent.Stop() // the caller may take its time
 		if err := t.line(line); err != nil {

@@ -23,16 +23,17 @@ func newBenchCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench write|read|get|mixed",
 		Short: "Generate load and measure throughput and latency",
-		Long: `Generate load and measure what clients see: "write" appends events, "read" reads the
-newest --limit events of a stream, "get" one event by its id, "mixed" writes and reads
-in turns. Reads find what was written with the same --streams. With --rate the load is open:
-latency counts from the moment an operation was due, so that stalls are charged to
-everything that they held up. Without it every client sends as soon as it has its
-answer, and the same correction is applied to the distribution. Errors are counted
-by kind; nothing is retried, unless --attempts allows more than one.`,
+		Long: `Generate load and measure what clients see. "write" appends events, "read" reads the
+newest --limit events of a stream, "get" reads one event by id, and "mixed" alternates
+writes and reads. Reads find the events that were written with the same --streams.
+
+With --rate the load is an open loop, and latency counts from when an operation was
+due. Without it, each client sends its next request when it has a response, and
+latency is corrected for coordinated omission. Errors are counted by kind. Requests
+are not retried unless --attempts is above 1.`,
 		Example: `  dunlin bench write --batch 100 --duration 10s
   dunlin bench get --admin http://127.0.0.1:7483,http://127.0.0.2:7483,http://127.0.0.3:7483
-  dunlin bench mixed --rate 2000 --clients 32 --http http://127.0.0.1:7480,http://127.0.0.2:7480`,
+  dunlin bench mixed --rate 2000 --clients 32 --node 127.0.0.1,127.0.0.2`,
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: []string{"write", "read", "get", "mixed"},
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -67,15 +68,15 @@ by kind; nothing is retried, unless --attempts allows more than one.`,
 	levelFlag(cmd, "r", &target.ReadLevel)
 	f := cmd.Flags()
 	f.IntVar(&cfg.Clients, "clients", cfg.Clients, "concurrent clients, each with one request in flight")
-	f.IntVar(&cfg.Batch, "batch", cfg.Batch, "events a write request")
+	f.IntVar(&cfg.Batch, "batch", cfg.Batch, "events per write request")
 	f.DurationVar(&cfg.Duration, "duration", cfg.Duration, "length of the run")
-	f.Float64Var(&cfg.Rate, "rate", cfg.Rate, "operations per second over all clients; 0: as fast as answers come")
+	f.Float64Var(&cfg.Rate, "rate", cfg.Rate, "operations per second over all clients; 0 is unlimited")
 	f.IntVar(&cfg.ValueSize, "value-size", cfg.ValueSize, "bytes of an event's data")
-	f.IntVar(&cfg.Streams, "streams", cfg.Streams, "events are spread over so many streams")
-	f.IntVar(&cfg.ReadLimit, "limit", cfg.ReadLimit, "events that a read asks for")
-	f.StringSliceVar(&ports, "admin", nil, "admin ports of all nodes, comma separated: then the CPU that they take is measured")
-	f.Uint64Var(&cfg.Seed, "seed", cfg.Seed, "seed of the streams and data")
-	f.IntVar(&target.attempts, "attempts", 1, "tries of a request, each at another of the nodes: 1 shows every failure, more are what applications do")
+	f.IntVar(&cfg.Streams, "streams", cfg.Streams, "number of streams to spread events over")
+	f.IntVar(&cfg.ReadLimit, "limit", cfg.ReadLimit, "events per read request")
+	f.StringSliceVar(&ports, "admin", nil, "admin `URLS` of all nodes, with commas, to measure their CPU time")
+	f.Uint64Var(&cfg.Seed, "seed", cfg.Seed, "random seed for streams and data")
+	f.IntVar(&target.attempts, "attempts", 1, "attempts per request, each on the next node; 1 reports every failure")
 	return cmd
 }
 

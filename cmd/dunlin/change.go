@@ -30,7 +30,7 @@ type changeFlags struct {
 }
 
 func (f *changeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "say what would be moved, and change nothing")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would move, and change nothing")
 	f.port.add(cmd)
 	f.output.add(cmd, "table", "json")
 }
@@ -40,7 +40,7 @@ func (f *changeFlags) addWait(cmd *cobra.Command) {
 }
 
 func (f *changeFlags) addAcceptLoss(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&f.acceptLoss, "accept-data-loss", false, "go on although ranges have no other replica: their rows are lost")
+	cmd.Flags().BoolVar(&f.acceptLoss, "accept-data-loss", false, "continue even if ranges have no other replica; their rows are lost")
 }
 
 // operation is one change that a command asks for.
@@ -71,7 +71,7 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	if f.wait && !f.dryRun && request.Kind == client.KindDecommission && request.Node == status.Node && cluster.Lacking != nil {
-		return &usageError{fmt.Errorf("%s: this node ends when it has left, and %w: leave out --wait, or run this on another node", name, cluster.Lacking)}
+		return &usageError{fmt.Errorf("%s: this node exits when it has left, and %w: leave out --wait, or run this on another node", name, cluster.Lacking)}
 	}
 	request.AcceptDataLoss = f.acceptLoss
 	plan, err := f.begin(cmd, c, request, op)
@@ -82,7 +82,7 @@ func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
 		fmt.Fprintln(out)
 		switch {
 		case plan.Done:
-			fmt.Fprintln(out, "There is nothing to do: it is done already.")
+			fmt.Fprintln(out, "Nothing to do: this change has already been made.")
 		case f.dryRun:
 			fmt.Fprintln(out, "Nothing was changed (--dry-run).")
 		case op.begun != nil && plan.Change == 0:
@@ -144,7 +144,7 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 	switch {
 	case f.yes || shown.Done:
 	case len(shown.Losses) > 0 && onTerminal(cmd):
-		if !confirm(cmd, "Lose this data for good?") {
+		if !confirm(cmd, "Lose this data permanently?") {
 			return shown, errors.New("nothing was changed")
 		}
 		_, current, err := askPlan(ctx, c.Plan, r) // the answer may have taken long
@@ -152,7 +152,7 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 			return shown, err
 		}
 		if !reflect.DeepEqual(current.Losses, shown.Losses) {
-			return shown, errors.New("nothing was changed: what would be lost is no longer what was shown; run the command again")
+			return shown, errors.New("nothing was changed: the data that would be lost has changed since it was shown; run the command again")
 		}
 	case op.unconfirmed != nil:
 		return shown, &usageError{op.unconfirmed}
@@ -168,7 +168,7 @@ func askPlan(ctx context.Context, ask planRequest, r client.ChangeRequest) (raw 
 		return nil, plan, err
 	}
 	if err := json.Unmarshal(raw, &plan); err != nil {
-		return nil, plan, fmt.Errorf("read the answer: %w", err)
+		return nil, plan, fmt.Errorf("read the response: %w", err)
 	}
 	return raw, plan, nil
 }
@@ -184,8 +184,8 @@ func (f *changeFlags) show(ctx context.Context, out io.Writer, ask planRequest, 
 
 // printBegun says what can be done about a change on its way.
 func printBegun(out io.Writer, plan client.LayoutPlan) {
-	fmt.Fprintf(out, "Change %d is on its way. Follow it:  dunlin layout status --watch\n"+
-		"Drop it, until reads ask the new replicas:  dunlin layout abort\n", plan.Change)
+	fmt.Fprintf(out, "Change %d is in progress. Watch it:  dunlin layout status --watch\n"+
+		"Abort it, before the cutover:  dunlin layout abort\n", plan.Change)
 }
 
 // progressShow draws progress on standard error: a bar on a terminal, else lines.
@@ -216,15 +216,16 @@ func ofNode(kind, id, zone string, more ...string) func(context.Context, *client
 }
 
 // lost is what goes with a node that does not come back.
-const lost = `Writes at w=one that had reached only this node, and the hints that it alone kept for
-acknowledged writes (w=any, sloppy), are lost. If its disk can still be read, start
-it again and use "dunlin node decommission" instead.
+const lost = `You lose the writes at w=one that reached only this node, and the hints that only it
+held for w=any and sloppy writes. If its disk is still readable, start the node again
+and use "dunlin node decommission" instead.
 
-Where no other node has a replica of a range, as in a keyspace with replication factor 1, the
-command is refused and lists the keyspaces, tables and share of ranges that would be lost.
---accept-data-loss shows them and goes on; on a terminal it asks first, unless --yes is given.
-Those ranges start again empty, and all others keep their rows. No member may reach the node.`
+If a range has no other replica, as in a keyspace with replication factor 1, the
+command is refused and lists the keyspaces, tables and share of ranges that would be
+lost. --accept-data-loss continues anyway; on a terminal it asks first, unless --yes
+is given. Those ranges start empty, and all others keep their rows. It is still
+refused if any member can reach the node.`
 
 // errUnconfirmed keeps a node from being removed by mistake.
-var errUnconfirmed = errors.New("nothing was changed: what only this node had is lost when it is removed " +
-	"(writes at w=one, hints it kept for acknowledged writes), and it cannot come back under its identity: confirm with --yes")
+var errUnconfirmed = errors.New("nothing was changed: removing a node loses the data that only it had " +
+	"(writes at w=one, hints for acknowledged writes), and it can never rejoin with its data directory: confirm with --yes")

@@ -59,7 +59,7 @@ func (h *httpFlag) client() (c *client.Client, err error) {
 func newRandom() (*rand.Rand, error) {
 	var seed [16]byte
 	if _, err := crand.Read(seed[:]); err != nil {
-		return nil, fmt.Errorf("draw a seed: %w", err)
+		return nil, fmt.Errorf("generate a random seed: %w", err)
 	}
 	return rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:]))), nil
 }
@@ -195,7 +195,7 @@ func asking[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) 
 
 // levelFlag adds --w or --r.
 func levelFlag(cmd *cobra.Command, name string, into *string) {
-	what := map[string]string{"w": "replicas that must acknowledge the write", "r": "replicas that must answer the read"}[name]
+	what := map[string]string{"w": "write consistency `LEVEL`", "r": "read consistency `LEVEL`"}[name]
 	levels := []string{"one", "two", "three", "quorum", "all", "local_one", "local_quorum", "each_quorum"}
 	if name == "w" {
 		levels = append([]string{"any"}, levels...)

@@ -27,10 +27,10 @@ func newCQLCommand() *cobra.Command {
 		Short: "Run CQL: in a shell, from the command line, or from a file",
 		Long: shell.FullHelp() + `
 
-A script (-e, -f, or standard input) ends at its first error, with exit code 1.
+A script (-e, -f, or standard input) stops at its first error, with exit code 1.
 It may be in UTF-8 or UTF-16, and compressed by gzip or zstd.
-The login is DUNLIN_USER and DUNLIN_PASSWORD. TLS is used with DUNLIN_CA, and whenever the
-secret leaves this machine.`,
+Credentials come from DUNLIN_USER and DUNLIN_PASSWORD. TLS is used if DUNLIN_CA is
+set, and whenever the password leaves this machine.`,
 		Example: `  dunlin cql
   dunlin cql -e "SELECT JSON * FROM dunlin.kv LIMIT 10"
   dunlin cql --node 10.0.0.1,10.0.0.2 -k harbour -f migration.cql`,
@@ -39,10 +39,10 @@ secret leaves this machine.`,
 	f := cmd.Flags()
 	node.add(cmd)
 	f.StringVar(&hosts, "host", "", "exact `ADDRESSES` of the CQL port, HOST or HOST:PORT, with commas; overrides --node")
-	f.StringVarP(&keyspace, "keyspace", "k", "", "the keyspace to begin in")
+	f.StringVarP(&keyspace, "keyspace", "k", "", "initial keyspace")
 	f.StringVarP(&statements, "execute", "e", "", "run these `STATEMENTS`")
 	f.StringVarP(&file, "file", "f", "-", "run the statements in `FILE`; - is standard input")
-	f.StringVar(&history, "history", history, "keep what is typed in `FILE`, but for statements with the word password; empty: nowhere")
+	f.StringVar(&history, "history", history, "save the shell's history in `FILE`, except statements with the word password; empty disables it")
 	encoding.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		nodes, err := cqlNodes(&node, hosts)

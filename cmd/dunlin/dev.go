@@ -16,23 +16,21 @@ func newDevCommand() *cobra.Command {
 	var remove string
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a whole cluster on this machine, for trying and developing",
-		Long: `Run a cluster of child processes on this machine, one loopback address each
-(on systems other than Linux: one address with port offsets). Data stays in
---dir and is taken up again on the next start. A node that dies stays dead: the
-command that starts it again is printed. Ctrl-C stops all of them.
+		Short: "Run a local cluster for development",
+		Long: `Run a cluster of child processes on this machine. On Linux each node has its own
+loopback address. Elsewhere the nodes share one, with ports 10 apart (7480, 7490, …).
+Data is kept in --dir and reused by the next run. A node that dies is not restarted:
+the command to restart it is printed. Ctrl-C stops all nodes.
 
-From another terminal, --add starts one more node of that cluster, on the next free
-address, waits until it holds its ranges, and runs it until Ctrl-C; it stays a
-member, and the next "dunlin dev" starts it with the others. --remove takes a node
-out, by its number or id: it hands over what it holds and ends, and its data is set
-aside. Both take the --base and --dir of the cluster; "dunlin layout abort" drops
-either while it is on its way.`,
+Use --add and --remove from another terminal, with the cluster's --base and --dir.
+--add starts one more node, waits until it holds its ranges, and runs it until
+Ctrl-C. It remains a member, and the next "dunlin dev" starts it too. --remove
+decommissions a node and renames its directory. "dunlin layout abort" cancels either.`,
 		Example: `  dunlin dev                       # three nodes on 127.0.0.1 … 127.0.0.3
   dunlin dev --nodes 5 --dir /tmp/d5 --wipe
   dunlin dev --base 127.0.1.1      # beside another cluster
   dunlin dev --add                 # a fourth node, from another terminal
-  dunlin dev --remove 4            # it leaves again`,
+  dunlin dev --remove 4            # decommission it`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			opts.Again = !cmd.Flags().Changed("nodes")
@@ -41,7 +39,7 @@ either while it is on its way.`,
 			}
 			err := opts.Validate()
 			if started := !opts.Again || opts.Wipe || sample; err == nil && (add && remove != "" || (add || remove != "") && started) {
-				err = errors.New("--add and --remove each go alone, with --base and --dir at most")
+				err = errors.New("--add and --remove can be combined only with --base and --dir")
 			}
 			ctx, out := cmd.Context(), cmd.OutOrStdout()
 			switch {
@@ -56,12 +54,12 @@ either while it is on its way.`,
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&opts.Nodes, "nodes", 3, "number of nodes; those that were added later run too unless it is given")
+	f.IntVar(&opts.Nodes, "nodes", 3, "number of nodes; without this flag, nodes that were added later start too")
 	f.StringVar(&opts.Dir, "dir", dev.DefaultDir, "directory for the nodes' data and logs (n1, n2, …)")
 	f.StringVar(&opts.Base, "base", dev.DefaultBase, "address of the first node; the others follow it")
 	f.BoolVar(&opts.Wipe, "wipe", false, "delete existing data of the development cluster first")
 	f.BoolVar(&sample, "sample", false, "write a few sample events once the cluster is ready, and read them back")
-	f.BoolVar(&add, "add", false, "start one more node of the cluster that runs already")
-	f.StringVar(&remove, "remove", "", "take a node out of the cluster that runs already: its number, or its id")
+	f.BoolVar(&add, "add", false, "add a node to the running cluster")
+	f.StringVar(&remove, "remove", "", "decommission a `NODE` of the running cluster, by number or id")
 	return cmd
 }

@@ -20,7 +20,7 @@ import (
 
 func newEventCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "event", Short: "Append, load, read and follow events",
+		Use: "event", Short: "Append, load, read and tail events",
 		Example: "  dunlin event append sessions < events.ndjson\n  dunlin event load -f events.ndjson --key line\n  dunlin event read sessions --limit 10\n  dunlin event tail 'harbour/*'",
 	}
 	cmd.AddCommand(newEventAppend(), newEventLoad(), newEventRead(), newEventTail())
@@ -81,10 +81,10 @@ new events, use "dunlin event tail".`,
 	times.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&prefix, "prefix", "", "read all streams whose names start with `PREFIX`")
-	f.StringVar(&o.From, "from", "", "first time: a date, RFC 3339, Unix time, or as a log spells it")
-	f.StringVar(&o.To, "to", "", "end, exclusive; as --from")
-	f.StringVar(&o.After, "after", "", "go on after this id")
-	f.IntVar(&o.Limit, "limit", 0, "at most so many events; 0: all")
+	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time or a common log format")
+	f.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
+	f.StringVar(&o.After, "after", "", "continue after this event `ID`")
+	f.IntVar(&o.Limit, "limit", 0, "maximum number of events; 0 reads all")
 	f.StringVar(&order, "order", "asc", "asc or desc")
 	return cmd
 }

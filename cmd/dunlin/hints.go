@@ -18,12 +18,14 @@ import (
 func newHintsCommand() *cobra.Command {
 	cmd := showAnswer(&cobra.Command{
 		Use:   "hints",
-		Short: "Show what a node keeps for others that missed writes",
-		Long: `Show what one node keeps for others that missed writes. It is replayed by itself
-when they are back. Counted hints made an acknowledgement true (w=any, sloppy) and
-are never dropped; plain ones are bounded by age and bytes, and what is dropped is
-carried by anti-entropy.`,
-		Example: "  dunlin hints\n  dunlin hints --admin http://127.0.0.2:7483 -o json\n  dunlin hints drain --wait",
+		Short: "Show the hints that a node holds for replicas that missed writes",
+		Long: `Show the hints that one node holds for replicas that missed writes. They are replayed
+automatically when the replica is back.
+
+Hints of class "counted" counted toward a write's consistency level (w=any, sloppy),
+and are never dropped. Hints of class "plain" are best effort, and limited by age and
+size. Anti-entropy repairs the writes of those that are dropped.`,
+		Example: "  dunlin hints\n  dunlin hints --node 127.0.0.2 -o json\n  dunlin hints drain --wait",
 	}, (*client.Admin).Hints, printHints)
 	cmd.AddCommand(newDrainCommand())
 	return cmd
@@ -34,8 +36,8 @@ func newDrainCommand() *cobra.Command {
 	var wait bool
 	cmd := &cobra.Command{
 		Use:     "drain",
-		Short:   "Replay at once what a node keeps, as far as its targets are alive",
-		Example: "  dunlin hints drain\n  dunlin hints drain --wait   # until nothing is kept any more",
+		Short:   "Replay a node's hints now, to the replicas that are alive",
+		Example: "  dunlin hints drain\n  dunlin hints drain --wait   # until no hints are left",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := port.client()
@@ -49,7 +51,7 @@ func newDrainCommand() *cobra.Command {
 			return drainHints(cmd.Context(), cmd.OutOrStdout(), c, raw, wait)
 		},
 	}
-	cmd.Flags().BoolVar(&wait, "wait", false, "return when nothing is kept any more")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no hints are left")
 	port.add(cmd)
 	return cmd
 }
@@ -62,7 +64,7 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.Ra
 	for last := int64(-1); ; {
 		var h admin.Hints
 		if err := json.Unmarshal(raw, &h); err != nil {
-			return fmt.Errorf("hints drain: read the answer: %w", err)
+			return fmt.Errorf("hints drain: read the response: %w", err)
 		}
 		hints, damaged, bytes := int64(0), int64(0), int64(0)
 		for _, t := range h.Targets {
@@ -78,7 +80,7 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.Ra
 		}
 		if hints == damaged {
 			return fmt.Errorf("hints drain: the %d hints that are left are damaged and cannot be replayed; "+
-				"what they acknowledged is lost unless other replicas have it", damaged)
+				"their writes are lost unless other replicas have them", damaged)
 		}
 		select {
 		case <-ctx.Done():
@@ -94,7 +96,7 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.Ra
 
 func printHints(out io.Writer, h admin.Hints) error {
 	if !h.Enabled {
-		_, err := fmt.Fprintln(out, "hints are switched off on this node (hints.enabled)")
+		_, err := fmt.Fprintln(out, "hints are disabled on this node (hints.enabled)")
 		return err
 	}
 	var rows [][]string
@@ -116,7 +118,7 @@ func printHints(out io.Writer, h admin.Hints) error {
 		_, err := fmt.Fprintln(out, "no hints: every write reached all its replicas, or has been replayed")
 		return err
 	}
-	return text.Table(out, []string{"FOR", "ALIVE", "CLASS", "HINTS", "BYTES", "OLDEST", "REPLAYED", "RATE", "REMAINING", ""}, rows)
+	return text.Table(out, []string{"TARGET", "ALIVE", "CLASS", "HINTS", "BYTES", "OLDEST", "REPLAYED", "RATE", "REMAINING", ""}, rows)
 }
 
 // remainingText writes an estimate; 0 is none.

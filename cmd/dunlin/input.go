@@ -47,7 +47,7 @@ type encodingFlag struct {
 }
 
 func (e *encodingFlag) add(cmd *cobra.Command) {
-	cmd.Flags().Var(e, "encoding", "`NAME` of the input's encoding, such as windows-1252 (default: UTF-8 or UTF-16, as is evident)")
+	cmd.Flags().Var(e, "encoding", "`NAME` of the input's encoding, such as windows-1252 (default: detect UTF-8 or UTF-16)")
 }
 
 func (e *encodingFlag) String() string { return e.name }
@@ -63,9 +63,9 @@ func (e *encodingFlag) Set(name string) (err error) {
 type timeFlags struct{ zone, format string }
 
 func (t *timeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&t.zone, "tz", "", "`ZONE` of times that have none, such as Europe/Berlin or +01:00 (default UTC)")
-	cmd.Flags().StringVar(&t.format, "time-format", "", "`FORMAT` of times that could be misread: s, ms, us, ns, unix, ticks, filetime, spreadsheet,\n"+
-		"julian, digits, dmy, mdy, or a layout of strftime, Go or Java")
+	cmd.Flags().StringVar(&t.zone, "tz", "", "`ZONE` for times without one, such as Europe/Berlin or +01:00 (default UTC)")
+	cmd.Flags().StringVar(&t.format, "time-format", "", "`FORMAT` of ambiguous times: s, ms, us, ns, unix, ticks, filetime, spreadsheet,\n"+
+		"julian, digits, dmy, mdy, or a strftime, Go or Java pattern")
 }
 
 func (t *timeFlags) parser() (timeparse.Parser, error) {

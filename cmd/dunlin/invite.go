@@ -14,16 +14,16 @@ func newInviteCommand() *cobra.Command {
 	ttl := 24 * time.Hour
 	cmd := &cobra.Command{
 		Use:   "invite",
-		Short: "Make a token with which new nodes join",
-		Long: `Make a token with which new nodes join, and print the command that starts one. The
-token is shown this once. It lets in any number of nodes until it runs out; who is a
-member by then stays one. Give it by the environment, as printed, or in a file
-(join_token_file): command lines can be read by others.`,
+		Short: "Create a join token for new nodes",
+		Long: `Create a join token, and print the command that starts a new node with it. The token
+is shown only once. It admits any number of nodes until it expires, and members do
+not need it afterwards. Pass it in the environment, as printed, or in a file
+(join_token_file): other accounts can read command lines.`,
 		Example: "  dunlin node invite\n  dunlin node invite --ttl 10m --data-dir /var/lib/dunlin",
 		Args:    cobra.NoArgs,
 	}
-	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the token is good, 10s to 720h")
-	revoke := cmd.Flags().Bool("revoke", false, "make none, and end all that were made")
+	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the token is valid, 10s to 720h")
+	revoke := cmd.Flags().Bool("revoke", false, "revoke all tokens instead of creating one")
 	return asking(cmd, func(c *client.Admin, _ []string) (client.Invitation, error) {
 		if *revoke {
 			return client.Invitation{}, c.RevokeInvitations(cmd.Context())
@@ -31,7 +31,7 @@ member by then stays one. Give it by the environment, as printed, or in a file
 		return c.Invite(cmd.Context(), ttl)
 	}, func(i client.Invitation) error {
 		if *revoke {
-			fmt.Fprintln(cmd.OutOrStdout(), "No token lets nodes in any more, unless members are given it in a file.")
+			fmt.Fprintln(cmd.OutOrStdout(), "All join tokens are revoked. A token in the members' join_token_file stays valid.")
 			return nil
 		}
 		return showInvitation(cmd)(i)
@@ -41,16 +41,16 @@ member by then stays one. Give it by the environment, as printed, or in a file
 func newInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Found a cluster whose nodes were all started alike",
-		Long: `Found a cluster, for nodes that are all started with the same command, such as those of
-a StatefulSet: with --join and all their addresses, and with the same token file. They
-wait until one of them, no matter which, is told to found the cluster; then the others
-join it. Repeating the command does nothing.
+		Short: "Bootstrap a cluster whose nodes were all started with the same command",
+		Long: `Bootstrap a cluster whose nodes were all started with the same command, as in a
+StatefulSet: with all their addresses in --join, and the same token file. They wait
+until you run this command on any one of them; the others then join that node.
+Repeating the command does nothing.
 
-It is refused as long as one of these nodes does not answer, since that one may belong
-to a cluster. So a node that has lost its disk never founds a second one: it joins.
-A first node that is started by hand is told so at once: dunlin serve --bootstrap.`,
-		Example: "  dunlin init\n  kubectl exec dunlin-0 -- dunlin init",
+The command is refused while one of these nodes does not respond, because that node
+may already belong to a cluster. So a node that lost its disk never creates a second
+cluster. To start a first node by hand, use "dunlin serve --bootstrap" instead.`,
+		Example: "  dunlin init\n  kubectl exec dunlin-0 -- dunlin init --data-dir /data/dunlin",
 		Args:    cobra.NoArgs,
 	}
 	return asking(cmd, func(c *client.Admin, _ []string) (client.Invitation, error) { return c.Init(cmd.Context()) }, showInvitation(cmd))

@@ -30,16 +30,16 @@ func TestInvitationsSayHowToJoin(t *testing.T) {
 	}
 	check("node invite", `Start another node, on its own machine, with
   DUNLIN_JOIN_TOKEN=dj-TEST dunlin serve --join 10.0.0.1 --listen-host ADDRESS
-The token lets nodes in until 2026-01-03 03:04Z, and is not shown again.
+The token is valid until 2026-01-03 03:04Z, and is not shown again.
 `)
 	f.members[0].Internode = "127.0.0.1:7491"
 	check("node invite --ttl 1h", `Start another node, on its own machine, with
   DUNLIN_JOIN_TOKEN=dj-TEST dunlin serve --join 127.0.0.1:7491 --listen-host ADDRESS
-The token lets nodes in until 2026-01-02 04:04Z, and is not shown again.
+The token is valid until 2026-01-02 04:04Z, and is not shown again.
 `)
-	check("init", "This node is a member of cluster \"flock\" already: there is nothing to found.\n")
+	check("init", "This node is already a member of cluster \"flock\": there is nothing to bootstrap.\n")
 	f.tokenFile = "/etc/dunlin/token"
-	check("init", `Cluster "flock" is founded. Nodes join that are given the same token file:
+	check("init", `Cluster "flock" is bootstrapped. Other nodes join with the same token file:
   dunlin serve --join 10.0.0.1 --listen-host ADDRESS --insecure --join-token-file /etc/dunlin/token
 `)
 }

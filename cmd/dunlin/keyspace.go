@@ -29,16 +29,17 @@ func newReplicationCommand() *cobra.Command {
 	var flags changeFlags
 	cmd := &cobra.Command{
 		Use:   "replication KEYSPACE FACTOR|DC=FACTOR[,DC=FACTOR…]",
-		Short: "Change how many replicas a keyspace has",
-		Long: `Change how many replicas every row of a keyspace has: one number, or one for each
-datacenter. More replicas are filled by copying before reads ask them; of fewer,
-those that stay are made equal to those that go before these drop their data.
-Quorums count by the new number once the change is done.
+		Short: "Change a keyspace's replication factor",
+		Long: `Change a keyspace's replication factor: one number, or one for each datacenter. New
+replicas are filled before reads use them. When the factor is lowered, the remaining
+replicas are repaired from the others before those drop their data. Quorums use the
+new factor once the change is done.
 
-Undo it with "dunlin layout abort" until reads ask the new replicas; after that,
-with the same command and the old numbers.
-There may be more replicas than nodes: the rest comes as nodes join, and until then
-levels that need more replicas than there are fail.`,
+Until reads switch to the new replicas, "dunlin layout abort" cancels the change.
+After that, run this command again with the old factors.
+
+The factor may exceed the number of nodes. Consistency levels that need the missing
+replicas then fail until more nodes join.`,
 		Example: "  dunlin keyspace replication dunlin 3 --dry-run\n  dunlin keyspace replication dunlin datacenter1=3,datacenter2=2 --wait",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -66,7 +67,7 @@ func placesOf(ctx context.Context, c *client.Admin, s admin.Status, keyspace str
 	}
 	var layout admin.Layout
 	if err := json.Unmarshal(raw, &layout); err != nil {
-		return nil, fmt.Errorf("read the answer: %w", err)
+		return nil, fmt.Errorf("read the response: %w", err)
 	}
 	var names []string
 	for _, k := range layout.Keyspaces {
@@ -123,7 +124,7 @@ func parseFactors(argument string, datacenters []string) (map[string]int, error)
 func parseFactor(number string) (int, error) {
 	n, err := strconv.Atoi(number)
 	if err != nil || n < 1 || n > 100 {
-		return 0, fmt.Errorf("%q is no number of replicas: give 1 to 100", number)
+		return 0, fmt.Errorf("%q is not a valid replication factor: give 1 to 100", number)
 	}
 	return n, nil
 }

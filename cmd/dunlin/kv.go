@@ -45,7 +45,7 @@ func newKVPut() *cobra.Command {
 	nodes.add(cmd)
 	levelFlag(cmd, "w", &level)
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the value after this time, such as 1h; 0 keeps it")
-	cmd.Flags().StringVar(&contentType, "content-type", "", "the value's media type, given back with it")
+	cmd.Flags().StringVar(&contentType, "content-type", "", "media type, stored and returned with the value")
 	return cmd
 }
 
@@ -96,9 +96,9 @@ func newKVDelete() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "delete BUCKET KEY",
 		Short: "Delete a value",
-		Long: `Delete a value. It is hidden at once, and the nodes free its space later. That is no
-erasure: its bytes may stay in their files and logs. Only "stream erase --wait" tells
-when something is in no file any more.`,
+		Long: `Delete a value. A tombstone hides it at once, and the nodes free its space later.
+This is not an erasure: the bytes may remain in data files and logs. Only streams
+can be erased with a confirmation, by "dunlin stream erase --wait".`,
 		Example: "  dunlin kv delete settings colour",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -20,8 +20,8 @@ import (
 func newLayoutCommand() *cobra.Command {
 	cmd := showAnswer(&cobra.Command{
 		Use:     "layout",
-		Short:   "Show the owner table; plan, follow and abort changes of it",
-		Long:    "Show the owner table: ranges and replicas per node, and how even they are.",
+		Short:   "Show how data is distributed; plan, watch and abort topology changes",
+		Long:    "Show the ranges and replicas of each node, and how evenly they are spread.",
 		Example: "  dunlin layout -o json\n  dunlin layout plan --add rack1\n  dunlin layout status --watch",
 	}, (*client.Admin).Layout, printLayout)
 	cmd.AddCommand(newLayoutPlanCommand(), newLayoutStatusCommand(), newLayoutAbortCommand())
@@ -31,7 +31,7 @@ func newLayoutCommand() *cobra.Command {
 func printLayout(out io.Writer, l admin.Layout) error {
 	fmt.Fprintf(out, "catalog version %d, %d ranges\n", l.CatalogVersion, l.Ranges)
 	for _, k := range l.Keyspaces {
-		fmt.Fprintf(out, "\nkeyspace %s: %s, %d replicas, %s, balance %.3f (most ÷ mean)\n", k.Keyspace, k.Strategy, k.ReplicationFactor, text.Count(k.ReplicaSets, "replica set", "replica sets"), k.Balance)
+		fmt.Fprintf(out, "\nkeyspace %s: %s, %d replicas, %s, balance %.3f (max ÷ mean)\n", k.Keyspace, k.Strategy, k.ReplicationFactor, text.Count(k.ReplicaSets, "replica set", "replica sets"), k.Balance)
 		var rows [][]string
 		for _, n := range k.Nodes {
 			rows = append(rows, []string{text.Short(n.ID), n.Zone, strconv.Itoa(n.RangesOwned), strconv.Itoa(n.ReplicasHeld)})
@@ -48,10 +48,10 @@ func newLayoutPlanCommand() *cobra.Command {
 	var add, remove []string
 	cmd := &cobra.Command{
 		Use:   "plan",
-		Short: "Say what would move if nodes joined or left; nothing happens",
-		Long: `Say how many ranges would change replicas, and who would copy how much, if nodes
-joined in the given zones, or members left. Nothing happens; the plan of the change
-itself may differ a little, since the cluster may have changed by then.`,
+		Short: "Preview the data movement if nodes joined or left",
+		Long: `Show how many ranges would change replicas, and how much each node would copy, if
+nodes joined in the given zones or members left. Nothing is changed. The real plan
+may differ slightly if the cluster changes in the meantime.`,
 		Example: "  dunlin layout plan --add rack1             # one more node in zone rack1\n  dunlin layout plan --add rack1 --add rack2\n  dunlin layout plan --remove 461eee54",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -66,7 +66,7 @@ itself may differ a little, since the cluster may have changed by then.`,
 		},
 	}
 	cmd.Flags().StringArrayVar(&add, "add", nil, "zone of a node that would join; may be repeated")
-	cmd.Flags().StringArrayVar(&remove, "remove", nil, "id of a member that would leave, or its beginning; may be repeated")
+	cmd.Flags().StringArrayVar(&remove, "remove", nil, "id, or id prefix, of a member that would leave; may be repeated")
 	flags.port.add(cmd)
 	flags.output.add(cmd, "table", "json")
 	return cmd
@@ -78,10 +78,10 @@ func newLayoutStatusCommand() *cobra.Command {
 	var watch bool
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show how far the change on its way is, and who holds it up",
-		Long: `Show how far the change of the layout on its way is: who copies how much, and who
-holds it up. --watch goes on until it is over: a bar on a terminal, else lines, or
-one JSON object a second.`,
+		Short: "Show the progress of the current topology change",
+		Long: `Show the progress of the current topology change: how much each node has copied, and
+what the change is waiting for. --watch continues until it ends, with a progress bar
+on a terminal, lines otherwise, or one JSON object per second.`,
 		Example: "  dunlin layout status\n  dunlin layout status --watch\n  dunlin layout status -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -95,7 +95,7 @@ one JSON object a second.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&watch, "watch", false, "go on until no change is on its way")
+	cmd.Flags().BoolVar(&watch, "watch", false, "keep watching until no change is in progress")
 	port.add(cmd)
 	output.add(cmd, "table", "json")
 	return cmd
@@ -131,7 +131,7 @@ func layoutStatus(ctx context.Context, out io.Writer, c *client.Admin, output ou
 	case ctx.Err() != nil:
 		return nil // Ctrl-C: enough was seen
 	case err == nil && !output.json():
-		fmt.Fprintln(out, "no change of the layout is on its way any more")
+		fmt.Fprintln(out, "no change is in progress any more")
 	}
 	return err
 }
@@ -142,15 +142,14 @@ func newLayoutAbortCommand() *cobra.Command {
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "abort",
-		Short: "Drop the change on its way: the layout stays as it is",
-		Long: `Drop the change of the layout on its way, or what "dunlin node replace" prepared. The
-layout stays as it was before; what was copied is dropped in the background, and a
-node that was joining ends. Nothing acknowledged is lost: writes reached the old
-replicas all the while.
+		Short: "Abort the current topology change",
+		Long: `Abort the current topology change, or a pending "dunlin node replace". The layout
+stays as it was, copied data is deleted in the background, and a joining node exits.
+No acknowledged write is lost, because the old replicas kept receiving writes.
 
-Refused once reads ask the new replicas (phase flipped): the change then finishes,
-and can be undone by the opposite change alone. Where there is nothing to drop it says
-so, and succeeds.`,
+The command is refused after the cutover (phase flipped), when reads use the new
+replicas. Let the change finish, then make the opposite change. If there is nothing
+to abort, the command succeeds.`,
 		Example: "  dunlin layout abort --dry-run\n  dunlin layout abort",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -168,7 +167,7 @@ so, and succeeds.`,
 			return printAborted(cmd.OutOrStdout(), answer)
 		},
 	}
-	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "say what would be dropped, and drop nothing")
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be aborted, and change nothing")
 	port.add(cmd)
 	output.add(cmd, "table", "json")
 	return cmd
@@ -187,7 +186,7 @@ func abort(ctx context.Context, c *client.Admin, dryRun bool) (a client.Aborted,
 	switch {
 	case err != nil:
 	case s.Change != nil && s.Change.Phase == string(ring.Flipped):
-		err = errors.New("reads ask the new replicas already, so the change cannot be aborted any more; it will finish")
+		err = errors.New("reads have already switched to the new replicas, so the change can no longer be aborted; it will finish")
 	case s.Change != nil:
 		a.Kind, a.Change = s.Change.Kind, s.Change.ID
 	case s.Replacing != "":
@@ -204,11 +203,11 @@ func printAborted(out io.Writer, a client.Aborted) error {
 	line := "aborted: " + what + "; the layout is as it was before"
 	switch {
 	case what == "":
-		line = "no change of the layout is on its way: there is nothing to abort"
+		line = "no change is in progress: there is nothing to abort"
 	case !a.Aborted:
-		line = "this would be dropped: " + what + "\nNothing was changed (--dry-run)."
+		line = "this would be aborted: " + what + "\nNothing was changed (--dry-run)."
 	case a.Change == 0:
-		line = "taken back: " + what + ", which was prepared; the next node that joins takes a share of its own"
+		line = "cancelled: the pending " + what + "; the next node that joins is added as a new member"
 	}
 	_, err := fmt.Fprintln(out, line)
 	return err

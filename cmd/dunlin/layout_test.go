@@ -148,13 +148,13 @@ func (c *fakeCluster) command(t *testing.T, line string) (out, loud string, err 
 
 const planned = `12 ranges change replicas, about 3.0 MiB are copied
 
-NODE      ZONE  REPLICAS  THEN  GAINS  LOSES  COPIES IN  
-0f12ffff  z1    1012      1024  +12    0      3.0 MiB    
+NODE      ZONE  REPLICAS  AFTER  GAINS  LOSES  RECEIVES  
+0f12ffff  z1    1012      1024   +12    0      3.0 MiB   
 
 `
 
-const onItsWay = `Change 17 is on its way. Follow it:  dunlin layout status --watch
-Drop it, until reads ask the new replicas:  dunlin layout abort
+const onItsWay = `Change 17 is in progress. Watch it:  dunlin layout status --watch
+Abort it, before the cutover:  dunlin layout abort
 `
 
 func TestChangeCommands(t *testing.T) {
@@ -171,7 +171,7 @@ func TestChangeCommands(t *testing.T) {
 		{"node remove 461 --dry-run", "remove: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"node zone 461 z2", "zone: " + planned + onItsWay, client.ChangeRequest{Kind: "zone", Node: node, Zone: "z2"}},
 		{"node replace 461", "replace: " + planned + "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n" +
-			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone z1 --datacenter dc1\nThe token comes from:  dunlin node invite\nTake it back:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
+			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone z1 --datacenter dc1\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
 		{"layout plan --add z1 --remove 461", "join: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"keyspace replication dunlin 2", "replication: " + planned + onItsWay,
 			client.ChangeRequest{Kind: "replication", Keyspace: "dunlin", Factors: map[string]int{"dc1": 2}}},
@@ -199,7 +199,7 @@ func TestDoneAlready(t *testing.T) {
 		f := newFakeCluster()
 		f.done = true
 		out, _, err := f.command(t, line)
-		if err != nil || !strings.HasSuffix(out, "\nThere is nothing to do: it is done already.\n") || strings.Contains(out, "--join") {
+		if err != nil || !strings.HasSuffix(out, "\nNothing to do: this change has already been made.\n") || strings.Contains(out, "--join") {
 			t.Errorf("%s: %v\n%s", line, err, out)
 		}
 	}
@@ -208,15 +208,15 @@ func TestDoneAlready(t *testing.T) {
 // TestPrepared: that a node is to be replaced is told until one joins, and a recovery
 // for ever.
 func TestPrepared(t *testing.T) {
-	const replacing = "node 461eee54 is to be replaced: the next node that joins, in zone z1 of datacenter dc1, takes its ranges (take it back: dunlin layout abort)\n"
+	const replacing = "node 461eee54 is to be replaced: the next node that joins, in zone z1 of datacenter dc1, takes its ranges (to cancel: dunlin layout abort)\n"
 	for _, c := range []struct {
 		line, want string
 		alive      bool
 	}{
-		{"layout status", "no change of the layout is on its way\n" + replacing, false},
-		{"status", replacing + "RECOVERED by force at 2026-01-02 03:04:05Z (generation 2, asked of 0f125b0b): fire\n\n", false},
-		{"status", replacing + "WARNING: node 461eee54 is alive: no node can take its ranges", true},
-		{"layout abort", "taken back: replace, which was prepared", false},
+		{"layout status", "no change is in progress\n" + replacing, false},
+		{"status", replacing + "RECOVERED by force at 2026-01-02 03:04:05Z (generation 2, on node 0f125b0b): fire\n\n", false},
+		{"status", replacing + "WARNING: node 461eee54 is alive, so it cannot be replaced", true},
+		{"layout abort", "cancelled: the pending replace", false},
 	} {
 		f := newFakeCluster()
 		f.prepared, f.members[2].Alive = true, c.alive
@@ -240,7 +240,7 @@ func TestChangesThatAreRefused(t *testing.T) {
 		{"node decommission 461 --wait", func(c *fakeCluster) { c.aborts = true }, "node decommission: the change was aborted", 1},
 		{"layout plan", nil, "give --add ZONE", 0},
 		{"layout abort", func(c *fakeCluster) { c.err = errors.New("it is flipped") }, "layout abort: it is flipped (400)", 0},
-		{"layout abort --dry-run", func(c *fakeCluster) { c.progress = &client.ChangeProgress{ID: 17, Phase: "flipped"} }, "cannot be aborted any more", 0},
+		{"layout abort --dry-run", func(c *fakeCluster) { c.progress = &client.ChangeProgress{ID: 17, Phase: "flipped"} }, "can no longer be aborted", 0},
 		{"keyspace replication other 2", nil, "there is no keyspace other; there are dunlin, plain", 0},
 		{"keyspace replication dunlin dc2=2", nil, `there is no datacenter "dc2"; there are dc1`, 0},
 		{"recover --cluster flock --survivor 0f125 --reason fire", nil, "repeat it with --force", 0},
@@ -272,8 +272,8 @@ func TestLayoutStatus(t *testing.T) {
 		progress *client.ChangeProgress
 		want     string
 	}{
-		{"layout status", nil, "no change of the layout is on its way\n"},
-		{"layout status --watch", nil, "no change of the layout is on its way\n"},
+		{"layout status", nil, "no change is in progress\n"},
+		{"layout status --watch", nil, "no change is in progress\n"},
 		{"layout status --watch -o json", nil, ""},
 		{"layout status -o json", nil, "null\n"},
 		{"layout status", progress, line + "5 replicas of 10 complete; since 2026-01-02 03:04:05Z\n" + waits},
@@ -298,14 +298,14 @@ func TestLayoutStatus(t *testing.T) {
 `},
 		{"layout abort", progress, "aborted: remove (change 17); the layout is as it was before\n"},
 		{"layout abort -o json", progress, "{\n  \"aborted\": true,\n  \"kind\": \"remove\",\n  \"change\": 17\n}\n"},
-		{"layout abort --dry-run", progress, "this would be dropped: remove (change 17)\nNothing was changed (--dry-run).\n"},
+		{"layout abort --dry-run", progress, "this would be aborted: remove (change 17)\nNothing was changed (--dry-run).\n"},
 		{"layout abort --dry-run -o json", progress, "{\n  \"aborted\": false,\n  \"kind\": \"remove\",\n  \"change\": 17\n}\n"},
-		{"layout abort", nil, "no change of the layout is on its way: there is nothing to abort\n"},
-		{"layout abort --dry-run", nil, "no change of the layout is on its way: there is nothing to abort\n"},
+		{"layout abort", nil, "no change is in progress: there is nothing to abort\n"},
+		{"layout abort --dry-run", nil, "no change is in progress: there is nothing to abort\n"},
 		{"layout abort -o json", nil, "{\n  \"aborted\": false\n}\n"},
 		{"status", progress, `cluster flock (c1), catalog version 9
 this node: 0f125b0b, version v1, boot 1, up 0s, 0 B on disk, about 0 rows
-change of the layout: ` + line + waits + `
+topology change: ` + line + waits + `
 MEMBER    HTTP           ZONE  STATE   ALIVE            SINCE  RANGES OWNED  REPLICAS HELD  
 0f125b0b  10.0.0.1:7480  z1    normal  yes (this node)  -      341           1024           
 0f12ffff  10.0.0.2:7480  z1    normal  yes              -      341           1024           
@@ -327,10 +327,10 @@ func TestRecover(t *testing.T) {
 	_, loud, err := f.command(t, "recover --force --cluster flock --survivor 0f125 --survivor 461 --reason fire")
 	const want = `RECOVERY of cluster flock (c1), generation 2 becomes 3. This cannot be undone.
   0f125b0b  10.0.0.1:7480  survives
-  0f12ffff  10.0.0.2:7480  LOST for good (BUT IT IS ALIVE as this node sees it: stop it first)
+  0f12ffff  10.0.0.2:7480  LOST permanently (BUT IT IS ALIVE as this node sees it: stop it first)
   461eee54  10.0.0.3:7480  survives (BUT IS NOT ALIVE as this node sees it)
-RECOVERED. Wipe the lost nodes before any of them is started again. The survivors fill up what
-the others held; follow it:  dunlin layout status --watch
+RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
+The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch
 `
 	if err != nil || loud != want {
 		t.Errorf("%v\n%s", err, loud)
@@ -349,7 +349,7 @@ func TestRecoveredAlready(t *testing.T) {
 		f.survivors = append(f.survivors, m.ID)
 	}
 	out, loud, err := f.command(t, "recover --force --cluster flock --survivor 0f12f --survivor 0f125 --reason fire -o json")
-	if err != nil || len(f.recovered) > 0 || !strings.Contains(out, `"recovered": true`) || !strings.Contains(loud, "it was done already, at 2026-01-02") {
+	if err != nil || len(f.recovered) > 0 || !strings.Contains(out, `"recovered": true`) || !strings.Contains(loud, "the cluster was already recovered at 2026-01-02") {
 		t.Errorf("%v; asked for %v\n%s%s", err, f.recovered, out, loud)
 	}
 	f.members[2].Voter = true // has joined since

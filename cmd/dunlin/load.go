@@ -13,10 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
-const inputHelp = `The input may be in UTF-8 or UTF-16, and compressed by gzip or zstd. A line that is
-no event is refused, the others are stored, and the exit code is 1. So is an event
-that has the id of an earlier one in the input but other content. Bytes that are not
-text, and values such as NaN, are replaced and counted.`
+const inputHelp = `The input may be UTF-8 or UTF-16, and compressed with gzip or zstd. A line is refused
+if it is not a valid event, or if it has the id of an earlier line but different
+content. The other lines are stored, and the exit code is 1. Invalid bytes, and values
+such as NaN, are replaced and counted.`
 
 // loadFlags are what "event append" and "event load" have in common.
 type loadFlags struct {
@@ -40,12 +40,14 @@ func newEventAppend() *cobra.Command {
 	var o eventfile.Options
 	cmd := &cobra.Command{
 		Use:   "append STREAM [FILE|-]",
-		Short: "Append events to a stream, as they come",
-		Long: `Append events to a stream, from a file or from standard input, and acknowledge
-them as they come. --format says what the input is: ndjson, events such as
-{"data":…,"type"?,"time"?,"id"?,"key"?,"seq"?}, a line each, indented, or in an array;
-json, the same, with data stored without its spaces; lines, plain text, each line the
-data of an event.
+		Short: "Append events to a stream, from a file or standard input",
+		Long: `Append events to a stream, from a file or standard input. Each is stored as it
+arrives. --format describes the input:
+
+  ndjson   events such as {"data":…}, with optional type, time, id, key and seq:
+           one per line, indented, or in an array
+  json     the same, but data is stored without whitespace
+  lines    plain text: each line becomes the data of an event
 
 ` + inputHelp,
 		Example: `  echo '{"type":"login","data":{"user":"ada"}}' | dunlin event append sessions
@@ -58,8 +60,8 @@ data of an event.
 		},
 	}
 	flags.add(cmd)
-	cmd.Flags().StringVar(&o.Format, "format", eventfile.NDJSON, "what the input is: ndjson, json, or lines")
-	cmd.Flags().StringVar(&o.Type, "type", "", "type of events that name none")
+	cmd.Flags().StringVar(&o.Format, "format", eventfile.NDJSON, "input format: ndjson, json or lines")
+	cmd.Flags().StringVar(&o.Type, "type", "", "type for events that have none")
 	return cmd
 }
 
@@ -70,10 +72,11 @@ func newEventLoad() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "load -f FILE.ndjson",
 		Short: "Load events of many streams from a file",
-		Long: `Load events that carry "stream": a line each, indented, or in a JSON array. --key
-makes a repeated load store nothing twice: "line" derives each event's id from its
-time, line number and content; any other word names a field of the event's data that
-is sent as its key. Events of one stream with the same time and key are one event.
+		Long: `Load events that have a "stream" field: one per line, indented, or in a JSON array.
+
+--key makes the load idempotent. With "line", each event's id is derived from its
+time, line number and content. Any other value names a field of the event's data to
+use as its key. Events of one stream with the same time and key are the same event.
 
 ` + inputHelp,
 		Example: `  dunlin event load -f events.ndjson --key line

@@ -105,9 +105,9 @@ func advice(cmd *cobra.Command, err error) string {
 	case refused && cmd.Flags().Lookup("node") != nil:
 		return nobody
 	case untrusted && os.Getenv(client.CAVariable) == "":
-		return `Set DUNLIN_CA to a file with what "dunlin ca" prints: each node has it as ca.pem in its data directory.`
+		return `Set DUNLIN_CA to a file with the cluster's CA certificate. "dunlin ca" prints it, and each node has it as ca.pem in its data directory.`
 	case untrusted:
-		return `Nobody in DUNLIN_CA has signed the node's certificate. Was the authority rotated ("dunlin ca"), or has the node a tls.cert_file?`
+		return `The node's certificate is not signed by a CA in DUNLIN_CA. If the CA was rotated, export it again with "dunlin ca". If the node has a tls.cert_file, add its issuer.`
 	}
 	return ""
 }
@@ -116,8 +116,19 @@ func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "dunlin",
 		Short: "A leaderless database for events that must be written",
-		Long: `Dunlin is a leaderless, Dynamo-style AP database: consistent-hash ring, quorum
-reads and writes tuned per request, last write wins, over a Pebble LSM store.`,
+		Long: `Dunlin is a leaderless, Dynamo-style AP database: a consistent-hash ring, quorum
+reads and writes tuned per request, and last write wins, over a Pebble LSM store.
+
+Commands that talk to a node find it by --node or DUNLIN_NODE: a host, HOST:PORT or
+a URL, or several with commas. Each command picks the port that it needs: HTTP 7480,
+admin 7483 or CQL 9042. You may give any of these, also with the offset of a node of
+"dunlin dev" (7490, 7500, …). Any other port is used as it is: for a node with custom
+ports, use --http, --admin and --host.
+
+With authentication on, set DUNLIN_USER, DUNLIN_PASSWORD, and DUNLIN_CA to a file
+with the output of "dunlin ca". An address without a scheme then uses TLS.
+
+The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Version:       version,
@@ -147,7 +158,7 @@ func checkArguments(cmd *cobra.Command) {
 	if cmd.HasSubCommands() {
 		check = func(cmd *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return fmt.Errorf("unknown command %q for %q, which has %s", args[0], cmd.CommandPath(), strings.Join(commandNames(cmd), ", "))
+				return fmt.Errorf("unknown command %q for %q: its commands are %s", args[0], cmd.CommandPath(), strings.Join(commandNames(cmd), ", "))
 			}
 			return nil
 		}

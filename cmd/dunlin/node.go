@@ -14,13 +14,12 @@ import (
 func newNodeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "node",
-		Short: "Invite nodes, take them out of the cluster, replace dead ones, change zones, restore copies",
-		Long: `Change which nodes hold data. Nodes come in by being started with --join and the token
-of an invitation; the other commands take them out, let a new one take the place of a dead one, or tell that a
-node has moved to another zone. Data is copied in the background while all nodes
-serve; one such change is on its way at a time (dunlin layout status).
+		Short: "Add, decommission, remove, replace and restore nodes",
+		Long: `Change the cluster's members. To add a node, run "dunlin node invite" and start the
+node with the printed command. Data moves in the background while all nodes serve.
+One topology change runs at a time: watch it with "dunlin layout status".
 
-A node may be given by the beginning of its id, as "dunlin status" shows it.`,
+Name a node by the start of its id, as "dunlin status" shows it.`,
 		Example: "  dunlin node decommission 461eee54 --dry-run\n  dunlin node decommission 461eee54 --wait",
 	}
 	cmd.AddCommand(newInviteCommand(), newDecommissionCommand(), newRemoveCommand(), newReplaceCommand(), newZoneCommand(), newNodeRestoreCommand())
@@ -31,15 +30,17 @@ func newDecommissionCommand() *cobra.Command {
 	var flags changeFlags
 	cmd := &cobra.Command{
 		Use:   "decommission ID",
-		Short: "Take a living node out: it hands over what it holds, and ends",
-		Long: `Take a living node out of the cluster. Other nodes copy what it holds while it goes
-on serving; then reads ask them, the node leaves, and its process ends with exit
-code 0. Nothing is lost, and every keyspace keeps its number of replicas.
+		Short: "Take a live node out of the cluster, after it hands over its data",
+		Long: `Take a live node out of the cluster. It keeps serving while other nodes copy its
+ranges. Then reads switch to the new replicas (the cutover), the node leaves, and its
+process exits with code 0. No data is lost, and every keyspace keeps its replication
+factor.
 
-Undo it with "dunlin layout abort" until reads ask the new replicas; after that,
-start it with an empty data directory and --join, as a new node.
-Refused: when too few nodes would stay for a keyspace's replicas, and while
-another change is on its way.`,
+Before the cutover, "dunlin layout abort" cancels the change. After it, the machine
+can join again as a new node, with an empty data directory.
+
+The command is refused if too few nodes would remain for a keyspace's replication
+factor, or if another change is in progress.`,
 		Example: "  dunlin node decommission 461eee54 --dry-run\n  dunlin node decommission 461eee54 --wait",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -55,19 +56,21 @@ func newRemoveCommand() *cobra.Command {
 	var flags changeFlags
 	cmd := &cobra.Command{
 		Use:   "remove DEAD_ID...",
-		Short: "Take a dead node out for good: the others fill up what it held",
-		Long: `Take a node out that will never come back. The other nodes copy what it held from
-the replicas that are left, so that every keyspace has its number of replicas again.
-Give all nodes that are lost at once: the change for one would wait for the others.
+		Short: "Remove a dead node permanently, and rebuild its replicas on the others",
+		Long: `Remove a node that will never come back. The other nodes rebuild its replicas from
+the remaining ones. Name all dead nodes in one command: otherwise the change waits
+for the others.
 
 ` + lost + `
 
-Undo it with "dunlin layout abort" until reads ask the new replicas: the node is
-then a member as before, and may be started again. After that it is refused, and its
-machine can only join as a new node, with an empty data directory.
-Refused: for a node that is alive, when too few nodes would stay, and while another
-change is on its way. A change that reads follow already goes on without the node;
-it is removed when that has finished.`,
+Until reads switch to the new replicas (the cutover), "dunlin layout abort" cancels
+the change, and the node may be started again. After that, its machine can only join
+as a new node, with an empty data directory. Keep the old directory if it may hold
+the only copy of some data.
+
+The command is refused if the node is alive, if too few nodes would remain, or if
+another change is in progress. If that change is past its cutover, it finishes
+without the node, and the node is removed afterwards.`,
 		Example: "  dunlin node remove 461eee54 --dry-run\n  dunlin node remove 461eee54 --yes --wait\n  dunlin node remove 461eee54 --accept-data-loss",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -78,7 +81,7 @@ it is removed when that has finished.`,
 			return flags.run(cmd, op)
 		},
 	}
-	cmd.Flags().BoolVar(&flags.yes, "yes", false, "confirm that the node is lost, with what it alone had")
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "confirm that the node is lost, with the data that only it had")
 	flags.addAcceptLoss(cmd)
 	flags.add(cmd)
 	flags.addWait(cmd)
@@ -89,18 +92,18 @@ func newReplaceCommand() *cobra.Command {
 	var flags changeFlags
 	cmd := &cobra.Command{
 		Use:   "replace DEAD_ID",
-		Short: "Let the next node that joins take the ranges of a dead one",
-		Long: `Let a new machine take the place of a node that will never come back: the next node
-that is started with --join, in the same zone and datacenter, takes exactly its ranges and
-fills them from the other replicas; nothing else moves. Until then nothing happens.
+		Short: "Replace a dead node with the next node that joins",
+		Long: `Replace a node that will never come back. The next node that joins in the same zone
+and datacenter takes exactly its ranges, and fills them from the other replicas. No
+other data moves, and nothing happens until that node joins.
 
 ` + lost + `
 
-Undo it with "dunlin layout abort", before the new node is started or while it is
-filled, until reads ask it.
-Refused: for a node that is alive, and while another change is on its way.`,
-		Example: "  dunlin node replace 461eee54 --dry-run\n  dunlin node replace 461eee54\n  dunlin serve --join 10.0.0.1:7481 --listen-host 10.0.0.9 --data-dir /var/lib/dunlin",
-		Args:    cobra.ExactArgs(1),
+"dunlin layout abort" cancels the replacement, until reads switch to the new node.
+The command is refused if the node is alive, or if another change is in progress.`,
+		Example: "  dunlin node replace 461eee54 --dry-run\n  dunlin node replace 461eee54\n  dunlin node invite\n" +
+			"  DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 10.0.0.1 --listen-host 10.0.0.9 --data-dir /var/lib/dunlin",
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return flags.run(cmd, operation{request: ofNode(client.KindReplace, args[0], ""), begun: printReplace})
 		},
@@ -121,20 +124,20 @@ func printReplace(out io.Writer, s admin.Status, r client.ChangeRequest) {
 		place = fmt.Sprintf(" --zone %s --datacenter %s", m.Zone, m.Datacenter)
 	}
 	fmt.Fprintf(out, "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n"+
-		"  DUNLIN_JOIN_TOKEN=… dunlin serve --join %s%s\nThe token comes from:  dunlin node invite\nTake it back:  dunlin layout abort\n", seed, place)
+		"  DUNLIN_JOIN_TOKEN=… dunlin serve --join %s%s\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", seed, place)
 }
 
 func newZoneCommand() *cobra.Command {
 	var flags changeFlags
 	cmd := &cobra.Command{
 		Use:   "zone ID ZONE",
-		Short: "Tell that a node is in another zone; its ranges move where that needs it",
-		Long: `Change the zone of a node. Replicas are spread over zones, so ranges may have to
-be copied between nodes before it counts; the node serves all the while. Set the
-node's own setting (zone) too, so that both say the same.
+		Short: "Change a node's zone, and move replicas as needed",
+		Long: `Change a node's zone. Replicas are spread over zones, so ranges may be copied between
+nodes before the change takes effect. The node keeps serving. Update zone in the
+node's configuration too.
 
-Undo it with "dunlin layout abort" until reads ask the new replicas; after that,
-with the same command and the old zone.`,
+Until reads switch to the new replicas, "dunlin layout abort" cancels the change.
+After that, run this command again with the old zone.`,
 		Example: "  dunlin node zone 461eee54 z2 --dry-run\n  dunlin node zone 461eee54 z2 --wait",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {

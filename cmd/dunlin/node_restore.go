@@ -16,8 +16,8 @@ func newNodeRestoreCommand() *cobra.Command {
 	var opts node.RestoreOptions
 	cmd := &cobra.Command{
 		Use:   "restore",
-		Short: "Make copies of data directories a cluster of their own",
-		Long: `Make copies of data directories a cluster of their own: to restore a lost cluster
+		Short: "Turn copies of data directories into a new cluster",
+		Long: `Turn copies of data directories into a new cluster: to restore a lost cluster
 from copies that were made at different times, to run a staging cluster, or to read
 a backup beside the live cluster.
 
@@ -27,7 +27,7 @@ them before clients use any. At new addresses, give them --join with one of the 
 addresses.
 
 The new cluster has the members, tables, users and rows of the copies, and a new id.
-It cannot connect to the original cluster, nor that to it. This cannot be undone, so
+It and the original cluster cannot connect to each other. This cannot be undone, so
 do not run it on the directory of a member that is still needed. To restore ONE node
 of a live cluster, use "dunlin node replace" instead.
 
@@ -51,8 +51,8 @@ nodes, or run the command on them again with --allow-deleted-rows.`,
 	}
 	f := cmd.Flags()
 	f.StringArrayVar(&dirs, "data-dir", nil, "a copy of a node's data directory; may be repeated")
-	f.StringVar(&opts.Name, "name", "", "name of the new cluster: the same for all copies, and another one for each restore")
-	f.BoolVar(&opts.AllowDeletedRows, "allow-deleted-rows", false, "admit this copy although rows that were deleted after it was made may come back")
+	f.StringVar(&opts.Name, "name", "", "name of the new cluster: the same for all copies, and different for each restore")
+	f.BoolVar(&opts.AllowDeletedRows, "allow-deleted-rows", false, "accept this copy even though rows that were deleted after it was made may come back")
 	return cmd
 }
 

@@ -22,14 +22,14 @@ type outputFlag struct {
 // add registers -o on a command; the first form is the default.
 func (o *outputFlag) add(cmd *cobra.Command, forms ...string) {
 	o.allowed, o.value = forms, forms[0]
-	cmd.Flags().VarP(o, "output", "o", "output form: "+strings.Join(forms, ", "))
+	cmd.Flags().VarP(o, "output", "o", "output format: "+strings.Join(forms, ", "))
 	// The only error is a flag that does not exist, and it was just added.
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // String, Set and Type make outputFlag a pflag.Value.
 func (o *outputFlag) String() string { return o.value }
-func (o *outputFlag) Type() string   { return "form" }
+func (o *outputFlag) Type() string   { return "FORMAT" }
 func (o *outputFlag) Set(s string) error {
 	if !slices.Contains(o.allowed, s) {
 		return fmt.Errorf("give one of %s", strings.Join(o.allowed, ", "))

@@ -30,23 +30,22 @@ func newRecoverCommand() *cobra.Command {
 	var opts recoverOptions
 	cmd := &cobra.Command{
 		Use:   "recover",
-		Short: "LAST RESORT: go on with a minority when the majority of members is lost for good",
-		Long: `LAST RESORT, for a cluster that has lost the majority of its members for good: their
-disks are gone and none of them will ever come back. It raises the cluster's
-generation and makes the survivors, all of which must be alive, its only members;
-then they fill up what the others held, as far as any of them has it.
+		Short: "LAST RESORT: continue with a minority after most members are permanently lost",
+		Long: `LAST RESORT, for a cluster that has permanently lost the majority of its members.
+It raises the cluster's generation and makes the survivors its only members. They
+then rebuild the missing replicas from the data that they have.
 
-  - Everything that only the lost nodes had is LOST, acknowledged or not.
-  - The lost nodes are refused from then on: they can only join as new nodes, with empty directories.
-  - If "lost" nodes are only cut off and still serve, what they take from then on is
-    LOST: stop them first, everywhere.
+  - Data that only the lost nodes had is LOST, acknowledged or not.
+  - The lost nodes can only rejoin as new nodes, with empty data directories. Keep
+    their old directories: they may hold the only copy of some data.
+  - A "lost" node that is only partitioned keeps accepting writes, which are LOST.
+    Make sure that all lost nodes are stopped first.
   - It CANNOT BE UNDONE.
 
-Ask one of the survivors (--admin). It is refused while a majority survives (use
-"dunlin node remove" or "dunlin node replace"), while a survivor does not answer, and
-while a node that would be given up is alive. Reads and writes whose level can be met
-need no majority of members. Without --force it says what it would do, or why that
-would be refused, and does nothing.`,
+Run it on a survivor's machine. It is refused if a majority survives (use "dunlin
+node remove" or "dunlin node replace"), if a survivor does not respond, or if a lost
+node does. You do not need it for reads and writes: they need only their consistency
+level, not a majority. Without --force, it shows the plan and changes nothing.`,
 		Example: `  dunlin recover --cluster dunlin --survivor 0f125b0b --reason "rack 2 burnt down"
   dunlin recover --force --cluster dunlin --survivor 0f125b0b --reason "rack 2 burnt down"`,
 		Args: cobra.NoArgs,
@@ -66,10 +65,10 @@ would be refused, and does nothing.`,
 		},
 	}
 	f := cmd.Flags()
-	f.BoolVar(&opts.force, "force", false, "do it")
-	f.StringVar(&opts.cluster, "cluster", "", "the cluster's name, to confirm that this one is meant")
-	f.StringArrayVar(&opts.survivors, "survivor", nil, "id of a member that survives, or its beginning; repeat it for each of them")
-	f.StringVar(&opts.reason, "reason", "", "why: it is kept in the catalog and the log")
+	f.BoolVar(&opts.force, "force", false, "perform the recovery, instead of showing the plan")
+	f.StringVar(&opts.cluster, "cluster", "", "the cluster's name, as a confirmation")
+	f.StringArrayVar(&opts.survivors, "survivor", nil, "id, or id prefix, of a surviving member; repeat it for each")
+	f.StringVar(&opts.reason, "reason", "", "reason for the recovery, recorded in the catalog and the log")
 	port.add(cmd)
 	output.add(cmd, "table", "json")
 	return cmd
@@ -106,7 +105,7 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 	}
 	if last := recovered(status, survivors); last != nil {
 		result.Recovered, result.Generation = true, last.Generation
-		fmt.Fprintf(loud, "There is nothing to do: it was done already, at %s (generation %d, %s).\n", text.Time(&last.At), last.Generation, last.Reason)
+		fmt.Fprintf(loud, "Nothing to do: the cluster was already recovered at %s (generation %d, %s).\n", text.Time(&last.At), last.Generation, last.Reason)
 		return result, nil
 	}
 	printRecovery(loud, status, survivors)
@@ -115,10 +114,11 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 		return result, fmt.Errorf("recover: %w", err)
 	}
 	if !opts.force {
-		return result, &usageError{errors.New("recover: nothing was changed: repeat it with --force if the nodes above are lost for good")}
+		return result, &usageError{errors.New("recover: nothing was changed: repeat it with --force if the nodes above are permanently lost")}
 	}
 	result.Recovered = true
-	fmt.Fprint(loud, "RECOVERED. Wipe the lost nodes before any of them is started again. The survivors fill up what\nthe others held; follow it:  dunlin layout status --watch\n")
+	fmt.Fprint(loud, "RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.\n"+
+		"The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch\n")
 	return result, nil
 }
 
@@ -144,14 +144,14 @@ func recovered(s admin.Status, survivors []string) *admin.Recovery {
 func printRecovery(out io.Writer, s admin.Status, survivors []string) {
 	fmt.Fprintf(out, "RECOVERY of cluster %s (%s), generation %d becomes %d. This cannot be undone.\n", s.Cluster, s.ClusterID, s.Generation, s.Generation+1)
 	for _, m := range s.Members {
-		what := "LOST for good, with what only it had; it can never come back"
+		what := "LOST permanently, with the data that only it had; it can never rejoin"
 		switch {
 		case slices.Contains(survivors, m.ID) && !m.Alive:
 			what = "survives (BUT IS NOT ALIVE as this node sees it)"
 		case slices.Contains(survivors, m.ID):
 			what = "survives"
 		case m.Alive:
-			what = "LOST for good (BUT IT IS ALIVE as this node sees it: stop it first)"
+			what = "LOST permanently (BUT IT IS ALIVE as this node sees it: stop it first)"
 		}
 		fmt.Fprintf(out, "  %s  %s  %s\n", text.Short(m.ID), m.HTTP, what)
 	}

@@ -18,9 +18,9 @@ import (
 func newRepairCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "repair",
-		Short: "See how far replicas are equal, or speed it up",
-		Long: `Replicas are kept equal in the background, always; there is nothing that has to be
-run. status shows how far that is on one node, now hurries it.`,
+		Short: "Show or speed up anti-entropy repair",
+		Long: `Anti-entropy repairs replicas continuously in the background, so you never need to
+schedule a repair. "status" shows its progress on one node, and "now" speeds it up.`,
 		Example: "  dunlin repair status\n  dunlin repair now --table dunlin.events",
 	}
 	cmd.AddCommand(newRepairStatusCommand(), newRepairNowCommand())
@@ -30,8 +30,8 @@ run. status shows how far that is on one node, now hurries it.`,
 func newRepairStatusCommand() *cobra.Command {
 	return showAnswer(&cobra.Command{
 		Use:     "status",
-		Short:   "Show when ranges were last seen equal with every peer, and what was repaired",
-		Example: "  dunlin repair status\n  dunlin repair status --admin http://127.0.0.2:7483 -o json",
+		Short:   "Show the progress of anti-entropy, tombstone GC and scrubbing on one node",
+		Example: "  dunlin repair status\n  dunlin repair status --node 127.0.0.2 -o json",
 	}, (*client.Admin).Repair, printRepair)
 }
 
@@ -39,23 +39,23 @@ func newRepairNowCommand() *cobra.Command {
 	var table string
 	cmd := showAnswer(&cobra.Command{
 		Use:     "now",
-		Short:   "Compare everything that one node holds with its peers at once",
+		Short:   "Compare one node's data with its peers now",
 		Example: "  dunlin repair now\n  dunlin repair now --table dunlin.events",
 	}, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) { return c.RepairNow(ctx, table) }, printRepair)
-	cmd.Flags().StringVar(&table, "table", "", "KEYSPACE.TABLE; its whole keyspace is compared. By default everything is")
+	cmd.Flags().StringVar(&table, "table", "", "compare only the keyspace of this `KEYSPACE.TABLE` (default: all keyspaces)")
 	return cmd
 }
 
 func printRepair(out io.Writer, r admin.Repair) error {
 	if !r.Enabled {
-		_, err := fmt.Fprintln(out, "anti-entropy is switched off on this node (antientropy.enabled)")
+		_, err := fmt.Fprintln(out, "anti-entropy is disabled on this node (antientropy.enabled)")
 		return err
 	}
 	left := "not known yet"
 	if r.RemainingSeconds > 0 {
 		left = text.Seconds(r.RemainingSeconds)
 	}
-	fmt.Fprintf(out, "complete rounds: %d; this round: %d of %d ranges (by keyspace and peer) seen equal, remaining: %s\n\n",
+	fmt.Fprintf(out, "complete rounds: %d; this round: %d of %d ranges (by keyspace and peer) verified, remaining: %s\n\n",
 		r.Round, r.Verified, r.Ranges, left)
 	printPurge(out, r.Purge)
 	printDamage(out, r)
@@ -78,7 +78,7 @@ func printDamage(out io.Writer, r admin.Repair) {
 	s := r.Scrub
 	switch {
 	case s.Passed != nil && s.BytesRead == 0:
-		fmt.Fprintf(out, "scrub: everything was read until %s, %d damaged leaves found\n\n", s.Passed.Format(time.RFC3339), s.DamagedLeaves)
+		fmt.Fprintf(out, "scrub: last pass completed at %s, %d damaged leaves found\n\n", s.Passed.Format(time.RFC3339), s.DamagedLeaves)
 	default:
 		fmt.Fprintf(out, "scrub: %s of about %s read since %s, %d damaged leaves found\n\n",
 			text.Bytes(s.BytesRead), text.Bytes(s.BytesTotal), s.Started.Format(time.RFC3339), s.DamagedLeaves)
@@ -88,15 +88,15 @@ func printDamage(out io.Writer, r admin.Repair) {
 // printPurge says whether deletions and expired data go.
 func printPurge(out io.Writer, p admin.Purge) {
 	for _, b := range p.Blocked {
-		fmt.Fprintf(out, "purge blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), b.Reason)
+		fmt.Fprintf(out, "tombstone GC blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), b.Reason)
 	}
 	if p.Waiting == nil {
-		fmt.Fprint(out, "purge: no deletion or expired data waits, as far as is hashed; files may still have bytes of what was purged\n")
+		fmt.Fprint(out, "tombstone GC: nothing pending (recent writes not checked yet); collected data may remain in files until they are compacted\n")
 		return
 	}
-	horizon := "none may go yet"
+	horizon := "no GC horizon yet"
 	if p.Horizon != nil {
-		horizon = "those up to " + p.Horizon.Format(time.RFC3339) + " may go"
+		horizon = "the GC horizon is " + p.Horizon.Format(time.RFC3339)
 	}
-	fmt.Fprintf(out, "purge: the oldest deletion or expired data still stored is of %s; %s\n", p.Waiting.Format(time.RFC3339), horizon)
+	fmt.Fprintf(out, "tombstone GC: the oldest stored tombstone or expired data is from %s; %s\n", p.Waiting.Format(time.RFC3339), horizon)
 }

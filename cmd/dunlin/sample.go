@@ -32,7 +32,7 @@ func writeSample(ctx context.Context, out io.Writer, urls []string) error {
 	}
 	result, err := c.Load(ctx, source.Next, client.LoadOptions{Level: "quorum"})
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Denied() {
-		fmt.Fprintln(out, "\nThis cluster is protected, so no sample events are stored.")
+		fmt.Fprintln(out, "\nThis cluster requires authentication, so no sample events are stored.")
 		return nil
 	}
 	if err != nil {

@@ -17,11 +17,15 @@ func newServeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one node",
-		Long: `Run one node until SIGINT, SIGTERM or SIGHUP, which stop it gracefully. The first
-node of a cluster is started with --bootstrap, once. It prints the command for the others,
-which join with a token (dunlin node invite); where all nodes are started alike, see
-dunlin init. A node that is a member already needs none of this and ignores it. Settings
-come from flags, the environment (DUNLIN_…) and --config FILE, in that order.`,
+		Long: `Run one node until SIGINT, SIGTERM or SIGHUP, which stop it gracefully.
+
+Start the first node of a cluster with --bootstrap, once. It prints the command and
+the join token for the other nodes; "dunlin node invite" creates more tokens. To
+start all nodes with the same command, see "dunlin init". A node that is already a
+member ignores --bootstrap and the token.
+
+Settings come from flags, the environment (DUNLIN_…) and --config FILE, in that order
+of precedence.`,
 		Example: `  dunlin serve --bootstrap --data-dir /var/lib/dunlin
   DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 127.0.0.1 --listen-host 127.0.0.2 --data-dir /var/lib/dunlin2
   DUNLIN_ZONE=b dunlin serve --config dunlin.yaml`,

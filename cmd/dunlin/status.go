@@ -22,11 +22,10 @@ func newStatusCommand() *cobra.Command {
 	return showAnswer(&cobra.Command{
 		Use:   "status",
 		Short: "Show the cluster as one node sees it: members, liveness, ranges, storage",
-		Long: `Show the cluster as one node sees it: its members, whether they are alive, and how
-many ranges and replicas each has. Sizes are those of the node that is asked. A
-table's size leaves out what was written last: that is on disk in the log, and
-counts from when it is moved to the table's files.`,
-		Example: "  dunlin status\n  dunlin status --admin http://127.0.0.2:7483 -o json",
+		Long: `Show the cluster as one node sees it: the members, whether they are alive, and how
+many ranges and replicas each has. Sizes are estimates for that node only. Recent
+writes count uncompressed, so a table's size can drop when the memtable is flushed.`,
+		Example: "  dunlin status\n  dunlin status --node 127.0.0.2 -o json",
 	}, (*client.Admin).Status, printStatus)
 }
 
@@ -58,12 +57,12 @@ func show(out io.Writer, o outputFlag, raw json.RawMessage, into any, table func
 	if o.json() {
 		var any any
 		if err := json.Unmarshal(raw, &any); err != nil {
-			return fmt.Errorf("read the answer: %w", err)
+			return fmt.Errorf("read the response: %w", err)
 		}
 		return printJSON(out, any)
 	}
 	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	return table(out)
 }
@@ -72,7 +71,7 @@ func printStatus(out io.Writer, s admin.Status) error {
 	if s.CatalogVersion == 0 {
 		fmt.Fprintln(out, "no cluster yet")
 	} else {
-		fmt.Fprintf(out, "cluster %s (%s), catalog version %d%s\n", s.Cluster, s.ClusterID, s.CatalogVersion, map[bool]string{true: ", protected"}[s.Protected])
+		fmt.Fprintf(out, "cluster %s (%s), catalog version %d%s\n", s.Cluster, s.ClusterID, s.CatalogVersion, map[bool]string{true: ", authentication on"}[s.Protected])
 	}
 	fmt.Fprintf(out, "this node: %s, version %s, boot %d, up %s, %s on disk, about %s\n", text.Short(s.Node), s.Version, s.Boot,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), text.Bytes(s.Storage.Bytes), text.Count(int(s.Storage.RowsEstimate), "row", "rows"))
@@ -87,20 +86,20 @@ func printStatus(out io.Writer, s admin.Status) error {
 		return nil
 	}
 	if n := s.RangesWithoutQuorum; n > 0 {
-		fmt.Fprintf(out, "WITHOUT QUORUM: %d of %d ranges have too few replicas that this node reaches\n", n, token.Ranges)
+		fmt.Fprintf(out, "WITHOUT QUORUM: %d of %d ranges have too few replicas reachable from this node\n", n, token.Ranges)
 	}
 	for _, w := range s.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
 	if s.Change != nil {
-		fmt.Fprintln(out, "change of the layout: "+moves.Line(s.Change))
+		fmt.Fprintln(out, "topology change: "+moves.Line(s.Change))
 		for _, w := range s.Change.Waiting {
 			fmt.Fprintf(out, "WAITING: %s\n", w)
 		}
 	}
 	moves.PrintReplacing(out, s)
 	for _, r := range s.Recoveries {
-		fmt.Fprintf(out, "RECOVERED by force at %s (generation %d, asked of %s): %s\n", text.Time(&r.At), r.Generation, text.Short(r.By), r.Reason)
+		fmt.Fprintf(out, "RECOVERED by force at %s (generation %d, on node %s): %s\n", text.Time(&r.At), r.Generation, text.Short(r.By), r.Reason)
 	}
 	fmt.Fprintln(out)
 	var rows [][]string

@@ -17,7 +17,7 @@ import (
 
 func newStreamCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "stream", Short: "List streams, find the heaviest, erase one",
+		Use: "stream", Short: "List streams, find the busiest or largest, erase one",
 		Example: "  dunlin stream list harbour/ -l\n  dunlin stream top --by size\n  dunlin stream erase harbour/tugs --wait",
 	}
 	cmd.AddCommand(newStreamList(), newStreamTop(), newStreamErase())
@@ -31,9 +31,9 @@ func newStreamList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [PREFIX]",
 		Short: "List streams in order of name",
-		Long: `List streams in order of name: all, or those whose names begin with PREFIX. With -l
-each has the time of its last event, and how many events it has, and bytes of them: a ~
-says that there are too many to count, so that both are estimates.`,
+		Long: `List all streams, or those whose names start with PREFIX, in order of name. -l adds
+the time of each stream's last event, its number of events, and their size. A ~ marks
+an estimate, for a stream that is too large to count.`,
 		Example: `  dunlin stream list harbour/
   dunlin stream list harbour/ -l --limit 20
   dunlin stream list --after harbour/pilots -o ndjson`,
@@ -53,9 +53,9 @@ says that there are too many to count, so that both are estimates.`,
 	nodes.add(cmd)
 	output.add(cmd, "table", "ndjson")
 	f := cmd.Flags()
-	f.BoolVarP(&o.Details, "long", "l", false, "last event, number of events and their size as well")
-	f.StringVar(&o.After, "after", "", "go on after this name")
-	f.IntVar(&o.Limit, "limit", 0, "at most so many streams; 0: all")
+	f.BoolVarP(&o.Details, "long", "l", false, "also show the last event's time, the number of events and their size")
+	f.StringVar(&o.After, "after", "", "continue after this stream name")
+	f.IntVar(&o.Limit, "limit", 0, "maximum number of streams; 0 lists all")
 	return cmd
 }
 
@@ -112,10 +112,9 @@ func newStreamTop() *cobra.Command {
 	var limit int
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show the streams that are written most, or the largest",
-		Long: `Show the streams that are written most in these minutes, or with --by size those of which
-most is stored. All figures are estimates: nodes look at a sample of what they write, and at
-the files that they have.`,
+		Short: "Show the busiest or the largest streams",
+		Long: `Show the streams with the most writes in the last few minutes, or with --by size the
+largest. All figures are estimates, from a sample of writes and from file sizes.`,
 		Example: "  dunlin stream top\n  dunlin stream top --by size --limit 5",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -144,7 +143,7 @@ the files that they have.`,
 	node.add(cmd)
 	output.add(cmd, "table", "json")
 	cmd.Flags().StringVar(&by, "by", "writes", "writes or size")
-	cmd.Flags().IntVar(&limit, "limit", 20, "how many")
+	cmd.Flags().IntVar(&limit, "limit", 20, "number of streams to show")
 	return cmd
 }
 
@@ -167,20 +166,20 @@ func newStreamErase() *cobra.Command {
 	var at int64
 	cmd := &cobra.Command{
 		Use:   "erase STREAM",
-		Short: "Delete a stream, and say when it is gone from all disks",
-		Long: `Delete a stream. Its events are hidden at once. Nodes drop them when no node could
-bring them back, about 25 minutes later, and files may have them longer. With --wait the
-nodes rewrite these files, and the command ends when no file of a member has any of
-the events. Meanwhile it says what it waits for: a node that is down has to come back, or to
-be removed. To go on waiting after an interruption, give --at as it was printed.
+		Short: "Delete a stream, and confirm when it is gone from all disks",
+		Long: `Delete a stream. A tombstone hides its events at once. Tombstone GC drops them about
+25 minutes later, and they may remain in files longer. With --wait, the nodes rewrite
+those files, and the command returns when no member's files hold any of the events.
+It prints what it is waiting for: a node that is down must return or be removed. To
+resume after an interruption, pass the --at value that was printed.
 
-What it cannot know of: backups, disks of nodes that were removed, names in logs and in
-the stores' lists of files, and blocks that a file system has freed but not overwritten.`,
+This does not cover backups, the disks of removed nodes, stream names in logs and
+storage manifests, or blocks that the file system has freed but not overwritten.`,
 		Example: "  dunlin stream erase harbour/tugs --wait\n  dunlin stream erase harbour/tugs --wait --at 1773468031250114",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if at != 0 && !wait {
-				return &usageError{errors.New("--at goes with --wait: it waits for a deletion that was made before")}
+				return &usageError{errors.New("--at needs --wait: it resumes waiting for an earlier deletion")}
 			}
 			c, err := nodes.client()
 			if err != nil {
@@ -193,7 +192,7 @@ the stores' lists of files, and blocks that a file system has freed but not over
 			}
 			began := time.Now()
 			if wait {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s is deleted. To go on waiting later: --wait --at %d\n", args[0], at)
+				fmt.Fprintf(cmd.ErrOrStderr(), "%s is deleted. To resume waiting later: --wait --at %d\n", args[0], at)
 				if err := awaitErased(cmd, c, args[0], at); err != nil {
 					return fmt.Errorf("stream erase: %w", err)
 				}
@@ -205,7 +204,7 @@ the stores' lists of files, and blocks that a file system has freed but not over
 	output.add(cmd, "text", "json")
 	levelFlag(cmd, "w", &level)
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until its events are gone from all disks")
-	cmd.Flags().Int64Var(&at, "at", 0, "delete nothing, and wait for the deletion that was made then")
+	cmd.Flags().Int64Var(&at, "at", 0, "delete nothing, and wait for the earlier deletion with this `TIMESTAMP`")
 	return cmd
 }
 
@@ -217,7 +216,7 @@ func awaitErased(cmd *cobra.Command, c *client.Client, stream string, at int64) 
 		waiting, err := c.Erased(cmd.Context(), stream, at)
 		var lines []string
 		for _, w := range waiting {
-			lines = append(lines, fmt.Sprintf("waits: node %s %s\n", w.Node, w.Why))
+			lines = append(lines, fmt.Sprintf("waiting: node %s %s\n", w.Node, w.Why))
 		}
 		var refused *client.Problem
 		switch {
@@ -226,7 +225,7 @@ func awaitErased(cmd *cobra.Command, c *client.Client, stream string, at int64) 
 		case errors.As(err, &refused) && refused.Status < 500:
 			return err
 		case err != nil:
-			lines = []string{fmt.Sprintf("waits: %v\n", err)}
+			lines = []string{fmt.Sprintf("waiting: %v\n", err)}
 		case len(waiting) == 0:
 			return nil
 		}
@@ -252,7 +251,7 @@ func printErased(cmd *cobra.Command, stream string, at int64, gone bool, took ti
 			Erased bool   `json:"erased"`
 		}{stream, at, gone})
 	}
-	line := fmt.Sprintf("%s is deleted; --wait would tell when its events are gone from all disks", stream)
+	line := fmt.Sprintf("%s is deleted; use --wait to confirm that its events are gone from all disks", stream)
 	if gone {
 		line = fmt.Sprintf("%s is gone from all disks, after %s", stream, took.Round(time.Second))
 	}

@@ -61,7 +61,7 @@ harbour/pilots  2026-03-14T06:00:30Z     3         120 B
 harbour/tugs    2026-03-14T06:00:30.25Z  ~1240000  ~303.3 MiB
 `,
 		"stream list -o ndjson --after a":     `{"stream":"harbour/tugs"}` + "\n",
-		"stream erase harbour/tugs":           "harbour/tugs is deleted; --wait would tell when its events are gone from all disks\n",
+		"stream erase harbour/tugs":           "harbour/tugs is deleted; use --wait to confirm that its events are gone from all disks\n",
 		"stream erase harbour/tugs --wait":    "harbour/tugs is gone from all disks, after 0s\n",
 		"stream erase s --wait --at 7":        "s is gone from all disks, after 0s\n",
 		"stream erase s --wait --at 7 -ojson": "{\n  \"stream\": \"s\",\n  \"at\": 7,\n  \"erased\": true\n}\n",

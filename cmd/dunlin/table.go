@@ -36,25 +36,25 @@ func (s *tableSet) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "set KEYSPACE.TABLE",
 		Short: "Change a table's settings",
-		Long: `Change a table's settings; those that are not given stay as they are.
+		Long: `Change a table's settings. Settings that you do not give stay as they are.
 
---retention drops whole time windows once their end has passed by that much, without
-tombstones. What was dropped does not come back when the retention is raised again.
-So a shorter retention, or one where there was none, shows which windows it deletes,
-and on a terminal asks first. Without a terminal, or with --yes, it does not ask.
+--retention drops a whole time window, without tombstones, once its end is that old.
+Raising the retention again does not bring dropped data back. When you shorten the
+retention, or set one for the first time, the command lists the windows that will be
+deleted. On a terminal it asks first, unless --yes is given.
 
---sloppy lets other nodes hold writes for replicas that are not alive, and count
-towards W: more writes succeed, but reads at R + W > N may miss them until they are
-handed over. --read-repair says what a read does about replicas that it finds behind.`,
+--sloppy lets other nodes hold writes for replicas that are down, and count toward W.
+More writes succeed, but reads can miss them until they are handed off, even with
+R + W > N. --read-repair sets what a read does when it finds a stale replica.`,
 		Example: "  dunlin table set dunlin.events --retention 30d --dry-run\n  dunlin table set dunlin.events --retention 30d\n" +
 			"  dunlin table set dunlin.events --retention unlimited --sloppy=false\n  dunlin table set dunlin.kv --read-repair async",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, args[0]) },
 	}
 	cmd.Flags().StringVar(&s.change.Retention, "retention", "", "how long windows are kept after their end: 30d, 26w, 36h, or unlimited")
-	cmd.Flags().BoolVar(&s.sloppy, "sloppy", false, "other nodes may stand in for replicas that are not alive")
+	cmd.Flags().BoolVar(&s.sloppy, "sloppy", false, "sloppy quorum: other nodes accept writes for replicas that are down")
 	cmd.Flags().StringVar(&s.change.ReadRepair, "read-repair", "", "blocking, async or off")
-	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "say what would be deleted, and change nothing")
+	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be deleted, and change nothing")
 	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask before a shorter retention deletes data")
 	s.output.add(cmd, "table", "json")
 	s.port.add(cmd)
@@ -104,7 +104,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 }
 
 // errCannotPlan stands for the 404 of a node that does not know the request.
-var errCannotPlan = errors.New("this node is of an older release, and cannot tell what would be deleted")
+var errCannotPlan = errors.New("this node runs an older release, which cannot show what would be deleted")
 
 func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (client.TablePlan, error) {
 	plan, err := c.PlanTable(cmd.Context(), table, s.change)
@@ -118,7 +118,7 @@ func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (clie
 func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) error {
 	plan, err := s.plan(cmd, c, table)
 	if errors.Is(err, errCannotPlan) {
-		return fmt.Errorf("nothing was changed: %w: name an upgraded one with --admin", err)
+		return fmt.Errorf("nothing was changed: %w: give an upgraded node with --node", err)
 	}
 	if err != nil {
 		return err
@@ -141,7 +141,7 @@ func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) e
 	loud := cmd.ErrOrStderr()
 	switch plan, err := s.plan(cmd, c, table); {
 	case errors.Is(err, errCannotPlan):
-		fmt.Fprintf(loud, "%s: every window that ended more than %s ago is deleted for good; %v.\n", table, s.change.Retention, err)
+		fmt.Fprintf(loud, "%s: every window that ended more than %s ago is deleted permanently; %v.\n", table, s.change.Retention, err)
 	case err != nil:
 		return err
 	case plan.Deletes == nil:
@@ -165,7 +165,7 @@ func printLoss(out io.Writer, plan client.TablePlan) {
 	if loss.PreviousSeconds > 0 {
 		previous = daysText(loss.PreviousSeconds)
 	}
-	fmt.Fprintf(out, "%s: a retention of %s in place of %s deletes all rows from before %s, for good.\n",
+	fmt.Fprintf(out, "%s: a retention of %s instead of %s permanently deletes all rows from before %s.\n",
 		plan.Table, daysText(loss.RetentionSeconds), previous, text.Time(&loss.Before))
 	if len(loss.Windows) == 0 {
 		fmt.Fprintln(out, "No window that old was found.")
@@ -183,6 +183,6 @@ func printLoss(out io.Writer, plan client.TablePlan) {
 		fmt.Fprintln(out)
 	}
 	if loss.MembersMissing > 0 {
-		fmt.Fprintf(out, "It may be more: %s not counted, being down or of an older release.\n", text.Count(loss.MembersMissing, "member is", "members are"))
+		fmt.Fprintf(out, "It may be more: %s not counted (down, or running an older release).\n", text.Count(loss.MembersMissing, "member is", "members are"))
 	}
 }

@@ -41,13 +41,13 @@ func (r *retained) PlanTable(_ context.Context, table string, change schema.Sett
 	return plan, nil
 }
 
-const shownLoss = `k.t: a retention of 30d in place of 90d deletes all rows from before 2026-03-05 00:00:00Z, for good.
+const shownLoss = `k.t: a retention of 30d instead of 90d permanently deletes all rows from before 2026-03-05 00:00:00Z.
 That is 1 window, about 3.0 MiB on all replicas together:
 
 FROM                  UNTIL                 SIZE
 2026-02-26 00:00:00Z  2026-03-05 00:00:00Z  3.0 MiB
 
-It may be more: 1 member is not counted, being down or of an older release.
+It may be more: 1 member is not counted (down, or running an older release).
 `
 
 func TestShorterRetention(t *testing.T) {
@@ -55,7 +55,7 @@ func TestShorterRetention(t *testing.T) {
 		changed  = "k.t: changed\n"
 		question = "\nSet this retention? [y/N] "
 		dry      = "Nothing was changed (--dry-run).\n"
-		blind    = "k.t: every window that ended more than 30d ago is deleted for good; this node is of an older release, and cannot tell what would be deleted.\n"
+		blind    = "k.t: every window that ended more than 30d ago is deleted permanently; this node runs an older release, which cannot show what would be deleted.\n"
 	)
 	for _, c := range []struct {
 		flags, typed string

@@ -22,11 +22,12 @@ func newEventTail() *cobra.Command {
 	var times timeFlags
 	cmd := &cobra.Command{
 		Use:   "tail [STREAM|PREFIX*]",
-		Short: "Follow events as they are written",
-		Long: `Follow the events of a stream, of all streams whose names begin alike, or of all that
-there are, in the order in which they are written. It ends with ctrl-C, and then says how to go on:
-nothing is missed that was written meanwhile. Several commands can share the work: each
-takes a part.`,
+		Short: "Print events as they are written",
+		Long: `Print the events of one stream, of all streams with a prefix, or of all streams, in
+ingest order. Ctrl-C stops it and prints a watermark. Pass that to --after to resume
+without missing an event. To share the work, give each consumer its own --part.
+
+A trailing star always means a prefix, which also covers a stream of that very name.`,
 		Example: `  dunlin event tail harbour/tugs
   dunlin event tail 'harbour/*' --after 2026-03-14T06:00:00Z
   dunlin event tail --after start --part 2/8 -o ndjson | ./count`,
@@ -37,11 +38,11 @@ takes a part.`,
 				if many {
 					o.Prefix = prefix
 				} else if o.Stream = args[0]; o.Stream == "" {
-					return &usageError{errors.New("the stream's name is empty: leave it out to follow all streams")}
+					return &usageError{errors.New("the stream's name is empty: leave it out to tail all streams")}
 				}
 			}
 			if o.Stream != "" && o.Part != "" {
-				return &usageError{errors.New("--part divides many streams: a single one has no parts")}
+				return &usageError{errors.New("--part divides streams among consumers, so it cannot be used with a single stream")}
 			}
 			isCursor := o.After == "start" || o.After == "now" || strings.Contains(o.After, "~")
 			if !isCursor {
@@ -62,8 +63,8 @@ takes a part.`,
 	levelFlag(cmd, "r", &o.Level)
 	times.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.After, "after", "now", "where to begin: what an earlier command has said at its end, a time, start, or now")
-	f.StringVar(&o.Part, "part", "", "follow only a part of the streams, such as 2/8: the second of eight")
+	f.StringVar(&o.After, "after", "now", "`POSITION` to start after: a watermark from an earlier run, a time, start or now")
+	f.StringVar(&o.Part, "part", "", "tail only one `PART` of the streams, such as 2/8 for the second of eight")
 	f.StringVar(&o.Type, "type", "", "only events of this type")
 	return cmd
 }
@@ -80,7 +81,7 @@ func (f *follower) follow(ctx context.Context, c *client.Client, o client.TailOp
 	after := ""
 	defer func() {
 		if after != "" {
-			fmt.Fprintf(f.loud, "To go on from here: --after %s\n", after)
+			fmt.Fprintf(f.loud, "To resume from here: --after %s\n", after)
 		}
 	}()
 	for x, err := range c.Tail(ctx, o) {
@@ -137,10 +138,10 @@ func (f *follower) say(w *client.Standing) {
 	f.waiting = ranges
 	switch {
 	case ranges == 0:
-		fmt.Fprintln(f.loud, "All events come again.")
+		fmt.Fprintln(f.loud, "No range is delayed any more.")
 	case nodes == "":
-		fmt.Fprintf(f.loud, "Events of %s of 1024 are late.\n", text.Count(ranges, "range", "ranges"))
+		fmt.Fprintf(f.loud, "Events are delayed in %s of 1024.\n", text.Count(ranges, "range", "ranges"))
 	default:
-		fmt.Fprintf(f.loud, "Events of %s of 1024 have to wait for nodes that are away: %s\n", text.Count(ranges, "range", "ranges"), nodes)
+		fmt.Fprintf(f.loud, "Events are delayed in %s of 1024, waiting for unreachable nodes: %s\n", text.Count(ranges, "range", "ranges"), nodes)
 	}
 }

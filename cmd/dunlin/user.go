@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
@@ -19,18 +20,18 @@ import (
 func newUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
-		Short: "Say who may read and write what",
-		Long: `Users log in with a name and a secret: by HTTP Basic, or for this command by DUNLIN_USER and
-DUNLIN_PASSWORD. DUNLIN_CA names the file that "dunlin ca" prints. Changes need a majority of
-the members, and count at once, also on connections that are open.`,
+		Short: "Manage users, passwords and permissions",
+		Long: `Users authenticate with a name and a password: by HTTP Basic, by CQL, or for this
+command by DUNLIN_USER and DUNLIN_PASSWORD. Changes need a majority of the members,
+and take effect at once, also on open connections.`,
 		Example: `  dunlin user add tugs --append 'harbour/*' --read 'harbour/*'
   dunlin user list`,
 	}
 	cmd.AddCommand(
-		newUserChange(access.AddUser, "Add a user, and show its secret once", "tugs --append 'harbour/*' --read 'harbour/*'"),
-		newUserChange(access.AddGrants, "Give a user more rights", "tugs --read 'weather/*' --write table:dunlin.kv"),
-		newUserChange(access.RevokeGrants, "Take rights away, as they were granted", "tugs --read 'weather/*'"),
-		newUserChange(access.AddSecret, "Give a user a second secret; the first is valid until --drop-old", "tugs"),
+		newUserChange(access.AddUser, "Add a user, and show its password once", "tugs --append 'harbour/*' --read 'harbour/*'"),
+		newUserChange(access.AddGrants, "Grant permissions to a user", "tugs --read 'weather/*' --write table:dunlin.kv"),
+		newUserChange(access.RevokeGrants, "Revoke permissions, exactly as they were granted", "tugs --read 'weather/*'"),
+		newUserChange(access.AddSecret, "Rotate a password: add a second one, then remove the first with --drop-old", "tugs"),
 		newUserChange(access.DropUser, "Remove a user", "tugs"),
 		newUserList(),
 	)
@@ -49,17 +50,20 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 	f := cmd.Flags()
 	if kind != access.AddSecret && kind != access.DropUser {
 		cmd.Long = short + ".\n\nWHAT is " + access.ScopeForms + ".\nKeys and values are in table:dunlin.kv. Each flag may be given several times."
-		f.StringArrayVar(&flags.on[access.Read], "read", nil, "read, list and follow `WHAT`")
+		f.StringArrayVar(&flags.on[access.Read], "read", nil, "read, list and tail `WHAT`")
 		f.StringArrayVar(&flags.on[access.Append], "append", nil, "add events to `WHAT`")
 		f.StringArrayVar(&flags.on[access.Write], "write", nil, "add, overwrite and delete in `WHAT`")
-		f.StringArrayVar(&flags.on[access.Define], "define", nil, "create, alter and drop `WHAT`, and the tables and types in it")
-		f.BoolVar(&flags.administrator, "administrator", false, "all of that on everything, and the admin port")
+		f.StringArrayVar(&flags.on[access.Define], "ddl", nil, "create, alter and drop `WHAT`, and the tables and types in it")
+		f.AddFlag(&pflag.Flag{Name: "define", Value: f.Lookup("ddl").Value, Hidden: true}) // its name in release 0.2
+		f.BoolVar(&flags.administrator, "administrator", false, "all permissions on everything, and the admin API")
 	}
 	if kind == access.AddUser || kind == access.AddSecret {
-		f.BoolVar(&flags.chosen, "password-stdin", false, "read the secret from standard input; a generated one is safer")
+		f.BoolVar(&flags.chosen, "password-stdin", false, "read the password from standard input; a generated one is safer")
 	}
 	if kind == access.AddSecret {
-		f.BoolVar(&flags.dropOld, "drop-old", false, "end the older of two secrets")
+		cmd.Aliases = []string{"password"}
+		cmd.Example = "  dunlin user secret tugs\n  dunlin user secret tugs --drop-old"
+		f.BoolVar(&flags.dropOld, "drop-old", false, "remove the older of the two passwords")
 	}
 	var change client.UserChange
 	return asking(cmd, func(c *client.Admin, args []string) (done client.AccessChanged, err error) {
@@ -105,28 +109,28 @@ func (f *userFlags) change(kind access.Kind, name string, in io.Reader) (client.
 
 func printUserChange(cmd *cobra.Command, c *client.UserChange, done *client.AccessChanged) {
 	out, loud := cmd.OutOrStdout(), cmd.ErrOrStderr()
-	meanwhile := "goes on as before"
+	meanwhile := "keeps the old users and permissions"
 	switch {
 	case done.Secret != "":
 		fmt.Fprintf(out, "%s  %s\n", c.Name, done.Secret)
-		fmt.Fprintln(loud, "The secret is not shown again.")
+		fmt.Fprintln(loud, "The password is not shown again.")
 	case done.User == nil:
 		fmt.Fprintf(out, "%s is dropped.\n", c.Name)
-		meanwhile = "accepts it"
+		meanwhile = "still accepts the user"
 	default:
-		fmt.Fprintf(out, "%s has %s, and these rights: %s\n", c.Name, text.Count(len(done.User.Secrets), "secret", "secrets"), rights(done.User))
+		fmt.Fprintf(out, "%s has %s, and these permissions: %s\n", c.Name, text.Count(len(done.User.Secrets), "password", "passwords"), rights(done.User))
 	}
 	if c.Kind == access.AddSecret {
-		fmt.Fprintf(loud, "The one before is valid until: dunlin user secret %s --drop-old\n", c.Name)
+		fmt.Fprintf(loud, "The old password stays valid until you run: dunlin user secret %s --drop-old\n", c.Name)
 	}
 	for _, g := range c.Grants {
 		if s := g.On.Stream; c.Kind != access.RevokeGrants && (strings.ContainsAny(s, "*,") || strings.HasPrefix(s, "dunlin.")) {
-			fmt.Fprintf(loud, "%q is taken as it is, for the name of a stream. Rights are on %s.\n", s, access.ScopeForms)
+			fmt.Fprintf(loud, "%q is taken literally, as the name of one stream. Permissions apply to %s.\n", s, access.ScopeForms)
 		}
 	}
 	printUnreached(loud, done.Unreached, meanwhile)
 	if !done.Protected {
-		fmt.Fprintln(loud, `This cluster is open: anybody may read and write until "dunlin auth on".`)
+		fmt.Fprintln(loud, `Authentication is off: anyone can read and write until you run "dunlin auth on".`)
 	}
 }
 
@@ -143,17 +147,17 @@ func rights(u *client.User) string {
 
 func printUnreached(out io.Writer, hosts []string, meanwhile string) {
 	for _, host := range hosts {
-		fmt.Fprintf(out, "%s cannot be reached and %s until it can.\n", host, meanwhile)
+		fmt.Fprintf(out, "%s is unreachable, and %s until it reconnects.\n", host, meanwhile)
 	}
 }
 
 func newUserList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "Show all users and their rights", Example: "  dunlin user list -o json", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List users and their permissions", Example: "  dunlin user list -o json", Args: cobra.NoArgs}
 	return asking(cmd, func(c *client.Admin, _ []string) ([]client.User, error) { return c.Users(cmd.Context()) }, func(all []client.User) error {
 		var rows [][]string
 		for _, u := range all {
 			rows = append(rows, []string{u.Name, strings.Join(u.Secrets, ", "), rights(&u)})
 		}
-		return text.Table(cmd.OutOrStdout(), []string{"USER", "SECRETS", "RIGHTS"}, rows)
+		return text.Table(cmd.OutOrStdout(), []string{"USER", "PASSWORDS", "PERMISSIONS"}, rows)
 	})
 }

@@ -37,7 +37,7 @@ func TestShell(t *testing.T) {
 	}
 	says(0, "", "-f", writeFile(t, tugsScript))
 	says(1, "nothing was run", "-k", "Harbour", "-f", writeFile(t, "TRUNCATE tugs; DELETE FROM tugs WHERE quay = 1"))
-	says(1, "Name one that runs with --host", "--host", "127.0.77.226", "-e", "USE system")
+	says(1, "Give a running node with --node", "--host", "127.0.77.226", "-e", "USE system")
 	runs("CONSISTENCY two; SELECT * FROM tugs WHERE quay = 1; TRUNCATE tugs", 1, "statement 2 of 3: Cannot achieve consistency level TWO")
 	runs("CONSISTENCY most", 1, "CONSISTENCY takes one of ANY, ONE")
 	runs("EXIT; TRUNCATE tugs", 0, "")
@@ -53,7 +53,7 @@ func TestShell(t *testing.T) {
 	converse(t, n)
 
 	ca := protect(t, []*node{n})
-	runs("SELECT n FROM tugs", 1, "this cluster is protected: set DUNLIN_USER")
+	runs("SELECT n FROM tugs", 1, "this cluster requires authentication: set DUNLIN_USER")
 	t.Setenv("DUNLIN_CA", ca)
 	t.Setenv("DUNLIN_USER", n.login.User)
 	t.Setenv("DUNLIN_PASSWORD", n.login.Password)

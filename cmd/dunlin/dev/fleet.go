@@ -106,7 +106,7 @@ func (f *fleet) waitReady(ctx context.Context, timeout time.Duration) (ready int
 		for _, c := range pending {
 			switch ended := c.ended(); {
 			case ended && c.err != nil:
-				return ready, fmt.Errorf("%s ended before it was ready (%v); the end of its log:\n%s", c.node.name, c.err, tail(c.node.dir+".log", 8))
+				return ready, fmt.Errorf("%s exited before it was ready (%v); the end of its log:\n%s", c.node.name, c.err, tail(c.node.dir+".log", 8))
 			case ended:
 			case isReady(ctx, client, c.node.adminURL()):
 				ready++
@@ -165,12 +165,12 @@ func (f *fleet) watch(ctx context.Context) error {
 			return nil
 		case c := <-f.deaths:
 			if c.err == nil {
-				fmt.Fprintf(f.out, "%s (pid %d) has ended by itself: %s\n", c.node.name, c.cmd.Process.Pid, tail(c.node.dir+".log", 1))
+				fmt.Fprintf(f.out, "%s (pid %d) has exited: %s\n", c.node.name, c.cmd.Process.Pid, tail(c.node.dir+".log", 1))
 				f.bury(ctx, c.node)
 				continue
 			}
 			died++
-			fmt.Fprintf(f.out, "%s (pid %d) died: %v. It stays dead; to start it again:\n     %s %s\n",
+			fmt.Fprintf(f.out, "%s (pid %d) died: %v. It is not restarted automatically; to start it again:\n     %s %s\n",
 				c.node.name, c.cmd.Process.Pid, c.err, f.binary, strings.Join(c.node.args(), " "))
 		}
 	}

@@ -23,8 +23,8 @@ func TestNodesThatEnd(t *testing.T) {
 		fails   bool
 		want    string
 	}{
-		{"true", false, "n1 (pid PID) has ended by itself: it was taken out\nno node is left\n"},
-		{"false", true, "n1 (pid PID) died: exit status 1. It stays dead"},
+		{"true", false, "n1 (pid PID) has exited: it was taken out\nno node is left\n"},
+		{"false", true, "n1 (pid PID) died: exit status 1. It is not restarted automatically"},
 	} {
 		binary, err := exec.LookPath(c.program)
 		if err != nil {

@@ -52,7 +52,7 @@ func Add(ctx context.Context, out io.Writer, o Options, show moves.Show) error {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s is a member, and holds its ranges. Ctrl-C stops it; it stays a member, and `%s dev%s` starts it with the others.\n"+
-		"Take it out, from another terminal:  %s dev --remove %d%s\n", n.name, os.Args[0], o.where(), os.Args[0], n.number, o.where())
+		"To decommission it, from another terminal:  %s dev --remove %d%s\n", n.name, os.Args[0], o.where(), os.Args[0], n.number, o.where())
 	return fleet.watch(ctx)
 }
 
@@ -85,7 +85,7 @@ func (o Options) running(ctx context.Context, avoid int) (n node, cluster *moves
 			return n, nil, s, ctx.Err()
 		}
 	}
-	return n, nil, s, fmt.Errorf("dev: no node of a cluster answers at %s or the addresses that follow it: start one with `%s dev%s`", o.Base, os.Args[0], o.where())
+	return n, nil, s, fmt.Errorf("dev: no node responds at %s or the addresses that follow it: start a cluster with `%s dev%s`", o.Base, os.Args[0], o.where())
 }
 
 // free is the node with the lowest number that no member has, that has no data, and
@@ -126,7 +126,7 @@ func (f *fleet) awaitMember(ctx context.Context, cluster *moves.Cluster, show mo
 		}
 		select {
 		case <-c.done:
-			return errors.New("it has ended before it held its ranges; the end of its log:\n" + tail(c.node.dir+".log", 8))
+			return errors.New("it exited before it held its ranges; the end of its log:\n" + tail(c.node.dir+".log", 8))
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-time.After(500 * time.Millisecond):

@@ -47,7 +47,8 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 		if o.Wipe {
 			return err
 		}
-		return fmt.Errorf("%w\nTo start anew, without the data in %s: %s dev --wipe%s", err, o.Dir, os.Args[0], o.where())
+		return fmt.Errorf("%w\nTo keep the data in %s and start an empty cluster, give another --dir. If you do not need that data: %s dev --wipe%s",
+			err, o.Dir, os.Args[0], o.where())
 	}
 	fmt.Fprintf(out, "\n%s ready.\n", text.Count(ready, "node is", "nodes are"))
 	if o.Sample != nil {
@@ -88,14 +89,14 @@ func printNextSteps(out io.Writer, o Options, plan []node) {
 	first := plan[0]
 	fmt.Fprintf(out, `
 Try next, in another terminal:
-  %[5]s status --admin %[2]s
-  echo '{"type":"greeting","data":{"hello":"world"}}' | %[5]s event append demo --http %[1]s
-  %[5]s event read demo --http %[1]s
+  %[5]s status --node %[1]s
+  echo '{"type":"greeting","data":{"hello":"world"}}' | %[5]s event append demo --node %[1]s
+  %[5]s event read demo --node %[1]s
   curl -s '%[1]s/v1/streams/demo/events?limit=5'
   curl -s %[2]s/metrics | grep dunlin_coordinator
-  kill -9 %[3]s      # then go on writing
+  kill -9 %[3]s      # then keep writing
   %[5]s dev --add%[6]s         # one more node
-  %[5]s dev --remove %[7]d%[6]s    # it leaves again
+  %[5]s dev --remove %[7]d%[6]s    # decommission it
 
 Cassandra's drivers and cqlsh connect to %[8]s.
 Ctrl-C stops the cluster; data stays in %[4]s.

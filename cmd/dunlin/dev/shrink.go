@@ -55,7 +55,7 @@ func Remove(ctx context.Context, out io.Writer, o Options, which string, show mo
 	}
 	var plan client.LayoutPlan
 	if err := json.Unmarshal(raw, &plan); err != nil {
-		return fmt.Errorf("dev: read the answer: %w", err)
+		return fmt.Errorf("dev: read the response: %w", err)
 	}
 	if err := moves.PrintPlan(out, plan); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (n node) setAside(ctx context.Context, out io.Writer) error {
 	for checkPorts([]node{n}) != nil || locked(filepath.Join(n.dir, "meta", "LOCK")) {
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("dev: %s has not ended: stop it, and delete %s", n.name, n.dir)
+			return fmt.Errorf("dev: %s has left the cluster but has not exited: stop it, and move %s aside", n.name, n.dir)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

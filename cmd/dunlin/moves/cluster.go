@@ -112,7 +112,7 @@ func (c *Cluster) Wait(ctx context.Context, r client.ChangeRequest, id uint64, s
 		err := c.Follow(ctx, id, show)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("interrupted (%w); the change goes on without this command: dunlin layout status --watch", ctx.Err())
+			return fmt.Errorf("interrupted (%w); the change continues. Watch it with: dunlin layout status --watch", ctx.Err())
 		case err != nil:
 			return err
 		}
@@ -156,7 +156,7 @@ func (c *Cluster) done(ctx context.Context, r client.ChangeRequest, s admin.Stat
 
 func decode(raw json.RawMessage, into any) error {
 	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("read the answer: %w", err)
+		return fmt.Errorf("read the response: %w", err)
 	}
 	return nil
 }

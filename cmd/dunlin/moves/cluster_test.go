@@ -124,7 +124,7 @@ func TestWaitEnds(t *testing.T) {
 	cluster, server := connect(t, &port{looks: 1 << 30})
 	ctx, cancel := context.WithCancel(t.Context())
 	err := cluster.Wait(ctx, client.ChangeRequest{Kind: "zone"}, 7, func(*client.ChangeProgress) { cancel() })
-	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "goes on without this command") {
+	if !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "the change continues") {
 		t.Errorf("interrupted: %v", err)
 	}
 	server.Close()

@@ -32,7 +32,7 @@ func PrintPlan(out io.Writer, p client.LayoutPlan) error {
 	}
 	if len(rows) > 0 {
 		fmt.Fprintln(out)
-		if err := text.Table(out, []string{"NODE", "ZONE", "REPLICAS", "THEN", "GAINS", "LOSES", "COPIES IN", ""}, rows); err != nil {
+		if err := text.Table(out, []string{"NODE", "ZONE", "REPLICAS", "AFTER", "GAINS", "LOSES", "RECEIVES", ""}, rows); err != nil {
 			return err
 		}
 	}
@@ -59,17 +59,17 @@ func signed(sign string, n int) string {
 // PrintProgress writes all that is known of the change on its way; nil is none.
 func PrintProgress(out io.Writer, p *client.ChangeProgress) error {
 	if p == nil {
-		_, err := fmt.Fprintln(out, "no change of the layout is on its way")
+		_, err := fmt.Fprintln(out, "no change is in progress")
 		return err
 	}
 	fmt.Fprintln(out, Line(p))
 	fmt.Fprintf(out, "%s of %d complete; since %s", text.Count(p.Done, "replica", "replicas"), p.Ranges, text.Time(&p.Since))
 	if p.Driver != "" {
-		fmt.Fprintf(out, "; driven by %s", text.Short(p.Driver))
+		fmt.Fprintf(out, "; coordinated by %s", text.Short(p.Driver))
 	}
 	fmt.Fprintln(out)
 	if p.Phase == "flipped" {
-		fmt.Fprintln(out, "reads ask the new replicas already: it cannot be aborted any more")
+		fmt.Fprintln(out, "reads have switched to the new replicas: it can no longer be aborted")
 	}
 	for _, w := range p.Waiting {
 		fmt.Fprintf(out, "WAITING: %s\n", w)
@@ -91,10 +91,10 @@ func PrintReplacing(out io.Writer, s admin.Status) {
 	if m == nil {
 		return
 	}
-	fmt.Fprintf(out, "node %s is to be replaced: the next node that joins, in zone %s of datacenter %s, takes its ranges (take it back: dunlin layout abort)\n",
+	fmt.Fprintf(out, "node %s is to be replaced: the next node that joins, in zone %s of datacenter %s, takes its ranges (to cancel: dunlin layout abort)\n",
 		text.Short(m.ID), m.Zone, m.Datacenter)
 	if m.Alive {
-		fmt.Fprintf(out, "WARNING: node %s is alive: no node can take its ranges: stop it, or take that back\n", text.Short(m.ID))
+		fmt.Fprintf(out, "WARNING: node %s is alive, so it cannot be replaced: stop it, or cancel the replacement\n", text.Short(m.ID))
 	}
 }
 

@@ -23,10 +23,10 @@ func TestPrintPlan(t *testing.T) {
 			},
 		}, `decommission: 768 ranges change replicas, about 1.5 GiB are copied
 
-NODE      ZONE  REPLICAS  THEN  GAINS  LOSES  COPIES IN  
-0f125b0b  z1    768       1024  +256   0      512.0 MiB  
-461eee54  z2    768       0     0      -768   0 B        leaves
-new 1     z3    0         5     +5     0      0 B        joins
+NODE      ZONE  REPLICAS  AFTER  GAINS  LOSES  RECEIVES   
+0f125b0b  z1    768       1024   +256   0      512.0 MiB  
+461eee54  z2    768       0      0      -768   0 B        leaves
+new 1     z3    0         5      +5     0      0 B        joins
 WARNING: zone z2 has one node left
 `},
 		{client.LayoutPlan{Kind: "zone", Done: true, Ranges: 1}, "zone: 1 range change replicas, about 0 B are copied\n"},
@@ -54,9 +54,9 @@ func TestPrintProgress(t *testing.T) {
 		p    *client.ChangeProgress
 		want string
 	}{
-		{nil, "no change of the layout is on its way\n"},
+		{nil, "no change is in progress\n"},
 		{streaming(), `decommission (change 17), streaming: 34%, 350.0 MiB of about 1.0 GiB, 81234 rows, 34.0 MiB/s, 20s left
-40 replicas of 200 complete; since 2026-01-02 03:04:05Z; driven by 0f125b0b
+40 replicas of 200 complete; since 2026-01-02 03:04:05Z; coordinated by 0f125b0b
 WAITING: node 461eee54 is not alive: start it again, or remove it
 
 NODE      STATE   TO FILL  COMPLETE  COPIED
@@ -64,7 +64,7 @@ NODE      STATE   TO FILL  COMPLETE  COPIED
 `},
 		{flipped, `decommission (change 17), flipped: 100%, 350.0 MiB of about 1.0 GiB, 81234 rows, 34.0 MiB/s, 20s left
 200 replicas of 200 complete; since 2026-01-02 03:04:05Z
-reads ask the new replicas already: it cannot be aborted any more
+reads have switched to the new replicas: it can no longer be aborted
 `},
 	} {
 		var out bytes.Buffer

@@ -40,7 +40,7 @@ func (n *Nodes) Dial(ctx context.Context) (conn *driver.Conn, failures error) {
 		}
 		if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.CodeBadCredentials {
 			if n.Login.User == "" {
-				return nil, fmt.Errorf("this cluster is protected: set %s, %s and %s", client.UserVariable, client.PasswordVariable, client.CAVariable)
+				return nil, fmt.Errorf("this cluster requires authentication: set %s, %s and %s", client.UserVariable, client.PasswordVariable, client.CAVariable)
 			}
 			return nil, err
 		}

@@ -136,7 +136,7 @@ func (s *Shell) ask(ctx context.Context, request *wire.Request) (*wire.Rows, err
 	answer, err := s.conn.Do(ctx, request)
 	if err != nil && answer.Err == nil {
 		s.Close()
-		return nil, fmt.Errorf("no answer, though the statement may have been run: %w", err)
+		return nil, fmt.Errorf("no response; the statement may or may not have been applied: %w", err)
 	}
 	for _, warning := range answer.Warnings {
 		fmt.Fprintln(s.loud, "warning:", warning)

@@ -49,7 +49,7 @@ func (s *Shell) Talk(ctx context.Context, t Terminal, historyFile string) error 
 	c.editor.History = &c.history
 	screen := text.NewTerminal(c.editor)
 	s.out, s.loud, s.more, s.page = screen, screen, c.offerMore, screenPage
-	fmt.Fprintln(screen, "Statements end with a semicolon. HELP tells more, Ctrl-D leaves.")
+	fmt.Fprintln(screen, "Statements end with a semicolon. Type HELP for commands, or Ctrl-D to exit.")
 	c.complain(c.history.load())
 	for {
 		statements, err := c.read()

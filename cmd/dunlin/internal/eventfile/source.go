@@ -113,7 +113,7 @@ func (s *Source) Next() ([]byte, error) {
 	var line []byte
 	switch {
 	case record.Long:
-		err = fmt.Errorf("the event has %d bytes, which is more than any node takes", record.Size)
+		err = fmt.Errorf("the event has %d bytes, which is above the maximum event size", record.Size)
 	case s.o.Format == Lines:
 		line, err = s.plainEvent(record.Text)
 	default:

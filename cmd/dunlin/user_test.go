@@ -1,0 +1,41 @@
+package main
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+)
+
+// TestAliases: both names send the same request.
+func TestAliases(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		http.Error(w, string(body), http.StatusBadRequest)
+	}))
+	defer node.Close()
+	sent := func(line string) string {
+		var loud strings.Builder
+		run(t.Context(), strings.Fields(line+" --node "+node.URL), io.Discard, &loud)
+		return loud.String()
+	}
+	for _, c := range []struct{ line, alias, holds string }{
+		{"user grant ada --ddl keyspace:a --ddl keyspace:b", "user grant ada --define keyspace:a --ddl keyspace:b", `{"right":"define","on":"keyspace:a"}`},
+		{"user password ada", "user secret ada", `"kind":"secret"`},
+	} {
+		if got, alias := sent(c.line), sent(c.alias); got != alias || !strings.Contains(got, c.holds) {
+			t.Errorf("%s: %s%s: %s", c.line, got, c.alias, alias)
+		}
+	}
+}
+
+func TestPermissionsAreShownAsFlags(t *testing.T) {
+	user := client.User{Grants: []access.Grant{{Right: access.Define, On: access.Everything()}}}
+	if got := rights(&user); got != "--ddl 'keyspace:*'" {
+		t.Error(got)
+	}
+}
