@@ -77,7 +77,7 @@ func ScanWith(text []byte, ev *Event, times *timeparse.Parser) error {
 	}
 	s.space()
 	if s.at < len(text) {
-		return &FieldError{Reason: fmt.Sprintf("something follows the event at byte %d; give one event a line", s.at)}
+		return &FieldError{Reason: fmt.Sprintf("unexpected data after the event at byte %d; send one event per line", s.at)}
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func CheckData(text []byte) error {
 	s.space()
 	err := s.value(0)
 	if s.space(); err != nil || s.at < len(text) {
-		return &FieldError{Field: "data", Reason: fmt.Sprintf("must be one JSON value, and is wrong at byte %d", s.at)}
+		return &FieldError{Field: "data", Reason: fmt.Sprintf("must be one JSON value, but is invalid at byte %d", s.at)}
 	}
 	return nil
 }
@@ -101,9 +101,9 @@ type scanner struct {
 
 func (s *scanner) syntax() error {
 	if s.at >= len(s.text) {
-		return &FieldError{Reason: "the JSON ends too early"}
+		return &FieldError{Reason: "the JSON is truncated"}
 	}
-	return &FieldError{Reason: fmt.Sprintf("the JSON is wrong at byte %d", s.at)}
+	return &FieldError{Reason: fmt.Sprintf("the JSON is invalid at byte %d", s.at)}
 }
 
 func (s *scanner) space() {
@@ -155,7 +155,7 @@ func (s *scanner) field(ev *Event, times *timeparse.Parser) error {
 	case "stream":
 		return s.text1("stream", &ev.Stream, &ev.HasStream)
 	}
-	return &FieldError{Field: string(name), Reason: "is no field of an event; put it inside data"}
+	return &FieldError{Field: string(name), Reason: "is not an event field; put it inside data"}
 }
 
 // lacks reports whether a name is that of an optional field which has not been given.
@@ -256,7 +256,7 @@ func (s *scanner) seq(ev *Event) error {
 	}
 	n, err := strconv.ParseUint(string(text), 10, 64)
 	if err != nil {
-		return &FieldError{Field: "seq", Reason: "is no whole number from 0 to 2^64-1, such as an offset"}
+		return &FieldError{Field: "seq", Reason: "must be an integer from 0 to 2^64-1, such as an offset"}
 	}
 	ev.Seq, ev.HasSeq = uint32(n), true
 	return nil

@@ -164,7 +164,7 @@ func bodyError(err error) error {
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return problem.BadInput("body", "did not arrive in time")
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return problem.BadInput("body", "ends too early")
+		return problem.BadInput("body", "is truncated")
 	default:
 		return problem.BadInput("body", "cannot be read: "+problem.Printable(err.Error()))
 	}

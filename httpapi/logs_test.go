@@ -128,8 +128,8 @@ func TestLogsErrorsAreStatuses(t *testing.T) {
 	want(logsPath, sound+"\n"+sound[:50], 400, 3, "ends in the middle")
 	want(logsPath, `{"resourceLogs":[{oops}]}`, 400, 3, "at byte 18")
 	want(logsPath, "\x0a\x7fshort", 400, 3, "ExportLogsServiceRequest")
-	want(logsPath, string(packed("gzip", []byte(sound)))[:40], 400, 3, "ends too early")
-	want(logsPath, sound, 503, 3, "give gzip", "Content-Encoding: br")
+	want(logsPath, string(packed("gzip", []byte(sound)))[:40], 400, 3, "is truncated")
+	want(logsPath, sound, 503, 3, "use gzip", "Content-Encoding: br")
 	want(logsPath+"?w=9", sound, 503, 3, "replicas")
 	if got := f.data("s"); len(got) > 0 {
 		t.Errorf("requests that failed stored %q", got)

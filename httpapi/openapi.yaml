@@ -2,46 +2,48 @@ openapi: 3.1.0
 info:
   title: Dunlin HTTP API
   version: "1"
-  summary: Events by stream, keys and values, bulk ingest.
+  summary: Event streams, keys and values, and bulk ingest.
   description: |
-    Any node answers any request. Levels (`w`, `r`) say how many replicas must acknowledge a write or answer a read:
-    `one two three quorum all` or a number; `quorum` by default, and R + W > N reads see all acknowledged writes.
-    In a cluster of several datacenters `local_one` and `local_quorum` count the replicas in the datacenter of the node that is asked, and
-    go on when it is cut off: what a `local_quorum` write stored, `local_quorum` reads in the same datacenter see. `each_quorum` needs a
-    majority in every datacenter. Where a keyspace has no replicas in the datacenter, `local_quorum` is `quorum` and `local_one` is `one`.
+    Any node serves any request.
 
-    Times in requests may be written in any way that names one instant: RFC 3339, what loggers write, a plain date, or Unix time, whose unit
-    its size tells: below 10^11 seconds, below 10^14 milliseconds, below 10^17 microseconds, else nanoseconds, all with a fraction if need be.
-    Without a zone they are in UTC, or in `tz`. What has two plausible readings, such as `20260314` or `01/02/2026`, is refused with both, unless
-    `time_format` decides. In answers they are the shortest RFC 3339 (to 100 ns).
+    **Consistency levels.** `w` and `r` set how many replicas must acknowledge a write or respond to a read: `one`, `two`, `three`,
+    `quorum` (the default), `all`, or a number. If R + W > N, a read sees every acknowledged write.
+    `local_one` and `local_quorum` count only replicas in the coordinator's datacenter, so they keep working when it is partitioned from the others.
+    A `local_quorum` read sees the `local_quorum` writes of the same datacenter. `each_quorum` needs a majority in every datacenter.
+    If a keyspace has no replicas in the local datacenter, `local_quorum` means `quorum` and `local_one` means `one`.
 
-    Bodies of events may have a byte order mark, be in UTF-16 or in the `charset` of their `Content-Type`, end their lines with CR, and be
-    compressed by gzip or zstd without a header that says so.
+    **Times.** Requests may use any unambiguous spelling: RFC 3339, common log formats, a plain date, or Unix time. The size of a Unix time
+    gives its unit: seconds below 10^11, milliseconds below 10^14, microseconds below 10^17, otherwise nanoseconds. Fractions are allowed.
+    A time without a zone is UTC, unless `tz` is set. An ambiguous time, such as `20260314` or `01/02/2026`, is refused unless `time_format`
+    is set; the error gives both readings. Responses use the shortest RFC 3339 form, with a precision of 100 ns.
 
-    Unknown parameters and fields are refused. Errors are `application/problem+json` (RFC 9457).
+    **Encodings.** Event bodies may have a byte order mark, use UTF-16 or the `charset` of their `Content-Type`, and end lines with CR.
+    gzip and zstd are detected even without a `Content-Encoding` header.
 
-    Answers carry `Dunlin-Clock`, unless the node's own clock is off. A client that sends the last one back with its next request
-    has that request stamped after everything it has seen, whichever node it asks; other clients' writes are not moved by it.
+    **Errors** are `application/problem+json` (RFC 9457). Unknown parameters and fields are refused.
 
-    The last write wins. A client that stamps its writes itself (`Dunlin-Timestamp`) must not use its own clock for that: take
-    `Dunlin-Clock` of an answer to any request without a body, such as `HEAD /v1/openapi.yaml`, and add the time since. A timestamp
-    more than 5 s behind the node's clock is accepted, but newer writes hide it: the answer says so in `Dunlin-Behind`.
+    **Ordering.** Responses carry a `Dunlin-Clock` header, unless the node's clock is skewed. Send the last value back with your next request,
+    to any node, and that request gets a timestamp later than everything you have seen. This does not affect other clients' writes.
 
-    Names may be any UTF-8; `/` in a path is `%2F`. Where there may be a proxy, or names come from your users, give them in the query:
-    `/v1/stream?stream=` and `/v1/kv?bucket=&key=`. Many proxies decode paths and resolve `..`, so that a name could lead elsewhere.
+    **Timestamps.** The last write wins. If you set `Dunlin-Timestamp`, do not take it from your own clock: take `Dunlin-Clock` from the response
+    to a request without a body, such as `HEAD /v1/openapi.yaml`, and add the time elapsed since. A timestamp more than 5 s behind
+    the node's clock is accepted, but newer writes shadow it; the response then has a `Dunlin-Behind` header.
 
-    Polling a stream with `after=` can miss events: an event's place is its own time, so one that arrives late may lie
-    before an id that was already seen. To follow events use `GET /v1/events` or `/v1/streams/{stream}/tail`.
+    **Names** may be any UTF-8. In a path, write `/` as `%2F`. Many proxies decode paths and resolve `..`, so a name could address a different
+    resource. Behind a proxy, or if your users choose the names, pass them in the query: `/v1/stream?stream=` and `/v1/kv?bucket=&key=`.
+
+    **Tail, do not poll.** Polling a stream with `after=` can miss events: they are sorted by event time, so one that arrives late may sort
+    before an id that you have already seen. Use `GET /v1/events` or `/v1/streams/{stream}/tail`.
 security: [{login: []}, {}]
 servers:
   - url: http://127.0.0.1:7480
 paths:
   /:
     get:
-      summary: Say what answers here, for people and health checks.
+      summary: Identify the service. Also serves as a health check.
       responses:
         "200":
-          description: This is Dunlin, and it takes requests.
+          description: The node is serving requests.
           content:
             application/json:
               schema:
@@ -56,16 +58,16 @@ paths:
     post:
       summary: Append one event (JSON), or many (NDJSON).
       description: |
-        `application/json`: one event; the answer is 201. `application/x-ndjson`: bulk, see `POST /v1/events`; lines need no
-        `stream`.
+        `application/json` appends one event and returns 201. `application/x-ndjson` is a bulk request, as for `POST /v1/events`, except that
+        lines need no `stream`.
 
-        An event without `id` gets one made from its `time` (default: now). The same `id`, or the same `key` and `time`, is
-        the same event: writing it again changes nothing, so clients that retry should send one of them. For those that cannot there is
-        `key=line`.
+        An event without an `id` gets one derived from its `time` (default: now). Events with the same `id`, or the same `key` and `time`, are
+        the same event, so writing it again changes nothing. Clients that retry should send one of these, or use `key=line` if they cannot.
 
-        CloudEvents become events whose `data` is the CloudEvent in its JSON form. `source` and `id` make the id together with `time`, so that one that
-        is delivered twice is stored once. Sent to `/v1/events`, `source` is the stream. The answer is 204, or as for `/v1/ingest`.
-        In binary mode the body is in `data` if it is one JSON value or UTF-8 text and `Content-Type` says so or is missing; else it is in `data_base64`.
+        A CloudEvent is stored as an event whose `data` is its JSON form. The id is derived from `source`, `id` and `time`, so a CloudEvent
+        that is delivered twice is stored once. On `/v1/events`, `source` names the stream. Success is 204; errors are as for `/v1/ingest`.
+        In binary mode, the body goes into `data` if it is one JSON value or UTF-8 text and `Content-Type` says so or is missing.
+        Otherwise it goes into `data_base64`.
       parameters: &write
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -82,8 +84,8 @@ paths:
         required: true
         content:
           application/json: {schema: {$ref: "#/components/schemas/NewEvent"}}
-          application/x-ndjson: {schema: {type: string, description: a NewEvent on each line}}
-          application/cloudevents+json: {schema: {type: object, description: "a CloudEvent; or any type, with its attributes in headers Ce-*"}}
+          application/x-ndjson: {schema: {type: string, description: one NewEvent per line}}
+          application/cloudevents+json: {schema: {type: object, description: "a CloudEvent; in binary mode, any media type with the attributes in Ce-* headers"}}
           application/cloudevents-batch+json: {schema: {type: array, description: CloudEvents}}
       responses: &appended
         "201": {$ref: "#/components/responses/Appended"}
@@ -91,28 +93,28 @@ paths:
         "200": {$ref: "#/components/responses/Bulk"}
         default: {$ref: "#/components/responses/Problem"}
     options: &webhook
-      summary: The handshake of CloudEvents' webhooks. It needs the right to append.
+      summary: CloudEvents webhook validation. Requires the append permission.
       parameters: [{name: WebHook-Request-Origin, in: header, schema: {type: string}}]
       responses:
         "200":
-          description: The sender may deliver here.
+          description: The sender is allowed to deliver events.
           headers:
-            WebHook-Allowed-Origin: {description: the origin that asked, schema: {type: string}}
+            WebHook-Allowed-Origin: {description: the requesting origin, schema: {type: string}}
             WebHook-Allowed-Rate: {schema: {const: "*"}}
         default: {$ref: "#/components/responses/Problem"}
     get:
       summary: Read a page of events, by time.
       description: |
-        `from` is inclusive, `to` and `after` are exclusive; all of them hold whatever the order. A page ends at `limit` events, at
-        about 4 MiB, or when half of its time is over. `next` is the `cursor` of the next one, whose other parameters must be the
-        same; null is the end. A page may have few events, or none, and a next one: much was deleted there. With
-        `Accept: application/x-ndjson` the answer has an event on each line, and `next` is in the header `Dunlin-Next`.
+        `from` is inclusive; `to` and `after` are exclusive. This holds in either order. A page ends at `limit` events, at about 4 MiB,
+        or after half of the timeout. Pass `next` as `cursor`, with the other parameters unchanged, until it is null. A page can be short,
+        or even empty, and still have a successor, for example where many events were deleted.
+        With `Accept: application/x-ndjson`, the response has one event per line, and `next` is in the `Dunlin-Next` header.
       parameters: &readEvents
         - {name: from, in: query, schema: {$ref: "#/components/schemas/Time"}}
         - {name: to, in: query, schema: {$ref: "#/components/schemas/Time"}}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
-        - {name: after, in: query, description: an event's id, schema: {type: string, format: uuid}}
+        - {name: after, in: query, description: return only events after this id, schema: {type: string, format: uuid}}
         - {name: order, in: query, schema: {enum: [asc, desc], default: asc}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/cursor"}
@@ -133,13 +135,13 @@ paths:
                   events: {type: array, items: {$ref: "#/components/schemas/Event"}}
                   next: {type: [string, "null"]}
                   receipt: {$ref: "#/components/schemas/Receipt"}
-            application/x-ndjson: {schema: {type: string, description: an Event on each line}}
+            application/x-ndjson: {schema: {type: string, description: one Event per line}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/stream/events:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
-    post: {summary: "The sibling of POST /v1/streams/{stream}/events.", parameters: *write, requestBody: *eventBody, responses: *appended}
+    post: {summary: "Append events, with the stream name in the query.", parameters: *write, requestBody: *eventBody, responses: *appended}
     options: *webhook
-    get: {summary: "The sibling of GET /v1/streams/{stream}/events.", parameters: *readEvents, responses: *events}
+    get: {summary: "Read a page of events, with the stream name in the query.", parameters: *readEvents, responses: *events}
   /v1/streams/{stream}/events/{id}:
     parameters:
       - {$ref: "#/components/parameters/stream"}
@@ -158,7 +160,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       summary: Delete one event.
-      description: &notErased It is hidden at once, and its space is freed later. That is no erasure, since its bytes may stay in files and logs.
+      description: &notErased Reads stop returning it at once, and its space is reclaimed later. This is not erasure, because its bytes may remain in data files and logs.
       parameters: &delete
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -173,18 +175,18 @@ paths:
     parameters:
       - {$ref: "#/components/parameters/streamQuery"}
       - {$ref: "#/components/parameters/id"}
-    get: {summary: "The sibling of GET /v1/streams/{stream}/events/{id}.", parameters: *read, responses: *event}
-    delete: {summary: "The sibling of DELETE /v1/streams/{stream}/events/{id}.", parameters: *delete, responses: *written}
+    get: {summary: "Read one event, with the stream name in the query.", parameters: *read, responses: *event}
+    delete: {summary: "Delete one event, with the stream name in the query.", parameters: *delete, responses: *written}
   /v1/streams/{stream}:
     parameters: [{$ref: "#/components/parameters/stream"}]
     delete:
       summary: Delete a stream, or its events before a time.
       description: |
-        The delete hides what was written until now, whatever the time of the events: a stream that is deleted and loaded again shows
-        all its events. Their bytes may stay in files and logs until `…/erased` says otherwise.
+        The delete covers everything written so far, regardless of event time. Events written afterwards are visible, so a stream can be
+        deleted and loaded again. The deleted bytes may remain in data files and logs until `…/erased` reports that they are gone.
 
-        A deletion with `before` replaces those that reach less far; those that reach farther stay beside it until they are purged,
-        about a quarter of an hour later. Where 1000 of them do it is refused with 409 `conflict`: delete before a later time, or try again later.
+        A delete with `before` replaces pending deletes with an earlier `before`. Those with a later one remain until tombstone GC, about
+        15 minutes later. If 1,000 of them are pending, the request is refused with 409 `conflict`: delete up to a later time, or retry later.
       parameters: &deleteStream
         - {name: before, in: query, description: delete only events before this time, schema: {$ref: "#/components/schemas/Time"}}
         - {$ref: "#/components/parameters/time_format"}
@@ -198,21 +200,21 @@ paths:
       responses: *written
   /v1/stream:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
-    delete: {summary: "The sibling of DELETE /v1/streams/{stream}.", parameters: *deleteStream, responses: *written}
+    delete: {summary: "Delete a stream or its older events, with the stream name in the query.", parameters: *deleteStream, responses: *written}
   /v1/streams/{stream}/erased:
     parameters: [{$ref: "#/components/parameters/stream"}]
     get: &erased
-      summary: Tell whether the events of a deleted stream are gone from all disks.
+      summary: Check whether the events of a deleted stream are gone from all disks.
       description: |
-        A deletion hides events at once. Nodes drop them when none could bring them back, some 20 minutes later, and rewrite the files that still
-        have them **while somebody asks here**: ask every few seconds until `waiting` is empty. A node that is down keeps it waiting, and is named.
-        What was written since the deletion stays. It speaks of members' files: not of backups, nor of blocks that a file system has freed.
+        A delete hides events at once. Nodes drop them when no replica can resurrect them, about 20 minutes later. They rewrite the files that
+        still contain them **only while this endpoint is polled**: call it every few seconds until `waiting` is empty. A node that is down stays in `waiting`.
+        Events written after the delete are kept. The check covers the members' files, not backups or blocks that the file system has freed.
       parameters:
-        - {name: at, in: query, required: true, description: "`timestamp` of the answer to the deletion", schema: {type: integer}}
+        - {name: at, in: query, required: true, description: "the `timestamp` from the response to the delete", schema: {type: integer}}
         - {$ref: "#/components/parameters/timeout"}
       responses:
         "200":
-          description: The nodes that may still have something.
+          description: The nodes that may still hold deleted events.
           content:
             application/json:
               schema:
@@ -227,7 +229,7 @@ paths:
                       required: [node, why]
                       properties:
                         node: {type: string}
-                        why: {type: string, description: for people}
+                        why: {type: string, description: a human-readable reason}
         default: {$ref: "#/components/responses/Problem"}
   /v1/stream/erased:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
@@ -236,14 +238,14 @@ paths:
     get:
       summary: List streams in order of name.
       description: |
-        What was deleted, or has left by retention, is gone from the list at once. As few live nodes are asked as hold all streams, one
-        replica for each, so a stream whose first event was stored just now may be missed. A page ends at `limit` names, or when half of its
-        time is over: it may have few, or none, and a next one. Null is the end.
+        Streams that were deleted or dropped by retention leave the list at once. Only one replica of each range is read, so a stream that
+        was created a moment ago may be missing. A page ends at `limit` names, or after half of the timeout. It can be short, or even empty,
+        and still have a successor: continue until `next` is null.
       parameters:
-        - {name: prefix, in: query, description: "begins the names that are wanted, such as harbour/", schema: {type: string}}
-        - {name: after, in: query, description: "`next` of the page before, or any name: the list goes on after it", schema: {type: string}}
-        - {name: cursor, in: query, description: "another name for `after`", schema: {type: string}}
-        - {name: details, in: query, description: "1: objects instead of names", schema: {enum: [0, 1]}}
+        - {name: prefix, in: query, description: "list only names with this prefix, such as harbour/", schema: {type: string}}
+        - {name: after, in: query, description: "list names after this one, usually `next` from the previous page", schema: {type: string}}
+        - {name: cursor, in: query, description: "an alias of `after`", schema: {type: string}}
+        - {name: details, in: query, description: "1 returns objects instead of names", schema: {enum: [0, 1]}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/timeout"}
       responses:
@@ -261,30 +263,31 @@ paths:
                       anyOf:
                         - {type: string}
                         - {$ref: "#/components/schemas/Stream"}
-                  next: {type: [string, "null"], description: "`after` of the next page"}
+                  next: {type: [string, "null"], description: "pass this as `after` for the next page"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/events:
     post:
       summary: Append many events to any streams (bulk).
       description: |
-        NDJSON, an event with its `stream` on each line; blank lines are skipped. The body may be of any length: it is stored as it comes,
-        as fast as replicas take it. A bad line fails alone, but after 10,000 in a row the rest is not read. Bodies may be compressed
-        (`Content-Encoding: gzip` or `zstd`), to no less than a 200th once they have more than 1 MiB.
+        The body is NDJSON: one event per line, each with a `stream`. Blank lines are skipped. The body may be of any length, because it is
+        stored as it arrives, as fast as replicas accept it. An invalid line fails alone, but after 10,000 in a row the rest is not read.
+        Bodies may be compressed (`Content-Encoding: gzip` or `zstd`). Beyond 1 MiB, the compression ratio may be at most 200.
 
-        There are three forms of answer:
+        The response has one of three forms:
 
-        - By default one summary, when all is read. Its status is 200 only if **all** lines are stored; 422 if some lines are bad and the rest
-          is stored; 503, 429 or 504 if any line may be tried again; 400 if the body broke off.
-        - `Accept: application/x-ndjson`: status 200, and a line for each line, in order.
-        - `ack=errors`: status 200, a line for each error, and `{"through":N}` (all lines up to N are decided) every 1,000 lines or every second.
+        - By default, one summary at the end. The status is 200 only if **all** lines are stored; 422 if some lines are invalid and the rest
+          are stored; 503, 429 or 504 if any line can be retried; 400 if the body was truncated.
+        - With `Accept: application/x-ndjson`, status 200 and one response line for each input line, in order.
+        - With `ack=errors`, status 200, one line for each error, and `{"through":N}` every 1,000 lines or every second. It means that every
+          line up to N has been stored or reported as an error.
 
-        A client that asks for lines must read them while it sends: one that does not for 10 s is cut off. When this node has as many
-        requests as it takes, one that is silent may end with 429, so that others are served: what was read of it is stored.
+        With the last two forms, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
+        When the node is at its request limit, it may end an idle request with 429. The lines read until then are stored.
       parameters: *write
       requestBody:
         required: true
         content:
-          application/x-ndjson: {schema: {type: string, description: "a NewEvent with `stream` on each line"}}
+          application/x-ndjson: {schema: {type: string, description: "one NewEvent per line, each with `stream`"}}
           application/cloudevents+json: {schema: {type: object, description: "a CloudEvent, whose `source` is the stream"}}
           application/cloudevents-batch+json: {schema: {type: array, description: CloudEvents}}
       responses:
@@ -293,36 +296,35 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     options: *webhook
     head:
-      summary: Answers 200 to programs that try whether they can send events here.
-      responses: {"200": {description: This node takes requests.}}
+      summary: Health check for log shippers.
+      responses: {"200": {description: The node is serving requests.}}
     get:
-      summary: Follow the events of many streams, as they are written.
+      summary: Tail many streams.
       description: |
-        A line for each event, and from time to time (at least every 10 s) a line with a mark. After `complete: T` you have every event that
-        was acknowledged with a `Dunlin-Clock` up to T, at a level that overlaps yours (W + R > N), unless it was deleted or retired. No such
-        event will be acknowledged later with a timestamp up to T.
+        Each line is an event or a watermark (a `Mark`). Watermarks come at least every 10 s. After `complete: T`, you have received every event
+        that was acknowledged with a `Dunlin-Clock` up to T, provided that R + W > N and the event has not been deleted or dropped by retention.
+        No such event will be acknowledged later.
 
-        `after` of the last mark is where to go on, at any node: what came before it does not come again. What came since may. Marks are
-        about a second behind the clock. Between two marks the events of one stream are in the order of their times, those of different streams in none.
+        To resume, on any node, pass the last watermark's `after`. Events before that watermark are not repeated; events after it may be.
+        Watermarks lag the clock by about a second. Between two watermarks, the events of one stream are sorted by event time; there is no order across streams.
 
-        The answer has no end, unless `wait` is given. It ends when its node stops: go on at another one. With `Accept: text/event-stream` the
-        same comes as server-sent events: marks are events of the type `mark`, and their `id` is the cursor, so browsers go on by themselves.
-        Since a browser gives up at any status but 200, such a request gets 200 in place of 429, 503 and 504: one event of the type `problem`, a `retry`
-        time, and the end of the response.
+        Without `wait`, the response continues until the node stops: resume on another node. With `Accept: text/event-stream`, it is server-sent
+        events. Watermarks have the type `mark` and the cursor as their `id`, so browsers resume automatically. A browser gives up at any status
+        but 200, so 429, 503 and 504 are sent as status 200 with one event of type `problem` and a `retry` time, and the response ends.
       parameters:
-        - {name: prefix, in: query, description: what the streams' names begin with, schema: {type: string}}
+        - {name: prefix, in: query, description: tail only streams with this prefix, schema: {type: string}}
         - name: part
           in: query
           description: |
-            such as `2/8`: the second of eight parts of all streams, of which each is in one. So eight readers share the work. If their number changes,
-            give each new reader the cursors of all old ones as `after`, with commas.
+            `2/8` selects the second of eight disjoint sets of streams, so that eight consumers can share the work. To change the number of
+            consumers, pass all the old cursors to each new consumer in `after`, separated by commas.
           schema: {type: string, pattern: "^[1-9][0-9]*/[1-9][0-9]*$"}
         - &tailType {name: type, in: query, description: only events of this type, schema: {type: string}}
         - &tailAfter
           name: after
           in: query
           description: |
-            where to begin: `after` of a mark, a time (of writing, not the events' own), `start`, or `now`. The header `Last-Event-ID` comes before it.
+            where to start: a watermark's `after`, an ingest time (not an event time), `start`, or `now`. The `Last-Event-ID` header takes precedence.
           schema: {type: string, default: now}
         - &timeFormat {$ref: "#/components/parameters/time_format"}
         - &tz {$ref: "#/components/parameters/tz"}
@@ -330,54 +332,54 @@ paths:
           name: wait
           in: query
           description: |
-            such as 30s: one answer, which ends as soon as there is something, or with a mark alone when this time has passed
+            long polling, such as 30s: the response ends as soon as it has events, or with only a watermark after this time
           schema: {type: string}
         - &tailLevel
           name: r
           in: query
           description: |
-            how many replicas must have told of all events before a mark. `all` also has what was written at `one`, and stands still while a replica is
-            away; `one` goes on with a single replica, and misses what that one has missed
+            how many replicas must have reported all their events before a watermark is sent. `all` also covers writes at `one`, but stalls
+            while a replica is down. `one` needs a single replica, and misses the events that this replica missed.
           schema: {$ref: "#/components/schemas/Level"}
         - {$ref: "#/components/parameters/clock"}
       responses: &tail
         "200":
-          description: Events and marks.
+          description: Events and watermarks.
           content:
-            application/x-ndjson: {schema: {type: string, description: "an Event with its `stream`, or a Mark, on each line"}}
+            application/x-ndjson: {schema: {type: string, description: "one Event with its `stream`, or one Mark, per line"}}
             text/event-stream: {schema: {type: string, description: the same as server-sent events}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/ingest:
     post:
-      summary: Take what programs that ship events send, as it is.
+      summary: Ingest arbitrary JSON from log shippers.
       description: |
-        JSON of any form: objects one after the other, on lines or not, or in arrays; `Content-Type` does not matter. Each object is an event and
-        becomes its `data`, whole. The parameters name the fields of it that tell the rest; `a.b` is the field of that name, or `b` inside `a`.
+        Accepts JSON objects in any layout: concatenated, one per line, or in arrays. `Content-Type` is ignored. Each object becomes the `data`
+        of one event. The parameters name the fields that hold its stream, time, type and key; `a.b` is the field of that name, or `b` inside `a`.
 
-        A line that is no JSON is one refusal, whole, and costs no other line. A byte that is not UTF-8 becomes U+FFFD, a raw control character
-        or an unknown escape is escaped, and `NaN` and the infinities become strings; such events are stored, and counted in `repaired`.
+        A line that is not JSON is refused as a whole, and does not affect other lines. Invalid UTF-8 becomes U+FFFD, raw control characters and
+        unknown escapes are escaped, and `NaN` and infinities become strings. Such events are stored, and counted in `repaired`.
 
-        - 200: the body was read to its end, and every object is decided. What is no event is in the stream `dunlin/refused` with its reason, for
-          a week: up to 8 KiB of what is no JSON or too large, and 100 MiB a day and node. `cut` and `not_kept` count what is beyond that.
-        - 503: keep all of it and send it again, also when a parameter is wrong, and `detail` says so. With `key` that stores nothing twice.
-        - 400: the compressed body is damaged, and would be the next time. What came before the damage is stored and counted.
+        - 200: the whole body was read, and every object was stored or refused. Refused records are kept with the reason in the stream `dunlin/refused`
+          for a week: up to 8 KiB of each malformed or oversized record, and 100 MiB per node per day. `cut` and `not_kept` count records beyond these limits.
+        - 503: send the whole request again. A wrong parameter also returns 503, and `detail` names it. With `key`, a retry stores no duplicates.
+        - 400: the compressed body is corrupt, so a retry would fail too. Events before the damage are stored and counted.
 
-        Bodies may be compressed: gzip, zstd, deflate (with zlib's header or without), snappy (up to 16 MiB unless it is framed); to no less than
-        a 200th once they have more than 64 MiB. `docs/ingest.md` has configurations for many programs.
+        Bodies may be compressed with gzip, zstd, deflate (with or without the zlib header) or snappy (up to 16 MiB unless framed). Beyond 64 MiB,
+        the compression ratio may be at most 200. `docs/ingest.md` has configurations for common shippers.
       parameters:
-        - {name: stream, in: query, description: "the events' stream; with `stream_field`, of events without that field", schema: {$ref: "#/components/schemas/Name"}}
+        - {name: stream, in: query, description: "the stream to append to; with `stream_field`, the default for events without that field", schema: {$ref: "#/components/schemas/Name"}}
         - {name: stream_field, in: query, description: the field that names the stream, schema: {type: string}}
-        - {name: time, in: query, description: "the field with the time; events without it have that of their arrival, and count in `time_missing`", schema: {type: string}}
+        - {name: time, in: query, description: "the field that holds the event time; events without it get their arrival time, and are counted in `time_missing`", schema: {type: string}}
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
-        - {name: type, in: query, description: the field with the type, schema: {type: string}}
+        - {name: type, in: query, description: the field that holds the event type, schema: {type: string}}
         - name: key
           in: query
           description: |
-            `line`: a request that is repeated as it was stores nothing twice. Or up to 13 fields, with commas, which together tell an event from all
-            others of its time, such as `host,file,offset`: then nothing is stored twice whatever the batches and the sender's address. If the last one
-            is a whole number, events of one instant are in its order. Events without time, or without one of the fields, are counted in `may_double`.
-            An event with the time and the key of one of the 4,096 before it in the request, but other content, is refused.
+            deduplicates retries. With `line`, a request that is repeated unchanged is stored once. Or list up to 13 comma-separated fields that together
+            identify an event among those with the same time, such as `host,file,offset`: this works regardless of batching and the sender's address.
+            If the last field is an integer, it orders events with the same time. Events that lack a time or one of the fields are counted in `may_double`.
+            An event is refused if one of the previous 4,096 in the request has the same time and key but different content.
           schema: {type: string}
         - {$ref: "#/components/parameters/sender"}
         - {$ref: "#/components/parameters/w"}
@@ -390,23 +392,23 @@ paths:
         "200": {$ref: "#/components/responses/Bulk"}
         default: {$ref: "#/components/responses/Problem"}
     head:
-      summary: Answers 200 to programs that try whether they can send events here.
-      responses: {"200": {description: This node takes requests.}}
+      summary: Health check for log shippers.
+      responses: {"200": {description: The node is serving requests.}}
   /v1/logs:
     post:
-      summary: Take log records from OpenTelemetry (OTLP over HTTP).
+      summary: Ingest OpenTelemetry logs (OTLP over HTTP).
       description: |
-        The stream is the resource's `service.name`, the type the event's name or the severity. `data` has the body, the attributes, the resource, the
-        scope and the trace, in plain JSON. A request may have up to 64 MiB, after decompression.
+        The stream is the resource's `service.name`. The type is the event name, or else the severity. `data` holds the body, attributes, resource,
+        scope and trace context as plain JSON. A request may have up to 64 MiB, after decompression.
 
-        A request that is repeated byte for byte stores nothing twice, unless it has only one record: that cannot be told from the next equal one.
+        A request that is repeated byte for byte is stored once, unless it has only one record: that cannot be distinguished from a new, identical record.
 
-        Values are repaired as for `/v1/ingest`. Names in snake_case, plain JSON in the place of an `AnyValue`, and several requests in one body are
-        read too, and JSON is told from protobuf by the content. Members of a record that cannot be read are kept in `data.unreadable`. A record whose
-        time cannot be read, or would be recent only in another unit than nanoseconds, is refused; so is content without any record.
+        Values are repaired as for `/v1/ingest`. Also accepted: snake_case names, plain JSON instead of an `AnyValue`, and several requests in one body.
+        JSON or protobuf is detected from the content. Record fields that cannot be decoded are kept in `data.unreadable`. A record whose
+        time is invalid, or is recent only in a unit other than nanoseconds, is refused. So is a body with content but no records.
 
-        `partial_success` counts what is in `dunlin/refused`; its message also counts what was repaired, and what was cut or not kept there.
-        400: the request cannot be decoded. 413: it is too large. Nothing is stored of either. All else is 503: send it again.
+        `partial_success` counts the refused records, which go to `dunlin/refused`. Its message also counts those that were repaired, truncated or not kept.
+        400 means that the request cannot be decoded, and 413 that it is too large; nothing is stored in either case. Every other error is 503: retry.
       parameters:
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
@@ -421,32 +423,32 @@ paths:
           application/json: {schema: {description: "the same in OTLP's JSON"}}
       responses:
         "200":
-          description: ExportLogsServiceResponse, in the form of the request.
+          description: ExportLogsServiceResponse, in the encoding of the request.
           content:
             application/x-protobuf: {schema: {}}
             application/json: {schema: {type: object}}
         default:
-          description: google.rpc.Status, in the form of the request.
+          description: google.rpc.Status, in the encoding of the request.
           content:
             application/x-protobuf: {schema: {}}
             application/json: {schema: {type: object, properties: {code: {type: integer}, message: {type: string}}}}
   /v1/streams/{stream}/tail:
     parameters: [{$ref: "#/components/parameters/stream"}]
     get:
-      summary: Follow the events of a stream, as they are written.
-      description: As `GET /v1/events`, for one stream.
+      summary: Tail a stream.
+      description: Like `GET /v1/events`, for one stream.
       parameters: &tailStream [*tailType, *tailAfter, *timeFormat, *tz, *tailWait, *tailLevel, {$ref: "#/components/parameters/clock"}]
       responses: *tail
   /v1/stream/tail:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
-    get: {summary: "The sibling of GET /v1/streams/{stream}/tail.", parameters: *tailStream, responses: *tail}
+    get: {summary: "Tail a stream, with the stream name in the query.", parameters: *tailStream, responses: *tail}
   /v1/kv/{bucket}/{key}:
     parameters:
       - {name: bucket, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
       - {name: key, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
     put: &putValue
       summary: Store a value with its Content-Type.
-      description: The last write wins. `If-Match` and `If-None-Match` are refused with 501, until there are conditional writes.
+      description: The last write wins. `If-Match` and `If-None-Match` return 501, because conditional writes are not supported yet.
       parameters:
         - {name: ttl, in: query, description: "time to live, rounded up to seconds, such as 90s or 24h", schema: {type: string}}
         - {$ref: "#/components/parameters/w"}
@@ -474,7 +476,7 @@ paths:
             ETag: {description: changes with the value, schema: {type: string}}
             Dunlin-Timestamp: {description: "when it was written, in microseconds since 1970", schema: {type: integer}}
           content: {"*/*": {schema: {description: any bytes}}}
-        "304": {description: The value is the one named in If-None-Match.}
+        "304": {description: The value's ETag matches If-None-Match.}
         default: {$ref: "#/components/responses/Problem"}
     delete: &deleteValue
       summary: Delete a key.
@@ -528,84 +530,84 @@ components:
       type: http
       scheme: basic
       description: |
-        In a protected cluster all that reads or writes needs TLS (else 403, `no-tls`), a login (401, `no-login`) and a right (403, `no-right`).
-        GET needs `read`. POST needs `append`, or `write` with `Dunlin-Timestamp`. PUT, DELETE and `…/erased` need `write`.
-        A bulk request ends before the first line that is not allowed. Programs that ship events get 503 for all three.
+        In a protected cluster, every read and write needs TLS (otherwise 403 `no-tls`), credentials (401 `no-login`) and a permission (403 `no-right`).
+        GET needs `read`. POST needs `append`, or `write` if it sets `Dunlin-Timestamp`. PUT, DELETE and `…/erased` need `write`.
+        A bulk request ends before the first line that is not permitted. The endpoints for log shippers return 503 for all three errors.
   headers:
     behind:
       description: |
-        milliseconds that the request's `Dunlin-Timestamp` lies behind the node's clock, if that is more than 5 s: the write is stored,
-        and hidden by newer ones
+        how many milliseconds the request's `Dunlin-Timestamp` is behind the node's clock, if more than 5 s. The write is stored,
+        but newer writes shadow it.
       schema: {type: integer}
   parameters:
     stream: {name: stream, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
     streamQuery: {name: stream, in: query, required: true, schema: {$ref: "#/components/schemas/Name"}}
     id: {name: id, in: path, required: true, schema: {type: string, format: uuid}}
-    w: {name: w, in: query, description: "how many replicas must acknowledge; any: one replica, or one hint on disk", schema: {$ref: "#/components/schemas/Level"}}
-    sloppy: {name: sloppy, in: query, description: "true: other nodes may hold the write for replicas that are not alive, and count towards w; reads do not ask them", schema: {enum: ["true", "false"]}}
-    r: {name: r, in: query, description: how many replicas must answer, schema: {$ref: "#/components/schemas/Level"}}
-    timeout: {name: timeout, in: query, description: "deadline, such as 500ms or 5s (writes: 5s, reads: 10s); of a bulk body, for each batch of lines", schema: {type: string}}
-    receipt: {name: receipt, in: query, description: "say which replicas answered; in the header Dunlin-Receipt where a body has no place for it", schema: {enum: [0, 1]}}
-    ack: {name: ack, in: query, description: "bulk only: answer errors and progress", schema: {enum: [errors]}}
+    w: {name: w, in: query, description: "write consistency level: how many replicas must acknowledge. `any` needs one replica, or one hint on disk", schema: {$ref: "#/components/schemas/Level"}}
+    sloppy: {name: sloppy, in: query, description: "sloppy quorum: other nodes may store hints for replicas that are down, and count toward `w`. Reads do not see hints", schema: {enum: ["true", "false"]}}
+    r: {name: r, in: query, description: "read consistency level: how many replicas must respond", schema: {$ref: "#/components/schemas/Level"}}
+    timeout: {name: timeout, in: query, description: "deadline, such as 500ms or 5s (default: 5s for writes, 10s for reads); in a bulk request it applies to each batch of lines", schema: {type: string}}
+    receipt: {name: receipt, in: query, description: "report which replicas responded, in the body or, if that has no field for it, in the Dunlin-Receipt header", schema: {enum: [0, 1]}}
+    ack: {name: ack, in: query, description: "bulk only: stream errors and progress instead of a summary", schema: {enum: [errors]}}
     key:
       name: key
       in: query
       description: |
-        line: a request that is repeated whole stores nothing twice. Events without `id` and `key` get an id made from their time, their
-        line in the request, its text, and the sender. Those without `time` are stored again: the answer counts them as `may_double`.
+        With `line`, a request that is repeated whole is stored once. Events without `id` and `key` get an id derived from their time, line number,
+        text and sender. Events without `time` are stored again; the response counts them in `may_double`.
       schema: {enum: [line]}
     sender:
       name: sender
       in: query
       description: |
-        with `key=line`: who sends, such as the host's name, so that the same line of two hosts stays two events. By default the first
-        address in `X-Forwarded-For`, else the one that the request came from. Name it where several senders share an address (behind a
-        proxy without that header, or NAT), and where a sender may come back with another one.
+        With `key=line`, identifies the sender, for example by host name, so that identical lines from two hosts remain two events. The default is
+        the first address in `X-Forwarded-For`, or else the client's address. Set it if senders share an address (NAT, or a proxy without
+        that header), or if a sender's address can change.
       schema: {type: string}
     time_format:
       name: time_format
       in: query
       description: |
-        how the request's times are written, where that is not evident. A unit of Unix time: `s`, `ms`, `us`, `ns`, or `unix` for the one that
-        the size tells. Another form of number: `ticks`, `filetime`, `spreadsheet`, `julian`, `digits` (20260314). The order of day and month: `dmy`,
-        `mdy`. Or a layout as strftime, Java or Go has it: `%d.%m.%Y %H:%M`, `dd.MM.yyyy HH:mm`, `02.01.2006 15:04`.
+        the format of the request's times, if it is ambiguous. A Unix time unit: `s`, `ms`, `us`, `ns`, or `unix` to infer it from the size.
+        Another numeric form: `ticks`, `filetime`, `spreadsheet`, `julian`, `digits` (20260314). The order of day and month: `dmy`, `mdy`.
+        Or a strftime, Java or Go layout: `%d.%m.%Y %H:%M`, `dd.MM.yyyy HH:mm`, `02.01.2006 15:04`.
       schema: {type: string}
-    tz: {name: tz, in: query, description: "the zone of times that have none, such as Europe/Berlin or -05:00", schema: {type: string, default: UTC}}
+    tz: {name: tz, in: query, description: "the time zone for times without one, such as Europe/Berlin or -05:00", schema: {type: string, default: UTC}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}}
-    cursor: {name: cursor, in: query, description: "`next` of the page before", schema: {type: string}}
-    clock: {name: Dunlin-Clock, in: header, description: the last one that this client was answered with, schema: {type: integer}}
-    timestamp: {name: Dunlin-Timestamp, in: header, description: "write timestamp in microseconds since 1970; retries of a write may repeat that of its first answer", schema: {type: integer}}
+    cursor: {name: cursor, in: query, description: "`next` from the previous page", schema: {type: string}}
+    clock: {name: Dunlin-Clock, in: header, description: the last Dunlin-Clock that this client received, schema: {type: integer}}
+    timestamp: {name: Dunlin-Timestamp, in: header, description: "write timestamp in microseconds since 1970; a retry may reuse the timestamp of the first response", schema: {type: integer}}
   schemas:
     Name: {type: string, minLength: 1, maxLength: 1024, description: UTF-8 of 1 to 1024 bytes}
     Level: {type: string, examples: [one, quorum, all, local_quorum, each_quorum, "2"], default: quorum}
-    Time: {type: string, description: "RFC 3339, Unix time, or another spelling of one instant", examples: ["2026-01-02T03:04:05.678Z", "2026-01-02", "1767323045", "1767323045678"]}
+    Time: {type: string, description: "RFC 3339, Unix time, or another unambiguous format", examples: ["2026-01-02T03:04:05.678Z", "2026-01-02", "1767323045", "1767323045678"]}
     Stream:
       type: object
-      description: a stream as one replica has it
+      description: a stream as seen by one replica
       required: [stream, last, events, bytes, about]
       properties:
         stream: {$ref: "#/components/schemas/Name"}
-        last: {type: string, description: "the time of its last event; empty if no replica can read them at present"}
+        last: {type: string, description: "the time of its last event; empty if no replica can currently read its events"}
         events: {type: integer}
-        bytes: {type: integer, description: of its events, before they are compressed}
-        about: {type: boolean, description: "events and bytes are estimates, from the sizes of files: it has too many to count"}
+        bytes: {type: integer, description: the uncompressed size of its events}
+        about: {type: boolean, description: "true if events and bytes are estimated from file sizes, because the stream is too large to count"}
     NewEvent:
       type: object
       required: [data]
       additionalProperties: false
       properties:
-        id: {type: [string, "null"], format: uuid, description: a timeuuid (version 1); its time is the event's}
+        id: {type: [string, "null"], format: uuid, description: a timeuuid (version 1); it contains the event time}
         time: {anyOf: [{$ref: "#/components/schemas/Time"}, {type: number, description: Unix time}, {type: "null"}]}
-        key: {type: [string, "null"], minLength: 1, maxLength: 1024, description: makes the id together with time, which it needs}
+        key: {type: [string, "null"], minLength: 1, maxLength: 1024, description: "an idempotency key: the id is derived from key and time, so time is required"}
         seq:
           type: [integer, "null"]
           minimum: 0
           description: |
-            place among the events of the same time, such as Kafka's offset, of which the last 32 bits count; it goes with `key`, and is part of
-            what makes the id. Without it events with a key are in no order within one instant. It leaves 26 bits of the id to the key,
-            or more if it is below 2^27: leave it out where strangers choose keys, since they could find one that replaces somebody else's event.
-        type: {type: [string, "null"], description: null is none}
-        data: {description: any JSON value; it is kept byte for byte}
+            orders events with the same time, for example a Kafka offset. Only the low 32 bits count. It requires `key`, and becomes part of the id.
+            Without it, keyed events with the same time have no defined order. It leaves 26 bits of the id for the key (more if it is below 2^27),
+            so omit it if untrusted users choose keys: they could find a collision that overwrites someone else's event.
+        type: {type: [string, "null"], description: null means no type}
+        data: {description: any JSON value; stored byte for byte}
         stream: {anyOf: [{$ref: "#/components/schemas/Name"}, {type: "null"}]}
     Event:
       type: object
@@ -619,15 +621,15 @@ components:
       type: object
       required: [after]
       properties:
-        complete: {type: string, format: date-time, description: the time up to which everything has come; not there before that is known}
-        after: {type: string, description: where to go on}
+        complete: {type: string, format: date-time, description: all events up to this ingest time have been delivered; absent until that is known}
+        after: {type: string, description: the cursor to resume from}
         waiting:
-          description: what stands still, since too few replicas answer; the rest goes on
+          description: present if some ranges are stalled because too few replicas respond; the others continue
           type: object
           required: [nodes, ranges]
           properties:
-            nodes: {type: array, items: {type: string, format: uuid}, description: those that do not answer}
-            ranges: {type: integer, description: "of 1024, among which streams are divided"}
+            nodes: {type: array, items: {type: string, format: uuid}, description: the nodes that do not respond}
+            ranges: {type: integer, description: "how many of the 1,024 token ranges are stalled"}
     Receipt:
       type: object
       properties:
@@ -667,13 +669,13 @@ components:
         title: {type: string}
         status: {type: integer}
         detail: {type: string}
-        field: {type: string, description: what of the request is wrong}
-        limit: {type: integer, description: bytes that would be accepted}
-        need: {type: integer, description: replicas that the level needs}
-        alive: {type: integer, description: replicas that can be asked}
-        got: {type: integer, description: replicas that answered in time}
-        datacenter: {type: string, description: "where they are too few, if the level counts by datacenter"}
-        may_have_applied: {type: boolean, description: the write may be stored, or yet be}
+        field: {type: string, description: the invalid part of the request}
+        limit: {type: integer, description: the size limit in bytes}
+        need: {type: integer, description: replicas required by the consistency level}
+        alive: {type: integer, description: replicas that are up}
+        got: {type: integer, description: replicas that responded in time}
+        datacenter: {type: string, description: "the datacenter with too few replicas, if the level counts by datacenter"}
+        may_have_applied: {type: boolean, description: the write may have been applied or may still be applied}
         disk_full: {type: boolean, description: "with `unavailable`: a replica has refused the write because its disk is full"}
         retry_after: {type: integer, description: seconds}
     Summary:
@@ -682,11 +684,11 @@ components:
       properties:
         accepted: {type: integer}
         failed: {type: integer}
-        refused: {type: integer, description: "of `/v1/ingest`: those that are no events, and are in the stream `dunlin/refused`"}
-        cut: {type: integer, description: "those refused of which `dunlin/refused` has only the first 8 KiB"}
-        not_kept: {type: integer, description: "those refused that are not in `dunlin/refused`, since it has reached its limit for the day"}
-        repaired: {type: integer, description: "those accepted that had a bad byte, a raw control character or NaN"}
-        time_missing: {type: integer, description: "those accepted that lack the field named in `time`, and have the time of their arrival"}
+        refused: {type: integer, description: "for `/v1/ingest`: invalid records, which go to the stream `dunlin/refused`"}
+        cut: {type: integer, description: "refused records that were truncated to 8 KiB in `dunlin/refused`"}
+        not_kept: {type: integer, description: "refused records that are not in `dunlin/refused`, because it reached its daily limit"}
+        repaired: {type: integer, description: "accepted events that had an invalid byte, a raw control character or NaN"}
+        time_missing: {type: integer, description: "accepted events that lacked the field named in `time`, and got their arrival time"}
         may_double: {type: integer, description: "with `key=line`: events that have no time, and are stored again if the request is repeated"}
         errors:
           type: array
@@ -695,7 +697,7 @@ components:
             type: object
             properties:
               line: {type: integer}
-              id: {type: string, format: uuid, description: "the id that the line's event was given"}
+              id: {type: string, format: uuid, description: "the id assigned to the line's event"}
               error: {$ref: "#/components/schemas/Problem"}
         error: {$ref: "#/components/schemas/Problem", description: why the body was not read to its end}
   responses:
@@ -710,8 +712,8 @@ components:
               id: {type: string, format: uuid}
               time: {type: string, format: date-time}
               may_double: {type: boolean, description: "with `key=line`: the event has no time, so it is stored again if the request is repeated"}
-              timestamp: {type: integer, description: "of the write, in microseconds since 1970"}
-              behind_ms: {type: integer, description: as the header Dunlin-Behind}
+              timestamp: {type: integer, description: "the write timestamp, in microseconds since 1970"}
+              behind_ms: {type: integer, description: the same as the Dunlin-Behind header}
               acks: {type: integer}
               replicas: {type: integer}
               receipt: {$ref: "#/components/schemas/Receipt"}
@@ -723,13 +725,13 @@ components:
           schema:
             type: object
             properties:
-              timestamp: {type: integer, description: "of the write, in microseconds since 1970"}
-              behind_ms: {type: integer, description: as the header Dunlin-Behind}
+              timestamp: {type: integer, description: "the write timestamp, in microseconds since 1970"}
+              behind_ms: {type: integer, description: the same as the Dunlin-Behind header}
               acks: {type: integer}
               replicas: {type: integer}
               receipt: {$ref: "#/components/schemas/Receipt"}
     CloudEvents:
-      description: Every CloudEvent is decided. The headers have the counts of a Summary that are not 0.
+      description: Every CloudEvent was stored or refused. The headers carry the non-zero counts of a Summary.
       headers:
         Dunlin-Accepted: &count {schema: {type: integer}}
         Dunlin-Refused: *count
@@ -739,7 +741,7 @@ components:
         Dunlin-Time-Missing: *count
         Dunlin-May-Double: *count
     Bulk:
-      description: What became of the lines.
+      description: The outcome of the lines.
       headers: {Dunlin-Behind: {$ref: "#/components/headers/behind"}}
       content:
         application/json: {schema: {$ref: "#/components/schemas/Summary"}}
@@ -749,9 +751,9 @@ components:
             examples:
               - |
                 {"line":1,"id":"a5d06a00-0000-11f1-8000-000000000000","status":"ok"}
-                {"line":2,"status":"error","error":{"type":"urn:dunlin:problem:bad-input","title":"The request is not valid","status":400,"detail":"data is missing: give any JSON value","field":"data"}}
+                {"line":2,"status":"error","error":{"type":"urn:dunlin:problem:bad-input","title":"The request is not valid","status":400,"detail":"data is missing: it can be any JSON value","field":"data"}}
     Problem:
-      description: What is wrong.
+      description: An error.
       headers: {Retry-After: {description: "seconds (429 and 503)", schema: {type: integer}}}
       content:
         application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}

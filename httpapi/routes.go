@@ -114,7 +114,7 @@ func (a *API) wrongMethod(allowed string) func(*answer, *http.Request) error {
 }
 
 func (a *API) noSuchPath(_ *answer, r *http.Request) error {
-	return &problem.NotFoundError{Detail: "no such path: " + problem.Quoted(r.URL.Path) + "; /v1/openapi.yaml lists all that there are here. Status, metrics and operations are on the admin port"}
+	return &problem.NotFoundError{Detail: "no such path: " + problem.Quoted(r.URL.Path) + "; /v1/openapi.yaml lists the routes of this port. Status, metrics and operations are on the admin port"}
 }
 
 // canonical reports whether a path is what the mux would leave it. Others would

@@ -194,7 +194,7 @@ func TestShippersHearDoneOrAgain(t *testing.T) {
 		{"/v1/ingest?stream=s&tiem=t", `{}`, "", "tiem is not a parameter"},
 		{"/v1/ingest?stream=s&key=a,,b", `{}`, "", "key"},
 		{"/v1/ingest?stream=s&w=9", `{}`, "", "w"},
-		{"/v1/ingest?stream=s", `{}`, "Content-Encoding: br", "give gzip"},
+		{"/v1/ingest?stream=s", `{}`, "Content-Encoding: br", "use gzip"},
 		{"/v1/logs", `{}`, "Content-Type: text/plain", "Content-Type"},
 		{"/v1/logs?stream=s", ``, "Content-Type: " + logs, "stream"},
 		{"/v1/events", `{}`, "Content-Type: application/cloudevents+avro", "cloudevents+json"},

@@ -86,7 +86,7 @@ func TestClientsThatDoNotReadTheirAnswersAreCutOff(t *testing.T) {
 		if got := f.metric("dunlin_httpapi_bulk_cut_offs_total"); got != 1 {
 			t.Errorf("%v cut-offs counted", got)
 		}
-		if !strings.Contains(f.log.String(), "did not read the answers") {
+		if !strings.Contains(f.log.String(), "did not read the response") {
 			t.Errorf("log: %s", f.log)
 		}
 		if n := f.metric("dunlin_httpapi_bulk_batches_in_flight"); n != 0 {

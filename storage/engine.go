@@ -156,7 +156,7 @@ func (e *Engine) keepPrivate() error {
 	}
 	for _, dir := range dirs {
 		if err := makePrivate(filepath.Join(e.cfg.Dir, dir)); err != nil {
-			return fmt.Errorf("storage: close the data directory to other accounts: %w", err)
+			return fmt.Errorf("storage: restrict the permissions of the data directory: %w", err)
 		}
 	}
 	return nil
@@ -333,7 +333,7 @@ func (e *Engine) identify() error {
 	case fresh:
 		return e.create()
 	case len(ids) < 3:
-		return &PartialError{Dir: e.cfg.Dir, Reason: "one of its stores was made anew or has lost its store id"}
+		return &PartialError{Dir: e.cfg.Dir, Reason: "one of its stores was recreated or has lost its store id"}
 	case ids[0] != ids[1] || ids[0] != ids[2]:
 		return &PartialError{Dir: e.cfg.Dir, Reason: "its stores come from different nodes"}
 	}

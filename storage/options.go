@@ -159,7 +159,7 @@ func (l *pebbleLogger) Infof(string, ...any) {}
 
 // Errorf logs a background error.
 func (l *pebbleLogger) Errorf(format string, args ...any) {
-	l.engine.env.Logger.Error("storage: a store reports an error", "error", fmt.Errorf(format, args...))
+	l.engine.env.Logger.Error("storage: Pebble reported an error", "error", fmt.Errorf(format, args...))
 }
 
 // Fatalf ends the node. It does not return: Pebble must not go on.

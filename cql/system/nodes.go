@@ -36,13 +36,13 @@ func (p *Peer) internodePort() int {
 func (q *query) local(ctx context.Context) error {
 	i, ok := q.view.Ring.Index(q.env.Self)
 	if !ok {
-		return wire.Errorf(wire.CodeBootstrapping, "This node is no member of its cluster: ask another")
+		return wire.Errorf(wire.CodeBootstrapping, "This node is not a member of its cluster: connect to another node")
 	}
 	self := everybody(q.view.Ring)[i]
 	self.CQL = cmp.Or(q.env.CQL, self.CQL)
 	at := q.Locate(ctx, self.CQL)
 	if !at.IsValid() {
-		return wire.Errorf(wire.CodeServer, "This node cannot find the IP address of %q, where it is said to be: see its advertise.host", self.CQL)
+		return wire.Errorf(wire.CodeServer, "This node cannot resolve its advertised host %q to an IP address: check advertise.host", self.CQL)
 	}
 	state := "COMPLETED"
 	if len(self.Tokens) == 0 {

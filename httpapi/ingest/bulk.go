@@ -93,7 +93,7 @@ func (b *bulk) run(body io.Reader) error {
 	}
 	if b.report.cutOff {
 		b.g.metrics.cutOffs.Inc()
-		b.g.env.Logger.Warn("bulk request cut off: its client did not read the answers; ask for ?ack=errors, or for the summary",
+		b.g.env.Logger.Warn("bulk request aborted: the client did not read the response; it should use ?ack=errors or the default summary",
 			"waited", b.g.cfg.AnswerTimeout, "lines", b.lines)
 	}
 	if b.report.broken {
@@ -341,14 +341,14 @@ func (b *bulk) parse(text []byte, l *line) (stream []byte, err error) {
 	}
 	switch stream = b.request.Stream; {
 	case stream == nil && !ev.HasStream:
-		return nil, &event.FieldError{Field: "stream", Reason: "is missing: each line must name its own"}
+		return nil, &event.FieldError{Field: "stream", Reason: "is missing: each line must name its stream"}
 	case stream == nil:
 		stream = ev.Stream
 		if err := b.g.limits.CheckName("stream", stream); err != nil {
 			return nil, err
 		}
 	case ev.HasStream && string(ev.Stream) != string(stream):
-		return nil, &event.FieldError{Field: "stream", Reason: "is not the stream of the path"}
+		return nil, &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
 	}
 	return stream, nil
 }

@@ -143,7 +143,7 @@ func (c *converter) parseTime(field string, value []byte) (time.Time, error) {
 		switch {
 		case t.IsZero(), number < 0:
 		case number < smallestNanoseconds && err == nil && t.Year() >= recentYear:
-			err = fmt.Errorf("is ambiguous: %s is %s in nanoseconds, but %s in a larger unit; send nanoseconds, or give time_format=unix or time_format=ns",
+			err = fmt.Errorf("is ambiguous: %s is %s in nanoseconds, but %s in a larger unit; send nanoseconds, or set time_format=unix or time_format=ns",
 				problem.Quoted(string(text)), event.AppendTime(nil, time.Unix(0, int64(number))), event.AppendTime(nil, t))
 		case notWhole == nil:
 			return time.Unix(0, nanoseconds), nil

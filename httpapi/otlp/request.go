@@ -96,7 +96,7 @@ func TooLarge(limit int) error { return tooLarge("request", limit) }
 
 func tooLarge(what string, limit int) error {
 	err := &rows.TooLargeError{Field: what, Limit: limit}
-	return &problem.DamagedError{Err: fmt.Errorf("%w: let the sender make smaller batches", err)}
+	return &problem.DamagedError{Err: fmt.Errorf("%w: configure the sender to send smaller batches", err)}
 }
 
 func (r *Request) walk(yield func(entry) bool) error {

@@ -20,7 +20,7 @@ func (e *MediaTypeError) Error() string {
 	if e.Value == "" {
 		return e.Header + " is missing: use " + e.Want
 	}
-	return e.Header + " is " + Quoted(e.Value) + ": give " + e.Want
+	return e.Header + " is " + Quoted(e.Value) + ": use " + e.Want
 }
 
 // ConflictError is a request that does not fit what is stored now.
