@@ -56,14 +56,14 @@ func (c *Catalog) vote(ctx context.Context, kind string, req *ballotRequest) (*b
 		return answer, nil
 	case req.Previous != cur.hash:
 		c.metrics.conflicts.Inc()
-		return nil, document.Invalidf("version %s was asked to follow document %s, but here version %s is %s: agreement was broken",
+		return nil, document.Invalidf("version %s was proposed on top of document %s, but on this node version %s is %s: consensus was violated",
 			req.Version, req.Previous, cur.doc.Version, cur.hash)
 	}
 	if me, ok := cur.doc.Member(c.self); !ok || !me.Voter {
-		return nil, document.Invalidf("node %s has no vote on version %s", c.self, req.Version)
+		return nil, document.Invalidf("node %s is not a voter for catalog version %s", c.self, req.Version)
 	}
 	if !c.env.Passed(req.Passed) {
-		return nil, &document.ClockError{Detail: fmt.Sprintf("by the clock of node %s it is not %s yet", c.self, req.Passed.Time().Format(time.RFC3339))}
+		return nil, &document.ClockError{Detail: fmt.Sprintf("the clock of node %s has not reached %s yet", c.self, req.Passed.Time().Format(time.RFC3339))}
 	}
 	record := c.acceptor
 	if record.Version != req.Version {
@@ -108,10 +108,10 @@ func (c *Catalog) step(ctx context.Context, r *acceptorRecord, kind string, req 
 func (c *Catalog) persist(record acceptorRecord) error {
 	text, err := json.Marshal(record)
 	if err != nil {
-		return fmt.Errorf("catalog: encode the acceptor: %w", err)
+		return fmt.Errorf("catalog: encode the Paxos state: %w", err)
 	}
 	if err := c.env.Meta.Set(acceptorKey, text); err != nil {
-		return fmt.Errorf("catalog: store the acceptor: %w", err)
+		return fmt.Errorf("catalog: store the Paxos state: %w", err)
 	}
 	c.acceptor = record
 	return nil

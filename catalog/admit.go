@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -34,7 +35,7 @@ type peer struct {
 // durable before the node is dealt with, if anything is due.
 func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 	if id.Store == uuid.Nil || id.Boot == 0 {
-		return false, id.refusef("store", "it names no store or boot number")
+		return false, id.refusef("store", "it sent no store id or start number")
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,16 +56,16 @@ func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 // only some copies, but they are all that releases without a history of starts show
 // (internal/admission).
 func (id Identity) checkFollows(shown Identity) error {
-	const older = "it may have been started from an older copy of its directory, and so have forgotten what it acknowledged"
+	const older = "it may have been started from an older copy of its directory, which lacks writes that it acknowledged"
 	switch {
 	case id.Store != shown.Store:
-		return id.refusef("store", "its store is %s, it was %s before: %s", id.Store, shown.Store, older)
+		return id.refusef("store", "its store id is %s, but was %s before: %s", id.Store, shown.Store, older)
 	case id.Boot < shown.Boot:
-		return id.refusef("boot", "it shows start number %d after %d: %s", id.Boot, shown.Boot, older)
+		return id.refusef("boot", "its start number is %d, but was %d before: %s", id.Boot, shown.Boot, older)
 	case id.Boot == shown.Boot && id.Start != shown.Start:
-		return id.refusef("boot", "it shows start number %d a second time: %s", id.Boot, older)
+		return id.refusef("boot", "it used start number %d a second time: %s", id.Boot, older)
 	case id.Ceiling < shown.Ceiling:
-		return id.refusef("ceiling", "it shows a clock ceiling %s below the one before: %s", shown.Ceiling.Time().Sub(id.Ceiling.Time()), older)
+		return id.refusef("ceiling", "its clock ceiling is %s lower than before: %s", shown.Ceiling.Time().Sub(id.Ceiling.Time()), older)
 	}
 	return nil
 }
@@ -97,14 +98,14 @@ func (c *Catalog) loadPeers() error {
 	for _, m := range d.Layout.Members {
 		text, ok, err := c.env.Meta.Get(peerPrefix + m.ID.String())
 		if err != nil {
-			return fmt.Errorf("catalog: read what is remembered of node %s: %w", m.ID, err)
+			return fmt.Errorf("catalog: read the stored identity of node %s: %w", m.ID, err)
 		}
 		if !ok {
 			continue
 		}
 		var id Identity
 		if err := json.Unmarshal(text, &id); err != nil || id.Node != m.ID {
-			return fmt.Errorf("catalog: what is remembered of node %s cannot be read (%q)", m.ID, text)
+			return fmt.Errorf("catalog: the stored identity of node %s cannot be read (%q)", m.ID, text)
 		}
 		c.peers.known[m.ID] = &peer{shown: id, durable: id}
 	}
@@ -132,7 +133,7 @@ func (c *Catalog) vouch(id Identity) error {
 		return fmt.Errorf("catalog: encode the identity of node %s: %w", id.Node, err)
 	}
 	if err := c.env.Meta.Set(peerPrefix+id.Node.String(), text); err != nil {
-		return fmt.Errorf("catalog: remember the identity of node %s: %w", id.Node, err)
+		return fmt.Errorf("catalog: store the identity of node %s: %w", id.Node, err)
 	}
 	c.peers.wrote(shown)
 	return nil
@@ -162,7 +163,7 @@ func (c *Catalog) admit(h wire.Hello) error {
 	case !ok:
 		return c.unknown(cur, h)
 	case m.Key != h.Key:
-		return &document.RefusedError{Node: h.Node.String(), Reason: "key", Detail: "it shows another key than the catalog has of it"}
+		return &document.RefusedError{Node: h.Node.String(), Reason: "key", Detail: "its key differs from the one in the catalog"}
 	}
 	return c.vouch(Identity{Node: h.Node, Store: h.Store, Boot: h.Boot, Start: h.Start, Ceiling: h.Ceiling})
 }
@@ -175,10 +176,10 @@ func (c *Catalog) unknown(cur *decided, h wire.Hello) error {
 	}
 	if versionOf(h).After(cur.at()) {
 		signal(c.compare)
-		return fmt.Errorf("catalog: node %s is not known here yet, and says that version %s of the catalog has it: another member is asked", h.Node, versionOf(h))
+		return fmt.Errorf("catalog: node %s is %w, but claims to be a member in catalog version %s: checking with another member", h.Node, errNotKnownYet, versionOf(h))
 	}
 	return &document.RefusedError{Node: h.Node.String(), Reason: "unknown",
-		Detail: fmt.Sprintf("it is not a member by version %s of the catalog; if it was removed, keep its directory, and join as a new node with an empty one", cur.doc.Version)}
+		Detail: fmt.Sprintf("it is not a member in catalog version %s; if it was removed, keep its directory, and join as a new node with an empty one", cur.doc.Version)}
 }
 
 func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
@@ -196,10 +197,18 @@ func (c *Catalog) checkCluster(cur *decided, h wire.Hello) error {
 			return nil // a survivor that has to hear of the recovery yet
 		}
 		return &document.RefusedError{Node: h.Node.String(), Reason: "generation",
-			Detail: fmt.Sprintf("it has generation %d of the catalog, this cluster was recovered to generation %d without it: "+
+			Detail: fmt.Sprintf("it has catalog generation %d, but this cluster was recovered to generation %d without it: "+
 				"keep its directory, and join as a new node with an empty one; if it was only joining, start it again", h.Generation, cur.doc.Generation)}
 	}
 	return nil
+}
+
+var errNotKnownYet = errors.New("not known here yet")
+
+// Transient reports whether Admit has refused a node only because this node's catalog may be
+// missing or behind. That is normal while either of them bootstraps or joins.
+func Transient(err error) bool {
+	return errors.Is(err, ErrNoCatalog) || errors.Is(err, errFounding) || errors.Is(err, errNotKnownYet)
 }
 
 // refused counts a refusal, and logs it. The reason is part of the message, or a line about
@@ -221,10 +230,10 @@ func (c *Catalog) refused(h wire.Hello, err error) {
 		}
 	}
 	c.metrics.refusals.WithLabelValues(reason).Inc()
-	if err == ErrNoCatalog {
-		return // members that greet a node while it joins are no news
+	if Transient(err) {
+		return
 	}
-	from := "a stranger" // who could take a new name each time, and so fill the log
+	from := "unauthenticated peer" // who could take a new name each time, and so fill the log
 	if id, member := c.MemberOf(h.Key); member {
 		from = id.String()
 	}

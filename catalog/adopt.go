@@ -31,14 +31,14 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 	cur := c.current.Load()
 	if cur != nil {
 		if next.doc.Cluster != cur.doc.Cluster {
-			return &document.ForeignError{What: "a document", Theirs: next.doc.Cluster.String(), Ours: cur.doc.Cluster.String()}
+			return &document.ForeignError{What: "the received catalog", Theirs: next.doc.Cluster.String(), Ours: cur.doc.Cluster.String()}
 		}
 		if !next.at().After(cur.at()) {
 			return c.agree(cur, next)
 		}
 	}
 	if cur == nil && c.was.at().After(next.at()) {
-		return fmt.Errorf("catalog: version %s is older than what this node has joined by", next.doc.Version)
+		return fmt.Errorf("catalog: version %s is older than the version in which this node joined", next.doc.Version)
 	}
 	if _, ok := next.doc.Member(c.self); !ok || cur != nil && next.doc.GaveUp(c.self, cur.doc.Generation) {
 		return c.leave(next)
@@ -49,7 +49,7 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 	c.durable.Store(next)
 	c.previous.Store(cur)
 	if err := c.env.OnAdopt(next.view); err != nil {
-		return fmt.Errorf("catalog: adopt version %s: %w", next.doc.Version, err)
+		return fmt.Errorf("catalog: apply version %s: %w", next.doc.Version, err)
 	}
 	c.current.Store(next)
 	close(*c.later.Swap(newLater()))
@@ -93,7 +93,7 @@ func newLater() *chan struct{} {
 // given up by a recovery.
 func (c *Catalog) leave(next *decided) error {
 	refused := &document.RefusedError{Node: c.self.String(), Reason: "unknown",
-		Detail: fmt.Sprintf("version %s of the catalog does without it", next.doc.Version)}
+		Detail: fmt.Sprintf("it is not a member in catalog version %s", next.doc.Version)}
 	if c.current.Load() == nil {
 		return refused
 	}
@@ -115,7 +115,7 @@ func (c *Catalog) leave(next *decided) error {
 // end tells the node that it is no member any more.
 func (c *Catalog) end(why *document.GoneError) {
 	if c.env.OnGone != nil && c.gone.CompareAndSwap(false, true) {
-		c.log.Warn("this node is no member of the cluster any more", "error", why)
+		c.log.Warn("this node is no longer a member of the cluster", "error", why)
 		c.env.OnGone(why)
 	}
 }
@@ -126,7 +126,7 @@ func (c *Catalog) agree(cur, other *decided) error {
 		return nil
 	}
 	c.metrics.conflicts.Inc()
-	c.log.Error("two different catalog documents have one version: agreement was broken",
+	c.log.Error("two different catalogs have the same version: consensus was violated",
 		"catalog_version", cur.doc.Number, "ours", cur.hash.String(), "theirs", other.hash.String())
-	return document.Invalidf("two different documents have version %s: %s here, %s there", cur.doc.Version, cur.hash, other.hash)
+	return document.Invalidf("two different catalogs have version %s: %s on this node, %s on the peer", cur.doc.Version, cur.hash, other.hash)
 }

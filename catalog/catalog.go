@@ -81,11 +81,11 @@ type Env struct {
 func (e *Env) validate() error {
 	switch {
 	case e.Meta == nil || e.Caller == nil || e.OnAdopt == nil || e.Passed == nil || e.Token == nil:
-		return errors.New("catalog: Env.Meta, Env.Caller, Env.OnAdopt, Env.Passed and Env.Token are needed")
+		return errors.New("catalog: Env.Meta, Env.Caller, Env.OnAdopt, Env.Passed and Env.Token are required")
 	case e.Store == uuid.Nil || e.Boot == 0 || e.Key == ring.Key{}:
-		return errors.New("catalog: Env.Store, Env.Boot and Env.Key are needed")
+		return errors.New("catalog: Env.Store, Env.Boot and Env.Key are required")
 	case e.Entropy == nil || e.Rand == nil || e.Logger == nil || e.Registerer == nil:
-		return errors.New("catalog: Env.Entropy, Env.Rand, Env.Logger and Env.Registerer are needed")
+		return errors.New("catalog: Env.Entropy, Env.Rand, Env.Logger and Env.Registerer are required")
 	}
 	return nil
 }
@@ -199,7 +199,7 @@ func Open(cfg Config, env Env) (*Catalog, error) {
 
 func (c *Catalog) loadNode() (err error) {
 	if c.startID, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return fmt.Errorf("catalog: make this start's id: %w", err)
+		return fmt.Errorf("catalog: generate an id for this start: %w", err)
 	}
 	text, ok, err := c.env.Meta.Get(nodeKey)
 	if err != nil {
@@ -207,12 +207,12 @@ func (c *Catalog) loadNode() (err error) {
 	}
 	if ok {
 		if c.self, err = uuid.ParseBytes(text); err != nil {
-			return fmt.Errorf("catalog: this node's id on disk is no UUID: %w", err)
+			return fmt.Errorf("catalog: this node's stored id is not a UUID: %w", err)
 		}
 		return nil
 	}
 	if c.self, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return fmt.Errorf("catalog: make this node's id: %w", err)
+		return fmt.Errorf("catalog: generate this node's id: %w", err)
 	}
 	if err := c.env.Meta.Set(nodeKey, []byte(c.self.String())); err != nil {
 		return fmt.Errorf("catalog: store this node's id: %w", err)
@@ -223,7 +223,7 @@ func (c *Catalog) loadNode() (err error) {
 func (c *Catalog) loadDocument() error {
 	e, err := c.load()
 	if err != nil {
-		return fmt.Errorf("catalog: the document on disk: %w", err)
+		return fmt.Errorf("catalog: read the stored catalog: %w", err)
 	}
 	if e == nil {
 		return nil
@@ -236,11 +236,11 @@ func (c *Catalog) loadDocument() error {
 		return &document.GoneError{Kind: string(kind), Version: e.doc.Number}
 	}
 	if _, aborted, err := c.env.Meta.Get(abortedKey); !ok && err == nil && aborted {
-		c.log.Info("this node's joining was aborted: it may join again", "cluster", e.doc.Name, "catalog_version", e.doc.Number)
+		c.log.Info("this node's join was aborted; it can join again", "cluster", e.doc.Name, "catalog_version", e.doc.Number)
 		return nil
 	}
 	if !ok {
-		return fmt.Errorf("catalog: the document on disk, of cluster %s, does not have this node %s as a member", e.doc.Cluster, c.self)
+		return fmt.Errorf("catalog: the stored catalog of cluster %s does not list this node, %s, as a member", e.doc.Cluster, c.self)
 	}
 	if err := cmp.Or(c.place(zoneOf(e.doc, me), me.Datacenter), e.doc.CheckExposed(c.cfg.Exposed)); err != nil {
 		return err
@@ -262,17 +262,17 @@ func (c *Catalog) place(zone, datacenter string) error {
 		if former != actual {
 			return
 		}
-		c.log.Warn("an earlier release read this name as a number or a date, and this node keeps what it read: put that in the settings file, in quotes",
+		c.log.Warn("an earlier release read this name as a number or a date, and the node keeps that value: put it in the settings file, in quotes",
 			"setting", setting, "configured", *configured, "kept", actual)
 		*configured = actual
 	}
 	keepFormer("zone", &c.cfg.Zone, c.cfg.FormerZone, zone)
 	keepFormer("datacenter", &c.cfg.Datacenter, c.cfg.FormerDatacenter, datacenter)
 	c.cfg.Zone, c.cfg.Datacenter = cmp.Or(c.cfg.Zone, zone), cmp.Or(c.cfg.Datacenter, datacenter)
-	remedy := "set zone and datacenter to that"
+	remedy := "set zone and datacenter to those values"
 	switch {
 	case datacenter != c.cfg.Datacenter:
-		remedy += "; a member stays in its datacenter"
+		remedy += "; a member cannot change its datacenter"
 	case zone != c.cfg.Zone:
 		remedy += fmt.Sprintf(", or change the zone with: dunlin node zone %s %s", c.self, c.cfg.Zone)
 	default:
@@ -308,13 +308,13 @@ func zoneOf(d *document.Document, m ring.Member) string {
 func (c *Catalog) loadAcceptor() error {
 	text, ok, err := c.env.Meta.Get(acceptorKey)
 	if err != nil {
-		return fmt.Errorf("catalog: read the acceptor: %w", err)
+		return fmt.Errorf("catalog: read the Paxos state: %w", err)
 	}
 	if !ok {
 		return nil
 	}
 	if err := json.Unmarshal(text, &c.acceptor); err != nil {
-		return fmt.Errorf("catalog: the acceptor on disk cannot be read: %w", err)
+		return fmt.Errorf("catalog: the stored Paxos state cannot be read: %w", err)
 	}
 	return nil
 }
@@ -445,7 +445,7 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 	case callRecover:
 		return nil, c.handleRecover(ctx, from, body)
 	}
-	return nil, document.Invalidf("there is no call %q", kind)
+	return nil, document.Invalidf("unknown request type %q", kind)
 }
 
 // bounded gives a context a deadline unless it has one.

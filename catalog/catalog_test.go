@@ -590,17 +590,17 @@ func TestOpenRefuses(t *testing.T) {
 		}{
 			{"newer format", func(n *node) {
 				n.meta.values[documentKey] = []byte(strings.Replace(string(raw), fmt.Sprint(`"format":`, document.NewestFormat()), `"format":9,"layout2":{}`, 1))
-			}, "start a newer version"},
+			}, "run a newer release"},
 			{"garbage", func(n *node) { n.meta.values[documentKey] = []byte("{") }, "cannot be read"},
 			{"somebody else's document", func(n *node) {
 				maps.Copy(n.meta.values, strangers[0].meta.copy().values)
 				n.meta.values[nodeKey] = self
-			}, "does not have this node"},
-			{"another zone", func(n *node) { n.config = func(c *Config) { c.Zone = "z9" } }, `is a member in zone "rack1" of "datacenter1": set zone and datacenter to that, or change`},
-			{"another datacenter", func(n *node) { n.config = func(c *Config) { c.Datacenter = "dc9" } }, "a member stays in its datacenter"},
+			}, "does not list this node"},
+			{"another zone", func(n *node) { n.config = func(c *Config) { c.Zone = "z9" } }, `is a member in zone "rack1" of "datacenter1": set zone and datacenter to those values, or change`},
+			{"another datacenter", func(n *node) { n.config = func(c *Config) { c.Datacenter = "dc9" } }, "a member cannot change its datacenter"},
 			{"a long zone", func(n *node) { n.config = func(c *Config) { c.Zone = strings.Repeat("z", 999) } }, "zone has 999 bytes"},
-			{"garbage as acceptor", func(n *node) { n.meta.values[acceptorKey] = []byte("1") }, "acceptor on disk"},
-			{"garbage as id", func(n *node) { n.meta.values[nodeKey] = []byte("n1") }, "no UUID"},
+			{"garbage as acceptor", func(n *node) { n.meta.values[acceptorKey] = []byte("1") }, "stored Paxos state"},
+			{"garbage as id", func(n *node) { n.meta.values[nodeKey] = []byte("n1") }, "not a UUID"},
 		} {
 			broken := &node{f: f, address: n.address, meta: n.meta.copy(), store: n.store}
 			tc.change(broken)

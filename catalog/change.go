@@ -66,10 +66,10 @@ func (c *Catalog) runReplaced(ctx context.Context) {
 			err := c.takeBack(ctx)
 			if err == nil {
 				c.metrics.takenBack.Inc()
-				c.log.Warn("this node was to be replaced by the next one that joins, but it is alive: the order is taken back")
+				c.log.Warn("this node was marked for replacement, but is alive: the replacement is cancelled")
 				break
 			}
-			c.log.Warn("this node is to be replaced, and that is not taken back yet", "error", err)
+			c.log.Warn("this node is marked for replacement, and could not cancel that yet", "error", err)
 			if !c.pause(ctx, &wait) {
 				return
 			}
@@ -162,7 +162,7 @@ func (c *Catalog) runKeys(ctx context.Context) {
 			return d, nil // each change brings a new key now
 		})
 		if err != nil && ctx.Err() == nil {
-			c.log.Warn("the gossip key, which a node knows that was taken out, is not changed yet", "error", err)
+			c.log.Warn("the gossip key is known to a removed node, and could not be rotated yet", "error", err)
 		}
 	}
 }

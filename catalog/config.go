@@ -82,15 +82,15 @@ func (c Config) Validate() error {
 		what  string
 		value time.Duration
 	}{
-		{"call timeout", c.CallTimeout}, {"propose timeout", c.ProposeTimeout}, {"least back-off", c.BackoffMin},
-		{"pull interval", c.PullEvery}, {"remember interval", c.RememberEvery},
+		{"call timeout", c.CallTimeout}, {"propose timeout", c.ProposeTimeout}, {"minimum backoff", c.BackoffMin},
+		{"pull interval", c.PullEvery}, {"identity save interval", c.RememberEvery},
 	} {
 		if d.value <= 0 {
 			errs = append(errs, fmt.Errorf("catalog: %s is %s: give more than 0", d.what, d.value))
 		}
 	}
 	if c.BackoffMax < c.BackoffMin {
-		errs = append(errs, fmt.Errorf("catalog: back-off is %s to %s: give an ascending range", c.BackoffMin, c.BackoffMax))
+		errs = append(errs, fmt.Errorf("catalog: backoff is %s to %s: the minimum must not exceed the maximum", c.BackoffMin, c.BackoffMax))
 	}
 	return errors.Join(errs...)
 }

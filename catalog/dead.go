@@ -47,7 +47,7 @@ func (c *Catalog) ConfirmDead(ctx context.Context, ids []ring.NodeID) error {
 		case got.err != nil:
 			count.Cause = got.err
 		case len(got.answer) > 0:
-			return document.Conflictf("node %s is alive: node %s reaches it; decommission it, or stop it first", got.answer[0], got.from.ID)
+			return document.Conflictf("node %s is alive: node %s can reach it; decommission it, or stop it first", got.answer[0], got.from.ID)
 		default:
 			count.Alive++
 		}

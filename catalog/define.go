@@ -25,7 +25,7 @@ func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed boo
 	return c.Enact(ctx, func(d document.Document) (document.Document, error) {
 		next, err := d.Define(change)
 		if err == nil && c.cfg.Still && next.Layout.Change != d.Layout.Change {
-			err = document.Conflictf("rows move to other replicas by anti-entropy: set antientropy.enabled on all nodes")
+			err = document.Conflictf("moving data to other replicas needs anti-entropy: set antientropy.enabled to true on all nodes")
 		}
 		return next, err
 	})
@@ -92,6 +92,6 @@ func (c *Catalog) publish(ctx context.Context) {
 		return ctx.Err()
 	})
 	if err != nil {
-		c.log.Debug("a definition is answered before all nodes have it", "catalog_version", c.Version(), "error", err)
+		c.log.Debug("schema change acknowledged before all nodes have applied it", "catalog_version", c.Version(), "error", err)
 	}
 }

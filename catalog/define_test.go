@@ -243,12 +243,12 @@ func TestUpgrade(t *testing.T) {
 		restart(0, false, 4)
 		restart(2, true, 4)
 		restart(1, false, 4) // each has run this version by now
-		if err := define(t.Context(), first.catalog, tables(1)); err == nil || !strings.Contains(err.Error(), "upgrade the others") {
+		if err := define(t.Context(), first.catalog, tables(1)); err == nil || !strings.Contains(err.Error(), "finish the upgrade first") {
 			t.Errorf("a definition meanwhile: %v", err)
 		}
 		restart(2, false, document.NewestFormat())
 		first.defines(tables(1))
-		if err := join(true); err == nil || !strings.Contains(err.Error(), "start a newer version") {
+		if err := join(true); err == nil || !strings.Contains(err.Error(), "an older release of Dunlin than the cluster") {
 			t.Errorf("an older node: %v", err)
 		}
 		if err := join(false); err != nil {

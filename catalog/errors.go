@@ -13,7 +13,7 @@ import (
 var ErrNoCatalog = errors.New("catalog: this node is not a member of a cluster yet")
 
 // errFounding: this node is about to found a cluster.
-var errFounding = errors.New("catalog: this node is founding a cluster")
+var errFounding = errors.New("catalog: this node is bootstrapping a cluster")
 
 func foreign(what string, h wire.Hello, ours *document.Document) error {
 	return &document.ForeignError{What: what, Theirs: fmt.Sprintf("%q (%s)", h.ClusterName, h.Cluster), Ours: fmt.Sprintf("%q (%s)", ours.Name, ours.Cluster)}

@@ -21,11 +21,11 @@ import (
 // Two nodes that know of each other never both found one: each tells the other what it is at.
 func (c *Catalog) Found(ctx context.Context, seeds []string, first func(document.Document) (document.Document, error)) (founded bool, err error) {
 	if d := c.belongs(); d != nil {
-		c.log.Info("this node is a member already: no cluster is founded", "cluster", d.Name, "id", d.Cluster)
+		c.log.Info("this node is already a member of a cluster: bootstrap is ignored", "cluster", d.Name, "id", d.Cluster)
 		return false, nil
 	}
 	if !c.founding.CompareAndSwap(false, true) {
-		return false, document.Conflictf("this node is founding a cluster already")
+		return false, document.Conflictf("this node is already bootstrapping a cluster")
 	}
 	defer c.founding.Store(false)
 	for _, seed := range seeds {
@@ -35,11 +35,11 @@ func (c *Catalog) Found(ctx context.Context, seeds []string, first func(document
 			return false, nil
 		case errors.Is(err, errSelf), kind == kindMember:
 		case kind == kindFounding:
-			return false, document.Conflictf("the node at %s is founding a cluster: found it on one node only, and the others join", seed)
+			return false, document.Conflictf("the node at %s is bootstrapping a cluster: bootstrap only one node, and let the others join it", seed)
 		case kind != "":
-			return false, document.Conflictf("there is a cluster at %s already, which does not let this node in: %s", seed, said(err))
+			return false, document.Conflictf("the node at %s already belongs to a cluster, which refuses this node: %s", seed, said(err))
 		default:
-			return false, document.Conflictf("the node at %s does not answer, and may belong to a cluster: start it, or take it out of the setting join (%v)", seed, err)
+			return false, document.Conflictf("the node at %s does not respond, and may belong to a cluster: start it, or remove it from the join setting (%v)", seed, err)
 		}
 	}
 	return c.found(ctx, first)
@@ -60,7 +60,7 @@ func (c *Catalog) found(ctx context.Context, first func(document.Document) (docu
 	d.Format = d.OldestFormat()
 	for _, id := range []*uuid.UUID{&d.Cluster, &d.Proposal} {
 		if *id, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-			return false, fmt.Errorf("catalog: make the ids of a cluster: %w", err)
+			return false, fmt.Errorf("catalog: generate the cluster's ids: %w", err)
 		}
 	}
 	if d.GossipKey, err = c.newGossipKey(); err != nil {

@@ -44,8 +44,8 @@ func TestInvitations(t *testing.T) {
 			return joiner.catalog.Join(within(t, 20*time.Second), seeds)
 		}
 		for _, tc := range []struct{ token, want string }{
-			{"dj-BBBBBBBBBBBBBBBBBBBBBBBBBB", `not known here: make one with "dunlin node invite"`},
-			{nodes[0].token, "not known here"},
+			{"dj-BBBBBBBBBBBBBBBBBBBBBBBBBB", `does not know the token: create one with "dunlin node invite"`},
+			{nodes[0].token, "does not know the token"},
 			{"short", "has 5 characters"},
 		} {
 			if err := join(tc.token, nodes[1].address); err == nil || !strings.Contains(err.Error(), tc.want) || !permanent(err) && len(tc.token) > 5 {
@@ -64,7 +64,7 @@ func TestInvitations(t *testing.T) {
 			n.clock = time.Now().Add(2 * time.Hour)
 		}
 		for _, token := range []string{token, late} {
-			if err := join(token, nodes[1].address); err == nil || !strings.Contains(err.Error(), "this token ran out at 2000-01-01 01:") {
+			if err := join(token, nodes[1].address); err == nil || !strings.Contains(err.Error(), "this token expired at 2000-01-01 01:") {
 				t.Errorf("with an old token: %v", err)
 			}
 		}
@@ -126,7 +126,7 @@ func TestFoundingIsDoneOnce(t *testing.T) {
 		found := func(n *node) (bool, error) { return n.catalog.Found(within(t, time.Minute), seeds, nil) }
 
 		f.set(func() { f.drop = func(_, to, _ string) bool { return to == seeds[2] } })
-		if ok, err := found(nodes[0]); ok || err == nil || !strings.Contains(err.Error(), "does not answer") {
+		if ok, err := found(nodes[0]); ok || err == nil || !strings.Contains(err.Error(), "does not respond") {
 			t.Errorf("one node may be in a cluster: %v, %v", ok, err)
 		}
 		f.heal()
@@ -169,7 +169,7 @@ func TestFoundingIsDoneOnce(t *testing.T) {
 		nodes[0].crash()
 		again := f.node(1).start()
 		nodes[0] = again
-		if ok, err := found(again); ok || err == nil || !strings.Contains(err.Error(), "there is a cluster at") {
+		if ok, err := found(again); ok || err == nil || !strings.Contains(err.Error(), "already belongs to a cluster") {
 			t.Errorf("a second cluster: %v, %v", ok, err)
 		}
 	})
@@ -192,7 +192,7 @@ func TestOneMemberIsWrong(t *testing.T) {
 			return err
 		}
 		before := state(right)
-		if err := tell(); err == nil || !strings.Contains(err.Error(), "was not decided") || state(right) != before {
+		if err := tell(); err == nil || !strings.Contains(err.Error(), "was never agreed") || state(right) != before {
 			t.Errorf("a document that nobody has decided is adopted: %v", err)
 		}
 		gone := false

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -69,7 +70,11 @@ func (r *joinRequest) place(zone, datacenter string) {
 	}
 }
 
+// seedGrace is how long a node waits for its seeds without a warning: nodes often start together.
+const seedGrace = 30 * time.Second
+
 func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRequest) error {
+	began := time.Now()
 	wait := backoff{}
 	for c.current.Load() == nil { // it may found a cluster meanwhile
 		var errs []error
@@ -90,9 +95,13 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 		if refused != nil {
 			return refused
 		}
-		c.log.Warn("not joined yet", "error", errors.Join(errs...))
+		level := slog.LevelWarn
+		if time.Since(began) < seedGrace {
+			level = slog.LevelInfo
+		}
+		c.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))
 		if !c.pause(ctx, &wait) {
-			return fmt.Errorf("catalog: joining: %w; last: %w", ctx.Err(), errors.Join(errs...))
+			return fmt.Errorf("catalog: join: %w; last error: %w", ctx.Err(), errors.Join(errs...))
 		}
 	}
 	return nil
@@ -140,7 +149,7 @@ func said(err error) string {
 }
 
 // errSelf: a node has met itself.
-var errSelf = errors.New("catalog: this node itself answers there")
+var errSelf = errors.New("catalog: that address is this node's own")
 
 // joinAt asks a node to propose this one as a member. Both prove that they know the token.
 func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) error {
@@ -178,7 +187,7 @@ func (c *Catalog) joinAt(ctx context.Context, seed string, req *joinRequest) err
 		return err
 	}
 	if !secret.Proven(answer.Proof, invite.Member, theirs.Binding) && !c.wasWith(theirs.Key) {
-		return wire.Refuse(kindRefused, "it does not know the join token, and so is no member of the cluster that this node was invited to: look at the setting join")
+		return wire.Refuse(kindRefused, "it does not know the join token, so it is not a member of the cluster that issued the token: check the join setting")
 	}
 	return c.adopt(ctx, answer.Document, seed)
 }
@@ -221,7 +230,7 @@ func (c *Catalog) checkSeeds(ctx context.Context, seeds []string) error {
 			h, err := c.env.Caller.Probe(ctx, seed)
 			if err == nil && h.Cluster != uuid.Nil && h.Cluster != ours.Cluster {
 				errs[i] = &document.ForeignError{What: "the node at " + seed, Theirs: fmt.Sprintf("%q (%s)", h.ClusterName, h.Cluster),
-					Ours: fmt.Sprintf("%q (%s), whose data is in its directory", ours.Name, ours.Cluster)}
+					Ours: fmt.Sprintf("%q (%s), according to its data directory", ours.Name, ours.Cluster)}
 			}
 		})
 	}

@@ -53,7 +53,7 @@ func (c *Catalog) LearnOf(from ring.NodeID, version schema.Version, hash documen
 	}
 	if version == cur.at() && hash != cur.hash {
 		c.metrics.conflicts.Inc()
-		c.log.Warn("another node has a different catalog document of the same version: agreement was broken",
+		c.log.Warn("a peer has a different catalog with the same version: consensus was violated",
 			"node", from, "catalog_version", version, "ours", cur.hash.String(), "theirs", hash.String())
 		return
 	}
@@ -72,7 +72,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 			return
 		case h := <-c.news:
 			if err := c.reach(ctx, h); err != nil && ctx.Err() == nil {
-				c.log.Warn("a newer catalog cannot be had", "from", h.from, "catalog_version", h.version, "error", err)
+				c.log.Warn("could not fetch a newer catalog", "from", h.from, "catalog_version", h.version, "error", err)
 			}
 		case <-ticker.C:
 			c.pullFromAnyone(ctx)
@@ -97,7 +97,7 @@ func (c *Catalog) pullFromAnyone(ctx context.Context) {
 	case permanent(err):
 		c.log.Warn("another member refuses this node", "member", others[0].ID, "error", err)
 	default:
-		c.log.Debug("the catalog cannot be compared", "member", others[0].ID, "error", err)
+		c.log.Debug("could not compare the catalog with a member's", "member", others[0].ID, "error", err)
 	}
 }
 
@@ -137,7 +137,7 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 	if reached() {
 		return nil
 	}
-	return fmt.Errorf("catalog: no member gave version %s: %w", h.version, errors.Join(errs...))
+	return fmt.Errorf("catalog: no member supplied version %s: %w", h.version, errors.Join(errs...))
 }
 
 // others are the other members in random order, except that first comes first.
@@ -168,7 +168,7 @@ func (c *Catalog) pull(ctx context.Context, m ring.Member) (err error) {
 	cur := c.current.Load()
 	body, err := json.Marshal(cur.at())
 	if err != nil {
-		return fmt.Errorf("catalog: encode a pull: %w", err)
+		return fmt.Errorf("catalog: encode a pull request: %w", err)
 	}
 	call, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
@@ -249,7 +249,7 @@ func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decide
 	tell := func(m ring.Member, kind string, body []byte) bool {
 		_, err := c.control(ctx, m, kind, body)
 		if err != nil {
-			c.log.Debug("a node was not told of the new catalog", "node", m.ID, "catalog_version", e.doc.Version, "error", err)
+			c.log.Debug("could not notify a node of the new catalog", "node", m.ID, "catalog_version", e.doc.Version, "error", err)
 		}
 		return err == nil
 	}

@@ -50,7 +50,7 @@ func (c *Catalog) askParts(ctx context.Context, from string, hashes []document.H
 	defer cancel()
 	text, err := c.env.Caller.Control(ctx, from, callParts, body)
 	if err != nil {
-		return nil, fmt.Errorf("catalog: parts of the document from %s: %w", from, err)
+		return nil, fmt.Errorf("catalog: fetch parts of the catalog from %s: %w", from, err)
 	}
 	var answer partsAnswer
 	if err := parse(callParts, text, &answer); err != nil {
@@ -62,11 +62,11 @@ func (c *Catalog) askParts(ctx context.Context, from string, hashes []document.H
 	}
 	for _, raw := range answer.Parts {
 		if !wanted[document.PartHash(raw)] {
-			return nil, document.Invalidf("%s gave another part of the document than was asked for", from)
+			return nil, document.Invalidf("%s sent a different part of the catalog than was requested", from)
 		}
 	}
 	if len(answer.Parts) == 0 {
-		return nil, fmt.Errorf("catalog: %s has another document by now", from)
+		return nil, fmt.Errorf("catalog: the catalog of %s has changed in the meantime", from)
 	}
 	return answer.Parts, nil
 }
@@ -147,7 +147,7 @@ func (c *Catalog) load() (*decided, error) {
 				return nil, err
 			}
 			if !ok {
-				return nil, fmt.Errorf("part %s of it is lost", hash)
+				return nil, fmt.Errorf("its part %s is missing", hash)
 			}
 			raw = document.AddParts(raw, [][]byte{part})
 		}

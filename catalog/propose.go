@@ -69,7 +69,7 @@ func newProposal(passed hlc.Timestamp, change func(document.Document) (document.
 }
 
 // errMade is the ErrUnchanged of a change that was decided by the ballot of another node.
-var errMade = fmt.Errorf("%w: it was made", document.ErrUnchanged)
+var errMade = fmt.Errorf("%w: the change was already applied", document.ErrUnchanged)
 
 // missed returns errMade if the change was decided already, unknown to this node. Made once more it
 // could undo what others have built on it: drop a table that has the name by now.
@@ -81,7 +81,7 @@ func (p *proposal) missed(cur *document.Document) error {
 	case drafted(cur.Proposal) || slices.ContainsFunc(cur.Earlier, drafted):
 		return errMade
 	case cur.Number > p.version+document.EarlierMax:
-		return document.Conflictf("it is not known whether the change was made, since many others were meanwhile: look, and repeat it if not")
+		return document.Conflictf("the outcome of the change is unknown, because many other changes were made meanwhile: check whether it took effect, and repeat it if not")
 	}
 	p.drafts = nil
 	return nil
@@ -220,7 +220,7 @@ func (c *Catalog) together(cur *decided, own *proposal, others []*proposal) (*dr
 		}
 	}
 	if d.doc.Proposal, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return d, fmt.Errorf("catalog: make a proposal id: %w", err)
+		return d, fmt.Errorf("catalog: generate a proposal id: %w", err)
 	}
 	own.drafted(d.doc)
 	for p, err := range d.results {
@@ -274,7 +274,7 @@ func (c *Catalog) renewKey(cur, next *document.Document) (err error) {
 func (c *Catalog) newGossipKey() ([]byte, error) {
 	key := make([]byte, document.GossipKeyBytes)
 	if _, err := io.ReadFull(c.env.Entropy, key); err != nil {
-		return nil, fmt.Errorf("catalog: make a gossip key: %w", err)
+		return nil, fmt.Errorf("catalog: generate a gossip key: %w", err)
 	}
 	return key, nil
 }
@@ -412,7 +412,7 @@ func (c *Catalog) ask(ctx context.Context, cur *decided, voter ring.Member, kind
 		return nil, err
 	}
 	if answer.Behind {
-		return nil, fmt.Errorf("catalog: node %s stays behind version %s", voter.ID, cur.doc.Version)
+		return nil, fmt.Errorf("catalog: node %s has not caught up to version %s", voter.ID, cur.doc.Version)
 	}
 	return answer, nil
 }
@@ -441,7 +441,7 @@ func (c *Catalog) askOnce(ctx context.Context, voter ring.Member, kind string, b
 // that shows an older state than before: it may have forgotten its promises.
 func (c *Catalog) checkAnswer(want ring.NodeID, id Identity) error {
 	if id.Node != want {
-		return &document.RefusedError{Node: id.Node.String(), Reason: "address", Detail: "it answers at the address of node " + want.String()}
+		return &document.RefusedError{Node: id.Node.String(), Reason: "address", Detail: "it responds at the address of node " + want.String()}
 	}
 	return c.vouch(id)
 }

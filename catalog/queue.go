@@ -136,9 +136,9 @@ func (c *Catalog) reportJoined(batch []ring.Member) {
 // errWait tells a joiner what it is waiting for.
 func (c *Catalog) errWait() error {
 	d, waiting := c.Document(), len(c.joins.list())
-	const advice = "this node keeps asking; dunlin layout status shows the progress"
+	const advice = "this node keeps retrying; dunlin layout status shows the progress"
 	if change := d.Layout.Change; change != nil {
-		return wire.Refuse(kindWait, "change %d of the layout (%s, %s) has to finish first; the cluster has %d members, and %d nodes are queued here; %s",
+		return wire.Refuse(kindWait, "topology change %d (%s, %s) has to finish first; the cluster has %d members, and %d nodes are queued here; %s",
 			change.ID, change.Kind, change.Phase, len(d.Layout.Members), waiting, advice)
 	}
 	return wire.Refuse(kindWait, "other nodes join first; the cluster has %d members, and %d nodes are queued here; %s",

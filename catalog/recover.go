@@ -39,9 +39,9 @@ func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason s
 		_, err = c.control(ctx, m, callRecover, raw)
 	}
 	if err != nil {
-		return document.Conflictf("survivor %s, which decides on recoveries, has not agreed, or its answer was lost: repeat the command (%v)", survivors[0], err)
+		return document.Conflictf("survivor %s, which arbitrates recoveries, refused or did not respond: repeat the command (%v)", survivors[0], err)
 	}
-	c.log.Warn("RECOVERY: a majority is given up for lost", "generation", cur.doc.Generation+1, "survivors", survivors, "reason", reason)
+	c.log.Warn("RECOVERY: a majority of the members is declared dead", "generation", cur.doc.Generation+1, "survivors", survivors, "reason", reason)
 	if err := c.adopt(context.WithoutCancel(ctx), raw, ""); err != nil {
 		return err
 	}
@@ -97,14 +97,14 @@ func (c *Catalog) catchUpWith(ctx context.Context, m ring.Member) error {
 	at := c.env.Caller.Where(m)
 	h, err := c.env.Caller.Probe(ctx, at)
 	if err != nil || h.Node != m.ID {
-		return document.Conflictf("survivor %s does not answer at %s: all of them have to (%v)", m.ID, at, err)
+		return document.Conflictf("survivor %s does not respond at %s: all survivors must be running (%v)", m.ID, at, err)
 	}
 	theirs := versionOf(h)
 	if !theirs.After(c.current.Load().at()) {
 		return nil
 	}
 	if err := c.pull(ctx, m); err != nil {
-		return document.Conflictf("survivor %s has version %s of the catalog, which is newer than here and cannot be had: recover there (%v)", m.ID, theirs, err)
+		return document.Conflictf("survivor %s has the newer catalog version %s, which this node could not fetch: run the recovery on that node (%v)", m.ID, theirs, err)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (c *Catalog) recovered(cur *decided, r document.Recovery, alive func(ring.N
 		return nil, err
 	}
 	if d.Proposal, err = uuid.NewRandomFromReader(c.env.Entropy); err != nil {
-		return nil, fmt.Errorf("catalog: make a proposal id: %w", err)
+		return nil, fmt.Errorf("catalog: generate a proposal id: %w", err)
 	}
 	e, err := document.Encode(&d, cur.encoded)
 	if err != nil {
@@ -148,10 +148,10 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 		return ErrNoCatalog
 	}
 	if _, ok := cur.doc.Member(from.Node); !ok || next.doc.Cluster != cur.doc.Cluster || next.doc.Generation == 0 {
-		return document.Invalidf("node %s recovers another cluster", from.Node)
+		return document.Invalidf("node %s is recovering another cluster", from.Node)
 	}
 	if cur.hash != next.hash && cur.at().After(schema.Version{Generation: next.doc.Generation - 1, Number: next.doc.Number - 1}) {
-		return document.Conflictf("node %s has version %s of the catalog meanwhile, by another recovery or change",
+		return document.Conflictf("node %s already has catalog version %s, from another recovery or change",
 			c.self, cur.doc.Version)
 	}
 	return c.adopt(context.WithoutCancel(ctx), raw, from.Addresses.Internode)
@@ -168,7 +168,7 @@ func (c *Catalog) spread(ctx context.Context, survivors []ring.NodeID) error {
 		if m, ok := e.doc.Member(id); ok && id != c.self {
 			wg.Go(func() {
 				if _, err := c.control(ctx, m, callLearn, e.raw); err != nil {
-					errs[i] = fmt.Errorf("catalog: the cluster is recovered, but survivor %s learns of it later: %w", id, err)
+					errs[i] = fmt.Errorf("catalog: the cluster is recovered, but survivor %s could not be notified, and will catch up later: %w", id, err)
 				}
 			})
 		}

@@ -21,7 +21,7 @@ func loadStored(meta Meta) (*decided, error) {
 	stored, err := (&Catalog{env: Env{Meta: meta}}).load()
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("catalog: the document on disk: %w", err)
+		return nil, fmt.Errorf("catalog: read the stored catalog: %w", err)
 	case stored == nil:
 		return nil, ErrNoCatalog
 	}

@@ -69,7 +69,7 @@ func (c *Catalog) upgrade(ctx context.Context, first ring.NodeID) (behind ring.N
 		s, err := c.standingOf(ctx, m)
 		switch {
 		case wire.RefusalKind(err) == kindInvalid, err == nil && document.LevelOf(s.Format) <= current:
-			return m.ID, fmt.Errorf("node %s at %s runs an older version", m.ID, m.Internode)
+			return m.ID, fmt.Errorf("node %s at %s runs an older release", m.ID, m.Internode)
 		case err != nil:
 			return m.ID, err
 		case s.CQL != m.CQL: // drivers would not find it

@@ -71,14 +71,14 @@ func TestFeatureLevelFollowsTheOldestMember(t *testing.T) {
 		nodes[2].start()
 		expect("all are upgraded", schema.NewestFeatureLevel(), nodes...)
 
-		if err := join(previous); err == nil || !strings.Contains(err.Error(), "start a newer version") {
+		if err := join(previous); err == nil || !strings.Contains(err.Error(), "an older release of Dunlin than the cluster") {
 			t.Errorf("a node of the previous release joins: %v", err)
 		}
 		err := first.catalog.Propose(within(t, time.Minute), func(d document.Document) (document.Document, error) {
 			d.Format = previous
 			return d, nil
 		})
-		if err == nil || !strings.Contains(err.Error(), "cannot be taken back") {
+		if err == nil || !strings.Contains(err.Error(), "cannot be rolled back") {
 			t.Errorf("lowering the level: %v", err)
 		}
 	})

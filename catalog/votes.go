@@ -24,7 +24,7 @@ func (c *Catalog) runVotes(ctx context.Context) {
 			err = c.closeVote(ctx, &standing{Has: has})
 		}
 		if err != nil {
-			c.log.Debug("a vote stays open", "after", has, "error", err)
+			c.log.Debug("a catalog vote is still undecided", "after", has, "error", err)
 		}
 	}
 }

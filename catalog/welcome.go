@@ -85,7 +85,7 @@ func (c *Catalog) welcome(ctx context.Context, req *joinRequest) error {
 }
 
 // askForToken is what a node hears that has none.
-const askForToken = `a token is needed to join: run "dunlin node invite" on a member, and set DUNLIN_JOIN_TOKEN to what it prints`
+const askForToken = `a token is needed to join: run "dunlin node invite" on a member, and set DUNLIN_JOIN_TOKEN to the token that it prints`
 
 // invited finds the token that a node proves to know, or says why that does not let it in.
 func (c *Catalog) invited(ctx context.Context, from wire.Hello, proof []byte) (invite.Secret, error) {
@@ -98,7 +98,7 @@ func (c *Catalog) invited(ctx context.Context, from wire.Hello, proof []byte) (i
 		secret, err = c.invitation(from, proof)
 	}
 	if secret == nil && err == nil {
-		err = &document.TokenError{Detail: `this token is not known here: make one with "dunlin node invite" on a member of this cluster`}
+		err = &document.TokenError{Detail: `this cluster does not know the token: create one with "dunlin node invite" on a member of this cluster`}
 	}
 	return secret, err
 }
@@ -108,7 +108,7 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 	proven := func(s invite.Secret) bool { return s.Proven(proof, invite.Joiner, from.Binding) }
 	token, lasts, err := c.env.Token()
 	if err != nil {
-		c.log.Warn("this node's own join token lets nobody in", "error", err)
+		c.log.Warn("this node's join token cannot be used to admit other nodes", "error", err)
 	} else if lasts {
 		if secret, err := invite.ReadToken(token); err == nil && proven(secret) {
 			return secret, nil
@@ -118,7 +118,7 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 		switch {
 		case !proven(i.Secret):
 		case c.env.Passed(hlc.FromTime(i.Expires)):
-			return nil, &document.TokenError{Detail: fmt.Sprintf(`this token ran out at %s: make a new one with "dunlin node invite"`, i.Expires.UTC().Format("2006-01-02 15:04Z"))}
+			return nil, &document.TokenError{Detail: fmt.Sprintf(`this token expired at %s: create a new one with "dunlin node invite"`, i.Expires.UTC().Format("2006-01-02 15:04Z"))}
 		default:
 			return i.Secret, nil
 		}
@@ -131,14 +131,14 @@ func (c *Catalog) invitation(from wire.Hello, proof []byte) (invite.Secret, erro
 func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 	id, was := req.Member.ID, req.Was
 	if was != nil && was.After(cur.at()) {
-		return false, fmt.Errorf("catalog: this member has not heard of version %s yet", was)
+		return false, fmt.Errorf("catalog: this member does not have version %s yet", was)
 	}
 	if was != nil && cur.doc.GaveUp(id, was.Generation) { // it had become a full member
 		return false, &document.GoneError{Kind: client.KindRecover, Version: cur.doc.Number}
 	}
 	if m, ok := cur.doc.Member(id); ok {
 		if m.Key != req.Member.Key {
-			return false, &document.RefusedError{Node: id.String(), Reason: "key", Detail: "the catalog has another key of it: keep its directory, and join as a new node with an empty one"}
+			return false, &document.RefusedError{Node: id.String(), Reason: "key", Detail: "its key differs from the one in the catalog: keep its directory, and join as a new node with an empty one"}
 		}
 		return true, nil
 	}
@@ -147,7 +147,7 @@ func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 	}
 	if req.Only {
 		return false, &document.RefusedError{Node: id.String(), Reason: "aborted", Detail: fmt.Sprintf(
-			"its joining was aborted while it was down (catalog version %s): start it with --join to join again", cur.doc.Version)}
+			"its join was aborted while it was down (catalog version %s): start it with --join to join again", cur.doc.Version)}
 	}
 	return false, nil
 }
@@ -155,13 +155,13 @@ func (c *Catalog) known(cur *decided, req *joinRequest) (bool, error) {
 func (c *Catalog) checkJoiner(cur *decided, from wire.Hello, joiner ring.Member) error {
 	switch {
 	case joiner.ID == uuid.Nil || joiner.ID != from.Node:
-		return document.Invalidf("node %s asks for the membership of node %s", from.Node, joiner.ID)
+		return document.Invalidf("node %s sent a join request for another node, %s", from.Node, joiner.ID)
 	case joiner.Key != from.Key:
-		return document.Invalidf("node %s asks for the membership of another key", joiner.ID)
+		return document.Invalidf("node %s sent a join request with another node's key", joiner.ID)
 	case from.Cluster != uuid.Nil && from.Cluster != cur.doc.Cluster:
 		return c.checkCluster(cur, from)
 	case joiner.Zone == "" || len(joiner.Zone) > document.NameMax || joiner.Datacenter == "" || len(joiner.Datacenter) > document.NameMax:
-		return document.Invalidf("node %s names no zone or datacenter", joiner.ID)
+		return document.Invalidf("node %s has no zone or datacenter", joiner.ID)
 	}
 	if err := document.CheckAddresses(joiner.Addresses); err != nil {
 		return document.Invalidf("node %s: %v", joiner.ID, err)
@@ -180,7 +180,7 @@ func (c *Catalog) checkReplaced(ctx context.Context, d *document.Document) error
 	if h, err := c.env.Caller.Probe(ctx, c.env.Caller.Where(dead)); err != nil || h.Node != *d.Replacing {
 		return nil
 	}
-	return document.Conflictf("node %s is to be replaced by the next node that joins, but it is alive: stop it, or take that back (dunlin layout abort)", d.Replacing)
+	return document.Conflictf("node %s is marked for replacement by the next node that joins, but it is alive: stop it, or cancel the replacement (dunlin layout abort)", d.Replacing)
 }
 
 // identify dials a joiner's advertised address: a node that others cannot reach, or
@@ -194,7 +194,7 @@ func (c *Catalog) identify(ctx context.Context, joiner ring.Member) error {
 	}
 	if h.Node != joiner.ID {
 		return &document.RefusedError{Node: joiner.ID.String(), Reason: "address",
-			Detail: fmt.Sprintf("at its advertised address %s answers node %s: check advertise.host", joiner.Internode, h.Node)}
+			Detail: fmt.Sprintf("at its advertised address %s, another node responds (%s): check advertise.host", joiner.Internode, h.Node)}
 	}
 	if d := c.Document(); h.Cluster != uuid.Nil && h.Cluster != d.Cluster {
 		return foreign("the node at "+joiner.Internode, h, d)

@@ -39,7 +39,7 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 	}
 	body, err := json.Marshal(knowsRequest{next.at(), next.hash})
 	if err != nil {
-		return fmt.Errorf("catalog: encode a question: %w", err)
+		return fmt.Errorf("catalog: encode a request: %w", err)
 	}
 	// Whoever brought the document waits: nobody is waited for long.
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout/4)
@@ -60,7 +60,7 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 		return nil
 	}
 	c.metrics.conflicts.Inc()
-	return document.Invalidf("version %s of the catalog (%s) was not decided: %d of %d voters know nothing of it", next.at(), next.hash, deny, len(voters))
+	return document.Invalidf("catalog version %s (%s) was never agreed: %d of %d voters do not know it", next.at(), next.hash, deny, len(voters))
 }
 
 // anyKnows asks some members at once, until one knows the document. denied counts those that
@@ -177,7 +177,7 @@ func (c *Catalog) removed(d *document.Document, kind string) *document.GoneError
 	}
 	// On disk, so that it does not serve by its old document after a restart.
 	if err := c.env.Meta.Set(goneKey, []byte(gone.Kind)); err != nil {
-		c.log.Warn("that this node is no member any more is not stored", "error", err)
+		c.log.Warn("could not record that this node is no longer a member", "error", err)
 	}
 	return gone
 }

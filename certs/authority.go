@@ -26,7 +26,7 @@ type Authority struct {
 func NewAuthority(cluster string) (a Authority, err error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return a, fmt.Errorf("certs: make a key: %w", err)
+		return a, fmt.Errorf("certs: generate a key: %w", err)
 	}
 	template := &x509.Certificate{
 		// Clients that trust two tell them apart by name.
@@ -35,7 +35,7 @@ func NewAuthority(cluster string) (a Authority, err error) {
 		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	if a.Certificate, err = x509.CreateCertificate(rand.Reader, template, template, key.Public(), key); err != nil {
-		return a, fmt.Errorf("certs: make an authority: %w", err)
+		return a, fmt.Errorf("certs: create a certificate authority: %w", err)
 	}
 	a.Key, err = x509.MarshalPKCS8PrivateKey(key)
 	return a, err

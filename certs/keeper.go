@@ -78,7 +78,7 @@ func (k *Keeper) Certificate() (*tls.Certificate, error) {
 	now := k.env.Now()
 	all := k.env.Authorities().At(now)
 	if len(all) == 0 {
-		return nil, errors.New("certs: the cluster has no authority")
+		return nil, errors.New("certs: the cluster has no certificate authority")
 	}
 	c := k.kept.Load()
 	if c != nil && bytes.Equal(c.signer, all[0].Certificate) && now.After(c.Leaf.NotBefore) && c.Leaf.NotAfter.Sub(now) > renewAt {
@@ -86,11 +86,11 @@ func (k *Keeper) Certificate() (*tls.Certificate, error) {
 	}
 	made, err := all[0].sign(k.cfg.Hosts, now)
 	if err != nil {
-		k.env.Logger.Error("no certificate for clients can be made", "error", err)
+		k.env.Logger.Error("could not issue this node's TLS certificate", "error", err)
 		return nil, fmt.Errorf("certs: sign a certificate: %w", err)
 	}
 	k.kept.Store(&kept{Certificate: made, signer: all[0].Certificate})
-	k.env.Logger.Info("new certificate for clients", "expires", made.Leaf.NotAfter, "names", made.Leaf.DNSNames, "addresses", made.Leaf.IPAddresses)
+	k.env.Logger.Info("new TLS certificate", "expires", made.Leaf.NotAfter, "names", made.Leaf.DNSNames, "addresses", made.Leaf.IPAddresses)
 	return made, nil
 }
 
@@ -118,10 +118,10 @@ func (k *Keeper) fromFiles() (*tls.Certificate, error) {
 	case err != nil && before == nil:
 		return nil, fmt.Errorf("tls.cert_file and tls.key_file cannot be used: %w", err)
 	case err != nil:
-		k.env.Logger.Warn("tls.cert_file and tls.key_file cannot be used: clients are shown what they had before", "error", err)
+		k.env.Logger.Warn("tls.cert_file and tls.key_file cannot be used: the previous certificate stays in use", "error", err)
 		c = *before.Certificate
 	case before == nil || !c.Leaf.Equal(before.Leaf):
-		k.env.Logger.Info("new certificate for clients", "expires", c.Leaf.NotAfter, "file", k.cfg.CertFile)
+		k.env.Logger.Info("new TLS certificate", "expires", c.Leaf.NotAfter, "file", k.cfg.CertFile)
 	}
 	k.kept.Store(&kept{Certificate: &c, read: time.Now()})
 	return &c, nil

@@ -99,7 +99,7 @@ func (c *conn) handshake(begun string) error {
 	}
 	c.of.keeper.handshakes.WithLabelValues(strconv.FormatBool(err == nil)).Inc()
 	if err != nil {
-		c.of.keeper.env.Logger.Info("a client's handshake failed", "error", fmt.Errorf("%.200s", err), "from", c.RemoteAddr().String()) // it may quote the client
+		c.of.keeper.env.Logger.Info("TLS handshake with a client failed", "error", fmt.Errorf("%.200s", err), "from", c.RemoteAddr().String()) // it may quote the client
 	}
 	return err
 }

@@ -181,7 +181,7 @@ func unknownEnvironment(environ []string) error {
 	for _, line := range environ {
 		name, _, _ := strings.Cut(line, "=")
 		if strings.HasPrefix(name, "DUNLIN_") && !known[name] && !ofKubernetes.MatchString(line) {
-			return fmt.Errorf("config: environment variable %s names no setting; `dunlin serve --help` lists them", name)
+			return fmt.Errorf("config: environment variable %s is not a setting; `dunlin serve --help` lists them", name)
 		}
 	}
 	return nil

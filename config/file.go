@@ -196,7 +196,7 @@ func (c *Config) keepFormerNames(v *viper.Viper) {
 	c.Node.FormerZone = former("zone", c.Node.Zone)
 	c.Node.FormerDatacenter = former("datacenter", c.Node.Datacenter)
 	if dir := former("data_dir", c.Node.DataDir); exists(dir) && !exists(c.Node.DataDir) {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("data_dir is %q, but this node's data is in %q, which is used: set data_dir to that, in quotes", c.Node.DataDir, dir))
+		c.Warnings = append(c.Warnings, fmt.Sprintf("data_dir is %q, but this node's data is in %q, so that directory is used: set data_dir to it, in quotes", c.Node.DataDir, dir))
 		c.Node.DataDir = dir
 	}
 }

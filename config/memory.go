@@ -16,13 +16,13 @@ func parseMemory(text string, available func() (int64, error)) (int64, error) {
 	if !isShare {
 		n, err := parseBytes(text)
 		if err != nil {
-			return 0, fmt.Errorf("%w, or a share of the machine's memory such as 25%%", err)
+			return 0, fmt.Errorf("%w, or a percentage of the machine's memory such as 25%%", err)
 		}
 		return n, nil
 	}
 	percent, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 	if err != nil || !(percent > 0 && percent <= 100) {
-		return 0, fmt.Errorf("is %q: give a share above 0%% and up to 100%%", text)
+		return 0, fmt.Errorf("is %q: give a percentage above 0%% and up to 100%%", text)
 	}
 	total, err := available()
 	if err != nil {
@@ -47,6 +47,6 @@ func adviseOnMemory(log *slog.Logger, budget, available int64) {
 	case budget > available:
 		log.Warn("memory.budget is more than the machine or cgroup has, so the node may be killed under load: lower it, for example to 50%")
 	case budget == node.DefaultConfig().Storage.MemoryBudget && available/muchLarger >= budget:
-		log.Info("this node uses a small part of the machine's memory: for larger caches and more requests at once, raise memory.budget, for example with --memory-budget 25%")
+		log.Info("this node uses a small part of the machine's memory: for larger caches and more concurrent requests, raise memory.budget, for example with --memory-budget 25%")
 	}
 }

@@ -262,7 +262,7 @@ func (s setting) assign(c *Config, text string) error {
 	case *time.Duration:
 		d, err := time.ParseDuration(text)
 		if err != nil {
-			return fmt.Errorf("is %q: give a length of time such as 500ms, 5s or 1h", text)
+			return fmt.Errorf("is %q: give a duration such as 500ms, 5s or 1h", text)
 		}
 		*v = d
 	case *[]string:

@@ -37,7 +37,7 @@ const (
 
 // ErrCeiling means that the clock has reached its persisted ceiling: the disk
 // that should raise it is not keeping up. Nothing may be stamped until it has.
-var ErrCeiling = errors.New("hlc: the persisted clock ceiling is used up; waiting for the disk")
+var ErrCeiling = errors.New("hlc: the clock has reached its stored ceiling, and is waiting for the disk to store a new one")
 
 // SkewError is a timestamp too far ahead of this node's physical clock.
 type SkewError struct {
@@ -47,7 +47,7 @@ type SkewError struct {
 
 // Error says how far ahead the timestamp was.
 func (e *SkewError) Error() string {
-	return fmt.Sprintf("hlc: timestamp is %s ahead of this node's clock, at most %s is accepted", e.Ahead, e.Max)
+	return fmt.Sprintf("hlc: timestamp is %s ahead of this node's clock, but at most %s is accepted", e.Ahead, e.Max)
 }
 
 // Clock is a hybrid logical clock. Make it with New.

@@ -103,10 +103,10 @@ func (a *authenticator) checkLabel(b []byte) *refusal {
 // that callers can reuse it.
 func (a *authenticator) checkSealed(sealed, additional, scratch []byte) ([]byte, *refusal) {
 	if len(sealed) < sealedOverhead+1 {
-		return scratch, refuse(reasonSize, "its sealed part has %d bytes", len(sealed))
+		return scratch, refuse(reasonSize, "its encrypted part has an invalid size, %d bytes", len(sealed))
 	}
 	if sealed[0] != sealedVersion {
-		return scratch, refuse(reasonGarbage, "its encryption has version %d", sealed[0])
+		return scratch, refuse(reasonGarbage, "its encryption version %d is unknown", sealed[0])
 	}
 	for _, seal := range *a.seals.Load() {
 		opened, err := seal.Open(scratch[:0], sealed[1:1+nonceSize], sealed[1+nonceSize:], additional)
@@ -114,13 +114,13 @@ func (a *authenticator) checkSealed(sealed, additional, scratch []byte) ([]byte,
 			return opened, nil
 		}
 	}
-	return scratch, refuse(reasonKey, "it is not sealed with this cluster's key")
+	return scratch, refuse(reasonKey, "it is not encrypted with this cluster's key")
 }
 
 // checkPacket checks a whole datagram.
 func (a *authenticator) checkPacket(b, scratch []byte) ([]byte, *refusal) {
 	if len(b) < a.headerSize()+sealedOverhead+1 {
-		return scratch, refuse(reasonSize, "it has %d bytes", len(b))
+		return scratch, refuse(reasonSize, "it has an invalid size, %d bytes", len(b))
 	}
 	if r := a.checkLabel(b); r != nil {
 		return scratch, r

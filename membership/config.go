@@ -45,7 +45,7 @@ func (c Config) Validate() error {
 		errs = append(errs, fmt.Errorf("membership: leave timeout is %s: give more than 0", c.LeaveTimeout))
 	}
 	if c.RejoinMin <= 0 || c.RejoinMax < c.RejoinMin {
-		errs = append(errs, fmt.Errorf("membership: rejoin pauses are %s to %s: give more than 0, ascending", c.RejoinMin, c.RejoinMax))
+		errs = append(errs, fmt.Errorf("membership: rejoin pauses are %s to %s: give an ascending range above 0", c.RejoinMin, c.RejoinMax))
 	}
 	return errors.Join(errs...)
 }

@@ -148,6 +148,26 @@ func TestLogNeverBlocks(t *testing.T) {
 	})
 }
 
+func TestOnlyRealTroubleWarns(t *testing.T) {
+	l, _ := newTestLog(slog.LevelWarn)
+	l.self = "me"
+	warns := func(text string) bool {
+		queued := len(l.lines)
+		_, _ = l.Write([]byte("[WARN] memberlist: " + text))
+		return len(l.lines) > queued
+	}
+	if warns("Refuting a dead message (from: me)") {
+		t.Error("the node's own farewell is a warning after a restart")
+	}
+	if !warns("Refuting a dead message (from: other)") {
+		t.Error("a death declared by a peer is no warning")
+	}
+	l.leaving.Store(true)
+	if warns("Failed to send gossip") {
+		t.Error("a node that leaves warns")
+	}
+}
+
 func TestParseLine(t *testing.T) {
 	for in, want := range map[string]struct {
 		level slog.Level

@@ -113,7 +113,7 @@ func (m *Membership) turnKeys() (more bool) {
 	}
 	more, err := m.keys.turn(oldest, time.Now())
 	if err != nil {
-		m.env.Logger.Warn("the gossip key cannot be changed", "error", err)
+		m.env.Logger.Warn("could not rotate the gossip key", "error", err)
 	}
 	return more
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -22,6 +23,8 @@ type limitedLog struct {
 	logger  *slog.Logger
 	metrics *metrics
 	lines   chan line
+	self    string      // this node's name in gossip
+	leaving atomic.Bool // errors are expected from then on: sockets close, and peers may be stopping too
 
 	mu         sync.Mutex // guards the fields below
 	tokens     int
@@ -55,6 +58,9 @@ func (l *limitedLog) warn(text string, args ...any) { l.add(slog.LevelWarn, text
 
 // add queues a line, or counts it as suppressed.
 func (l *limitedLog) add(level slog.Level, text string, args []any) {
+	if l.leaving.Load() {
+		level = slog.LevelDebug
+	}
 	if !l.logger.Enabled(context.Background(), level) {
 		return
 	}
@@ -95,8 +101,18 @@ func (l *limitedLog) admit() (suppressed int, ok bool) {
 // Write takes a line of memberlist's: "[LEVEL] memberlist: text".
 func (l *limitedLog) Write(p []byte) (int, error) {
 	level, text := parseLine(p)
+	if aboutEarlierRun(text, l.self) {
+		level = slog.LevelDebug
+	}
 	l.add(level, text, nil)
 	return len(p), nil
+}
+
+// aboutEarlierRun recognizes what memberlist logs after every graceful restart: peers still have
+// the farewell or the metadata of this node's previous process. A death that another node has
+// declared is not among them.
+func aboutEarlierRun(text, self string) bool {
+	return text == "Refuting a dead message (from: "+self+")" || strings.HasPrefix(text, "Refuting an alive message")
 }
 
 // parseLine splits a line of memberlist's. What it calls an error is a peer

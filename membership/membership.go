@@ -99,6 +99,7 @@ func New(cfg Config, env Env) (*Membership, error) {
 		return nil, fmt.Errorf("membership: register metrics: %w", err)
 	}
 	lines := newLimitedLog(env.Logger, metrics)
+	lines.self = env.Self.String()
 	t, err := newTransport(cfg, env.Network, keys.auth, metrics, lines)
 	if err != nil {
 		return nil, err
@@ -166,10 +167,11 @@ func (m *Membership) Run(ctx context.Context) error {
 	joiner.Go(func() { m.spread(rejoining, list) })
 
 	<-ctx.Done()
+	m.log.leaving.Store(true)
 	m.table.stop()
 	endRejoining()
 	if err := list.Leave(m.cfg.LeaveTimeout); err != nil {
-		m.env.Logger.Info("left without hearing that others noticed", "error", err)
+		m.env.Logger.Info("left gossip without confirmation from a peer", "error", err)
 	}
 	err = list.Shutdown() // closes the transport, which ends pending joins
 	joiner.Wait()

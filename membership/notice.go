@@ -52,10 +52,10 @@ func appendMeta(dst []byte, cluster uuid.UUID, f Notice) []byte {
 func parseMeta(meta []byte, cluster uuid.UUID) (Notice, error) {
 	var f Notice
 	if len(meta) < metaSize {
-		return f, fmt.Errorf("its meta has %d bytes, not %d", len(meta), metaSize)
+		return f, fmt.Errorf("its metadata has %d bytes, not %d", len(meta), metaSize)
 	}
 	if meta[0] < metaFormat {
-		return f, fmt.Errorf("its meta has format %d, not %d", meta[0], metaFormat)
+		return f, fmt.Errorf("its metadata has format %d, not %d", meta[0], metaFormat)
 	}
 	if [16]byte(meta[1:17]) != cluster {
 		return f, errForeign

@@ -78,7 +78,7 @@ func newTransport(cfg Config, network Network, auth *authenticator, m *metrics, 
 		conns: make(map[*trackedConn]struct{}),
 	}
 	made.inbound = bounds.NewLobby(maxStreams, func(from net.Addr) {
-		made.refuse("stream", from, refuse(reasonTooMany, "others came, and it had been open longest"))
+		made.refuse("stream", from, refuse(reasonTooMany, "too many streams are open, and this was the oldest"))
 	})
 	return made, nil
 }
@@ -187,7 +187,7 @@ func (t *transport) again(err error) bool {
 	if t.ctx.Err() != nil || errors.Is(err, net.ErrClosed) {
 		return false
 	}
-	t.log.warn("gossip socket", "error", err)
+	t.log.warn("gossip socket error", "error", err)
 	timer := time.NewTimer(acceptPause)
 	defer timer.Stop()
 	select {

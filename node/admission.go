@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/google/uuid"
 
+	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -54,9 +56,17 @@ func (n *Node) admit(h wire.Hello) error {
 		return err
 	}
 	if v := n.replica.View(); v != nil && !isPeer(v, h.Node) {
-		return fmt.Errorf("node %s is no member by version %s of the catalog", h.Node, v.Version)
+		return fmt.Errorf("node %s is %w %s", h.Node, errNotInView, v.Version)
 	}
 	return n.admission.Accept(h)
+}
+
+// errNotInView lasts only while a new catalog version is being applied.
+var errNotInView = errors.New("not a member in catalog version")
+
+// transientRefusal reports whether a refusal means only that one of two nodes is starting or joining.
+func transientRefusal(err error) bool {
+	return wire.RefusalKind(err) == admission.KindStarting || catalog.Transient(err) || errors.Is(err, errNotInView)
 }
 
 // screen checks the other end of a call by address, which admit does not see.

@@ -44,7 +44,7 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		return plan, err
 	case c != nil:
 		plan.GivesUp = true
-		plan.Warnings = []string{fmt.Sprintf("change %d (%s) is on its way and will not wait for node %s any more; ask again when it has finished", c.ID, c.Kind, r.Node)}
+		plan.Warnings = []string{fmt.Sprintf("topology change %d (%s) is in progress, and will no longer wait for node %s; repeat the command when it has finished", c.ID, c.Kind, r.Node)}
 	}
 	if r.AcceptDataLoss && !plan.GivesUp {
 		if plan.Losses, err = n.losses(ctx, doc, &next); err != nil {
@@ -241,7 +241,7 @@ func (n *Node) Recover(ctx context.Context, r client.RecoverRequest) error {
 	for _, s := range r.Survivors {
 		id, err := uuid.Parse(s)
 		if err != nil {
-			return fmt.Errorf("node: %q is no node's id: %w", s, err)
+			return fmt.Errorf("node: %q is not a node id: %w", s, err)
 		}
 		survivors = append(survivors, id)
 	}

@@ -179,11 +179,11 @@ func (c Config) Validate() error {
 		bad("cluster_name", "is empty")
 	}
 	if c.Bootstrap && len(c.Join) > 0 {
-		bad("bootstrap", "give either bootstrap (found a new cluster) or join (enter one), not both")
+		bad("bootstrap", "give either bootstrap (create a new cluster) or join (join an existing one), not both")
 	}
 	for _, address := range c.Join {
 		if address == "" || strings.ContainsAny(address, "/ ") {
-			bad("join", "has %q: give a host, or host:port with the port for other nodes", address)
+			bad("join", "has %q: give a host, or host:port with the internode port", address)
 		}
 	}
 	if c.JoinToken != "" {
@@ -198,7 +198,7 @@ func (c Config) Validate() error {
 		bad("rebalance.bytes_per_second", "is %d: give 64KiB to 1TiB", r)
 	}
 	if p := c.Rebalance.LatencyPercent; p != 0 && (p < 120 || p > 10_000) {
-		bad("rebalance.latency_percent", "is %d: give 120 to 10000, or 0 to move data however long requests take", p)
+		bad("rebalance.latency_percent", "is %d: give 120 to 10000, or 0 to turn the throttle off", p)
 	}
 	if c.JoinCount < 1 || c.JoinCount > 64 {
 		bad("join_count", "is %d: give 1 to 64", c.JoinCount)
@@ -219,13 +219,13 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 		ip := net.ParseIP(host.value)
 		switch {
 		case host.value == "":
-			bad(host.key, "is empty: name an address")
+			bad(host.key, "is empty: give an address")
 		case ip != nil && ip.IsUnspecified() && host.key == "advertise.host":
-			bad(host.key, "is %s, which others cannot dial: set advertise.host to this machine's address", host.value)
+			bad(host.key, "is %s, which other nodes cannot connect to: set advertise.host to this machine's address", host.value)
 		}
 	}
 	if (c.TLS.CertFile == "") != (c.TLS.KeyFile == "") {
-		bad("tls.cert_file", "goes with tls.key_file: give both, or neither")
+		bad("tls.cert_file", "must be set together with tls.key_file: give both, or neither")
 	}
 	ports := map[int]string{}
 	for _, p := range []struct {
@@ -239,7 +239,7 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 			bad(p.key, "is %d: give 1 to 65535", p.port)
 		}
 		if other, taken := ports[p.port]; taken {
-			bad(p.key, "is %d, as %s already is", p.port, other)
+			bad(p.key, "is %d, which %s already uses", p.port, other)
 		}
 		ports[p.port] = p.key
 	}
@@ -250,7 +250,7 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 		bad("storage.durability", "is %q: give sync or periodic", d)
 	}
 	if r := c.Storage.DiskReserve; r != 0 && r < 16<<20 {
-		bad("storage.disk_reserve", "is %d bytes: give at least 16MiB, or 0 for one that grows with the store", r)
+		bad("storage.disk_reserve", "is %d bytes: give at least 16MiB, or 0 for a reserve that grows with the data", r)
 	}
 	if c.Storage.MemoryBudget < 64<<20 {
 		bad("memory.budget", "is %d bytes: give at least 64MiB", c.Storage.MemoryBudget)
@@ -271,7 +271,7 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core", p)
 	}
 	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
-		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to go by each client's driver", d)
+		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", d)
 	}
 	if lag, least := c.AntiEntropy.PurgeLag, max(2*c.Clock.MaxSkew, 2*c.Timeouts.Write, 2*c.Timeouts.CQL); lag < least || lag > 24*time.Hour {
 		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew, timeouts.write and timeouts.cql) to 24h", lag, least)

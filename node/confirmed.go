@@ -60,7 +60,7 @@ func (c *confirming) step(ctx context.Context) (idle bool, err error) {
 		err = c.n.engine.Meta().Set(keyConfirmed, text)
 	}
 	if err != nil {
-		return true, fmt.Errorf("node: keep the confirmed time: %w", err)
+		return true, fmt.Errorf("node: store the confirmed time: %w", err)
 	}
 	c.kept = now
 	return true, nil

@@ -65,7 +65,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,
 	}
 	if _, err := io.ReadFull(n.env.Entropy, env.Seed[:]); err != nil {
-		return nil, fmt.Errorf("node: draw a seed for UUIDs: %w", err)
+		return nil, fmt.Errorf("node: generate a seed for UUIDs: %w", err)
 	}
 	return exec.New(env)
 }

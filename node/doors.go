@@ -79,7 +79,7 @@ func (n *Node) openProtection(hosts []string) (_ *certs.Keeper, err error) {
 func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	var incarnation [4]byte
 	if _, err := io.ReadFull(n.env.Entropy, incarnation[:]); err != nil {
-		return nil, fmt.Errorf("node: draw an incarnation: %w", err)
+		return nil, fmt.Errorf("node: generate an incarnation id: %w", err)
 	}
 	n.ids = event.NewIDs(uint32(incarnation[0])<<24 | uint32(incarnation[1])<<16 | uint32(incarnation[2])<<8 | uint32(incarnation[3]))
 	return httpapi.New(cfg, httpapi.Env{

@@ -53,11 +53,11 @@ type Env struct {
 func SystemEnv(logger *slog.Logger) (Env, error) {
 	var seed [8]byte
 	if _, err := crand.Read(seed[:]); err != nil {
-		return Env{}, fmt.Errorf("node: draw a seed: %w", err)
+		return Env{}, fmt.Errorf("node: generate a seed: %w", err)
 	}
 	hostname, err := os.Hostname()
 	if err != nil {
-		logger.Warn("this machine's name is not known: clients that use it are refused unless http.hosts has it", "error", err)
+		logger.Warn("could not get this machine's host name: clients that use it are refused unless it is in http.hosts", "error", err)
 	}
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
@@ -66,7 +66,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
 		Logger: logger, Registry: registry, Publish: publishFile,
 		Fatal: func(err error) {
-			logger.Error("the store has failed and must not go on; the node stops here", "error", err)
+			logger.Error("the storage engine has failed; the node exits", "error", err)
 			os.Exit(70) // EX_SOFTWARE: nothing may be acknowledged any more
 		},
 	}, nil
@@ -74,7 +74,7 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 
 func (e Env) validate() error {
 	if e.Network == nil || e.FS == nil || e.Physical == nil || e.Entropy == nil || e.Logger == nil || e.Registry == nil || e.Fatal == nil {
-		return errors.New("node: every field of Env is needed")
+		return errors.New("node: Env.Network, FS, Physical, Entropy, Logger, Registry and Fatal are required")
 	}
 	return nil
 }

@@ -24,7 +24,7 @@ type skewError struct {
 }
 
 func (e *skewError) Error() string {
-	return fmt.Sprintf("this node's clock is off from %d of %d peers by more than %s; writes through it are refused until the clocks agree", e.off, e.peers, e.max)
+	return fmt.Sprintf("this node's clock differs from those of %d of %d peers by more than %s; writes through it are refused until the clocks agree", e.off, e.peers, e.max)
 }
 
 // skewedFrom judges by the offsets of the peers' clocks: off from most, at least
@@ -57,7 +57,7 @@ func (n *Node) checkSkew(ctx context.Context) (idle bool, err error) {
 	before := n.skew.Swap(verdict)
 	switch {
 	case verdict != nil && before == nil:
-		n.log.Error("clock skew: this node coordinates no writes until the clocks agree", "off", verdict.off, "peers", verdict.peers, "max", verdict.max)
+		n.log.Error("clock skew: this node coordinates no writes until the clocks agree; check NTP", "off", verdict.off, "peers", verdict.peers, "max", verdict.max)
 	case verdict == nil && before != nil:
 		n.log.Info("clock skew is over: this node coordinates writes again")
 	}
@@ -108,7 +108,7 @@ func (n *Node) bootClock(ctx context.Context) {
 	if off := startsOff(n.offsets(), n.cfg.Clock.MaxSkew); off != 0 {
 		n.wall.Follow(off)
 		n.jumps.judge()
-		n.log.Error("this node's clock is off from its peers'; it goes on by theirs until its own is set right", "by", -off)
+		n.log.Error("this node's clock differs from its peers' clocks; it uses their time until its own is corrected", "by", -off)
 	}
 	n.checkAhead()
 }
@@ -139,7 +139,7 @@ func (n *Node) offsets() []time.Duration {
 type aheadError struct{ by time.Duration }
 
 func (e *aheadError) Error() string {
-	return fmt.Sprintf("this node's clock has been %s ahead; writes through it are refused until most of its peers confirm that it is right again", e.by.Round(time.Second))
+	return fmt.Sprintf("this node's clock was %s ahead; writes through it are refused until a majority of its peers confirm the corrected time", e.by.Round(time.Second))
 }
 
 // checkAhead judges a clock that stamps far ahead of physical time: what it stamps would
@@ -169,7 +169,7 @@ func (n *Node) checkAhead() {
 	case by <= limit || n.View().Ring.Members() == 1:
 	case asked > 1 && 2*right > asked:
 		n.clock.GoBack()
-		n.log.Warn("this node's clock was ahead and is right again: it stamps writes by the right time", "was ahead by", by, "peers", right-1)
+		n.log.Warn("this node's clock was ahead and has been corrected: write timestamps use the correct time again", "was ahead by", by, "peers", right-1)
 	case asked == 1 || 2*alike <= asked:
 		doubt = &aheadError{by}
 	}
@@ -245,7 +245,7 @@ func (n *Node) checkRefused(context.Context) (idle bool, err error) {
 	default:
 		n.outcast.Store(&refused)
 		if before == nil {
-			n.log.Error("this node takes no requests", "error", refused)
+			n.log.Error("this node serves no requests", "error", refused)
 		}
 	}
 	return true, nil

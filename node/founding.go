@@ -102,7 +102,7 @@ func (n *Node) publishFirstLogin(i *client.Invitation, p *protection) error {
 	if err := n.publish(client.FirstLoginFile, i.Text()); err != nil {
 		return err
 	}
-	n.log.Info("this cluster is protected: the first login, and the command for other nodes, are in a file", "file", i.First.File)
+	n.log.Info("authentication is on: the administrator's credentials and the join command were written to a file", "file", i.First.File)
 	return nil
 }
 
@@ -125,7 +125,7 @@ func (n *Node) invitation(i *client.Invitation, ttl time.Duration) (*document.In
 // Init makes this node found a cluster. It has been started to join one, as all others were.
 func (n *Node) Init(ctx context.Context) (client.Invitation, error) {
 	if n.catalog.Rejoining() {
-		return client.Invitation{}, document.Conflictf("this node has been joining a cluster, and goes on with that as soon as a member of it answers")
+		return client.Invitation{}, document.Conflictf("this node has started to join a cluster, and will continue as soon as a member responds")
 	}
 	return n.found(ctx, n.seeds(), true)
 }
@@ -142,7 +142,7 @@ func (n *Node) Invite(ctx context.Context, ttl time.Duration) (client.Invitation
 		return client.Invitation{}, catalog.ErrNoCatalog
 	}
 	if ttl < invitationMin || ttl > invitationMax {
-		return client.Invitation{}, fmt.Errorf("an invitation for %s makes no sense: give %s to %s", ttl, invitationMin, invitationMax)
+		return client.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s", ttl, invitationMin, invitationMax)
 	}
 	var i client.Invitation
 	n.address(&i)

@@ -77,7 +77,7 @@ func (n *Node) openSurvey() (err error) {
 // purgeBlocked lists whom the horizon waits for.
 func (n *Node) purgeBlocked() (all []survey.Waiting) {
 	if n.antientropy == nil {
-		return []survey.Waiting{{Node: n.Self(), Why: "has anti-entropy switched off: deletions are kept for ever"}}
+		return []survey.Waiting{{Node: n.Self(), Why: "has anti-entropy turned off, so tombstones are never removed"}}
 	}
 	for _, b := range n.antientropy.Status().Purge.Blockers {
 		all = append(all, survey.Waiting{Node: b.Node, Why: b.Why})
@@ -89,7 +89,7 @@ func (n *Node) purgeBlocked() (all []survey.Waiting) {
 func (n *Node) answerSurvey(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
 	v := n.View()
 	if v == nil {
-		return nil, wire.Refuse("refused", "this node is no member yet")
+		return nil, wire.Refuse("refused", "this node is not a member yet")
 	}
 	if err := onlyMembers(v, from); err != nil {
 		return nil, err
@@ -133,11 +133,11 @@ func (n *Node) hold(g wire.Group, sink wire.Sink, tag uint32) {
 	target := g.Target
 	v := n.View()
 	if n.hints == nil || v == nil {
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: "this node holds no hints"})
+		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: "this node does not store hints"})
 		return
 	}
 	if _, member := v.Ring.Index(target); !member {
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("node %s is no member", target)})
+		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("node %s is not a member", target)})
 		return
 	}
 	if !n.mayHold() {
@@ -151,7 +151,7 @@ func (n *Node) hold(g wire.Group, sink wire.Sink, tag uint32) {
 // onlyMembers refuses a call of anybody else.
 func onlyMembers(v *schema.View, from wire.Hello) error {
 	if _, member := v.Ring.Index(from.Node); !member || from.Cluster != v.Cluster {
-		return wire.Refuse("refused", "node %s is no member of this cluster", from.Node)
+		return wire.Refuse("refused", "node %s is not a member of this cluster", from.Node)
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func onlyMembers(v *schema.View, from wire.Hello) error {
 func (n *Node) compare(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
 	v := n.View()
 	if v == nil || n.antientropy == nil {
-		return nil, wire.Refuse("off", "anti-entropy does not run here")
+		return nil, wire.Refuse("off", "anti-entropy is turned off on this node")
 	}
 	if err := onlyMembers(v, from); err != nil {
 		return nil, err
@@ -270,7 +270,7 @@ func hintQueue(q hinted.QueueStatus) admin.HintQueue {
 // ReplayHints makes replay look at once whether targets are alive.
 func (n *Node) ReplayHints() error {
 	if n.hints == nil {
-		return errors.New("hints are switched off: hints.enabled")
+		return errors.New("hints are turned off: set hints.enabled to true")
 	}
 	n.hints.Wake()
 	return nil
@@ -350,7 +350,7 @@ func (n *Node) RepairNow(table string) error {
 	v := n.View()
 	switch {
 	case n.antientropy == nil:
-		return errors.New("anti-entropy is switched off: antientropy.enabled")
+		return errors.New("anti-entropy is turned off: set antientropy.enabled to true")
 	case v == nil:
 		return errors.New("this node has not joined a cluster yet")
 	}

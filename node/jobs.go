@@ -39,7 +39,7 @@ func runJob(ctx context.Context, j job, m *metrics, log *slog.Logger) error {
 		case err != nil:
 			failures++
 			m.jobFailures.WithLabelValues(j.name).Inc()
-			log.Warn("background step failed", "job", j.name, "failures", failures, "error", err)
+			log.Warn("background job failed", "job", j.name, "failures", failures, "error", err)
 			pause = backoff(j.every, failures)
 		default:
 			failures = 0

@@ -43,7 +43,7 @@ func (j *jumps) doubt() error {
 	case j.doubted <- struct{}{}:
 	default:
 	}
-	return fmt.Errorf("this node's clock was set by %s; writes through it are refused until its peers have been asked", jump)
+	return fmt.Errorf("this node's clock jumped by %s; writes through it are refused until it has checked the time with its peers", jump)
 }
 
 // judge notes that the present jump is not believed: the node goes on as if there were none.
@@ -94,14 +94,14 @@ func (n *Node) checkJump(ctx context.Context) {
 	}
 	if j.since.IsZero() {
 		j.since = time.Now()
-		n.log.Warn("this node's clock was set; it is not believed until its peers confirm it", "by", jump)
+		n.log.Warn("this node's clock jumped; the new time is ignored until its peers confirm it", "by", jump)
 	}
 	n.measureOffsets(ctx)
 	offsets, alone, waited := n.offsets(), n.View().Ring.Members() == 1, time.Since(j.since) > aloneFor
 	switch {
 	case peersAgree(jump, offsets) || alone && waited:
 		n.wall.Believe()
-		n.log.Info("this node's clock is believed again", "by", jump, "peers", len(offsets))
+		n.log.Info("this node's clock is trusted again", "by", jump, "peers", len(offsets))
 	case len(offsets) > 0 || alone || waited:
 		j.judge()
 	}

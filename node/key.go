@@ -20,7 +20,7 @@ func openKey(meta *storage.Meta, entropy io.Reader) (ed25519.PrivateKey, error) 
 	if !ok {
 		seed = make([]byte, ed25519.SeedSize)
 		if _, err := io.ReadFull(entropy, seed); err != nil {
-			return nil, fmt.Errorf("node: make this node's key: %w", err)
+			return nil, fmt.Errorf("node: generate this node's key: %w", err)
 		}
 		if err := meta.Set(keySeed, seed); err != nil {
 			return nil, fmt.Errorf("node: store this node's key: %w", err)

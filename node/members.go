@@ -36,7 +36,7 @@ func (s *searcher) step(ctx context.Context) (idle bool, err error) {
 	}
 	if slices.ContainsFunc(n.transport.Status(), func(p transport.PeerStatus) bool { return !p.Connected }) {
 		if err := n.catalog.Join(ctx, append(n.seeds(), n.deserted(v)...)); err != nil {
-			n.log.Debug("strangers were met in search of members", "error", err)
+			n.log.Debug("the search for members found nodes that are not members", "error", err)
 		}
 	}
 	return true, nil

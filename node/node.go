@@ -184,7 +184,7 @@ func (n *Node) reserveClock(context.Context) (idle bool, err error) {
 		return true, nil
 	}
 	if err := n.engine.Meta().Set(keyCeiling, binary.BigEndian.AppendUint64(nil, uint64(next))); err != nil {
-		return false, fmt.Errorf("node: persist the clock's ceiling: %w", err)
+		return false, fmt.Errorf("node: store the clock's ceiling: %w", err)
 	}
 	n.clock.Raise(next)
 	return true, nil
@@ -205,7 +205,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		return err
 	}
 	if n.catalog.View() == nil && !n.catalog.Rejoining() && !n.cfg.Bootstrap && len(n.cfg.Join) == 0 {
-		return fmt.Errorf("node: %s belongs to no cluster yet: start with --bootstrap to found one, or with --join HOST to enter one", n.cfg.DataDir)
+		return fmt.Errorf("node: %s belongs to no cluster yet: start with --bootstrap to create one, or with --join HOST to join one", n.cfg.DataDir)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (n *Node) openTransport(handler transport.Handler) error {
 	}
 	n.transport, err = transport.New(n.cfg.transport(), transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
-		Member: n.catalog.MemberOf, Admit: n.admit, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
+		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
 		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn,
 		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry,
 	})
@@ -330,7 +330,7 @@ func (n *Node) setPeers(v *schema.View) {
 		m.SetPeers(n.gossipPeers(v))
 		version, hash := n.catalog.Durable()
 		if err := m.SetKey(n.catalog.GossipKey(), version); err != nil {
-			n.log.Error("gossip goes on with the key of an earlier catalog", "error", err)
+			n.log.Error("could not apply the new gossip key; the previous one stays in use", "error", err)
 		}
 		m.SetNotice(membership.Notice{Version: version, Hash: hash, Internode: n.cfg.catalog().Addresses.Internode, Start: n.catalog.Hello().Start})
 	}

@@ -55,7 +55,7 @@ func (n *Node) Protect(ctx context.Context) (client.AccessChanged, error) {
 	return done, nil
 }
 
-var errOpen = document.Conflictf(`this cluster is open, and has no authority: "dunlin auth on" makes one`)
+var errOpen = document.Conflictf(`this cluster has authentication off, and so has no certificate authority: "dunlin auth on" creates one`)
 
 // Authority is what clients trust.
 func (n *Node) Authority() (client.Authority, error) {
@@ -73,11 +73,11 @@ func (n *Node) Authority() (client.Authority, error) {
 // RotateAuthority makes a new one, which takes over after a while.
 func (n *Node) RotateAuthority(ctx context.Context, after time.Duration) (client.Authority, error) {
 	if after < 0 || after > 365*24*time.Hour {
-		return client.Authority{}, errors.New("a new authority takes over at once, or within a year: give 0s to 8760h")
+		return client.Authority{}, errors.New("the delay before a new certificate authority takes over is out of range: give 0s to 8760h")
 	}
 	// By a wrong clock it would take over before clients trust it.
 	if err := n.unfit(); err != nil && after > 0 {
-		return client.Authority{}, document.Conflictf("ask another node: %v", err)
+		return client.Authority{}, document.Conflictf("run the command on another node: %v", err)
 	}
 	next, err := certs.NewAuthority(n.cfg.ClusterName)
 	if err != nil {
@@ -104,7 +104,7 @@ func (n *Node) insecurity() string {
 	case !n.cfg.Insecure || n.cfg.reachable() == "":
 		return ""
 	case n.logins.Protected():
-		return "--insecure: this node takes logins without TLS, so whoever sees the network sees secrets and data; start it without, unless a proxy ends TLS before it"
+		return "--insecure: this node accepts credentials without TLS, which exposes passwords and data on the network; remove the flag unless a proxy terminates TLS"
 	}
-	return `--insecure: no logins and no TLS for clients, so whoever reaches this node can read, write and delete all data; "dunlin auth on" ends that`
+	return `--insecure: authentication and TLS are off, so anyone who can reach this node can read, write and delete all data; "dunlin auth on" turns them on`
 }

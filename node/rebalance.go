@@ -95,13 +95,13 @@ func (n *Node) awaitGone(ctx context.Context) error {
 }
 
 // errHolding refuses hints on a node that is on its way out.
-var errHolding = errors.New("this node is joining or leaving and holds nothing for others")
+var errHolding = errors.New("this node is joining or leaving, and stores no hints or batches for other nodes")
 
 // errStill refuses changes where nothing can be moved.
-var errStill = errors.New("node: anti-entropy is switched off (antientropy.enabled), so nothing can be moved")
+var errStill = errors.New("node: data cannot be moved while anti-entropy is turned off: set antientropy.enabled to true")
 
 // errNoJoin refuses to join, and those that ask to: a new node gets its data by anti-entropy.
-var errNoJoin = errors.New("node: no node can join without anti-entropy, which is switched off: set antientropy.enabled to true, also on the members")
+var errNoJoin = errors.New("node: cannot join while anti-entropy is turned off: set antientropy.enabled to true, on the members too")
 
 // alive reports whether a member answers, this node included.
 func (n *Node) alive(id ring.NodeID) bool { return id == n.Self() || liveness{n}.Alive(id) }

@@ -43,7 +43,7 @@ func Restore(cfg Config, env Env, opts RestoreOptions) (_ Restored, err error) {
 		return Restored{}, fmt.Errorf("node: the name of the new cluster has %d bytes: give 1 to %d", len(opts.Name), document.NameMax)
 	}
 	if !storage.Exists(env.FS, cfg.DataDir) {
-		return Restored{}, fmt.Errorf("node: %s is not a data directory: name the one that holds meta, rows and hints", cfg.DataDir)
+		return Restored{}, fmt.Errorf("node: %s is not a data directory: give the directory that contains meta, rows and hints", cfg.DataDir)
 	}
 	engine, err := storage.OpenTentative(cfg.storage(), storage.Env{
 		FS: env.FS, Logger: env.Logger, Registerer: env.Registry, Fatal: env.Fatal, Simulated: env.Simulated,

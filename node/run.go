@@ -29,16 +29,19 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	n.serving.Store(false)
 	n.log.Info("stopping")
+	began := time.Now()
 	err = errors.Join(err, g.stop())
 	_ = n.publish(client.KeyFile, "") // if it stays, it opens nothing
-	return errors.Join(err, n.closeStores())
+	err = errors.Join(err, n.closeStores())
+	n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
+	return err
 }
 
 // start brings the parts up; ctx bounds it.
 func (n *Node) start(ctx context.Context, g *group) error {
 	n.log.Info("starting", "node", n.Self(), "version", n.cfg.Version, "data", n.cfg.DataDir, "boot", n.engine.Identity().Boot)
 	if err := n.publishKey(); err != nil { // a full disk must not keep the node from serving
-		n.log.Error("commands on this machine cannot prove that they may operate the node", "error", err)
+		n.log.Error("could not write the admin key file: commands on this machine will need credentials", "error", err)
 	}
 	g.start("admin", n.doors.runAdmin)
 	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.publishingCA()}))
@@ -127,7 +130,7 @@ func (n *Node) foundOrJoin(ctx context.Context) error {
 		case n.env.Founded != nil:
 			n.env.Founded(invitation)
 		case invitation.Token == "" && invitation.TokenFile == "":
-			n.log.Info("other nodes need a token to join, which a command on this machine makes", "command", "dunlin node invite --data-dir "+n.cfg.DataDir)
+			n.log.Info("other nodes need a token to join; create one with this command", "command", "dunlin node invite --data-dir "+n.cfg.DataDir)
 		}
 		return nil
 	case n.antientropy == nil:
@@ -186,7 +189,7 @@ func (n *Node) Unready() []string {
 		reasons = append(reasons, err.Error())
 	}
 	if r := n.reach(); r.ranges+r.local == 0 && r.need > 0 {
-		reasons = append(reasons, fmt.Sprintf("this node reaches %d of the %d replicas that a quorum needs, whatever the range", r.most, r.need))
+		reasons = append(reasons, fmt.Sprintf("this node reaches at most %d of the %d replicas that a quorum needs, in every range", r.most, r.need))
 	}
 	return reasons
 }

@@ -39,7 +39,7 @@ func (n *Node) ChangeUser(ctx context.Context, c client.UserChange) (done client
 	case c.NeedsSecret():
 		c.Secret, err = access.Choose(c.Password)
 	case c.Password != "":
-		err = fmt.Errorf("a password does not go with %q", c.Kind)
+		err = fmt.Errorf("the operation %q takes no password", c.Kind)
 	}
 	if err == nil {
 		err = n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) { return d.ChangeUser(&c.Change) })

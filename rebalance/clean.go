@@ -36,7 +36,7 @@ func (d *Driver) cleanUp(ctx context.Context, v *schema.View) (idle bool, err er
 		return false, nil
 	}
 	if c.removed > 0 {
-		d.env.Logger.Info("ranges that moved away are removed", "ranges", c.removed)
+		d.env.Logger.Info("deleted the ranges that moved to other nodes", "ranges", c.removed)
 	}
 	return true, nil
 }

@@ -23,7 +23,7 @@ func DefaultConfig() Config {
 // Validate reports a setting that cannot be.
 func (c Config) Validate() error {
 	for name, d := range map[string]time.Duration{
-		"rebalance.give_up": c.GiveUp, "take over": c.TakeOver, "call timeout": c.CallTimeout,
+		"rebalance.give_up": c.GiveUp, "takeover delay": c.TakeOver, "call timeout": c.CallTimeout,
 	} {
 		if d <= 0 {
 			return fmt.Errorf("rebalance: %s is %s: give more than 0", name, d)

@@ -62,7 +62,7 @@ type Env struct {
 func (e *Env) validate() error {
 	if e.Self == (ring.NodeID{}) || e.Replica == nil || e.Catalog == nil || e.Ask == nil || e.Alive == nil || e.Verified == nil ||
 		e.Moved == nil || e.Held == nil || e.Engine == nil || e.Logger == nil || e.Registerer == nil {
-		return errors.New("rebalance: every field of Env is needed")
+		return errors.New("rebalance: every field of Env is required")
 	}
 	return nil
 }
@@ -290,12 +290,12 @@ func (d *Driver) mayDrive(m *ring.Member) bool {
 
 func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idle bool, err error) {
 	if v.Ring.Expects() > 0 && time.Since(d.since) > d.cfg.GiveUp {
-		d.env.Logger.Warn("a change of the layout is aborted: not all nodes came that were to join in it", "missing", v.Ring.Expects(), "for", d.cfg.GiveUp)
+		d.env.Logger.Warn("topology change aborted: not all expected nodes asked to join", "missing", v.Ring.Expects(), "for", d.cfg.GiveUp)
 		d.metrics.aborts.Inc()
 		return false, d.env.Catalog.Abort(ctx, c.ID)
 	}
 	if gone := d.lost(v, c); gone != nil {
-		d.env.Logger.Warn("a change of the layout is aborted: a node that joins does not answer", "node", *gone, "for", d.cfg.GiveUp, "change", c.Kind)
+		d.env.Logger.Warn("topology change aborted: a joining node does not respond", "node", *gone, "for", d.cfg.GiveUp, "change", c.Kind)
 		d.metrics.aborts.Inc()
 		return false, d.env.Catalog.Abort(ctx, c.ID)
 	}
@@ -316,10 +316,10 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 		}
 	}
 	if err := d.env.Catalog.Advance(ctx, c.ID, c.Phase, fence); err != nil {
-		return true, fmt.Errorf("rebalance: take the change %q on from %s: %w", c.Kind, c.Phase, err)
+		return true, fmt.Errorf("rebalance: advance the change %q from phase %s: %w", c.Kind, c.Phase, err)
 	}
 	d.metrics.steps.WithLabelValues(string(c.Phase)).Inc()
-	d.env.Logger.Info("a change of the layout goes on", "done", c.Phase, "change", c.Kind, "id", c.ID, "took", time.Since(d.since).Round(time.Millisecond))
+	d.env.Logger.Info("topology change finished a phase", "done", c.Phase, "change", c.Kind, "id", c.ID, "took", time.Since(d.since).Round(time.Millisecond))
 	return false, nil
 }
 

@@ -24,7 +24,7 @@ type MemberOutline struct {
 // announced. placements are those before it.
 func NewOutline(l ring.Layout, version uint64, placements []ring.Placement) (o Outline, err error) {
 	if l.Change == nil {
-		return o, fmt.Errorf("rebalance: there is no change in version %d", version)
+		return o, fmt.Errorf("rebalance: catalog version %d has no topology change", version)
 	}
 	if l.Change.Phase == ring.Announced {
 		version++

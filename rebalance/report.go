@@ -176,9 +176,9 @@ func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, members []Mem
 		case members[i].Err != nil:
 			silent[m.ID] = members[i].Err
 		case s.Generation != v.Version.Generation || s.Number < max(c.ID, v.Ring.MaxChangedAt()):
-			add(false, "node %s has not adopted catalog version %d yet", m.ID, max(c.ID, v.Ring.MaxChangedAt()))
+			add(false, "node %s has not applied catalog version %d yet", m.ID, max(c.ID, v.Ring.MaxChangedAt()))
 		case n.complete[m.ID] && (s.Done < s.Ranges || v.Version.After(s.Version)):
-			add(true, "node %s has taken over %d of %d ranges", m.ID, s.Done, s.Ranges)
+			add(true, "node %s has received %d of %d ranges", m.ID, s.Done, s.Ranges)
 			for id, ranges := range s.WaitsFor {
 				wanted[id] += ranges
 			}
@@ -203,12 +203,12 @@ func (d *Driver) partly(v *schema.View, m *ring.Member, ranges int) string {
 	way := "abort the change (dunlin layout abort)"
 	switch {
 	case v.Ring.Change().Phase == ring.Flipped:
-		way = fmt.Sprintf("stop the node, and dunlin node remove %s has the change go on without it", m.ID)
+		way = fmt.Sprintf("stop the node, and run dunlin node remove %s to continue the change without it", m.ID)
 	case v.Ring.Recovers():
 		way = "stop the node, and recover again without it (dunlin recover)"
 	}
-	return fmt.Sprintf("node %s has %d ranges that move in quarantine (dunlin repair status): what cannot be read there is filled from the other replicas as soon as they answer; "+
-		"if that cannot be, %s", m.ID, ranges, way)
+	return fmt.Sprintf("node %s has %d moving ranges in quarantine (dunlin repair status): the damaged keys are restored from the other replicas as soon as those respond; "+
+		"if that is not possible, %s", m.ID, ranges, way)
 }
 
 // blocked says that a member is waited for, and what can be done. err: it did not answer.
@@ -220,14 +220,14 @@ func (d *Driver) blocked(v *schema.View, m *ring.Member, err error, ranges int) 
 	if ranges > 0 {
 		why = append(why, fmt.Sprintf("%d ranges have to come from it", ranges))
 	}
-	way := "start it again, or abort the change (dunlin layout abort)"
+	way := "restart it, or abort the change (dunlin layout abort)"
 	switch {
 	case v.Ring.Change().Phase == ring.Flipped:
-		way = fmt.Sprintf("start it again; if it is lost for good, dunlin node remove %s has the change go on without it", m.ID)
+		way = fmt.Sprintf("restart it; if it is permanently lost, run dunlin node remove %s to continue the change without it", m.ID)
 	case v.Ring.Recovers():
-		way = "start it again; if it is lost for good too, recover again without it (dunlin recover)"
+		way = "restart it; if it is permanently lost too, recover again without it (dunlin recover)"
 	case m.State == ring.Normal || m.State == ring.Leaving:
-		way += fmt.Sprintf("; if it is lost for good, abort and then remove it, with all others that are lost (dunlin node remove %s …)", m.ID)
+		way += fmt.Sprintf("; if it is permanently lost, abort and then remove it, together with all other lost nodes (dunlin node remove %s …)", m.ID)
 	}
-	return fmt.Sprintf("node %s does not answer (%s): %s", m.ID, strings.Join(why, "; "), way)
+	return fmt.Sprintf("node %s does not respond (%s): %s", m.ID, strings.Join(why, "; "), way)
 }

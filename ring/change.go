@@ -90,7 +90,7 @@ type Plan struct {
 }
 
 // ErrChanging refuses a second change.
-var ErrChanging = errors.New("ring: another change of the layout is on its way: wait for it, or abort it (dunlin layout abort)")
+var ErrChanging = errors.New("ring: another topology change is in progress: wait for it, or abort it (dunlin layout abort)")
 
 // Announce returns the layout with a change begun by catalog version `version`.
 func (l Layout) Announce(version uint64, p Plan) (Layout, error) {
@@ -100,7 +100,7 @@ func (l Layout) Announce(version uint64, p Plan) (Layout, error) {
 	next := l.Clone()
 	for _, j := range p.Join {
 		if _, ok := next.Index(j.ID); ok {
-			return l, fmt.Errorf("ring: %s is a member already", j.ID)
+			return l, fmt.Errorf("ring: %s is already a member", j.ID)
 		}
 		j.State, j.Voter = Joining, false
 		next.Members = append(next.Members, j)
@@ -112,7 +112,7 @@ func (l Layout) Announce(version uint64, p Plan) (Layout, error) {
 		for _, id := range gone.ids {
 			i, ok := next.Index(id)
 			if !ok || next.Members[i].State != Normal {
-				return l, fmt.Errorf("ring: %s is no member that could leave", id)
+				return l, fmt.Errorf("ring: %s is not a member that can leave", id)
 			}
 			next.Members[i].State = gone.state
 		}
@@ -150,7 +150,7 @@ func (l Layout) JoinToo(joiner Member) (Layout, error) {
 		return l, ErrChanging
 	}
 	if _, ok := l.Index(joiner.ID); ok {
-		return l, fmt.Errorf("ring: %s is a member already", joiner.ID)
+		return l, fmt.Errorf("ring: %s is already a member", joiner.ID)
 	}
 	next := l.Clone()
 	joiner.State, joiner.Voter = Joining, false
@@ -203,7 +203,7 @@ func (l *Layout) mark(r *Ring, version uint64) {
 // Flip lets reads ask the next replicas.
 func (l Layout) Flip(version uint64, placements []Placement) (Layout, error) {
 	if l.Change == nil || l.Change.Phase != Streaming {
-		return l, errors.New("ring: there is no change that streams")
+		return l, errors.New("ring: no topology change is in the streaming phase")
 	}
 	next := l.Clone()
 	next.Change.Phase = Flipped
@@ -218,7 +218,7 @@ func (l Layout) Flip(version uint64, placements []Placement) (Layout, error) {
 // Finish makes the next replicas the current ones. then are the placements from then on.
 func (l Layout) Finish(version uint64, placements []Placement) (next Layout, then []Placement, err error) {
 	if l.Change == nil || l.Change.Phase != Flipped {
-		return l, nil, errors.New("ring: there is no change that has flipped")
+		return l, nil, errors.New("ring: no topology change has cut over")
 	}
 	r, err := New(&l, version, placements)
 	if err != nil {
@@ -256,9 +256,9 @@ func (l Layout) GiveUp(id NodeID) (Layout, error) {
 	i, ok := l.Index(id)
 	switch {
 	case l.Change == nil || l.Change.Phase != Flipped:
-		return l, errors.New("ring: there is no change that has flipped")
+		return l, errors.New("ring: no topology change has cut over")
 	case !ok || !l.Change.WaitsFor(&l.Members[i]):
-		return l, fmt.Errorf("ring: %s is no member that is waited for", id)
+		return l, fmt.Errorf("ring: %s is not a member that the change is waiting for", id)
 	}
 	next := l.Clone()
 	next.Change.GivenUp = append(next.Change.GivenUp, id)
@@ -270,12 +270,12 @@ func (l Layout) GiveUp(id NodeID) (Layout, error) {
 func (l Layout) Abort(version uint64, placements []Placement) (Layout, error) {
 	switch {
 	case l.Change == nil:
-		return l, errors.New("ring: there is no change to abort")
+		return l, errors.New("ring: there is no topology change to abort")
 	case l.Change.Phase == Flipped:
-		return l, errors.New("ring: reads ask the new replicas already, so the change cannot be aborted any more; it will finish")
+		return l, errors.New("ring: reads have already switched to the new replicas, so the change can no longer be aborted; let it finish")
 	case l.Recovers():
-		return l, errors.New("ring: a recovery cannot be aborted, since the nodes that it has given up are refused for good: wipe them, and they join as new " +
-			"ones when it is done; if it waits for a survivor that is lost too, recover again without that one (dunlin recover)")
+		return l, errors.New("ring: a recovery cannot be aborted, because the nodes that it declared dead are refused permanently: keep their directories, and add them as new " +
+			"nodes with empty ones when it is done; if it is waiting for a survivor that is also lost, recover again without that one (dunlin recover)")
 	}
 	return l.drop(version, placements)
 }
@@ -311,7 +311,7 @@ func (l Layout) Recover(version uint64, kind string, survivors []NodeID, placeme
 	}
 	for _, id := range survivors {
 		if i, ok := next.Index(id); !ok || !next.Members[i].Voter {
-			return l, fmt.Errorf("ring: survivor %s has no vote: it is no member, or was given up before", id)
+			return l, fmt.Errorf("ring: survivor %s is not a voter: it is not a member, or was already declared dead", id)
 		}
 	}
 	var lost []NodeID
@@ -363,15 +363,15 @@ func (l *Layout) nextMembers() []Member {
 func (c *Change) validate(l *Layout) error {
 	switch {
 	case c.Phase != Announced && c.Phase != Streaming && c.Phase != Flipped:
-		return fmt.Errorf("ring: a change in phase %q", c.Phase)
+		return fmt.Errorf("ring: the topology change has the unknown phase %q", c.Phase)
 	case c.moves() && c.Next == nil:
-		return fmt.Errorf("ring: a change in phase %s without the next owners", c.Phase)
+		return fmt.Errorf("ring: the topology change is in phase %s, but has no new owners", c.Phase)
 	case c.Next != nil && len(c.Next) != token.Ranges:
-		return fmt.Errorf("ring: the next owners have %d ranges", len(c.Next))
+		return fmt.Errorf("ring: the table of new owners has %d ranges", len(c.Next))
 	}
 	for rng, owner := range c.Next {
 		if int(owner) >= len(l.Members) || l.Members[owner].leaves() {
-			return fmt.Errorf("ring: range %d would be owned by member %d, which is not there", rng, owner)
+			return fmt.Errorf("ring: range %d would be owned by member %d, which does not exist", rng, owner)
 		}
 	}
 	for id := range c.Zones {

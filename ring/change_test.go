@@ -323,7 +323,7 @@ func TestRecover(t *testing.T) {
 		if _, err := from.Abort(13, p); err == nil || !strings.Contains(err.Error(), "recover again") {
 			t.Errorf("aborting a recovery: %v", err)
 		}
-		if _, err := from.Recover(13, "recover", []NodeID{ids[0], ids[5]}, p); err == nil || !strings.Contains(err.Error(), "given up before") {
+		if _, err := from.Recover(13, "recover", []NodeID{ids[0], ids[5]}, p); err == nil || !strings.Contains(err.Error(), "already declared dead") {
 			t.Errorf("a survivor that was given up: %v", err)
 		}
 		again, err := from.Recover(13, "recover", ids[:2], p)

@@ -18,7 +18,7 @@ func (k Key) MarshalText() ([]byte, error) { return []byte(k.String()), nil }
 // UnmarshalText reads what MarshalText wrote.
 func (k *Key) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(k)) {
-		return fmt.Errorf("a key has %d hexadecimal digits, not %d", hex.EncodedLen(len(k)), len(text))
+		return fmt.Errorf("a key must have %d hexadecimal digits, not %d", hex.EncodedLen(len(k)), len(text))
 	}
 	if _, err := hex.Decode(k[:], text); err != nil {
 		return fmt.Errorf("key: %w", err)

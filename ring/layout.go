@@ -129,7 +129,7 @@ func (l Layout) Validate() error {
 	}
 	for _, m := range l.Members {
 		if m.State == Joining || m.leaves() {
-			return fmt.Errorf("ring: member %s is %s without a change", m.ID, m.State)
+			return fmt.Errorf("ring: member %s is %s, but no topology change is in progress", m.ID, m.State)
 		}
 	}
 	return nil
@@ -156,7 +156,7 @@ func (l Layout) Join(version uint64, joiners []Member, placements []Placement) (
 	next := l.Clone()
 	for _, j := range joiners {
 		if _, ok := next.Index(j.ID); ok {
-			return l, fmt.Errorf("ring: %s is a member already", j.ID)
+			return l, fmt.Errorf("ring: %s is already a member", j.ID)
 		}
 		j.State, j.Voter = Normal, true
 		next.Members = append(next.Members, j)

@@ -28,7 +28,7 @@ func (l Layout) Plan(placements []Placement) (next Layout, err error) {
 	return l, err
 }
 
-var errNotAnnounced = errors.New("ring: there is no change that was announced and is complete")
+var errNotAnnounced = errors.New("ring: no announced topology change is ready to be planned")
 
 // next finds the owners after the change.
 func (l *Layout) next(seed uint64, placements []Placement) ([]uint16, error) {
@@ -38,7 +38,7 @@ func (l *Layout) next(seed uint64, placements []Placement) ([]uint16, error) {
 		to, ok := l.Index(joiner)
 		from, known := l.Index(dead)
 		if !ok || !known {
-			return nil, fmt.Errorf("ring: %s cannot take the place of %s: one of them is not a member", joiner, dead)
+			return nil, fmt.Errorf("ring: %s cannot replace %s: one of them is not a member", joiner, dead)
 		}
 		for rng, o := range owners {
 			if int(o) == from {
@@ -86,7 +86,7 @@ func (l *Layout) refined(owners []uint16, seed uint64, placements []Placement) (
 		members, back = append(members, m), append(back, uint16(i))
 	}
 	if old == 0 {
-		return nil, errors.New("ring: no member would stay")
+		return nil, errors.New("ring: no member would remain")
 	}
 	proposal, err := propose(members)
 	if err != nil {

@@ -39,7 +39,7 @@ func virtualNodes(members int) int {
 func propose(members []Member) (owners []uint16, err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			owners, err = nil, fmt.Errorf("ring: no proposal for %d members: %v", len(members), p)
+			owners, err = nil, fmt.Errorf("ring: could not plan a layout for %d members: %v", len(members), p)
 		}
 	}()
 	list := make([]consistent.Member, len(members))

@@ -13,7 +13,7 @@ type GainsError struct{ Ranges int }
 
 // Error says what to do.
 func (e *GainsError) Error() string {
-	return fmt.Sprintf("ring: the change would give %d ranges more than one new replica at once in the place of as many others: make it in smaller steps, such as one node at a time",
+	return fmt.Sprintf("ring: the change would replace more than one replica at once in %d ranges: make it in smaller steps, such as one node at a time",
 		e.Ranges)
 }
 
@@ -38,7 +38,7 @@ func (l *Layout) checkMoves(r *Ring, placements []Placement) error {
 		for rng := range token.RangeID(token.Ranges) {
 			current, next := r.Current(placement, rng), r.Next(placement, rng)
 			if len(next) != want {
-				return fmt.Errorf("ring: range %d would have %d replicas, and not %d", rng, len(next), want)
+				return fmt.Errorf("ring: range %d would have %d replicas instead of %d", rng, len(next), want)
 			}
 			if l.replacesTwo(current, next) {
 				twice++

@@ -105,12 +105,12 @@ func TestBrokenRules(t *testing.T) {
 		breaks func(*Layout)
 		want   string
 	}{
-		{"two members hold all", owners(func(rng int) uint16 { return uint16(rng % 2) }), "would have 2 replicas, and not 3"},
-		{"all ranges go elsewhere", owners(func(rng int) uint16 { return good.Change.Next[(rng+300)%token.Ranges] }), "more than one new replica"},
+		{"two members hold all", owners(func(rng int) uint16 { return uint16(rng % 2) }), "would have 2 replicas instead of 3"},
+		{"all ranges go elsewhere", owners(func(rng int) uint16 { return good.Change.Next[(rng+300)%token.Ranges] }), "replace more than one replica"},
 		{"who leaves gets a range", func(l *Layout) { l.Change.Next[5] = 4 }, "owned by member 4"},
-		{"a range that moves is not marked", func(l *Layout) { l.ChangedAt[moving(t, l, placements)] = 2 }, "another outcome"},
-		{"the current owners change", func(l *Layout) { l.Owners[5] = (l.Owners[5] + 1) % 4 }, "another outcome"},
-		{"somebody gets a vote", func(l *Layout) { l.Members[5].Voter = true }, "another outcome"},
+		{"a range that moves is not marked", func(l *Layout) { l.ChangedAt[moving(t, l, placements)] = 2 }, "an unexpected layout"},
+		{"the current owners change", func(l *Layout) { l.Owners[5] = (l.Owners[5] + 1) % 4 }, "an unexpected layout"},
+		{"somebody gets a vote", func(l *Layout) { l.Members[5].Voter = true }, "an unexpected layout"},
 	} {
 		bad := good.Clone()
 		tc.breaks(&bad)

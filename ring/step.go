@@ -44,9 +44,9 @@ func CheckStep(before, after *Layout, version uint64, placements, then []Placeme
 	}
 	switch {
 	case !slices.EqualFunc(become, then, func(a, b Placement) bool { return b.Strategy == "" || a.Equal(b) }):
-		return fmt.Errorf("ring: going from %q to %q makes other replication of keyspaces", from, to)
+		return fmt.Errorf("ring: the step from %q to %q leads to unexpected keyspace replication", from, to)
 	case !sameLayout(&want, after):
-		return fmt.Errorf("ring: going from %q to %q has another outcome: who holds what changes only by the steps of a change", from, to)
+		return fmt.Errorf("ring: the step from %q to %q leads to an unexpected layout: ownership can change only through the phases of a topology change", from, to)
 	}
 	return nil
 }

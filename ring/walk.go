@@ -60,13 +60,13 @@ func (p Placement) Validate() error {
 		}
 	}
 	if n := p.Factor(); n > ReplicasMax {
-		return fmt.Errorf("ring: %d replicas in all: give up to %d", n, ReplicasMax)
+		return fmt.Errorf("ring: %d replicas in total: give up to %d", n, ReplicasMax)
 	}
 	if p.Next == nil {
 		return nil
 	}
 	if p.Next.Next != nil {
-		return errors.New("ring: a replication changes once in a change")
+		return errors.New("ring: a keyspace's replication can change only once in a topology change")
 	}
 	return p.Next.Validate()
 }

@@ -11,17 +11,17 @@ import (
 // written into keys and rows already. Both must be valid by themselves.
 func (s *Schema) CheckChange(next *Schema, version uint64) error {
 	if next.NextTable < s.NextTable {
-		return fmt.Errorf("schema: the next table id cannot fall from %d to %d", s.NextTable, next.NextTable)
+		return fmt.Errorf("schema: the next table id cannot decrease from %d to %d", s.NextTable, next.NextTable)
 	}
 	for _, ids := range s.Dropped {
 		if !next.Dropped.hasAll(ids) {
-			return fmt.Errorf("schema: that tables %d to %d were dropped cannot be forgotten", ids.First, ids.Last)
+			return fmt.Errorf("schema: the record of dropped tables %d to %d cannot be deleted", ids.First, ids.Last)
 		}
 	}
 	_, was, now := apart(s.Tables, next.Tables)
 	for _, t := range was {
 		if find(now, t.ID) == nil && !next.Dropped.Has(t.ID) {
-			return fmt.Errorf("schema: table %s is gone, but was not dropped", t.FullName())
+			return fmt.Errorf("schema: table %s is missing, but was not dropped", t.FullName())
 		}
 	}
 	for _, t := range now {
@@ -36,7 +36,7 @@ func (s *Schema) CheckChange(next *Schema, version uint64) error {
 				return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 			}
 		case before == nil && t.ID < s.NextTable:
-			return fmt.Errorf("schema: table %s: id %d was given out before", t.FullName(), t.ID)
+			return fmt.Errorf("schema: table %s: id %d was already used", t.FullName(), t.ID)
 		}
 	}
 	return nil
@@ -78,26 +78,26 @@ func (t *Table) checkChange(next *Table) error {
 	case next.FullName() != t.FullName() || next.FirstID != t.FirstID:
 		return fmt.Errorf("id %d belongs to %s", t.ID, t.FullName())
 	case next.Window != t.Window:
-		return fmt.Errorf("windows are %s wide for ever", t.Window)
+		return fmt.Errorf("the window size, %s, cannot be changed", t.Window)
 	case next.Floor < t.Floor:
-		return fmt.Errorf("the floor cannot fall from window %d to %d", t.Floor, next.Floor)
+		return fmt.Errorf("the retention cutoff cannot move back from window %d to %d", t.Floor, next.Floor)
 	case next.NextColumn < t.NextColumn:
-		return fmt.Errorf("the next column id cannot fall from %d to %d", t.NextColumn, next.NextColumn)
+		return fmt.Errorf("the next column id cannot decrease from %d to %d", t.NextColumn, next.NextColumn)
 	}
 	for _, c := range next.Columns {
 		before := t.Column(c.ID)
 		switch {
 		case before == nil && c.ID < t.NextColumn:
-			return fmt.Errorf("column %s: id %d was given out before", c.Name, c.ID)
+			return fmt.Errorf("column %s: id %d was already used", c.Name, c.ID)
 		case before == nil && c.IsKey():
-			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
+			return fmt.Errorf("column %s: the primary key cannot be changed after the table is created", c.Name)
 		case before != nil && !before.keepsMeaning(c):
-			return fmt.Errorf("column %s: type, role and order are fixed when a column is made", c.Name)
+			return fmt.Errorf("column %s: its type, role and order cannot be changed", c.Name)
 		}
 	}
 	for _, c := range t.Columns {
 		if c.IsKey() && next.Column(c.ID) == nil {
-			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
+			return fmt.Errorf("column %s: the primary key cannot be changed after the table is created", c.Name)
 		}
 	}
 	return nil

@@ -52,11 +52,11 @@ func (d Dropped) validate(s *Schema) error {
 	free := uint32(1)
 	for _, ids := range d {
 		if ids.First < free || ids.Last < ids.First || ids.Last >= s.NextTable {
-			return fmt.Errorf("schema: the dropped tables %d to %d are out of order, or were never there", ids.First, ids.Last)
+			return fmt.Errorf("schema: the dropped tables %d to %d are out of order, or never existed", ids.First, ids.Last)
 		}
 		free = ids.Last + 2
 		if at, _ := search(s.Tables, ids.First); at < len(s.Tables) && s.Tables[at].ID <= ids.Last {
-			return fmt.Errorf("schema: table %s has id %d, which is that of a dropped one", s.Tables[at].FullName(), s.Tables[at].ID)
+			return fmt.Errorf("schema: table %s has id %d, which belongs to a dropped table", s.Tables[at].FullName(), s.Tables[at].ID)
 		}
 	}
 	return nil

@@ -16,7 +16,7 @@ var ErrUnchanged = errors.New("schema: nothing to change")
 type ExistsError struct{ Name string }
 
 // Error says so.
-func (e *ExistsError) Error() string { return e.Name + " exists already" }
+func (e *ExistsError) Error() string { return e.Name + " already exists" }
 
 // Change makes the schema that follows another. What it returns with an error is not used.
 type Change func(Schema) (Schema, error)
@@ -104,7 +104,7 @@ func AlterTable(keyspace, table string, a Alteration) Change {
 		case len(a.Add)+len(a.Drop)+len(a.Rename) == 0:
 			return s, ErrUnchanged
 		case t.builtin():
-			return s, t.refuseBuiltin("its columns are those of the HTTP API, and cannot be changed")
+			return s, t.refuseBuiltin("its columns are defined by the HTTP API, and cannot be changed")
 		}
 		if err := s.alter(t, &a); err != nil {
 			return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
@@ -135,7 +135,7 @@ func (s *Schema) alter(t *Table, a *Alteration) error {
 	}
 	for _, c := range a.Add {
 		if c.IsKey() {
-			return fmt.Errorf("column %s: the primary key is fixed when a table is made", c.Name)
+			return fmt.Errorf("column %s: the primary key cannot be changed after the table is created", c.Name)
 		}
 		if err := s.addColumn(t, c); err != nil {
 			return err
@@ -149,7 +149,7 @@ func (s *Schema) addColumn(t *Table, c Column) (err error) {
 	case len(t.Columns) >= ColumnsMax:
 		return fmt.Errorf("too many columns, at most %d", ColumnsMax)
 	case t.NextColumn == math.MaxUint16:
-		return fmt.Errorf("it has had %d columns, and there are no ids for more: make a new table", t.NextColumn-1)
+		return fmt.Errorf("it has had %d columns, and no column ids are left: create a new table", t.NextColumn-1)
 	}
 	if c.Type, err = s.resolve(t.Keyspace, c.Type); err != nil {
 		return fmt.Errorf("column %s: %w", c.Name, err)

@@ -66,17 +66,17 @@ func TestOperationsThatMakeNoSense(t *testing.T) {
 		want   string
 		needed bool // or it is so already: no error if that is enough
 	}{
-		{CreateKeyspace("ks", twice), "keyspace ks exists already", false},
+		{CreateKeyspace("ks", twice), "keyspace ks already exists", false},
 		{CreateKeyspace("a-b", twice), "letters, digits and underscores", true},
 		{CreateKeyspace("other", ring.Placement{}), "strategy", true},
-		{CreateTable(notes), "table ks.notes exists already", false},
+		{CreateTable(notes), "table ks.notes already exists", false},
 		{CreateTable(elsewhere), "there is no keyspace none", true},
 		{CreateTable(keyless), "no partition key", true},
 		{alter(Alteration{Drop: []string{"a"}}), "part of the primary key", true},
 		{alter(Alteration{Drop: []string{"x"}}), "there is no column x", true},
 		{alter(Alteration{Rename: map[string]string{"x": "y"}}), "there is no column x", true},
 		{alter(Alteration{Rename: map[string]string{"d": "a"}}), "listed twice", true},
-		{alter(Alteration{Add: notes.Columns[:1]}), "fixed when a table is made", true},
+		{alter(Alteration{Add: notes.Columns[:1]}), "cannot be changed after the table is created", true},
 		{AlterTable("ks", "none", Alteration{}), "there is no table ks.none", false},
 		{DropTable("ks", "none"), "there is no table ks.none", false},
 		{DropTable("dunlin", "kv"), "is built in", true},

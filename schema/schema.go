@@ -156,7 +156,7 @@ func (s *Schema) validate(from, made int) error {
 	}
 	if n := len(s.Tables); n > 0 && s.Tables[n-1].ID >= s.NextTable {
 		t := s.Tables[n-1]
-		return fmt.Errorf("schema: table %s has id %d, but the next to be given out is %d", t.FullName(), t.ID, s.NextTable)
+		return fmt.Errorf("schema: table %s has id %d, but the next unused id is %d", t.FullName(), t.ID, s.NextTable)
 	}
 	return s.Dropped.validate(s)
 }
@@ -165,13 +165,13 @@ func (s *Schema) validate(from, made int) error {
 // underscores.
 func checkName(name string, most int) error {
 	if len(name) == 0 || len(name) > most {
-		return fmt.Errorf("a name has 1 to %d characters", most)
+		return fmt.Errorf("a name must have 1 to %d characters", most)
 	}
 	for _, c := range []byte(name) {
 		switch {
 		case c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z', c >= '0' && c <= '9', c == '_':
 		default:
-			return fmt.Errorf("a name has letters, digits and underscores only, not %q", c)
+			return fmt.Errorf("a name can contain only letters, digits and underscores, not %q", c)
 		}
 	}
 	return nil

@@ -68,16 +68,16 @@ func TestValidateNamesTheFault(t *testing.T) {
 		want   string
 		change func(*Schema)
 	}{
-		{"kv has id 9, but the next to be given out is 3", func(s *Schema) { s.Tables[1].ID = 9 }},
+		{"kv has id 9, but the next unused id is 3", func(s *Schema) { s.Tables[1].ID = 9 }},
 		{"events has no id", func(s *Schema) { s.Tables[0].ID = 0 }},
 		{"ids must ascend, 1 follows 1", func(s *Schema) { s.Tables[1].ID = 1 }},
 		{"dunlin.events is listed twice", func(s *Schema) { s.Tables[1].Name = "events" }},
 		{"dunlin is listed twice", func(s *Schema) { s.Keyspaces = append(s.Keyspaces, s.Keyspaces[0]) }},
-		{"letters, digits and underscores only, not ' '", func(s *Schema) { s.Keyspaces[0].Name = "a b" }},
+		{"only letters, digits and underscores, not ' '", func(s *Schema) { s.Keyspaces[0].Name = "a b" }},
 		{"1 to 222 characters", func(s *Schema) { s.Tables[0].Name = strings.Repeat("x", 223) }},
 		{`there is no keyspace "other"`, func(s *Schema) { s.Tables[0].Keyspace = "other" }},
 		{"replication factor 0", func(s *Schema) { s.Keyspaces[0].Replication.Factors["dc1"] = 0 }},
-		{"at most 256 and 1024", func(s *Schema) { s.Tables = make([]*Table, TablesMax+1) }},
+		{"the limits are 256 and 1024", func(s *Schema) { s.Tables = make([]*Table, TablesMax+1) }},
 		{"no partition key", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[2:] }},
 		{"key column key is at position 3, not 1", func(s *Schema) { s.Tables[1].Columns[1].Position = 3 }},
 		{"only key columns have positions", func(s *Schema) { s.Tables[1].Columns[2].Position = 3 }},
@@ -85,17 +85,17 @@ func TestValidateNamesTheFault(t *testing.T) {
 		{"column type has id 77, but", func(s *Schema) { s.Tables[0].Columns[2].ID = 77 }},
 		{"ids must ascend, 2 follows 2", func(s *Schema) { s.Tables[0].Columns[2].ID = 2 }},
 		{"column data is listed twice", func(s *Schema) { s.Tables[0].Columns[2].Name = "data" }},
-		{"a name has 1 to 65535 bytes", func(s *Schema) { s.Tables[0].Columns[2].Name = "" }},
+		{"a name must have 1 to 65535 bytes", func(s *Schema) { s.Tables[0].Columns[2].Name = "" }},
 		{`unknown role "index"`, func(s *Schema) { s.Tables[0].Columns[2].Role = "index" }},
-		{"only clustering columns descend", func(s *Schema) { s.Tables[0].Columns[2].Desc = true }},
-		{"a windowed table has none", func(s *Schema) { s.Tables[0].Columns[2].Role = Static }},
-		{"one row a partition", func(s *Schema) { s.Tables[1].Columns[2].Role = Static }},
+		{"only clustering columns can have descending order", func(s *Schema) { s.Tables[0].Columns[2].Desc = true }},
+		{"cannot have static columns", func(s *Schema) { s.Tables[0].Columns[2].Role = Static }},
+		{"need a table with clustering columns", func(s *Schema) { s.Tables[1].Columns[2].Role = Static }},
 		{"timeuuid or timestamp", func(s *Schema) { s.Tables[0].Columns[1].Type = types.Text }},
 		{"whole seconds, 1h0m0s or more", func(s *Schema) { s.Tables[0].Window = Seconds(time.Second) }},
 		{"whole seconds, 1h0m0s or more", func(s *Schema) { s.Tables[0].Window++ }},
 		{"more than 4096 windows", func(s *Schema) { s.Tables[0].Retention = Seconds(5000 * EventsWindow) }},
-		{"only a table with windows", func(s *Schema) { s.Tables[1].Retention = Seconds(EventsWindow) }},
-		{"only a table with windows", func(s *Schema) { s.Tables[1].Floor = 1 }},
+		{"only a table with time windows", func(s *Schema) { s.Tables[1].Retention = Seconds(EventsWindow) }},
+		{"only a table with time windows", func(s *Schema) { s.Tables[1].Floor = 1 }},
 	} {
 		s := Builtin(3, "dc1").Clone()
 		tc.change(&s)
@@ -112,7 +112,7 @@ func TestChangesThatMayNotFollow(t *testing.T) {
 	}{
 		{"", func(*Schema) {}},
 		{"", func(s *Schema) { *s, _ = s.WithoutTable("dunlin", "kv") }},
-		{"dunlin.kv is gone, but was not dropped", func(s *Schema) { s.Tables = s.Tables[:1] }},
+		{"dunlin.kv is missing, but was not dropped", func(s *Schema) { s.Tables = s.Tables[:1] }},
 		{"", func(s *Schema) {
 			*s, _ = s.WithoutTable("dunlin", "kv")
 			s.Tables = append(s.Tables, Builtin(3, "dc1").Tables[1])
@@ -121,15 +121,15 @@ func TestChangesThatMayNotFollow(t *testing.T) {
 		{"", func(s *Schema) { s.Tables[1].Columns[2].Name = "data" }},
 		{"", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[:2] }},
 		{"", func(s *Schema) { addColumn(s, 4, Regular); s.Tables[1].NextColumn = 5 }},
-		{"next table id cannot fall", func(s *Schema) { s.Tables, s.NextTable = s.Tables[:1], 2 }},
+		{"next table id cannot decrease", func(s *Schema) { s.Tables, s.NextTable = s.Tables[:1], 2 }},
 		{"id 2 belongs to dunlin.kv", func(s *Schema) { s.Tables[1].Name = "other" }},
-		{"windows are 168h0m0s wide for ever", func(s *Schema) { s.Tables[0].Window *= 2 }},
-		{"the floor cannot fall", func(s *Schema) { s.Tables[0].Floor = 1 }},
-		{"next column id cannot fall", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[:2]; s.Tables[1].NextColumn = 3 }},
-		{"fixed when a column is made", func(s *Schema) { s.Tables[1].Columns[2].Type = types.Text }},
-		{"fixed when a column is made", func(s *Schema) { s.Tables[0].Columns[1].Desc = true }},
-		{"primary key is fixed", func(s *Schema) { addColumn(s, 4, Clustering); s.Tables[1].NextColumn = 5 }},
-		{"primary key is fixed", func(s *Schema) { s.Tables[1].Columns = append(s.Tables[1].Columns[:1:1], s.Tables[1].Columns[2:]...) }},
+		{"window size, 168h0m0s, cannot be changed", func(s *Schema) { s.Tables[0].Window *= 2 }},
+		{"the retention cutoff cannot move back", func(s *Schema) { s.Tables[0].Floor = 1 }},
+		{"next column id cannot decrease", func(s *Schema) { s.Tables[1].Columns = s.Tables[1].Columns[:2]; s.Tables[1].NextColumn = 3 }},
+		{"type, role and order cannot be changed", func(s *Schema) { s.Tables[1].Columns[2].Type = types.Text }},
+		{"type, role and order cannot be changed", func(s *Schema) { s.Tables[0].Columns[1].Desc = true }},
+		{"primary key cannot be changed", func(s *Schema) { addColumn(s, 4, Clustering); s.Tables[1].NextColumn = 5 }},
+		{"primary key cannot be changed", func(s *Schema) { s.Tables[1].Columns = append(s.Tables[1].Columns[:1:1], s.Tables[1].Columns[2:]...) }},
 	} {
 		before, err := Builtin(3, "dc1").WithFloor(EventsTable, 5)
 		if err != nil {
@@ -164,18 +164,18 @@ func TestIdsAreNotGivenOutTwice(t *testing.T) {
 	}
 	back := s.Clone()
 	back.Stamp(&dropped, 3)
-	if err := dropped.CheckChange(&back, 3); err == nil || !strings.Contains(err.Error(), "id 3 was given out before") {
+	if err := dropped.CheckChange(&back, 3); err == nil || !strings.Contains(err.Error(), "id 3 was already used") {
 		t.Errorf("a dropped column came back: %v", err)
 	}
 	dropped, err := dropped.WithoutTable("dunlin", "kv")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := dropped.CheckChange(&back, 3); err == nil || !strings.Contains(err.Error(), "cannot be forgotten") {
+	if err := dropped.CheckChange(&back, 3); err == nil || !strings.Contains(err.Error(), "cannot be deleted") {
 		t.Errorf("a dropped table came back: %v", err)
 	}
 	back.Dropped = dropped.Dropped
-	if err := valid(&back); err == nil || !strings.Contains(err.Error(), "that of a dropped one") {
+	if err := valid(&back); err == nil || !strings.Contains(err.Error(), "belongs to a dropped table") {
 		t.Errorf("a table is there and was dropped: %v", err)
 	}
 }

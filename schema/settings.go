@@ -61,7 +61,7 @@ func (s Schema) WithSettings(keyspace, table string, change Settings) (next Sche
 		return s, false, err
 	}
 	if t.builtin() && t.DefaultTTL > 0 {
-		return s, false, t.refuseBuiltin("what is written by HTTP would not get a default TTL: give each write its TTL, or events a retention")
+		return s, false, t.refuseBuiltin("a default TTL would not apply to HTTP writes: set a TTL on each write, or a retention period for events")
 	}
 	return next, !t.same(before), next.checkGrowth()
 }

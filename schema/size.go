@@ -24,7 +24,7 @@ const (
 // checkSize refuses more keyspaces and tables than there may be.
 func (s *Schema) checkSize() error {
 	if len(s.Keyspaces) > KeyspacesMax || len(s.Tables) > TablesMax {
-		return fmt.Errorf("schema: %d keyspaces and %d tables: at most %d and %d", len(s.Keyspaces), len(s.Tables), KeyspacesMax, TablesMax)
+		return fmt.Errorf("schema: %d keyspaces and %d tables are too many: the limits are %d and %d", len(s.Keyspaces), len(s.Tables), KeyspacesMax, TablesMax)
 	}
 	return nil
 }
@@ -32,7 +32,7 @@ func (s *Schema) checkSize() error {
 // checkGrowth refuses a schema that a change has made too large.
 func (s *Schema) checkGrowth() error {
 	if s.bytes() > BytesMax {
-		return fmt.Errorf("schema: all definitions together would take more than %d MiB, where a user-defined type counts each time it is used: "+
+		return fmt.Errorf("schema: the whole schema would exceed %d MiB (a user-defined type counts each time it is used): "+
 			"drop what is not needed, or use shorter names and comments", BytesMax>>20)
 	}
 	return s.checkSize()

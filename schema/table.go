@@ -198,17 +198,17 @@ func (t *Table) validateColumns() error {
 	for i, c := range t.Columns {
 		switch {
 		case c.Name == "" || len(c.Name) > IdentifierMax:
-			return fmt.Errorf("column %d: a name has 1 to %d bytes", c.ID, IdentifierMax)
+			return fmt.Errorf("column %d: a name must have 1 to %d bytes", c.ID, IdentifierMax)
 		case names[c.Name]:
 			return fmt.Errorf("column %s is listed twice", c.Name)
 		case c.ID == 0 || c.ID >= t.NextColumn:
-			return fmt.Errorf("column %s has id %d, but ids lie from 1 to below the next, %d", c.Name, c.ID, t.NextColumn)
+			return fmt.Errorf("column %s has id %d, but ids must be at least 1 and below %d", c.Name, c.ID, t.NextColumn)
 		case i > 0 && t.Columns[i-1].ID >= c.ID:
 			return fmt.Errorf("column %s: ids must ascend, %d follows %d", c.Name, c.ID, t.Columns[i-1].ID)
 		case c.Type.Validate() != nil:
 			return fmt.Errorf("column %s has an unknown type", c.Name)
 		case c.Desc && c.Role != Clustering:
-			return fmt.Errorf("column %s: only clustering columns descend", c.Name)
+			return fmt.Errorf("column %s: only clustering columns can have descending order", c.Name)
 		}
 		switch c.Role {
 		case Partition, Clustering:
@@ -239,7 +239,7 @@ func (t *Table) validateKey() error {
 	if len(clustering) == 0 {
 		for _, c := range t.Columns {
 			if c.Role == Static {
-				return fmt.Errorf("static column %s: a table without clustering columns has one row a partition", c.Name)
+				return fmt.Errorf("static column %s: static columns need a table with clustering columns", c.Name)
 			}
 		}
 	}

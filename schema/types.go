@@ -105,7 +105,7 @@ func (s *Schema) addField(t *types.Type, f Field) error {
 	case err != nil:
 		return fmt.Errorf("schema: type %s.%s: field %s: %w", t.Keyspace, t.Name, f.Name, err)
 	case of.Uses(t):
-		return fmt.Errorf("schema: type %s.%s: with field %s it would contain itself", t.Keyspace, t.Name, f.Name)
+		return fmt.Errorf("schema: type %s.%s: field %s would make the type contain itself", t.Keyspace, t.Name, f.Name)
 	}
 	t.Fields, t.Of = append(t.Fields, f.Name), append(t.Of, of)
 	return nil
@@ -260,7 +260,7 @@ func (s *Schema) validateTypes() error {
 
 func validateType(t *types.Type) error {
 	if t == nil || t.Kind != types.KindUDT || t.Frozen || len(t.Name) > IdentifierMax {
-		return fmt.Errorf("schema: a keyspace's type is a user-defined one, not frozen, with a name of up to %d bytes", IdentifierMax)
+		return fmt.Errorf("schema: a keyspace's type must be user-defined, not frozen, and have a name of up to %d bytes", IdentifierMax)
 	}
 	if err := t.Validate(); err != nil {
 		return fmt.Errorf("schema: type %s.%s: %w", t.Keyspace, t.Name, err)
@@ -268,7 +268,7 @@ func validateType(t *types.Type) error {
 	names := make(map[string]bool, len(t.Fields))
 	for _, name := range t.Fields {
 		if name == "" || len(name) > IdentifierMax || names[name] {
-			return fmt.Errorf("schema: type %s.%s: field %.100q: each has a name of its own, of 1 to %d bytes", t.Keyspace, t.Name, name, IdentifierMax)
+			return fmt.Errorf("schema: type %s.%s: field %.100q: field names must be unique, and have 1 to %d bytes", t.Keyspace, t.Name, name, IdentifierMax)
 		}
 		names[name] = true
 	}

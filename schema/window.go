@@ -20,7 +20,7 @@ const (
 func (t *Table) validateWindows() error {
 	if !t.Windowed() {
 		if t.Window < 0 || t.Retention != 0 || t.Floor != 0 {
-			return errors.New("only a table with windows has a retention and a floor")
+			return errors.New("only a table with time windows can have a retention period")
 		}
 		return nil
 	}
@@ -28,11 +28,11 @@ func (t *Table) validateWindows() error {
 		return fmt.Errorf("a window of %s: give whole seconds, %s or more", t.Window, WindowMin)
 	}
 	if c := t.ColumnsOf(Clustering); len(c) == 0 || (c[0].Type.Kind != types.KindTimeUUID && c[0].Type.Kind != types.KindTimestamp) {
-		return errors.New("windows need a timeuuid or timestamp as the first clustering column")
+		return errors.New("time windows need a timeuuid or timestamp as the first clustering column")
 	}
 	for _, c := range t.Columns {
 		if c.Role == Static {
-			return fmt.Errorf("static column %s: a windowed table has none, since windows leave one by one", c.Name)
+			return fmt.Errorf("static column %s: a table with time windows cannot have static columns, because windows are dropped separately", c.Name)
 		}
 	}
 	return t.checkRetention(t.Retention.Duration())
@@ -44,11 +44,11 @@ func (t *Table) checkRetention(d time.Duration) error {
 	case d < 0 || d%time.Second != 0:
 		return fmt.Errorf("a retention of %s: give whole seconds, or 0 for unlimited", d)
 	case !t.Windowed() && d > 0:
-		return errors.New("retention needs time windows, which are chosen when a table is made; expire single rows with a TTL")
+		return errors.New("retention needs time windows, which are set when a table is created; use a TTL to expire single rows")
 	case d > 0 && d < t.Window.Duration():
-		return fmt.Errorf("a retention of %s: rows leave by windows of %s: give that or more, or 0 for unlimited", d, t.Window)
+		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited", d, t.Window)
 	case d > 0 && d/t.Window.Duration() >= WindowsMax:
-		return fmt.Errorf("a retention of %s spans more than %d windows of %s: shorten it, or 0 for unlimited", d, WindowsMax, t.Window)
+		return fmt.Errorf("a retention of %s spans more than %d windows of %s: shorten it, or give 0 for unlimited", d, WindowsMax, t.Window)
 	}
 	return nil
 }
@@ -92,9 +92,9 @@ func (s Schema) WithFloor(id, window uint32) (Schema, error) {
 	case t == nil:
 		return s, &NotFoundError{Table: fmt.Sprintf("number %d", id)}
 	case !t.Windowed():
-		return s, fmt.Errorf("schema: table %s has no windows", t.FullName())
+		return s, fmt.Errorf("schema: table %s has no time windows", t.FullName())
 	case window < t.Floor:
-		return s, fmt.Errorf("schema: table %s: the floor cannot fall from window %d to %d", t.FullName(), t.Floor, window)
+		return s, fmt.Errorf("schema: table %s: the retention cutoff cannot move back from window %d to %d", t.FullName(), t.Floor, window)
 	}
 	t.Floor = window
 	return next, nil

@@ -52,7 +52,7 @@ func (k *Surveyor) Erased(ctx context.Context, d Deleted) ([]Waiting, error) {
 	var all []Waiting
 	for id, a := range answers {
 		if a == nil {
-			a = &[]Waiting{{Node: id, Why: "does not answer"}}
+			a = &[]Waiting{{Node: id, Why: "does not respond"}}
 		}
 		all = append(all, *a...)
 	}
@@ -71,22 +71,22 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 		case w.err != nil:
 			return here("cannot rewrite its files: " + w.err.Error())
 		}
-		return here("rewrites its files")
+		return here("is rewriting its files")
 	}
 	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
-		return append(here("keeps deletions until no node can bring back what they hide"), k.env.Blocked()...)
+		return append(here("keeps tombstones until no node can resurrect the deleted data"), k.env.Blocked()...)
 	}
 	left, spans, err := k.env.Store.Left(ctx, d.Table, d.Partition, d.At)
 	switch {
 	case err != nil:
-		return here("cannot tell: " + err.Error())
+		return here("cannot determine its state: " + err.Error())
 	case left:
 		return here("is about to drop its rows")
 	}
 	if !k.add(key, spans) {
-		return here("has many others to erase first")
+		return here("has many other erasures queued")
 	}
-	return here("rewrites its files")
+	return here("is rewriting its files")
 }
 
 func (k *Surveyor) known(key string) (w wipe, known bool) {

@@ -50,7 +50,7 @@ func newNodes(t *testing.T) (nodes []*node) {
 		n.Surveyor, err = New(Env{
 			Self: kit.Node(i + 1), View: func() *schema.View { return view }, Store: n, Wipe: n.wipe,
 			Horizon: func(token.RangeID) int64 { return n.horizon },
-			Blocked: func() []Waiting { return []Waiting{{Node: kit.Node(3), Why: "does not answer"}} },
+			Blocked: func() []Waiting { return []Waiting{{Node: kit.Node(3), Why: "does not respond"}} },
 			Ask: func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 				other := nodes[to[0]-1]
 				if kind != Call || other.down {
@@ -92,7 +92,7 @@ func TestErased(t *testing.T) {
 				}
 			}
 		}
-		const keeps, drops, rewrites, silent = "keeps deletions until no node can bring back what they hide", "is about to drop its rows", "rewrites its files", "does not answer"
+		const keeps, drops, rewrites, silent = "keeps tombstones until no node can resurrect the deleted data", "is about to drop its rows", "is rewriting its files", "does not respond"
 		nodes[2].down = true
 		wants("a node is down", map[int]string{1: keeps, 2: keeps, 3: silent})
 		nodes[2].down = false
@@ -141,7 +141,7 @@ func TestErasuresAreBounded(t *testing.T) {
 		for i := range todo {
 			if w := n.look(t.Context(), Deleted{Table: 1, Partition: []byte{i}, At: 1}); len(w) == 0 {
 				delete(todo, i)
-			} else if w[0].Why == "rewrites its files" {
+			} else if w[0].Why == "is rewriting its files" {
 				waiting++
 			}
 		}

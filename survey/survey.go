@@ -62,7 +62,7 @@ type Surveyor struct {
 // New makes a Surveyor.
 func New(env Env) (*Surveyor, error) {
 	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
-		return nil, errors.New("survey: every field of Env is needed")
+		return nil, errors.New("survey: every field of Env is required")
 	}
 	return &Surveyor{env: env, wake: make(chan struct{}, 1), wipes: map[string]*wipe{}}, nil
 }
@@ -78,7 +78,7 @@ type question struct {
 func ask[A any](ctx context.Context, k *Surveyor, q question) (map[ring.NodeID]*A, error) {
 	v := k.env.View()
 	if v == nil {
-		return nil, errors.New("survey: this node is no member of a cluster yet")
+		return nil, errors.New("survey: this node is not a member of a cluster yet")
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
@@ -118,7 +118,7 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 	err := json.Unmarshal(body, &q)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("survey: a question cannot be read: %w", err)
+		return nil, fmt.Errorf("survey: the request cannot be read: %w", err)
 	case q.Deleted != nil:
 		return json.Marshal(k.look(ctx, *q.Deleted))
 	case q.Heavy != nil:
@@ -134,5 +134,5 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		}
 		return json.Marshal(sizes)
 	}
-	return nil, errors.New("survey: a question of another version")
+	return nil, errors.New("survey: the request has an unsupported version")
 }

@@ -47,11 +47,11 @@ type work struct {
 
 // Verdicts on requests that the handler does not see.
 var (
-	verdictExpired  = wire.Verdict{Code: wire.Expired, Detail: "the budget was used up on the way"}
-	verdictBytes    = wire.Verdict{Code: wire.Overloaded, Detail: "too many bytes of requests are unanswered"}
-	verdictCalls    = wire.Verdict{Code: wire.Overloaded, Detail: "too many control calls at once"}
+	verdictExpired  = wire.Verdict{Code: wire.Expired, Detail: "the request's deadline passed in transit"}
+	verdictBytes    = wire.Verdict{Code: wire.Overloaded, Detail: "too many bytes of requests are in flight"}
+	verdictCalls    = wire.Verdict{Code: wire.Overloaded, Detail: "too many concurrent control requests"}
 	verdictReads    = wire.Verdict{Code: wire.Overloaded, Detail: "too many reads are waiting"}
-	verdictUnread   = wire.Verdict{Code: wire.Overloaded, Detail: "too many answers have not been fetched"}
+	verdictUnread   = wire.Verdict{Code: wire.Overloaded, Detail: "too many responses are waiting to be read"}
 	verdictStopping = wire.Verdict{Code: wire.Overloaded, Detail: "the node is stopping"}
 )
 
@@ -119,7 +119,7 @@ func (s *asker) receive() error {
 		f.Release()
 		if err != nil {
 			s.t.metrics.refusedFrames.Inc()
-			s.t.env.Logger.Warn("frame of a peer refused", "peer", s.from.Node, "error", err)
+			s.t.env.Logger.Warn("refused a frame from a peer", "peer", s.from.Node, "error", err)
 			return fmt.Errorf("frame refused: %w", err)
 		}
 	}
@@ -176,20 +176,20 @@ func (s *asker) owe(f *wire.Received, items []wire.Item) error {
 		id := items[i].ID
 		index := slot.Index(id)
 		if index >= int(s.limits.Slots) {
-			return fmt.Errorf("slot %d of %d", index, s.limits.Slots)
+			return fmt.Errorf("request slot %d is out of range: there are %d", index, s.limits.Slots)
 		}
 		for index >= len(s.work) {
 			s.work = append(s.work, work{})
 		}
 		if s.work[index].frame != nil {
-			return fmt.Errorf("slot %d is in use", index)
+			return fmt.Errorf("request slot %d is in use", index)
 		}
 		f.Hold()
 		s.work[index] = work{frame: f, id: id}
 		s.open++
 	}
 	if n := s.queue.Len(); s.open+n > int(s.limits.Slots) {
-		return fmt.Errorf("it asks on, and does not read: %d answers wait", n)
+		return fmt.Errorf("the peer keeps sending requests without reading responses: %d are waiting", n)
 	}
 	return nil
 }
@@ -270,7 +270,7 @@ func (s *asker) answer(id uint32, v wire.Verdict) {
 // answerWith settles a request with the payload of an answer, which it may keep.
 func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
 	if limit := int(min(s.limits.AnswerBytes, s.from.Limits.AnswerBytes)); len(payload) > limit {
-		v := wire.Verdict{Code: wire.TooLarge, Detail: fmt.Sprintf("the answer has %d bytes, at most %d", len(payload), limit)}
+		v := wire.Verdict{Code: wire.TooLarge, Detail: fmt.Sprintf("the response has %d bytes, but the limit is %d", len(payload), limit)}
 		if limit < int(s.limits.AnswerBytes) || kind == wire.KindCallAnswer {
 			v.Code = wire.Failed // nodes from before CQL take less, and do not know the other code
 		}

@@ -10,8 +10,8 @@ import (
 
 // Why an asker is cut off although its connection could go on.
 var (
-	errTakenOver = errors.New("a newer connection of this node has taken over")
-	errNoPeer    = errors.New("this node is no peer any more")
+	errTakenOver = errors.New("a newer connection from the same node replaced this one")
+	errNoPeer    = errors.New("this node is no longer a peer")
 )
 
 // askers has the connections on which each node asks this one: one for each purpose, where a

@@ -40,7 +40,7 @@ func NewTLS(key ed25519.PrivateKey) (*TLS, error) {
 	blank := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, err := x509.CreateCertificate(rand.Reader, blank, blank, key.Public(), key)
 	if err != nil {
-		return nil, fmt.Errorf("transport: make a certificate: %w", err)
+		return nil, fmt.Errorf("transport: create a certificate: %w", err)
 	}
 	return &TLS{&tls.Config{
 		MinVersion:   tls.VersionTLS13,
@@ -61,7 +61,7 @@ func keyOf(s tls.ConnectionState) (ring.Key, error) {
 			return ring.Key(key), nil
 		}
 	}
-	return ring.Key{}, errors.New("the other end shows no Ed25519 key")
+	return ring.Key{}, errors.New("the peer presented no Ed25519 key")
 }
 
 // Dial implements Handshake.
@@ -85,7 +85,7 @@ var errLongHandshake = fmt.Errorf("its handshake has more than %d bytes", handsh
 func secured(under *wide, c *tls.Conn) (*Channel, error) {
 	if err := c.Handshake(); err != nil {
 		if foreign := (tls.RecordHeaderError{}); errors.As(err, &foreign) {
-			err = fmt.Errorf("what answers there is not a node's port for other nodes (internode, 7481 by default): %w", err)
+			err = fmt.Errorf("that address is not a node's internode port (7481 by default): %w", err)
 		}
 		return nil, err
 	}

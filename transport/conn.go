@@ -65,7 +65,7 @@ func (c *conn) close() {
 	c.Close()
 }
 
-var errSilent = fmt.Errorf("nothing was heard for %v", silenceMax*beatInterval)
+var errSilent = fmt.Errorf("nothing was received for %v", silenceMax*beatInterval)
 
 // conns are the lines' open connections: they are made to beat.
 type conns struct {
@@ -141,7 +141,7 @@ func (c *conn) readHello() (wire.Hello, error) {
 	h, err := wire.DecodeHello(*text)
 	h.Binding = c.Binding
 	if err == nil && h.Key != c.Key {
-		err = fmt.Errorf("node %s says that it has another key than the one that it shows", h.Node)
+		err = fmt.Errorf("node %s claims a different key than it used in the handshake", h.Node)
 	}
 	if err != nil {
 		return h, asControlError(err)
@@ -181,7 +181,7 @@ func (r *room) give(size int) {
 	}
 }
 
-var errTooLong = errors.New("more was sent than this node reads")
+var errTooLong = errors.New("the message is too large")
 
 // readSized reads a length and what follows it, into a buffer of the pool that begins with
 // keep bytes of the length. The length is checked before anything is allocated.
@@ -192,7 +192,7 @@ func (c *conn) readSized(keep, limit int, room *room) (*[]byte, error) {
 	}
 	size := uint64(binary.BigEndian.Uint32(length))
 	if size > uint64(limit) {
-		return nil, fmt.Errorf("%w: %d bytes, at most %d", errTooLong, size, limit)
+		return nil, fmt.Errorf("%w: %d bytes, but the limit is %d", errTooLong, size, limit)
 	}
 	if _, err := c.in.Discard(wire.LengthSize - keep); err != nil {
 		return nil, err
@@ -256,6 +256,8 @@ func (c *conn) linger() {
 	}
 }
 
+var errHungUp = errors.New("the other end closed the connection")
+
 // endOf explains the end of a connection: by the reason for which it was ended here, if
 // it was.
 func endOf(ctx context.Context, err error) error {
@@ -263,7 +265,7 @@ func endOf(ctx context.Context, err error) error {
 		return cause
 	}
 	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) {
-		return errors.New("the other end closed the connection")
+		return errHungUp
 	}
 	return err
 }

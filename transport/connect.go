@@ -80,7 +80,7 @@ func (l *line) attempt(ctx context.Context) (admitted bool) {
 		l.mu.Unlock()
 	}
 	if ctx.Err() == nil {
-		l.t.env.Logger.Warn("connection to peer ended", "peer", l.to.ID, "for", l.purpose, "address", address, "error", err)
+		l.logEnd(ctx, address, err)
 	}
 	return admitted
 }
@@ -116,6 +116,7 @@ func (l *line) open(parent context.Context, address string) (admitted bool, err 
 	if err := l.greet(theirs, address); err != nil {
 		return false, err
 	}
+	l.to.graceUntil.Store(0)
 	return true, l.serve(parent, c, theirs)
 }
 
@@ -127,13 +128,13 @@ func (l *line) greet(theirs wire.Hello, address string) error {
 	}
 	if theirs.Node != l.to.ID {
 		l.t.meet(theirs)
-		return l.t.notAdmitted(fmt.Errorf("node %s answers at %s, not %s", theirs.Node, address, l.to.ID))
+		return l.t.notAdmitted(fmt.Errorf("node %s responds at %s, not %s", theirs.Node, address, l.to.ID))
 	}
 	if theirs.Refused != nil {
 		return &RefusedError{theirs.Refused}
 	}
 	if !l.t.isMember(theirs) {
-		return l.t.notAdmitted(fmt.Errorf("the key that is shown at %s is not the one that the catalog has of node %s", address, theirs.Node))
+		return l.t.notAdmitted(fmt.Errorf("the key presented at %s differs from the catalog's key for node %s", address, theirs.Node))
 	}
 	if err := l.t.admit(theirs); err != nil {
 		return l.t.notAdmitted(err)
@@ -143,7 +144,7 @@ func (l *line) greet(theirs wire.Hello, address string) error {
 
 func (t *Transport) notAdmitted(err error) error {
 	t.metrics.refusedHellos.WithLabelValues("dialler").Inc()
-	return fmt.Errorf("not admitted here: %w", err)
+	return refusedHereError{err}
 }
 
 // serve runs the sender and, on this goroutine, the receiver of an open connection.
@@ -218,7 +219,7 @@ func (l *line) receive(c *conn, version uint64) error {
 		}
 		if err != nil {
 			l.t.metrics.refusedFrames.Inc()
-			return fmt.Errorf("frame of %s refused: %w", l.to.ID, err)
+			return fmt.Errorf("frame from %s refused: %w", l.to.ID, err)
 		}
 	}
 }
@@ -295,7 +296,7 @@ func (t *Transport) observe(from ring.NodeID, h wire.Header, version *uint64) {
 	err := t.env.Clock.Observe(hlc.Timestamp(h.Clock))
 	if err != nil {
 		t.metrics.skewedFrames.Inc()
-		t.env.Logger.Warn("peer's clock is too far ahead; not merged", "peer", from, "error", err)
+		t.env.Logger.Warn("a peer's clock is too far ahead; its timestamp is ignored", "peer", from, "error", err)
 	}
 	if clock, ok := t.env.Clock.(physicalObserver); ok {
 		clock.ObservePhysical(hlc.Timestamp(h.Physical))
@@ -321,7 +322,7 @@ func (t *Transport) seen(from ring.NodeID, version uint64) {
 // RefusedError is why a peer did not admit this node's hello.
 type RefusedError struct{ Reason *wire.ControlError }
 
-func (e *RefusedError) Error() string { return "not admitted there: " + e.Reason.Detail() }
+func (e *RefusedError) Error() string { return "refused by the peer: " + e.Reason.Detail() }
 
 // Unwrap returns the reason.
 func (e *RefusedError) Unwrap() error { return e.Reason }

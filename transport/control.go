@@ -59,7 +59,7 @@ func callAnswer(payload []byte) ([]byte, error) {
 
 func (t *Transport) checkCall(c *wire.Call) error {
 	if c.Kind == "" || len(c.Kind) > wire.ControlKindMax || len(c.Body) > t.cfg.ControlBytes {
-		return fmt.Errorf("transport: control call of kind %q with %d bytes: a kind has 1 to %d bytes, a body at most %d",
+		return fmt.Errorf("transport: control request of kind %q with %d bytes: the kind must have 1 to %d bytes, and the body at most %d",
 			c.Kind, len(c.Body), wire.ControlKindMax, t.cfg.ControlBytes)
 	}
 	return nil
@@ -155,12 +155,12 @@ func (t *Transport) Probe(ctx context.Context, address string) (wire.Hello, erro
 	defer cancel()
 	c, theirs, err := t.dial(ctx, address, wire.Greeting, ring.NodeID{})
 	if err != nil {
-		return theirs, fmt.Errorf("transport: greet %s: %w", address, failure(ctx, err))
+		return theirs, fmt.Errorf("transport: handshake with %s: %w", address, failure(ctx, err))
 	}
 	c.close()
 	t.meet(theirs)
 	if theirs.Refused != nil {
-		return theirs, fmt.Errorf("transport: greet %s: %w", address, &RefusedError{theirs.Refused})
+		return theirs, fmt.Errorf("transport: handshake with %s: %w", address, &RefusedError{theirs.Refused})
 	}
 	return theirs, nil
 }

@@ -51,7 +51,7 @@ func TestControl(t *testing.T) {
 		for kind, want := range map[string]wire.ControlError{
 			"typed": {Kind: "closed", Text: "the layout is closed"},
 			"plain": {Kind: "failed", Text: "no idea"},
-			"huge":  {Kind: "failed", Text: fmt.Sprintf("the answer has %d bytes, at most %d", x.cfg.ControlBytes+1, x.cfg.ControlBytes)},
+			"huge":  {Kind: "failed", Text: fmt.Sprintf("the response has %d bytes, but the limit is %d", x.cfg.ControlBytes+1, x.cfg.ControlBytes)},
 		} {
 			var got *wire.ControlError
 			if _, err := call(kind, nil); !errors.As(err, &got) || *got != want {
@@ -110,7 +110,7 @@ func TestControlChecksIdentity(t *testing.T) {
 		x.run(a)
 		x.run(b)
 		a.SetPeers([]Peer{{id(3), address(2)}}) // 3 is said to live where 2 does
-		if _, err := a.ControlTo(within(x.T, time.Second), id(3), "prepare", nil); err == nil || !strings.Contains(err.Error(), "answers at "+address(2)) {
+		if _, err := a.ControlTo(within(x.T, time.Second), id(3), "prepare", nil); err == nil || !strings.Contains(err.Error(), "responds at "+address(2)) {
 			x.Errorf("another node answered: %v", err)
 		}
 		a.says.Store(&wire.Hello{Key: publicKey(1), Cluster: uuid.UUID{8}})

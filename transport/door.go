@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
 	"time"
 
@@ -51,7 +52,11 @@ func (t *Transport) accept(ctx context.Context) error {
 // refusedConnection counts and tells which connections were not let in.
 func (t *Transport) refusedConnection(remote net.Addr, reason string, err error) {
 	t.metrics.refusedConnections.WithLabelValues(reason).Inc()
-	t.env.Logger.Warn("internode connection refused", "reason", reason, "remote", remote, "error", err)
+	level := slog.LevelWarn
+	if hungUp(err) || t.isStopping() {
+		level = slog.LevelDebug
+	}
+	t.env.Logger.Log(context.Background(), level, "internode connection refused", "reason", reason, "remote", remote, "error", err)
 }
 
 // welcome finds out who has connected, and serves that node. Until then, and for as long as
@@ -110,11 +115,11 @@ func (t *Transport) answerHello(c *conn, member bool) (wire.Hello, error) {
 	}
 	if err != nil {
 		t.metrics.refusedHellos.WithLabelValues("listener").Inc()
-		from := "a stranger" // who could take a new name each time, and so fill the log
+		from := "unauthenticated peer" // who could take a new name each time, and so fill the log
 		if known {
 			from = theirs.Node.String()
 		}
-		t.env.Logger.Warn("hello refused", "from", from, "node", theirs.Node, "remote", c.RemoteAddr(), "for", theirs.Purpose, "error", err)
+		t.env.Logger.Log(c.ctx, t.refusalLevel(err), "peer refused", "from", from, "node", theirs.Node, "remote", c.RemoteAddr(), "for", theirs.Purpose, "error", err)
 		refused := *asControlError(err)
 		refused.Text = refused.Text[:min(len(refused.Text), wire.DetailMax)]
 		ours.Refused = &refused
@@ -132,16 +137,16 @@ func (t *Transport) answerHello(c *conn, member bool) (wire.Hello, error) {
 func (t *Transport) judge(theirs wire.Hello, member bool) error {
 	if member && !t.isMember(theirs) {
 		holder, _ := t.env.Member(theirs.Key)
-		return fmt.Errorf("the key that it shows is that of node %s, not of node %s", holder, theirs.Node)
+		return fmt.Errorf("its key belongs to node %s, not to node %s", holder, theirs.Node)
 	}
 	if member {
 		t.meet(theirs)
 	}
 	switch {
 	case t.isStopping():
-		return errors.New(verdictStopping.Detail)
+		return errStopping
 	case theirs.Wanted != t.env.Self && theirs.Wanted != (ring.NodeID{}):
-		return fmt.Errorf("node %s is not here", theirs.Wanted)
+		return fmt.Errorf("node %s is not at this address", theirs.Wanted)
 	}
 	switch theirs.Purpose {
 	case wire.Greeting:
@@ -152,9 +157,9 @@ func (t *Transport) judge(theirs wire.Hello, member bool) error {
 		if err := t.admit(theirs); err != nil || member {
 			return err
 		}
-		return fmt.Errorf("node %s is no member", theirs.Node)
+		return fmt.Errorf("node %s: %w", theirs.Node, errJustJoined)
 	}
-	return fmt.Errorf("there are no connections for %q", theirs.Purpose)
+	return fmt.Errorf("unknown connection purpose %q", theirs.Purpose)
 }
 
 // serveLine answers a peer's requests until the connection ends.
@@ -232,7 +237,7 @@ func onlyCall(frame []byte) (call wire.Call, budget time.Duration, err error) {
 		return call, 0, err
 	}
 	if len(items) != 1 {
-		return call, 0, fmt.Errorf("it has %d control calls, not one", len(items))
+		return call, 0, fmt.Errorf("it has %d control requests instead of one", len(items))
 	}
 	err = wire.DecodeCall(items[0].Payload, &call)
 	return call, time.Duration(int64(items[0].Arg)-int64(h.Queued)) * time.Microsecond, err

@@ -65,6 +65,9 @@ type Env struct {
 	// It is also asked about strangers, only for why they are none: they are not let in, and
 	// nothing that they say of themselves but the key is true for certain.
 	Admit func(wire.Hello) error
+	// Transient reports whether a refusal, by Admit or by a peer, means only that a node is starting
+	// or joining. Those are not logged as warnings. May be nil.
+	Transient func(error) bool
 	// Screen may refuse whoever responds to a Control call by address, before the call is sent.
 	// It must not block. May be nil.
 	Screen func(wire.Hello) error
@@ -89,13 +92,13 @@ func (e *Env) validate() error {
 	case e.Self == ring.NodeID{}:
 		return errors.New("transport: Env.Self is not set")
 	case e.Listener == nil || e.Dial == nil || e.Handshake == nil:
-		return errors.New("transport: Env.Listener, Env.Dial and Env.Handshake are needed")
+		return errors.New("transport: Env.Listener, Env.Dial and Env.Handshake are required")
 	case e.Handler == nil || e.Member == nil || e.Admit == nil || e.Hello == nil:
-		return errors.New("transport: Env.Handler, Env.Member, Env.Admit and Env.Hello are needed")
+		return errors.New("transport: Env.Handler, Env.Member, Env.Admit and Env.Hello are required")
 	case e.Clock == nil || e.CatalogVersion == nil || e.Rand == nil:
-		return errors.New("transport: Env.Clock, Env.CatalogVersion and Env.Rand are needed")
+		return errors.New("transport: Env.Clock, Env.CatalogVersion and Env.Rand are required")
 	case e.Logger == nil || e.Registerer == nil:
-		return errors.New("transport: Env.Logger and Env.Registerer are needed")
+		return errors.New("transport: Env.Logger and Env.Registerer are required")
 	}
 	return nil
 }

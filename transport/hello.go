@@ -30,11 +30,11 @@ func (t *Transport) isMember(h wire.Hello) bool {
 // admit decides whether a connection with the node that said theirs is wanted.
 func (t *Transport) admit(theirs wire.Hello) error {
 	if theirs.Node == t.env.Self {
-		return fmt.Errorf("node %s is this node: two addresses, or two nodes with one identity", theirs.Node)
+		return fmt.Errorf("node %s has this node's id: either this node has two addresses, or two nodes share one identity", theirs.Node)
 	}
 	l := theirs.Limits
 	if l.Slots == 0 || l.Slots > 1<<slot.IndexBits || l.RequestBytes == 0 || l.AnswerBytes == 0 {
-		return fmt.Errorf("node %s states impossible limits: %+v", theirs.Node, l)
+		return fmt.Errorf("node %s announced invalid limits: %+v", theirs.Node, l)
 	}
 	if err := t.env.Hello().SameCluster(theirs); err != nil {
 		return err

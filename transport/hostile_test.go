@@ -340,22 +340,22 @@ func TestBadHellosAreRefused(t *testing.T) {
 		x.run(b)
 		good := helloOf(1, wire.Requests)
 		for text, hello := range map[string][]byte{
-			"cannot be read":      []byte("{nonsense"),
-			"names no node":       []byte(`{"protocol":4}`),
-			"protocol version":    []byte(`{"protocol":99}`),
-			"impossible limits":   helloOf(1, wire.Requests, func(h *wire.Hello) { h.Limits = wire.Limits{} }),
-			"at most 4096":        bytes.Repeat([]byte(" "), 5000),
-			"belongs to cluster":  bytes.Replace(good, []byte(testCluster.String()), []byte(id(77).String()), 1),
-			"has another key":     bytes.Replace(good, []byte(publicKey(1).String()), []byte(publicKey(3).String()), 1),
-			"that of node":        bytes.Replace(good, []byte(id(1).String()), []byte(id(3).String()), 1),
-			"is not here":         helloOf(1, wire.Calls, func(h *wire.Hello) { h.Wanted = id(3) }),
-			"no connections for":  helloOf(1, "tea"),
-			"hello cannot be":     {0, 1, 2, 3},
-			"hello cannot be rea": {},
+			"cannot be read":             []byte("{nonsense"),
+			"names no node":              []byte(`{"protocol":4}`),
+			"protocol version":           []byte(`{"protocol":99}`),
+			"invalid limits":             helloOf(1, wire.Requests, func(h *wire.Hello) { h.Limits = wire.Limits{} }),
+			"the limit is 4096":          bytes.Repeat([]byte(" "), 5000),
+			"belongs to cluster":         bytes.Replace(good, []byte(testCluster.String()), []byte(id(77).String()), 1),
+			"claims a different key":     bytes.Replace(good, []byte(publicKey(1).String()), []byte(publicKey(3).String()), 1),
+			"belongs to node":            bytes.Replace(good, []byte(id(1).String()), []byte(id(3).String()), 1),
+			"is not at this address":     helloOf(1, wire.Calls, func(h *wire.Hello) { h.Wanted = id(3) }),
+			"unknown connection purpose": helloOf(1, "tea"),
+			"hello cannot be":            {0, 1, 2, 3},
+			"hello cannot be rea":        {},
 		} {
 			x.caller(1, hello).expectRefused(text)
 		}
-		x.caller(2, helloOf(2, wire.Requests)).expectRefused("is this node")
+		x.caller(2, helloOf(2, wire.Requests)).expectRefused("has this node's id")
 		x.expectValue(b, "refused_hellos_total", 13)
 		silent := x.caller(1, nil)
 		began := time.Now()
@@ -380,10 +380,10 @@ func TestBadFramesEndTheStream(t *testing.T) {
 		"noise":             {[]byte("\x00\x00\x00\x2dno frame at all, but long enough to have a header"), "unknown format"},
 		"empty":             {make([]byte, 4), "truncated"},
 		"trailing junk":     {longer(frameOf(wire.Header{}, apply(1))), "after its last item"},
-		"more than allowed": {[]byte{0xff, 0xff, 0xff, 0xff}, "more was sent than this node reads"},
+		"more than allowed": {[]byte{0xff, 0xff, 0xff, 0xff}, "the message is too large"},
 		"a control call":    {frameOf(wire.Header{}, wire.Item{Kind: wire.KindCall, Arg: 1e6}), "not valid in this direction"},
 		"an answer":         {frameOf(wire.Header{}, acks(1)), "not valid in this direction"},
-		"a slot too high":   {frameOf(wire.Header{}, apply(8192)), "slot 8192 of 8192"},
+		"a slot too high":   {frameOf(wire.Header{}, apply(8192)), "slot 8192 is out of range: there are 8192"},
 		"a slot twice":      {frameOf(wire.Header{}, apply(1), apply(1<<16+1)), "slot 1 is in use"},
 		"a group cut short": {frameOf(wire.Header{}, wire.Item{Kind: wire.KindApply, Arg: 1e6}), "layout"},
 		"a read with leftovers": {frameOf(wire.Header{}, wire.Item{

@@ -191,10 +191,10 @@ func TestHellosThatAreRefused(t *testing.T) {
 		want   string // in a's status
 	}{
 		"another cluster": {func(a, b *node) { b.hello.Cluster, b.hello.ClusterName = uuid.UUID{9}, "other" }, `belongs to cluster "test"`},
-		"another node":    {func(a, b *node) { b.env.Self = id(3) }, "answers at " + address(2)},
-		"refused there":   {func(a, b *node) { b.env.Admit = func(wire.Hello) error { return no } }, "not admitted there: not on the list"},
-		"refused here":    {func(a, b *node) { a.env.Admit = func(wire.Hello) error { return no } }, "not admitted here: not on the list"},
-		"itself":          {func(a, b *node) { b.env.Self = id(1) }, "is this node"},
+		"another node":    {func(a, b *node) { b.env.Self = id(3) }, "responds at " + address(2)},
+		"refused there":   {func(a, b *node) { b.env.Admit = func(wire.Hello) error { return no } }, "refused by the peer: not on the list"},
+		"refused here":    {func(a, b *node) { a.env.Admit = func(wire.Hello) error { return no } }, "refused by this node: not on the list"},
+		"itself":          {func(a, b *node) { b.env.Self = id(1) }, "has this node's id"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -51,9 +51,9 @@ func (o caller) tell(v wire.Verdict, payload []byte) {
 // The verdicts that are given without asking anybody.
 var (
 	verdictNotConnected = wire.Verdict{Code: wire.Unreachable, Detail: "not connected"}
-	verdictClosing      = wire.Verdict{Code: wire.Unreachable, Detail: "this node is stopping, or that one is no peer any more"}
-	verdictFull         = wire.Verdict{Code: wire.Overloaded, Detail: "too many requests to this node are unanswered"}
-	verdictTooLate      = wire.Verdict{Code: wire.Expired, Detail: "no time was left to send it"}
+	verdictClosing      = wire.Verdict{Code: wire.Unreachable, Detail: "this node is stopping, or the other node is no longer a peer"}
+	verdictFull         = wire.Verdict{Code: wire.Overloaded, Detail: "too many requests to this node are in flight"}
+	verdictTooLate      = wire.Verdict{Code: wire.Expired, Detail: "the deadline passed before the request was sent"}
 )
 
 // line is one connection to a peer, with the requests that wait for an answer on it. It is
@@ -209,7 +209,7 @@ func owesSince(before, oldest, now int64, took bool) int64 {
 	return max(before, oldest)
 }
 
-var errAnswerKind = errors.New("answer is not of its request's kind")
+var errAnswerKind = errors.New("the response does not match the kind of request")
 
 // conclude tells the callers of answered requests and keeps the statistics.
 func (l *line) conclude(outcomes []outcome) {

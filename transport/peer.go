@@ -32,7 +32,8 @@ type peer struct {
 	clockAhead    atomic.Int64 // the value of its clock, of its physical time, ns
 	clockIsSkewed atomic.Bool
 	hello         atomic.Pointer[wire.Hello]
-	unreachable   atomic.Bool // the last dial got no TCP connection
+	unreachable   atomic.Bool  // the last dial got no TCP connection
+	graceUntil    atomic.Int64 // by t.now(); until then a failed connection is no cause for a warning
 }
 
 func newPeer(t *Transport, p Peer) *peer {
@@ -44,6 +45,7 @@ func newPeer(t *Transport, p Peer) *peer {
 	if !made.local {
 		made.calls = newLine(made, wire.Calls)
 	}
+	made.allowStartup()
 	made.own = [2]*line{made.requests, made.calls}
 	return made
 }

@@ -129,7 +129,7 @@ func (q *query) ask(ctx context.Context) (wire.Kind, wire.Verdict, []byte) {
 // encodeAnswer is the payload of the answer to a control call.
 func (t *Transport) encodeAnswer(body []byte, err error) []byte {
 	if err == nil && len(body) > t.cfg.ControlBytes {
-		err = fmt.Errorf("the answer has %d bytes, at most %d", len(body), t.cfg.ControlBytes)
+		err = fmt.Errorf("the response has %d bytes, but the limit is %d", len(body), t.cfg.ControlBytes)
 	}
 	return wire.AppendCallAnswer(make([]byte, 0, 1+len(body)), body, asControlError(err))
 }

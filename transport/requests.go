@@ -42,7 +42,7 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 // sink hears of a timeout now, from inside this call, unless it has heard already.
 func (t *Transport) GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32) {
 	if p := t.peer(to); p != nil && p.requests.forget(id, caller{sink: sink, tag: tag}) {
-		sink.Done(tag, wire.Verdict{Code: wire.Timeout, Detail: "given up before the deadline"})
+		sink.Done(tag, wire.Verdict{Code: wire.Timeout, Detail: "cancelled before the deadline"})
 	}
 }
 
@@ -135,7 +135,7 @@ func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanReques
 	return a, nil
 }
 
-var verdictNoReader = wire.Verdict{Code: wire.Expired, Detail: "the time was up before a reader was free"}
+var verdictNoReader = wire.Verdict{Code: wire.Expired, Detail: "the deadline passed while the read was queued"}
 
 // beginOwn waits until this node may read for itself, or ctx ends. A reader needs some times the
 // size of a row, and nobody knows that size before.
@@ -165,7 +165,7 @@ func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]
 			if ctx.Err() == context.DeadlineExceeded {
 				return wire.Verdict{Code: wire.Timeout}, nil, wire.Verdict{Code: wire.Timeout}.Err()
 			}
-			return wire.Verdict{Code: wire.Failed, Detail: "given up"}, nil, ctx.Err()
+			return wire.Verdict{Code: wire.Failed, Detail: "cancelled"}, nil, ctx.Err()
 		}
 	}
 	return c.verdict, c.payload, c.verdict.Err()
@@ -216,5 +216,5 @@ func notPeer(id ring.NodeID) wire.Verdict {
 }
 
 func tooLarge(size, limit int) wire.Verdict {
-	return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("the request has %d bytes, at most %d", size, limit)}
+	return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("the request has %d bytes, but the limit is %d", size, limit)}
 }

@@ -62,7 +62,7 @@ func TestAttacksFromTheNetwork(t *testing.T) {
 		}{
 			"a stranger":                      {stranger, stranger, "was removed"},
 			"a stranger with a member's name": {stranger, 1, "was removed"},
-			"a member with another's name":    {3, 1, "that of node"},
+			"a member with another's name":    {3, 1, "belongs to node"},
 			"a removed member":                {4, 4, "was removed by version 12"},
 		} {
 			hello := func(purpose wire.Purpose) []byte {

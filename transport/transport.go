@@ -159,7 +159,7 @@ func (t *Transport) shutdown(cancel context.CancelFunc, stop context.CancelCause
 	t.mu.Unlock()
 	close(t.stopping)
 	if err := t.env.Listener.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-		t.env.Logger.Warn("the internode port is not closed", "error", err)
+		t.env.Logger.Warn("could not close the internode port", "error", err)
 	}
 	served := make(chan struct{})
 	t.running.Go(func() {

@@ -47,7 +47,7 @@ func WithMember(d Document, joiner ring.Member, together int) (Document, error) 
 		return d, ring.ErrChanging
 	case errors.As(err, &gains):
 		return d, &RefusedError{Node: joiner.ID.String(), Reason: "spread", Detail: fmt.Sprintf(
-			"%v; the first nodes of a new zone join together: start all of them with --join-count N", err)}
+			"%v; the first nodes of a new zone must join together: start all of them with --join-count N", err)}
 	}
 	return d, conflict(err)
 }
@@ -67,10 +67,10 @@ func (d Document) withJoiner(joiner ring.Member, together int) (Document, error)
 	if d.Replacing != nil {
 		dead, ok := d.Member(*d.Replacing)
 		if !ok {
-			return d, Conflictf("node %s, which is to be replaced, is no member any more", d.Replacing)
+			return d, Conflictf("node %s, which is marked for replacement, is no longer a member", d.Replacing)
 		}
 		if dead.Zone != joiner.Zone || dead.Datacenter != joiner.Datacenter {
-			return d, Conflictf("node %s is to be replaced by one in its zone %q of datacenter %q; this node is in zone %q of %q",
+			return d, Conflictf("the replacement for node %s must be in its zone %q of datacenter %q, but this node is in zone %q of %q",
 				dead.ID, dead.Zone, dead.Datacenter, joiner.Zone, joiner.Datacenter)
 		}
 		if err := d.checkAcceptedLoss(); err != nil {
@@ -118,7 +118,7 @@ func CheckFree(d *Document, m ring.Member) error {
 		lost := other.State == ring.Dead || d.Replaces(other.ID)
 		if other.ID != m.ID && !lost && (other.Internode == m.Internode || other.Gossip == m.Gossip) {
 			return &RefusedError{Node: m.ID.String(), Reason: "address",
-				Detail: fmt.Sprintf("member %s has the address %s: use that member's directory, or another address; if the directory is lost, first: dunlin node replace %s", other.ID, other.Internode, other.ID)}
+				Detail: fmt.Sprintf("member %s already has the address %s: start from that member's data directory, or use another address; if the directory is lost, first run: dunlin node replace %s", other.ID, other.Internode, other.ID)}
 		}
 	}
 	return nil
@@ -149,8 +149,8 @@ func (d *Document) checkNewZone(joiner ring.Member) error {
 		factor := k.Replication.Factors[joiner.Datacenter]
 		if k.Replication.Strategy == ring.NetworkTopologyStrategy && len(zones) < factor && members > 2*factor*first {
 			return &RefusedError{Node: joiner.ID.String(), Reason: "zone", Detail: fmt.Sprintf(
-				"the new zone %q would have %d of %d nodes, and hold a replica of everything in keyspace %s, since there are no more zones than replicas (%d), "+
-					"far more than the others: start it in one of the zones %v, or start several new nodes, all of them with --join-count N",
+				"the new zone %q would have %d of %d nodes, yet hold a replica of everything in keyspace %s, because there are no more zones than replicas (%d). "+
+					"That is far more data than other nodes hold: start this node in one of the zones %v, or start several new nodes, all of them with --join-count N",
 				joiner.Zone, first, members, k.Name, factor, slices.Sorted(maps.Keys(zones)))}
 		}
 	}
@@ -217,7 +217,7 @@ func (d *Document) replicated(placements []ring.Placement) {
 // whether a member is: those that are given up must not be.
 func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document, error) {
 	if !slices.Contains(r.Survivors, r.By) {
-		return d, Conflictf("this node %s is not among the survivors: ask one that is", r.By)
+		return d, Conflictf("this node, %s, is not among the survivors: run the command on a survivor", r.By)
 	}
 	c := d.Layout.Change
 	flipped := c != nil && c.Phase == ring.Flipped
@@ -227,7 +227,7 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 	}
 	again := d.Layout.Recovers() && !flipped && left < voters // nothing else does without one more
 	if 2*left > voters && !again {
-		return d, Conflictf("%d of %d voters survive, which is a majority: nothing has to be forced", left, voters)
+		return d, Conflictf("%d of %d voters survive, which is a majority: no recovery is needed; use dunlin node remove or dunlin node replace", left, voters)
 	}
 	d = d.Clone()
 	if flipped {
@@ -237,7 +237,7 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 	}
 	for _, m := range d.Layout.Members {
 		if m.State != ring.Joining && !slices.Contains(r.Survivors, m.ID) && alive(m.ID) {
-			return d, Conflictf("node %s is alive, and would be given up for lost: name it as a survivor, or stop it first", m.ID)
+			return d, Conflictf("node %s is alive, but would be declared dead: name it as a survivor, or stop it first", m.ID)
 		}
 	}
 	var err error

@@ -50,10 +50,10 @@ func unreadable(root []byte, err error) error {
 			return &FormatError{Format: head.Format}
 		}
 		if head.Format > 0 && head.Format < formatOpen {
-			return Invalidf("the document has format %d, which this version does not read: keep the directory, run the release that wrote it, and see docs/upgrade.md", head.Format)
+			return Invalidf("the catalog has format %d, which this release cannot read: keep the directory, run the release that wrote it, and see docs/upgrade.md", head.Format)
 		}
 	}
-	return Invalidf("the document cannot be read: %v", err)
+	return Invalidf("the catalog cannot be read: %v", err)
 }
 
 // source is where the parts of a document are.
@@ -77,7 +77,7 @@ func (s *source) part(hash Hash, read func(*Part) error) (*Part, error) {
 	}
 	p := &Part{Raw: raw, Hash: hash}
 	if err := read(p); err != nil {
-		return nil, Invalidf("a part of the document cannot be read: %v", err)
+		return nil, Invalidf("a part of the catalog cannot be read: %v", err)
 	}
 	return p, nil
 }
@@ -100,7 +100,7 @@ func (e *Encoded) resolve(r *root, s *source) (err error) {
 			continue
 		}
 		if len(g.tables) == 0 && len(s.lacking) == 0 {
-			return Invalidf("the document names a group of no tables")
+			return Invalidf("the catalog refers to an empty group of tables")
 		}
 		e.groups = append(e.groups, g)
 	}
@@ -118,7 +118,7 @@ func (e *Encoded) resolve(r *root, s *source) (err error) {
 		}
 	}
 	if e.layout.layout == nil {
-		return Invalidf("the document names something else as its layout")
+		return Invalidf("the catalog's layout part is not a layout")
 	}
 	e.Doc.Layout = *e.layout.layout
 	return nil
@@ -136,7 +136,7 @@ func (e *Encoded) resolveUsers(hash Hash, s *source) (err error) {
 	case e.users == nil:
 		return err
 	case e.users.users == nil:
-		return Invalidf("the document names something else as its users")
+		return Invalidf("the catalog's users part is not a list of users")
 	}
 	e.Doc.Users = *e.users.users
 	return nil
@@ -154,7 +154,7 @@ func (e *Encoded) resolveTypes(hash Hash, s *source) (err error) {
 	case e.types == nil:
 		return err
 	case e.types.types == nil:
-		return Invalidf("the document names something else as its types")
+		return Invalidf("the catalog's types part is not a list of types")
 	}
 	e.Doc.Schema.Types = *e.types.types
 	return nil
@@ -164,7 +164,7 @@ func (e *Encoded) resolveTypes(hash Hash, s *source) (err error) {
 func (s *source) readGroup(g *Part) error {
 	for hash := range slices.Chunk(g.Raw, len(g.Hash)) {
 		if len(hash) < len(g.Hash) {
-			return Invalidf("a table is named by %d bytes", len(hash))
+			return Invalidf("a reference to a table has the wrong length, %d bytes", len(hash))
 		}
 		t, err := s.part(Hash(hash), func(p *Part) (err error) {
 			p.table, p.later, err = decode[schema.Table](p.Raw)
@@ -174,7 +174,7 @@ func (s *source) readGroup(g *Part) error {
 		case err != nil:
 			return err
 		case t != nil && t.table == nil:
-			return Invalidf("a group names something else as a table")
+			return Invalidf("a group of tables refers to a part that is not a table")
 		case t != nil:
 			g.tables = append(g.tables, t)
 		}

@@ -25,7 +25,7 @@ func (e *DatacenterError) Error() string {
 // a change of the layout: while one is on its way the error is ring.ErrChanging.
 func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if !d.Upgraded() {
-		return d, Conflictf("keyspaces and tables can be defined once all members run this version of dunlin: upgrade the others")
+		return d, Conflictf("schema changes need all members to run this release of Dunlin: finish the upgrade first")
 	}
 	before := d.Schema
 	if d.Schema, err = change(before); err != nil {

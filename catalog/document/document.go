@@ -28,7 +28,7 @@ func (h Hash) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString(h
 // UnmarshalText reads what MarshalText writes.
 func (h *Hash) UnmarshalText(text []byte) error {
 	if len(text) != hex.EncodedLen(len(h)) {
-		return fmt.Errorf("catalog: a hash has %d characters, not %d", hex.EncodedLen(len(h)), len(text))
+		return fmt.Errorf("catalog: a hash must have %d characters, not %d", hex.EncodedLen(len(h)), len(text))
 	}
 	_, err := hex.Decode(h[:], text)
 	return err
@@ -167,32 +167,32 @@ func (d *Document) OnlyJoins(id ring.NodeID) bool {
 func (d *Document) validate() error {
 	switch {
 	case d.Format < d.OldestFormat():
-		return Invalidf("the document has format %d, which this version does not read: keep the directory, run the release that wrote it, and see docs/upgrade.md", d.Format)
+		return Invalidf("the catalog has format %d, which this release cannot read: keep the directory, run the release that wrote it, and see docs/upgrade.md", d.Format)
 	case d.Cluster == uuid.Nil || d.Name == "" || len(d.Name) > NameMax:
-		return Invalidf("the document names no cluster")
+		return Invalidf("the catalog has no cluster id")
 	case d.Number == 0:
-		return Invalidf("the document has no version")
+		return Invalidf("the catalog has no version")
 	case len(d.GossipKey) != GossipKeyBytes:
-		return Invalidf("document %s has a gossip key of %d bytes", d.Version, len(d.GossipKey))
+		return Invalidf("catalog version %s has a gossip key of %d bytes", d.Version, len(d.GossipKey))
 	case len(d.Invitations) > invitationsMax:
-		return Invalidf("document %s has %d invitations", d.Version, len(d.Invitations))
+		return Invalidf("catalog version %s has too many join tokens: %d", d.Version, len(d.Invitations))
 	}
 	for _, m := range d.Layout.Members {
 		if holder, _ := d.MemberOf(m.Key); m.Key == (ring.Key{}) || holder.ID != m.ID {
-			return Invalidf("document %s: member %s has no key of its own", d.Version, m.ID)
+			return Invalidf("catalog version %s: member %s has no key of its own", d.Version, m.ID)
 		}
 		if err := CheckAddresses(m.Addresses); err != nil {
-			return Invalidf("document %s: member %s: %v", d.Version, m.ID, err)
+			return Invalidf("catalog version %s: member %s: %v", d.Version, m.ID, err)
 		}
 	}
 	for _, k := range d.Schema.Keyspaces {
 		if k.Replication.Next != nil && d.Layout.Change == nil {
-			return Invalidf("document %s: the replication of keyspace %s changes, and nothing else", d.Version, k.Name)
+			return Invalidf("catalog version %s: the replication of keyspace %s is changing without a topology change", d.Version, k.Name)
 		}
 	}
 	for rng, at := range d.Layout.ChangedAt {
 		if at > d.Number {
-			return Invalidf("document %s: range %d changed at version %d", d.Version, rng, at)
+			return Invalidf("catalog version %s: range %d claims to have changed at version %d", d.Version, rng, at)
 		}
 	}
 	return nil
@@ -203,20 +203,20 @@ func (d *Document) validate() error {
 func (d *Document) CheckSuccessor(next *Document) error {
 	switch {
 	case next.Cluster != d.Cluster || next.Version != d.Version.Next():
-		return Invalidf("document %s of cluster %s does not follow document %s of %s", next.Version, next.Cluster, d.Version, d.Cluster)
+		return Invalidf("catalog version %s of cluster %s does not follow version %s of %s", next.Version, next.Cluster, d.Version, d.Cluster)
 	case d.Protected() && !next.Protected():
-		return Invalidf("a protected cluster cannot be opened")
+		return Invalidf("authentication cannot be turned off once it is on")
 	case next.FeatureLevel() < d.FeatureLevel():
-		return Invalidf("an upgrade cannot be taken back")
+		return Invalidf("an upgrade cannot be rolled back")
 	}
 	if err := d.checkLayout(next); err != nil {
 		return err
 	}
 	if d.Rekeys(next) && slices.Equal(next.GossipKey, d.GossipKey) {
-		return Invalidf("document %s goes on with a gossip key that is known to a node which is gone", next.Version)
+		return Invalidf("catalog version %s keeps a gossip key that a removed node knows", next.Version)
 	}
 	if len(next.Removed) < len(d.Removed) || !slices.Equal(next.Removed[:len(d.Removed)], d.Removed) || len(next.Recoveries) != len(d.Recoveries) {
-		return Invalidf("what was removed and recovered cannot be forgotten")
+		return Invalidf("records of removals and recoveries cannot be deleted")
 	}
 	if err := d.Schema.CheckChange(&next.Schema, next.Number); err != nil {
 		return Invalidf("%v", err)
@@ -233,7 +233,7 @@ func (d *Document) checkLayout(next *Document) error {
 		case i >= 0:
 			then[i] = k.Replication
 		case k.Replication.Next != nil:
-			return Invalidf("keyspace %s is new, and changes its replication already", k.Name)
+			return Invalidf("keyspace %s is new, so its replication cannot be changing", k.Name)
 		}
 	}
 	if err := ring.CheckStep(&d.Layout, &next.Layout, next.Number, before, then); err != nil {
@@ -243,10 +243,10 @@ func (d *Document) checkLayout(next *Document) error {
 		now, stays := next.Member(m.ID)
 		_, removed := next.WasRemoved(m.ID)
 		if stays && now.Key != m.Key {
-			return Invalidf("member %s has another key", m.ID)
+			return Invalidf("the key of member %s cannot change", m.ID)
 		}
 		if !stays && !removed && m.State != ring.Joining {
-			return Invalidf("member %s is gone and not on the list of removed ones", m.ID)
+			return Invalidf("member %s is missing, but is not recorded as removed", m.ID)
 		}
 	}
 	return nil

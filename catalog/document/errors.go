@@ -15,10 +15,10 @@ import (
 var ErrUnchanged = schema.ErrUnchanged
 
 // ErrUnderway is the ErrUnchanged of what the change on its way brings about.
-var ErrUnderway = fmt.Errorf("%w: it is on its way", ErrUnchanged)
+var ErrUnderway = fmt.Errorf("%w: the change is already in progress", ErrUnchanged)
 
 // ErrPrepared is the ErrUnchanged of what happens when the next node joins.
-var ErrPrepared = fmt.Errorf("%w: it waits for the next node that joins", ErrUnchanged)
+var ErrPrepared = fmt.Errorf("%w: the replacement is waiting for the next node to join", ErrUnchanged)
 
 // ConflictError refuses a change of the layout for what the cluster is now.
 type ConflictError struct{ Reason string }
@@ -52,7 +52,7 @@ type FormatError struct{ Format int }
 
 // Error says what to do.
 func (e *FormatError) Error() string {
-	return fmt.Sprintf("catalog: the catalog document has format %d, this version of dunlin reads up to %d: start a newer version", e.Format, NewestFormat())
+	return fmt.Sprintf("catalog: the catalog has format %d, but this release of Dunlin reads only up to %d: run a newer release", e.Format, NewestFormat())
 }
 
 // RefusedError: a node may not take part under its identity.
@@ -92,12 +92,12 @@ type NoMajorityError struct {
 
 // Error says how many voters answered of how many.
 func (e *NoMajorityError) Error() string {
-	text := fmt.Sprintf("catalog: a change needs %d of %d voters, the last try reached %d", e.Need, e.Voters, e.Alive)
+	text := fmt.Sprintf("catalog: a change needs %d of %d voters, but the last attempt reached %d", e.Need, e.Voters, e.Alive)
 	if e.Alive < e.Need {
-		text += " (start the others again; if most are lost for good: dunlin recover)"
+		text += " (start the other nodes; if a majority is permanently lost, see dunlin recover)"
 	}
 	if e.Offered {
-		text += "; it may still be made, seconds after a majority is together again"
+		text += "; the change may still take effect, seconds after a majority is reachable again"
 	}
 	if e.Cause != nil {
 		text += ": " + e.Cause.Error()
@@ -114,7 +114,7 @@ type ClockError struct{ Detail string }
 
 // Error says what to do.
 func (e *ClockError) Error() string {
-	return "catalog: no windows are retired until the clocks of most members agree: " + e.Detail
+	return "catalog: retention drops no data until the clocks of a majority of the members agree: " + e.Detail
 }
 
 // GoneError: this node was a member and is none any more.
@@ -126,9 +126,9 @@ type GoneError struct {
 // Error says what to do.
 func (e *GoneError) Error() string {
 	if e.Kind == "" {
-		return fmt.Sprintf("catalog: this node's joining was aborted (catalog version %d): start it again to join again", e.Version)
+		return fmt.Sprintf("catalog: this node's join was aborted (catalog version %d): restart it to join again", e.Version)
 	}
-	return fmt.Sprintf("catalog: this node was taken out of the cluster (%s, catalog version %d) and cannot come back under its identity: "+
+	return fmt.Sprintf("catalog: this node was removed from the cluster (%s, catalog version %d) and cannot rejoin with this data directory: "+
 		"join as a new node with an empty directory, and keep this one if it may be needed as a backup (dunlin node restore)", e.Kind, e.Version)
 }
 

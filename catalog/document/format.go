@@ -76,5 +76,5 @@ func (d *Document) CheckReader(node ring.NodeID, format int) error {
 		return nil
 	}
 	return &RefusedError{Node: node.String(), Reason: "version", Detail: fmt.Sprintf(
-		"its version of dunlin is older than the cluster's (it reads catalog formats up to %d, the cluster has %d): start a newer version", format, d.Format)}
+		"it runs an older release of Dunlin than the cluster (it reads catalog formats up to %d, the cluster has %d): upgrade it", format, d.Format)}
 }

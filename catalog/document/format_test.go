@@ -54,7 +54,7 @@ func TestFormats(t *testing.T) {
 		"one of another shape": AddParts(nil, [][]byte{[]byte(`{"format":99,"cluster":["?"],"layout":7}`)}),
 	} {
 		var unknown *FormatError
-		if _, err := Decode(newer); !errors.As(err, &unknown) || !strings.Contains(err.Error(), "start a newer version") {
+		if _, err := Decode(newer); !errors.As(err, &unknown) || !strings.Contains(err.Error(), "run a newer release") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -31,7 +31,7 @@ func (d Document) Invite(i Invitation, now time.Time) (Document, error) {
 	for len(all) >= invitationsMax {
 		first := slices.MinFunc(all, func(a, b Invitation) int { return a.Expires.Compare(b.Expires) })
 		if !now.After(first.Expires) {
-			return d, Conflictf("%d invitations are open: use one of them, or wait until %s", len(all), first.Expires.UTC().Format(time.RFC3339))
+			return d, Conflictf("there are already %d valid join tokens: use one of them, or wait until one expires at %s", len(all), first.Expires.UTC().Format(time.RFC3339))
 		}
 		all = slices.DeleteFunc(all, func(o Invitation) bool { return o.Expires.Equal(first.Expires) })
 	}

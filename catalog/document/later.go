@@ -33,7 +33,7 @@ func keep(before []byte, known any, next []byte) ([]byte, error) {
 		d := json.NewDecoder(bytes.NewReader(raw))
 		d.UseNumber() // versions and clocks have 64 bits
 		if err := d.Decode(&trees[i]); err != nil {
-			return nil, fmt.Errorf("catalog: keep the fields of a later version: %w", err)
+			return nil, fmt.Errorf("catalog: preserve the fields of a later release: %w", err)
 		}
 	}
 	graft(trees[0], trees[1], trees[2])

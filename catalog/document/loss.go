@@ -53,15 +53,15 @@ func (d *Document) checkAcceptedLoss() error {
 	if len(losses) == 0 {
 		return nil
 	}
-	return Conflictf("node %[1]s is to be replaced, but has the last replicas of:\n%[2]s"+
-		"Start it again, take the order back (dunlin layout abort), or accept the loss (dunlin node replace %[1]s --accept-data-loss)",
+	return Conflictf("node %[1]s is marked for replacement, but has the last replicas of:\n%[2]s"+
+		"Restart it, cancel the replacement (dunlin layout abort), or accept the loss (dunlin node replace %[1]s --accept-data-loss)",
 		d.Replacing, describe(losses))
 }
 
 // errLoss refuses to give up nodes without an acceptance of the loss.
 func errLoss(ids []ring.NodeID, losses []client.Loss) error {
 	return Conflictf("with %s the cluster would lose the last replicas of:\n%s"+
-		"Start it again if its disk can be read. If it is lost for good, add --accept-data-loss: those ranges start again empty, and all others keep their rows",
+		"Restart it if its disk can be read. If it is permanently lost, add --accept-data-loss: those ranges start again empty, and all others keep their rows",
 		names(ids), describe(losses))
 }
 

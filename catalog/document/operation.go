@@ -31,7 +31,7 @@ func (d Document) Begin(r *client.ChangeRequest, alive func(ring.NodeID) bool) (
 	case client.KindReplication:
 		return d.replicate(r.Keyspace, r.Factors)
 	}
-	return d, Invalidf("a change of kind %q cannot be begun", r.Kind)
+	return d, Invalidf("cannot start a topology change of kind %q", r.Kind)
 }
 
 // nodeIDs reads the nodes of a request, the first one first: the zero id if there is none.
@@ -40,7 +40,7 @@ func nodeIDs(r *client.ChangeRequest) (ids []ring.NodeID, err error) {
 		var id ring.NodeID
 		if s != "" {
 			if id, err = uuid.Parse(s); err != nil {
-				return nil, Invalidf("%q is no node's id: %v", s, err)
+				return nil, Invalidf("%q is not a node id: %v", s, err)
 			}
 		}
 		ids = append(ids, id)
@@ -151,7 +151,7 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLo
 	case gone && was.Kind == client.KindReplace:
 		return d, ErrUnchanged
 	case gone:
-		return d, Conflictf("node %s was taken out already (%s), so it has no ranges that a new node could take: start one with --join", id, was.Kind)
+		return d, Conflictf("node %s was already removed (%s), so it has no ranges for a replacement to take: add a new node with --join", id, was.Kind)
 	case !ok:
 		return d, Conflictf("node %s is not a member", id)
 	case d.underway(client.KindReplace, m, ring.Dead):
@@ -161,7 +161,7 @@ func (d Document) replace(id ring.NodeID, alive func(ring.NodeID) bool, acceptLo
 	case d.Replaces(id) && d.checkAcceptedLoss() == nil:
 		return d, ErrPrepared
 	case d.Replacing != nil && !d.Replaces(id):
-		return d, Conflictf("node %s is to be replaced first: start the new node, or take that back (dunlin layout abort)", d.Replacing)
+		return d, Conflictf("node %s is waiting for its replacement: start the new node first, or cancel the replacement (dunlin layout abort)", d.Replacing)
 	}
 	if err := d.isDead(id, alive); err != nil {
 		return d, err
@@ -189,7 +189,7 @@ func (d Document) moveZone(id ring.NodeID, zone string) (Document, error) {
 	case !ok:
 		return d, Conflictf("node %s is not a member", id)
 	case zone == "" || len(zone) > NameMax:
-		return d, Invalidf("a zone's name has 1 to %d bytes", NameMax)
+		return d, Invalidf("a zone name must have 1 to %d bytes", NameMax)
 	case d.Layout.Change != nil && d.Layout.Change.Zones[id] == zone:
 		return d, ErrUnderway
 	case m.Zone == zone && (d.Layout.Change == nil || d.Layout.Change.Zones[id] == ""):
@@ -239,7 +239,7 @@ func (d *Document) canLeave(ids ...ring.NodeID) error {
 		return conflict(ring.ErrChanging)
 	}
 	if few := after.Shortages(false); len(few) > 0 {
-		return Conflictf("without %s there are too few: %s", names(ids), few[0])
+		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
 	}
 	return nil
 }

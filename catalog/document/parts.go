@@ -63,7 +63,7 @@ type LackingError struct{ Parts []Hash }
 
 // Error says how many.
 func (e *LackingError) Error() string {
-	return fmt.Sprintf("catalog: %d parts of the document are lacking", len(e.Parts))
+	return fmt.Sprintf("catalog: %d parts of the catalog are missing", len(e.Parts))
 }
 
 // Encode encodes a document that follows another, which may be nil: tables of which the
@@ -318,7 +318,7 @@ func appendPiece(b, piece []byte) []byte {
 func cutPiece(b []byte) (piece, rest []byte, err error) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 || n > uint64(len(b)-size) {
-		return nil, nil, Invalidf("the document is cut off")
+		return nil, nil, Invalidf("the catalog is truncated")
 	}
 	return b[size : size+int(n)], b[size+int(n):], nil
 }

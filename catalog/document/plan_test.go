@@ -120,16 +120,16 @@ func TestRefusals(t *testing.T) {
 		{"removing the last replica", refused(single, ask(client.KindRemove, 4)), "last replicas of"},
 		{"removing all three of some ranges", refused(loaded(t, 7, 3), ask(client.KindRemove, 5, 6, 7), 1, 2, 3, 4), "last replicas of"},
 		{"removing a stranger", refused(four, ask(client.KindRemove, 10)), "not a member"},
-		{"removing during a change", refused(changing, ask(client.KindRemove, 3)), "another change"},
+		{"removing during a change", refused(changing, ask(client.KindRemove, 3)), "another topology change"},
 		{"decommission below the replicas", refused(few, ask(client.KindDecommission, 3)), "too few"},
-		{"a second decommission", refused(changing, ask(client.KindDecommission, 3)), "another change"},
+		{"a second decommission", refused(changing, ask(client.KindDecommission, 3)), "another topology change"},
 		{"replacing a live node", refused(four, ask(client.KindReplace, 4), 4), "is alive"},
 		{"replacing the last replica", refused(single, ask(client.KindReplace, 4), 1), "last replicas of"},
-		{"replacing during a change", refused(changing, ask(client.KindReplace, 3)), "another change"},
-		{"replacing before another is replaced", refused(ordered, ask(client.KindReplace, 4)), "is to be replaced first"},
-		{"replacing one that has left", refused(shrunk, ask(client.KindReplace, 4)), "taken out already (decommission)"},
-		{"back to the old zone before the move is done", refused(moving, zone(4, "z1")), "another change"},
-		{"back to the old factor before the change is done", refused(denser, replicas(2)), "another change"},
+		{"replacing during a change", refused(changing, ask(client.KindReplace, 3)), "another topology change"},
+		{"replacing before another is replaced", refused(ordered, ask(client.KindReplace, 4)), "is waiting for its replacement"},
+		{"replacing one that has left", refused(shrunk, ask(client.KindReplace, 4)), "already removed (decommission)"},
+		{"back to the old zone before the move is done", refused(moving, zone(4, "z1")), "another topology change"},
+		{"back to the old factor before the change is done", refused(denser, replicas(2)), "another topology change"},
 	} {
 		if tc.err == nil || !strings.Contains(tc.err.Error(), tc.want) {
 			t.Errorf("%s: %v, not %q", tc.name, tc.err, tc.want)
@@ -286,10 +286,10 @@ func TestRecovered(t *testing.T) {
 		up       []int
 		want     string
 	}{
-		{r, []int{1, 2, 5}, "is alive, and would be given up"},
+		{r, []int{1, 2, 5}, "is alive, but would be declared dead"},
 		{Recovery{By: kit.Node(3), Survivors: r.Survivors}, []int{1, 2}, "not among the survivors"},
 		{Recovery{By: kit.Node(1), Survivors: []ring.NodeID{kit.Node(1), kit.Node(10)}}, []int{1, 2}, "is alive"},
-		{Recovery{By: kit.Node(1), Survivors: []ring.NodeID{kit.Node(1), kit.Node(10)}}, []int{1}, "is no member"},
+		{Recovery{By: kit.Node(1), Survivors: []ring.NodeID{kit.Node(1), kit.Node(10)}}, []int{1}, "is not a member"},
 		{Recovery{By: kit.Node(1), Survivors: []ring.NodeID{kit.Node(1), kit.Node(2), kit.Node(3)}}, []int{1, 2, 3}, "which is a majority"},
 	} {
 		if _, err := five.Recovered(c.recovery, alive(c.up...)); err == nil || !strings.Contains(err.Error(), c.want) {

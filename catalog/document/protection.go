@@ -44,7 +44,7 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 		return d, err
 	}
 	if !d.Upgraded() && d.Users.NeedCQL() {
-		return d, Conflictf("the right to define can be granted once all members run this version of dunlin: upgrade the others")
+		return d, Conflictf("the define permission can be granted only when all members run this release of Dunlin: finish the upgrade first")
 	}
 	missing := d.missing()
 	for _, g := range c.Grants {
@@ -61,7 +61,7 @@ const shortUserName = 64
 // CheckUserName refuses a name that is too long for the cluster's feature level.
 func (d *Document) CheckUserName(name string) error {
 	if len(name) > shortUserName && d.FeatureLevel() < schema.FeatureLargeRows {
-		return Conflictf(`a user's name may have more than %d characters once all members run this release: finish the upgrade ("dunlin status" shows the feature level)`, shortUserName)
+		return Conflictf(`a user name can have more than %d characters only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`, shortUserName)
 	}
 	return nil
 }
@@ -87,5 +87,5 @@ func (d *Document) CheckExposed(exposed string) error {
 	if exposed == "" || d.Protected() {
 		return nil
 	}
-	return Invalidf(`%.300s, but this cluster was founded without logins: run "dunlin auth on" first, or give --insecure`, exposed)
+	return Invalidf(`%.300s, but this cluster was bootstrapped without authentication: run "dunlin auth on" first, or pass --insecure`, exposed)
 }

@@ -26,7 +26,7 @@ func (s Shortage) String() string {
 	if s.Nodes == 1 {
 		nodes = "node"
 	}
-	return fmt.Sprintf("keyspace %s wants %d replicas%s, where %d %s can hold them: start %d more with --join, or lower the replication factor (dunlin keyspace replication)",
+	return fmt.Sprintf("keyspace %s needs %d replicas%s, but only %d %s can hold them: start %d more with --join, or lower the replication factor (dunlin keyspace replication)",
 		s.Keyspace, s.Factor, where, s.Nodes, nodes, s.Factor-s.Nodes)
 }
 

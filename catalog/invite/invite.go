@@ -26,7 +26,7 @@ const TokenMax = 1024
 func NewToken(entropy io.Reader) (string, error) {
 	bits := make([]byte, 16)
 	if _, err := io.ReadFull(entropy, bits); err != nil {
-		return "", fmt.Errorf("make a join token: %w", err)
+		return "", fmt.Errorf("generate a join token: %w", err)
 	}
 	return "dj-" + base32.StdEncoding.WithPadding(base32.NoPadding).EncodeToString(bits), nil
 }
@@ -38,9 +38,9 @@ type Secret []byte
 func ReadToken(token string) (Secret, error) {
 	switch {
 	case len(token) < TokenMin || len(token) > TokenMax:
-		return nil, fmt.Errorf("the join token has %d characters: give the one that \"dunlin node invite\" prints, or %d random ones", len(token), TokenMin)
+		return nil, fmt.Errorf("the join token has %d characters: use the token that \"dunlin node invite\" prints, or at least %d random characters", len(token), TokenMin)
 	case strings.ContainsAny(token, " \t\r\n"):
-		return nil, errors.New("the join token has spaces or several lines in it")
+		return nil, errors.New("the join token contains spaces or line breaks")
 	}
 	sum := sha256.Sum256([]byte("dunlin join token\x00" + token))
 	return sum[:], nil

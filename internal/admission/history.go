@@ -116,7 +116,7 @@ func (l lineage) encode() string {
 	return base64.RawStdEncoding.EncodeToString(b)
 }
 
-var errLineage = errors.New("the history of its starts cannot be read")
+var errLineage = errors.New("the node's start history cannot be read")
 
 func decodeLineage(text string) (lineage, error) {
 	var l lineage

@@ -141,9 +141,9 @@ func (g *Guard) weighWitness(e *evidence, m ring.Member, r response) bool {
 	witness := fmt.Sprintf("node %s at %s", m.ID, r.address)
 	switch relation {
 	case behind:
-		e.behind = append(e.behind, witness+" has seen this node run on after the copy was made")
+		e.behind = append(e.behind, witness+" has seen this node running after the copy was made")
 	case forked:
-		e.forked = append(e.forked, witness+" has seen a start of this node that this directory does not know")
+		e.forked = append(e.forked, witness+" has seen a start of this node that this directory has no record of")
 	}
 	switch {
 	case t.RunningAt != "":

@@ -126,7 +126,7 @@ func (g *Guard) Run(ctx context.Context) error {
 		return nil
 	}
 	if err := g.save(nil); err != nil {
-		g.env.Logger.Warn("the latest steps of peers are not stored", "error", err)
+		g.env.Logger.Warn("could not store the start history of peers", "error", err)
 	}
 	return nil
 }
@@ -183,12 +183,12 @@ func (g *Guard) step(ctx context.Context, connected []ring.NodeID) {
 		advanced = s.History
 	})
 	if err != nil {
-		g.env.Logger.Warn("this node's history does not advance", "error", err)
+		g.env.Logger.Warn("could not advance this node's start history", "error", err)
 		return
 	}
 	body, err := json.Marshal(stepRequest{Mark: sign(advanced, g.env.Key).mark(), Horizon: horizon})
 	if err != nil {
-		g.env.Logger.Warn("this node's step cannot be encoded", "error", err)
+		g.env.Logger.Warn("could not encode this node's start history", "error", err)
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
@@ -199,7 +199,7 @@ func (g *Guard) step(ctx context.Context, connected []ring.NodeID) {
 		g.turn++
 		wg.Go(func() {
 			if _, err := g.env.Transport.ControlTo(ctx, id, CallStep, body); err != nil {
-				g.env.Logger.Debug("a peer was not told of this node's step", "peer", id, "error", err)
+				g.env.Logger.Debug("could not send this node's start history to a peer", "peer", id, "error", err)
 			}
 		})
 	}

@@ -48,7 +48,7 @@ func loadState(meta catalog.Meta) (state, error) {
 		err = json.Unmarshal(text, &s)
 	}
 	if err != nil {
-		return s, fmt.Errorf("admission: read the history of this node's starts: %w", err)
+		return s, fmt.Errorf("admission: read this node's start history: %w", err)
 	}
 	return s, nil
 }
@@ -60,7 +60,7 @@ func markKey(node ring.NodeID) string { return markPrefix + node.String() }
 func loadMark(meta catalog.Meta, member ring.Member) (Mark, error) {
 	text, ok, err := meta.Get(markKey(member.ID))
 	if err != nil {
-		return Mark{}, fmt.Errorf("admission: read what was seen of node %s: %w", member.ID, err)
+		return Mark{}, fmt.Errorf("admission: read the start history of node %s: %w", member.ID, err)
 	}
 	var m Mark
 	if !ok || json.Unmarshal(text, &m) != nil || !m.signedBy(member.Key) {
@@ -89,7 +89,7 @@ func (g *Guard) save(change func(*state)) error {
 	var err error
 	for id, m := range marks {
 		if values[markKey(id)], err = json.Marshal(m); err != nil {
-			return fmt.Errorf("admission: encode what was seen of node %s: %w", id, err)
+			return fmt.Errorf("admission: encode the start history of node %s: %w", id, err)
 		}
 	}
 	if change != nil {

@@ -174,14 +174,14 @@ func (g *Guard) displaces(c credentials) bool {
 func (g *Guard) Handle(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
 	m, ok := g.memberOf(from)
 	if !ok {
-		return nil, wire.Refuse("refused", "node %s is no member of this cluster", from.Node)
+		return nil, wire.Refuse("refused", "node %s is not a member of this cluster", from.Node)
 	}
 	if kind == CallStep {
 		return nil, g.handleStep(from, body)
 	}
 	var c credentials
 	if err := json.Unmarshal(body, &c); err != nil || c.Node != m.ID {
-		return nil, wire.Refuse("invalid", "%s: the request is not that of node %s", kind, m.ID)
+		return nil, wire.Refuse("invalid", "%s: the request does not come from node %s", kind, m.ID)
 	}
 	return json.Marshal(g.testify(ctx, from, m, c))
 }

@@ -171,7 +171,7 @@ func TestInit(t *testing.T) {
 	told := func(n *node) (code int, out string) { return cli(t, "init", "--data-dir", n.dir) }
 	await(t, readyDeadline, "a refusal while a node does not answer", func() bool {
 		code, out := told(nodes[1])
-		return code == 1 && strings.Contains(out, "127.0.77.153:7481 does not answer")
+		return code == 1 && strings.Contains(out, "127.0.77.153:7481 does not respond")
 	})
 	nodes[2].start()
 	await(t, readyDeadline, "the cluster to be founded", func() bool {
@@ -192,7 +192,7 @@ func TestInit(t *testing.T) {
 	}
 	lost.start()
 	lost.awaitEnd(readyDeadline)
-	if said := lost.log.String(); !strings.Contains(said, "if the directory is lost, first: dunlin node replace") {
+	if said := lost.log.String(); !strings.Contains(said, "if the directory is lost, first run: dunlin node replace") {
 		t.Errorf("a node that has lost its disk says:\n%s", said)
 	}
 }
@@ -235,10 +235,10 @@ func TestWhoMayJoin(t *testing.T) {
 	}
 	refused("without a token", "", `a token is needed to join: run "dunlin node invite"`)
 	await(t, 20*time.Second, "the token to run out", func() bool { return time.Now().After(old.Expires) })
-	refused("with an old token", old.Token, "this token ran out at "+old.Expires.Format("2006-01-02 15:04Z"))
+	refused("with an old token", old.Token, "this token expired at "+old.Expires.Format("2006-01-02 15:04Z"))
 	stolen := invite("1h")
 	cli(t, "node", "invite", "--revoke", "--data-dir", member.dir)
-	refused("with a revoked token", stolen.Token, "this token is not known here")
+	refused("with a revoked token", stolen.Token, "this cluster does not know the token")
 	leaver.env = []string{"DUNLIN_JOIN_TOKEN=" + invite("1h").Token}
 	leaver.start()
 	leaver.awaitReady()

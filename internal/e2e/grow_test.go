@@ -290,7 +290,7 @@ func (g *growing) decommission(n, through *node, harm func()) {
 	g.t.Logf("%s left within %s; %d events were acknowledged meanwhile", n.host, time.Since(from).Round(time.Millisecond), g.acked()-acked)
 	n.start()
 	n.awaitEnd(readyDeadline)
-	if code := n.cmd.ProcessState.ExitCode(); code == 0 || !strings.Contains(n.log.String(), "taken out of the cluster (decommission") {
+	if code := n.cmd.ProcessState.ExitCode(); code == 0 || !strings.Contains(n.log.String(), "removed from the cluster (decommission") {
 		g.t.Errorf("the decommissioned node started again, exit code %d:\n%s", code, n.log)
 	}
 }

@@ -56,7 +56,7 @@ func TestAuthOn(t *testing.T) {
 		n.env = []string{"DUNLIN_ADVERTISE_HOST=192.0.2.1"}
 		n.start()
 		n.awaitEnd(readyDeadline)
-		if n.env = nil; !strings.Contains(n.log.String(), `founded without logins: run "dunlin auth on" first, or give --insecure`) {
+		if n.env = nil; !strings.Contains(n.log.String(), `bootstrapped without authentication: run "dunlin auth on" first, or pass --insecure`) {
 			t.Fatal(n.log)
 		}
 	}

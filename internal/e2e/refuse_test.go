@@ -39,7 +39,7 @@ func TestRefusals(t *testing.T) {
 	}{
 		{"directory in use", serve("--data-dir", member.dir), 1, "in use"},
 		{"no cluster", serve("--data-dir", filepath.Join(empty, "a")), 1, "--bootstrap"},
-		{"directory of another cluster", serve("--data-dir", foreign.dir, "--join", member.host), 1, "whose data is in its directory"},
+		{"directory of another cluster", serve("--data-dir", foreign.dir, "--join", member.host), 1, "according to its data directory"},
 		{"no address to dial", []string{"serve", "--data-dir", filepath.Join(empty, "c"), "--listen-host", "0.0.0.0"}, 2, "advertise.host"},
 		{"unknown flag", serve("--zoen", "a"), 2, "--zoen"},
 		{"unknown setting", serve("--config", writeFile(t, "zoen: a"), "--data-dir", filepath.Join(empty, "d")), 2, "zoen"},

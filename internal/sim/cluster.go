@@ -213,7 +213,7 @@ func (c *Cluster) addresses() []netip.Addr {
 var zoneAsked = regexp.MustCompile(`is a member in zone "([^"]+)"`)
 
 // zoneOffered finds a zone that a node may join in, where its own would have no other.
-var zoneOffered = regexp.MustCompile(`start it in one of the zones \[([^ \]]+)`)
+var zoneOffered = regexp.MustCompile(`start this node in one of the zones \[([^ \]]+)`)
 
 // Start boots a machine's node, unless it is up.
 func (c *Cluster) Start(i int) {

@@ -187,7 +187,7 @@ func TestTwoOperators(t *testing.T) {
 		mend()
 		o.phase(0, ring.Streaming, time.Minute)
 		err := o.command(func(ctx context.Context) error { return decommission(ctx, o.node(1), ids[1]) })
-		if err == nil || !strings.Contains(err.Error(), "another change") {
+		if err == nil || !strings.Contains(err.Error(), "another topology change") {
 			t.Errorf("a second change is told %v", err)
 		}
 		o.gone(0)

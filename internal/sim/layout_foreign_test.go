@@ -31,7 +31,7 @@ func TestTwoClustersShareASeed(t *testing.T) {
 		o.c.Start(3)
 		time.Sleep(time.Minute)
 		problems := o.c.Problems()
-		if len(problems) != 1 || !strings.Contains(problems[0], "whose data is in its directory") {
+		if len(problems) != 1 || !strings.Contains(problems[0], "according to its data directory") {
 			t.Errorf("the node that belongs elsewhere: %v", problems)
 		}
 		o.client.nodes = o.c.addresses()[:3]

@@ -84,7 +84,7 @@ func TestErase(t *testing.T) {
 			t.Fatalf("delete: %s, %v", a.detail(), err)
 		}
 		time.Sleep(40 * time.Minute)
-		if gone, why := o.erased(0, deleted.Timestamp); gone || !strings.Contains(why, "does not answer") {
+		if gone, why := o.erased(0, deleted.Timestamp); gone || !strings.Contains(why, "does not respond") {
 			t.Errorf("a node is down: %t, %s", gone, why)
 		}
 		o.c.Start(2)

@@ -118,7 +118,7 @@ func TestLiveNodeIsNotGivenUp(t *testing.T) {
 		version := o.node(0).View().Version.Number
 		for _, kind := range []string{api.KindRemove, api.KindReplace} {
 			_, err := o.node(0).Change(t.Context(), api.ChangeRequest{Kind: kind, Node: o.node(3).Self().String(), AcceptDataLoss: true})
-			if err == nil || !strings.Contains(err.Error(), "reaches it") {
+			if err == nil || !strings.Contains(err.Error(), "can reach it") {
 				t.Errorf("%s: %v", kind, err)
 			}
 		}

@@ -38,7 +38,7 @@ func TestReadiness(t *testing.T) {
 			return s.RangesWithoutQuorum
 		}
 		o.c.Start(0)
-		ready(false, "reaches 1 of the 2 replicas", 0)
+		ready(false, "reaches at most 1 of the 2 replicas", 0)
 		if n := without(0); n != 1024 {
 			t.Errorf("alone: %d ranges without a quorum", n)
 		}
@@ -57,7 +57,7 @@ func TestReadiness(t *testing.T) {
 			t.Errorf("two of five: %d ranges without a quorum", n)
 		}
 		o.c.Kill(1, true, 0)
-		ready(false, "reaches 1 of the 2 replicas", 0)
+		ready(false, "reaches at most 1 of the 2 replicas", 0)
 		o.c.Start(1)
 		ready(true, "", 0, 1)
 	})
