@@ -176,12 +176,12 @@ func TestInit(t *testing.T) {
 	nodes[2].start()
 	await(t, readyDeadline, "the cluster to be founded", func() bool {
 		code, out := told(nodes[1])
-		return code == 0 && strings.Contains(out, `Cluster "dunlin" is founded`) && strings.Contains(out, "--join-token-file "+file)
+		return code == 0 && strings.Contains(out, `Cluster "dunlin" is bootstrapped`) && strings.Contains(out, "--join-token-file "+file)
 	})
 	for _, n := range nodes {
 		n.awaitReady()
 	}
-	if code, out := told(nodes[2]); code != 0 || !strings.Contains(out, "nothing to found") {
+	if code, out := told(nodes[2]); code != 0 || !strings.Contains(out, "nothing to bootstrap") {
 		t.Errorf("the second time: %d %s", code, out)
 	}
 	lost := nodes[0]
