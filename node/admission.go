@@ -52,7 +52,11 @@ func (n *Node) admit(h wire.Hello) error {
 	if err := n.admission.Check(h); err != nil {
 		return err
 	}
-	if err := n.catalog.Admit(h); err != nil {
+	switch err := n.catalog.Admit(h); {
+	case errors.Is(err, catalog.ErrNoCatalog):
+		// This node is joining. That says nothing against the sender, which must not count it.
+		return wire.Refuse(admission.KindStarting, "%v", err)
+	case err != nil:
 		return err
 	}
 	if v := n.replica.View(); v != nil && !isPeer(v, h.Node) {

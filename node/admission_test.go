@@ -1,0 +1,36 @@
+package node
+
+import (
+	"log/slog"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// TestJoiningNodeBlamesNobody: members dial it before it has the catalog. A member that took its
+// refusal for a verdict on itself would stop taking writes, if it has no other peer.
+func TestJoiningNodeBlamesNobody(t *testing.T) {
+	cfg := DefaultConfig()
+	cfg.DataDir = t.TempDir()
+	cfg.Bootstrap = true // it is a member only once it runs
+	cfg.ReplicationFactor = 1
+	assignFreePorts(t, &cfg.Listen.HTTPPort, &cfg.Listen.InternodePort, &cfg.Listen.GossipPort, &cfg.Listen.AdminPort, &cfg.Listen.CQLPort)
+	env, err := SystemEnv(slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	n, err := Open(cfg, env)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = n.admit(wire.Hello{Node: uuid.New(), Cluster: uuid.New()})
+	if wire.RefusalKind(err) != admission.KindStarting {
+		t.Errorf("a member's hello is refused with kind %q: %v", wire.RefusalKind(err), err)
+	}
+	if err := n.closeStores(); err != nil {
+		t.Error(err)
+	}
+}
