@@ -3,6 +3,8 @@ package sim
 import (
 	"context"
 	"fmt"
+	"io"
+	"os"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -68,7 +70,7 @@ func newOutageOf(t *testing.T, nodes int, m mechanisms) *outage {
 		o.registries[e.Index] = e.Registry
 		return node.Open(cfg, nodeEnv(e))
 	}
-	o.c = NewCluster(max(m.seed, 1), nodes, 5*time.Second, launch, nil)
+	o.c = NewCluster(max(m.seed, 1), nodes, 5*time.Second, launch, scenarioLog(t))
 	o.client = newClient(o.c.client(0), o.c.addresses())
 	return o
 }
@@ -394,4 +396,18 @@ func TestPurgeWaitsForAll(t *testing.T) {
 			t.Error("replicas differ")
 		}
 	})
+}
+
+// scenarioLog is the file that -simlog names, or nil.
+func scenarioLog(t *testing.T) io.Writer {
+	t.Helper()
+	if *logFlag == "" {
+		return nil
+	}
+	f, err := os.Create(*logFlag)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { f.Close() })
+	return f
 }

@@ -261,9 +261,11 @@ func TestMisreadDropsNothing(t *testing.T) {
 		o.restart(1)
 		time.Sleep(time.Minute)
 		o.c.Stop(0)
+		o.c.Stop(1) // or it might serve the block from its cache
 		o.c.Stop(2)
 		o.rotKey(1, 50, false) // two others, of which one is down, and one has the same damage
 		o.rotKey(2, 50, false)
+		o.c.Start(1)
 		o.c.Start(2)
 		time.Sleep(time.Minute)
 		for range 2 {
