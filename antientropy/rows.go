@@ -159,7 +159,7 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	if err != nil {
 		return p, err
 	}
-	born, err := a.env.Clock.Begin() // before the rows are read: what they may miss was born later
+	born, err := acceptTime(ctx, a.env.Clock) // before the rows are read: what they may miss was born later
 	if err != nil {
 		return p, err
 	}

@@ -311,6 +311,9 @@ func (k *Keeper) endRound(v *schema.View) {
 // raiseHorizon goes by the next horizon if it holds, or finds one.
 func (k *Keeper) raiseHorizon() error {
 	now, err := k.env.Clock.Begin()
+	if errors.Is(err, hlc.ErrCeiling) {
+		return nil // the ceiling is being raised, and the next step tries again
+	}
 	if err != nil {
 		return fmt.Errorf("purge: find the next horizon: %w", err)
 	}
