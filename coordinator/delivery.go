@@ -26,7 +26,8 @@ type delivery struct {
 	of      []*Write // the groups' writes
 	codes   []int16  // the groups' replicas' outcomes
 	ids     []uint32
-	members []int8 // by member: 0 not asked yet whether it is alive, 1 alive, -1 dead
+	members []int8   // by member: 0 not asked yet whether it is alive, 1 alive, -1 dead
+	windows []window // by member; nil unless the write needs flow control
 
 	open       openWrites
 	unanswered atomic.Int32 // writes, and 1 while sending
@@ -128,6 +129,7 @@ func (d *delivery) load() {
 		d.groups[len(d.groups)-1].fill(d, d.entries[at:at+size:at+size])
 		first, at = next, at+size
 	}
+	d.openWindows()
 	d.share()
 }
 
@@ -191,10 +193,12 @@ func (d *delivery) send() {
 		for tag, member := range g.members {
 			id := r.Member(member).ID
 			switch {
+			case d.members[member] > 0 && d.windows != nil:
+				d.windows[member].add(&transfer{group: g, tag: uint32(tag), request: g.wire, deadline: d.replicaDeadline()})
 			case d.members[member] > 0:
 				g.ids[tag] = d.c.env.Peers.Apply(id, &g.wire, d.replicaDeadline(), g, uint32(tag))
 			case g.holders != nil && g.holders[tag] != nobody:
-				g.hold(uint32(tag), r.Member(g.holders[tag]).ID)
+				g.sendToHolder(uint32(tag))
 			default:
 				d.c.keep(id, &g.wire)
 			}
@@ -302,6 +306,13 @@ func (s *straggler) Hold() { s.users.Add(1) }
 // GiveUp ends the wait: what the slow replicas may have missed becomes hints.
 func (s *straggler) GiveUp() {
 	d := (*delivery)(s)
+	defer d.release()
+	if d.windows != nil {
+		for i := range d.windows {
+			d.windows[i].giveUp()
+		}
+		return
+	}
 	for i := range d.groups {
 		g := &d.groups[i]
 		for tag, member := range g.members {
@@ -313,5 +324,4 @@ func (s *straggler) GiveUp() {
 			}
 		}
 	}
-	d.release()
 }

@@ -72,10 +72,26 @@ func (g *group) heldBy(m uint16, can quorum.Replicas) quorum.Replicas {
 	return can
 }
 
-// hold asks a node to hold the group for one of its replicas.
-func (g *group) hold(tag uint32, holder ring.NodeID) {
+// hintFor is the request to hold the group for one of its replicas.
+func (g *group) hintFor(tag uint32) wire.Group {
 	held := g.wire
 	held.Target = g.d.terms.view.Ring.Member(g.members[tag]).ID
+	return held
+}
+
+// sendToHolder sends the group to the node that findHolders chose for one of its replicas.
+func (g *group) sendToHolder(tag uint32) {
+	d, holder := g.d, g.holders[tag]
+	if d.windows != nil {
+		d.windows[holder].add(&transfer{group: g, tag: tag, request: g.hintFor(tag), deadline: d.deadline})
+		return
+	}
+	g.hold(tag, d.terms.view.Ring.Member(holder).ID)
+}
+
+// hold asks a node to hold the group for one of its replicas.
+func (g *group) hold(tag uint32, holder ring.NodeID) {
+	held := g.hintFor(tag)
 	g.d.c.env.Peers.Apply(holder, &held, g.d.deadline, g, tag)
 }
 

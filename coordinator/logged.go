@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -153,7 +154,11 @@ func (unheard) Done(uint32, wire.Verdict) {}
 // it appends gets a place of now. Nothing is sent unless all of it can be, or followers would get
 // the same events at each try. A *wire.Error of wire.Fenced says that no further try is of use.
 func (c *Coordinator) Finish(ctx context.Context, g *wire.Group) error {
-	w, err := c.NewWrite(ctx, WriteOptions{Level: quorum.Quorum, Whole: true})
+	opts := WriteOptions{Level: quorum.Quorum, Whole: true}
+	if len(g.Entries) > bulk.Threshold {
+		opts.Timeout = bulk.Timeouts * c.cfg.WriteTimeout
+	}
+	w, err := c.NewWrite(ctx, opts)
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,7 @@ type item struct {
 	id         queueID
 	start, end int // of its value in batch.data
 	rows       int
+	cost       int       // against buffer.limit
 	sink       wire.Sink // of a counted hint
 	tag        uint32
 	again      bool // it is held already and goes to the end of its queue: no bound applies
@@ -57,7 +58,10 @@ func newBuffer(limit int, physical func() time.Time) *buffer {
 
 // put adds a hint, with a copy of the group's entries, or says why not.
 func (b *buffer) put(it item, g *wire.Group) (refused reason) {
-	size := len(g.Entries) + hintOverhead
+	cost := bulk.Cost
+	if g.BulkPart {
+		cost = bulk.PartCost
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	held := b.bytes[it.id.class]
@@ -69,7 +73,7 @@ func (b *buffer) put(it item, g *wire.Group) (refused reason) {
 		return corrupt // an entry has at least its two lengths
 	case it.id.class == Counted && g.Born <= b.promised:
 		return fenced
-	case held > 0 && held+bulk.Cost(size) > b.limit:
+	case held > 0 && held+cost(len(g.Entries)+hintOverhead) > b.limit:
 		return bufferFull
 	}
 	n := &b.next
@@ -78,8 +82,9 @@ func (b *buffer) put(it item, g *wire.Group) (refused reason) {
 		Created: b.physical().UnixMicro(), Born: g.Born, Version: g.Version, Count: g.Count, Entries: g.Entries,
 	})
 	it.end = len(n.data)
+	it.cost = cost(it.end - it.start)
 	n.items = append(n.items, it)
-	b.bytes[it.id.class] += bulk.Cost(it.end - it.start)
+	b.bytes[it.id.class] += it.cost
 	if it.id.class == Counted {
 		n.born = min(n.born, g.Born)
 	}
@@ -111,7 +116,7 @@ func (b *buffer) written(done batch) {
 	defer b.mu.Unlock()
 	for i := range done.items {
 		it := &done.items[i]
-		b.bytes[it.id.class] -= bulk.Cost(it.end - it.start)
+		b.bytes[it.id.class] -= it.cost
 	}
 	b.writing = never
 	if cap(done.data) <= keepArena {

@@ -36,6 +36,9 @@ type Group struct {
 	// Entries are record entries (key and fragment) sorted by key; at most
 	// 64 KiB unless the group is one row, or one partition's mutation.
 	Entries []byte
+	// BulkPart marks one of several groups of a bulk write, for the queues of the coordinator's own
+	// node. It is not encoded.
+	BulkPart bool
 }
 
 // Batch is what the holders of a logged batch know besides its rows.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -50,13 +51,10 @@ func (w *writer) sizeAdvice(bytes int) string {
 	return "The setting limits.cql_row_bytes limits rows, statements and batches"
 }
 
-// bulkTimeouts is how many times the usual timeout replicas have for bulk data.
-const bulkTimeouts = 5
-
 // timeout is how long the call waits for replicas each time. The session's deadline holds as well.
 func (c *call) timeout() time.Duration {
 	if c.bulk {
-		return bulkTimeouts * c.env.Timeout
+		return bulk.Timeouts * c.env.Timeout
 	}
 	return c.env.Timeout
 }

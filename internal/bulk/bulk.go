@@ -16,6 +16,8 @@ const (
 	RowMax = 32 << 20
 	// MutationMax is the largest mutation that any node sends.
 	MutationMax = RowMax + Overhead
+	// Timeouts is how many times the usual timeout replicas have for bulk data.
+	Timeouts = 5
 )
 
 // Cost is what so many bytes count against the limit of a queue.
@@ -25,3 +27,7 @@ func Cost(bytes int) int {
 	}
 	return bytes
 }
+
+// PartCost is Cost for one of the parts that a bulk write was cut into. All parts of the largest
+// write together count about as much as it would in one piece.
+func PartCost(bytes int) int { return bytes/(RowMax/Cost(RowMax)) + 1 }

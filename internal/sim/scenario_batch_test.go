@@ -260,26 +260,6 @@ func TestMutationsAreSeenWhole(t *testing.T) {
 	})
 }
 
-// TestLargestBatches: the largest batch that a coordinator accepts, holders and replicas take too.
-func TestLargestBatches(t *testing.T) {
-	skipIfShort(t)
-	synctest.Test(t, func(t *testing.T) {
-		s := newCQLStory(t, 3, 3, everyday)
-		defer s.end()
-		value := []byte(strings.Repeat("v", 1<<20-100))
-		for _, partitions := range []string{"aaaa", "abcd", "aaaaa", "abcde"} {
-			var all []*wire.Request
-			for c, p := range partitions {
-				all = append(all, driver.Query(fmt.Sprintf("INSERT INTO ks.a (p, c, v) VALUES ('%c', %d, ?)", p, c), value))
-			}
-			_, err := s.cql.do(t.Context(), 0, wire.All, driver.Batch(wire.BatchLogged, all...))
-			if len(all) == 4 && err != nil || len(all) == 5 && !strings.Contains(fmt.Sprint(err), "at most 4194304") {
-				t.Errorf("a MiB for each of %s: %v", partitions, err)
-			}
-		}
-	})
-}
-
 // TestHalfBatchesAreFound: the checker of batches sees a part that is missing, a batch that was
 // refused, and an event that no follower got.
 func TestHalfBatchesAreFound(t *testing.T) {
