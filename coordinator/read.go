@@ -18,6 +18,8 @@ type ReadOptions struct {
 	Level quorum.Level
 	// Timeout counts from the call; 0 is Config.ReadTimeout.
 	Timeout time.Duration
+	// BulkTimeout replaces a shorter Timeout for a read repair that turns out to be over 2 MiB.
+	BulkTimeout time.Duration
 	// Session is the last clock value that the client saw; 0 if it has none.
 	Session hlc.Timestamp
 	// Receipt asks for a receipt.
@@ -100,6 +102,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		return nil, err
 	}
 	defer c.admission.EndRead()
+	extension := c.newExtension(ctx, start, req.Options)
 	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
 	defer cancel()
 	bounded := *req
@@ -119,6 +122,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		if err != nil {
 			return nil, err
 		}
+		r.extension = extension
 		err = r.run(bounded.Table)
 		if err == nil {
 			return r.result(req, start), nil

@@ -34,7 +34,8 @@ type reader struct {
 	active quorum.Replicas    // they take part in the merge
 	asking quorum.Replicas    // they have a question of the merge open
 
-	repaired bool
+	extension extension
+	repaired  bool
 }
 
 // newReader finds the replicas; the error is that the level cannot be reached.

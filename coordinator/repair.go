@@ -19,16 +19,31 @@ import (
 // repair is a read repair on its way: what was merged goes, through the ordinary
 // apply, to the replicas that lack it. It is the sink of their verdicts.
 type repair struct {
-	c        *Coordinator
-	groups   []repairGroup
-	deadline time.Time
-	wake     chan struct{} // one token: it is known whether enough replicas are equal
+	c         *Coordinator
+	groups    []repairGroup
+	extension extension
+	deadline  time.Time
+	wake      chan struct{} // one token: it is known whether enough replicas are equal
 
 	mu      sync.Mutex    // guards the fields below
 	equals  quorum.Equals // by candidate
 	decided bool
 	stale   staleError // the newest catalog that a replica told of
 	lost    bool       // a replica could not be reached
+}
+
+// extension is the longer time that a bulk repair has. The caller of a read cannot choose a
+// timeout by size, because sizes are known only once replicas have responded.
+type extension struct {
+	ctx      context.Context // the caller's, without the read's timeout; nil: there is no extension
+	deadline time.Time
+}
+
+func (c *Coordinator) newExtension(ctx context.Context, start time.Time, o ReadOptions) extension {
+	if o.BulkTimeout <= c.readTimeout(o) {
+		return extension{}
+	}
+	return extension{ctx: ctx, deadline: start.Add(o.BulkTimeout)}
 }
 
 // lostError: a replica has answered a read, and was gone before it was repaired.
@@ -94,6 +109,11 @@ func (p *repair) send(ctx context.Context, t *schema.TableView) (repaired bool, 
 		p.c.metrics.repairsShed.Inc()
 		return false, nil
 	}
+	if p.extension.ctx != nil && p.bytes() > bulk.Threshold {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(p.extension.ctx, p.extension.deadline)
+		defer cancel()
+	}
 	p.deadline, _ = ctx.Deadline()
 	size := 0
 	for i := range p.groups {
@@ -116,6 +136,14 @@ func (p *repair) send(ctx context.Context, t *schema.TableView) (repaired bool, 
 	return true, p.wait(ctx)
 }
 
+// bytes is the size of all groups.
+func (p *repair) bytes() (total int) {
+	for i := range p.groups {
+		total += len(p.groups[i].wire.Entries)
+	}
+	return total
+}
+
 func (p *repair) apply(i int) {
 	g := &p.groups[i]
 	p.c.metrics.repairedRows.Add(float64(g.wire.Count))
@@ -124,7 +152,7 @@ func (p *repair) apply(i int) {
 
 // planRepair finds out who lacks what, and cuts it into groups.
 func (r *reader) planRepair(t *schema.TableView) *repair {
-	p := &repair{c: r.c, wake: make(chan struct{}, 1), equals: quorum.NewEquals(r.sets, len(r.candidates))}
+	p := &repair{c: r.c, extension: r.extension, wake: make(chan struct{}, 1), equals: quorum.NewEquals(r.sets, len(r.candidates))}
 	for i := range r.candidates {
 		rows, head := r.page.Lacks(i)
 		complete := r.page.Complete(i)

@@ -88,6 +88,7 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 		return nil, err
 	}
 	defer c.admission.EndRead()
+	extension := c.newExtension(ctx, start, req.Options)
 	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
 	defer cancel()
 	deadline, _ := ctx.Deadline()
@@ -97,7 +98,9 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 		if t == nil {
 			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 		}
-		result, err := c.newScanner(view, t, req).run(ctx, halfway(start, deadline))
+		s := c.newScanner(view, t, req)
+		s.extension = extension
+		result, err := s.run(ctx, halfway(start, deadline))
 		if err == nil {
 			return result, nil
 		}

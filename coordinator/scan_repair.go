@@ -34,15 +34,16 @@ func (a *arrears) add(p *panel, to ring.NodeID, row owed) {
 
 // settle sends replicas what they lack, in groups with the version and birth of like. Only as many
 // replicas were merged as the level needs, so a blocking repair waits for all, as if they were one.
-func (c *Coordinator) settle(ctx context.Context, v *schema.View, t *schema.TableView, a arrears, like wire.Group) error {
+func (s *scanner) settle(ctx context.Context, a arrears, like wire.Group) error {
+	c, t := s.c, s.table
 	if len(a) == 0 || t.ReadRepair == schema.RepairOff {
 		return nil
 	}
-	p := &repair{c: c, wake: make(chan struct{}, 1), equals: quorum.NewEquals(quorum.Sets{{Members: 1, Need: 1}}, 1)}
+	p := &repair{c: c, extension: s.extension, wake: make(chan struct{}, 1), equals: quorum.NewEquals(quorum.Sets{{Members: 1, Need: 1}}, 1)}
 	for _, d := range a {
 		for rows := d.rows; len(rows) > 0; {
 			g := like
-			g.Count = groupLen(rows, c.cfg.GroupBytes, c.repairBytes(v))
+			g.Count = groupLen(rows, c.cfg.GroupBytes, c.repairBytes(s.view))
 			slices.SortFunc(rows[:g.Count], func(a, b owed) int { return bytes.Compare(a.key, b.key) })
 			for _, row := range rows[:g.Count] {
 				g.Entries = record.AppendEntry(g.Entries, row.key, row.fragment)

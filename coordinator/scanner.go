@@ -36,6 +36,8 @@ type scanner struct {
 
 	disputed wire.ScanPosition // legs are raw up to here, and as long as they find differences
 	rawLooks int               // doubled each time, so that many deleted rows take few legs
+
+	extension extension
 }
 
 func (c *Coordinator) newScanner(view *schema.View, t *schema.TableView, req *ScanRequest) *scanner {
@@ -131,7 +133,7 @@ func (s *scanner) leg(ctx context.Context) error {
 	if l.wire.Raw && len(lacking) == 0 && (sieve.Compare(&s.next.After, &s.disputed) >= 0 || s.next.First > token.Of(s.disputed.Partition)) {
 		s.next.Raw = false
 	}
-	return s.c.settle(ctx, s.view, s.table, lacking, wire.Group{Version: l.wire.Version, Born: born})
+	return s.settle(ctx, lacking, wire.Group{Version: l.wire.Version, Born: born})
 }
 
 // learn notes what it has cost to come here from a token.

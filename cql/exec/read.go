@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/roles"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -100,7 +101,7 @@ func (c *call) readOptions() (coordinator.ReadOptions, error) {
 	if level == quorum.Any {
 		err = wire.Invalidf("ANY ConsistencyLevel is only supported for writes")
 	}
-	return coordinator.ReadOptions{Level: level, Timeout: c.timeout()}, err
+	return coordinator.ReadOptions{Level: level, Timeout: c.timeout(), BulkTimeout: bulk.Timeouts * c.env.Timeout}, err
 }
 
 func (r *reading) fill(b *bound) (err error) {
