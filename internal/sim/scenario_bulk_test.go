@@ -41,6 +41,13 @@ func (b batchShape) request(total int) *wire.Request {
 	return driver.Batch(b.kind, all...)
 }
 
+// slowDisks makes syncs take time, so that write queues fill as they do on real disks.
+func (s *cqlStory) slowDisks() {
+	for _, m := range s.c.machines {
+		m.disk.Slow(20 * time.Millisecond)
+	}
+}
+
 // readBack checks every value of a batch through one node.
 func (s *cqlStory) readBack(node int, level wire.Consistency, b batchShape, total int) {
 	s.t.Helper()
@@ -72,6 +79,7 @@ func TestLargestBatches(t *testing.T) {
 					m.change = func(cfg *node.Config) { cfg.Storage.MemoryBudget = c.budget }
 					s := newCQLStory(t, 3, 3, m)
 					defer s.end()
+					s.slowDisks()
 					_, err := s.cql.do(t.Context(), 0, wire.All, b.request(batchLimit+128<<10))
 					if !strings.Contains(fmt.Sprint(err), "limits.cql_row_bytes") {
 						t.Errorf("over the limit: %v", err)
@@ -87,12 +95,13 @@ func TestLargestBatches(t *testing.T) {
 }
 
 // TestLargestBatchIsFinished: the coordinator never hears that a batch is logged, and writes
-// nothing. The batchlog replicas write all of it, without hints.
+// nothing. The batchlog replicas write all of it at the first attempt, without hints.
 func TestLargestBatchIsFinished(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 3, 3, mechanisms{})
 		defer s.end()
+		s.slowDisks()
 		b := batchShape{wire.BatchLogged, 16, 16}
 		deafen, mend := s.c.blocks(s.c.between([]int{1, 2}, []int{0}))
 		deafen()
@@ -100,6 +109,14 @@ func TestLargestBatchIsFinished(t *testing.T) {
 		s.timesOut(err, wire.WriteBatchLog)
 		mend()
 		s.drained()
+		for i := range 3 {
+			if failures := s.metric(i, "dunlin_batchlog_finish_failures_total"); failures > 0 {
+				t.Errorf("node %d has failed %v times to finish the batch", i, failures)
+			}
+			if refused := s.metric(i, "dunlin_replica_refused_groups_total", "overloaded"); refused > 0 {
+				t.Errorf("node %d has refused %v groups", i, refused)
+			}
+		}
 		s.readBack(1, wire.One, b, batchLimit)
 		s.readBack(2, wire.One, b, batchLimit)
 	})
@@ -111,6 +128,7 @@ func TestLargestBatchIsHinted(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newCQLStory(t, 3, 3, mechanisms{hints: true})
 		defer s.end()
+		s.slowDisks()
 		s.c.Stop(2)
 		time.Sleep(10 * time.Second)
 		b := batchShape{wire.BatchUnlogged, 32, 32}
