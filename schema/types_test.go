@@ -89,17 +89,17 @@ func TestDefinitionsThatAreRefused(t *testing.T) {
 		keyed("many", types.Int, slices.Repeat([]*types.Type{seed}, 1000)...), AlterTable("ks", "notes", column(strings.Repeat("n", IdentifierMax))))
 	was, _ := json.Marshal(s)
 	for want, change := range map[string]Change{
-		"type ks.point already exists":           CreateType(point),
+		"type ks.point already exists":   CreateType(point),
 		"there is no type ks.none":       DropType("ks", "none"),
 		"is used by path, shapes":        DropType("ks", "point"),
-		"make the type contain itself":           addField("point", "way", path.Freeze()),
-		"field names must be unique":              addField("point", "f0", types.Int),
+		"make the type contain itself":   addField("point", "way", path.Freeze()),
+		"field names must be unique":     addField("point", "f0", types.Int),
 		"has no field x":                 AlterType("ks", "point", TypeAlteration{Rename: map[string]string{"x": "y"}}),
 		"table ks.by_id: column k":       addField("id", "more", types.Int),
 		"has no type ks.gone":            keyed("t", types.Int, udt("gone", types.Int)).IfNeeded(),
 		"keyspace dunlin has no type":    CreateType(types.UserType("dunlin", "t", []string{"p"}, []*types.Type{point})),
 		"type ks.line: a type is nested": CreateType(udt("line", point, point)).Then(addField("point", "w", wide)),
-		"exceed 4 MiB":                addField("seed", "w", wide),
+		"exceed 4 MiB":                   addField("seed", "w", wide),
 		"shorter names and comments":     SetTable("ks", "notes", Settings{Options: map[string]string{"comment": strings.Repeat("<", BytesMax/5)}}),
 		"1 to 65535 bytes":               AlterTable("ks", "notes", column(strings.Repeat("n", IdentifierMax+1))),
 		"give up to 630720000":           SetTable("ks", "notes", Settings{DefaultTTL: new(uint32(TTLMax + 1))}),
@@ -108,8 +108,8 @@ func TestDefinitionsThatAreRefused(t *testing.T) {
 		ring.ErrChanging.Error():         replicas(3).Then(replicas(4)),
 		"nothing to change":              replicas(2).Then(SetTable("ks", "notes", Settings{DefaultTTL: new(uint32)})),
 		"it cannot be dropped":           DropTable("dunlin", "kv"),
-		"defined by the HTTP API":          AlterTable("dunlin", "kv", Alteration{Drop: []string{"value"}}),
-		"a default TTL would not apply":    SetTable("dunlin", "events", Settings{DefaultTTL: new(uint32(1))}),
+		"defined by the HTTP API":        AlterTable("dunlin", "kv", Alteration{Drop: []string{"value"}}),
+		"a default TTL would not apply":  SetTable("dunlin", "events", Settings{DefaultTTL: new(uint32(1))}),
 		"there is no table ks.none":      Truncate("ks", "none"),
 	} {
 		if _, err := change(s); err == nil || !strings.Contains(err.Error(), want) {
