@@ -95,7 +95,7 @@ func TestOutageHeals(t *testing.T) {
 	if left, _ := hintsLeft(keeper); left == 0 {
 		keeper = rest[1]
 	}
-	checkTable(t, keeper, []string{"hints"}, `FOR +ALIVE +CLASS +HINTS`, `\S+ +no +plain +[1-9]`)
+	checkTable(t, keeper, []string{"hints"}, `TARGET +ALIVE +CLASS +HINTS`, `\S+ +no +plain +[1-9]`)
 	back.start()
 	started := time.Now()
 	back.awaitReady()
