@@ -121,8 +121,7 @@ func AddFlags(flags *pflag.FlagSet) {
 		flags.String(s.flag(), s.unset, usage)
 	}
 	for _, s := range retiredSettings() {
-		flags.String(s.flag(), "", "has no effect")
-		flags.Lookup(s.flag()).Hidden = true
+		flags.String(s.flag(), "", "Has no effect: "+s.help+".")
 	}
 }
 
