@@ -135,19 +135,20 @@ func TestRollingUpgrade(t *testing.T) {
 			return len(ports) == 3
 		})
 	}
-	refused := func(n *node) {
+	refused := func(n *node, why string) {
 		n.program = old
 		n.start()
-		if n.awaitEnd(readyDeadline); !strings.Contains(n.log.String(), "start a newer version") {
+		n.awaitEnd(readyDeadline)
+		if !strings.Contains(n.log.String(), why) {
 			t.Errorf("the old version says:\n%s", n.log)
 		}
 	}
-	refused(nodes[4])
+	refused(nodes[4], "it runs an older release of Dunlin than the cluster")
 	u.run(nodes[4], binary)
 	stop()
 	u.checkAll(connect(t, 9, nodes...))
 	nodes[1].kill()
-	refused(nodes[1])
+	refused(nodes[1], "start a newer version") // the old binary's own words
 }
 
 // checkAll wants every event by HTTP, and by CQL.
