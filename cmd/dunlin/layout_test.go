@@ -171,7 +171,7 @@ func TestChangeCommands(t *testing.T) {
 		{"node remove 461 --dry-run", "remove: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"node zone 461 z2", "zone: " + planned + onItsWay, client.ChangeRequest{Kind: "zone", Node: node, Zone: "z2"}},
 		{"node replace 461", "replace: " + planned + "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n" +
-			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone z1 --datacenter dc1\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
+			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone z1 --datacenter dc1 --listen-host ADDRESS\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
 		{"layout plan --add z1 --remove 461", "join: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"keyspace replication dunlin 2", "replication: " + planned + onItsWay,
 			client.ChangeRequest{Kind: "replication", Keyspace: "dunlin", Factors: map[string]int{"dc1": 2}}},

@@ -124,7 +124,7 @@ func printReplace(out io.Writer, s admin.Status, r client.ChangeRequest) {
 		place = fmt.Sprintf(" --zone %s --datacenter %s", m.Zone, m.Datacenter)
 	}
 	fmt.Fprintf(out, "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n"+
-		"  DUNLIN_JOIN_TOKEN=… dunlin serve --join %s%s\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", seed, place)
+		"  DUNLIN_JOIN_TOKEN=… dunlin serve --join %s%s --listen-host ADDRESS\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", seed, place)
 }
 
 func newZoneCommand() *cobra.Command {
