@@ -65,6 +65,8 @@ type Env struct {
 	Connections *bounds.Bound
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
+	// Backups records finished backups. If it is nil, reports are refused.
+	Backups BackupRecorder
 }
 
 // TablePlanner tells what a change of a table would delete: *node.Node.
@@ -129,6 +131,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/hints", administrators, s.replayHints},
 		{"GET /v1/repair", onlookers, s.repair},
 		{"POST /v1/repair", administrators, s.repairNow},
+		{"POST /v1/backups", administrators, s.reportBackup},
 		{"GET /v1/users", onlookers, s.users},
 		{"POST /v1/users", administrators, s.changeUser},
 		{"POST /v1/auth", administrators, s.protect},

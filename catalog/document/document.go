@@ -67,6 +67,8 @@ type Document struct {
 	// Users may log in, and Authorities sign what nodes show to them. Both are only ever replaced whole.
 	Users       access.Users      `json:"users,omitempty"`
 	Authorities certs.Authorities `json:"authorities,omitempty"`
+	// LastBackup is nil until a backup is reported. It is only ever replaced whole.
+	LastBackup *Backup `json:"last_backup,omitempty"`
 }
 
 // EarlierMax is how many versions back a document tells whose proposals they were.

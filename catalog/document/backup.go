@@ -1,0 +1,23 @@
+package document
+
+import "time"
+
+// Backup is a finished backup of the whole cluster.
+//
+// It needs no feature level: nothing depends on it, and a release that does not know the field
+// preserves it (see keep).
+type Backup struct {
+	ID          string    `json:"id"`
+	Destination string    `json:"destination"`
+	Finished    time.Time `json:"finished"` // by the clock of the node that it was reported to
+}
+
+// RecordBackup makes b the last backup. The last report wins, and not the latest time, so that a
+// time from a wrong clock lasts only until the next backup. A repeated report changes nothing.
+func (d Document) RecordBackup(b Backup) (Document, error) {
+	if last := d.LastBackup; last != nil && last.ID == b.ID && last.Destination == b.Destination {
+		return d, ErrUnchanged
+	}
+	d.LastBackup = &b
+	return d, nil
+}
