@@ -148,6 +148,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
 		newVersionCommand(),
 	)
 	checkArguments(root)
+	extendDurations(root)
 	return root
 }
 

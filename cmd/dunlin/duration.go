@@ -1,0 +1,41 @@
+package main
+
+import (
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// durationFlag is one of pflag's durations that also reads days, weeks and words.
+type durationFlag struct{ pflag.Value }
+
+func (f durationFlag) Set(text string) error {
+	d, err := units.ParseDuration(text)
+	if err != nil {
+		return err
+	}
+	return f.Value.Set(d.String())
+}
+
+// extendDurations makes every duration flag of cmd and its subcommands a durationFlag.
+func extendDurations(cmd *cobra.Command) {
+	extend := func(f *pflag.Flag) {
+		unset, err := time.ParseDuration(f.DefValue)
+		if f.Value.Type() != "duration" || err != nil {
+			return
+		}
+		f.Value = durationFlag{f.Value}
+		f.DefValue = units.FormatDuration(unset)
+		if unset == 0 {
+			f.DefValue = "0" // which the help leaves out
+		}
+	}
+	cmd.Flags().VisitAll(extend)
+	cmd.PersistentFlags().VisitAll(extend)
+	for _, child := range cmd.Commands() {
+		extendDurations(child)
+	}
+}
