@@ -76,12 +76,39 @@ listen:
   cql_port: 9042
 
 advertise:
-  # Address at which other nodes and clients reach this node. If empty, listen.host.
+  # Address at which other nodes reach this node, and clients too unless advertise.client_host is set.
+  # If empty, listen.host.
   # --advertise-host, DUNLIN_ADVERTISE_HOST
   host: ""
 
+  # Address at which HTTP and CQL clients reach this node, such as its public address behind NAT.
+  # Drivers are given it, and it is added to the node's certificate. If empty, advertise.host.
+  # --advertise-client-host, DUNLIN_ADVERTISE_CLIENT_HOST
+  client_host: ""
+
+  # Port on advertise.client_host that is mapped to listen.http_port. 0 means the same port.
+  # --advertise-http-port, DUNLIN_ADVERTISE_HTTP_PORT
+  http_port: 0
+
+  # Port on advertise.client_host that is mapped to listen.cql_port. 0 means the same port.
+  # --advertise-cql-port, DUNLIN_ADVERTISE_CQL_PORT
+  cql_port: 0
+
+  # Port on advertise.client_host that is mapped to listen.admin_port.
+  # 0 means that operators use listen.admin_port on advertise.host.
+  # --advertise-admin-port, DUNLIN_ADVERTISE_ADMIN_PORT
+  admin_port: 0
+
+  # Port on advertise.host that is mapped to listen.internode_port. 0 means the same port.
+  # --advertise-internode-port, DUNLIN_ADVERTISE_INTERNODE_PORT
+  internode_port: 0
+
+  # Port on advertise.host that is mapped to listen.gossip_port, for TCP and UDP. 0 means the same port.
+  # --advertise-gossip-port, DUNLIN_ADVERTISE_GOSSIP_PORT
+  gossip_port: 0
+
 http:
-  # Host names that clients may use for this node, besides IP addresses, localhost, advertise.host and the
+  # Host names that clients may use for this node, besides IP addresses, localhost, the advertised hosts and the
   # machine's name. Other names are refused, to prevent DNS rebinding.
   # Names and IP addresses listed here are added to the node's certificate.
   # --http-hosts, DUNLIN_HTTP_HOSTS
@@ -119,7 +146,7 @@ storage:
 
   # Disk space reserved for compactions. While less is free, writes are refused; deletes continue.
   # 0 means 10% of the stored data, at most 5% of the volume, but never less than 256MiB.
-  # A fixed size must be at least 16MiB. Below 256MiB, a compaction may not fit.
+  # A fixed size, or a percentage of the volume, must be at least 16MiB. Below 256MiB, a compaction may not fit.
   # --storage-disk-reserve, DUNLIN_STORAGE_DISK_RESERVE
   disk_reserve: 0
 
@@ -142,11 +169,12 @@ hints:
   # --hints-max-age, DUNLIN_HINTS_MAX_AGE
   max_age: 3h
 
-  # Maximum size of the hints stored for one node. Above it, the oldest are dropped.
+  # Maximum size of the hints stored for one node, in bytes or as a percentage of the volume.
+  # Above it, the oldest are dropped.
   # --hints-target-bytes, DUNLIN_HINTS_TARGET_BYTES
   target_bytes: 2GiB
 
-  # Maximum size of the hints stored for all nodes together.
+  # Maximum size of the hints stored for all nodes together, in bytes or as a percentage of the volume.
   # --hints-total-bytes, DUNLIN_HINTS_TOTAL_BYTES
   total_bytes: 8GiB
 
@@ -176,7 +204,7 @@ antientropy:
 
   # Time that the background scrub takes to read all data once, to detect corruption.
   # --antientropy-scrub-pass, DUNLIN_ANTIENTROPY_SCRUB_PASS
-  scrub_pass: 168h
+  scrub_pass: 7d
 
 rebalance:
   # Maximum rate at which this node receives data in a topology change. It is lowered automatically under load.
@@ -240,7 +268,13 @@ timeouts:
   # --timeouts-cql-statement, DUNLIN_TIMEOUTS_CQL_STATEMENT
   cql_statement: 0s
 
-# How long a graceful stop waits for requests in flight.
+shutdown:
+  # How long a stopping node keeps serving after /readyz has turned 503, so that load balancers can move away.
+  # Set it above the time that yours needs to notice, such as 10s. A second SIGTERM or SIGINT skips it.
+  # --shutdown-delay, DUNLIN_SHUTDOWN_DELAY
+  delay: 0s
+
+# How long a graceful stop waits for requests in flight, after shutdown.delay.
 # --stop-timeout, DUNLIN_STOP_TIMEOUT
 stop_timeout: 15s
 

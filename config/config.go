@@ -156,7 +156,7 @@ func Load(flags *pflag.FlagSet, environ []string) (Config, error) {
 			continue
 		}
 		if err := s.assign(&c, text); err != nil {
-			return Config{}, fmt.Errorf("config: %s (%s) %w", s.key, source, err)
+			return Config{}, fmt.Errorf("config: %s (%s) is %q: %w", s.key, source, text, err)
 		}
 	}
 	c.keepFormerNames(v)

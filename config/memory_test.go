@@ -12,16 +12,16 @@ import (
 func TestMemoryIsBytesOrAShare(t *testing.T) {
 	available := func() (int64, error) { return 64 << 30, nil }
 	for text, want := range map[string]int64{"25%": 16 << 30, " 12.5 % ": 8 << 30, "100%": 64 << 30, "8GiB": 8 << 30, "2TiB": 2 << 40} {
-		if got, err := parseMemory(text, available); got != want || err != nil {
+		if got, err := parseShare(text, available); got != want || err != nil {
 			t.Errorf("%q: %d, %v; want %d", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"0%", "-5%", "101%", "NaN%", "%", "25%%", "1GiB%", "half"} {
-		if got, err := parseMemory(text, available); err == nil {
+		if got, err := parseShare(text, available); err == nil {
 			t.Errorf("%q is read as %d", text, got)
 		}
 	}
-	if got, err := parseMemory("25%", func() (int64, error) { return 0, errors.ErrUnsupported }); err == nil {
+	if got, err := parseShare("25%", func() (int64, error) { return 0, errors.ErrUnsupported }); err == nil {
 		t.Errorf("a share of unknown memory is %d", got)
 	}
 }

@@ -1,13 +1,6 @@
 package config
 
-import (
-	"fmt"
-	"strconv"
-	"strings"
-	"time"
-
-	"github.com/dunlindb/dunlin/internal/machine"
-)
+import "strings"
 
 // setting is one thing that an operator can choose.
 type setting struct {
@@ -19,19 +12,6 @@ type setting struct {
 	// secret: it has no flag, since others on the machine may read command lines.
 	secret bool
 }
-
-// kind says how a setting's text is read and how its flag looks.
-type kind int
-
-const (
-	kindText kind = iota
-	kindBool
-	kindInt
-	kindBytes
-	kindMemory // bytes, or a share of the machine's memory
-	kindDuration
-	kindList
-)
 
 // flag is the setting's command-line name: dots and underscores become dashes.
 func (s setting) flag() string {
@@ -45,7 +25,7 @@ func (s setting) environment() string {
 
 // settings is the table of all settings, in the order of the example file.
 func settings() []setting {
-	groups := [][]setting{identitySettings(), listenSettings(), storageSettings(), limitSettings(), logSettings()}
+	groups := [][]setting{identitySettings(), listenSettings(), advertiseSettings(), clientSettings(), storageSettings(), limitSettings(), logSettings()}
 	var all []setting
 	for _, g := range groups {
 		all = append(all, g...)
@@ -96,9 +76,31 @@ func listenSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Listen.AdminPort }},
 		{key: "listen.cql_port", kind: kindInt, help: "Port for CQL. Use the same on all nodes, because some drivers assume that.",
 			field: func(c *Config) any { return &c.Node.Listen.CQLPort }},
-		{key: "advertise.host", kind: kindText, help: "Address at which other nodes and clients reach this node. If empty, listen.host.",
+	}
+}
+
+func advertiseSettings() []setting {
+	return []setting{
+		{key: "advertise.host", kind: kindText, help: "Address at which other nodes reach this node, and clients too unless advertise.client_host is set.\nIf empty, listen.host.",
 			field: func(c *Config) any { return &c.Node.Advertise.Host }},
-		{key: "http.hosts", kind: kindList, help: "Host names that clients may use for this node, besides IP addresses, localhost, advertise.host and the\nmachine's name. Other names are refused, to prevent DNS rebinding.\nNames and IP addresses listed here are added to the node's certificate.",
+		{key: "advertise.client_host", kind: kindText, help: "Address at which HTTP and CQL clients reach this node, such as its public address behind NAT.\nDrivers are given it, and it is added to the node's certificate. If empty, advertise.host.",
+			field: func(c *Config) any { return &c.Node.Advertise.ClientHost }},
+		{key: "advertise.http_port", kind: kindInt, help: "Port on advertise.client_host that is mapped to listen.http_port. 0 means the same port.",
+			field: func(c *Config) any { return &c.Node.Advertise.HTTPPort }},
+		{key: "advertise.cql_port", kind: kindInt, help: "Port on advertise.client_host that is mapped to listen.cql_port. 0 means the same port.",
+			field: func(c *Config) any { return &c.Node.Advertise.CQLPort }},
+		{key: "advertise.admin_port", kind: kindInt, help: "Port on advertise.client_host that is mapped to listen.admin_port.\n0 means that operators use listen.admin_port on advertise.host.",
+			field: func(c *Config) any { return &c.Node.Advertise.AdminPort }},
+		{key: "advertise.internode_port", kind: kindInt, help: "Port on advertise.host that is mapped to listen.internode_port. 0 means the same port.",
+			field: func(c *Config) any { return &c.Node.Advertise.InternodePort }},
+		{key: "advertise.gossip_port", kind: kindInt, help: "Port on advertise.host that is mapped to listen.gossip_port, for TCP and UDP. 0 means the same port.",
+			field: func(c *Config) any { return &c.Node.Advertise.GossipPort }},
+	}
+}
+
+func clientSettings() []setting {
+	return []setting{
+		{key: "http.hosts", kind: kindList, help: "Host names that clients may use for this node, besides IP addresses, localhost, the advertised hosts and the\nmachine's name. Other names are refused, to prevent DNS rebinding.\nNames and IP addresses listed here are added to the node's certificate.",
 			field: func(c *Config) any { return &c.Node.HTTPHosts }},
 		{key: "tls.cert_file", kind: kindText, help: "PEM file with the certificate chain to present to clients. It is reloaded when it changes.\nIf empty, the node issues and renews its own certificate from the cluster's CA (see \"dunlin ca\").",
 			field: func(c *Config) any { return &c.Node.TLS.CertFile }},
@@ -117,7 +119,7 @@ func storageSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Storage.SyncInterval }},
 		{key: "storage.committers", kind: kindInt, help: "Number of goroutines that commit writes. 0 means one for every four cores.",
 			field: func(c *Config) any { return &c.Node.Storage.Committers }},
-		{key: "storage.disk_reserve", kind: kindBytes, help: "Disk space reserved for compactions. While less is free, writes are refused; deletes continue.\n0 means 10% of the stored data, at most 5% of the volume, but never less than 256MiB.\nA fixed size must be at least 16MiB. Below 256MiB, a compaction may not fit.",
+		{key: "storage.disk_reserve", kind: kindDisk, help: "Disk space reserved for compactions. While less is free, writes are refused; deletes continue.\n0 means 10% of the stored data, at most 5% of the volume, but never less than 256MiB.\nA fixed size, or a percentage of the volume, must be at least 16MiB. Below 256MiB, a compaction may not fit.",
 			field: func(c *Config) any { return &c.Node.Storage.DiskReserve }},
 		{key: "memory.budget", kind: kindMemory, help: "Memory for the block cache, memtables, requests in flight and the Go heap: a size of at least 64MiB, or a\npercentage, such as 25%, of the machine's memory or the cgroup's limit, whichever is less. It is not a hard limit.\nHTTP and CQL each get 1/8 of it for requests and responses, and one connection for every 64KiB.\nThe heap's share is used as GOMEMLIMIT unless that variable is set, and is raised while the heap nearly fills it.",
 			field: func(c *Config) any { return &c.Node.Storage.MemoryBudget }},
@@ -130,15 +132,15 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Hints.Enabled }},
 		{key: "hints.max_age", kind: kindDuration, help: "Age at which hints are dropped; anti-entropy then delivers their data.\nHints that counted toward a write's consistency level (any, sloppy) are kept.",
 			field: func(c *Config) any { return &c.Node.Hints.MaxAge }},
-		{key: "hints.target_bytes", kind: kindBytes, help: "Maximum size of the hints stored for one node. Above it, the oldest are dropped.",
+		{key: "hints.target_bytes", kind: kindDisk, help: "Maximum size of the hints stored for one node, in bytes or as a percentage of the volume.\nAbove it, the oldest are dropped.",
 			field: func(c *Config) any { return &c.Node.Hints.TargetBytes }},
-		{key: "hints.total_bytes", kind: kindBytes, help: "Maximum size of the hints stored for all nodes together.",
+		{key: "hints.total_bytes", kind: kindDisk, help: "Maximum size of the hints stored for all nodes together, in bytes or as a percentage of the volume.",
 			field: func(c *Config) any { return &c.Node.Hints.TotalBytes }},
-		{key: "hints.replay_rate", kind: kindBytes, help: "Maximum bytes per second of hints that this node replays, to all nodes together.",
+		{key: "hints.replay_rate", kind: kindRate, help: "Maximum bytes per second of hints that this node replays, to all nodes together.",
 			field: func(c *Config) any { return &c.Node.Hints.ReplayRate }},
 		{key: "antientropy.enabled", kind: kindBool, help: "Compare and repair replicas in the background.\nTurn it off only for testing: topology changes need it.",
 			field: func(c *Config) any { return &c.Node.AntiEntropy.Enabled }},
-		{key: "antientropy.cpu_percent", kind: kindInt, help: "Maximum CPU use of background repair, in percent of one core. Priority repair may use up to 25.",
+		{key: "antientropy.cpu_percent", kind: kindPercent, help: "Maximum CPU use of background repair, in percent of one core. Priority repair may use up to 25.",
 			field: func(c *Config) any { return &c.Node.AntiEntropy.CPUPercent }},
 		{key: "antientropy.purge_lag", kind: kindDuration, help: "Maximum time for a write to reach a replica. A later write is refused there, and anti-entropy delivers it.\nTombstones and expired data are kept for more than twice this time.",
 			field: func(c *Config) any { return &c.Node.AntiEntropy.PurgeLag }},
@@ -146,11 +148,11 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.AntiEntropy.PurgePace }},
 		{key: "antientropy.scrub_pass", kind: kindDuration, help: "Time that the background scrub takes to read all data once, to detect corruption.",
 			field: func(c *Config) any { return &c.Node.AntiEntropy.ScrubPass }},
-		{key: "rebalance.bytes_per_second", kind: kindBytes, help: "Maximum rate at which this node receives data in a topology change. It is lowered automatically under load.",
+		{key: "rebalance.bytes_per_second", kind: kindRate, help: "Maximum rate at which this node receives data in a topology change. It is lowered automatically under load.",
 			field: func(c *Config) any { return &c.Node.Rebalance.BytesPerSecond }},
 		{key: "rebalance.give_up", kind: kindDuration, help: "How long a joining node may be unreachable before its join is aborted.",
 			field: func(c *Config) any { return &c.Node.Rebalance.GiveUp }},
-		{key: "rebalance.latency_percent", kind: kindInt, help: "Target for p99 request latency during rebalancing, in percent of its baseline.\nRebalancing slows down to meet it. 0 turns this throttle off.",
+		{key: "rebalance.latency_percent", kind: kindPercent, help: "Target for p99 request latency during rebalancing, in percent of its baseline.\nRebalancing slows down to meet it. 0 turns this throttle off.",
 			field: func(c *Config) any { return &c.Node.Rebalance.LatencyPercent }},
 		{key: "clock.max_skew", kind: kindDuration, help: "How far another clock may be ahead of this node's. Writes with later timestamps are refused,\nand the time of a peer that is further ahead is ignored.",
 			field: func(c *Config) any { return &c.Node.Clock.MaxSkew }},
@@ -172,7 +174,9 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Timeouts.CQL }},
 		{key: "timeouts.cql_statement", kind: kindDuration, help: "Timeout of a whole CQL statement, such as a count or a schema change.\n0s means 90% of the default timeout of the client's driver.",
 			field: func(c *Config) any { return &c.Node.Timeouts.CQLStatement }},
-		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop waits for requests in flight.",
+		{key: "shutdown.delay", kind: kindDuration, help: "How long a stopping node keeps serving after /readyz has turned 503, so that load balancers can move away.\nSet it above the time that yours needs to notice, such as 10s. A second SIGTERM or SIGINT skips it.",
+			field: func(c *Config) any { return &c.Node.ShutdownDelay }},
+		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop waits for requests in flight, after shutdown.delay.",
 			field: func(c *Config) any { return &c.Node.StopTimeout }},
 	}
 }
@@ -186,122 +190,4 @@ func logSettings() []setting {
 		{key: "log.audit_file", kind: kindText, help: "File for the audit log: failed logins, denied requests, and changes to users, schema and topology.\nIf empty, these go to the main log, regardless of log.level.",
 			field: func(c *Config) any { return &c.Log.AuditFile }},
 	}
-}
-
-// render writes the setting's value as it stands in the file.
-func (s setting) render(c *Config) string {
-	switch v := s.field(c).(type) {
-	case *string:
-		return *v
-	case *bool:
-		return strconv.FormatBool(*v)
-	case *int:
-		if s.kind == kindBytes {
-			return shortBytes(int64(*v))
-		}
-		return strconv.Itoa(*v)
-	case *int64:
-		return shortBytes(*v)
-	case *time.Duration:
-		return shortDuration(*v)
-	case *[]string:
-		return strings.Join(*v, ",")
-	default:
-		return ""
-	}
-}
-
-// shortBytes writes a number of bytes with the largest unit that divides it.
-func shortBytes(n int64) string {
-	for _, u := range []struct {
-		shift  int
-		suffix string
-	}{{30, "GiB"}, {20, "MiB"}, {10, "KiB"}} {
-		if n != 0 && n%(1<<u.shift) == 0 {
-			return strconv.FormatInt(n>>u.shift, 10) + u.suffix
-		}
-	}
-	return strconv.FormatInt(n, 10)
-}
-
-// shortDuration writes 1h0m0s as 1h.
-func shortDuration(d time.Duration) string {
-	s := d.String()
-	if strings.HasSuffix(s, "m0s") {
-		s = strings.TrimSuffix(s, "0s")
-	}
-	if strings.HasSuffix(s, "h0m") {
-		s = strings.TrimSuffix(s, "0m")
-	}
-	return s
-}
-
-// assign reads text into the setting's place.
-func (s setting) assign(c *Config, text string) error {
-	switch v := s.field(c).(type) {
-	case *string:
-		*v = text
-	case *bool:
-		b, err := strconv.ParseBool(text)
-		if err != nil {
-			return fmt.Errorf("is %q: give true or false", text)
-		}
-		*v = b
-	case *int:
-		n, err := s.parseNumber(text)
-		if err != nil {
-			return err
-		}
-		*v = int(n)
-	case *int64:
-		n, err := s.parseNumber(text)
-		if err != nil {
-			return err
-		}
-		*v = n
-	case *time.Duration:
-		d, err := time.ParseDuration(text)
-		if err != nil {
-			return fmt.Errorf("is %q: give a duration such as 500ms, 5s or 1h", text)
-		}
-		*v = d
-	case *[]string:
-		*v = nil
-		for part := range strings.SplitSeq(text, ",") {
-			if part = strings.TrimSpace(part); part != "" {
-				*v = append(*v, part)
-			}
-		}
-	}
-	return nil
-}
-
-// parseNumber reads a count, or a number of bytes with its unit.
-func (s setting) parseNumber(text string) (int64, error) {
-	switch s.kind {
-	case kindBytes:
-		return parseBytes(text)
-	case kindMemory:
-		return parseMemory(text, machine.Memory)
-	}
-	n, err := strconv.Atoi(strings.TrimSpace(text))
-	if err != nil {
-		return 0, fmt.Errorf("is %q: give a whole number", text)
-	}
-	return int64(n), nil
-}
-
-// parseBytes reads a number of bytes: plain, or with KiB, MiB, GiB or TiB.
-func parseBytes(text string) (int64, error) {
-	number, shift := strings.TrimSpace(text), 0
-	for suffix, s := range map[string]int{"KiB": 10, "MiB": 20, "GiB": 30, "TiB": 40} {
-		if rest, ok := strings.CutSuffix(number, suffix); ok {
-			number, shift = strings.TrimSpace(rest), s
-		}
-	}
-	n, err := strconv.ParseInt(number, 10, 64)
-	if err != nil || n > (1<<62)>>shift || n < -(1<<62)>>shift {
-		return 0, fmt.Errorf("is %q: give a number of bytes such as 1048576 or 1MiB", text)
-	}
-	return n << shift, nil
 }

@@ -27,6 +27,7 @@ type Config struct {
 	ReplicationFactor int           // of the built-in keyspace; used at bootstrap only
 	Insecure          bool          // serve clients on the network without TLS; found a cluster without logins
 	StopTimeout       time.Duration // how long a graceful stop may drain
+	ShutdownDelay     time.Duration // how long a graceful stop serves on, not ready, before that
 
 	Listen      Listen
 	Advertise   Advertise
@@ -55,11 +56,6 @@ type Listen struct {
 	GossipPort    int // TCP and UDP
 	AdminPort     int
 	CQLPort       int
-}
-
-// Advertise is how other nodes and clients reach this node.
-type Advertise struct {
-	Host string // empty: Listen.Host
 }
 
 // TLS is a certificate of one's own for clients, in the place of one by the cluster's authority.
@@ -209,20 +205,21 @@ func (c Config) Validate() error {
 	if n := c.Limits.CQLRowBytes; n != 0 && (n < 64<<10 || n > bulk.RowMax) {
 		bad("limits.cql_row_bytes", "is %d bytes: give 64KiB to %dMiB", n, bulk.RowMax>>20)
 	}
+	if d := c.ShutdownDelay; d < 0 || d > 10*time.Minute {
+		bad("shutdown.delay", "is %s: give 0s to 10m", d)
+	}
 	c.validateListen(bad)
+	c.validateAdvertise(bad)
 	c.validateBounds(bad)
 	return errors.Join(errs...)
 }
 
 func (c Config) validateListen(bad func(string, string, ...any)) {
-	for _, host := range []struct{ key, value string }{{"listen.host", c.Listen.Host}, {"advertise.host", c.advertiseHost()}} {
-		ip := net.ParseIP(host.value)
-		switch {
-		case host.value == "":
-			bad(host.key, "is empty: give an address")
-		case ip != nil && ip.IsUnspecified() && host.key == "advertise.host":
-			bad(host.key, "is %s, which other nodes cannot connect to: set advertise.host to this machine's address", host.value)
-		}
+	if c.Listen.Host == "" {
+		bad("listen.host", "is empty: give an address")
+	}
+	if err := checkHost(c.Listen.Host); err != nil {
+		bad("listen.host", "%v", err)
 	}
 	if (c.TLS.CertFile == "") != (c.TLS.KeyFile == "") {
 		bad("tls.cert_file", "must be set together with tls.key_file: give both, or neither")
@@ -314,20 +311,9 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 	}
 }
 
-func (c Config) advertiseHost() string {
-	if c.Advertise.Host != "" {
-		return c.Advertise.Host
-	}
-	return c.Listen.Host
-}
-
-// listenAddress and advertiseAddress join a host of this node with a port.
+// listenAddress joins the host that this node listens on with a port.
 func (c Config) listenAddress(port int) string {
 	return net.JoinHostPort(c.Listen.Host, strconv.Itoa(port))
-}
-
-func (c Config) advertiseAddress(port int) string {
-	return net.JoinHostPort(c.advertiseHost(), strconv.Itoa(port))
 }
 
 // reachable names the setting by which other machines reach this node; empty: they do not.
@@ -337,6 +323,8 @@ func (c Config) reachable() string {
 		return "listen.host is " + c.Listen.Host
 	case !isLoopback(c.advertiseHost()):
 		return "advertise.host is " + c.Advertise.Host
+	case !isLoopback(c.clientHost()):
+		return "advertise.client_host is " + c.Advertise.ClientHost
 	}
 	return ""
 }

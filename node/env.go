@@ -21,7 +21,8 @@ import (
 )
 
 // Env is the world around a node: the operating system's in production, the
-// simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish and Founded is needed.
+// simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish,
+// Founded and SkipDelay is needed.
 type Env struct {
 	Network Network
 	// Handshake is how nodes prove their keys to each other; nil: by TLS.
@@ -42,6 +43,8 @@ type Env struct {
 	Publish func(path, text string) error
 	// Founded hears how others join, once this node has founded a cluster; nil: nobody reads it.
 	Founded func(client.Invitation)
+	// SkipDelay is closed to end Config.ShutdownDelay early; nil: never.
+	SkipDelay <-chan struct{}
 	// Fatal hears that a store must not go on: it ends the process, or crashes
 	// the simulated node.
 	Fatal func(error)

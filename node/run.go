@@ -23,11 +23,12 @@ func (n *Node) Run(ctx context.Context) error {
 	if err == nil {
 		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "cql", n.cfg.listenAddress(n.cfg.Listen.CQLPort), "took", time.Since(n.started).Round(time.Millisecond))
 		g.wait(ctx)
+		n.serving.Store(false)
+		n.drain(g)
 	}
 	if errors.Is(err, context.Canceled) && (ctx.Err() != nil || g.hasFailed()) {
 		err = nil // stopped while starting, or by a part whose error follows
 	}
-	n.serving.Store(false)
 	n.log.Info("stopping")
 	began := time.Now()
 	err = errors.Join(err, g.stop())

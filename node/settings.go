@@ -13,7 +13,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/scrub"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/transport"
@@ -107,13 +106,7 @@ func (c Config) catalog() catalog.Config {
 	s.FormerZone, s.FormerDatacenter = c.FormerZone, c.FormerDatacenter
 	s.Still = !c.AntiEntropy.Enabled
 	s.Exposed = c.exposed()
-	s.Addresses = ring.Addresses{
-		Internode: c.advertiseAddress(c.Listen.InternodePort),
-		Gossip:    c.advertiseAddress(c.Listen.GossipPort),
-		HTTP:      c.advertiseAddress(c.Listen.HTTPPort),
-		Admin:     c.advertiseAddress(c.Listen.AdminPort),
-		CQL:       c.advertiseAddress(c.Listen.CQLPort),
-	}
+	s.Addresses = c.addresses()
 	return s
 }
 
@@ -150,7 +143,7 @@ func (c Config) rebalance() rebalance.Config {
 func (c Config) membership() membership.Config {
 	s := membership.DefaultConfig()
 	s.Listen = c.listenAddress(c.Listen.GossipPort)
-	s.Advertise = c.advertiseAddress(c.Listen.GossipPort)
+	s.Advertise = c.addresses().Gossip
 	return s
 }
 
@@ -168,7 +161,7 @@ func (c Config) cql() cql.Config {
 func (c Config) httpapi() httpapi.Config {
 	s := httpapi.DefaultConfig()
 	s.Version = c.Version
-	s.Hosts = append([]string{c.advertiseHost()}, c.HTTPHosts...)
+	s.Hosts = append([]string{c.advertiseHost(), c.clientHost()}, c.HTTPHosts...)
 	if net.ParseIP(c.Listen.Host) == nil { // 0.0.0.0 is no name of this node, unless http.hosts has it
 		s.Hosts = append(s.Hosts, c.Listen.Host)
 	}
