@@ -119,7 +119,7 @@ func (a *AntiEntropy) Status() Status {
 		s.Waiting = time.Unix(oldest, 0)
 	}
 	counts := a.leafCounts()
-	for _, t := range v.Tables() {
+	for _, t := range v.OnlineTables() {
 		g, c, got := by[t.Placement], counts[t.ID], a.pulled[t.ID]
 		s.Tables = append(s.Tables, TableStatus{
 			Keyspace: t.Keyspace, Table: t.Name, Never: g.Never, OldestUnverified: g.Oldest,

@@ -85,7 +85,11 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (numbers []int) {
 	for i := range w.rows {
 		r := &w.rows[i]
-		if t := view.Table(r.table); stale.groups[r.group] && t != nil {
+		t := view.Table(r.table)
+		if was := w.terms.view.Table(r.table); was != nil {
+			t = view.Current(was)
+		}
+		if stale.groups[r.group] && t != nil {
 			key, fragment, _, _ := record.NextEntry(w.added[r.start:r.end]) // addRow has made it
 			again.addRow(t, r.token, key, fragment)
 			numbers = append(numbers, i)

@@ -118,7 +118,7 @@ func shares(r *ring.Ring, placement int) (owned, held []int) {
 
 func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 	var ids []uint32
-	for _, t := range v.Tables() {
+	for _, t := range v.OnlineTables() {
 		ids = append(ids, t.ID)
 	}
 	stats, err := n.engine.Stats(ids)
@@ -126,7 +126,7 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 		return nil, err
 	}
 	var all []admin.Table
-	for _, t := range v.Tables() {
+	for _, t := range v.OnlineTables() {
 		size := stats.Tables[t.ID]
 		row := admin.Table{
 			Name: t.Keyspace + "." + t.Name, Bytes: size.Bytes + size.Unflushed, Windows: size.Windows,
@@ -151,7 +151,7 @@ func (n *Node) Layout() *admin.Layout {
 	}
 	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges}
 	for _, k := range doc.Schema.Keyspaces {
-		if placement, ok := v.PlacementOf(k.Name); ok { // the view may be a version behind
+		if placement, ok := v.PlacementOf(k.Name); ok && !k.Offline() { // the view may be a version behind
 			row := keyspaceLayout(v.Ring, placement)
 			row.Keyspace, row.Strategy, row.ReplicationFactor = k.Name, k.Replication.Strategy, k.Replication.Factor()
 			l.Keyspaces = append(l.Keyspaces, row)

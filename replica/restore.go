@@ -10,5 +10,11 @@ func Restored(s *schema.Schema) map[string][]byte {
 	for _, k := range s.Keyspaces {
 		values[tenurePrefix+k.Name] = nil
 	}
+	for _, t := range s.Tables {
+		if t.FirstKeyspace != "" {
+			values[movedKey(t.ID)] = nil
+			values[tenurePrefix+t.FirstKeyspace] = nil
+		}
+	}
 	return values
 }

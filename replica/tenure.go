@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -34,6 +35,20 @@ const settled tenure = 1 // no change has this id: a cluster's first version ann
 type tenures [token.Ranges]tenure
 
 const tenurePrefix = "replica/tenure/"
+
+// movedKey is where a node notes the keyspace in which it last saw a table that has moved.
+func movedKey(table uint32) string { return fmt.Sprint("replica/moved/", table) }
+
+// union adds the ranges that other tenures of the same view hold; those may be nil. They differ
+// only in what is kept for a recovery.
+func (t *tenures) union(other *tenures) *tenures {
+	if other != nil {
+		for id := range t {
+			t[id] = cmp.Or(t[id], other[id])
+		}
+	}
+	return t
+}
 
 // goesOn reports whether a tenure continues in a ring with a member that is one of
 // the current replicas, of the next, or of both.
@@ -117,43 +132,88 @@ func (r *Replica) takeOver(ctx context.Context, v *schema.View) error {
 			}
 		}
 	}
-	seen := map[string]bool{}
-	if before := r.adopted.Load(); before != nil && before.Ring == v.Ring {
-		for _, t := range before.Tables() {
-			seen[t.Keyspace] = true // only tables have changed: this node holds what it held
-		}
-	}
-	for _, t := range v.Tables() {
-		if seen[t.Keyspace] {
-			continue
-		}
-		seen[t.Keyspace] = true
-		if err := r.takeOverKeyspace(ctx, v, t.Keyspace, t.Placement); err != nil {
-			return fmt.Errorf("take over ranges of %s: %w", t.Keyspace, err)
-		}
-	}
-	return nil
+	return r.renewTenures(ctx, v)
 }
 
-func (r *Replica) takeOverKeyspace(ctx context.Context, v *schema.View, keyspace string, placement int) error {
-	b, known, err := r.engine.Meta().Get(tenurePrefix + keyspace)
+// lineage is the tables of a keyspace whose rows on this node are described by the tenures of
+// one keyspace. That is their own, unless they have moved since the last view that was adopted.
+type lineage struct{ source, keyspace string }
+
+// renewTenures empties the ranges whose tenures have ended, and stores the tenures of a view.
+// They are stored together, after all were read: a keyspace's name may have passed to another.
+func (r *Replica) renewTenures(ctx context.Context, v *schema.View) error {
+	changes := map[string][]byte{}
+	current := map[string]bool{} // keyspaces whose stored tenures are those of v
+	if before := r.adopted.Load(); before != nil {
+		for _, t := range before.Tables() {
+			current[t.Keyspace] = before.Ring == v.Ring // only tables have changed: this node holds what it held
+			if t.FirstKeyspace != "" && v.Table(t.ID) == nil {
+				changes[movedKey(t.ID)] = nil
+			}
+		}
+	}
+	lineages := map[lineage][]*schema.TableView{}
+	for _, t := range v.Tables() {
+		source, err := r.tenureSource(t.Table)
+		if err != nil {
+			return err
+		}
+		if source != t.Keyspace {
+			changes[movedKey(t.ID)] = []byte(t.Keyspace)
+		}
+		if source != t.Keyspace || !current[t.Keyspace] {
+			l := lineage{source, t.Keyspace}
+			lineages[l] = append(lineages[l], t)
+		}
+	}
+	renewed := map[string]*tenures{}
+	for l, tables := range lineages {
+		next, changed, err := r.takeOverLineage(ctx, v, l, tables)
+		if err != nil {
+			return fmt.Errorf("take over ranges of %s: %w", l.keyspace, err)
+		}
+		if changed && !current[l.keyspace] {
+			renewed[l.keyspace] = next.union(renewed[l.keyspace])
+			changes[tenurePrefix+l.keyspace] = renewed[l.keyspace].encode()
+		}
+	}
+	if len(changes) == 0 {
+		return nil
+	}
+	return r.engine.Meta().SetAll(changes)
+}
+
+// tenureSource names the keyspace whose stored tenures describe this node's rows of a table.
+// Those of its present keyspace may be of an earlier one with that name, or long out of date.
+func (r *Replica) tenureSource(t *schema.Table) (string, error) {
+	if t.FirstKeyspace == "" {
+		return t.Keyspace, nil
+	}
+	keyspace, moved, err := r.engine.Meta().Get(movedKey(t.ID))
+	if !moved {
+		return t.FirstKeyspace, err
+	}
+	return string(keyspace), err
+}
+
+// takeOverLineage empties the ranges of some tables whose tenures have ended. It returns their
+// tenures by a view, and whether those have to be stored.
+func (r *Replica) takeOverLineage(ctx context.Context, v *schema.View, l lineage, tables []*schema.TableView) (_ *tenures, changed bool, err error) {
+	b, known, err := r.engine.Meta().Get(tenurePrefix + l.source)
 	var before tenures
 	if err == nil && known {
 		before, err = decodeTenures(b)
 	}
 	if err != nil {
-		return err
+		return nil, false, err
 	}
-	next, empty := before.renew(v, placement, r.env.Self, known)
+	next, empty := before.renew(v, tables[0].Placement, r.env.Self, known)
 	for _, id := range empty {
-		if _, err := r.empty(ctx, v, id, func(t *schema.TableView) bool { return t.Keyspace == keyspace }); err != nil {
-			return err
+		if _, err := r.empty(ctx, v, id, func(t *schema.TableView) bool { return slices.Contains(tables, t) }); err != nil {
+			return nil, false, err
 		}
 	}
-	if known && next == before {
-		return nil
-	}
-	return r.engine.Meta().Set(tenurePrefix+keyspace, next.encode())
+	return &next, !known || next != before || l.source != l.keyspace, nil
 }
 
 // empty removes what is stored of a range of some tables, which nobody writes to

@@ -23,6 +23,12 @@ func (t *Table) builtin() bool {
 	return t.Keyspace == BuiltinKeyspace && builtinNames[t.Identity()] == t.Name
 }
 
+// HasContentTypes reports whether the cells of column KVValue hold a Content-Type beside the
+// value: in dunlin.kv, and in its copies under other names.
+func (t *Table) HasContentTypes() bool {
+	return t.ContentTypes || t.Keyspace == BuiltinKeyspace && t.Name == builtinNames[KVTable]
+}
+
 func (t *Table) refuseBuiltin(why string) error {
 	return fmt.Errorf("schema: table %s is built in: %s", t.FullName(), why)
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -32,12 +33,24 @@ func (s *Schema) CheckChange(next *Schema, version uint64) error {
 		}
 		switch {
 		case before != nil && t.ChangedAt != before.ChangedAt:
-			if err := before.checkChange(t); err != nil {
+			if err := cmp.Or(before.checkChange(t), s.checkMove(before, next, t)); err != nil {
 				return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 			}
 		case before == nil && t.ID < s.NextTable:
 			return fmt.Errorf("schema: table %s: id %d was already used", t.FullName(), t.ID)
 		}
+	}
+	return nil
+}
+
+// checkMove refuses that a table goes to a keyspace whose replicas do not have its rows.
+func (s *Schema) checkMove(before *Table, next *Schema, t *Table) error {
+	if t.Keyspace == before.Keyspace {
+		return nil
+	}
+	from, to := s.KeyspaceOf(before.Keyspace), next.KeyspaceOf(t.Keyspace)
+	if to == nil || !to.Replication.Equal(from.Replication) {
+		return fmt.Errorf("it cannot move from keyspace %s to one with another replication", from.Name)
 	}
 	return nil
 }
@@ -70,12 +83,14 @@ func (t *Table) same(o *Table) bool {
 		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
 		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) &&
+		t.Offline.equal(o.Offline) && t.FirstKeyspace == o.FirstKeyspace && t.ContentTypes == o.ContentTypes &&
 		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.EqualFunc(t.Columns, o.Columns, Column.equal))
 }
 
 func (t *Table) checkChange(next *Table) error {
+	online := t.Offline == nil && next.Offline == nil
 	switch {
-	case next.FullName() != t.FullName() || next.FirstID != t.FirstID:
+	case online && (next.FullName() != t.FullName() || next.FirstID != t.FirstID):
 		return fmt.Errorf("id %d belongs to %s", t.ID, t.FullName())
 	case next.Window != t.Window:
 		return fmt.Errorf("the window size, %s, cannot be changed", t.Window)

@@ -68,8 +68,7 @@ func (s Schema) WithoutTable(keyspace, table string) (Schema, error) {
 	if t == nil {
 		return s, &NotFoundError{Table: keyspace + "." + table}
 	}
-	id, next := t.ID, s.Clone()
-	next.Tables = slices.DeleteFunc(next.Tables, func(t *Table) bool { return t.ID == id })
-	next.Dropped = next.Dropped.with(id)
+	next := s.Clone()
+	next.remove(t.ID)
 	return next, nil
 }

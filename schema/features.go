@@ -20,8 +20,11 @@ const (
 	FeatureCQL FeatureLevel = 1
 	// FeatureLargeRows is the first level after release 0.2. It allows rows of 16 MiB.
 	FeatureLargeRows FeatureLevel = 2
+	// FeatureOfflineTables allows tables without a name for clients, which restores fill and
+	// which let DROP and TRUNCATE be undone.
+	FeatureOfflineTables FeatureLevel = 3
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureLargeRows }
+func NewestFeatureLevel() FeatureLevel { return FeatureOfflineTables }

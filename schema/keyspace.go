@@ -2,7 +2,6 @@ package schema
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/ring"
@@ -15,6 +14,7 @@ type Keyspace struct {
 	Replication ring.Placement `json:"replication"`
 	StampHere   bool           `json:"stamp_here,omitempty"`  // writes get the coordinator's timestamp, not the driver's
 	NotDurable  bool           `json:"not_durable,omitempty"` // durable_writes = false was asked for; they are durable all the same
+	Types       []*types.Type  `json:"types,omitempty"`       // of an offline keyspace: those that it had when it was dropped
 }
 
 // Reserved reports whether drivers and tools take a name for that of a system keyspace.
@@ -27,7 +27,7 @@ func Reserved(keyspace string) bool {
 }
 
 func (k *Keyspace) validate() error {
-	if err := checkName(k.Name, NameMax); err != nil {
+	if err := checkName(k.ClientName(), NameMax); err != nil {
 		return fmt.Errorf("schema: keyspace %q: %w", k.Name, err)
 	}
 	if err := k.Replication.Validate(); err != nil {
@@ -36,22 +36,30 @@ func (k *Keyspace) validate() error {
 	return nil
 }
 
+// validateNew is validate for a keyspace that a client has named.
+func (k *Keyspace) validateNew() error {
+	if Reserved(k.Name) {
+		return fmt.Errorf("schema: keyspace %s: that name is reserved for a system keyspace", k.Name)
+	}
+	if err := checkName(k.Name, NameMax); err != nil {
+		return fmt.Errorf("schema: keyspace %q: %w", k.Name, err)
+	}
+	return k.validate()
+}
+
 // CreateKeyspace adds a keyspace.
 func CreateKeyspace(name string, r ring.Placement) Change {
 	return func(s Schema) (Schema, error) {
-		switch {
-		case Reserved(name):
-			return s, fmt.Errorf("schema: keyspace %s: that name is reserved for a system keyspace", name)
-		case s.Keyspace(name) != nil:
+		if s.Keyspace(name) != nil {
 			return s, &ExistsError{Name: "keyspace " + name}
 		}
 		k := Keyspace{Name: name, Replication: r.WithoutZeros()}
-		if err := k.validate(); err != nil {
+		if err := k.validateNew(); err != nil {
 			return s, err
 		}
 		next := s.Clone()
 		next.Keyspaces = append(next.Keyspaces, k)
-		return next, next.checkGrowth()
+		return next.fit()
 	}
 }
 
@@ -91,27 +99,9 @@ func AlterKeyspace(name string, to KeyspaceSettings) Change {
 		if err := k.validate(); err != nil {
 			return s, err
 		}
-		return next, next.checkGrowth()
+		return next.fit()
 	}
 }
 
-// DropKeyspace drops a keyspace with all its tables and types.
-func DropKeyspace(name string) Change {
-	return func(s Schema) (next Schema, err error) {
-		switch {
-		case s.Keyspace(name) == nil:
-			return s, &NotFoundError{Keyspace: name}
-		case name == BuiltinKeyspace:
-			return s, fmt.Errorf("schema: keyspace %s is built in: it cannot be dropped", name)
-		}
-		next = s.Clone()
-		next.Keyspaces = slices.DeleteFunc(next.Keyspaces, func(k Keyspace) bool { return k.Name == name })
-		next.Types = slices.DeleteFunc(next.Types, func(t *types.Type) bool { return t.Keyspace == name })
-		for _, t := range s.Tables {
-			if t.Keyspace == name && err == nil {
-				next, err = next.WithoutTable(name, t.Name)
-			}
-		}
-		return next, err
-	}
-}
+// DropKeyspace drops a keyspace with all its tables and types. Their rows go for good.
+func DropKeyspace(name string) Change { return Undo{}.DropKeyspace(name) }

@@ -3,22 +3,30 @@ package schema
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/types"
 )
 
-// Keyspace finds a keyspace by name; nil if there is none.
+// Keyspace finds a keyspace by name; nil if there is none, or it is offline.
 func (v *View) Keyspace(name string) *Keyspace {
-	if i, ok := v.keyspaces[name]; ok {
+	if i, ok := v.keyspaces[name]; ok && !v.schema.Keyspaces[i].Offline() {
 		return &v.schema.Keyspaces[i]
 	}
 	return nil
 }
 
-// Keyspaces returns all keyspaces, the oldest first. The slice must not be changed.
-func (v *View) Keyspaces() []Keyspace { return v.schema.Keyspaces }
+// Keyspaces returns the keyspaces that clients see, the oldest first. The slice must not be changed.
+func (v *View) Keyspaces() []Keyspace {
+	all := v.schema.Keyspaces
+	offline := func(k Keyspace) bool { return k.Offline() }
+	if !slices.ContainsFunc(all, offline) {
+		return all
+	}
+	return slices.DeleteFunc(slices.Clone(all), offline)
+}
 
 // Type finds a user-defined type, not frozen; nil if there is none.
 func (v *View) Type(keyspace, name string) *types.Type { return v.schema.Type(keyspace, name) }
@@ -29,7 +37,7 @@ func (v *View) TypesOf(keyspace string) []*types.Type { return v.schema.TypesOf(
 // Builtin finds EventsTable or KVTable, which have other ids once they were truncated; nil if
 // there is none.
 func (v *View) Builtin(identity uint32) *TableView {
-	if t := v.Table(identity); t != nil {
+	if t := v.Table(identity); t != nil && t.Offline == nil && t.Identity() == identity {
 		return t
 	}
 	return v.TableNamed(BuiltinKeyspace, builtinNames[identity])
@@ -49,13 +57,13 @@ func (v *View) SchemaVersion() uuid.UUID { return v.schemaVersion() }
 // version that changed it last stand for all of one.
 func (v *View) hashSchema() uuid.UUID {
 	b := binary.BigEndian.AppendUint64(nil, v.Version.Generation)
-	for _, k := range v.schema.Keyspaces {
+	for _, k := range v.Keyspaces() {
 		b = fmt.Appendln(b, k.Name, k.Replication, k.Replication.After(), k.StampHere, k.NotDurable)
 	}
 	for _, t := range v.schema.Types {
 		b = fmt.Appendf(b, "%s %q %q %q\n", t.Keyspace, t.Name, t.Fields, t.Of)
 	}
-	for _, t := range v.schema.Tables {
+	for _, t := range v.OnlineTables() {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(b, t.ID), t.ChangedAt)
 	}
 	return uuid.NewSHA1(v.Cluster, b)

@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -80,7 +79,7 @@ func CreateTable(t Table) Change {
 			return s, err
 		}
 		next.Tables, next.NextTable = append(next.Tables, &made), next.NextTable+1
-		return next, next.checkGrowth()
+		return next.fit()
 	}
 }
 
@@ -109,7 +108,10 @@ func AlterTable(keyspace, table string, a Alteration) Change {
 		if err := s.alter(t, &a); err != nil {
 			return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}
-		return next, cmp.Or(t.validate(), next.checkGrowth())
+		if err := t.validate(); err != nil {
+			return s, err
+		}
+		return next.fit()
 	}
 }
 
@@ -160,27 +162,7 @@ func (s *Schema) addColumn(t *Table, c Column) (err error) {
 }
 
 // DropTable drops a table. Its rows go for good.
-func DropTable(keyspace, table string) Change {
-	return func(s Schema) (Schema, error) {
-		if t := s.TableNamed(keyspace, table); t != nil && t.builtin() {
-			return s, t.refuseBuiltin("it cannot be dropped")
-		}
-		return s.WithoutTable(keyspace, table)
-	}
-}
+func DropTable(keyspace, table string) Change { return Undo{}.DropTable(keyspace, table) }
 
-// Truncate empties a table by giving it a new id, and dropping the old one. Whatever has rows of
-// that, such as a hint or a node that is down, has rows of a dropped table.
-func Truncate(keyspace, table string) Change {
-	return func(s Schema) (Schema, error) {
-		next, err := s.WithoutTable(keyspace, table)
-		if err != nil {
-			return s, err
-		}
-		t := *s.TableNamed(keyspace, table)
-		t.FirstID = t.Identity()
-		t.ID = next.NextTable
-		next.Tables, next.NextTable = append(next.Tables, &t), next.NextTable+1
-		return next, nil
-	}
-}
+// Truncate empties a table. Its rows go for good.
+func Truncate(keyspace, table string) Change { return Undo{}.Truncate(keyspace, table) }

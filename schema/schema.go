@@ -71,8 +71,16 @@ func apart(a, b []*Table) (from int, restA, restB []*Table) {
 	return from, a, b
 }
 
-// Keyspace finds a keyspace by name; nil if there is none.
+// Keyspace finds a keyspace by name; nil if there is none, or it is offline.
 func (s *Schema) Keyspace(name string) *Keyspace {
+	if k := s.KeyspaceOf(name); k != nil && !k.Offline() {
+		return k
+	}
+	return nil
+}
+
+// KeyspaceOf finds the keyspace that a Table.Keyspace names, also an offline one.
+func (s *Schema) KeyspaceOf(name string) *Keyspace {
 	for i := range s.Keyspaces {
 		if s.Keyspaces[i].Name == name {
 			return &s.Keyspaces[i]
@@ -81,7 +89,7 @@ func (s *Schema) Keyspace(name string) *Keyspace {
 	return nil
 }
 
-// Table finds a table by id; nil if there is none.
+// Table finds a table by id, also an offline one; nil if there is none.
 func (s *Schema) Table(id uint32) *Table { return find(s.Tables, id) }
 
 func find(tables []*Table, id uint32) *Table {
@@ -95,10 +103,10 @@ func search(tables []*Table, id uint32) (at int, ok bool) {
 	return slices.BinarySearchFunc(tables, id, func(t *Table, id uint32) int { return cmp.Compare(t.ID, id) })
 }
 
-// TableNamed finds a table by name; nil if there is none.
+// TableNamed finds an online table by name; nil if there is none.
 func (s *Schema) TableNamed(keyspace, table string) *Table {
 	for _, t := range s.Tables {
-		if t.Keyspace == keyspace && t.Name == table {
+		if t.Keyspace == keyspace && t.Name == table && t.Offline == nil {
 			return t
 		}
 	}

@@ -63,5 +63,6 @@ func (s Schema) WithSettings(keyspace, table string, change Settings) (next Sche
 	if t.builtin() && t.DefaultTTL > 0 {
 		return s, false, t.refuseBuiltin("a default TTL would not apply to HTTP writes: set a TTL on each write, or a retention period for events")
 	}
-	return next, !t.same(before), next.checkGrowth()
+	next, err = next.fit()
+	return next, !t.same(before), err
 }

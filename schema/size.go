@@ -18,6 +18,8 @@ const (
 	tableBytes    = 400
 	columnBytes   = 46
 	keyBytes      = 40 // more, of a key column
+	offlineBytes  = 140
+	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	typeBytes     = 64 // of one that has parts
 )
 
@@ -45,6 +47,9 @@ type size int
 func (s *Schema) bytes() (n size) {
 	for _, k := range s.Keyspaces {
 		n.add(keyspaceBytes, k.Name)
+		for _, t := range k.Types {
+			n.addType(t)
+		}
 		for p := &k.Replication; p != nil; p = p.Next {
 			for datacenter := range p.Factors {
 				n.add(factorBytes, datacenter)
@@ -56,6 +61,12 @@ func (s *Schema) bytes() (n size) {
 	}
 	for _, t := range s.Tables {
 		n.add(tableBytes, t.Keyspace, t.Name)
+		if t.Offline != nil {
+			n.add(offlineBytes, t.Offline.Label)
+		}
+		if t.FirstKeyspace != "" || t.ContentTypes {
+			n.add(movedBytes, t.FirstKeyspace)
+		}
 		for name, value := range t.Options {
 			n.add(0, name, value)
 		}

@@ -56,6 +56,10 @@ type Table struct {
 	FirstID    uint32            `json:"first_id,omitempty"`    // its id before it was ever truncated; 0: it was not
 	DefaultTTL uint32            `json:"default_ttl,omitempty"` // seconds, of writes that name none; 0: for ever
 	Options    map[string]string `json:"options,omitempty"`     // of CQL, that are stored and shown and change nothing
+
+	Offline       *Offline `json:"offline,omitempty"`        // nil: clients find it by its name
+	FirstKeyspace string   `json:"first_keyspace,omitempty"` // where its id was created; empty: it was never in another keyspace
+	ContentTypes  bool     `json:"content_types,omitempty"`  // it is a copy of dunlin.kv; see HasContentTypes
 }
 
 // Identity names a table for its whole life. ID names its rows, and changes when it is truncated.
@@ -182,7 +186,7 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows} {
+	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

@@ -55,7 +55,10 @@ func CreateType(t *types.Type) Change {
 		}
 		next := s.Clone()
 		next.Types = slices.Insert(next.Types, at, made)
-		return next, cmp.Or(validateType(made), next.checkGrowth())
+		if err := validateType(made); err != nil {
+			return s, err
+		}
+		return next.fit()
 	}
 }
 
@@ -137,7 +140,8 @@ func (s Schema) withType(udt *types.Type) (Schema, error) {
 			own.Columns[i].Type = replace(c.Type, put)
 		}
 	}
-	if err := next.checkGrowth(); err != nil { // first: it bounds the work of the others
+	next, err := next.fit() // first: it bounds the work of the others
+	if err != nil {
 		return s, err
 	}
 	for _, t := range changed {
@@ -229,18 +233,19 @@ func replace(t *types.Type, put func(udt *types.Type) *types.Type) *types.Type {
 
 func sameName(t, o *types.Type) bool { return t.Name == o.Name && t.Keyspace == o.Keyspace }
 
+// uses is false for an offline table, which keeps its own definitions until it comes online.
 func (t *Table) uses(udt *types.Type) bool {
-	return t.Keyspace == udt.Keyspace && slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Uses(udt) })
+	return t.Offline == nil && t.Keyspace == udt.Keyspace && slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Uses(udt) })
 }
 
 // readsAs reports whether values of t mean the same as values of next. Fields of user-defined
-// types may have other names there, and with grow there may be more.
+// types may have other names there, and with grow there may be more. The keyspace may be another.
 func readsAs(t, next *types.Type, grow bool) bool {
 	of := next.Of
 	if grow && t.Kind == types.KindUDT {
 		of = of[:min(len(of), len(t.Of))]
 	}
-	return t.Kind == next.Kind && t.Frozen == next.Frozen && sameName(t, next) &&
+	return t.Kind == next.Kind && t.Frozen == next.Frozen && t.Name == next.Name &&
 		slices.EqualFunc(t.Of, of, func(a, b *types.Type) bool { return readsAs(a, b, grow) })
 }
 

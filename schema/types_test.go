@@ -138,10 +138,16 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 		table := &Table{
 			math.MaxUint32, text(), text(), slices.Repeat([]Column{column}, rapid.IntRange(0, 200).Draw(t, "columns")), math.MaxUint16, math.MaxInt64, math.MaxInt64,
 			math.MaxUint32, true, true, RepairBlocking, math.MaxUint64, math.MaxUint32, TTLMax, map[string]string{text(): text()},
+			nil, "", false,
+		}
+		if rapid.Bool().Draw(t, "offline") {
+			table.Offline = &Offline{ReasonDropKeyspace, text(), noon, noon}
+			table.FirstKeyspace = text()
+			table.ContentTypes = true
 		}
 		p := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{text(): ring.FactorMax}}
 		p.Next = new(p)
-		k := Keyspace{text(), p, true, true}
+		k := Keyspace{text(), p, true, true, []*types.Type{of}}
 		for part, s := range map[any]Schema{table: {Tables: []*Table{table}}, of: {Types: []*types.Type{of}}, &k: {Keyspaces: []Keyspace{k}}} {
 			if raw, err := json.Marshal(part); err != nil || len(raw) > int(s.bytes()) {
 				t.Fatalf("%d bytes count as %d: %.500s %v", len(raw), s.bytes(), raw, err)

@@ -33,7 +33,7 @@ type View struct {
 	keyspaces map[string]int // by name: where the schema has them
 	used      []int          // how many tables each placement has
 	tables    []*TableView   // by id, as the schema has them
-	byName    []*TableView   // by keyspace and name
+	byName    []*TableView   // the online ones, by keyspace and name
 	layout    *ring.Layout
 	schema    Schema
 
@@ -98,8 +98,10 @@ func (v *View) Next(at Origin, l *ring.Layout, s *Schema) (next *View, err error
 	}
 	next.byName = slices.Clone(v.byName)
 	for _, t := range v.tables[from : from+len(gone)] {
-		at, _ := next.named(t.Keyspace, t.Name)
-		next.byName = slices.Delete(next.byName, at, at+1)
+		if t.Offline == nil {
+			at, _ := next.named(t.Keyspace, t.Name)
+			next.byName = slices.Delete(next.byName, at, at+1)
+		}
 		next.used[t.Placement]--
 	}
 	views := make([]*TableView, len(made))
@@ -133,19 +135,22 @@ func (v *View) place(all []ring.Placement) (err error) {
 	return nil
 }
 
-// add lists a table by its name.
+// add makes the view of a table, and lists it by its name if it is online.
 func (v *View) add(t *Table) (*TableView, error) {
 	placement, ok := v.PlacementOf(t.Keyspace)
 	if !ok {
 		return nil, fmt.Errorf("schema: table %s: there is no keyspace %q", t.FullName(), t.Keyspace)
 	}
+	tv := &TableView{Table: t, Shape: t.Shape(), Dropped: t.dropped(), Placement: placement}
+	v.used[placement]++
+	if t.Offline != nil {
+		return tv, nil
+	}
 	at, twice := v.named(t.Keyspace, t.Name)
 	if twice {
 		return nil, fmt.Errorf("schema: table %s is listed twice", t.FullName())
 	}
-	tv := &TableView{Table: t, Shape: t.Shape(), Dropped: t.dropped(), Placement: placement}
 	v.byName = slices.Insert(v.byName, at, tv)
-	v.used[placement]++
 	return tv, nil
 }
 
@@ -168,7 +173,7 @@ func (v *View) PlacementOf(keyspace string) (placement int, ok bool) {
 // HasTables reports whether a placement has any.
 func (v *View) HasTables(placement int) bool { return v.used[placement] > 0 }
 
-// Table finds a table by id; nil if there is none.
+// Table finds a table by id, also an offline one; nil if there is none.
 func (v *View) Table(id uint32) *TableView {
 	i, ok := slices.BinarySearchFunc(v.tables, id, func(t *TableView, id uint32) int { return cmp.Compare(t.ID, id) })
 	if !ok {
@@ -177,7 +182,23 @@ func (v *View) Table(id uint32) *TableView {
 	return v.tables[i]
 }
 
-// TableNamed finds a table by name; nil if there is none.
+// Current finds a table that a request has looked up in another view. It is nil if the table is
+// gone, or has since gone offline, come online or got another name: a client's write must not be
+// acknowledged by a table that was truncated, nor a restore's by one that clients use.
+func (v *View) Current(was *TableView) *TableView {
+	t := v.Table(was.ID)
+	switch {
+	case t == nil || t == was:
+		return t
+	case (t.Offline == nil) != (was.Offline == nil):
+		return nil
+	case t.Offline == nil && (t.Keyspace != was.Keyspace || t.Name != was.Name):
+		return nil
+	}
+	return t
+}
+
+// TableNamed finds an online table by name; nil if there is none.
 func (v *View) TableNamed(keyspace, table string) *TableView {
 	if at, ok := v.named(keyspace, table); ok {
 		return v.byName[at]
@@ -195,8 +216,25 @@ func (v *View) ChangedAt(t *TableView, id token.RangeID) uint64 {
 	return max(t.ChangedAt, v.Ring.ChangedAt(id))
 }
 
-// Tables returns all tables by id. The slice must not be changed.
+// Tables returns all tables that have rows on replicas, also offline ones, by id. The slice must
+// not be changed.
 func (v *View) Tables() []*TableView { return v.tables }
+
+// OnlineTables returns the tables that clients see, by id. The slice must not be changed.
+func (v *View) OnlineTables() []*TableView {
+	if len(v.byName) == len(v.tables) {
+		return v.tables
+	}
+	return slices.DeleteFunc(slices.Clone(v.tables), func(t *TableView) bool { return t.Offline != nil })
+}
+
+// Restoring finds the table that the restore with a label fills; nil if there is none.
+func (v *View) Restoring(label string) *TableView {
+	if t := v.schema.Restoring(label); t != nil {
+		return v.Table(t.ID)
+	}
+	return nil
+}
 
 // Newer reports whether v was made from a later catalog document than o, which
 // may be nil.

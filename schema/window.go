@@ -55,9 +55,10 @@ func (t *Table) checkRetention(d time.Duration) error {
 
 // RetiredAt returns the floor that the table's retention asks for at a time: the
 // first window whose end and retention together have not passed. It is never
-// below the table's floor, so raising a retention brings nothing back.
+// below the table's floor, so raising a retention brings nothing back. The floor of an
+// offline table stands still.
 func (t *Table) RetiredAt(now time.Time) uint32 {
-	if !t.Windowed() || t.Retention <= 0 {
+	if !t.Windowed() || t.Retention <= 0 || t.Offline != nil {
 		return t.Floor
 	}
 	shape := record.Shape{Window: t.Window.Duration()}

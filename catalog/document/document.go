@@ -234,7 +234,7 @@ func (d *Document) checkLayout(next *Document) error {
 		switch {
 		case i >= 0:
 			then[i] = k.Replication
-		case k.Replication.Next != nil:
+		case k.Replication.Next != nil && !k.Offline(): // an offline one goes on with the change that it was dropped in
 			return Invalidf("keyspace %s is new, so its replication cannot be changing", k.Name)
 		}
 	}

@@ -150,16 +150,20 @@ func (e *Encoded) group(number uint32) *Part {
 	return e.groups[at]
 }
 
-// table finds a table by its identity; nil if there is none.
-func (e *Encoded) table(identity uint32) *Part {
+// table finds what a table was: the part with its id, or else the online one with its identity.
+// It is nil if there is none.
+func (e *Encoded) table(t *schema.Table) (was *Part) {
 	for _, g := range e.groups {
 		for _, p := range g.tables {
-			if p.table.Identity() == identity {
+			if p.table.ID == t.ID {
 				return p
+			}
+			if p.table.Offline == nil && p.table.Identity() == t.Identity() {
+				was = p
 			}
 		}
 	}
-	return nil
+	return was
 }
 
 // encodeGroup encodes the tables of a group.
@@ -175,7 +179,7 @@ func encodeGroup(tables []*schema.Table, before *Encoded) (*Part, error) {
 			g.tables = append(g.tables, was.tables[at])
 			continue
 		}
-		p, err := encodePart(&Part{table: t}, before.table(t.Identity()))
+		p, err := encodePart(&Part{table: t}, before.table(t))
 		if err != nil {
 			return nil, err
 		}

@@ -73,10 +73,14 @@ func (d *Document) Has(s access.Scope) bool { return !d.missing()(s) }
 func (d *Document) missing() func(access.Scope) bool {
 	exists := map[access.Scope]bool{access.Everything(): true}
 	for _, k := range d.Schema.Keyspaces {
-		exists[access.Scope{Keyspace: k.Name}] = true
+		if !k.Offline() {
+			exists[access.Scope{Keyspace: k.Name}] = true
+		}
 	}
 	for _, t := range d.Schema.Tables {
-		exists[access.Scope{Keyspace: t.Keyspace, Table: t.Name}] = true
+		if t.Offline == nil {
+			exists[access.Scope{Keyspace: t.Keyspace, Table: t.Name}] = true
+		}
 	}
 	return func(s access.Scope) bool { return !exists[access.Scope{Keyspace: s.Keyspace, Table: s.Table}] }
 }

@@ -41,6 +41,9 @@ func (d *Document) Shortages(after bool) (all []Shortage) {
 		}
 	}
 	for _, k := range d.Schema.Keyspaces {
+		if k.Offline() {
+			continue
+		}
 		placed := k.Replication
 		if after {
 			placed = placed.After()

@@ -40,7 +40,7 @@ func news(before, after *schema.View) (all []wire.SchemaChange) {
 			}
 		}
 	}
-	for _, t := range after.Tables() {
+	for _, t := range after.OnlineTables() {
 		was := before.TableNamed(t.Keyspace, t.Name)
 		if created := was == nil || was.Identity() != t.Identity(); created || !lookAlike(was.Table, t.Table) {
 			note(created, wire.TargetTable, t.Keyspace, t.Name)

@@ -202,7 +202,7 @@ func (w *writer) add(c *call, all []bound) error {
 
 // Put implements plan.Store.
 func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
-	t, tok := w.write.View().Table(of.Table.ID), token.Of(f.Partition)
+	t, tok := w.write.View().Current(of.Table), token.Of(f.Partition)
 	if t == nil {
 		return &quorum.UnknownTableError{Table: of.Table.ID}
 	}

@@ -124,7 +124,7 @@ func (s *source) value(c *schema.Column) []byte {
 
 // hasMedia reports the one column whose cells have more than its value: HTTP's Content-Type.
 func hasMedia(t *schema.TableView, column uint16) bool {
-	return column == schema.KVValue && t.Keyspace == schema.BuiltinKeyspace && t.Identity() == schema.KVTable
+	return column == schema.KVValue && t.HasContentTypes()
 }
 
 func (s *source) rowOf(c *schema.Column) *record.Row {

@@ -113,7 +113,7 @@ func (q *query) primary(local bool) (own []run) {
 
 // eachSize goes through the tables that are wanted, and not empty here.
 func (q *query) eachSize(ctx context.Context, each func(*schema.TableView, Size)) error {
-	for _, t := range q.view.Tables() {
+	for _, t := range q.view.OnlineTables() {
 		if !q.wants(t.Keyspace) {
 			continue
 		}

@@ -22,7 +22,7 @@ func keyspacesOf(v *schema.View) []schema.Keyspace {
 
 // tablesOf lists the tables of some keyspaces by name.
 func tablesOf(v *schema.View, wanted func(keyspace string) bool) []*schema.TableView {
-	all := slices.DeleteFunc(slices.Concat(v.Tables(), declared()), func(t *schema.TableView) bool { return !wanted(t.Keyspace) })
+	all := slices.DeleteFunc(slices.Concat(v.OnlineTables(), declared()), func(t *schema.TableView) bool { return !wanted(t.Keyspace) })
 	slices.SortFunc(all, func(a, b *schema.TableView) int { return cmp.Compare(a.Name, b.Name) })
 	return all
 }

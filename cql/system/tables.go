@@ -63,7 +63,7 @@ func Large(v *schema.View, t *schema.TableView) bool {
 	}
 	const tableRows, rowsMax = 16, 4096 // the options of a table cost as much as 16 columns
 	rows := 0
-	for _, t := range v.Tables() {
+	for _, t := range v.OnlineTables() {
 		rows += tableRows + len(t.Columns)
 	}
 	for _, k := range v.Keyspaces() {
