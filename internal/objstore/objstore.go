@@ -1,0 +1,65 @@
+// Package objstore stores named, immutable objects in a directory or an S3 bucket. It is where
+// backups go.
+//
+// Names are relative, with slashes. An object appears whole or not at all, and is durable once
+// Put returns. Every method is safe for concurrent use.
+package objstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+)
+
+// Store is a directory or a prefix in a bucket.
+type Store interface {
+	// Put stores an object.
+	Put(ctx context.Context, name string, data []byte) error
+	// Get reads a whole object. The error for a missing one wraps ErrNotExist.
+	Get(ctx context.Context, name string) ([]byte, error)
+	// GetRange reads a part of an object. The error for a shorter object wraps ErrShort.
+	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
+	// List returns what is directly in a folder, sorted by name. The top folder is "".
+	// A folder that does not exist is empty.
+	List(ctx context.Context, folder string) ([]Entry, error)
+	// Delete removes an object, if it exists.
+	Delete(ctx context.Context, name string) error
+	// String is the location as a user writes it.
+	String() string
+}
+
+// Entry is an object or a folder.
+type Entry struct {
+	Name   string // within its folder
+	Size   int64
+	Folder bool
+}
+
+// Errors that say something about an object, and not about the way to it.
+var (
+	ErrNotExist = fs.ErrNotExist
+	ErrShort    = errors.New("the file is cut off")
+)
+
+// Open returns the store at a location: a directory, or s3://bucket/path. It creates nothing.
+func Open(location string, options S3Options) (Store, error) {
+	scheme, rest, isURL := strings.Cut(location, "://")
+	switch {
+	case location == "":
+		return nil, errors.New("the location is empty: give a directory or s3://bucket/path")
+	case isURL && strings.EqualFold(scheme, "s3"):
+		return openS3(rest, options)
+	case isURL && scheme == "file" && strings.HasPrefix(rest, "/"):
+		location = rest
+	case isURL || strings.HasPrefix(strings.ToLower(location), "s3:"):
+		return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/path: for an S3 server other than Amazon's, add --endpoint URL", location)
+	case strings.HasPrefix(location, "~"):
+		return nil, fmt.Errorf("%q starts with a ~ that the shell did not expand: give the full path", location)
+	}
+	if options.Endpoint != "" {
+		return nil, fmt.Errorf("--endpoint is for S3, but %q is a directory: write s3://bucket/path", location)
+	}
+	return Dir(location), nil
+}
