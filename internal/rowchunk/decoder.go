@@ -1,0 +1,179 @@
+package rowchunk
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+)
+
+// ErrCorrupt means that bytes are not a chunk of this format.
+var ErrCorrupt = errors.New("malformed chunk")
+
+var decompressor = sync.OnceValue(func() *zstd.Decoder {
+	decoder, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(MaxBytes), zstd.WithDecoderConcurrency(2))
+	if err != nil {
+		panic("rowchunk: invalid zstd options: " + err.Error())
+	}
+	return decoder
+})
+
+// Decoder reads the records of a chunk. The zero value is ready for Reset.
+//
+//	if err := d.Reset(chunk); err != nil { … }
+//	for d.Next() { use(d.Record()) }
+//	if err := d.Err(); err != nil { … }
+type Decoder struct {
+	raw       []byte
+	rest      []byte
+	record    Record
+	started   bool  // a record was read, whose partition the next one may share
+	timestamp int64 // of the previous record
+	err       error
+}
+
+// Reset decompresses a chunk, and does not refer to it afterwards.
+func (d *Decoder) Reset(chunk []byte) error {
+	raw, err := decompressor().DecodeAll(chunk, d.raw[:0])
+	if err != nil {
+		d.ResetRaw(nil)
+		d.err = fmt.Errorf("%w: %v", ErrCorrupt, err)
+		return d.err
+	}
+	d.raw = raw
+	d.ResetRaw(raw)
+	return nil
+}
+
+// ResetRaw starts on a chunk that is not compressed. Records alias it.
+func (d *Decoder) ResetRaw(raw []byte) {
+	d.rest = raw
+	d.started = false
+	d.timestamp = 0
+	d.err = nil
+}
+
+// Record is what Next has read. Its slices are reused by Next, and its bytes by Reset.
+func (d *Decoder) Record() *Record { return &d.record }
+
+// Err is why Next has returned false before the end of the chunk.
+func (d *Decoder) Err() error { return d.err }
+
+// Next reads a record, and reports whether there was one.
+func (d *Decoder) Next() bool {
+	if d.err != nil || len(d.rest) == 0 {
+		return false
+	}
+	r := &d.record
+	flags := d.flags(recordFlags)
+	if flags&recordSamePartition == 0 {
+		r.Partition = d.values(r.Partition[:0])
+	} else if !d.started {
+		d.fail("the first record has no partition key")
+	}
+	r.Static = flags&recordStatic != 0
+	r.Clustering = r.Clustering[:0]
+	if !r.Static {
+		r.Clustering = d.values(r.Clustering)
+	}
+	base := d.stamp(d.timestamp)
+	r.HasMarker = flags&recordMarker != 0
+	r.Marker = Stamp{}
+	if r.HasMarker {
+		r.Marker = base
+	}
+	r.Cells = r.Cells[:0]
+	for n := d.uvarint(uint64(len(d.rest))); n > 0 && d.err == nil; n-- {
+		r.Cells = append(r.Cells, d.cell(base))
+	}
+	d.started = true
+	d.timestamp = base.Timestamp
+	return d.err == nil
+}
+
+func (d *Decoder) cell(base Stamp) Cell {
+	c := Cell{Column: uint16(d.uvarint(math.MaxUint16)), Stamp: base}
+	flags := d.flags(cellFlags)
+	if flags&cellOwnStamp != 0 {
+		c.Stamp = d.stamp(base.Timestamp)
+	}
+	if c.Column == IngestColumn {
+		c.Ingested = c.Timestamp + d.varint()
+		return c
+	}
+	if flags&cellElement != 0 {
+		c.Element = d.bytes()
+	}
+	c.Value = d.bytes()
+	return c
+}
+
+func (d *Decoder) stamp(previous int64) Stamp {
+	s := Stamp{Timestamp: previous + d.varint()}
+	s.TTL = uint32(d.uvarint(math.MaxUint32))
+	if s.TTL > 0 {
+		s.Expiry = s.Timestamp/microsPerSecond + d.varint()
+	}
+	return s
+}
+
+func (d *Decoder) values(dst [][]byte) [][]byte {
+	for n := d.uvarint(math.MaxUint16); n > 0 && d.err == nil; n-- {
+		dst = append(dst, d.bytes())
+	}
+	return dst
+}
+
+// The methods below consume one field. After an error they return zero values, so that their
+// callers need to check only once for each record.
+
+func (d *Decoder) bytes() []byte {
+	n := d.uvarint(MaxBytes)
+	if n > uint64(len(d.rest)) {
+		d.fail("a value is cut off")
+		return nil
+	}
+	value := d.rest[:n:n]
+	d.rest = d.rest[n:]
+	return value
+}
+
+func (d *Decoder) flags(known byte) byte {
+	if len(d.rest) == 0 || d.rest[0]&^known != 0 {
+		d.fail("flags are missing or unknown")
+		return 0
+	}
+	flags := d.rest[0]
+	d.rest = d.rest[1:]
+	return flags
+}
+
+func (d *Decoder) uvarint(limit uint64) uint64 {
+	value, n := binary.Uvarint(d.rest)
+	if n <= 0 || value > limit {
+		d.fail("a number is cut off or too large")
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return value
+}
+
+func (d *Decoder) varint() int64 {
+	value, n := binary.Varint(d.rest)
+	if n <= 0 {
+		d.fail("a number is cut off or too large")
+		return 0
+	}
+	d.rest = d.rest[n:]
+	return value
+}
+
+func (d *Decoder) fail(reason string) {
+	if d.err == nil {
+		d.err = fmt.Errorf("%w: %s", ErrCorrupt, reason)
+	}
+	d.rest = nil
+}
