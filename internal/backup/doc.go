@@ -1,0 +1,19 @@
+// Package backup keeps backups in an object store. docs/backup-format.md specifies the files.
+//
+//	ID/started.json    written first: the cluster, the time, and the backups that it may build on
+//	ID/packs/000001    chunks of rows (package rowchunk), one after the other
+//	ID/index/000001    segments: which chunks, in which packs, hold a part of a table
+//	ID/manifest.json   written last: the schema, the users, and the checksums of the index files
+//
+// No name is written twice, and a backup without a manifest is unfinished. Every backup is
+// complete: its index names all its chunks, most of which lie in packs of earlier backups. So
+// there is no chain of increments, and any backup can be pruned. Checksums reach from the
+// manifest through the index to each chunk.
+//
+// An index file is written after the packs that it names. An interrupted backup is therefore a
+// valid beginning of one, and the next backup builds on it as it does on a finished one.
+//
+// Nothing is locked. Prune explains why it can run beside any number of writers.
+//
+// The package reads no clock and starts no goroutine, except where a function says so.
+package backup

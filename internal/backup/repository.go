@@ -1,0 +1,275 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/objstore"
+)
+
+// Repository is a location with backups of one cluster. It is safe for concurrent use.
+type Repository struct {
+	store objstore.Store
+}
+
+// Open returns the repository in a store. It reads and writes nothing.
+func Open(store objstore.Store) *Repository { return &Repository{store: store} }
+
+// String is the repository's location.
+func (r *Repository) String() string { return r.store.String() }
+
+// State says whether a backup can be restored, as far as its manifest tells.
+type State string
+
+// The states of a backup.
+const (
+	Finished   State = "finished"
+	Unfinished State = "unfinished" // it is running, or was interrupted
+	Damaged    State = "damaged"    // its manifest cannot be read
+	leftover   State = "leftover"   // only packs remain, which later backups may name
+)
+
+// Summary is what List tells about a backup.
+type Summary struct {
+	Header
+	State       State     `json:"state"`
+	Damage      string    `json:"damage,omitempty"`
+	Finished    time.Time `json:"finished,omitzero"`
+	Tables      int       `json:"tables"`
+	Rows        int64     `json:"rows"`
+	Bytes       int64     `json:"bytes"`        // of all its chunks
+	StoredBytes int64     `json:"stored_bytes"` // what it added to the repository
+	Warnings    []string  `json:"warnings,omitempty"`
+}
+
+// Summary sums a manifest up.
+func (m *Manifest) Summary() Summary {
+	s := Summary{Header: m.Header, State: Finished, Finished: m.Finished, Tables: len(m.Tables), StoredBytes: m.StoredBytes, Warnings: m.Warnings}
+	s.Rows, s.Bytes = m.Totals()
+	return s
+}
+
+// List returns all backups, the oldest first.
+func (r *Repository) List(ctx context.Context) ([]Summary, error) {
+	all, err := r.scan(ctx)
+	return slices.DeleteFunc(all, func(s Summary) bool { return s.State == leftover }), err
+}
+
+// scan is List with the folders of which only packs remain.
+func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
+	entries, err := r.store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	var all []Summary
+	for _, e := range entries {
+		if !e.Folder && (e.Name == manifestFile || e.Name == startedFile) && idPattern.MatchString(path.Base(r.String())) {
+			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it, and choose the backup with --backup", r)
+		}
+		if !e.Folder || !idPattern.MatchString(e.Name) {
+			continue
+		}
+		s, err := r.summarize(ctx, e.Name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	sortByAge(all)
+	return all, nil
+}
+
+// sortByAge puts the oldest first. Backups that started side by side share a sequence number.
+func sortByAge(backups []Summary) {
+	slices.SortFunc(backups, func(a, b Summary) int {
+		return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), a.Started.Compare(b.Started), strings.Compare(a.ID, b.ID))
+	})
+}
+
+func (r *Repository) summarize(ctx context.Context, id string) (Summary, error) {
+	m, manifestErr := r.Manifest(ctx, id)
+	if manifestErr == nil {
+		return m.Summary(), nil
+	}
+	if !isDamage(manifestErr) && !errors.Is(manifestErr, objstore.ErrNotExist) {
+		return Summary{}, manifestErr
+	}
+	header, headerErr := r.header(ctx, id)
+	if headerErr != nil && !isDamage(headerErr) && !errors.Is(headerErr, objstore.ErrNotExist) {
+		return Summary{}, headerErr
+	}
+	s := Summary{Header: header, State: Unfinished}
+	if headerErr != nil {
+		started, _ := time.Parse(idTimeLayout, id[:len(idTimeLayout)]) // zero for an impossible date
+		s.Header = Header{ID: id, Started: started}
+	}
+	switch {
+	case isDamage(manifestErr):
+		s.State, s.Damage = Damaged, manifestErr.Error()
+	case isDamage(headerErr):
+		s.State, s.Damage = Damaged, headerErr.Error()
+	case headerErr != nil:
+		s.State = leftover
+	}
+	return s, nil
+}
+
+func (r *Repository) readSealed(ctx context.Context, name string, into any) error {
+	data, err := r.store.Get(ctx, name)
+	if err != nil {
+		return err
+	}
+	return unseal(name, data, into)
+}
+
+func (r *Repository) putSealed(ctx context.Context, name string, v any) error {
+	data, err := seal(v)
+	if err != nil {
+		return err
+	}
+	return r.store.Put(ctx, name, data)
+}
+
+func (r *Repository) header(ctx context.Context, id string) (h Header, err error) {
+	name := id + "/" + startedFile
+	err = r.readSealed(ctx, name, &h)
+	if err == nil && h.ID != id {
+		err = &DamageError{name, "it belongs to the backup " + h.ID}
+	}
+	return h, err
+}
+
+// Manifest reads the manifest of a backup. For an unfinished one the error wraps objstore.ErrNotExist.
+func (r *Repository) Manifest(ctx context.Context, id string) (*Manifest, error) {
+	name := id + "/" + manifestFile
+	var m Manifest
+	if err := r.readSealed(ctx, name, &m); err != nil {
+		return nil, err
+	}
+	if m.ID != id {
+		return nil, &DamageError{name, "it belongs to the backup " + m.ID}
+	}
+	for _, f := range m.Index {
+		folder, number := splitName(f.Name)
+		if folder != id+"/"+indexFolder || !numbered.MatchString(number) {
+			return nil, &DamageError{name, fmt.Sprintf("it names an impossible index file, %q", f.Name)}
+		}
+	}
+	for _, t := range m.Tables {
+		if t.Definition == nil || slices.ContainsFunc(t.Index, func(i int) bool { return i < 0 || i >= len(m.Index) }) {
+			return nil, &DamageError{name, "it describes an impossible table"}
+		}
+	}
+	return &m, nil
+}
+
+// Find returns the manifest of the backup with an id, or with an id that starts so. Without an
+// id it takes the newest backup that has the tables, or without tables the newest one of the
+// whole cluster. It never passes over a damaged backup in silence.
+func (r *Repository) Find(ctx context.Context, id string, tables []string) (*Manifest, error) {
+	all, err := r.List(ctx)
+	switch {
+	case err != nil:
+		return nil, err
+	case len(all) == 0:
+		return nil, r.errEmpty()
+	case id != "":
+		return r.findByID(ctx, all, id)
+	}
+	var partial *Manifest // the newest, in case that there is no better one
+	for _, b := range slices.Backward(all) {
+		if b.State == Unfinished {
+			continue
+		}
+		if damaged := damagedAfter(all, &b); damaged != nil {
+			return nil, fmt.Errorf(`%s: choose another backup with --backup ("dunlin backup list" shows them)`, damaged.Damage)
+		}
+		m, err := r.Manifest(ctx, b.ID)
+		if err != nil {
+			return nil, err
+		}
+		hasAll := !slices.ContainsFunc(tables, func(name string) bool { return m.Table(name) == nil })
+		if hasAll && (len(tables) > 0 || len(m.Only) == 0) {
+			return m, nil
+		}
+		partial = cmp.Or(partial, m)
+	}
+	switch {
+	case partial == nil:
+		return nil, fmt.Errorf(`no backup in %s has finished: "dunlin backup create" resumes an interrupted one`, r)
+	case len(tables) > 0:
+		return nil, fmt.Errorf("no backup in %s has %s: the newest one has %s", r, strings.Join(tables, " and "), partial.tableNames())
+	}
+	return partial, nil
+}
+
+// damagedAfter returns a damaged backup that is b, or may be newer than b. One whose header is
+// lost too has no sequence number, so its time counts.
+func damagedAfter(all []Summary, b *Summary) *Summary {
+	for i, other := range all {
+		if other.State == Damaged && (other.ID == b.ID || other.Sequence == 0 && !other.Started.Before(b.Started.Truncate(time.Second))) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+func (r *Repository) findByID(ctx context.Context, all []Summary, id string) (*Manifest, error) {
+	b, err := r.pick(all, id)
+	switch {
+	case err != nil:
+		return nil, err
+	case b.State == Unfinished:
+		return nil, fmt.Errorf(`the backup %s has not finished: choose another ("dunlin backup list" shows them)`, b.ID)
+	case b.State == Damaged:
+		return nil, fmt.Errorf(`%s: choose another backup ("dunlin backup list" shows them)`, b.Damage)
+	}
+	return r.Manifest(ctx, b.ID)
+}
+
+// pick returns the one backup whose id starts with a prefix.
+func (r *Repository) pick(all []Summary, prefix string) (*Summary, error) {
+	prefix = strings.TrimSuffix(strings.TrimSpace(prefix), "/")
+	matches := slices.DeleteFunc(slices.Clone(all), func(s Summary) bool { return !strings.HasPrefix(s.ID, prefix) })
+	switch len(matches) {
+	case 0:
+		return nil, fmt.Errorf(`%s has no backup %q: "dunlin backup list" shows the ids`, r, prefix)
+	case 1:
+		return &matches[0], nil
+	}
+	return nil, fmt.Errorf("the ids of %d backups start with %q: give more of the id", len(matches), prefix)
+}
+
+func (r *Repository) errEmpty() error {
+	return fmt.Errorf(`%s has no backups: check the location, or make one with "dunlin backup create"`, r)
+}
+
+func (m *Manifest) tableNames() string {
+	const most = 10
+	var names []string
+	for i := range m.Tables[:min(most, len(m.Tables))] {
+		names = append(names, m.Tables[i].Name())
+	}
+	if len(m.Tables) > most {
+		names = append(names, fmt.Sprintf("and %d more", len(m.Tables)-most))
+	}
+	return strings.Join(names, ", ")
+}
+
+// newestOf returns the newest finished backup of exactly these tables; nil if there is none.
+func newestOf(all []Summary, only []string) *Summary {
+	for i, b := range slices.Backward(all) {
+		if b.State == Finished && slices.Equal(b.Only, only) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+func splitName(name string) (folder, base string) { return path.Dir(name), path.Base(name) }

@@ -1,0 +1,189 @@
+package backup
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// packBytes is the size at which a pack is stored. It is also what an interruption loses.
+	packBytes = 16 << 20
+	// indexBytes is the size, before compression, at which an index file is stored.
+	indexBytes = 1 << 20
+)
+
+// Writer writes one backup. After an error it must be abandoned, which needs no call. It is not
+// safe for concurrent use.
+type Writer struct {
+	repo    *Repository
+	header  Header
+	sources []source
+	used    packUse    // by the sources
+	sizes   *packSizes // of their packs
+
+	pack      []byte // not stored yet
+	packCount int    // stored
+	lines     []byte // of the index, not stored yet
+	index     []File
+	lineages  map[string]*lineage
+	ends      map[string]int64 // how far the index reaches into each pack
+	stored    int64
+}
+
+// lineage sums up the segments of a table.
+type lineage struct {
+	lastKey     string
+	rows, bytes int64
+	index       []int
+}
+
+func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*Writer, error) {
+	w := &Writer{repo: r, header: h, used: packUse{}, sizes: r.newPackSizes(), lineages: map[string]*lineage{}, ends: map[string]int64{}}
+	for _, b := range slices.Backward(all) {
+		if !slices.Contains(h.BuildsOn, b.ID) {
+			continue
+		}
+		s, err := r.readSource(ctx, &b, w.used)
+		if err != nil {
+			return nil, err
+		}
+		w.sources = append(w.sources, s)
+	}
+	return w, nil
+}
+
+// Header is what the backup's started file says.
+func (w *Writer) Header() Header { return w.header }
+
+// StoredBytes is how much the backup has added so far.
+func (w *Writer) StoredBytes() int64 { return w.stored + int64(len(w.pack)) }
+
+// Store adds a chunk to the current pack, and does not refer to data afterwards. The chunk is
+// part of the backup once a segment names it.
+func (w *Writer) Store(ctx context.Context, data []byte, rows int64) (Chunk, error) {
+	if len(w.pack) > 0 && len(w.pack)+len(data) > packBytes {
+		if err := w.Flush(ctx); err != nil {
+			return Chunk{}, err
+		}
+	}
+	c := Chunk{Pack: w.fileName(packsFolder, w.packCount), Offset: int64(len(w.pack)), Length: int64(len(data)), Rows: rows, SHA256: sha256.Sum256(data)}
+	w.pack = append(w.pack, data...)
+	return c, nil
+}
+
+// Reuse returns where this backup has a chunk of a previous segment. That is usually where it
+// was. A chunk in a pack that is mostly garbage is copied, so that prune, which deletes only
+// whole packs, can free it. If ok is false, the chunk is lost and its rows must be read again.
+func (w *Writer) Reuse(ctx context.Context, c Chunk) (_ Chunk, ok bool, err error) {
+	size, err := w.sizes.size(ctx, c.Pack)
+	if err != nil || size < c.Offset+c.Length {
+		return Chunk{}, false, err
+	}
+	if 2*w.used[c.Pack] >= size {
+		return c, true, nil
+	}
+	data, err := w.repo.ReadChunk(ctx, c)
+	if isDamage(err) {
+		return Chunk{}, false, nil
+	}
+	if err == nil {
+		c, err = w.Store(ctx, data, c.Rows)
+	}
+	return c, err == nil, err
+}
+
+// Add adds a segment, whose chunks have come from Store or Reuse. Within a lineage keys must ascend.
+func (w *Writer) Add(ctx context.Context, s Segment) error {
+	l := w.lineages[s.Lineage]
+	if l == nil {
+		l = &lineage{}
+		w.lineages[s.Lineage] = l
+	} else if s.Key <= l.lastKey {
+		return fmt.Errorf("backup: segment %q of %s was added after %q", s.Key, s.Lineage, l.lastKey)
+	}
+	line, err := json.Marshal(s)
+	if err != nil {
+		return err
+	}
+	w.lines = append(append(w.lines, line...), '\n')
+	l.lastKey = s.Key
+	if len(l.index) == 0 || l.index[len(l.index)-1] != len(w.index) {
+		l.index = append(l.index, len(w.index))
+	}
+	for _, c := range s.Chunks {
+		l.rows += c.Rows
+		l.bytes += c.Length
+		w.ends[c.Pack] = max(w.ends[c.Pack], c.Offset+c.Length)
+	}
+	if len(w.lines) < indexBytes {
+		return nil
+	}
+	return w.Flush(ctx)
+}
+
+// Flush stores the current pack, and then the segments that were added. The next backup can
+// build on them, even if this one never finishes.
+func (w *Writer) Flush(ctx context.Context) error {
+	if len(w.pack) > 0 {
+		if err := w.put(ctx, w.fileName(packsFolder, w.packCount), w.pack); err != nil {
+			return err
+		}
+		w.pack = w.pack[:0]
+		w.packCount++
+	}
+	if len(w.lines) == 0 {
+		return nil
+	}
+	encoder, _ := indexCodec()
+	data := encoder.EncodeAll(w.lines, nil)
+	f := File{Name: w.fileName(indexFolder, len(w.index)), Size: int64(len(data)), SHA256: sha256.Sum256(data)}
+	if err := w.put(ctx, f.Name, data); err != nil {
+		return err
+	}
+	w.lines = w.lines[:0]
+	w.index = append(w.index, f)
+	return nil
+}
+
+func (w *Writer) put(ctx context.Context, name string, data []byte) error {
+	if err := w.repo.store.Put(ctx, name, data); err != nil {
+		return err
+	}
+	w.stored += int64(len(data))
+	return nil
+}
+
+func (w *Writer) fileName(folder string, before int) string {
+	return fmt.Sprintf("%s/%s/%06d", w.header.ID, folder, before+1)
+}
+
+// Commit finishes the backup. Of each table it needs the Definition and the Lineage; one
+// without segments is empty. Segments of other lineages are not part of the backup.
+func (w *Writer) Commit(ctx context.Context, contents Contents) (*Manifest, error) {
+	if err := w.Flush(ctx); err != nil {
+		return nil, err
+	}
+	if contents.Finished.Sub(w.header.Started) > runLimit {
+		return nil, fmt.Errorf("the backup took more than %d days, and a prune may have deleted parts of it: back up fewer tables at a time with --table", runLimit/(24*time.Hour))
+	}
+	sizes := w.repo.newPackSizes()
+	for pack, end := range w.ends {
+		if err := sizes.check(ctx, pack, end); err != nil {
+			return nil, fmt.Errorf("files were changed during the backup, run it again: %w", err)
+		}
+	}
+	m := &Manifest{Header: w.header, Contents: contents, StoredBytes: w.stored, Index: w.index}
+	m.Finished = m.Finished.UTC()
+	m.Tables = slices.Clone(m.Tables)
+	for i := range m.Tables {
+		t := &m.Tables[i]
+		if l := w.lineages[t.Lineage]; l != nil {
+			t.Rows, t.Bytes, t.Index = l.rows, l.bytes, l.index
+		}
+	}
+	return m, w.repo.putSealed(ctx, m.ID+"/"+manifestFile, m)
+}
