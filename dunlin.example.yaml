@@ -291,3 +291,9 @@ log:
   # If empty, these go to the main log, regardless of log.level.
   # --log-audit-file, DUNLIN_LOG_AUDIT_FILE
   audit_file: ""
+
+metrics:
+  # How many tables get their own series in metrics, oldest first. The rest are summed under "(other)".
+  # Use the same value on all nodes.
+  # --metrics-max-tables, DUNLIN_METRICS_MAX_TABLES
+  max_tables: 50

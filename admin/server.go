@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
@@ -113,7 +112,7 @@ func (s *Server) routes() []route {
 		{"GET /{$}", anybody, showRoot},
 		{"GET /healthz", anybody, s.health},
 		{"GET /readyz", anybody, s.ready},
-		{"GET /metrics", anybody, promhttp.HandlerFor(s.env.Gatherer, promhttp.HandlerOpts{EnableOpenMetrics: true}).ServeHTTP},
+		{"GET /metrics", anybody, metricsHandler(s.env.Gatherer).ServeHTTP},
 		{"GET /v1/status", onlookers, s.status},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},

@@ -25,7 +25,7 @@ func (s setting) environment() string {
 
 // settings is the table of all settings, in the order of the example file.
 func settings() []setting {
-	groups := [][]setting{identitySettings(), listenSettings(), advertiseSettings(), clientSettings(), storageSettings(), limitSettings(), logSettings()}
+	groups := [][]setting{identitySettings(), listenSettings(), advertiseSettings(), clientSettings(), storageSettings(), limitSettings(), logSettings(), metricsSettings()}
 	var all []setting
 	for _, g := range groups {
 		all = append(all, g...)
@@ -189,5 +189,12 @@ func logSettings() []setting {
 			field: func(c *Config) any { return &c.Log.Format }},
 		{key: "log.audit_file", kind: kindText, help: "File for the audit log: failed logins, denied requests, and changes to users, schema and topology.\nIf empty, these go to the main log, regardless of log.level.",
 			field: func(c *Config) any { return &c.Log.AuditFile }},
+	}
+}
+
+func metricsSettings() []setting {
+	return []setting{
+		{key: "metrics.max_tables", kind: kindInt, help: "How many tables get their own series in metrics, oldest first. The rest are summed under \"(other)\".\nUse the same value on all nodes.",
+			field: func(c *Config) any { return &c.Node.MetricsMaxTables }},
 	}
 }

@@ -91,11 +91,11 @@ const changesPatience = 2 * time.Second
 func (c *Coordinator) Changes(ctx context.Context, q *ChangesRequest) (*ChangesPage, error) {
 	start := time.Now()
 	page, err := c.changes(ctx, q, start)
-	c.metrics.observe(opChanges, q.Level, time.Since(start))
 	if err != nil {
-		return nil, c.metrics.failed(opChanges, err)
+		c.observeRead(opChanges, q.Level, q.Table.ID, start, 0, err)
+		return nil, err
 	}
-	c.metrics.rowsRead.Add(float64(len(page.Rows)))
+	c.observeRead(opChanges, q.Level, q.Table.ID, start, len(page.Rows), nil)
 	return page, nil
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -94,6 +95,8 @@ func newClusterOf(tb testing.TB, view *schema.View, change func(*Config, *Env)) 
 			Rand:    rand.New(rand.NewPCG(1, 2)),
 			Logger:  kit.Logger(), Registerer: n.metrics,
 		}
+		env.TableMetrics = tablemetrics.New(50, cl.current, func([]uint32) (map[uint32]uint64, error) { return nil, nil })
+		n.metrics.MustRegister(env.TableMetrics)
 		if change != nil {
 			change(&cfg, &env)
 		}

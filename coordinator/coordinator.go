@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -68,6 +69,8 @@ type Env struct {
 	Rand       *rand.Rand
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// TableMetrics counts requests by table. Nil: they are not counted.
+	TableMetrics *tablemetrics.Set
 }
 
 // validate names the first missing field.

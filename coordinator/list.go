@@ -54,9 +54,9 @@ type ListResult struct {
 func (c *Coordinator) List(ctx context.Context, req *ListRequest) (*ListResult, error) {
 	start := time.Now()
 	result, err := c.list(ctx, req, start)
-	c.metrics.observe(opList, quorum.One, time.Since(start))
+	c.observeRead(opList, quorum.One, req.Table.ID, start, 0, err)
 	if err != nil {
-		return nil, c.metrics.failed(opList, err)
+		return nil, err
 	}
 	return result, nil
 }

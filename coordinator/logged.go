@@ -35,7 +35,7 @@ func (c *Coordinator) CommitLogged(ctx context.Context, w *Write) (*Result, erro
 	b, err := w.log(ctx)
 	if err != nil {
 		c.metrics.batches.WithLabelValues("not_logged").Inc()
-		return nil, c.metrics.failed(opWrite, err)
+		return nil, w.refuse(err)
 	}
 	w.terms.retried = true
 	w.send(ctx)

@@ -10,28 +10,30 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/wire"
 )
 
 // op is an operation in metrics.
-type op uint8
+type op = tablemetrics.Op
 
 const (
-	opWrite op = iota
-	opRead
-	opList
-	opChanges
-	opScan
-	ops
+	opWrite   = tablemetrics.Write
+	opRead    = tablemetrics.Read
+	opList    = tablemetrics.List
+	opChanges = tablemetrics.Changes
+	opScan    = tablemetrics.Scan
+	ops       = tablemetrics.Ops
 )
 
-var opNames = [ops]string{"write", "read", "list", "changes", "scan"}
+var opNames = tablemetrics.OpNames
 
 // metrics are the coordinator's counters. What the hot path counts is looked up
 // once.
 type metrics struct {
 	duration    [ops][quorum.Levels]prometheus.Observer
 	pacer       *pace.Pacer
+	outcomes    *outcomeCounters
 	errors      *prometheus.CounterVec
 	retries     *prometheus.CounterVec
 	hedges      *prometheus.CounterVec
@@ -55,7 +57,11 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics, error) {
-	m := &metrics{pacer: p}
+	outcomes, err := newOutcomeCounters(r)
+	if err != nil {
+		return nil, err
+	}
+	m := &metrics{pacer: p, outcomes: outcomes}
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_coordinator_request_duration_seconds",
 		Help:                            "Latency of the requests that this node coordinates, by operation and consistency level.",
@@ -159,10 +165,9 @@ func (m *metrics) observe(o op, l quorum.Level, d time.Duration) {
 	}
 }
 
-// failed counts an error, and returns it.
-func (m *metrics) failed(o op, err error) error {
+// countError counts the failure of a request, or of one mutation batch of a write.
+func (m *metrics) countError(o op, err error) {
 	m.errors.WithLabelValues(opNames[o], kindOf(err)).Inc()
-	return err
 }
 
 // missed counts rows that a replica did not take.

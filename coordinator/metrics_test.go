@@ -15,7 +15,7 @@ import (
 func TestMetricsLint(t *testing.T) {
 	cl := newCluster(t, 1, 1, nil)
 	c := cl.nodes[0].coordinator
-	_ = c.metrics.failed(opList, ErrStopping)
+	c.metrics.countError(opList, ErrStopping)
 	c.metrics.retries.WithLabelValues("read").Inc()
 	c.metrics.hedges.WithLabelValues("read", "slow").Inc()
 	problems, err := testutil.GatherAndLint(cl.nodes[0].metrics)

@@ -86,11 +86,11 @@ func (r *ReadResult) Release() {
 func (c *Coordinator) Read(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
 	start := time.Now()
 	result, err := c.read(ctx, req, start)
-	c.metrics.observe(opRead, req.Options.Level, time.Since(start))
 	if err != nil {
-		return nil, c.metrics.failed(opRead, err)
+		c.observeRead(opRead, req.Options.Level, req.Table.ID, start, 0, err)
+		return nil, err
 	}
-	c.metrics.rowsRead.Add(float64(len(result.Rows)))
+	c.observeRead(opRead, req.Options.Level, req.Table.ID, start, len(result.Rows), nil)
 	return result, nil
 }
 

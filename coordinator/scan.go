@@ -63,12 +63,13 @@ type ScanResult struct {
 func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
 	start := time.Now()
 	result, err := c.scan(ctx, req, start)
-	c.metrics.observe(opScan, req.Options.Level, time.Since(start))
-	if err != nil {
-		return nil, c.metrics.failed(opScan, err)
+	rows := 0
+	if err == nil && !req.Count {
+		rows = int(result.Count)
 	}
-	if !req.Count {
-		c.metrics.rowsRead.Add(float64(result.Count))
+	c.observeRead(opScan, req.Options.Level, req.Table.ID, start, rows, err)
+	if err != nil {
+		return nil, err
 	}
 	return result, nil
 }

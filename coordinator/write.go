@@ -56,6 +56,8 @@ type Write struct {
 	sizes  map[partition]int // of the mutations; nil while all together are small enough for one
 	result Result
 
+	tallies []tableTally // scratch space of observeTables
+
 	delivery  *delivery     // what takes the rows to their replicas
 	groups    []*group      // of the delivery, that have rows of this write
 	sent      chan struct{} // one token: the groups are about to be sent, and can tell how they are
@@ -119,7 +121,9 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	}
 	timestamp, place, err := c.stamp(ctx, opts, start.Add(timeout))
 	if err != nil {
-		return nil, c.metrics.failed(opWrite, err)
+		c.metrics.countError(opWrite, err)
+		c.metrics.outcomes.count(opWrite, opts.Level, err)
+		return nil, err
 	}
 	w := c.takeWrite()
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
@@ -266,7 +270,7 @@ func uvarintLen(n int) int {
 func (c *Coordinator) Commit(ctx context.Context, w *Write) (*Result, error) {
 	if len(w.rows) > 0 {
 		if err := w.admit(ctx); err != nil {
-			return nil, c.metrics.failed(opWrite, err)
+			return nil, w.refuse(err)
 		}
 		w.send(ctx)
 	}
@@ -362,18 +366,6 @@ func (w *Write) makeReceipt(g *group) *Receipt {
 	r := &Receipt{Version: w.terms.view.Version.Number, Timestamp: w.timestamp, Latency: time.Since(w.start)}
 	r.Replicas, r.Hinted = g.outcomes()
 	return r
-}
-
-// observe counts the write and the errors of its groups.
-func (w *Write) observe() {
-	m := w.c.metrics
-	m.observe(opWrite, w.terms.level, time.Since(w.start))
-	m.rowsWritten.Add(float64(len(w.rows)))
-	for i := range w.result.groups {
-		if err := w.result.groups[i].Err; err != nil {
-			m.failed(opWrite, err)
-		}
-	}
 }
 
 // Release gives the write and its result back for reuse; neither may be touched

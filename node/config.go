@@ -41,6 +41,9 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// MetricsMaxTables is how many tables get their own series in metrics. The rest share one set.
+	MetricsMaxTables int
+
 	// FormerZone and FormerDatacenter are what release 0.2 read where the settings file has Zone
 	// and Datacenter; empty: the same. A member that was placed there stays there.
 	FormerZone, FormerDatacenter string
@@ -136,6 +139,7 @@ func DefaultConfig() Config {
 		DataDir:           "./dunlin-data",
 		ReplicationFactor: 3,
 		JoinCount:         1,
+		MetricsMaxTables:  50,
 		StopTimeout:       15 * time.Second,
 		Listen: Listen{
 			Host: "127.0.0.1", HTTPPort: 7480, InternodePort: 7481, GossipPort: 7482, AdminPort: 7483, CQLPort: 9042,
@@ -207,6 +211,9 @@ func (c Config) Validate() error {
 	}
 	if d := c.ShutdownDelay; d < 0 || d > 10*time.Minute {
 		bad("shutdown.delay", "is %s: give 0s to 10m", d)
+	}
+	if c.MetricsMaxTables < 0 {
+		bad("metrics.max_tables", "is %d: give 0 or more", c.MetricsMaxTables)
 	}
 	c.validateListen(bad)
 	c.validateAdvertise(bad)

@@ -30,6 +30,7 @@ const stepDeadline = time.Minute
 // retried with a pause that doubles up to backoffMax.
 func runJob(ctx context.Context, j job, m *metrics, log *slog.Logger) error {
 	failures := 0
+	m.jobFailures.WithLabelValues(j.name) // starts at zero, so that an alert sees the first failure
 	for ctx.Err() == nil {
 		pause := j.every
 		idle, err := runStep(ctx, j)

@@ -3,6 +3,8 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/tablemetrics"
 )
 
 // metrics are the counters of the wiring itself.
@@ -56,6 +58,28 @@ func (n *Node) watch() {
 		Name: "dunlin_node_ranges_without_quorum",
 		Help: "Ranges for which this node cannot reach a quorum of replicas, in at least one keyspace.",
 	}, func() float64 { return float64(n.rangesWithoutQuorum()) })
+	with.NewGauge(prometheus.GaugeOpts{
+		Name: "dunlin_node_clock_max_skew_seconds",
+		Help: "The setting clock.max_skew.",
+	}).Set(n.cfg.Clock.MaxSkew.Seconds())
+	n.env.Registry.MustRegister(clusterCollector{n})
+}
+
+// newTableMetrics registers the metrics by table, which the coordinator feeds.
+func (n *Node) newTableMetrics() *tablemetrics.Set {
+	set := tablemetrics.New(n.cfg.MetricsMaxTables, n.View, func(ids []uint32) (map[uint32]uint64, error) {
+		stats, err := n.engine.Stats(ids)
+		if err != nil {
+			return nil, err
+		}
+		sizes := make(map[uint32]uint64, len(ids))
+		for id, t := range stats.Tables {
+			sizes[id] = t.Bytes + t.Unflushed
+		}
+		return sizes, nil
+	})
+	n.env.Registry.MustRegister(set)
+	return set
 }
 
 func (m *metrics) setSkewed(is bool) {

@@ -149,7 +149,7 @@ func (n *Node) openCoordinator() (err error) {
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
-		Logger: n.log, Registerer: n.env.Registry,
+		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.newTableMetrics(),
 	}
 	if n.hints != nil {
 		env.Hints = n.hints

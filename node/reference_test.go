@@ -27,7 +27,7 @@ const referenceIntro = `# Metrics reference
 
 <!-- Generated from the metrics of a running node: go test ./node -run TestMetrics -update -->
 
-Each node serves these metrics at ':7483/metrics', with the standard 'go_*' and 'process_*' metrics. They describe that node only, and counters start at 0 when it starts. Some series with labels appear only after their first event. [Monitor a cluster](../monitoring.md) has queries and alerts.
+Each node serves these metrics at ':7483/metrics', with the standard 'go_*' and 'process_*' metrics. They describe that node only, and counters start at 0 when it starts. Histograms, and some series with labels, appear only after their first event. [Monitor a cluster](../monitoring.md) has queries and alerts.
 `
 
 // referenceSections are the page's headings, each with the second words of its metrics' names.
@@ -36,6 +36,9 @@ var referenceSections = []struct {
 	components []string
 }{
 	{"Node", []string{"node"}},
+	{"Cluster and peers", []string{"cluster", "peer"}},
+	{"Tables", []string{"table"}},
+	{"Backup", []string{"backup"}},
 	{"HTTP API", []string{"httpapi"}},
 	{"Tailing", []string{"tail"}},
 	{"CQL", []string{"cql"}},
@@ -195,8 +198,8 @@ func describeMetrics(t *testing.T, registry *prometheus.Registry) []metricInfo {
 }
 
 // metricKinds returns a function that gives a metric's type. A Desc has none, so counters and
-// gauges are told apart by name, a convention that is checked on all series that exist. Histograms
-// create their series when they are registered.
+// gauges are told apart by name, a convention that is checked on all series that exist. A histogram
+// either has its series in the registry from the start, or is named like a duration.
 func metricKinds(t *testing.T, registry *prometheus.Registry) func(name string) string {
 	families, err := registry.Gather()
 	if err != nil {
@@ -205,7 +208,7 @@ func metricKinds(t *testing.T, registry *prometheus.Registry) func(name string) 
 	histograms := map[string]bool{}
 	kindOf := func(name string) string {
 		switch {
-		case histograms[name]:
+		case histograms[name], strings.HasSuffix(name, "_duration_seconds"):
 			return "histogram"
 		case strings.HasSuffix(name, "_total"):
 			return "counter"

@@ -9,6 +9,7 @@ import (
 type metrics struct {
 	horizon prometheus.Gauge
 	blocked *prometheus.GaugeVec // by node
+	longest prometheus.Gauge
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
@@ -20,5 +21,8 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		blocked: with.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "dunlin_purge_blocked_seconds", Help: "How long the node in the label has blocked tombstone GC.",
 		}, []string{"node"}),
+		longest: with.NewGauge(prometheus.GaugeOpts{
+			Name: "dunlin_purge_longest_blocked_seconds", Help: "Longest time for which any node has blocked tombstone GC; 0 if none does.",
+		}),
 	}
 }

@@ -112,10 +112,14 @@ func (k *Keeper) tell() {
 	now := k.env.Clock.Physical()
 	k.metrics.blocked.Reset()
 	blocked := map[ring.NodeID]Blocker{}
+	longest := 0.0
 	for _, b := range s.Blockers {
 		blocked[b.Node] = b
-		k.metrics.blocked.WithLabelValues(b.Node.String()).Set(now.Sub(b.Since).Seconds())
+		seconds := now.Sub(b.Since).Seconds()
+		k.metrics.blocked.WithLabelValues(b.Node.String()).Set(seconds)
+		longest = max(longest, seconds)
 	}
+	k.metrics.longest.Set(longest)
 	var lines []func()
 	k.mu.Lock()
 	for id, m := range k.members {

@@ -18,7 +18,8 @@ var layerOf = map[string]int{
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
-	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
+	"internal/tablemetrics": 3,
+	"catalog":               4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
 	"internal/admission": 5,
 	"rows":               5, "cql/parse": 5, "cql/driver": 5,
 	"httpapi": 6, "cql": 6, "admin": 6,
@@ -60,6 +61,7 @@ var libraryOf = map[string][]string{
 	"golang.org/x/sync":                       {},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
+	"github.com/prometheus/client_model":      {"admin"},
 }
 
 // testOnly lists the libraries that only tests and the test layer may use.
