@@ -54,6 +54,7 @@ var libraryOf = map[string][]string{
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
+	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},
 	"golang.org/x/sys":                        {"internal/machine", "node"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
 	"google.golang.org/protobuf":              {"httpapi"},
