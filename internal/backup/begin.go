@@ -74,10 +74,7 @@ func (r *Repository) checkCluster(all []Summary, cluster uuid.UUID) error {
 
 // baseOf returns the id of the finished backup to build on, if any.
 func baseOf(all []Summary, o Options) string {
-	base := newestOf(all, o.Only)
-	if base == nil {
-		base = newestOf(all, nil)
-	}
+	base := newestCovering(all, o.Only)
 	if base == nil || o.Full {
 		return ""
 	}

@@ -189,3 +189,15 @@ func (p *packSizes) check(ctx context.Context, pack string, end int64) error {
 func (r *Repository) newPackSizes() *packSizes {
 	return &packSizes{store: r.store, folders: map[string]map[string]int64{}}
 }
+
+func chunksOf(segments []Segment) iter.Seq[Chunk] {
+	return func(yield func(Chunk) bool) {
+		for _, s := range segments {
+			for _, c := range s.Chunks {
+				if !yield(c) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -262,10 +262,25 @@ func (m *Manifest) tableNames() string {
 	return strings.Join(names, ", ")
 }
 
-// newestOf returns the newest finished backup of exactly these tables; nil if there is none.
-func newestOf(all []Summary, only []string) *Summary {
+// newestCovering returns the newest finished backup of exactly these tables or of the whole
+// cluster; nil if there is none.
+func newestCovering(all []Summary, only []string) *Summary {
 	for i, b := range slices.Backward(all) {
-		if b.State == Finished && slices.Equal(b.Only, only) {
+		if b.State == Finished && (len(b.Only) == 0 || slices.Equal(b.Only, only)) {
+			return &all[i]
+		}
+	}
+	return nil
+}
+
+// Newest returns the newest finished backup of the whole cluster. In a location that has none,
+// it returns the newest one of some tables, or else nil.
+func Newest(all []Summary) *Summary {
+	if whole := newestCovering(all, nil); whole != nil {
+		return whole
+	}
+	for i, b := range slices.Backward(all) {
+		if b.State == Finished {
 			return &all[i]
 		}
 	}

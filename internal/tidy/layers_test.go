@@ -49,7 +49,9 @@ var libraryOf = map[string][]string{
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/rowchunk", "internal/backup"},
+	"github.com/minio/minio-go/v7":            {"internal/objstore"},
+	"gopkg.in/ini.v1":                         {"internal/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
@@ -68,6 +70,7 @@ var libraryOf = map[string][]string{
 // testOnly lists the libraries that only tests and the test layer may use.
 var testOnly = []string{
 	"github.com/cockroachdb/datadriven",
+	"github.com/johannesboyne/gofakes3",
 	"go.opentelemetry.io/proto",
 	"go.uber.org/goleak",
 	"pgregory.net/rapid",

@@ -1,0 +1,249 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// reportedError is a failure whose details the command has printed as its result. With -o json
+// that result is the only object on standard output.
+type reportedError struct{ error }
+
+func newBackupListCommand() *cobra.Command {
+	var location locationFlag
+	var form outputFlag
+	var maxAge time.Duration
+	cmd := &cobra.Command{
+		Use:   "list LOCATION",
+		Short: "List the backups in a location",
+		Long: `List the backups in a location, the oldest first. SIZE is all that a backup needs, and
+ADDED is the part that earlier backups did not have. No cluster is needed.
+
+` + locationHelp,
+		Example: `  dunlin backup list /mnt/backups/prod
+  dunlin backup list s3://backups/prod --max-age 26h   # for a monitoring check`,
+		Args: oneLocation,
+	}
+	location.add(cmd)
+	form.add(cmd, "text", "json")
+	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "exit with 1 if the newest backup started longer ago than this")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("max-age") && maxAge <= 0 {
+			return &usageError{errors.New("--max-age must be positive, such as 26h")}
+		}
+		repo, err := location.open(args[0])
+		if err != nil {
+			return err
+		}
+		all, err := repo.List(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if len(all) == 0 {
+			return fmt.Errorf(`%s has no backups: check the location, or make one with "dunlin backup create"`, repo)
+		}
+		if form.json() {
+			err = printJSON(cmd.OutOrStdout(), map[string]any{"backups": all})
+		} else {
+			err = printBackups(cmd.OutOrStdout(), all)
+		}
+		if err != nil {
+			return err
+		}
+		return checkBackups(all, maxAge, time.Now())
+	}
+	return cmd
+}
+
+func printBackups(out io.Writer, all []backup.Summary) error {
+	var rows [][]string
+	for _, b := range all {
+		tables := "all"
+		if len(b.Only) > 0 {
+			tables = strings.Join(b.Only, ",")
+		}
+		row := []string{b.ID, string(b.State), text.Time(&b.Started), tables, "-", "-", "-"}
+		if b.State == backup.Finished {
+			copy(row[4:], []string{strconv.FormatInt(b.Rows, 10), text.Bytes(uint64(b.Bytes)), text.Bytes(uint64(b.StoredBytes))})
+		}
+		rows = append(rows, row)
+	}
+	if err := text.Table(out, []string{"ID", "STATE", "STARTED", "TABLES", "ROWS", "SIZE", "ADDED"}, rows); err != nil {
+		return err
+	}
+	for _, b := range all {
+		for _, warning := range b.Warnings {
+			fmt.Fprintf(out, "%s: %s\n", b.ID, text.Plain(warning))
+		}
+	}
+	return nil
+}
+
+// checkBackups fails if a backup is damaged, or the newest is older than maxAge, unless that is 0.
+func checkBackups(all []backup.Summary, maxAge time.Duration, now time.Time) error {
+	var problems []error
+	for _, b := range all {
+		if b.State == backup.Damaged {
+			problems = append(problems, errors.New(b.Damage))
+		}
+	}
+	newest := backup.Newest(all)
+	switch {
+	case maxAge == 0:
+	case newest == nil:
+		problems = append(problems, errors.New("no backup has finished"))
+	case now.Sub(newest.Started) > maxAge:
+		problems = append(problems, fmt.Errorf("the newest backup, %s, is %s old, and --max-age is %s: check the job that makes them",
+			newest.ID, units.FormatDuration(now.Sub(newest.Started).Round(time.Second)), units.FormatDuration(maxAge)))
+	case newest.Started.Sub(now) > time.Hour:
+		problems = append(problems, fmt.Errorf("the newest backup, %s, is dated in the future: check the clocks", newest.ID))
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return reportedError{errors.Join(problems...)}
+}
+
+func newBackupVerifyCommand() *cobra.Command {
+	var location locationFlag
+	var form outputFlag
+	var options backup.VerifyOptions
+	cmd := &cobra.Command{
+		Use:   "verify LOCATION",
+		Short: "Check that backups are intact",
+		Long: `Check the manifests and indexes of all backups, and that the files which they name are
+there. With --read, also read, checksum and decode every row. No cluster is needed.
+The exit code is 1 if anything is damaged.
+
+` + locationHelp,
+		Example: `  dunlin backup verify s3://backups/prod --read`,
+		Args:    oneLocation,
+	}
+	location.add(cmd)
+	form.add(cmd, "text", "json")
+	cmd.Flags().BoolVar(&options.Read, "read", false, "read and decode all data")
+	cmd.Flags().StringVar(&options.ID, "backup", "", "check only the backup with this `ID`")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		repo, err := location.open(args[0])
+		if err != nil {
+			return err
+		}
+		progress := showProgress(cmd)
+		options.Report = progress.report
+		results, err := repo.Verify(cmd.Context(), options)
+		progress.stop()
+		if err != nil {
+			return err
+		}
+		if form.json() {
+			err = printJSON(cmd.OutOrStdout(), map[string]any{"read": options.Read, "backups": results})
+		} else {
+			printVerified(cmd.OutOrStdout(), results, options.Read)
+		}
+		if err != nil {
+			return err
+		}
+		return checkVerified(results)
+	}
+	return cmd
+}
+
+func printVerified(out io.Writer, results []backup.Verified, read bool) {
+	for _, result := range results {
+		switch {
+		case len(result.Damage) > 0:
+			fmt.Fprintf(out, "%s  DAMAGED\n", result.ID)
+		case read:
+			fmt.Fprintf(out, "%s  ok: %s read\n", result.ID, text.Count(int(result.Rows), "row", "rows"))
+		default:
+			fmt.Fprintf(out, "%s  ok: all files are there (--read checks their contents)\n", result.ID)
+		}
+		for _, damage := range result.Damage {
+			fmt.Fprintf(out, "  %s\n", text.Plain(damage))
+		}
+	}
+}
+
+func checkVerified(results []backup.Verified) error {
+	damaged := 0
+	for _, result := range results {
+		if len(result.Damage) > 0 {
+			damaged++
+		}
+	}
+	if damaged == 0 {
+		return nil
+	}
+	return reportedError{fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files`,
+		text.Count(damaged, "backup is", "backups are"))}
+}
+
+func newBackupPruneCommand() *cobra.Command {
+	var location locationFlag
+	var form outputFlag
+	var options backup.PruneOptions
+	cmd := &cobra.Command{
+		Use:   "prune LOCATION --keep DURATION",
+		Short: "Delete old backups",
+		Long: `Delete the backups that started more than --keep before the newest one, and the files that
+no other backup needs. The newest backup always stays. An unfinished one stays for a week,
+with what it builds on. It is safe to prune while a backup runs. No cluster is needed.
+
+` + locationHelp,
+		Example: `  dunlin backup prune s3://backups/prod --keep 30d --dry-run`,
+		Args:    oneLocation,
+	}
+	location.add(cmd)
+	form.add(cmd, "text", "json")
+	cmd.Flags().DurationVar(&options.Keep, "keep", 0, "how far back to keep backups, such as 30d; 0 keeps only the newest")
+	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "show what would be deleted")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if !cmd.Flags().Changed("keep") || options.Keep < 0 {
+			return &usageError{errors.New("say how far back to keep backups, such as --keep 30d")}
+		}
+		repo, err := location.open(args[0])
+		if err != nil {
+			return err
+		}
+		progress := showProgress(cmd)
+		options.Report = progress.report
+		options.Now = time.Now()
+		result, err := repo.Prune(cmd.Context(), options)
+		progress.stop()
+		if err != nil {
+			return err
+		}
+		if form.json() {
+			return printJSON(cmd.OutOrStdout(), result)
+		}
+		printPruned(cmd.OutOrStdout(), result)
+		return nil
+	}
+	return cmd
+}
+
+func printPruned(out io.Writer, result backup.Pruned) {
+	removed, summary := "removed", "Removed %s, kept %d, and freed %s.\n"
+	if result.DryRun {
+		removed, summary = "would be removed", "Would remove %s, keep %d, and free %s.\n"
+	}
+	for _, id := range result.Removed {
+		fmt.Fprintf(out, "%s  %s\n", id, removed)
+	}
+	for _, kept := range result.Kept {
+		if kept.Reason != backup.KeptRecent {
+			fmt.Fprintf(out, "%s  kept: %s\n", kept.ID, kept.Reason)
+		}
+	}
+	fmt.Fprintf(out, summary, text.Count(len(result.Removed), "backup", "backups"), len(result.Kept), text.Bytes(uint64(result.FreedBytes)))
+}

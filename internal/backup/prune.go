@@ -1,0 +1,216 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/objstore"
+)
+
+// PruneOptions say what Prune may delete.
+type PruneOptions struct {
+	Keep   time.Duration
+	Now    time.Time
+	DryRun bool
+	Report func(Progress) // may be nil
+}
+
+// Pruned is what Prune has done, or would do.
+type Pruned struct {
+	DryRun     bool     `json:"dry_run,omitempty"`
+	Kept       []Kept   `json:"kept"`
+	Removed    []string `json:"removed"`
+	FreedBytes int64    `json:"freed_bytes"`
+}
+
+// Kept is a backup that Prune has kept.
+type Kept struct {
+	ID     string `json:"id"`
+	Reason Reason `json:"reason"`
+}
+
+// Prune deletes old backups, and the packs that no other backup names.
+//
+// It needs no lock, where listings are consistent, because it looks twice:
+//
+//  1. It lists the backups. Only those that are finished now can replace others.
+//  2. It lists the files of each, and will delete no file that is not in these lists.
+//  3. It lists the backups again, and keeps every one that has started meanwhile, with what that
+//     builds on.
+//
+// A writer stores its started file, and then checks that its base is still the newest backup. If
+// step 3 sees that file, the base is kept. If not, the check comes after step 1, so the base is
+// at least as new as the newest backup of step 1. It is then kept as the newest or as
+// unfinished, or it has itself started after step 3, and the same argument holds for its base.
+//
+// Manifests are deleted before packs, so an interrupted prune leaves no backup with holes.
+func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) {
+	first, err := r.scan(ctx)
+	if err != nil {
+		return Pruned{}, err
+	}
+	if len(first) == 0 {
+		return Pruned{}, r.errEmpty()
+	}
+	files, err := r.listFiles(ctx, first, retain(first, o.Keep, o.Now))
+	if err != nil {
+		return Pruned{}, err
+	}
+	all, err := r.lookAgain(ctx, first)
+	if err != nil {
+		return Pruned{}, err
+	}
+	kept := retain(all, o.Keep, o.Now)
+	needed, err := r.neededPacks(ctx, all, kept)
+	if isDamage(err) {
+		return Pruned{}, fmt.Errorf(`nothing was deleted, because %w. Run "dunlin backup create --full". If that is not enough, give the damaged backup up: delete its %s and %s`, err, manifestFile, startedFile)
+	}
+	if err != nil {
+		return Pruned{}, err
+	}
+
+	result, doomed := planDeletion(all, kept, files, needed)
+	result.DryRun = o.DryRun
+	if o.DryRun {
+		return result, nil
+	}
+	progress := Progress{Step: "deleting", Total: int64(len(doomed))}
+	for _, f := range doomed {
+		if err := r.store.Delete(ctx, f.Name); err != nil {
+			return Pruned{}, err
+		}
+		progress.Done++
+		progress.Bytes += f.Size
+		if o.Report != nil {
+			o.Report(progress)
+		}
+	}
+	return result, nil
+}
+
+// listFiles returns the files of the backups that are not kept, with their full names.
+func (r *Repository) listFiles(ctx context.Context, all []Summary, kept map[string]Reason) ([]objstore.Entry, error) {
+	var files []objstore.Entry
+	for _, b := range all {
+		if kept[b.ID] != "" {
+			continue
+		}
+		for _, folder := range []string{b.ID, b.ID + "/" + indexFolder, b.ID + "/" + packsFolder} {
+			entries, err := r.store.List(ctx, folder)
+			if err != nil {
+				return nil, err
+			}
+			for _, e := range entries {
+				if !e.Folder && ours(e.Name, b.State) {
+					files = append(files, objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size})
+				}
+			}
+		}
+	}
+	return files, nil
+}
+
+// ours reports whether Prune may delete a file. It leaves what people have put there, and the
+// temporary started file of a backup that is just starting.
+func ours(name string, state State) bool {
+	base, suffix, _ := strings.Cut(name, ".")
+	if state == leftover && base == "started" {
+		return false
+	}
+	temporary := strings.HasSuffix(suffix, ".tmp")
+	return numbered.MatchString(name) || name == startedFile || name == manifestFile || temporary
+}
+
+// lookAgain adds the backups that have started since the first look. They count as unfinished,
+// even if they have finished, because the writers that Prune cannot see may not have seen them.
+func (r *Repository) lookAgain(ctx context.Context, first []Summary) ([]Summary, error) {
+	entries, err := r.store.List(ctx, "")
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Clone(first)
+	for _, e := range entries {
+		i := slices.IndexFunc(all, func(s Summary) bool { return s.ID == e.Name })
+		if !e.Folder || !idPattern.MatchString(e.Name) || i >= 0 && all[i].State != leftover {
+			continue
+		}
+		s, err := r.summarize(ctx, e.Name)
+		if err != nil {
+			return nil, err
+		}
+		if s.State == Finished {
+			s.State = Unfinished
+		}
+		if i >= 0 {
+			all[i] = s
+		} else {
+			all = append(all, s)
+		}
+	}
+	sortByAge(all)
+	return all, nil
+}
+
+// neededPacks returns the packs that the kept backups name. It fails if an index of a finished
+// backup cannot be read, or if the newest backup has lost a pack: the older ones are then
+// worth more than the space.
+func (r *Repository) neededPacks(ctx context.Context, all []Summary, kept map[string]Reason) (map[string]bool, error) {
+	needed := map[string]bool{}
+	sizes := r.newPackSizes()
+	for _, b := range all {
+		if kept[b.ID] == "" {
+			continue
+		}
+		files, err := r.indexFiles(ctx, &b)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range files {
+			segments, err := r.readIndex(ctx, f)
+			if err != nil && (b.State == Finished || !isDamage(err)) {
+				return nil, err
+			}
+			for c := range chunksOf(segments) {
+				needed[c.Pack] = true
+				if kept[b.ID] != KeptNewest {
+					continue
+				}
+				if err := sizes.check(ctx, c.Pack, c.Offset+c.Length); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
+	return needed, nil
+}
+
+// planDeletion returns the files to delete, in the order in which that is safe.
+func planDeletion(all []Summary, kept map[string]Reason, files []objstore.Entry, needed map[string]bool) (Pruned, []objstore.Entry) {
+	result := Pruned{Kept: []Kept{}, Removed: []string{}}
+	for _, b := range all {
+		switch {
+		case kept[b.ID] != "":
+			result.Kept = append(result.Kept, Kept{b.ID, kept[b.ID]})
+		case b.State != leftover:
+			result.Removed = append(result.Removed, b.ID)
+		}
+	}
+	doomed := slices.DeleteFunc(files, func(f objstore.Entry) bool {
+		id, _, _ := strings.Cut(f.Name, "/")
+		return kept[id] != "" || needed[f.Name]
+	})
+	// The started file goes first: without its manifest it would pass for a running backup.
+	rank := map[string]int{startedFile: -2, manifestFile: -1}
+	slices.SortStableFunc(doomed, func(a, b objstore.Entry) int {
+		_, aName := splitName(a.Name)
+		_, bName := splitName(b.Name)
+		return rank[aName] - rank[bName]
+	})
+	for _, f := range doomed {
+		result.FreedBytes += f.Size
+	}
+	return result, doomed
+}
