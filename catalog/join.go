@@ -78,6 +78,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 	wait := backoff{}
 	for c.current.Load() == nil { // it may found a cluster meanwhile
 		var errs []error
+		wrongPorts := 0
 		var refused *joinError // one member may be wrong: the others are asked too
 		for _, seed := range addresses {
 			err := c.joinInTurn(ctx, seed, req)
@@ -90,13 +91,20 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 			if permanent(err) {
 				refused = &joinError{seed, err}
 			}
+			if wire.RefusalKind(err) == wire.KindWrongPort {
+				wrongPorts++
+				err = errWrongPort
+			}
 			errs = append(errs, fmt.Errorf("%s: %w", seed, err))
 		}
 		if refused != nil {
 			return refused
 		}
+		if wrongPorts == len(addresses) {
+			return fmt.Errorf("join: %w", errors.Join(errs...))
+		}
 		level := slog.LevelWarn
-		if time.Since(began) < seedGrace {
+		if time.Since(began) < seedGrace && wrongPorts == 0 {
 			level = slog.LevelInfo
 		}
 		c.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))
@@ -147,6 +155,9 @@ func said(err error) string {
 	}
 	return err.Error()
 }
+
+var errWrongPort = errors.New("that is not a node's internode port; it may be its HTTP, admin or CQL port: " +
+	"give --join the host alone for port 7481, or with the member's listen.internode_port")
 
 // errSelf: a node has met itself.
 var errSelf = errors.New("catalog: that address is this node's own")

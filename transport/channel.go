@@ -61,13 +61,30 @@ func keyOf(s tls.ConnectionState) (ring.Key, error) {
 			return ring.Key(key), nil
 		}
 	}
-	return ring.Key{}, errors.New("the peer presented no Ed25519 key")
+	return ring.Key{}, errNoNodeKey
 }
+
+var (
+	errNoNodeKey = errors.New("the peer presented no Ed25519 key")
+	errWrongPort = errors.New("that address is not a node's internode port (7481 by default)")
+)
 
 // Dial implements Handshake.
 func (h *TLS) Dial(c net.Conn) (*Channel, error) {
 	under := newWide(c)
-	return secured(under, tls.Client(under, h.config))
+	channel, err := secured(under, tls.Client(under, h.config))
+	if otherProtocol(err) {
+		return nil, fmt.Errorf("%w: %w", errWrongPort, err)
+	}
+	return channel, err
+}
+
+// otherProtocol reports whether a dialled port has responded as no internode port does: without
+// TLS, with an alert (a client port that has no certificate), or with a certificate for clients.
+func otherProtocol(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	alert := op != nil && op.Op == "remote error" // crypto/tls has no type for it
+	return alert || errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, errNoNodeKey)
 }
 
 // Accept implements Handshake.
@@ -84,9 +101,6 @@ var errLongHandshake = fmt.Errorf("its handshake has more than %d bytes", handsh
 
 func secured(under *wide, c *tls.Conn) (*Channel, error) {
 	if err := c.Handshake(); err != nil {
-		if foreign := (tls.RecordHeaderError{}); errors.As(err, &foreign) {
-			err = fmt.Errorf("that address is not a node's internode port (7481 by default): %w", err)
-		}
 		return nil, err
 	}
 	under.proven = true

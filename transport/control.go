@@ -96,6 +96,9 @@ func (t *Transport) Knock(ctx context.Context, address, kind string, body func(t
 
 func (t *Transport) knock(ctx context.Context, address, kind string, body func(theirs wire.Hello) ([]byte, error)) ([]byte, error) {
 	c, theirs, err := t.dial(ctx, address, wire.Once, ring.NodeID{})
+	if errors.Is(err, errWrongPort) {
+		return nil, wire.Refuse(wire.KindWrongPort, "%v", err)
+	}
 	if err != nil {
 		return nil, failure(ctx, err)
 	}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/google/uuid"
+
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport/slot"
 	"github.com/dunlindb/dunlin/wire"
@@ -27,10 +29,23 @@ func (t *Transport) isMember(h wire.Hello) bool {
 	return ok && holder == h.Node
 }
 
+// errOwnAddress is why a peer cannot be reached whose address this node has taken over, as the
+// replacement of a dead node may.
+var errOwnAddress = errors.New("this node itself responds at that address")
+
+// isSelf reports whether a hello is from this very process. A copy of its data directory has the
+// same id and key, but another start.
+func (t *Transport) isSelf(h wire.Hello) bool {
+	return h.Node == t.env.Self && h.Start != uuid.Nil && h.Start == t.env.Hello().Start
+}
+
 // admit decides whether a connection with the node that said theirs is wanted.
 func (t *Transport) admit(theirs wire.Hello) error {
+	if t.isSelf(theirs) {
+		return errOwnAddress
+	}
 	if theirs.Node == t.env.Self {
-		return fmt.Errorf("node %s has this node's id: either this node has two addresses, or two nodes share one identity", theirs.Node)
+		return fmt.Errorf("node %s has this node's id: two nodes share one identity, probably through a copy of the data directory", theirs.Node)
 	}
 	l := theirs.Limits
 	if l.Slots == 0 || l.Slots > 1<<slot.IndexBits || l.RequestBytes == 0 || l.AnswerBytes == 0 {

@@ -39,7 +39,7 @@ func (t *Transport) transient(err error) bool {
 
 // refusalLevel is the level at which to log the refusal of an inbound hello.
 func (t *Transport) refusalLevel(err error) slog.Level {
-	if t.transient(err) {
+	if t.transient(err) || errors.Is(err, errOwnAddress) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn
@@ -64,6 +64,9 @@ func (l *line) logEnd(ctx context.Context, address string, err error) {
 		l.to.allowStartup()
 		level = slog.LevelInfo
 		message = "peer is stopping"
+	case errors.Is(err, errOwnAddress):
+		level = slog.LevelInfo
+		message = "this node has taken over the address of a peer"
 	case l.t.isStopping():
 		level = slog.LevelDebug
 	case l.t.now() < l.to.graceUntil.Load() && !l.t.definiteRefusal(err):

@@ -35,6 +35,10 @@ func Refuse(kind, format string, args ...any) error {
 	return &ControlError{Kind: kind, Text: fmt.Sprintf(format, args...)}
 }
 
+// KindWrongPort is the kind of error of a call to a port that is not for nodes, such as a node's
+// HTTP port. It is never sent.
+const KindWrongPort = "wrong port"
+
 // RefusalKind is the kind of the ControlError in an error; empty if there is none.
 func RefusalKind(err error) string {
 	var refused *ControlError
