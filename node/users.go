@@ -60,7 +60,7 @@ func (n *Node) unreached(ctx context.Context) (hosts []string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for _, m := range n.catalog.Tell(ctx) {
-		host, _, _ := net.SplitHostPort(m.HTTP) // the catalog has checked it
+		host, _, _ := net.SplitHostPort(m.Internode) // the catalog has checked it
 		hosts = append(hosts, host)
 	}
 	slices.Sort(hosts)

@@ -19,8 +19,8 @@ const (
 
 // Env is what the tables know besides a view. Every field is needed, unless said otherwise.
 type Env struct {
-	// CQL is this node's own address, which the catalog may not have yet. Empty: the catalog's.
-	CQL string
+	// CQL and Internode are this node's own addresses, which the catalog may not have yet. Empty: the catalog's.
+	CQL, Internode string
 
 	Self    ring.NodeID
 	Started time.Time

@@ -28,11 +28,6 @@ func (q *query) addNode(p Peer, first ...any) {
 	q.add(append(first, p.Datacenter, p.Zone, p.ID, ReleaseVersion, q.view.SchemaVersion(), tokens)...)
 }
 
-func (p *Peer) internodePort() int {
-	_, port := split(p.Internode)
-	return int(port)
-}
-
 func (q *query) local(ctx context.Context) error {
 	i, ok := q.view.Ring.Index(q.env.Self)
 	if !ok {
@@ -40,9 +35,10 @@ func (q *query) local(ctx context.Context) error {
 	}
 	self := everybody(q.view.Ring)[i]
 	self.CQL = cmp.Or(q.env.CQL, self.CQL)
-	at := q.Locate(ctx, self.CQL)
-	if !at.IsValid() {
-		return wire.Errorf(wire.CodeServer, "This node cannot resolve its advertised host %q to an IP address: check advertise.host", self.CQL)
+	self.Internode = cmp.Or(q.env.Internode, self.Internode)
+	p := q.locate(ctx, self)
+	if !p.at.IsValid() {
+		return wire.Errorf(wire.CodeServer, "This node cannot resolve its advertised host %q to an IP address: check advertise.host and advertise.client_host", self.CQL)
 	}
 	state := "COMPLETED"
 	if len(self.Tokens) == 0 {
@@ -50,27 +46,31 @@ func (q *query) local(ctx context.Context) error {
 	}
 	q.addNode(self, "local", state, q.env.Cluster(), q.env.Started.Unix(),
 		CQLVersion, "5", "org.apache.cassandra.dht."+partitioner, nil,
-		at.Addr(), self.internodePort(), at.Addr(), self.internodePort(), at.Addr(), int(at.Port()))
+		p.broadcast.Addr(), int(p.broadcast.Port()), p.broadcast.Addr(), int(p.broadcast.Port()), p.at.Addr(), int(p.at.Port()))
 	return nil
 }
 
-// peers has one row for an address, which is its key: nodes that differ in their ports alone
-// are told apart by peers_v2 only.
+// peers has no ports, so it has one row for an IP address: nodes that peers or clients tell apart
+// by their ports alone are all in peers_v2 only.
 func (q *query) peers(ctx context.Context) error {
-	seen := map[netip.Addr]bool{}
+	keys := map[netip.Addr]bool{}
+	forClients := map[netip.Addr]bool{}
 	for _, p := range q.others(ctx, q.view) {
-		if ip := p.at.Addr(); !seen[ip] {
-			seen[ip] = true
-			q.addNode(p.Peer, ip, ip, ip)
+		key, ip := p.broadcast.Addr(), p.at.Addr()
+		if keys[key] || forClients[ip] {
+			continue
 		}
+		keys[key] = true
+		forClients[ip] = true
+		q.addNode(p.Peer, key, key, ip)
 	}
 	return nil
 }
 
 func (q *query) peersV2(ctx context.Context) error {
 	for _, p := range q.others(ctx, q.view) {
-		ip := p.at.Addr()
-		q.addNode(p.Peer, ip, p.internodePort(), ip, p.internodePort(), ip, int(p.at.Port()))
+		ip, port := p.broadcast.Addr(), int(p.broadcast.Port())
+		q.addNode(p.Peer, ip, port, ip, port, p.at.Addr(), int(p.at.Port()))
 	}
 	return nil
 }

@@ -131,7 +131,7 @@ func (t *Tables) lookUp(ctx context.Context, name string) netip.Addr {
 	if addr := choose(found); addr.IsValid() {
 		h.addr = addr
 	}
-	if len(t.hosts.known) > 2*ring.MembersMax {
+	if len(t.hosts.known) > 4*ring.MembersMax {
 		clear(t.hosts.known)
 	}
 	if h.addr.IsValid() {
@@ -150,10 +150,26 @@ func choose(found []netip.Addr) (lowest netip.Addr) {
 	return lowest
 }
 
-// located is a peer with its address for CQL.
+// located is a peer with its IP addresses.
 type located struct {
 	Peer
-	at netip.AddrPort
+	at netip.AddrPort // for CQL
+	// broadcast is for other nodes. Drivers do not connect to it, but look a node up by it: it
+	// tells apart nodes that clients reach at different ports of one address.
+	broadcast netip.AddrPort
+}
+
+// locate resolves a peer's addresses. If its internode host is not found, that for CQL stands in.
+func (t *Tables) locate(ctx context.Context, p Peer) located {
+	at := t.Locate(ctx, p.CQL)
+	clientHost, _ := split(p.CQL)
+	host, port := split(p.Internode)
+	if host != clientHost {
+		if broadcast := t.Locate(ctx, p.Internode); broadcast.IsValid() {
+			return located{p, at, broadcast}
+		}
+	}
+	return located{p, at, netip.AddrPortFrom(at.Addr(), port)}
 }
 
 // others lists the peers besides this node that can be located.
@@ -166,7 +182,7 @@ func (t *Tables) others(ctx context.Context, v *schema.View) []located {
 	lookups.SetLimit(lookupsMax)
 	for i, p := range peers {
 		lookups.Go(func() error {
-			all[i] = located{p, t.Locate(ctx, p.CQL)}
+			all[i] = t.locate(ctx, p)
 			return nil
 		})
 	}

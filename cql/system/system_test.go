@@ -155,6 +155,7 @@ func TestZonesAndReplicationChangeWithTheFlip(t *testing.T) {
 func TestHostNames(t *testing.T) {
 	all := members(3)
 	all[0].CQL, all[1].CQL, all[2].CQL = "one:9042", "two:9043", "three:9044"
+	all[0].Internode, all[1].Internode, all[2].Internode = "one:7481", "two:7491", "three:7501"
 	v := kit.Cluster(t, all, 1).View()
 	synctest.Test(t, func(t *testing.T) {
 		dns := map[string]string{"two": "::1 10.0.0.9 0.0.0.0 ::ffff:10.0.0.2"}
@@ -187,6 +188,21 @@ func TestHostNames(t *testing.T) {
 		same(t, peers(), "10.0.0.3 9043", "10.0.0.3 9044")
 		same(t, shown(t, tables, v, "system.peers", "peer"), "10.0.0.3")
 	})
+}
+
+// TestClientAddresses: clients reach all nodes at one address, and nodes each other at their own.
+func TestClientAddresses(t *testing.T) {
+	all := members(3)
+	for i := range all {
+		all[i].Internode = fmt.Sprintf("10.1.0.%d:7481", i+1)
+		all[i].CQL = fmt.Sprintf("203.0.113.7:%d", 19041+i)
+	}
+	v := kit.Cluster(t, all, 1).View()
+	tables := New(testEnv(t))
+	same(t, shown(t, tables, v, "system.local", "broadcast_address", "broadcast_port", "rpc_address", "rpc_port"), "10.1.0.1 7481 203.0.113.7 19041")
+	same(t, shown(t, tables, v, "system.peers_v2", "peer", "peer_port", "native_address", "native_port"),
+		"10.1.0.2 7481 203.0.113.7 19042", "10.1.0.3 7481 203.0.113.7 19043")
+	same(t, shown(t, tables, v, "system.peers", "peer", "rpc_address"), "10.1.0.2 203.0.113.7")
 }
 
 // TestLocalHasOwnAddress: a node that has moved needs a majority to record that in the catalog.
