@@ -10,7 +10,7 @@ port (7480 by default) and the CQL port (9042).
 
 No credentials needed:
   GET /healthz            liveness: the process is running
-  GET /readyz             readiness: 200, or 503 with the reasons
+  GET /readyz             readiness: 200, or 503 with the reasons; ?quorum=false needs no quorum
   GET /metrics            Prometheus metrics
 
 JSON, for administrators if authentication is on:

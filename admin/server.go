@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/units"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -62,6 +65,9 @@ type Env struct {
 	Guard    Guard // nil lets all pass
 	// Connections bounds how many may be open at once; nil: nothing does.
 	Connections *bounds.Bound
+	// Serving reports whether the node would be ready if it reached a quorum. If it is nil,
+	// /readyz always needs the quorum.
+	Serving func() bool
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
 	// Backups records finished backups. If it is nil, reports are refused.
@@ -180,9 +186,15 @@ func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, "ok\n") // a client that is gone hears nothing
 }
 
-func (s *Server) ready(w http.ResponseWriter, _ *http.Request) {
+// ready takes quorum=false from load balancers whose clients write at one or any.
+func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
+	needsQuorum, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("quorum"), "true"))
+	if err != nil {
+		http.Error(w, "quorum must be true or false", http.StatusBadRequest)
+		return
+	}
 	reasons := s.env.Node.Unready()
-	if len(reasons) == 0 {
+	if len(reasons) == 0 || !needsQuorum && s.env.Serving != nil && s.env.Serving() {
 		_, _ = io.WriteString(w, "ready\n")
 		return
 	}
@@ -243,25 +255,11 @@ func ParseRetention(text string) (time.Duration, error) {
 	if text == "unlimited" {
 		return 0, nil
 	}
-	bad := fmt.Errorf("retention is %q: give a length of time such as 30d, 26w or 36h, or unlimited", text)
-	unit, number := time.Duration(1), text
-	for suffix, u := range map[string]time.Duration{"d": 24 * time.Hour, "w": 7 * 24 * time.Hour} {
-		if n, ok := strings.CutSuffix(text, suffix); ok {
-			unit, number = u, n
-		}
+	d, err := units.ParseDuration(text)
+	if err != nil || d <= 0 {
+		return 0, fmt.Errorf("retention is %q: give a length of time such as 30d, 26w or 36h, or unlimited", text)
 	}
-	if unit == 1 {
-		d, err := time.ParseDuration(text)
-		if err != nil || d <= 0 {
-			return 0, bad
-		}
-		return d, nil
-	}
-	var n int64
-	if _, err := fmt.Sscanf(number, "%d", &n); err != nil || fmt.Sprint(n) != number || n < 1 || n > 100_000 {
-		return 0, bad
-	}
-	return time.Duration(n) * unit, nil
+	return d, nil
 }
 
 // operate makes a change, audits it, and answers with its result, which may hold a secret.

@@ -201,12 +201,13 @@ func TestSetTable(t *testing.T) {
 func TestParseRetention(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"unlimited": 0, "30d": 720 * time.Hour, "2w": 336 * time.Hour, "36h": 36 * time.Hour, "90m": 90 * time.Minute,
+		"1.5d": 36 * time.Hour, "3 d": 72 * time.Hour, "1y": 8760 * time.Hour,
 	} {
 		if got, err := ParseRetention(text); err != nil || got != want {
 			t.Errorf("%q: %s %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"", "0d", "-3d", "1.5d", "d", "30", "forever", "1000000d", "3 d", "0h", "+3d", "03d"} {
+	for _, text := range []string{"", "0d", "-3d", "1,5d", "d", "30", "forever", "1000000d", "0h", "3M", "6 months"} {
 		if got, err := ParseRetention(text); err == nil {
 			t.Errorf("%q was read as %s", text, got)
 		}

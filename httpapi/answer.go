@@ -134,6 +134,9 @@ func (w *answer) WriteHeader(status int) {
 		if clock := w.session(); clock > 0 {
 			w.Header().Set(headerClock, clockText(clock))
 		}
+		if w.api.draining.Load() {
+			w.Header().Set("Connection", "close") // HTTP/2 sends GOAWAY for it
+		}
 	}
 	w.ResponseWriter.WriteHeader(status)
 }

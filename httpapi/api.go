@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -66,6 +67,8 @@ type API struct {
 	bulk    *ingest.Ingester
 	tails   *tail.Tailer
 	limits  rows.Limits
+
+	draining atomic.Bool // responses close their connections
 
 	connections, requests, zstd, memory *bounds.Bound
 	pages                               *bounds.Bound // of memory: what large pages may have

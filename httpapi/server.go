@@ -42,6 +42,11 @@ func (a *API) Server() *http.Server {
 	}
 }
 
+// Drain makes every further response ask its client to close the connection, so that clients
+// reconnect elsewhere before the server stops. Idle connections stay open: closing one would race
+// with its client's next request.
+func (a *API) Drain() { a.draining.Store(true) }
+
 // Run serves connections of l until ctx ends. Then it refuses new ones, lets bulk
 // requests and readers of events end with what they have, waits for the rest up to Config.StopTimeout,
 // and returns. It may be called once.

@@ -21,7 +21,7 @@
 //	                 anti-entropy
 //	 8  coordinator  stragglers drain here             3
 //	 9  http, cql    clients are served                2
-//	10  ready        /readyz answers 200               1
+//	10  ready        /readyz answers 200               1   (then shutdown.delay)
 //
 // A Group owns every goroutine started here and waits for it. The network, the
 // file system, the physical clock and randomness are passed in, so that the

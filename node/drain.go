@@ -1,8 +1,6 @@
 package node
 
-import (
-	"time"
-)
+import "time"
 
 // drain keeps serving for Config.ShutdownDelay after the node has stopped being ready. A load
 // balancer learns of that only with its next checks, and sends requests until then.
@@ -11,6 +9,7 @@ func (n *Node) drain(g *group) {
 		return
 	}
 	n.log.Info("draining: not ready, but serving until shutdown.delay is over; a second signal skips it", "delay", n.cfg.ShutdownDelay)
+	n.doors.api.Drain()
 	over := time.NewTimer(n.cfg.ShutdownDelay)
 	defer over.Stop()
 	select {
@@ -20,3 +19,6 @@ func (n *Node) drain(g *group) {
 		n.log.Info("skipping the rest of shutdown.delay")
 	}
 }
+
+// takesRequests is readiness without regard to the quorum.
+func (n *Node) takesRequests() bool { return n.serving.Load() && n.unfit() == nil }
