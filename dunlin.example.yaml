@@ -279,7 +279,7 @@ shutdown:
 stop_timeout: 15s
 
 log:
-  # Lowest level to log: debug, info, warn or error.
+  # Lowest level to log: debug, info, warn or error. SIGHUP reloads it from the file.
   # --log-level, DUNLIN_LOG_LEVEL
   level: "info"
 

@@ -6,13 +6,10 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"regexp"
 	"strings"
 
 	"github.com/spf13/pflag"
-	"github.com/spf13/viper"
 
-	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/node"
 )
 
@@ -56,13 +53,19 @@ func (l Log) level() (slog.Level, error) {
 	return level, nil
 }
 
-// Logger makes the logger that the configuration asks for. The configuration
-// must be valid.
-func (l Log) Logger(out io.Writer) *slog.Logger {
+func (l Log) levelOrInfo() slog.Level {
 	level, err := l.level()
 	if err != nil {
-		level = slog.LevelInfo
+		return slog.LevelInfo
 	}
+	return level
+}
+
+// Logger makes the logger that the configuration asks for. The configuration
+// must be valid.
+func (l Log) Logger(out io.Writer) *slog.Logger { return l.loggerAt(l.levelOrInfo(), out) }
+
+func (l Log) loggerAt(level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
 	if l.Format == "json" {
 		return slog.New(slog.NewJSONHandler(out, opts))
@@ -72,15 +75,20 @@ func (l Log) Logger(out io.Writer) *slog.Logger {
 
 // Audit makes the logger of the audit log, which no level silences.
 func (l Log) Audit(out io.Writer) (*slog.Logger, error) {
-	l.Level = "info"
-	if l.AuditFile == "" {
-		return l.Logger(out), nil
-	}
-	file := auditFile{l.AuditFile, out}
-	if err := file.append(nil); err != nil {
+	if err := l.createAuditFile(); err != nil {
 		return nil, fmt.Errorf("config: log.audit_file: %w", err)
 	}
-	return l.Logger(file), nil
+	if l.AuditFile != "" {
+		out = auditFile{l.AuditFile, out}
+	}
+	return l.loggerAt(slog.LevelInfo, out), nil
+}
+
+func (l Log) createAuditFile() error {
+	if l.AuditFile == "" {
+		return nil
+	}
+	return auditFile{path: l.AuditFile}.append(nil)
 }
 
 // auditFile is opened for each line, so that it may be rotated at any time.
@@ -123,86 +131,4 @@ func AddFlags(flags *pflag.FlagSet) {
 	for _, s := range retiredSettings() {
 		flags.String(s.flag(), "", "Has no effect: "+s.help+".")
 	}
-}
-
-// Load reads the file that --config names (if any), the environment (given as
-// "KEY=value" lines) and the flags, and validates the result. Errors name the
-// setting's key and where its value came from.
-func Load(flags *pflag.FlagSet, environ []string) (Config, error) {
-	v := viper.New()
-	path, err := flags.GetString("config")
-	if err != nil {
-		return Config{}, fmt.Errorf("config: %w", err)
-	}
-	if path != "" {
-		if v, err = readFile(path); err != nil {
-			return Config{}, err
-		}
-	}
-	if err := unknownEnvironment(environ); err != nil {
-		return Config{}, err
-	}
-	c := Default()
-	for _, s := range acceptedSettings() {
-		text, source, err := lookup(v, flags, environ, path, s)
-		if err != nil {
-			return Config{}, err
-		}
-		if source == "" {
-			continue
-		}
-		if s.field == nil {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s (%s) has no effect: %s", s.key, source, s.help))
-			continue
-		}
-		if err := s.assign(&c, text); err != nil {
-			return Config{}, fmt.Errorf("config: %s (%s) is %q: %w", s.key, source, text, err)
-		}
-	}
-	c.keepFormerNames(v)
-	if err := c.Validate(); err != nil {
-		return Config{}, fmt.Errorf("config: %w", err)
-	}
-	return c, nil
-}
-
-// ofKubernetes finds variables that every pod has of a Service whose name begins with
-// dunlin, such as DUNLIN_SERVICE_HOST=10.96.0.7 and DUNLIN_PORT=tcp://10.96.0.7:7480.
-var ofKubernetes = regexp.MustCompile(`^[A-Z0-9_]+_(SERVICE_(HOST|PORT(_[A-Z0-9_]+)?)=|PORT_[0-9]+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?=|PORT=[a-z]+://)`)
-
-// unknownEnvironment refuses DUNLIN_ variables that no setting has: a
-// misspelt one would otherwise be ignored in silence.
-func unknownEnvironment(environ []string) error {
-	known := map[string]bool{client.UserVariable: true, client.PasswordVariable: true, client.CAVariable: true, client.NodeVariable: true}
-	for _, s := range acceptedSettings() {
-		known[s.environment()] = true
-	}
-	for _, line := range environ {
-		name, _, _ := strings.Cut(line, "=")
-		if strings.HasPrefix(name, "DUNLIN_") && !known[name] && !ofKubernetes.MatchString(line) {
-			return fmt.Errorf("config: environment variable %s is not a setting; `dunlin serve --help` lists them", name)
-		}
-	}
-	return nil
-}
-
-// lookup finds a setting's text and says where it came from; source is empty
-// when nobody set it.
-func lookup(v *viper.Viper, flags *pflag.FlagSet, environ []string, path string, s setting) (text, source string, err error) {
-	if f := flags.Lookup(s.flag()); f != nil && f.Changed {
-		return f.Value.String(), "flag --" + s.flag(), nil
-	}
-	for _, line := range environ {
-		if name, value, _ := strings.Cut(line, "="); name == s.environment() {
-			return value, "environment " + name, nil
-		}
-	}
-	text, set, err := fileValue(v, s)
-	if err != nil {
-		return "", "", fmt.Errorf("config: %s (%s) %w", s.key, path, err)
-	}
-	if !set {
-		return "", "", nil
-	}
-	return text, path, nil
 }

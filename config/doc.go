@@ -7,5 +7,8 @@
 // dunlin.example.yaml all come from that table, and a test keeps the example
 // equal to it. Unknown keys and bad values are refused with the key's name.
 //
+// Explain also says where each value came from, Check looks at what the settings
+// name on this machine, and a Reloader applies a changed file to a running node.
+//
 // The package is the only user of viper.
 package config

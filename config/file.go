@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -26,6 +27,29 @@ func readFile(path string) (*viper.Viper, error) {
 	if err != nil {
 		return nil, fmt.Errorf("config: read %s: %w", path, err)
 	}
+	v, err := parseFile(path, content)
+	return v, hideToken(err, content)
+}
+
+var (
+	tokenLine = regexp.MustCompile(`(?i)join_token\b\W*.*`)
+	longWord  = regexp.MustCompile(`[\w-]{16,}`)
+)
+
+// hideToken removes the join token from an error about a file. A token that YAML takes for
+// something else, as it does in braces or after a *, is quoted as an unknown key or anchor.
+func hideToken(err error, content []byte) error {
+	if err == nil {
+		return nil
+	}
+	message := err.Error()
+	for _, word := range longWord.FindAllString(string(tokenLine.Find(content)), -1) {
+		message = strings.NewReplacer(word, "(hidden)", strings.ToLower(word), "(hidden)").Replace(message)
+	}
+	return errors.New(message)
+}
+
+func parseFile(path string, content []byte) (*viper.Viper, error) {
 	values, err := parseYAML(content)
 	if err != nil {
 		return nil, fmt.Errorf("config: read %s: %w", path, err)
@@ -35,7 +59,7 @@ func readFile(path string) (*viper.Viper, error) {
 		return nil, fmt.Errorf("config: read %s: %w", path, err)
 	}
 	if unknown := unknownKeys(v); len(unknown) > 0 {
-		return nil, fmt.Errorf("config: %s: unknown %s; dunlin.example.yaml lists all keys", path, strings.Join(unknown, ", "))
+		return nil, fmt.Errorf("config: %s: unknown %s; dunlin.example.yaml and \"dunlin config show\" list all keys", path, strings.Join(unknown, ", "))
 	}
 	return v, nil
 }

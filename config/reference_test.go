@@ -13,9 +13,17 @@ const referenceIntro = `# Configuration reference
 
 <!-- Generated from config/settings.go: go test ./config -run TestReference -update -->
 
-'dunlin serve' takes each setting from a flag, an environment variable, or the YAML file that '--config' names, in that order of precedence. Settings are read once, at the start. An unknown key or 'DUNLIN_' variable is an error.
+'dunlin serve' takes each setting from a flag, an environment variable, or the YAML file that '--config' names, in that order of precedence. Only 'log.level' changes without a restart. [Check, show and reload](../running.md#check-and-reload-the-configuration) them with 'dunlin config' and SIGHUP. An unknown key or 'DUNLIN_' variable is an error.
 
-In the file, the part of a key before the dot is a section, as in [dunlin.example.yaml](../../dunlin.example.yaml). Sizes are in bytes, or have the unit 'KiB', 'MiB', 'GiB' or 'TiB'. Durations look like '500ms', '5s' or '1h30m'. In a flag or a variable, a list is separated by commas.
+In the file, the part of a key before the dot is a section, as in [dunlin.example.yaml](../../dunlin.example.yaml). In a flag or a variable, a list is separated by commas.
+
+| value | examples | notes |
+|---|---|---|
+| size | '1048576', '64KiB', '4G', '1.5gb' | 'G', 'Gi' and 'GiB' are powers of 1024, and 'GB' is a power of 1000; likewise 'K', 'M' and 'T'. A rate may end in '/s' |
+| share | '50%' | Of the memory for 'memory.budget'. Of the volume for 'storage.disk_reserve', 'hints.target_bytes' and 'hints.total_bytes' |
+| duration | '500ms', '1h30m', '3d', '2w', '1y', '5 minutes' | A day is 24 hours, and a year 365 days. Months and numbers without a unit are refused |
+
+The flags of all other commands take the same sizes and durations.
 `
 
 // reference renders the page that lists all settings.

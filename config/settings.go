@@ -183,7 +183,7 @@ func limitSettings() []setting {
 
 func logSettings() []setting {
 	return []setting{
-		{key: "log.level", kind: kindText, help: "Lowest level to log: debug, info, warn or error.",
+		{key: "log.level", kind: kindText, help: "Lowest level to log: debug, info, warn or error. SIGHUP reloads it from the file.",
 			field: func(c *Config) any { return &c.Log.Level }},
 		{key: "log.format", kind: kindText, help: "Format of log lines: text or json.",
 			field: func(c *Config) any { return &c.Log.Format }},

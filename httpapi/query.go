@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/textfile"
 	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/units"
 )
 
 // The headers that carry clock values, in microseconds.
@@ -121,7 +122,7 @@ func (q query) duration(name string, most time.Duration) (time.Duration, error) 
 	if !given {
 		return 0, nil
 	}
-	d, err := time.ParseDuration(text)
+	d, err := units.ParseDuration(text)
 	if err != nil || d <= 0 || d > most {
 		return 0, problem.BadInput(name, fmt.Sprintf("is %s: use a duration such as 500ms or 5s, at most %s", problem.Quoted(text), most))
 	}

@@ -218,6 +218,9 @@ func (c Config) Validate() error {
 	c.validateListen(bad)
 	c.validateAdvertise(bad)
 	c.validateBounds(bad)
+	if len(errs) == 0 {
+		return c.validateComponents()
+	}
 	return errors.Join(errs...)
 }
 

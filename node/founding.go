@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/textfile"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // firstInvitation is how long the nodes of a new cluster have to join it.
@@ -25,20 +26,25 @@ func (n *Node) token() (token string, lasts bool, err error) {
 	if n.cfg.JoinTokenFile == "" {
 		return n.cfg.JoinToken, false, nil
 	}
-	file, err := n.env.FS.Open(n.cfg.JoinTokenFile)
+	token, err = readTokenFile(n.env.FS, n.cfg.JoinTokenFile)
+	return token, err == nil, err
+}
+
+func readTokenFile(fs storage.FS, path string) (string, error) {
+	file, err := fs.Open(path)
 	if err != nil {
-		return "", false, fmt.Errorf("node: join_token_file: %w", err)
+		return "", fmt.Errorf("node: join_token_file: %w", err)
 	}
 	defer file.Close()
 	text, err := io.ReadAll(io.LimitReader(textfile.NewReader(file, nil), 2*invite.TokenMax))
 	if err != nil {
-		return "", false, fmt.Errorf("node: join_token_file %s: %w", n.cfg.JoinTokenFile, err)
+		return "", fmt.Errorf("node: join_token_file %s: %w", path, err)
 	}
-	token = strings.TrimSpace(string(text))
+	token := strings.TrimSpace(string(text))
 	if _, err := invite.ReadToken(token); err != nil {
-		return "", false, fmt.Errorf("node: join_token_file %s: %w", n.cfg.JoinTokenFile, err)
+		return "", fmt.Errorf("node: join_token_file %s: %w", path, err)
 	}
-	return token, true, nil
+	return token, nil
 }
 
 // found makes a cluster with this node as its first member, and an invitation for the others

@@ -71,7 +71,7 @@ are not retried unless --attempts is above 1.`,
 	f.IntVar(&cfg.Batch, "batch", cfg.Batch, "events per write request")
 	f.DurationVar(&cfg.Duration, "duration", cfg.Duration, "length of the run")
 	f.Float64Var(&cfg.Rate, "rate", cfg.Rate, "operations per second over all clients; 0 is unlimited")
-	f.IntVar(&cfg.ValueSize, "value-size", cfg.ValueSize, "bytes of an event's data")
+	f.Var((*sizeFlag)(&cfg.ValueSize), "value-size", "size of an event's data, such as 256 or 4K")
 	f.IntVar(&cfg.Streams, "streams", cfg.Streams, "number of streams to spread events over")
 	f.IntVar(&cfg.ReadLimit, "limit", cfg.ReadLimit, "events per read request")
 	f.StringSliceVar(&ports, "admin", nil, "admin `URLS` of all nodes, with commas, to measure their CPU time")

@@ -44,7 +44,7 @@ const (
 func main() {
 	build, _ := debug.ReadBuildInfo()
 	version = versionOf(version, build)
-	ctx, stop := signal.NotifyContext(context.Background(), stopSignals()...)
+	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(os.Args[1:])...)
 	out := io.Writer(os.Stdout)
 	if outIsTerminal() {
 		out = text.NewTerminal(out)
@@ -52,15 +52,6 @@ func main() {
 	code := run(ctx, os.Args[1:], out, os.Stderr)
 	stop()
 	os.Exit(code)
-}
-
-// stopSignals end a command gracefully. SIGHUP is one of them, unless nohup has it ignored.
-func stopSignals() []os.Signal {
-	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
-	if !signal.Ignored(syscall.SIGHUP) {
-		signals = append(signals, syscall.SIGHUP)
-	}
-	return signals
 }
 
 // usageError is a wrong command line.
@@ -139,7 +130,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
   dunlin event append sessions < events.ndjson
   dunlin status`
 	root.AddCommand(
-		newServeCommand(), newInitCommand(), newDevCommand(),
+		newServeCommand(), newConfigCommand(), newInitCommand(), newDevCommand(),
 		newStatusCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),

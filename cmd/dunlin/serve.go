@@ -17,7 +17,10 @@ func newServeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run one node",
-		Long: `Run one node until SIGINT, SIGTERM or SIGHUP, which stop it gracefully.
+		Long: `Run one node until SIGINT or SIGTERM. It then reports not ready, serves on for
+shutdown.delay, finishes the requests in flight, and exits. A second signal skips the
+delay. SIGHUP reloads log.level from the file, and logs which other changes need a
+restart.
 
 Start the first node of a cluster with --bootstrap, once. It prints the command and
 the join token for the other nodes; "dunlin node invite" creates more tokens. To
@@ -25,7 +28,7 @@ start all nodes with the same command, see "dunlin init". A node that is already
 member ignores --bootstrap and the token.
 
 Settings come from flags, the environment (DUNLIN_…) and --config FILE, in that order
-of precedence.`,
+of precedence. "dunlin config" checks and shows them.`,
 		Example: `  dunlin serve --bootstrap --data-dir /var/lib/dunlin
   DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 127.0.0.1 --listen-host 127.0.0.2 --data-dir /var/lib/dunlin2
   DUNLIN_ZONE=b dunlin serve --config dunlin.yaml`,
@@ -39,10 +42,14 @@ of precedence.`,
 			if os.Getenv("GOMEMLIMIT") == "" {
 				limitHeap(cfg.Node.HeapLimit())
 			}
-			env, err := node.SystemEnv(cfg.Log.Logger(os.Stderr))
+			reloader := config.NewReloader(cfg, cmd.Flags(), os.Environ(), os.Stderr)
+			env, err := node.SystemEnv(reloader.Logger())
 			if err != nil {
 				return err
 			}
+			secondSignal, stopWatching := watchSignals(reloader.Reload)
+			defer stopWatching()
+			env.SkipDelay = secondSignal
 			for _, warning := range cfg.Warnings {
 				env.Logger.Warn(warning)
 			}

@@ -112,6 +112,7 @@ func (s *Size) Set(text string) error {
 	return err
 }
 
+// String implements pflag.Value.
 func (s *Size) String() string { return FormatSize(int64(*s)) }
 
 // Type implements pflag.Value.
@@ -127,6 +128,7 @@ func (r *Rate) Set(text string) error {
 	return err
 }
 
+// String implements pflag.Value.
 func (r *Rate) String() string { return FormatSize(int64(*r)) }
 
 // Type implements pflag.Value.

@@ -39,3 +39,15 @@ func extendDurations(cmd *cobra.Command) {
 		extendDurations(child)
 	}
 }
+
+// sizeFlag is a size in bytes that is kept in an int.
+type sizeFlag int
+
+func (f *sizeFlag) Set(text string) error {
+	n, err := units.ParseSize(text)
+	*f = sizeFlag(n)
+	return err
+}
+
+func (f *sizeFlag) String() string { return units.FormatSize(int64(*f)) }
+func (f *sizeFlag) Type() string   { return "size" }

@@ -1,0 +1,71 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+
+	"github.com/dunlindb/dunlin/internal/machine"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// Check looks at what a valid configuration names on this machine. It changes nothing and takes
+// none of the node's ports, so it can run beside the node. The error is about files that the node
+// could not use. The warnings, which include c.Warnings, are about what may be intended.
+func (c Config) Check() (warnings []string, err error) {
+	warnings = append(warnings, c.Warnings...)
+	if entries, err := os.ReadDir(c.Node.DataDir); (err == nil || errors.Is(err, fs.ErrNotExist)) && len(entries) == 0 {
+		if !c.Node.Bootstrap && len(c.Node.Join) == 0 {
+			warnings = append(warnings, fmt.Sprintf("data_dir %s holds no data yet: the first start needs bootstrap or join", c.Node.DataDir))
+		}
+	}
+	if err := checkListenHost(c.Node.Listen.Host); err != nil {
+		warnings = append(warnings, fmt.Sprintf("listen.host is not an address of this machine: %v", err))
+	}
+	if available, err := machine.Memory(); err == nil && c.Node.Storage.MemoryBudget > available {
+		warnings = append(warnings, fmt.Sprintf("memory.budget is more than the %s of this machine or cgroup: lower it, for example to 50%%", units.FormatSize(available>>20<<20)))
+	}
+	return warnings, errors.Join(c.Node.CheckFiles(), checkDataDir(c.Node.DataDir), checkAuditFile(c.Log.AuditFile))
+}
+
+func checkListenHost(host string) error {
+	listener, err := net.Listen("tcp", net.JoinHostPort(host, "0"))
+	if err != nil {
+		return err
+	}
+	return listener.Close()
+}
+
+func checkDataDir(dir string) error {
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // the node creates it
+		return nil
+	case err != nil:
+		return fmt.Errorf("data_dir: %w", err)
+	case !info.IsDir():
+		return fmt.Errorf("data_dir: %s is not a directory", dir)
+	}
+	return nil
+}
+
+// checkAuditFile does not create the file, which would then belong to whoever runs the check.
+func checkAuditFile(path string) error {
+	if path == "" {
+		return nil
+	}
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND, 0)
+	switch {
+	case err == nil:
+		return file.Close()
+	case errors.Is(err, fs.ErrNotExist):
+		_, err = os.Stat(filepath.Dir(path))
+	}
+	if err != nil {
+		return fmt.Errorf("log.audit_file: %w", err)
+	}
+	return nil
+}
