@@ -1,0 +1,469 @@
+# Prometheus alert rules for Dunlin. docs/monitoring.md says how to load them.
+#
+# They need no particular job name, and cover every cluster that Prometheus scrapes. Each joins on
+# dunlin_cluster_info, which gives the alert the labels cluster_name and cluster_id. The labels
+# namespace, job and instance must together identify a node; namespace may be absent.
+#
+# critical: requests fail, or data is at risk. warning: act within a working day.
+groups:
+  - name: dunlin-availability
+    rules:
+      # Not up == 0: that needs the name of the job, and Kubernetes removes the targets of deleted pods.
+      - alert: DunlinClusterDown
+        expr: |
+          (
+            group by (cluster_name, cluster_id) (last_over_time(dunlin_cluster_info{cluster_id!=""}[1d]))
+            unless on (cluster_id) dunlin_cluster_info
+          )
+          or absent_over_time(dunlin_cluster_info[1d])
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No node of a cluster can be scraped.
+          description: "Prometheus reaches no node of {{ with $labels.cluster_name }}cluster {{ . }}{{ else }}any Dunlin cluster{{ end }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclusterdown
+
+      # min: a single node that is cut off has no quorum either, but the others serve. That is
+      # DunlinNodeNotReady.
+      - alert: DunlinQuorumLost
+        expr: |
+          min by (cluster_name, cluster_id) (
+            dunlin_node_ranges_without_quorum
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Quorum requests fail for some data.
+          description: "At least {{ $value }} of the 1024 ranges of cluster {{ $labels.cluster_name }} have no quorum of live replicas."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinquorumlost
+
+      - alert: DunlinRequestsFailing
+        expr: |
+          sum by (cluster_name, cluster_id) (
+            rate(dunlin_coordinator_requests_total{outcome="failed"}[5m])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+          /
+          sum by (cluster_name, cluster_id) (
+            rate(dunlin_coordinator_requests_total{outcome=~"ok|failed"}[5m])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+          > 0.01
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: More than 1% of requests fail.
+          description: "{{ $value | humanizePercentage }} of the requests to cluster {{ $labels.cluster_name }} fail."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrequestsfailing
+
+      # The other members are the witnesses, so this fires even if the target of the dead node is gone.
+      - alert: DunlinNodeDown
+        expr: |
+          max by (cluster_name, cluster_id, peer, address) (
+            dunlin_peer_up
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node is down.
+          description: "No node of cluster {{ $labels.cluster_name }} reaches the member at {{ $labels.address }} ({{ $labels.peer }})."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodedown
+
+      - alert: DunlinPeerUnreachable
+        expr: |
+          count by (cluster_name, cluster_id, peer, address) (
+            (dunlin_peer_up == 0 and on (peer) dunlin_peer_up == 1)
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node runs, but some members do not reach it.
+          description: "{{ $value }} of the nodes of cluster {{ $labels.cluster_name }} cannot reach the member at {{ $labels.address }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinpeerunreachable
+
+      - alert: DunlinNodeNotReady
+        expr: |
+          (dunlin_node_ready == 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node runs, but is not ready.
+          description: "{{ $labels.instance }} fails its readiness check."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodenotready
+
+      - alert: DunlinNodeRestarting
+        expr: |
+          (changes(process_start_time_seconds[30m]) > 3)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A node keeps restarting.
+          description: "{{ $labels.instance }} has restarted {{ $value }} times in 30 minutes."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnoderestarting
+
+      - alert: DunlinNodeNotMonitored
+        expr: |
+          max by (cluster_name, cluster_id, peer, address) (
+            dunlin_peer_up
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 1
+          unless on (peer) label_replace(dunlin_cluster_info, "peer", "$1", "node_id", "(.+)")
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A live node is not scraped.
+          description: "The member of cluster {{ $labels.cluster_name }} at {{ $labels.address }} is alive, but no alert covers it."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodenotmonitored
+
+  - name: dunlin-storage
+    rules:
+      - alert: DunlinDiskFull
+        expr: |
+          (dunlin_storage_disk_free_bytes <= dunlin_storage_disk_reserve_bytes)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A node refuses writes because its disk is full.
+          description: "{{ $labels.instance }} has only {{ $value | humanize1024 }}B free, which it reserves for compactions."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskfull
+
+      - alert: DunlinDiskLow
+        expr: |
+          (dunlin_storage_disk_free_bytes / dunlin_storage_disk_total_bytes < 0.1)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A disk is more than 90% full.
+          description: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindisklow
+
+      - alert: DunlinDiskFilling
+        expr: |
+          (predict_linear(dunlin_storage_disk_free_bytes[6h], 24 * 3600) < dunlin_storage_disk_reserve_bytes)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: A disk will be full within a day.
+          description: "At the rate of the last 6 hours, {{ $labels.instance }} will refuse writes within 24 hours."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskfilling
+
+      - alert: DunlinRangesQuarantined
+        expr: |
+          (dunlin_replica_quarantined_ranges > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Damaged data has not been repaired.
+          description: "{{ $labels.instance }} has damaged data in {{ $value }} of its ranges."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrangesquarantined
+
+      # Not increase(): lost data does not come back with time, so the alert stays until the node restarts.
+      - alert: DunlinDataLost
+        expr: |
+          (dunlin_antientropy_lost_ranges_total > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: critical
+        annotations:
+          summary: Data is unreadable on every replica.
+          description: "{{ $labels.instance }} found no intact copy of some rows in {{ $value }} of its ranges."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatalost
+
+      - alert: DunlinStorageErrors
+        expr: |
+          (increase(dunlin_storage_background_errors_total[1h]) > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: Flushes or compactions fail.
+          description: "A flush or compaction failed on {{ $labels.instance }} in the last hour."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinstorageerrors
+
+      - alert: DunlinBackupOld
+        expr: |
+          time() - max by (cluster_name, cluster_id) (
+            (dunlin_backup_last_success_seconds > 0)
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 26 * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The last backup is more than 26 hours old.
+          description: "The last backup of cluster {{ $labels.cluster_name }} finished {{ $value | humanizeDuration }} ago."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupold
+
+      - alert: DunlinBackupMissing
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_backup_last_success_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 0
+        for: 26h
+        labels:
+          severity: warning
+        annotations:
+          summary: A cluster has never been backed up.
+          description: "Cluster {{ $labels.cluster_name }} has no record of a backup."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbackupmissing
+
+  - name: dunlin-replication
+    rules:
+      - alert: DunlinHintsOld
+        expr: |
+          max by (cluster_name, cluster_id, peer, address) (
+            dunlin_peer_hint_age_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A replica has been missing writes for over an hour.
+          description: "Writes for the member of cluster {{ $labels.cluster_name }} at {{ $labels.address }} have waited {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinhintsold
+
+      - alert: DunlinRepairLagging
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_antientropy_oldest_unverified_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 4 * 3600
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Replicas have not been compared for over 4 hours.
+          description: "A range of cluster {{ $labels.cluster_name }} has not been verified for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrepairlagging
+
+      - alert: DunlinTombstoneGCBlocked
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_purge_longest_blocked_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 6 * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Deleted data is not being removed from disks.
+          description: "Tombstone GC in cluster {{ $labels.cluster_name }} has been blocked for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintombstonegcblocked
+
+      - alert: DunlinBatchlogStuck
+        expr: |
+          (dunlin_batchlog_oldest_age_seconds > 15 * 60)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A logged batch cannot be finished.
+          description: "A batch has been in the batchlog of {{ $labels.instance }} for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbatchlogstuck
+
+      - alert: DunlinBatchAbandoned
+        expr: |
+          (increase(dunlin_batchlog_batches_total{outcome="given_up"}[1h]) > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A node could not replay a logged batch.
+          description: "{{ $labels.instance }} left a logged batch to its other batchlog replica."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbatchabandoned
+
+      - alert: DunlinTopologyChangeStuck
+        expr: |
+          (
+            dunlin_rebalance_ranges - dunlin_rebalance_complete_ranges > 0
+            and changes(dunlin_rebalance_complete_ranges[5m]) == 0
+          )
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A topology change makes no progress.
+          description: "{{ $labels.instance }} still lacks {{ $value }} ranges, and has completed none for 15 minutes."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintopologychangestuck
+
+  - name: dunlin-nodes
+    rules:
+      - alert: DunlinClockSkewed
+        expr: |
+          (dunlin_node_clock_skewed == 1)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A node refuses writes because its clock is wrong.
+          description: "The clock of {{ $labels.instance }} differs from most of its peers by more than clock.max_skew."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockskewed
+
+      - alert: DunlinClockDrifting
+        expr: |
+          max by (cluster_name, cluster_id) (
+            (
+              abs(dunlin_transport_peer_clock_offset_seconds and dunlin_transport_peer_connected == 1)
+              > on (namespace, job, instance) group_left () dunlin_node_clock_max_skew_seconds / 2
+            )
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: Clocks differ by more than half of clock.max_skew.
+          description: "Two clocks of cluster {{ $labels.cluster_name }} differ by {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinclockdrifting
+
+      - alert: DunlinCertificateExpiring
+        expr: |
+          (0 < dunlin_tls_certificate_expiry_seconds < 7 * 86400)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A TLS certificate expires within a week.
+          description: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincertificateexpiring
+
+      - alert: DunlinCertificateExpired
+        expr: |
+          (dunlin_tls_certificate_expiry_seconds <= 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: A TLS certificate has expired.
+          description: "Clients that verify the certificate of {{ $labels.instance }} cannot connect."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincertificateexpired
+
+      # dunlin_node_info also covers nodes of 0.2, which lack dunlin_cluster_info. Its labels get the prefix
+      # exported_ if the target has labels of the same names.
+      - alert: DunlinMixedVersions
+        expr: |
+          max by (cluster_name, cluster_id) (
+            count by (cluster, exported_cluster) (group by (cluster, exported_cluster, version, exported_version) (dunlin_node_info))
+            * on (cluster, exported_cluster) group_right () dunlin_node_info
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 1
+        for: 2h
+        labels:
+          severity: warning
+        annotations:
+          summary: An upgrade was not finished.
+          description: "The nodes of cluster {{ $labels.cluster_name }} run {{ $value }} different versions."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinmixedversions
+
+      - alert: DunlinJobFailing
+        expr: |
+          (
+            increase(dunlin_node_job_failures_total[10m]) > 0
+            unless increase(dunlin_node_job_steps_total[10m]) > 0
+          )
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A background job keeps failing.
+          description: "The job {{ $labels.exported_job }} fails on {{ $labels.instance }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinjobfailing
+
+      - alert: DunlinCatalogConflict
+        expr: |
+          (dunlin_catalog_conflicts_total > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: critical
+        annotations:
+          summary: Nodes disagree about members or schema.
+          description: "{{ $labels.instance }} saw a catalog that contradicts its own."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincatalogconflict
+
+      - alert: DunlinPanic
+        expr: |
+          (increase(dunlin_cql_panics_total[1h]) > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A CQL request hit a bug in Dunlin.
+          description: "A request to {{ $labels.instance }} panicked in the last hour."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinpanic
+
+  - name: dunlin-clients
+    rules:
+      # Throttled writes are left out: they are the backpressure of every bulk load. label_replace keeps apart
+      # the limits that have the same name in HTTP and CQL.
+      - alert: DunlinOverloaded
+        expr: |
+          sum by (namespace, job, instance) (
+            rate(dunlin_httpapi_bound_refused_total[5m])
+            or label_replace(rate(dunlin_cql_bound_refused_total[5m]), "frontend", "cql", "", "")
+            or rate(dunlin_coordinator_requests_total{op!="write",outcome="throttled"}[5m])
+          )
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A node keeps refusing requests because a limit is full.
+          description: "{{ $labels.instance }} refuses {{ $value | humanize }} requests or connections a second."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinoverloaded
+
+      - alert: DunlinShipperRefused
+        expr: |
+          sum by (cluster_name, cluster_id) (
+            rate(dunlin_httpapi_requests_total{route=~"POST /v1/(ingest|logs)",class="5xx"}[5m])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A log shipper keeps being refused.
+          description: "Cluster {{ $labels.cluster_name }} refuses {{ $value | humanize }} requests a second from log shippers."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperrefused
+
+      - alert: DunlinRecordsRejected
+        expr: |
+          sum by (cluster_name, cluster_id) (
+            rate(dunlin_httpapi_bulk_lines_total{outcome="refused"}[5m])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A producer keeps sending invalid records.
+          description: "Cluster {{ $labels.cluster_name }} rejects {{ $value | humanize }} records a second."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrecordsrejected

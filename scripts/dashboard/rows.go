@@ -1,0 +1,131 @@
+package main
+
+import (
+	"github.com/grafana/grafana-foundation-sdk/go/cog"
+	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
+	"github.com/grafana/grafana-foundation-sdk/go/units"
+)
+
+type panels = []cog.Builder[dashboard.Panel]
+
+type row struct {
+	title  string
+	panels panels
+}
+
+func rows() []row {
+	return []row{
+		{"Health", health()},
+		{"Requests", requests()},
+		{"Replicas", replicas()},
+		{"Tables", tables()},
+		{"Storage and resources", storage()},
+	}
+}
+
+func health() panels {
+	members := "max by (peer) (" + inCluster("dunlin_peer_up") + ")"
+	outcomes := func(values string) string {
+		return "sum(" + inCluster(rate(`dunlin_coordinator_requests_total{outcome=~"`+values+`"}`)) + ")"
+	}
+	return panels{
+		figure("Nodes ready", units.Number, "Scraped nodes that pass their readiness check.",
+			"sum("+inCluster("dunlin_node_ready")+") or vector(0)", base("red"), from(1, plain)),
+		figure("Nodes down", units.Number, "Members that no scraped node reaches.",
+			"sum(1 - "+members+")", base(plain), from(1, "red")),
+		figure("Ranges without quorum", units.Number, "Of 1,024 ranges, as the best connected node sees it. Quorum requests to them fail.",
+			"min("+inCluster("dunlin_node_ranges_without_quorum")+")", base(plain), from(1, "red")),
+		figure("Failed requests", units.PercentUnit, "Share of requests that failed, not counting the mistakes of clients.",
+			outcomes("failed")+" / ("+nonzero(outcomes("ok|failed"))+")", base(plain), from(0.01, "red")).NoValue("No requests"),
+		figure("Fullest disk", units.PercentUnit, "Used share of the file system of the data directory.",
+			"max("+inCluster("1 - dunlin_storage_disk_free_bytes / dunlin_storage_disk_total_bytes")+")",
+			base(plain), from(0.9, "orange")).Decimals(0),
+		figure("Last backup", units.Seconds, "Time since the last backup of the whole cluster finished.",
+			"time() - max("+inCluster(nonzero("dunlin_backup_last_success_seconds"))+")",
+			base(plain), from(26*3600, "orange")).NoValue("None").Decimals(1),
+		graph("Unreachable members", units.Number, "For each member, how many nodes do not reach it.",
+			query{nonzero("sum by (address) (" + inCluster("1 - dunlin_peer_up") + ")"), "{{address}}"}).Height(6).Decimals(0),
+		graph("Firing alerts", units.Number, "Needs Dunlin's alert rules in this data source.",
+			query{`count by (alertname) (ALERTS{cluster_id="$cluster_id",alertstate="firing"})`, "{{alertname}}"}).Height(6).Decimals(0),
+		graph("Nodes by version", units.Number, "More than one line means that an upgrade is in progress.",
+			query{"count by (version) (" + inCluster("dunlin_node_info") + ")", "{{version}}"}).Height(6).Decimals(0),
+	}
+}
+
+func requests() panels {
+	const (
+		latency = "dunlin_coordinator_request_duration_seconds"
+		legend  = "{{op}} at {{level}}"
+	)
+	return panels{
+		graph("Requests by operation and level", units.RequestsPerSecond,
+			"Coordinated requests from HTTP and CQL. One write can carry many rows; changes are the polls of tailing consumers.",
+			query{nonzero(sumBy("op, level", rate(latency+"_count"))), legend}),
+		graph("Median latency", units.Seconds, "At the coordinator, by operation and consistency level.",
+			query{quantile(0.5, "op, level", latency), legend}),
+		graph("p99 latency", units.Seconds, "At the coordinator, by operation and consistency level.",
+			query{quantile(0.99, "op, level", latency), legend}),
+		graph("Rows", units.RowsPerSecond, "An event or a key is one row. Each counts once, whatever the replication factor.",
+			query{"sum(" + onNodes(rate("dunlin_coordinator_rows_written_total")) + ")", "written"},
+			query{"sum(" + onNodes(rate("dunlin_coordinator_rows_read_total")) + ")", "read"}),
+		graph("HTTP and CQL", units.RequestsPerSecond, "HTTP requests by status class, and CQL statements by kind.",
+			query{nonzero(sumBy("class", rate("dunlin_httpapi_requests_total"))), "HTTP {{class}}"},
+			query{nonzero(sumBy("kind", rate("dunlin_cql_statement_seconds_count"))), "CQL {{kind}}"}),
+		graph("Errors by level", units.RequestsPerSecond, "Coordinated requests that did not succeed, by operation, consistency level and cause.",
+			query{nonzero(sumBy("op, level, kind", rate("dunlin_coordinator_failed_requests_total"))), legend + ": {{kind}}"}),
+	}
+}
+
+func replicas() panels {
+	return panels{
+		graph("Replicas behind: bytes", units.BytesIEC, "Hints that wait for each member.",
+			query{sumBy("address", "dunlin_peer_hint_bytes"), "{{address}}"}),
+		graph("Replicas behind: time", units.Seconds, "Age of the oldest hint that waits for each member.",
+			query{maxBy("address", "dunlin_peer_hint_age_seconds"), "{{address}}"}),
+		graph("Missed writes", units.RowsPerSecond, "Rows that a replica did not acknowledge. Hints or anti-entropy deliver them later.",
+			query{nonzero(sumBy("reason", rate("dunlin_coordinator_replica_writes_missed_total"))), "{{reason}}"}),
+		graph("Repair and tombstone GC", units.Seconds, "How long a range has not been compared with a replica, and how long tombstone GC has been blocked.",
+			query{"max(" + onNodes("dunlin_antientropy_oldest_unverified_seconds") + ")", "oldest unverified range"},
+			query{"max(" + onNodes("dunlin_purge_longest_blocked_seconds") + ")", "tombstone GC blocked"}),
+		graph("Response time of members", units.Seconds, "Moving average, as seen by the node for which the member is slowest.",
+			query{maxBy("address", withAddress("dunlin_transport_peer_latency_seconds")), "{{address}}"}),
+		graph("Ranges to receive", units.Number, "What each node still lacks in the topology change in progress.",
+			query{sumBy("instance", "dunlin_rebalance_ranges - dunlin_rebalance_complete_ranges"), "{{instance}}"}).Decimals(0),
+	}
+}
+
+func tables() panels {
+	const (
+		labels = "keyspace, table"
+		legend = "{{keyspace}}.{{table}}"
+		other  = " (other) is the sum of the tables over the limit metrics.max_tables."
+	)
+	busiest := func(counter string) query { return query{topTen(nonzero(sumBy(labels, rate(counter)))), legend} }
+	return panels{
+		graph("Hot tables: writes", units.RowsPerSecond, "The ten with the most rows written."+other, busiest("dunlin_table_rows_written_total")),
+		graph("Hot tables: reads", units.RowsPerSecond, "The ten with the most rows read."+other, busiest("dunlin_table_rows_read_total")),
+		graph("Slowest tables: p99", units.Seconds, "The ten slowest pairs of table and operation."+other,
+			query{topTen(quantile(0.99, labels+", op", "dunlin_table_request_duration_seconds")), legend + " {{op}}"}),
+		graph("Failed requests by table", units.RequestsPerSecond, "Not counting the mistakes of clients."+other,
+			busiest("dunlin_table_failed_requests_total")),
+		graph("Largest tables", units.BytesIEC, "The ten largest, with all their replicas on the selected nodes."+other,
+			query{topTen(sumBy(labels, "dunlin_table_disk_bytes")), legend}),
+		graph("Offline tables", units.BytesIEC, "Tables that are dropped but recoverable, or being restored. dunlin table offline lists them.",
+			query{sumBy("instance", "dunlin_table_offline_disk_bytes"), "{{instance}}"}),
+	}
+}
+
+func storage() panels {
+	byNode := func(expr string) query { return query{sumBy("instance", expr), "{{instance}}"} }
+	return panels{
+		graph("Data on disk", units.BytesIEC, "Rows, hints, metadata and their logs.", byNode("dunlin_storage_pebble_disk_bytes")),
+		graph("Room for writes", units.BytesIEC, "Free space less the reserve for compactions. At zero, the node refuses writes.",
+			byNode("dunlin_storage_disk_free_bytes - dunlin_storage_disk_reserve_bytes")),
+		graph("Commit latency: p99", units.Seconds, "Mostly the time of an fsync.",
+			query{quantile(0.99, "instance", "dunlin_storage_commit_seconds"), "{{instance}}"}),
+		graph("Compaction debt", units.BytesIEC, "Bytes that compactions must rewrite to catch up. Steady growth means that the disk is too slow.",
+			byNode("dunlin_storage_pebble_compaction_debt_bytes")),
+		graph("CPU", units.PercentUnit, "100% is one core.", byNode(rate("process_cpu_seconds_total"))),
+		graph("Memory", units.BytesIEC, "Resident set size of the process.", byNode("process_resident_memory_bytes")),
+	}
+}
