@@ -15,6 +15,10 @@ No credentials needed:
 
 JSON, for administrators if authentication is on:
   GET /v1/status          members, tables and warnings (dunlin status)
+                          with ?members=all, each one's version, disk and hints
+  GET /v1/doctor          what is wrong, and how to fix it (dunlin doctor)
+  GET /v1/doctor/safe-to-stop
+                          with ?node=ID, whether that node can be stopped now
   GET /v1/layout          replicas per node (dunlin layout)
   GET /v1/layout/change   the topology change in progress
   GET /v1/hints           hinted handoff (dunlin hints)

@@ -16,7 +16,7 @@ func TestRootListsWhatCanBeRead(t *testing.T) {
 	for _, rt := range s.routes() {
 		path, read := strings.CutPrefix(rt.pattern, "GET ")
 		profile := strings.HasPrefix(path, "/debug/pprof/") && path != "/debug/pprof/"
-		if read && !profile && path != "/{$}" && !strings.Contains(w.Body.String(), rt.pattern+" ") {
+		if read && !profile && path != "/{$}" && !strings.Contains(w.Body.String(), rt.pattern+" ") && !strings.Contains(w.Body.String(), rt.pattern+"\n") {
 			t.Errorf("the root does not list %s", rt.pattern)
 		}
 	}

@@ -72,6 +72,8 @@ type Env struct {
 	Tables TablePlanner
 	// Backups records finished backups. If it is nil, reports are refused.
 	Backups BackupRecorder
+	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
+	Examiner Examiner
 }
 
 // TablePlanner tells what a change of a table would delete: *node.Node.
@@ -120,6 +122,8 @@ func (s *Server) routes() []route {
 		{"GET /readyz", anybody, s.ready},
 		{"GET /metrics", anybody, metricsHandler(s.env.Gatherer).ServeHTTP},
 		{"GET /v1/status", onlookers, s.status},
+		{"GET /v1/doctor", onlookers, s.diagnose},
+		{"GET /v1/doctor/safe-to-stop", onlookers, s.safeToStop},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},
 		{"POST /v1/layout/plan", administrators, s.plan},
@@ -212,6 +216,13 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error(), "")
 		return
+	}
+	if s.env.Backups != nil {
+		status.LastBackup = s.env.Backups.LastBackup()
+	}
+	// Asking all members is optional, because commands poll this route.
+	if r.URL.Query().Get("members") == "all" {
+		s.addReports(ctx, &status)
 	}
 	answer(w, status)
 }

@@ -37,6 +37,8 @@ type Status struct {
 	Recoveries []Recovery `json:"recoveries,omitempty"`
 	Storage    Storage    `json:"storage"`
 	Tables     []Table    `json:"tables"`
+	// LastBackup is the last backup of the whole cluster, if one was recorded.
+	LastBackup *client.LastBackup `json:"last_backup,omitempty"`
 }
 
 // Removed is a node that was a member.
@@ -74,6 +76,27 @@ type Member struct {
 	// the built-in keyspace.
 	RangesOwned  int `json:"ranges_owned"`
 	ReplicasHeld int `json:"replicas_held"`
+
+	// The fields below are set only with members=all, and as far as the member reports them.
+	Version       string     `json:"version,omitempty"`
+	UptimeSeconds float64    `json:"uptime_seconds,omitempty"`
+	Ready         *bool      `json:"ready,omitempty"`
+	Disk          *Disk      `json:"disk,omitempty"`
+	HintsHeld     *HintCount `json:"hints_held,omitempty"`    // by it, for others
+	HintsPending  *HintCount `json:"hints_pending,omitempty"` // for it, on the members that report
+}
+
+// Disk is a member's data and volume. TotalBytes is 0 if the volume is unknown.
+type Disk struct {
+	StoredBytes uint64 `json:"stored_bytes"`
+	FreeBytes   uint64 `json:"free_bytes"`
+	TotalBytes  uint64 `json:"total_bytes"`
+}
+
+// HintCount is a number of hints, and their size.
+type HintCount struct {
+	Hints int64 `json:"hints"`
+	Bytes int64 `json:"bytes"`
 }
 
 // Storage is what this node keeps on disk.

@@ -128,6 +128,7 @@ type AntiEntropy struct {
 	pages     sync.Pool           // of *[]byte: room for the rows of an answer
 	serving   chan struct{}       // slots of answers that read rows
 	kept      atomic.Int64        // bytes in all intakes
+	lost      atomic.Int64        // Status.LostRanges
 	large     chan struct{}       // slots of intakes that keep much
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks

@@ -108,6 +108,7 @@ func (r *rebuild) drop(ctx context.Context, v *schema.View, g storage.Gap) error
 	dropped, err := r.a.env.Gaps.Drop(ctx, g)
 	if err == nil && dropped && lost {
 		r.a.env.Logger.Error("damaged data is lost: no remaining replica has a copy", "ranges", g.Ranges, "since", g.Since, "error", g.Reason)
+		r.a.lost.Add(int64(len(g.Ranges)))
 		r.a.metrics.lost.Add(float64(len(g.Ranges)))
 	}
 	return err

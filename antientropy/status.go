@@ -26,6 +26,8 @@ type Status struct {
 	// Waiting is when the oldest deletion was made, or data expired, that is still stored;
 	// zero if there is none.
 	Waiting time.Time
+	// LostRanges counts, since the start, the ranges with damaged data that no replica could read.
+	LostRanges int
 }
 
 // TableStatus is one table's part. What was verified is known by placement.
@@ -108,7 +110,7 @@ func (a *AntiEntropy) Status() Status {
 		return Status{}
 	}
 	by, all := a.counts(v)
-	s := Status{Purge: a.purge.Status(), Verified: all.Round, Ranges: all.Ranges}
+	s := Status{Purge: a.purge.Status(), Verified: all.Round, Ranges: all.Ranges, LostRanges: int(a.lost.Load())}
 	s.Round, s.Started = a.ledger.Round()
 	if all.Round > 0 {
 		s.Remaining = time.Since(s.Started) * time.Duration(all.Ranges-all.Round) / time.Duration(all.Round)

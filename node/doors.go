@@ -49,10 +49,11 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.exportLastBackup()
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: httpapi.NewGuard(cfg.Hosts), Connections: connections,
-		Serving: n.takesRequests, Tables: n, Backups: n,
+		Serving: n.takesRequests, Tables: n, Backups: n, Examiner: n,
 	})
 	if err != nil {
 		return nil, err

@@ -219,6 +219,17 @@ func (n *Node) refused() error {
 
 // unfit says why this node coordinates no writes; nil if it does.
 func (n *Node) unfit() error {
+	if err := n.clockFault(); err != nil {
+		return err
+	}
+	if p := n.outcast.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// clockFault is the part of unfit that is about the clock.
+func (n *Node) clockFault() error {
 	if err := n.skewed(); err != nil {
 		return err
 	}
@@ -227,9 +238,6 @@ func (n *Node) unfit() error {
 	}
 	if e := n.lead.Load(); e != nil {
 		return e
-	}
-	if p := n.outcast.Load(); p != nil {
-		return *p
 	}
 	return nil
 }

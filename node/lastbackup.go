@@ -3,6 +3,9 @@ package node
 import (
 	"context"
 
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 )
@@ -26,4 +29,17 @@ func (n *Node) LastBackup() *client.LastBackup {
 		return nil
 	}
 	return new(client.LastBackup(*doc.LastBackup))
+}
+
+func (n *Node) exportLastBackup() {
+	promauto.With(n.env.Registry).NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "dunlin_backup_last_success_seconds",
+		Help: "Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
+	}, func() float64 {
+		last := n.LastBackup()
+		if last == nil {
+			return 0
+		}
+		return float64(last.Finished.Unix())
+	})
 }

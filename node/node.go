@@ -73,6 +73,7 @@ type Node struct {
 	republish  chan struct{} // the same, for the file of what clients trust
 	confirming *confirming
 	jumps      *jumps
+	history    history
 	skew       atomic.Pointer[skewError]  // why writes are refused; nil: they are not
 	lead       atomic.Pointer[aheadError] // nil: the clock stamps by the time
 	early      atomic.Bool                // that retention waits for voters' clocks was said
@@ -268,6 +269,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.node.answerSurvey(ctx, from, body)
+	case kind == callReport:
+		return s.node.answerReport(from)
 	case kind == callCQLAccepts || kind == callCQLCloses:
 		s.node.cql.ports.hear(from, kind == callCQLCloses)
 		return nil, nil

@@ -60,6 +60,9 @@ type usageError struct{ err error }
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
+// errReported fails a command whose result, printed already, is bad news.
+var errReported = errors.New("the check has failed")
+
 func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	loud = text.NewTerminal(loud)
 	root := newRootCommand()
@@ -69,6 +72,9 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return 0
+	}
+	if errors.Is(err, errReported) {
+		return 1
 	}
 	code := 1
 	fmt.Fprintln(loud, "dunlin:", err)
@@ -131,7 +137,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
   dunlin status`
 	root.AddCommand(
 		newServeCommand(), newConfigCommand(), newInitCommand(), newDevCommand(),
-		newStatusCommand(), newLayoutCommand(), newTableCommand(),
+		newStatusCommand(), newDoctorCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newHintsCommand(), newRepairCommand(),

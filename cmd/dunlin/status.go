@@ -21,12 +21,18 @@ import (
 func newStatusCommand() *cobra.Command {
 	return showAnswer(&cobra.Command{
 		Use:   "status",
-		Short: "Show the cluster as one node sees it: members, liveness, ranges, storage",
+		Short: "Show the members with their liveness, version, disk and hints",
 		Long: `Show the cluster as one node sees it: the members, whether they are alive, and how
-many ranges and replicas each has. Sizes are estimates for that node only. Recent
-writes count uncompressed, so a table's size can drop when the memtable is flushed.`,
+many ranges and replicas each has. That node asks the others for their version, disk
+and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on this
+member for others. A member that is down, or runs release 0.2, shows "?".
+
+The sizes of tables are estimates for the asked node only. Recent writes count
+uncompressed, so a table's size can drop when the memtable is flushed.
+
+The exit code is 0 whatever the cluster's state. To check it, use "dunlin doctor".`,
 		Example: "  dunlin status\n  dunlin status --node 127.0.0.2 -o json",
-	}, (*client.Admin).Status, printStatus)
+	}, (*client.Admin).ClusterStatus, printStatus)
 }
 
 // showAnswer makes a command ask one node's admin port a question, and print the
@@ -75,6 +81,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 	}
 	fmt.Fprintf(out, "this node: %s, version %s, boot %d, up %s, %s on disk, about %s\n", text.Short(s.Node), s.Version, s.Boot,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), text.Bytes(s.Storage.Bytes), text.Count(int(s.Storage.RowsEstimate), "row", "rows"))
+	if b := s.LastBackup; b != nil {
+		fmt.Fprintf(out, "last backup: %s, to %s\n", text.Time(&b.Finished), text.Plain(b.Destination))
+	}
 	if s.FeatureLevel < s.SupportedFeatureLevel {
 		fmt.Fprintf(out, "upgrade in progress: feature level %d of %d. It rises when all members run the new release and are up\n",
 			s.FeatureLevel, s.SupportedFeatureLevel)
@@ -109,6 +118,10 @@ func printStatus(out io.Writer, s admin.Status) error {
 		})
 	}
 	if err := text.Table(out, []string{"MEMBER", "HTTP", "ZONE", "STATE", "ALIVE", "SINCE", "RANGES OWNED", "REPLICAS HELD", ""}, rows); err != nil {
+		return err
+	}
+	fmt.Fprintln(out)
+	if err := printNodes(out, s.Members); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)

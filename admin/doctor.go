@@ -1,0 +1,115 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/doctor"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// Examiner collects the reports of all members: *node.Node.
+type Examiner interface {
+	// Examine fails only on a node that is not a member.
+	Examine(ctx context.Context) (*doctor.Snapshot, error)
+}
+
+// examine returns a snapshot of the cluster, or responds with why there is none.
+func (s *Server) examine(w http.ResponseWriter, r *http.Request) *doctor.Snapshot {
+	if s.env.Examiner == nil {
+		fail(w, http.StatusNotImplemented, "this node does not diagnose the cluster", "")
+		return nil
+	}
+	snapshot, err := s.env.Examiner.Examine(r.Context())
+	if err != nil {
+		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		return nil
+	}
+	return snapshot
+}
+
+// knownParameters refuses a misspelled parameter, which would silently change the verdict.
+func knownParameters(w http.ResponseWriter, r *http.Request, known ...string) bool {
+	for name := range r.URL.Query() {
+		if !slices.Contains(known, name) {
+			fail(w, http.StatusBadRequest, fmt.Sprintf("there is no parameter %q: the parameters are %q", name, known), name)
+			return false
+		}
+	}
+	return true
+}
+
+func (s *Server) diagnose(w http.ResponseWriter, r *http.Request) {
+	if !knownParameters(w, r, "backup_max_age") {
+		return
+	}
+	var options doctor.Options
+	if query := r.URL.Query(); query.Has("backup_max_age") {
+		age, err := units.ParseDuration(query.Get("backup_max_age"))
+		if err != nil || age < 0 {
+			fail(w, http.StatusBadRequest, "backup_max_age: give a duration such as 26h or 8d, or 0 to turn the check off", "backup_max_age")
+			return
+		}
+		options.BackupMaxAge = &age
+	}
+	_, _, options.LoggedIn = r.BasicAuth()
+	if snapshot := s.examine(w, r); snapshot != nil {
+		answer(w, doctor.Diagnose(snapshot, options))
+	}
+}
+
+func (s *Server) safeToStop(w http.ResponseWriter, r *http.Request) {
+	if !knownParameters(w, r, "node", "ignore_keyspace") {
+		return
+	}
+	snapshot := s.examine(w, r)
+	if snapshot == nil {
+		return
+	}
+	query := r.URL.Query()
+	verdict, err := doctor.SafeToStop(snapshot, client.StopRequest{Nodes: query["node"], IgnoreKeyspaces: query["ignore_keyspace"]})
+	if err != nil {
+		fail(w, http.StatusBadRequest, err.Error(), "")
+		return
+	}
+	answer(w, verdict)
+}
+
+// addReports adds to a status what each member says about itself.
+func (s *Server) addReports(ctx context.Context, status *Status) {
+	if s.env.Examiner == nil {
+		return
+	}
+	snapshot, err := s.env.Examiner.Examine(ctx)
+	if err != nil {
+		return // the status of a node that is no member lists none
+	}
+	for i := range snapshot.Members {
+		m := &snapshot.Members[i]
+		at := slices.IndexFunc(status.Members, func(row Member) bool { return row.ID == m.ID.String() })
+		if at < 0 {
+			continue // it has joined since
+		}
+		row := &status.Members[at]
+		row.Version = m.Version()
+		pending := snapshot.HintsFor(m.ID)
+		row.HintsPending = &HintCount{Hints: pending.Count, Bytes: pending.Bytes}
+		if m.Stored > 0 {
+			row.Disk = &Disk{StoredBytes: m.Stored}
+		}
+		if m.Report == nil {
+			continue
+		}
+		row.UptimeSeconds = m.Report.Uptime.Seconds()
+		row.Ready = new(len(m.Report.Unready) == 0)
+		row.Disk = &Disk{StoredBytes: m.Report.Disk.Stored, FreeBytes: m.Report.Disk.Free, TotalBytes: m.Report.Disk.Total}
+		row.HintsHeld = &HintCount{}
+		for _, h := range m.Report.Hints {
+			row.HintsHeld.Hints += h.Count
+			row.HintsHeld.Bytes += h.Bytes
+		}
+	}
+}

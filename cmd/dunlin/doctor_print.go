@@ -1,0 +1,65 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// findingIndent is the width of the column with the severity.
+const findingIndent = 10
+
+// printDiagnosis puts each command on a line of its own, so that it can be copied.
+func printDiagnosis(out io.Writer, d client.Diagnosis) {
+	line := func(label, content string) {
+		fmt.Fprintf(out, "%-*s%s\n", findingIndent, text.Plain(label), text.Plain(content))
+	}
+	counts := map[string]int{}
+	for _, f := range d.Findings {
+		counts[f.Severity]++
+		line(strings.ToUpper(f.Severity), f.Summary)
+		if f.Detail != "" {
+			line("", f.Detail)
+		}
+		for _, fix := range f.Fixes {
+			where := ""
+			if fix.Host != "" {
+				where = " (on " + fix.Host + ")"
+			}
+			line("", fix.Description+where+":")
+			line("", "    "+fix.Command)
+		}
+		fmt.Fprintln(out)
+	}
+	if d.Healthy {
+		fmt.Fprintf(out, "No problems found on %s.\n", text.Count(d.Members, "node", "nodes"))
+		return
+	}
+	fmt.Fprintf(out, "%d critical, %s.\n", counts[client.SeverityCritical], text.Count(counts[client.SeverityWarning], "warning", "warnings"))
+}
+
+func printVerdict(out io.Writer, v client.StopVerdict) {
+	var ids []string
+	for _, id := range v.Nodes {
+		ids = append(ids, text.Short(id))
+	}
+	subject := "the node"
+	if len(ids) > 0 {
+		subject = strings.Join(ids, ", ")
+	}
+	if v.Safe {
+		fmt.Fprintf(out, "It is safe to stop %s.\n", subject)
+		return
+	}
+	fmt.Fprintf(out, "It is NOT safe to stop %s:\n", subject)
+	for _, reason := range v.Reasons {
+		fmt.Fprintf(out, "  - %s\n", text.Plain(reason))
+	}
+	if v.Permanent && len(ids) > 0 {
+		fmt.Fprintln(out, "Waiting does not help: too few replicas or voters remain even with all other nodes up.")
+		fmt.Fprintln(out, "To accept the outage of a keyspace, add --ignore-keyspace NAME.")
+	}
+}

@@ -1,0 +1,305 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/datadriven"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// TestFiles runs the files in testdata. The commands are:
+//
+//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R)] [loopback]
+//	diagnose [backup-max-age=D] [logged-in] [brief]
+//	stop nodes=(NAME,...) [ignore=(KEYSPACE,...)]
+//
+// Node 1 is asked. Each diagnose and stop starts from the healthy cluster, and its input lists what
+// is different, one fact a line: see applyToNode and applyToCluster.
+func TestFiles(t *testing.T) {
+	datadriven.Walk(t, "testdata", func(t *testing.T, path string) {
+		var catalog kit.Catalog
+		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
+			if d.Cmd == "cluster" {
+				catalog = scanCluster(t, d)
+				return ""
+			}
+			s := healthy(catalog)
+			for line := range strings.Lines(d.Input) {
+				f := fact{t, strings.Fields(line)}
+				if !f.applyToCluster(s) && !f.applyToNode(s) {
+					d.Fatalf(t, "unknown fact: %s", line)
+				}
+			}
+			if d.Cmd == "stop" {
+				return runStop(t, d, s)
+			}
+			return runDiagnose(t, d, s)
+		})
+	})
+}
+
+func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
+	var nodes, replicas int
+	datacenters := 1
+	d.ScanArgs(t, "nodes", &nodes)
+	d.ScanArgs(t, "replicas", &replicas)
+	d.MaybeScanArgs(t, "datacenters", &datacenters)
+	members := kit.Members(nodes)
+	for i := range members {
+		members[i].Datacenter = fmt.Sprint("dc", 1+i*datacenters/nodes)
+		if d.HasArg("loopback") {
+			members[i].Internode = fmt.Sprintf("127.0.0.%d:7481", i+1)
+		}
+	}
+	c := kit.Cluster(t, members, replicas)
+	if arg, ok := d.Arg("keyspace"); ok {
+		var factor int
+		arg.Scan(t, 1, &factor)
+		c.Schema = c.Schema.Clone()
+		placement := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": factor}}
+		c.Schema.Keyspaces = append(c.Schema.Keyspaces, schema.Keyspace{Name: arg.Vals[0], Replication: placement})
+		table := kit.Days.Table
+		table.Keyspace = arg.Vals[0]
+		c.Schema.Tables = append(c.Schema.Tables, &table)
+	}
+	return c
+}
+
+// healthy is a snapshot of a cluster that has run for an hour without trouble.
+func healthy(c kit.Catalog) *Snapshot {
+	doc := document.Document{Layout: c.Layout, Schema: c.Schema}
+	s := &Snapshot{View: c.View(), Self: kit.Node(1), Cluster: "flock", Shortages: doc.Shortages(true)}
+	for _, m := range c.Layout.Members {
+		s.Members = append(s.Members, Member{Member: m, Timed: true, OffsetError: time.Millisecond, Report: &Report{
+			Version: "0.3.0", FeatureLevel: 3, Uptime: time.Hour, DataDir: "/var/lib/dunlin",
+			Clock:  Clock{MaxSkew: 5 * time.Second},
+			Disk:   Disk{Stored: 100 << 30, Free: 400 << 30, Total: 500 << 30, Reserve: 10 << 30},
+			Repair: Repair{Unverified: 10 * time.Second},
+		}})
+	}
+	return s
+}
+
+// fact is one line of input.
+type fact struct {
+	t     testing.TB
+	words []string
+}
+
+func must[T any](f fact, parse func(string) (T, error), word int) T {
+	f.t.Helper()
+	v, err := parse(f.words[word])
+	if err != nil {
+		f.t.Fatalf("%q: %v", f.words, err)
+	}
+	return v
+}
+
+func (f fact) number(word int) int             { return must(f, strconv.Atoi, word) }
+func (f fact) size(word int) uint64            { return uint64(must(f, units.ParseSize, word)) }
+func (f fact) duration(word int) time.Duration { return must(f, time.ParseDuration, word) }
+func (f fact) rest(word int) string            { return strings.Join(f.words[word:], " ") }
+
+func (f fact) applyToCluster(s *Snapshot) bool {
+	switch f.words[0] {
+	case "backup": // AGE DESTINATION
+		s.LastBackup = &Backup{ID: "b7", Age: f.duration(1), Destination: f.rest(2)}
+	case "change": // PHASE AGE [WHAT IT WAITS FOR]
+		s.Change = &Change{PhaseAge: f.duration(2)}
+		s.Change.ChangeProgress = client.ChangeProgress{ID: 9, Kind: "join", Phase: f.words[1], Done: 100, Ranges: 768}
+		if waiting := f.rest(3); waiting != "" {
+			s.Change.Waiting = []string{waiting}
+		}
+	default:
+		return false
+	}
+	return true
+}
+
+// applyToNode applies a fact whose second word is the number of a node.
+func (f fact) applyToNode(s *Snapshot) bool {
+	m := s.member(kit.Node(f.number(1)))
+	r := m.Report
+	switch f.words[0] {
+	case "down":
+		*m = Member{Member: m.Member, Err: "connection refused", DownFor: 5 * time.Minute}
+		for _, other := range s.reporting() {
+			other.Report.Unreachable = append(other.Report.Unreachable, m.ID)
+		}
+	case "silent": // to the asked node only
+		*m = Member{Member: m.Member, Err: "no response within 3s"}
+	case "old": // it runs release 0.2
+		m.Report = nil
+	case "misses": // PEER
+		r.Unreachable = append(r.Unreachable, kit.Node(f.number(2)))
+	case "state":
+		m.State = ring.State(f.words[2])
+	case "replacing":
+		s.Replacing = m.ID
+	case "unready": // REASON
+		r.Unready = append(r.Unready, f.rest(2))
+	case "clock": // OFFSET ERROR
+		m.Offset, m.OffsetError = f.duration(2), f.duration(3)
+	case "clock-fault": // REASON
+		r.Clock.Fault = f.rest(2)
+		r.Unready = append(r.Unready, r.Clock.Fault)
+	case "disk": // STORED FREE RESERVE
+		r.Disk.Stored, r.Disk.Free, r.Disk.Reserve = f.size(2), f.size(3), f.size(4)
+		r.Disk.Full = r.Disk.Free < r.Disk.Reserve
+	case "full-in":
+		r.Disk.FullIn = f.duration(2)
+	case "hints": // TARGET COUNT DAMAGED AGE
+		r.Hints = append(r.Hints, Hints{Target: kit.Node(f.number(2)), Count: int64(f.number(3)), Damaged: int64(f.number(4)), Age: f.duration(5)})
+	case "unverified":
+		r.Repair.Unverified = f.duration(2)
+	case "repair-off":
+		r.Repair.Off = true
+	case "quarantined": // RANGE...
+		for i := 2; i < len(f.words); i++ {
+			r.Repair.Quarantined = append(r.Repair.Quarantined, f.number(i))
+		}
+	case "undecodable":
+		r.Repair.Undecodable = f.number(2)
+	case "lost":
+		r.Repair.LostRanges = f.number(2)
+	case "blocks-gc": // AGE REASON
+		s.GCBlockers = append(s.GCBlockers, GCBlocker{Node: m.ID, Age: f.duration(2), Reason: f.rest(3)})
+	case "certificate": // TIME LEFT
+		r.Certificate = &Certificate{File: "/etc/dunlin/tls.crt", Left: f.duration(2)}
+	case "version": // VERSION UPTIME
+		r.Version, r.Uptime = f.words[2], f.duration(3)
+	case "move-idle":
+		r.MoveIdle = f.duration(2)
+	case "insecure":
+		r.Insecure = f.rest(2)
+	default:
+		return false
+	}
+	return true
+}
+
+func runDiagnose(t *testing.T, d *datadriven.TestData, s *Snapshot) string {
+	o := Options{LoggedIn: d.HasArg("logged-in")}
+	var age time.Duration
+	if d.MaybeScanArgs(t, "backup-max-age", &age) {
+		o.BackupMaxAge = &age
+	}
+	diagnosis := Diagnose(s, o)
+	var out strings.Builder
+	for _, f := range diagnosis.Findings {
+		fmt.Fprintf(&out, "%s %s: %s\n", f.Severity, f.Check, f.Summary)
+		if d.HasArg("brief") {
+			continue
+		}
+		if f.Detail != "" {
+			fmt.Fprintf(&out, "  %s\n", f.Detail)
+		}
+		for _, fix := range f.Fixes {
+			fmt.Fprintf(&out, "  %s: %s$ %s\n", fix.Description, fix.Host, fix.Command)
+		}
+	}
+	if diagnosis.Healthy {
+		out.WriteString("healthy\n")
+	}
+	return out.String()
+}
+
+func runStop(t *testing.T, d *datadriven.TestData, s *Snapshot) string {
+	var r client.StopRequest
+	d.MaybeScanArgs(t, "nodes", &r.Nodes)
+	d.MaybeScanArgs(t, "ignore", &r.IgnoreKeyspaces)
+	v, err := SafeToStop(s, r)
+	switch {
+	case err != nil:
+		return "error: " + err.Error()
+	case v.Safe:
+		return "safe"
+	case v.Permanent:
+		return "never:\n" + strings.Join(v.Reasons, "\n")
+	}
+	return "not now:\n" + strings.Join(v.Reasons, "\n")
+}
+
+// TestSafeToStopAgreesWithCounting checks every pair of one node down and another to stop against
+// the plain definition: each range keeps a majority of its replicas in each datacenter.
+func TestSafeToStopAgreesWithCounting(t *testing.T) {
+	members := kit.Members(10)
+	for i := range members {
+		members[i].Datacenter = fmt.Sprint("dc", i%2)
+	}
+	c := kit.Cluster(t, members, 3)
+	r := c.View().Ring
+	verdicts := map[bool]int{}
+	for down := 2; down <= len(members); down++ {
+		for stop := 1; stop <= len(members); stop++ {
+			s := healthy(c)
+			fact{t, []string{"down", strconv.Itoa(down)}}.applyToNode(s)
+			a, _ := r.Index(kit.Node(down))
+			b, _ := r.Index(kit.Node(stop))
+			want := true
+			for set := range uint16(r.Sets(0)) {
+				replicas := r.SetMembers(0, set)
+				if a != b && r.Member(a).Datacenter == r.Member(b).Datacenter && slices.Contains(replicas, a) && slices.Contains(replicas, b) {
+					want = false
+				}
+			}
+			v, err := SafeToStop(s, client.StopRequest{Nodes: []string{kit.Node(stop).String()}})
+			if err != nil || v.Safe != want {
+				t.Errorf("node %d is down, and %d stops: safe is %v, want %v: %q, %v", down, stop, v.Safe, want, v.Reasons, err)
+			}
+			verdicts[want]++
+		}
+	}
+	if verdicts[true] == 0 || verdicts[false] == 0 {
+		t.Errorf("the cases are all alike: %v", verdicts)
+	}
+}
+
+func TestNodesAreFoundByName(t *testing.T) {
+	members := kit.Members(3)
+	members[1].Internode = "dunlin-1.dunlin.shop.svc:7481"
+	members[2].Internode = "10.0.0.1:7491"
+	s := healthy(kit.Cluster(t, members, 3))
+	for name, want := range map[string]int{
+		"dunlin-1": 2, "DUNLIN-1.dunlin.shop.svc": 2, " 0200 ": 2, "10.0.0.1:7491": 3, "10.0.0.1:7480": 1, "self": 1,
+		"10.0.0.1": 0, "10": 0, "02": 0, "dunlin": 0, "": 0,
+	} {
+		found, err := s.resolveAll([]string{name})
+		if (err != nil) != (want == 0) || err == nil && found[0].ID != kit.Node(want) {
+			t.Errorf("%q: got %v and %v, want node %d", name, ids(found), err, want)
+		}
+	}
+}
+
+// BenchmarkSnapshots measures both functions with a third of the nodes down.
+func BenchmarkSnapshots(b *testing.B) {
+	for _, nodes := range []int{10, 100} {
+		s := healthy(kit.Cluster(b, kit.Members(nodes), 3))
+		for down := 3; down <= nodes; down += 3 {
+			fact{b, []string{"down", strconv.Itoa(down)}}.applyToNode(s)
+		}
+		b.Run(fmt.Sprint("diagnose/", nodes), func(b *testing.B) {
+			for b.Loop() {
+				Diagnose(s, Options{})
+			}
+		})
+		b.Run(fmt.Sprint("stop/", nodes), func(b *testing.B) {
+			for b.Loop() {
+				if _, err := SafeToStop(s, client.StopRequest{Nodes: []string{client.SelfNode}}); err != nil {
+					b.Fatal(err)
+				}
+			}
+		})
+	}
+}

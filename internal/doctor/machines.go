@@ -1,0 +1,139 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+func (e *exam) checkDisks() {
+	for _, m := range e.reporting() {
+		d := m.Report.Disk
+		f := client.Finding{
+			Check: "disk-filling", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+			Detail: fmt.Sprintf("%s of %s are free, and the node stores %s. It refuses writes while less than %s are free.",
+				size(d.Free), size(d.Total), size(d.Stored), size(d.Reserve)),
+		}
+		switch {
+		case d.Total == 0:
+			continue
+		case d.Full:
+			f.Check = "disk-full"
+			f.Severity = client.SeverityCritical
+			f.Summary = fmt.Sprintf("The disk of node %s is full", m.name())
+		case d.FullIn > 0:
+			f.Summary = fmt.Sprintf("The disk of node %s will be full in about %s", m.name(), about(d.FullIn))
+		case d.low():
+			f.Summary = fmt.Sprintf("The disk of node %s is nearly full", m.name())
+		default:
+			continue
+		}
+		f.Fixes = []client.Fix{
+			onMachine(m, "Grow this volume, or delete other files from it", "df -h "+Quote(m.Report.DataDir)),
+			e.at(m, "Or find the largest tables, and drop what is not needed", "dunlin status"),
+			e.anywhere("Or see what a shorter retention of events would free", "dunlin table set dunlin.events --retention 30d --dry-run"),
+		}
+		e.add(f)
+	}
+}
+
+// low reports whether little room is left. The last tenth of a volume is not little while it is more
+// than the node stores: that is a small cluster on a laptop.
+func (d Disk) low() bool {
+	room := d.Free - min(d.Free, d.Reserve)
+	return room < d.Total/10 && room < max(d.Stored, d.Reserve)
+}
+
+// checkClocks compares each clock with the median, so that the asked node's may be the wrong one.
+func (e *exam) checkClocks() {
+	timed := e.where(func(m *Member) bool { return m.Timed })
+	if len(timed) == 0 {
+		return
+	}
+	median := medianClock(timed)
+	for _, m := range timed {
+		clock := e.member(e.Self).Report.Clock
+		clock.Fault = ""
+		if m.Report != nil {
+			clock = m.Report.Clock
+		}
+		offset := m.Offset - median.Offset
+		isOff := offset.Abs()-m.OffsetError-median.OffsetError > clock.MaxSkew/2
+		if !isOff && clock.Fault == "" {
+			continue
+		}
+		f := client.Finding{
+			Check: "clock-skew", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+			Summary: fmt.Sprintf("Node %s does not trust its clock", m.name()),
+			Detail:  fmt.Sprintf("Clocks must agree within clock.max_skew (%s), and timestamps decide which write wins.", about(clock.MaxSkew)),
+			Fixes:   []client.Fix{onMachine(m, "Synchronize its clock, for example with systemd", "sudo timedatectl set-ntp true")},
+		}
+		if isOff {
+			direction := "ahead of"
+			if offset < 0 {
+				direction = "behind"
+			}
+			f.Summary = fmt.Sprintf("The clock of node %s is %s %s the others", m.name(), about(offset), direction)
+		}
+		if clock.Fault != "" {
+			f.Severity = client.SeverityCritical
+			f.Detail = fmt.Sprintf("It says: %s.", clock.Fault)
+		}
+		e.add(f)
+	}
+}
+
+// medianClock is the member with the median offset. Of two in the middle, it is the one nearer to
+// the asked node.
+func medianClock(timed []*Member) *Member {
+	sorted := slices.SortedStableFunc(slices.Values(timed), func(a, b *Member) int {
+		return cmp.Compare(a.Offset, b.Offset)
+	})
+	low := sorted[(len(sorted)-1)/2]
+	high := sorted[len(sorted)/2]
+	if high.Offset.Abs() < low.Offset.Abs() {
+		return high
+	}
+	return low
+}
+
+func (e *exam) checkCertificates() {
+	for _, m := range e.reporting() {
+		c := m.Report.Certificate
+		if c == nil || c.Left >= certificateMin {
+			continue
+		}
+		f := client.Finding{
+			Check: "certificate", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+			Summary: fmt.Sprintf("The TLS certificate of node %s expires in %s", m.name(), about(c.Left)),
+			Detail:  "Clients refuse an expired certificate. The node loads new files within a second, without a restart.",
+			Fixes: []client.Fix{
+				onMachine(m, "Renew tls.cert_file and tls.key_file, and check the new date", "openssl x509 -noout -enddate -in "+Quote(c.File)),
+			},
+		}
+		if c.Left <= 0 {
+			f.Severity = client.SeverityCritical
+			f.Summary = fmt.Sprintf("The TLS certificate of node %s expired %s ago", m.name(), about(c.Left))
+		}
+		e.add(f)
+	}
+}
+
+// checkInsecure is only a note: somebody chose the flag.
+func (e *exam) checkInsecure() {
+	insecure := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Insecure != "" })
+	if len(insecure) == 0 {
+		return
+	}
+	f := client.Finding{
+		Check: "insecure", Severity: client.SeverityNote, Nodes: ids(insecure),
+		Summary: "The flag --insecure is set on " + names(insecure),
+		Detail:  insecure[0].Report.Insecure + ".",
+	}
+	if !e.Protected {
+		f.Fixes = []client.Fix{e.anywhere("Turn on authentication and TLS; clients then need credentials", "dunlin auth on")}
+	}
+	e.add(f)
+}

@@ -1,0 +1,309 @@
+package doctor
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// StartCommand starts a node that was installed from a package.
+const StartCommand = "sudo systemctl start dunlin"
+
+func start(m *Member) client.Fix {
+	return onMachine(m, "Start node "+short(m.ID)+", for example with systemd", StartCommand)
+}
+
+// startAll is start for the first few of some members.
+func startAll(members []*Member) []client.Fix {
+	var fixes []client.Fix
+	for _, m := range members[:min(len(members), namesMax)] {
+		fixes = append(fixes, start(m))
+	}
+	return fixes
+}
+
+// downByIndex tells for each member whether it is down.
+func (s *Snapshot) downByIndex() []bool {
+	down := make([]bool, len(s.Members))
+	for i := range s.Members {
+		down[i] = s.down(&s.Members[i])
+	}
+	return down
+}
+
+func (e *exam) checkQuorums() {
+	down := e.downByIndex()
+	now := outage{
+		serves: func(m uint16, _ token.RangeID) bool { return !down[m] },
+		blamed: func(m uint16) bool { return down[m] },
+	}
+	for _, lost := range e.lostQuorums(now, nil) {
+		var missing []*Member
+		for _, i := range slices.Sorted(maps.Keys(lost.missing)) {
+			missing = append(missing, &e.Members[i])
+		}
+		level := "quorum"
+		if lost.datacenter != "" {
+			level = "local_quorum there, or each_quorum,"
+		}
+		e.add(client.Finding{
+			Check: "no-quorum", Severity: client.SeverityCritical, Nodes: ids(missing),
+			Summary: "There is " + lost.String(),
+			Detail:  fmt.Sprintf("Requests at %s fail for those ranges. Down: %s.", level, names(missing)),
+			Fixes:   startAll(missing),
+		})
+	}
+}
+
+func (e *exam) checkMajority() {
+	down := e.downByIndex()
+	up, voters := e.majority(func(m uint16) bool { return !down[m] })
+	if 2*up > voters {
+		return
+	}
+	missing := e.where(func(m *Member) bool { return m.Voter && e.down(m) })
+	command := "dunlin recover --cluster " + Quote(e.Cluster) + " --reason 'the other nodes are lost'"
+	for _, m := range e.where(func(m *Member) bool { return !e.down(m) }) {
+		command += " --survivor " + short(m.ID)
+	}
+	self := e.member(e.Self)
+	// Recovery takes the key of a node, never credentials.
+	recovery := onMachine(self, "Only if their disks are gone, see the plan of a recovery", command+" --data-dir "+Quote(self.Report.DataDir))
+	e.add(client.Finding{
+		Check: "no-majority", Severity: client.SeverityCritical, Nodes: ids(missing),
+		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
+		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the view from node %s, which may itself be cut off: ask another node too.",
+			self.name()),
+		Fixes: append(startAll(missing), recovery),
+	})
+}
+
+// checkMembers finds the members that are down, and those that only some peers reach.
+func (e *exam) checkMembers() {
+	for i := range e.Members {
+		m := &e.Members[i]
+		switch {
+		case m.State == ring.Dead: // it is being removed, which checkChange watches
+		case m.ID == e.Replacing && e.down(m):
+			e.add(e.awaitsReplacement(m))
+		case e.down(m):
+			e.add(e.nodeDown(m))
+		default:
+			e.checkLinks(m)
+		}
+	}
+}
+
+func (e *exam) nodeDown(m *Member) client.Finding {
+	f := client.Finding{
+		Check: "node-down", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+		Summary: fmt.Sprintf("Node %s is down", m.name()),
+		Detail:  fmt.Sprintf("No member that responded reaches it: %s.", m.Err),
+		Fixes:   []client.Fix{start(m)},
+	}
+	if m.DownFor >= time.Second {
+		f.Summary = fmt.Sprintf("Node %s has been down for %s", m.name(), about(m.DownFor))
+	}
+	if hints := e.HintsFor(m.ID); hints.Count > 0 {
+		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", count(hints.Count, "hint"))
+	}
+	// A replacement is refused without a majority, and during another change.
+	up, voters := e.majority(func(i uint16) bool { return e.Members[i].responded() })
+	if 2*up > voters && e.Change == nil && e.Replacing == (ring.NodeID{}) {
+		f.Fixes = append(f.Fixes, e.anywhere("If it is lost for good, replace it", "dunlin node replace "+short(m.ID)))
+	}
+	return f
+}
+
+func (e *exam) awaitsReplacement(m *Member) client.Finding {
+	return client.Finding{
+		Check: "node-down", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+		Summary: fmt.Sprintf("Node %s is down, and its replacement has not joined", m.name()),
+		Detail:  fmt.Sprintf("The next node that joins in zone %s of datacenter %s takes its ranges.", m.Zone, m.Datacenter),
+		Fixes: []client.Fix{
+			e.anywhere("Get the command that starts the new node", "dunlin node invite"),
+			e.anywhere("Or cancel the replacement", "dunlin layout abort"),
+		},
+	}
+}
+
+// checkLinks reports a member that is running, but out of reach for some peers.
+func (e *exam) checkLinks(m *Member) {
+	f := client.Finding{Check: "node-unreachable", Severity: client.SeverityWarning, Nodes: ids([]*Member{m})}
+	_, miss := e.witnesses(m)
+	miss = slices.DeleteFunc(miss, func(w *Member) bool { return ownsBrokenLink(w, m) })
+	switch {
+	case len(miss) > 0 && m.State != ring.Joining:
+		f.Summary = fmt.Sprintf("Node %s is running, but %s cannot reach it", m.name(), names(miss))
+		f.Detail = fmt.Sprintf("They treat it as down. Unless one of them has just started, check the network and firewalls for %s (TCP) and %s (TCP and UDP).",
+			m.Internode, m.Gossip)
+		f.Fixes = []client.Fix{e.at(miss[0], "See why the connection fails", "dunlin status")}
+	case !m.responded():
+		f.Summary = fmt.Sprintf("Node %s does not respond, although its peers count it as alive", m.name())
+		f.Detail = fmt.Sprintf("It hangs, is overloaded, or has just stopped: %s.", m.Err)
+		f.Fixes = []client.Fix{onMachine(m, "If that lasts, restart it, for example with systemd", "sudo systemctl restart dunlin")}
+	default:
+		return
+	}
+	e.add(f)
+}
+
+// ownsBrokenLink reports whether the link between a and b, which a misses, is broken both ways and
+// counts against a: the end that reaches fewer peers. One bad node then makes one finding, and not
+// one for each of its peers.
+func ownsBrokenLink(a, b *Member) bool {
+	if b.Report == nil || !slices.Contains(b.Report.Unreachable, a.ID) {
+		return false
+	}
+	return cmp.Or(cmp.Compare(len(a.Report.Unreachable), len(b.Report.Unreachable)), bytes.Compare(a.ID[:], b.ID[:])) > 0
+}
+
+// checkReadiness reports the reasons for not being ready that checkClocks does not.
+func (e *exam) checkReadiness() {
+	for _, m := range e.reporting() {
+		reasons := slices.DeleteFunc(slices.Clone(m.Report.Unready), func(r string) bool { return r == m.Report.Clock.Fault })
+		if len(reasons) == 0 {
+			continue
+		}
+		e.add(client.Finding{
+			Check: "not-ready", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+			Summary: fmt.Sprintf("Node %s is not ready", m.name()),
+			Detail:  fmt.Sprintf("Load balancers send it no requests. It says: %s.", strings.Join(reasons, "; ")),
+			Fixes:   []client.Fix{e.at(m, "See the cluster as that node does", "dunlin status")},
+		})
+	}
+}
+
+func (e *exam) checkShortages() {
+	for _, few := range e.Shortages {
+		where := ""
+		if few.Datacenter != "" {
+			where = " in datacenter " + few.Datacenter
+		}
+		f := client.Finding{
+			Check: "too-few-nodes", Severity: client.SeverityWarning,
+			Summary: fmt.Sprintf("Keyspace %s needs %s%s, but only %s can hold them", few.Keyspace, count(few.Factor, "replica"), where, count(few.Nodes, "node")),
+			Detail:  "Requests at consistency level ALL fail.",
+			Fixes:   []client.Fix{e.anywhere(fmt.Sprintf("Add %s%s", count(few.Factor-few.Nodes, "node"), where), "dunlin node invite")},
+		}
+		if 2*few.Nodes <= few.Factor {
+			f.Severity = client.SeverityCritical
+			f.Detail = "Requests that need a quorum of those replicas fail."
+		}
+		if factors := e.possibleFactors(few.Keyspace); factors != "" {
+			command := fmt.Sprintf("dunlin keyspace replication %s %s --wait", Quote(few.Keyspace), Quote(factors))
+			f.Fixes = append(f.Fixes, e.anywhere("Or lower the replication factor", command))
+		}
+		e.add(f)
+	}
+}
+
+// possibleFactors is the argument of "dunlin keyspace replication" that ends a keyspace's shortages.
+func (e *exam) possibleFactors(keyspace string) string {
+	k := e.View.Keyspace(keyspace)
+	if k == nil || e.Change != nil {
+		return ""
+	}
+	factors := maps.Clone(k.Replication.Factors)
+	for _, few := range e.Shortages {
+		if few.Keyspace == keyspace {
+			factors[few.Datacenter] = few.Nodes
+		}
+	}
+	var terms []string
+	for _, datacenter := range slices.Sorted(maps.Keys(factors)) {
+		switch n := factors[datacenter]; {
+		case datacenter == "":
+			return fmt.Sprint(n)
+		case n > 0:
+			terms = append(terms, fmt.Sprintf("%s=%d", datacenter, n))
+		}
+	}
+	return strings.Join(terms, ",")
+}
+
+func (e *exam) checkChange() {
+	c := e.Change
+	if c == nil {
+		return
+	}
+	f := client.Finding{
+		Check: "topology-change", Severity: client.SeverityWarning,
+		Summary: fmt.Sprintf("Topology change %d (%s) is stuck in phase %s", c.ID, c.Kind, c.Phase),
+		Fixes:   []client.Fix{e.anywhere("See its progress", "dunlin layout status")},
+	}
+	idle := e.where(func(m *Member) bool { return m.Report != nil && m.Report.MoveIdle > moveIdleMax })
+	switch {
+	case len(c.Waiting) > 0 && c.PhaseAge > changeWaitMax:
+		f.Detail = "It is waiting: " + strings.Join(c.Waiting, "; ") + "."
+	case len(idle) > 0:
+		f.Nodes = ids(idle)
+		f.Detail = fmt.Sprintf("No data has arrived at %s for %s.", names(idle), about(idle[0].Report.MoveIdle))
+	default:
+		f.Severity = client.SeverityNote
+		f.Summary = fmt.Sprintf("Topology change %d (%s) is in progress: %d of %d ranges are copied", c.ID, c.Kind, c.Done, c.Ranges)
+	}
+	if f.Severity != client.SeverityNote && c.Phase != string(ring.Flipped) && !e.View.Ring.Recovers() {
+		f.Fixes = append(f.Fixes, e.anywhere("If it cannot continue, abort it", "dunlin layout abort"))
+	}
+	e.add(f)
+}
+
+func (e *exam) checkVersions() {
+	type release struct {
+		version string
+		level   schema.FeatureLevel
+	}
+	releaseOf := func(m *Member) (r release, uptime time.Duration) {
+		if m.Report == nil {
+			return release{m.Version(), schema.FeatureCQL}, 0
+		}
+		return release{m.Version(), m.Report.FeatureLevel}, m.Report.Uptime
+	}
+	// Version strings have no reliable order. The older release is the one that supports less, or
+	// else the one whose nodes were not restarted yet.
+	members := e.where((*Member).responded)
+	slices.SortStableFunc(members, func(a, b *Member) int {
+		ra, upA := releaseOf(a)
+		rb, upB := releaseOf(b)
+		return cmp.Or(cmp.Compare(ra.level, rb.level), cmp.Compare(upB, upA))
+	})
+	var releases []release
+	groups := map[release][]*Member{}
+	for _, m := range members {
+		r, _ := releaseOf(m)
+		if groups[r] == nil {
+			releases = append(releases, r)
+		}
+		groups[r] = append(groups[r], m)
+	}
+	if len(releases) < 2 {
+		return
+	}
+	var lines []string
+	for _, r := range releases {
+		lines = append(lines, fmt.Sprintf("Version %s (feature level %d): %s.", r.version, r.level, names(groups[r])))
+	}
+	if slices.ContainsFunc(members, func(m *Member) bool { return m.Report == nil }) {
+		lines = append(lines, "Release 0.2 does not report its disk, hints or repair, so those were not checked.")
+	}
+	next := members[0]
+	e.add(client.Finding{
+		Check: "mixed-versions", Severity: client.SeverityWarning, Nodes: ids(groups[releases[0]]),
+		Summary: fmt.Sprintf("The nodes run %d different versions", len(releases)),
+		Detail:  strings.Join(lines, " "),
+		Fixes: []client.Fix{
+			e.anywhere("Finish the upgrade, one node at a time. Check that the next one can be stopped", "dunlin doctor --safe-to-stop "+short(next.ID)),
+			onMachine(next, "Install the new release there, and restart it, for example with systemd", "sudo systemctl restart dunlin"),
+		},
+	})
+}

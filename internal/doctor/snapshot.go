@@ -1,0 +1,211 @@
+package doctor
+
+import (
+	"net"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// Report is what a member says about itself. It is sent between nodes as JSON, so fields may only
+// be added. It has ages instead of times, because the member's clock may be wrong.
+type Report struct {
+	Version      string              `json:"version"`
+	FeatureLevel schema.FeatureLevel `json:"feature_level"` // the highest that it supports
+	Uptime       time.Duration       `json:"uptime"`
+	DataDir      string              `json:"data_dir"`
+	Unready      []string            `json:"unready,omitempty"`
+	Unreachable  []ring.NodeID       `json:"unreachable,omitempty"` // peers that are not alive to it
+	Insecure     string              `json:"insecure,omitempty"`    // what --insecure exposes
+
+	Clock       Clock        `json:"clock"`
+	Disk        Disk         `json:"disk"`
+	Hints       []Hints      `json:"hints,omitempty"`
+	Repair      Repair       `json:"repair"`
+	Certificate *Certificate `json:"certificate,omitempty"` // nil: the node renews its own
+	// MoveIdle is how long it has received nothing of the ranges that it still has to take over.
+	MoveIdle time.Duration `json:"move_idle,omitempty"`
+}
+
+// Clock is the state of a member's clock.
+type Clock struct {
+	Machine time.Time     `json:"machine"` // the system time, whether the node trusts it or not
+	MaxSkew time.Duration `json:"max_skew"`
+	Fault   string        `json:"fault,omitempty"` // why its clock keeps it from coordinating writes
+}
+
+// Disk is the state of a member's volume, in bytes. Total is 0 if the file system cannot tell.
+type Disk struct {
+	Stored  uint64        `json:"stored"`
+	Free    uint64        `json:"free"`
+	Total   uint64        `json:"total"`
+	Reserve uint64        `json:"reserve"`
+	Full    bool          `json:"full,omitempty"`    // writes are refused
+	FullIn  time.Duration `json:"full_in,omitempty"` // see DiskTrend; 0: not soon
+}
+
+// Hints are the hints that a member holds for one target.
+type Hints struct {
+	Target    ring.NodeID   `json:"target"`
+	Count     int64         `json:"count"`
+	Damaged   int64         `json:"damaged,omitempty"` // of Count; they cannot be replayed
+	Bytes     int64         `json:"bytes"`
+	Age       time.Duration `json:"age"` // of the oldest
+	LastError string        `json:"last_error,omitempty"`
+}
+
+// Repair is the state of a member's anti-entropy.
+type Repair struct {
+	Off         bool          `json:"off,omitempty"`
+	Unverified  time.Duration `json:"unverified"`            // the longest that a range was not compared
+	Quarantined []int         `json:"quarantined,omitempty"` // ranges with damaged blocks, in order
+	Undecodable int           `json:"undecodable,omitempty"` // of those, the ones that wait for a newer release
+	LostRanges  int           `json:"lost_ranges,omitempty"` // since the node started
+}
+
+// Certificate is the one in a member's tls.cert_file.
+type Certificate struct {
+	File string        `json:"file"`
+	Left time.Duration `json:"left"` // negative: it has expired
+}
+
+// Snapshot is the cluster as one node found it.
+type Snapshot struct {
+	View    *schema.View
+	Self    ring.NodeID // the node that was asked
+	Members []Member    // in the order of View.Ring
+
+	Cluster    string // its name
+	Protected  bool   // authentication is on
+	Shortages  []document.Shortage
+	Replacing  ring.NodeID // the dead member that the next joiner replaces, if any
+	Change     *Change     // nil: no topology change is in progress
+	GCBlockers []GCBlocker
+	LastBackup *Backup // nil: none was recorded
+}
+
+// Member is one member, and its response to the request for its report.
+type Member struct {
+	ring.Member
+	// Report is nil if the member did not respond, or runs release 0.2, which has no reports.
+	Report *Report
+	// Err says why it did not respond. It is empty for a member of release 0.2 that did.
+	Err string
+	// Stored is the size of the data of a member of release 0.2; 0: unknown.
+	Stored uint64
+	// DownFor is how long gossip has known it to be dead; 0: unknown.
+	DownFor time.Duration
+	// Offset is its system time minus that of the asked node, give or take OffsetError.
+	// It is set if Timed is.
+	Offset, OffsetError time.Duration
+	Timed               bool
+}
+
+// Change is a topology change in progress.
+type Change struct {
+	client.ChangeProgress
+	PhaseAge time.Duration
+}
+
+// GCBlocker is a member that tombstone GC waits for.
+type GCBlocker struct {
+	Node   ring.NodeID
+	Age    time.Duration
+	Reason string // completes a sentence that begins with the node
+}
+
+// Backup is the last backup of the whole cluster.
+type Backup struct {
+	ID, Destination string
+	Age             time.Duration
+}
+
+// versionWithoutReports is the only release that can be a member and does not know the request.
+const versionWithoutReports = "0.2"
+
+// Version is the member's release, or empty if it did not respond.
+func (m *Member) Version() string {
+	switch {
+	case m.Report != nil:
+		return m.Report.Version
+	case m.responded():
+		return versionWithoutReports
+	}
+	return ""
+}
+
+func (m *Member) responded() bool { return m.Err == "" }
+
+func (m *Member) host() string {
+	host, _, _ := net.SplitHostPort(m.Internode) // the catalog has checked it
+	return host
+}
+
+// member finds a member; nil if there is none.
+func (s *Snapshot) member(id ring.NodeID) *Member {
+	i, ok := s.View.Ring.Index(id)
+	if !ok {
+		return nil
+	}
+	return &s.Members[i]
+}
+
+// where lists the members that meet a condition.
+func (s *Snapshot) where(holds func(*Member) bool) []*Member {
+	var found []*Member
+	for i := range s.Members {
+		if m := &s.Members[i]; holds(m) {
+			found = append(found, m)
+		}
+	}
+	return found
+}
+
+// reporting lists the members that sent a report.
+func (s *Snapshot) reporting() []*Member {
+	return s.where(func(m *Member) bool { return m.Report != nil })
+}
+
+// witnesses splits the other members that sent a report by whether they reach m. Joining members
+// are left out, because they do not connect to all members at once.
+func (s *Snapshot) witnesses(m *Member) (reach, miss []*Member) {
+	for _, w := range s.reporting() {
+		switch {
+		case w == m, w.State == ring.Joining:
+		case slices.Contains(w.Report.Unreachable, m.ID):
+			miss = append(miss, w)
+		default:
+			reach = append(reach, w)
+		}
+	}
+	return reach, miss
+}
+
+// down reports whether no member that responded can reach m.
+func (s *Snapshot) down(m *Member) bool {
+	if m.responded() {
+		return false
+	}
+	reach, _ := s.witnesses(m)
+	return len(reach) == 0
+}
+
+// HintsFor adds up the hints that all members hold for one. Age is that of the oldest.
+func (s *Snapshot) HintsFor(target ring.NodeID) Hints {
+	sum := Hints{Target: target}
+	for _, holder := range s.reporting() {
+		for _, h := range holder.Report.Hints {
+			if h.Target == target {
+				sum.Count += h.Count
+				sum.Damaged += h.Damaged
+				sum.Bytes += h.Bytes
+				sum.Age = max(sum.Age, h.Age)
+			}
+		}
+	}
+	return sum
+}
