@@ -64,7 +64,9 @@ of precedence. "dunlin config" checks and shows them.`,
 			if err != nil {
 				return err
 			}
+			stopNotifying := notifySystemd(cmd.Context(), os.Getenv("NOTIFY_SOCKET"), n, env.Logger)
 			err = n.Run(cmd.Context())
+			stopNotifying()
 			if gone := (*document.GoneError)(nil); errors.As(err, &gone) && gone.Wanted() {
 				fmt.Fprintln(cmd.ErrOrStderr(), "dunlin: "+gone.Error())
 				return nil
