@@ -1,0 +1,24 @@
+# Builds the image from source. Run it in the root of a checkout:
+#
+#   docker build -f deploy/Dockerfile --build-arg VERSION=$(scripts/dist/version.sh) -t dunlin:local .
+#
+# "make dist" builds the same image without a container engine, with the same two scripts.
+FROM golang:1.26 AS build
+ENV GOTOOLCHAIN=auto
+WORKDIR /src
+COPY go.mod go.sum ./
+RUN go mod download
+COPY . .
+ARG VERSION=dev
+RUN scripts/dist/binary.sh "$(go env GOOS)/$(go env GOARCH)" "$VERSION" /out
+RUN scripts/dist/rootfs.sh /out /rootfs
+
+FROM scratch
+COPY --from=build /rootfs /
+COPY --from=build --chown=65532:65532 /rootfs/data /data
+USER 65532:65532
+WORKDIR /data
+ENV PATH=/usr/bin DUNLIN_DATA_DIR=/data/dunlin
+EXPOSE 7480/tcp 7481/tcp 7482/tcp 7482/udp 7483/tcp 9042/tcp
+ENTRYPOINT ["/usr/bin/dunlin"]
+CMD ["--help"]

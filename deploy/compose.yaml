@@ -1,0 +1,85 @@
+# Three nodes, Prometheus and Grafana on one machine, for a trial. In this directory:
+#
+#   echo DUNLIN_JOIN_TOKEN=$(openssl rand -hex 16) > .env
+#   docker compose up -d
+#   docker compose exec n1 dunlin init
+#
+# No image is published: compose builds one from the checkout. All ports are bound to loopback.
+name: dunlin
+
+x-node: &node
+  image: ${DUNLIN_IMAGE:-dunlin:local}
+  pull_policy: never
+  command: [serve]
+  restart: on-failure
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  mem_limit: 1g
+  stop_grace_period: 30s
+  ulimits: {nofile: 65536}
+
+x-settings: &settings
+  DUNLIN_LISTEN_HOST: 0.0.0.0
+  DUNLIN_JOIN: n1,n2,n3
+  DUNLIN_JOIN_TOKEN: '${DUNLIN_JOIN_TOKEN:?write a random token to .env, as the top of compose.yaml shows}'
+  DUNLIN_MEMORY_BUDGET: 25%
+  # Drivers on this machine are given the published ports.
+  DUNLIN_ADVERTISE_CLIENT_HOST: 127.0.0.1
+
+services:
+  n1:
+    <<: *node
+    build: {context: .., dockerfile: deploy/Dockerfile}
+    environment:
+      <<: *settings
+      DUNLIN_ADVERTISE_HOST: n1
+    ports: ["127.0.0.1:7480:7480", "127.0.0.1:7483:7483", "127.0.0.1:9042:9042"]
+    volumes: ["n1:/data"]
+
+  n2:
+    <<: *node
+    depends_on: [n1]
+    environment:
+      <<: *settings
+      DUNLIN_ADVERTISE_HOST: n2
+      DUNLIN_ADVERTISE_HTTP_PORT: "7490"
+      DUNLIN_ADVERTISE_CQL_PORT: "9052"
+    ports: ["127.0.0.1:7490:7480", "127.0.0.1:7493:7483", "127.0.0.1:9052:9042"]
+    volumes: ["n2:/data"]
+
+  n3:
+    <<: *node
+    depends_on: [n1]
+    environment:
+      <<: *settings
+      DUNLIN_ADVERTISE_HOST: n3
+      DUNLIN_ADVERTISE_HTTP_PORT: "7500"
+      DUNLIN_ADVERTISE_CQL_PORT: "9062"
+    ports: ["127.0.0.1:7500:7480", "127.0.0.1:7503:7483", "127.0.0.1:9062:9042"]
+    volumes: ["n3:/data"]
+
+  prometheus:
+    image: prom/prometheus:v3.5.0
+    ports: ["127.0.0.1:9090:9090"]
+    volumes:
+      - ./compose/prometheus.yaml:/etc/prometheus/prometheus.yml:ro
+      - ./prometheus/alerts.yaml:/etc/prometheus/alerts.yaml:ro
+      - prometheus:/prometheus
+
+  grafana:
+    image: grafana/grafana:12.1.0
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: "true"
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/dunlin.json
+    ports: ["127.0.0.1:3000:3000"]
+    volumes:
+      - ./compose/grafana-datasources.yaml:/etc/grafana/provisioning/datasources/dunlin.yaml:ro
+      - ./compose/grafana-dashboards.yaml:/etc/grafana/provisioning/dashboards/dunlin.yaml:ro
+      - ./grafana/dunlin.json:/etc/grafana/dashboards/dunlin.json:ro
+
+volumes:
+  n1:
+  n2:
+  n3:
+  prometheus:

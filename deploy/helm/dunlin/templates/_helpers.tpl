@@ -1,0 +1,90 @@
+{{/* 45 characters leave room for "-backup" in a CronJob's name, which may have 52. */}}
+{{- define "dunlin.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-dunlin" .Release.Name) (contains "dunlin" .Release.Name) -}}
+{{- default $name .Values.fullnameOverride | replace "." "-" | trunc 45 | trimSuffix "-" -}}
+{{- end -}}
+
+{{/* The domain under which each pod has its name. */}}
+{{- define "dunlin.podDomain" -}}
+{{ include "dunlin.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "dunlin.serviceHost" -}}
+{{ include "dunlin.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end -}}
+
+{{- define "dunlin.releaseLabels" -}}
+app.kubernetes.io/name: dunlin
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/* The component keeps backup pods out of the Services and the disruption budget. */}}
+{{- define "dunlin.nodeLabels" -}}
+{{ include "dunlin.releaseLabels" . }}
+app.kubernetes.io/component: node
+{{- end -}}
+
+{{- define "dunlin.labels" -}}
+{{ include "dunlin.releaseLabels" . }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+{{- end -}}
+
+{{/* What the nodes' and the backup's containers share. */}}
+{{- define "dunlin.container" -}}
+{{- $repository := required "image.repository is not set. No Dunlin image is published: push the one from \"make dist\" to your registry, and name it here (docs/install.md)" .Values.image.repository -}}
+image: {{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
+{{- end -}}
+
+{{/* What their pods share. Service links would be DUNLIN_* variables. */}}
+{{- define "dunlin.pod" -}}
+automountServiceAccountToken: false
+enableServiceLinks: false
+securityContext: {{- toYaml .Values.podSecurityContext | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ quote . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end -}}
+
+{{/* dunlin.yaml: the user's settings and the chart's. */}}
+{{- define "dunlin.config" -}}
+{{- $config := deepCopy .Values.config -}}
+{{- range list "bootstrap" "data_dir" "join" "join_token" "join_token_file" "listen" -}}
+  {{- if hasKey $config . -}}
+    {{- fail (printf "config.%s cannot be set: the chart manages it. Remove it from your values" .) -}}
+  {{- end -}}
+{{- end -}}
+{{- if dig "advertise" "host" "" $config -}}
+  {{- fail "config.advertise.host cannot be set: each pod advertises its own name. Remove it from your values" -}}
+{{- end -}}
+{{- if and (hasKey $config "zone") .Values.zoneLabel -}}
+  {{- fail "config.zone and zoneLabel are both set: set zoneLabel to \"\", or remove config.zone" -}}
+{{- end -}}
+{{- if and (dig "memory" "budget" "" $config | toString | hasSuffix "%") (not (dig "limits" "memory" "" .Values.resources)) -}}
+  {{- fail "config.memory.budget is a percentage, but resources.limits.memory is not set, so it would be a share of the whole machine: set the limit, or give the budget as a size" -}}
+{{- end -}}
+
+{{- $hosts := dig "http" "hosts" list $config -}}
+{{- if kindIs "string" $hosts -}}
+  {{- $hosts = splitList "," $hosts -}}
+{{- end -}}
+{{- $name := include "dunlin.name" . -}}
+{{- range list $name (printf "%s-nodes" $name) -}}
+  {{- $inNamespace := printf "%s.%s" . $.Release.Namespace -}}
+  {{- $hosts = concat $hosts (list . $inNamespace (printf "%s.svc" $inNamespace) (printf "%s.svc.%s" $inNamespace $.Values.clusterDomain)) -}}
+{{- end -}}
+
+{{- $own := dict "listen" (dict "host" "0.0.0.0") "http" (dict "hosts" $hosts) "join_token_file" "/etc/dunlin/join/token" -}}
+{{- mergeOverwrite (dict "cluster_name" $name) $config $own | toYaml -}}
+{{- end -}}

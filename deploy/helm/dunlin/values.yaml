@@ -1,0 +1,126 @@
+image:
+  # Required. No image is published: push the one from "make dist" to your registry, and name it here.
+  repository: ""
+  # The default is the chart's appVersion. In the chart from "make dist", that is the image's version.
+  tag: ""
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# Raise this to add nodes. Before you lower it, decommission the pods that will go: see docs/install.md.
+replicas: 3
+
+# Run "dunlin init" as each pod's startup probe. It bootstraps a cluster only if all pods respond and
+# all their volumes are empty. Turn it off to run the command yourself, or to be sure that a cluster
+# which has lost all its volumes does not come back empty.
+autoInit: true
+
+joinToken:
+  # A Secret whose key "token" has at least 26 random characters. If empty, the chart generates one.
+  existingSecret: ""
+
+# Dunlin's settings, as in dunlin.yaml: see docs/reference/configuration.md. A change restarts the pods
+# one at a time. The chart sets the addresses and directories, and adds its Services to http.hosts.
+config:
+  memory:
+    # Of resources.limits.memory. The rest is headroom and page cache.
+    budget: 25%
+  shutdown:
+    # A terminating pod keeps serving for this long, while it is removed from the Service.
+    delay: 10s
+  log:
+    format: json
+
+# This must exceed shutdown.delay plus stop_timeout (15s).
+terminationGracePeriodSeconds: 60
+
+resources:
+  requests:
+    cpu: "1"
+    memory: 2Gi
+  limits:
+    memory: 2Gi
+
+# Kubernetes cannot change these after the install. To grow a volume, edit its claim.
+persistence:
+  size: 100Gi
+  # Empty means the default class. Prefer SSDs, and volumeBindingMode: WaitForFirstConsumer.
+  storageClass: ""
+
+# The Service for clients, with the HTTP API and CQL.
+service:
+  type: ClusterIP
+  annotations: {}
+
+clusterDomain: cluster.local
+
+# DoNotSchedule or ScheduleAnyway. The defaults also work on one machine, and without zones.
+spread:
+  zones: ScheduleAnyway
+  hosts: ScheduleAnyway
+
+# The pod label that gives a node its zone, so that replicas are placed in distinct zones. Kubernetes
+# copies this one from the machine since 1.35. Where pods lack it, or if this is empty, all nodes are in
+# one zone. A member whose zone changes does not start: see docs/install.md.
+zoneLabel: topology.kubernetes.io/zone
+
+podDisruptionBudget:
+  enabled: true
+  maxUnavailable: 1
+
+monitoring:
+  # These two need the Prometheus Operator.
+  serviceMonitor: false
+  rules: false
+  # Labels for both, by which your Prometheus selects them, such as {release: kube-prometheus-stack}.
+  labels: {}
+  # A ConfigMap with the label grafana_dashboard, for Grafana's sidecar.
+  dashboard: false
+
+backup:
+  # s3://BUCKET/PATH, or a directory under /backup with existingClaim. If empty, there is no CronJob.
+  destination: ""
+  schedule: "0 3 * * *"
+  keep: 30d
+  # A Secret with DUNLIN_USER and DUNLIN_PASSWORD of an administrator, ca.pem, and any AWS_* variables.
+  existingSecret: ""
+  # A PersistentVolumeClaim to mount at /backup.
+  existingClaim: ""
+  # A ServiceAccount that has a cloud role, in place of AWS keys.
+  serviceAccountName: ""
+  resources:
+    requests:
+      cpu: 500m
+      memory: 512Mi
+    limits:
+      memory: 512Mi
+
+# These apply to the nodes and to the backup.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  # Otherwise each mount would make the node's private files accessible to the group.
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+nodeSelector: {}
+tolerations: []
+
+# These apply to the nodes.
+affinity: {}
+priorityClassName: ""
+podAnnotations: {}
+podLabels: {}
+extraEnv: []
+# For example a Secret with the files of config.tls.
+extraVolumes: []
+extraVolumeMounts: []
+
+fullnameOverride: ""
