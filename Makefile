@@ -165,6 +165,41 @@ compare: build ## put one load on Dunlin, NATS JetStream and etcd in turns: ROUN
 	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
 	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),10s)
 
+.PHONY: dist
+dist: ## build archives, packages, the image and the chart into dist/: VERSION=0.3.0 PLATFORMS=linux/amd64
+	VERSION='$(if $(filter file,$(origin VERSION)),,$(VERSION))' PLATFORMS='$(PLATFORMS)' scripts/dist/build.sh
+
+.PHONY: deploy-test deploy-files deploy-systemd deploy-image deploy-chart deploy-go cgo-cost
+deploy-%: export PATH := $(CURDIR)/bin/deploy:$(PATH)
+# Go does not look into a directory whose name begins with a dot.
+DEBIAN := $(CURDIR)/bin/deploy/.debian
+DEPLOYTEST := $(GOTEST) ./internal/e2e -v -timeout 30m -dist ../../dist
+deploy-test: deploy-files deploy-systemd deploy-image deploy-chart deploy-go ## test what "make dist" has built, with the five below; needs Debian and root
+
+deploy-files: ## checksums, static binaries of each platform, and the .rpm
+	scripts/dist/tools.sh ip rpm skopeo umoci
+	scripts/dist/debian.sh $(DEBIAN)
+	scripts/dist/check-files.sh $(DEBIAN)
+
+deploy-systemd: ## follow docs/install.md with the .deb, on three systems that systemd-nspawn boots
+	scripts/dist/tools.sh ip
+	scripts/dist/debian.sh $(DEBIAN)
+	$(DEPLOYTEST) -run TestDeploySystemd -debian $(DEBIAN)
+
+deploy-image: ## run the image's file system: alone, as the compose file does, and as the chart does
+	scripts/dist/tools.sh ip skopeo umoci helm docker-compose
+	$(DEPLOYTEST) -run 'TestDeploy(Image|Compose|Chart)'
+
+deploy-chart: ## give the chart to a real kube-apiserver
+	scripts/dist/tools.sh openssl helm etcd kube-apiserver kubectl
+	scripts/dist/check-chart.sh
+
+deploy-go: ## go install from a git repository reports its version
+	scripts/dist/check-go-install.sh
+
+cgo-cost: build ## measure what a build without cgo costs: TURNS=9
+	scripts/dist/cgo-cost.sh
+
 .PHONY: clean
 clean: ## remove what was built and the development cluster's data
-	rm -rf bin dunlin-dev
+	rm -rf bin dist dunlin-dev

@@ -1,0 +1,65 @@
+#!/usr/bin/env bash
+# Checks the files in dist/: checksums, that each binary is for its platform, and that those for
+# Linux are static and run, on another architecture under QEMU. Installs and removes the .rpm in
+# a copy of the Debian system $1. Needs root.
+set -euo pipefail
+debian=$(realpath "$1")
+cd "$(dirname "$0")/../../dist"
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+fail() {
+  echo "FAILED: $*" >&2
+  exit 1
+}
+
+sha256sum --check --quiet SHA256SUMS
+(($(wc -l <SHA256SUMS) == $(find . -type f ! -name SHA256SUMS | wc -l))) || fail "SHA256SUMS lacks a file"
+
+for archive in dunlin_*.tar.gz; do
+  name=${archive%.tar.gz}
+  IFS=_ read -r _ version os arch <<<"$name"
+  tar -xzf "$archive" -C "$work"
+  binary=$work/$name/dunlin
+  built=$(go version -m "$binary")
+  [[ $built == *"GOARCH=$arch"*"GOOS=$os"* ]] || fail "$archive is for another platform"
+  if [[ $os != linux ]]; then
+    echo "ok: $name was built for $os/$arch, and not run"
+    continue
+  fi
+
+  emulator=()
+  if [[ $arch != "$(go env GOHOSTARCH)" ]]; then
+    machine=${arch/arm64/aarch64}
+    emulator=("qemu-${machine/amd64/x86_64}")
+    ../scripts/dist/tools.sh "${emulator[0]}"
+  fi
+  [[ $(readelf --program-headers "$binary") != *INTERP* ]] || fail "$archive is not static"
+  [[ $("${emulator[@]}" "$binary" version) == "dunlin $version "*"cgo true"* ]] || fail "$archive reports another version, or no cgo"
+  # shellcheck disable=SC2016 # the inner shell expands these
+  timeout 120 unshare --net --pid --fork --kill-child bash -ec '
+    ip link set lo up
+    "${@:2}" serve --bootstrap --replication-factor 1 --data-dir "$1" 2>"$1.log" &
+    until grep -qs msg=ready "$1.log"; do kill -0 $!; sleep 0.2; done
+    echo "{\"data\":\"Knot\"}" | "${@:2}" event append tugs >/dev/null 2>&1
+    [[ $("${@:2}" event read tugs) == *Knot* ]]
+  ' - "$work/$name/data" "${emulator[@]}" "$binary" || fail "$archive does not store and read an event: $(<"$work/$name/data.log")"
+
+  dpkg-deb --fsys-tarfile "$name.deb" | tar -xO ./usr/bin/dunlin | cmp - "$binary"
+  skopeo --insecure-policy --override-arch "$arch" copy --quiet "oci-archive:dunlin_${version}_image.tar" "oci:$work/image:$arch"
+  umoci raw unpack --image "$work/image:$arch" "$work/image-$arch"
+  cmp "$work/image-$arch/usr/bin/dunlin" "$binary"
+
+  root=$work/root
+  cp -a "$debian" "$root"
+  rpm=(rpm --root "$root" --dbpath /var/lib/rpm --nodeps)
+  "${rpm[@]}" --install --ignorearch "$name.rpm" &>"$work/rpm.log" || fail "rpm: $(<"$work/rpm.log")"
+  cmp "$root/usr/bin/dunlin" "$binary"
+  [[ $(chroot "$root" stat -c '%U %a' /var/lib/dunlin) == "dunlin 700" ]] || fail "$name.rpm creates no private data directory"
+  [[ -f $root/usr/lib/systemd/system/dunlin.service && -f $root/etc/dunlin/dunlin.yaml ]] || fail "$name.rpm lacks the unit or the settings"
+  touch "$root/var/lib/dunlin/data"
+  "${rpm[@]}" --erase dunlin &>"$work/rpm.log" || fail "rpm: $(<"$work/rpm.log")"
+  [[ ! -e $root/usr/bin/dunlin && -e $root/var/lib/dunlin/data ]] || fail "removing $name.rpm keeps the binary, or deletes the data"
+  rm -rf "$root"
+  echo "ok: $name is static and stores an event; the .deb, the .rpm and the image have the same binary"
+done
