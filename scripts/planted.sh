@@ -268,3 +268,11 @@ plant 'ingest: a damaged body counts as read' httpapi/ingest/bulk.go '' \
 
 plant 'ingest: a cut line takes the next one with it' internal/loosejson/values.go '' \
   's/if v.fallback == 0 || s.long {/if v.fallback >= 0 {/; s/s.cutLineEnd(); ok {/s.cutLineEnd(); ok \&\& end < 0 {/'
+
+package=./internal/backup
+scenario=TestPruneIsSafeBesideWriters
+plant 'prune: it looks only once' internal/backup/prune.go '' \
+  's/all, err := r.lookAgain(ctx, first)/all := first/'
+
+plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
+  's/baseOf(all, o) == base {/(true || baseOf(all, o) == base) {/'

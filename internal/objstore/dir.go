@@ -136,7 +136,11 @@ func (d Dir) List(ctx context.Context, folder string) ([]Entry, error) {
 		if err != nil {
 			return nil, d.explain(err)
 		}
-		entries = append(entries, Entry{Name: file.Name(), Size: info.Size(), Folder: info.IsDir()})
+		entry := Entry{Name: file.Name(), Folder: info.IsDir()}
+		if !entry.Folder {
+			entry.Size = info.Size()
+		}
+		entries = append(entries, entry)
 	}
 	return entries, nil
 }
