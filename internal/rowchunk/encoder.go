@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -57,6 +58,9 @@ func (e *Encoder) Add(r *Record) {
 	e.timestamp = base.Timestamp
 	e.rows++
 }
+
+// Grow reserves memory for about so many more bytes of records.
+func (e *Encoder) Grow(bytes int) { e.raw = slices.Grow(e.raw, bytes) }
 
 // Rows is the number of records in the chunk.
 func (e *Encoder) Rows() int { return e.rows }

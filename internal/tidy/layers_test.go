@@ -27,6 +27,9 @@ var layerOf = map[string]int{
 	"config":     8,
 	"cmd/dunlin": 9,
 
+	"internal/objstore": 0, "internal/rowchunk": 3, "internal/backup": 4,
+	"internal/segment": 2, "internal/backupwire": 4, "internal/backupread": 5, "internal/livebackup": 5,
+
 	"internal/kit":  testLayer,
 	"internal/sim":  testLayer,
 	"internal/e2e":  testLayer,

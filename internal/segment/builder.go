@@ -1,0 +1,231 @@
+package segment
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash"
+	"iter"
+	"math"
+	"slices"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+const (
+	// DefaultSize is the size of a new segment. Smaller ones compress worse and lengthen the index.
+	// Larger ones make an overwritten row cost more.
+	DefaultSize = 2 << 20
+	// Growth is how many times its first size a segment may reach before it is divided.
+	Growth = 4
+	// MaxLayers is the most layers that a builder compares.
+	MaxLayers = 64
+
+	sumSize = 16
+	// rowOverhead is the memory that a builder needs for a row besides its bytes.
+	rowOverhead = 16
+)
+
+// Layer describes the rows of a segment whose newest timestamp is above the previous layer's
+// Newest, and at most its own.
+type Layer struct {
+	Newest int64 `json:"newest"`
+	// Sum is the checksum of the rows. Without one the layer never matches, and is stored again.
+	Sum []byte `json:"sum,omitempty"`
+}
+
+// CheckLayers returns an error unless a builder accepts the layers.
+func CheckLayers(layers []Layer) error {
+	if len(layers) > MaxLayers {
+		return fmt.Errorf("%d layers, at most %d", len(layers), MaxLayers)
+	}
+	for i := 1; i < len(layers); i++ {
+		if layers[i].Newest <= layers[i-1].Newest {
+			return errors.New("the layers are not in the order of their timestamps")
+		}
+	}
+	return nil
+}
+
+// Options configure a Builder.
+type Options struct {
+	// Table is part of each checksum, so that no other table's chunk ever matches.
+	Table uint32
+	// Size is that of a new segment, in bytes of keys and rows.
+	Size int
+	// Previous are the layers that an earlier backup has stored for the span.
+	Previous []Layer
+	// Started is the timestamp at which the backup began. Newer rows get a layer of their own:
+	// writes with such timestamps are still arriving, and will change its checksum.
+	Started int64
+}
+
+// Builder collects the rows of one segment.
+type Builder struct {
+	opts    Options
+	entries []byte // keys and rows, as record.AppendEntry writes them
+	rows    []row
+	last    Key // of the last row
+	sized   int // how many rows it took to reach Options.Size; 0: it is not reached
+}
+
+type row struct {
+	end    int   // in entries
+	newest int64 // timestamp
+}
+
+// NewBuilder returns a builder of a segment without rows.
+func NewBuilder(opts Options) *Builder { return &Builder{opts: opts} }
+
+// Add appends a row, whose key must be above the previous one's.
+func (b *Builder) Add(key Key, fragment []byte, newest int64) {
+	b.entries = record.AppendEntry(b.entries, key, fragment)
+	b.rows = append(b.rows, row{end: len(b.entries), newest: newest})
+	b.last = append(b.last[:0], key...)
+	if b.sized == 0 && b.Size() >= b.opts.Size {
+		b.sized = len(b.rows)
+	}
+}
+
+// Size is the memory that the rows take, in bytes.
+func (b *Builder) Size() int { return len(b.entries) + rowOverhead*len(b.rows) }
+
+// Full reports whether the segment should end before another row.
+func (b *Builder) Full() bool {
+	if len(b.opts.Previous) == 0 {
+		return b.Size() >= b.opts.Size
+	}
+	return b.Size() >= Growth*b.opts.Size
+}
+
+// Last is the key of the last row.
+func (b *Builder) Last() Key { return b.last }
+
+// Part is a layer of a finished segment.
+type Part struct {
+	Layer
+	// Kept is the index of the previous layer that has the same rows, or -1 for a new layer.
+	Kept  int
+	Count int // rows
+	Bytes int // of keys and rows
+
+	builder *Builder
+	oldest  int64 // inclusive
+}
+
+// Rows yields the key and the encoded row of each row of the layer, in key order.
+func (p *Part) Rows() iter.Seq2[Key, []byte] {
+	return func(yield func(Key, []byte) bool) {
+		for i, r := range p.builder.rows {
+			if r.newest < p.oldest || r.newest > p.Newest {
+				continue
+			}
+			key, fragment, _, _ := record.NextEntry(p.builder.entry(i)) // Add has written it
+			if !yield(key, fragment) {
+				return
+			}
+		}
+	}
+}
+
+func (b *Builder) entry(i int) []byte {
+	if i == 0 {
+		return b.entries[:b.rows[0].end]
+	}
+	return b.entries[b.rows[i-1].end:b.rows[i].end]
+}
+
+// Finish returns the segment's layers in timestamp order, and the key at which it ends.
+//
+// stopped is the key up to which the span was read, or nil if it was read to its end. The result
+// is nil in the same case, unless the builder ends the segment sooner: the caller then reads the
+// rest of the span as a new one.
+func (b *Builder) Finish(stopped Key) (parts []Part, end Key) {
+	parts, kept := b.compare()
+	// A large segment that has to be stored again anyway goes back to the size of a new one.
+	// So does one that has outgrown its limit and lost a layer by that, or it would lose another
+	// with each row that is added.
+	outgrown := stopped != nil && kept < len(b.opts.Previous)
+	if b.Size() <= 2*b.opts.Size || b.sized == len(b.rows) || kept > 0 && !outgrown {
+		return parts, bytes.Clone(stopped)
+	}
+	b.rows = b.rows[:b.sized]
+	parts, _ = b.compare()
+	key, _, _, _ := record.NextEntry(b.entry(b.sized - 1)) // Add has written it
+	return parts, bytes.Clone(key)
+}
+
+// compare keeps the previous layers that are unchanged, and makes new ones of the rows in the
+// intervals between them.
+func (b *Builder) compare() (parts []Part, kept int) {
+	previous := b.opts.Previous
+	limits := make([]int64, len(previous))
+	for i, l := range previous {
+		limits[i] = l.Newest
+	}
+	for i, p := range b.divide(limits) {
+		if p.Count > 0 && bytes.Equal(p.Sum, previous[i].Sum) {
+			p.Kept = i
+			parts = append(parts, p)
+		}
+	}
+	kept = len(parts)
+	for _, p := range b.divide(b.gaps(parts), parts...) {
+		if p.Count > 0 {
+			parts = append(parts, p)
+		}
+	}
+	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Newest, b.Newest) })
+	return parts, kept
+}
+
+// gaps returns the upper limits of the timestamp intervals that new layers may cover.
+func (b *Builder) gaps(kept []Part) []int64 {
+	limits := []int64{b.opts.Started, math.MaxInt64}
+	for _, p := range kept {
+		limits = append(limits, p.Newest)
+	}
+	slices.Sort(limits)
+	return slices.Compact(limits)
+}
+
+// divide returns a part for each limit, with the rows above the limit before it and up to its own.
+// Rows of the parts in except are left out.
+func (b *Builder) divide(limits []int64, except ...Part) []Part {
+	parts := make([]Part, len(limits))
+	sums := make([]hash.Hash, len(limits))
+	for i := range parts {
+		parts[i] = Part{Layer: Layer{Newest: math.MinInt64}, Kept: -1, builder: b, oldest: math.MaxInt64}
+		sums[i] = sha256.New()
+		sums[i].Write(binary.BigEndian.AppendUint32(nil, b.opts.Table))
+	}
+	for n, r := range b.rows {
+		i, _ := slices.BinarySearch(limits, r.newest)
+		if i == len(limits) || covered(except, r.newest) {
+			continue
+		}
+		entry := b.entry(n)
+		sums[i].Write(entry)
+		p := &parts[i]
+		p.oldest = min(p.oldest, r.newest)
+		p.Newest = max(p.Newest, r.newest)
+		p.Count++
+		p.Bytes += len(entry)
+	}
+	for i := range parts {
+		parts[i].Sum = sums[i].Sum(nil)[:sumSize]
+	}
+	return parts
+}
+
+func covered(parts []Part, timestamp int64) bool {
+	for i := range parts {
+		if parts[i].oldest <= timestamp && timestamp <= parts[i].Newest {
+			return true
+		}
+	}
+	return false
+}
