@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/subtle"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/backupwire"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -36,6 +38,11 @@ var (
 	errWrongKey = errors.New("the key does not match this node's " + client.KeyFile + ", which changes at each start: " + keyHelps)
 )
 
+// bodyLimits has the routes whose requests may be larger than bodyMax.
+var bodyLimits = map[string]int64{
+	"POST " + backupwire.SegmentsPath: backupwire.MaxRequestBytes,
+}
+
 // serve makes a route's handler, which lets in its audience and audits what they change.
 func (s *Server) serve(rt route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -53,7 +60,7 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			rt.handle(w, r)
 			return
 		}
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, bodyMax))
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, cmp.Or(bodyLimits[rt.pattern], bodyMax)))
 		if err != nil {
 			fail(w, http.StatusBadRequest, "the body cannot be read: "+err.Error(), "")
 			return
@@ -63,9 +70,11 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			return
 		}
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		out := &audited{ResponseWriter: w, did: rt.pattern}
+		out := &audited{ResponseWriter: w, who: caller.Name, did: rt.pattern}
 		rt.handle(out, r)
-		caller.Audit(out.did, out.on, out.err)
+		if !out.repeated {
+			caller.Audit(out.did, out.on, out.err)
+		}
 	}
 }
 
@@ -140,9 +149,13 @@ func deny(w http.ResponseWriter, r *http.Request, err error) {
 // audited is the answer to a request that may change something.
 type audited struct {
 	http.ResponseWriter
-	did, on string
-	err     error
+	who, did, on string
+	err          error
+	repeated     bool // the log has just had the same line
 }
+
+// Unwrap is for http.ResponseController.
+func (a *audited) Unwrap() http.ResponseWriter { return a.ResponseWriter }
 
 // WriteHeader notes a failure of which audit has not told.
 func (a *audited) WriteHeader(status int) {

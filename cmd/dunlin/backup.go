@@ -26,7 +26,7 @@ into a cluster of any size.
   dunlin backup list s3://backups/prod --max-age 26h
   dunlin backup prune s3://backups/prod --keep 30d`,
 	}
-	cmd.AddCommand(newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand())
+	cmd.AddCommand(newBackupCreateCommand(), newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand())
 	return cmd
 }
 

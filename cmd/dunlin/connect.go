@@ -94,24 +94,32 @@ func (a *adminFlag) urls(login client.Login) ([]string, error) {
 }
 
 func (a *adminFlag) client() (*client.Admin, error) {
-	login, err := loginFromEnvironment()
+	url, login, key, err := a.resolve()
 	if err != nil {
 		return nil, err
+	}
+	return client.NewAdmin(url, login, key)
+}
+
+// resolve picks a node, and how to authenticate there.
+func (a *adminFlag) resolve() (url string, login client.Login, key string, err error) {
+	login, err = loginFromEnvironment()
+	if err != nil {
+		return "", login, "", err
 	}
 	urls, err := a.urls(login)
 	if err != nil {
-		return nil, err
+		return "", login, "", err
 	}
 	var local client.Local
-	var url string
 	if a.dir != "" {
 		if local, err = client.ReadLocal(a.dir); err != nil {
-			return nil, err
+			return "", login, "", err
 		}
 		if i := slices.IndexFunc(urls, func(u string) bool { return samePort(u, local.URL) }); i >= 0 {
 			url = urls[i]
 		} else if urls != nil {
-			return nil, fmt.Errorf("the key in %s is valid only for %s: give either --data-dir or an address (--node, --admin)", a.dir, local.URL)
+			return "", login, "", fmt.Errorf("the key in %s is valid only for %s: give either --data-dir or an address (--node, --admin)", a.dir, local.URL)
 		}
 	} else {
 		url = firstReachable(urls)
@@ -127,7 +135,7 @@ func (a *adminFlag) client() (*client.Admin, error) {
 	if len(login.CA) == 0 && !strings.HasPrefix(url, "https:") {
 		login.CA = nil // "dunlin ca > ca.pem" has just emptied it
 	}
-	return client.NewAdmin(url, login, local.Key)
+	return url, login, local.Key, nil
 }
 
 // firstReachable picks the first node that accepts a connection, or else the last. Admin requests

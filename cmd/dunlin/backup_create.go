@@ -1,0 +1,230 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/livebackup"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+const (
+	// createHeapBytes makes the collector run sooner where rows of many megabytes are in flight.
+	createHeapBytes = 160 << 20
+	// minRate catches a number whose unit was forgotten.
+	minRate = 1000
+	// reportTimeout limits the attempt to record a finished backup in the cluster.
+	reportTimeout = 15 * time.Second
+	// retryInterval is the longest pause of --every after a backup that has failed.
+	retryInterval = 5 * time.Minute
+)
+
+// backupCreate is the command line of "dunlin backup create".
+type backupCreate struct {
+	port     adminFlag
+	location locationFlag
+	form     outputFlag
+	options  livebackup.Options
+	every    time.Duration
+}
+
+func newBackupCreateCommand() *cobra.Command {
+	var c backupCreate
+	cmd := &cobra.Command{
+		Use:   "create LOCATION",
+		Short: "Back up a running cluster",
+		Long: `Back up the rows, schema and users of a running cluster. The backup has every write
+that was acknowledged at quorum, local_quorum or above before it began, and may have any
+part of what is written meanwhile. If a range cannot be read, the backup fails.
+
+Each backup reads all rows, and stores only those that the previous one lacks. After an
+interruption, run the same command again: it keeps what was stored. Nodes slow their reads
+down when clients' latency rises.
+
+The command needs an administrator. With DUNLIN_USER and DUNLIN_PASSWORD it uses all nodes
+that it can reach, and survives the failure of any. An admin.key (--data-dir) is valid on
+its own node only.
+
+` + locationHelp,
+		Example: `  dunlin backup create /mnt/backups
+  dunlin backup create s3://backups/prod --rate 100MB --every 24h
+  dunlin backup create s3://backups/orders --table shop.orders`,
+		Args: oneLocation,
+		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
+	}
+	flags := cmd.Flags()
+	flags.StringSliceVar(&c.options.Tables, "table", nil, "back up only this `KEYSPACE.TABLE`; may be repeated")
+	flags.BoolVar(&c.options.Full, "full", false, "store all rows again, and reuse nothing of finished backups")
+	flags.Var((*units.Rate)(&c.options.Rate), "rate", "read at most this `SIZE` of rows a second, before compression, such as 100MB")
+	flags.DurationVar(&c.every, "every", 0, "keep running, and start a backup at this `INTERVAL`, such as 24h")
+	flags.StringVar(&c.options.Level, "level", livebackup.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
+	c.location.add(cmd)
+	c.port.add(cmd)
+	c.form.add(cmd, "text", "json")
+	return cmd
+}
+
+// check validates the flags, and completes the options.
+func (c *backupCreate) check(cmd *cobra.Command) error {
+	level, err := quorum.ParseLevel(c.options.Level)
+	switch {
+	case err != nil || level == quorum.Any || c.options.Level == "":
+		return fmt.Errorf("--level is %q: give each_quorum, all, quorum, local_quorum, one or local_one", c.options.Level)
+	case c.options.Rate > 0 && c.options.Rate < minRate:
+		return fmt.Errorf("--rate is only %d bytes a second: give a size with a unit, such as 100MB", c.options.Rate)
+	case cmd.Flags().Changed("every") && c.every < time.Second:
+		return errors.New("--every must be at least 1s, such as 24h")
+	case cmd.Flags().Changed("table") && len(c.options.Tables) == 0:
+		return errors.New("--table is empty: give KEYSPACE.TABLE, or leave it out to back up all tables")
+	}
+	c.options.Level = level.String()
+	c.options.Release = version
+	if !c.keepsPromise() {
+		c.options.Warnings = []string{fmt.Sprintf("the backup was read at level %s, and may lack writes that were acknowledged at a quorum", level)}
+	}
+	return nil
+}
+
+func (c *backupCreate) keepsPromise() bool {
+	return c.options.Level == livebackup.DefaultLevel || c.options.Level == quorum.All.String()
+}
+
+func (c *backupCreate) run(cmd *cobra.Command, location string) error {
+	if err := c.check(cmd); err != nil {
+		return &usageError{err}
+	}
+	repo, err := c.location.open(location)
+	if err != nil {
+		return &usageError{err}
+	}
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(createHeapBytes)
+	}
+	if c.every == 0 {
+		return c.once(cmd, repo)
+	}
+	return repeatBackups(cmd.Context(), c.every, cmd.ErrOrStderr(), func() error { return c.once(cmd, repo) })
+}
+
+// repeatBackups starts a backup at each interval, until ctx ends. An error of the first one ends
+// it, since that is likely a mistake in the command. Later errors are logged, and retried soon.
+func repeatBackups(ctx context.Context, interval time.Duration, log io.Writer, create func() error) error {
+	for first := true; ; first = false {
+		next := time.Now().Add(interval)
+		err := create()
+		if err != nil && (first || ctx.Err() != nil) {
+			return err
+		}
+		if err != nil {
+			fmt.Fprintln(log, "dunlin:", err)
+			next = time.Now().Add(min(interval, retryInterval))
+		}
+		wait := max(time.Until(next), 0)
+		fmt.Fprintf(log, "The next backup starts at %s.\n", time.Now().Add(wait).UTC().Format(time.RFC3339))
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// once makes one backup of the cluster.
+func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
+	cfg, err := c.port.cluster()
+	if err != nil {
+		return &usageError{err}
+	}
+	cfg.AllowStale = !c.keepsPromise()
+	cluster, err := livebackup.Connect(cmd.Context(), cfg)
+	if err != nil {
+		return fmt.Errorf("backup create: %w", err)
+	}
+	defer cluster.Close()
+	result, err := c.create(cmd, cluster, repo)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), reportTimeout)
+	defer cancel()
+	if err := cluster.Report(ctx, client.BackupReport{ID: result.ID, Destination: repo.String(), Tables: result.Only}); err != nil {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the backup is complete, but the cluster did not record it for its metrics:", err)
+	}
+	return c.show(cmd, repo, result)
+}
+
+// create makes a backup of a source, and shows its progress.
+func (c *backupCreate) create(cmd *cobra.Command, source livebackup.Source, repo *backup.Repository) (*livebackup.Result, error) {
+	display := showProgress(cmd)
+	defer display.stop()
+	options := c.options
+	options.Progress = display.report
+	result, err := livebackup.Create(cmd.Context(), source, repo, options)
+	switch {
+	case err == nil:
+		return result, nil
+	case cmd.Context().Err() != nil:
+		return nil, errors.New("backup create: interrupted: run the same command again to resume")
+	case errors.As(err, new(*livebackup.ReadError)):
+		return nil, fmt.Errorf("backup create: %w\nThe backup is unfinished, and earlier ones are intact. Check the cluster with \"dunlin doctor\", then run the same command again to resume", err)
+	}
+	return nil, fmt.Errorf("backup create: %w", err)
+}
+
+func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result *livebackup.Result) error {
+	summary := result.Summary()
+	for _, warning := range summary.Warnings {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
+	}
+	if c.form.json() {
+		return printJSON(cmd.OutOrStdout(), struct {
+			backup.Summary
+			Location    string `json:"location"`
+			Level       string `json:"level"`
+			ReusedBytes int64  `json:"reused_bytes"`
+		}{summary, repo.String(), result.Level, result.ReusedBytes})
+	}
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Backup %s is complete in %s: %s, %s, %s.\nIt stored %s and reused %s, in %s.\n",
+		summary.ID, repo, text.Count(summary.Tables, "table", "tables"), text.Count(int(summary.Rows), "row", "rows"), text.Bytes(uint64(summary.Bytes)),
+		text.Bytes(uint64(summary.StoredBytes)), text.Bytes(uint64(result.ReusedBytes)), text.Seconds(summary.Finished.Sub(summary.Started).Seconds()))
+	return err
+}
+
+// cluster is client for a command that uses all nodes, and may repeat its requests.
+func (a *adminFlag) cluster() (livebackup.Config, error) {
+	first, login, key, err := a.resolve()
+	if err != nil {
+		return livebackup.Config{}, err
+	}
+	if _, err := client.NewAdmin(first, login, key); err != nil { // it checks the URL and the CA
+		return livebackup.Config{}, err
+	}
+	named, _ := a.urls(login) // resolve has checked them
+	cfg := livebackup.Config{URLs: []string{first}, Login: login}
+	for _, url := range named {
+		if !samePort(url, first) {
+			cfg.URLs = append(cfg.URLs, url)
+		}
+	}
+	cfg.Key = func(url string) string {
+		if local, err := client.ReadLocal(a.dir); a.dir != "" && err == nil && samePort(local.URL, url) {
+			return local.Key
+		}
+		if login.User != "" { // credentials take precedence over a key that was not asked for
+			return ""
+		}
+		return findLocal(url).Key
+	}
+	return cfg, nil
+}
