@@ -114,7 +114,10 @@ func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("doctor: %w", err)
 	}
-	return f.conclude(cmd, d, d.Healthy, func(out io.Writer) { printDiagnosis(out, d) })
+	if err := f.print(cmd, d, func(out io.Writer) { printDiagnosis(out, d) }); err != nil || d.Healthy {
+		return err
+	}
+	return reportedError{fmt.Errorf("doctor: %s", countFindings(d))}
 }
 
 func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
@@ -149,7 +152,10 @@ func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
 	case err != nil:
 		return fmt.Errorf("doctor: %w", err)
 	}
-	return f.conclude(cmd, v, v.Safe, func(out io.Writer) { printVerdict(out, v) })
+	if err := f.print(cmd, v, func(out io.Writer) { printVerdict(out, v) }); err != nil || v.Safe {
+		return err
+	}
+	return reportedError{errors.New("doctor: not safe to stop")}
 }
 
 // repeat runs a check until it has nothing to wait for, or --wait has passed.
@@ -175,16 +181,11 @@ func (f *doctorFlags) repeat(cmd *cobra.Command, check func() (waitingFor string
 	}
 }
 
-// conclude prints a result. A bad one is no error message, but it sets the exit code.
-func (f *doctorFlags) conclude(cmd *cobra.Command, result any, good bool, print func(io.Writer)) error {
-	if !f.output.json() {
-		print(cmd.OutOrStdout())
-	} else if err := printJSON(cmd.OutOrStdout(), result); err != nil {
-		return err
+func (f *doctorFlags) print(cmd *cobra.Command, result any, asText func(io.Writer)) error {
+	if f.output.json() {
+		return printJSON(cmd.OutOrStdout(), result)
 	}
-	if !good {
-		return errReported
-	}
+	asText(cmd.OutOrStdout())
 	return nil
 }
 

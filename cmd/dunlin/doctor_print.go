@@ -17,9 +17,7 @@ func printDiagnosis(out io.Writer, d client.Diagnosis) {
 	line := func(label, content string) {
 		fmt.Fprintf(out, "%-*s%s\n", findingIndent, text.Plain(label), text.Plain(content))
 	}
-	counts := map[string]int{}
 	for _, f := range d.Findings {
-		counts[f.Severity]++
 		line(strings.ToUpper(f.Severity), f.Summary)
 		if f.Detail != "" {
 			line("", f.Detail)
@@ -36,9 +34,16 @@ func printDiagnosis(out io.Writer, d client.Diagnosis) {
 	}
 	if d.Healthy {
 		fmt.Fprintf(out, "No problems found on %s.\n", text.Count(d.Members, "node", "nodes"))
-		return
 	}
-	fmt.Fprintf(out, "%d critical, %s.\n", counts[client.SeverityCritical], text.Count(counts[client.SeverityWarning], "warning", "warnings"))
+}
+
+func countFindings(d client.Diagnosis) string {
+	counts := map[string]int{}
+	for _, f := range d.Findings {
+		counts[f.Severity]++
+	}
+	return text.Count(counts[client.SeverityCritical], "critical problem", "critical problems") + " and " +
+		text.Count(counts[client.SeverityWarning], "warning", "warnings")
 }
 
 func printVerdict(out io.Writer, v client.StopVerdict) {
@@ -60,6 +65,6 @@ func printVerdict(out io.Writer, v client.StopVerdict) {
 	}
 	if v.Permanent && len(ids) > 0 {
 		fmt.Fprintln(out, "Waiting does not help: too few replicas or voters remain even with all other nodes up.")
-		fmt.Fprintln(out, "To accept the outage of a keyspace, add --ignore-keyspace NAME.")
+		fmt.Fprintln(out, "--ignore-keyspace NAME accepts the outage of a keyspace, but not that of the catalog.")
 	}
 }

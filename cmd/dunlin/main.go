@@ -60,9 +60,6 @@ type usageError struct{ err error }
 func (e *usageError) Error() string { return e.err.Error() }
 func (e *usageError) Unwrap() error { return e.err }
 
-// errReported fails a command whose result, printed already, is bad news.
-var errReported = errors.New("the check has failed")
-
 func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	loud = text.NewTerminal(loud)
 	root := newRootCommand()
@@ -72,9 +69,6 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	cmd, err := root.ExecuteContextC(ctx)
 	if err == nil {
 		return 0
-	}
-	if errors.Is(err, errReported) {
-		return 1
 	}
 	code := 1
 	fmt.Fprintln(loud, "dunlin:", err)
@@ -86,7 +80,7 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 	if text := advice(cmd, err); text != "" {
 		fmt.Fprintln(loud, text)
 	}
-	if form := cmd.Flags().Lookup("output"); form != nil && form.Value.String() == "json" {
+	if form := cmd.Flags().Lookup("output"); form != nil && form.Value.String() == "json" && !errors.As(err, new(reportedError)) {
 		printFailure(out, err, code)
 	}
 	return code
@@ -140,7 +134,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
 		newStatusCommand(), newDoctorCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
-		newHintsCommand(), newRepairCommand(),
+		newHintsCommand(), newRepairCommand(), newBackupCommand(),
 		newEventCommand(), newStreamCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
 		newVersionCommand(),
 	)
