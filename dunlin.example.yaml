@@ -226,6 +226,12 @@ clock:
   # --clock-max-skew, DUNLIN_CLOCK_MAX_SKEW
   max_skew: 5s
 
+tables:
+  # How long a DROP or TRUNCATE through this node can be undone with dunlin table undrop. The rows stay on
+  # disk meanwhile, unless a disk is full. 0 turns undo off.
+  # --tables-undo-window, DUNLIN_TABLES_UNDO_WINDOW
+  undo_window: 1d
+
 events:
   # How far in the future an event's time may be.
   # --events-max-future, DUNLIN_EVENTS_MAX_FUTURE

@@ -21,6 +21,7 @@ JSON, for administrators if authentication is on:
                           with ?node=ID, whether that node can be stopped now
   GET /v1/layout          replicas per node (dunlin layout)
   GET /v1/layout/change   the topology change in progress
+  GET /v1/offline-tables  dropped tables that can be undropped (dunlin table offline)
   GET /v1/hints           hinted handoff (dunlin hints)
   GET /v1/repair          anti-entropy and tombstone GC (dunlin repair)
   GET /v1/streams/top     the busiest or largest streams (dunlin stream top)

@@ -70,6 +70,8 @@ type Env struct {
 	Serving func() bool
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
+	// Undo manages offline tables. If it is nil, their routes are refused.
+	Undo Undoer
 	// Backups records finished backups. If it is nil, reports are refused.
 	Backups BackupRecorder
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
@@ -136,6 +138,9 @@ func (s *Server) routes() []route {
 		{"POST /v1/recover", keyHolders, s.recoverCluster},
 		{"PUT /v1/tables/{table}", administrators, s.setTable},
 		{"POST /v1/tables/{table}/plan", administrators, s.planTable},
+		{"GET /v1/offline-tables", onlookers, s.undoing(s.offlineTables)},
+		{"POST /v1/tables/{table}/undrop", administrators, s.undoing(s.undrop)},
+		{"POST /v1/tables/{table}/forget", administrators, s.undoing(s.forget)},
 		{"GET /v1/hints", onlookers, s.hints},
 		{"POST /v1/hints", administrators, s.replayHints},
 		{"GET /v1/repair", onlookers, s.repair},

@@ -156,6 +156,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Rebalance.LatencyPercent }},
 		{key: "clock.max_skew", kind: kindDuration, help: "How far another clock may be ahead of this node's. Writes with later timestamps are refused,\nand the time of a peer that is further ahead is ignored.",
 			field: func(c *Config) any { return &c.Node.Clock.MaxSkew }},
+		{key: "tables.undo_window", kind: kindDuration, help: "How long a DROP or TRUNCATE through this node can be undone with dunlin table undrop. The rows stay on\ndisk meanwhile, unless a disk is full. 0 turns undo off.",
+			field: func(c *Config) any { return &c.Node.UndoWindow }},
 		{key: "events.max_future", kind: kindDuration, help: "How far in the future an event's time may be.",
 			field: func(c *Config) any { return &c.Node.Limits.EventsMaxFuture }},
 		{key: "limits.event_bytes", kind: kindBytes, help: "Maximum size of an event.",

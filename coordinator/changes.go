@@ -117,7 +117,7 @@ func (c *Coordinator) changes(ctx context.Context, q *ChangesRequest, start time
 	}
 	for retried := false; ; retried = true {
 		s := slice{c: c, q: q, view: view, to: to, page: &ChangesPage{Mark: q.After, Standing: map[token.RangeID][]ring.NodeID{}}}
-		if s.table = view.Table(q.Table.ID); s.table == nil {
+		if s.table = view.Current(q.Table); s.table == nil {
 			return nil, &quorum.UnknownTableError{Table: q.Table.ID}
 		}
 		if to <= q.After {
@@ -181,7 +181,7 @@ func (s *slice) shares() (all []*share) {
 func (s *slice) run(ctx context.Context) error {
 	if s.q.From != nil {
 		s.from = s.q.From.Key
-		if table, _ := record.KeyTable(s.from); s.view.Dropped.Has(table) { // truncated: the same place in what it is now
+		if table, _ := record.KeyTable(s.from); wasReplaced(s.view, table) { // the same place in what it is now
 			s.from = bytes.Clone(s.from)
 			copy(s.from, record.AppendSpacePrefix(nil, s.table.ID, s.table.Shape.Space()))
 		}
@@ -250,4 +250,11 @@ func (s *slice) join(shares []*share) error {
 		}
 	}
 	return nil
+}
+
+// wasReplaced reports whether a table id may be that of a cursor's table before it was truncated
+// or replaced. Those rows are gone, offline, or online under another name and so a later identity.
+func wasReplaced(v *schema.View, id uint32) bool {
+	t := v.Table(id)
+	return v.Dropped.Has(id) || t != nil && (t.Offline != nil || t.Identity() > t.ID)
 }

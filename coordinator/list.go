@@ -120,7 +120,7 @@ type listReply struct {
 }
 
 func (c *Coordinator) newLister(view *schema.View, req *ListRequest) (*lister, error) {
-	t := view.Table(req.Table.ID)
+	t := view.Current(req.Table)
 	if t == nil {
 		return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 	}

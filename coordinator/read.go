@@ -114,7 +114,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 	}
 	// Another catalog version may have come since the caller looked the table up: placements have
 	// other numbers then.
-	if bounded.Table = view.Table(req.Table.ID); bounded.Table == nil {
+	if bounded.Table = view.Current(req.Table); bounded.Table == nil {
 		return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 	}
 	for first := true; ; first = false {
@@ -131,7 +131,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		if err != nil {
 			return nil, err
 		}
-		table := newer.Table(req.Table.ID)
+		table := newer.Current(req.Table)
 		if table == nil {
 			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 		}

@@ -95,7 +95,7 @@ func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Tim
 	deadline, _ := ctx.Deadline()
 	// A page may take long enough for several steps of a change.
 	for first := true; ; first = false {
-		t := view.Table(req.Table.ID)
+		t := view.Current(req.Table)
 		if t == nil {
 			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 		}

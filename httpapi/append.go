@@ -91,9 +91,11 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 	if err != nil {
 		return nil, err
 	}
-	group := result.Row(0)
-	if group.Err != nil {
-		return nil, group.Err
+	for row := range wr.Rows() {
+		if err := result.Row(row).Err; err != nil {
+			return nil, err
+		}
 	}
+	group := result.Row(0)
 	return &client.Appended{Timestamp: int64(timestamp), Behind: w.behind, Acks: group.Acks, Replicas: group.Replicas, Receipt: problem.NewReceipt(group.Receipt)}, nil
 }

@@ -41,6 +41,9 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// UndoWindow is how long a table that is dropped or truncated through this node can be undropped; 0: it cannot.
+	UndoWindow time.Duration
+
 	// MetricsMaxTables is how many tables get their own series in metrics. The rest share one set.
 	MetricsMaxTables int
 
@@ -140,6 +143,7 @@ func DefaultConfig() Config {
 		ReplicationFactor: 3,
 		JoinCount:         1,
 		MetricsMaxTables:  50,
+		UndoWindow:        24 * time.Hour,
 		StopTimeout:       15 * time.Second,
 		Listen: Listen{
 			Host: "127.0.0.1", HTTPPort: 7480, InternodePort: 7481, GossipPort: 7482, AdminPort: 7483, CQLPort: 9042,
@@ -218,6 +222,7 @@ func (c Config) Validate() error {
 	c.validateListen(bad)
 	c.validateAdvertise(bad)
 	c.validateBounds(bad)
+	c.validateTables(bad)
 	if len(errs) == 0 {
 		return c.validateComponents()
 	}
@@ -249,6 +254,12 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 			bad(p.key, "is %d, which %s already uses", p.port, other)
 		}
 		ports[p.port] = p.key
+	}
+}
+
+func (c Config) validateTables(bad func(string, string, ...any)) {
+	if d := c.UndoWindow; d < 0 || d > 365*24*time.Hour {
+		bad("tables.undo_window", "is %s: give at most 365d, or 0 to turn undo off", d)
 	}
 }
 

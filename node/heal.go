@@ -69,7 +69,7 @@ func (n *Node) openScrub() (err error) {
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Store: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
-		WindowSizes: n.engine.WindowSizes,
+		WindowSizes: n.engine.WindowSizes, Disk: n.disk,
 	})
 	return err
 }

@@ -80,6 +80,8 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("refused", n.job(job{name: "refused", every: skewEvery, step: n.checkRefused}))
 	g.start("confirmed time", n.job(job{name: "confirmed time", every: skewEvery, step: n.confirming.step}))
 	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
+	g.start("undo windows", n.job(job{name: "undo windows", every: undoEvery, step: (&expirer{n: n}).step}))
+	g.start("disk relief", n.job(job{name: "disk relief", every: undoEvery, step: (&diskRelief{n: n}).step}))
 	if n.hints != nil {
 		g.start("hints", n.hints.Run)
 	}

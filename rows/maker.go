@@ -85,7 +85,8 @@ func (m *Maker) rowKey(t *schema.TableView, stream []byte, id event.ID) error {
 	return nil
 }
 
-// DeleteStream adds a partition deletion, or a range tombstone, to a write.
+// DeleteStream adds a partition deletion, or a range tombstone, to a write. A whole stream is
+// also deleted from the copies that TRUNCATE has left, so that an undrop does not bring it back.
 func (m *Maker) DeleteStream(w *coordinator.Write, stream []byte, before time.Time, some bool) error {
 	t, err := Table(w.View(), schema.EventsTable)
 	if err != nil {
@@ -97,8 +98,16 @@ func (m *Maker) DeleteStream(w *coordinator.Write, stream []byte, before time.Ti
 	}
 	partition := StreamPartition(stream)
 	tok := token.Of(partition)
-	_, err = w.Add(t, tok, t.Shape.AppendHeadKey(nil, tok, partition), head.Append(nil))
-	return err
+	tables := []*schema.TableView{t}
+	if !some {
+		tables = append(tables, w.View().Copies(t)...)
+	}
+	for _, t := range tables {
+		if _, err := w.Add(t, tok, t.Shape.AppendHeadKey(nil, tok, partition), head.Append(nil)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeleteEvent adds the deletion of one event to a write.

@@ -150,23 +150,6 @@ func notOffline(id uint32) error {
 	return &NotFoundError{Table: fmt.Sprintf("with id %d among the offline tables", id)}
 }
 
-// Expire returns the schema without the tables whose undo window has ended at a time, and those tables.
-func (s Schema) Expire(now time.Time) (next Schema, expired []*Table) {
-	for _, t := range s.Tables {
-		if t.Undoable() && !t.Offline.Until.After(now) {
-			expired = append(expired, t)
-		}
-	}
-	if len(expired) == 0 {
-		return s, nil
-	}
-	next = s.Clone()
-	for _, t := range expired {
-		next.remove(t.ID)
-	}
-	return next, expired
-}
-
 // remove drops a table of a cloned schema for good.
 func (s *Schema) remove(id uint32) {
 	s.Tables = slices.DeleteFunc(s.Tables, func(t *Table) bool { return t.ID == id })

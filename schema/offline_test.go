@@ -80,8 +80,8 @@ func TestRestoreFillsATableOffline(t *testing.T) {
 	refuses(t, s, CreateOffline(*kv, "kv", noon), ErrUnchanged.Error())
 	refuses(t, s, CreateOffline(source.Table(3).Renamed("dunlin", "events"), "x", noon), "built in")
 	refuses(t, s, CreateOffline(kv.Renamed("none", "kv"), "x", noon), "no keyspace none")
-	if _, expired := s.Expire(noon.AddDate(9, 0, 0)); len(expired) > 0 {
-		t.Errorf("a restore has expired: %+v", expired)
+	if s.Restoring("kv").Undoable() {
+		t.Error("a restore may expire")
 	}
 	restored := s.Restoring("kv").ID
 	s = follows(t, s, BringOnline(s.Restoring("notes").ID, Naming{Replaces: 3}),
@@ -116,11 +116,8 @@ func TestDroppedKeyspaceComesBack(t *testing.T) {
 		t.Errorf("undone into another keyspace: %+v", other)
 	}
 
-	if next, expired := s.Expire(noon.Add(24*time.Hour - time.Second)); len(expired) > 0 {
-		t.Errorf("expired early: %+v", next)
-	}
-	if next, _ := s.Expire(noon.Add(24 * time.Hour)); len(next.Keyspaces) != 1 || !reflect.DeepEqual(next.Dropped, Dropped{{3, 4}}) {
-		t.Errorf("expired: %+v", next)
+	if next := follows(t, s, Forget(3, 4)); len(next.Keyspaces) != 1 || !reflect.DeepEqual(next.Dropped, Dropped{{3, 4}}) {
+		t.Errorf("forgotten: %+v", next)
 	}
 }
 

@@ -228,6 +228,17 @@ func (v *View) OnlineTables() []*TableView {
 	return slices.DeleteFunc(slices.Clone(v.tables), func(t *TableView) bool { return t.Offline != nil })
 }
 
+// Copies lists the other tables with a table's identity that are online or can be undropped: what
+// it was before a TRUNCATE, or has become since.
+func (v *View) Copies(of *TableView) (copies []*TableView) {
+	for _, t := range v.tables {
+		if t.ID != of.ID && t.Identity() == of.Identity() && (t.Offline == nil || t.Undoable()) {
+			copies = append(copies, t)
+		}
+	}
+	return copies
+}
+
 // Restoring finds the table that the restore with a label fills; nil if there is none.
 func (v *View) Restoring(label string) *TableView {
 	if t := v.schema.Restoring(label); t != nil {

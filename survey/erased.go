@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -73,10 +75,13 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 		}
 		return here("is rewriting its files")
 	}
+	if restore := k.restoreInto(d.Table); restore != nil {
+		return here(fmt.Sprintf("holds an unfinished restore of %s, which the erasure does not cover: finish it and erase again, or forget it", restore.ClientName()))
+	}
 	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
 		return append(here("keeps tombstones until no node can resurrect the deleted data"), k.env.Blocked()...)
 	}
-	left, spans, err := k.env.Store.Left(ctx, d.Table, d.Partition, d.At)
+	left, spans, err := k.left(ctx, d)
 	switch {
 	case err != nil:
 		return here("cannot determine its state: " + err.Error())
@@ -87,6 +92,43 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 		return here("has many other erasures queued")
 	}
 	return here("is rewriting its files")
+}
+
+// restoreInto finds the table of an unfinished restore that is to replace a built-in one; nil if
+// there is none.
+func (k *Surveyor) restoreInto(table uint32) *schema.TableView {
+	v := k.env.View()
+	if v == nil || v.Table(table) == nil {
+		return nil
+	}
+	for _, t := range v.Tables() {
+		if t.Offline != nil && !t.Undoable() && t.Identity() == v.Table(table).Identity() {
+			return t
+		}
+	}
+	return nil
+}
+
+// left is Store.Left for a table and all that it was before a TRUNCATE. Copies that are dropped
+// for good have no rows, but files may have their bytes still.
+func (k *Surveyor) left(ctx context.Context, d Deleted) (left bool, spans []storage.Span, err error) {
+	tables := []uint32{d.Table}
+	if v := k.env.View(); v != nil && v.Table(d.Table) != nil {
+		for _, t := range v.Copies(v.Table(d.Table)) {
+			tables = append(tables, t.ID)
+		}
+		for _, ids := range v.Dropped {
+			spans = append(spans, storage.Span{Lower: record.AppendSpacePrefix(nil, ids.First, 0), Upper: record.AppendSpacePrefix(nil, ids.Last+1, 0)})
+		}
+	}
+	for _, table := range tables {
+		left, more, err := k.env.Store.Left(ctx, table, d.Partition, d.At)
+		if left || err != nil {
+			return left, nil, err
+		}
+		spans = append(spans, more...)
+	}
+	return false, spans, nil
 }
 
 func (k *Surveyor) known(key string) (w wipe, known bool) {

@@ -41,6 +41,8 @@ type Env struct {
 	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
 	// does not report them.
 	WindowSizes func(ctx context.Context, table, below uint32) (map[uint32]uint64, error)
+	// Disk reports what this node stores of some tables. Nil: it does not.
+	Disk func(tables []uint32) (Disk, error)
 	// Horizon is up to when deletions may be dropped, in Unix seconds; Blocked lists whom that
 	// waits for.
 	Horizon func(token.RangeID) int64
@@ -69,9 +71,10 @@ func New(env Env) (*Surveyor, error) {
 
 // question is what members are asked: one of its fields.
 type question struct {
-	Deleted *Deleted    `json:"deleted,omitempty"`
-	Heavy   *Heavy      `json:"heavy,omitempty"`
-	Windows *oldWindows `json:"windows,omitempty"`
+	Deleted *Deleted     `json:"deleted,omitempty"`
+	Heavy   *Heavy       `json:"heavy,omitempty"`
+	Windows *oldWindows  `json:"windows,omitempty"`
+	Disk    *diskRequest `json:"disk,omitempty"`
 }
 
 // ask puts a question to all members, this one too. Those that do not answer have nil.
@@ -133,6 +136,12 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 			return nil, err
 		}
 		return json.Marshal(sizes)
+	case q.Disk != nil && k.env.Disk != nil:
+		disk, err := k.env.Disk(q.Disk.Tables)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(disk)
 	}
 	return nil, errors.New("survey: the request has an unsupported version")
 }

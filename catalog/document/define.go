@@ -34,7 +34,7 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.FeatureLevel() < schema.FeatureOfflineTables && d.Schema.HasOffline() {
 		return d, Conflictf(`restoring a table needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}
-	d.Users = d.Users.Forget(d.missing()) // or they would have rights on the next of that name
+	d.followGrants(&before)
 	moves := false
 	for _, k := range d.Schema.Keyspaces {
 		if was := before.Keyspace(k.Name); k.Offline() || was != nil && was.Replication.Equal(k.Replication) {

@@ -67,6 +67,8 @@ type Document struct {
 	// Users may log in, and Authorities sign what nodes show to them. Both are only ever replaced whole.
 	Users       access.Users      `json:"users,omitempty"`
 	Authorities certs.Authorities `json:"authorities,omitempty"`
+	// Revoked are the grants that come back if a DROP is undone. It is only ever replaced whole.
+	Revoked []Revoked `json:"revoked,omitempty"`
 	// LastBackup is nil until a backup is reported. It is only ever replaced whole.
 	LastBackup *Backup `json:"last_backup,omitempty"`
 }
@@ -77,6 +79,7 @@ const EarlierMax = 32
 // Precede makes next the document after d, which has a hash.
 func (d *Document) Precede(next *Document, hash Hash) {
 	next.Format, next.Version, next.Previous = next.OldestFormat(), d.Version.Next(), hash
+	next.pruneRevoked()
 	next.Earlier = append(slices.Clone(d.Earlier[max(0, len(d.Earlier)-EarlierMax+1):]), d.Proposal)
 }
 

@@ -241,6 +241,16 @@ func (d *Document) canLeave(ids ...ring.NodeID) error {
 	if few := after.Shortages(false); len(few) > 0 {
 		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
 	}
+	// A dropped keyspace may have fewer replicas than it wants, but its rows must have somewhere to be.
+	for _, k := range d.Schema.Keyspaces {
+		for datacenter := range k.Replication.Factors {
+			inside := func(m ring.Member) bool { return datacenter == "" || m.Datacenter == datacenter }
+			if k.Offline() && !slices.ContainsFunc(after.Layout.Members, inside) {
+				return Conflictf(`without %s, datacenter %s would have no node for the dropped keyspace %s, which can still be undropped: `+
+					`first give it up with "dunlin table forget %[3]s"`, names(ids), datacenter, k.ClientName())
+			}
+		}
+	}
 	return nil
 }
 

@@ -26,9 +26,13 @@ type tableSet struct {
 }
 
 func newTableCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "table", Short: "Change tables", Example: "  dunlin table set dunlin.events --retention 30d"}
+	cmd := &cobra.Command{
+		Use:     "table",
+		Short:   "Change tables, and undo a DROP or TRUNCATE",
+		Example: "  dunlin table set dunlin.events --retention 30d\n  dunlin table undrop shop.orders",
+	}
 	set := tableSet{canAsk: func() bool { return onTerminal(cmd) && interactive() }}
-	cmd.AddCommand(set.command())
+	cmd.AddCommand(set.command(), newTableOffline(), newTableUndrop(), newTableForget(set.canAsk))
 	return cmd
 }
 

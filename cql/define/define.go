@@ -21,6 +21,7 @@ type Definition struct {
 	Needs    access.Scope // what the caller must be allowed to define
 	Did      string       // for the audit log
 	Warnings []string     // also if nothing has changed
+	Removal  *Removal     // nil unless the statement removes tables or their rows
 }
 
 // Plan works out a definition. keyspace is that of the connection, if it has one. The view

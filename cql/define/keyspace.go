@@ -56,11 +56,12 @@ func (p *planner) alterKeyspace(stmt *parse.AlterKeyspace) schema.Change {
 
 func (p *planner) dropKeyspace(stmt *parse.DropKeyspace) schema.Change {
 	name := p.about(wire.Dropped, wire.TargetKeyspace, parse.Name{Keyspace: stmt.Keyspace}).Keyspace
+	removal := p.removes(name, "")
 	return func(s schema.Schema) (schema.Schema, error) {
 		if s.Keyspace(name) == nil {
 			return s, unless(stmt.IfExists, noKeyspace(name))
 		}
-		return schema.DropKeyspace(name)(s)
+		return removal.Undo.DropKeyspace(name)(s)
 	}
 }
 

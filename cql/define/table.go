@@ -145,17 +145,19 @@ func noTable(n parse.Name) error { return wire.Invalidf("Table '%s' doesn't exis
 
 func (p *planner) dropTable(stmt *parse.DropTable) schema.Change {
 	n := p.about(wire.Dropped, wire.TargetTable, stmt.Table)
+	removal := p.removes(n.Keyspace, n.Name)
 	return func(s schema.Schema) (schema.Schema, error) {
 		if s.TableNamed(n.Keyspace, n.Name) == nil {
 			return s, unless(stmt.IfExists, noTable(n))
 		}
-		return schema.DropTable(n.Keyspace, n.Name)(s)
+		return removal.Undo.DropTable(n.Keyspace, n.Name)(s)
 	}
 }
 
 func (p *planner) truncate(stmt *parse.Truncate) schema.Change {
 	n := p.about("truncated", wire.TargetTable, stmt.Table)
 	p.Result = nil // to clients the schema stays as it is
+	removal := p.removes(n.Keyspace, n.Name)
 	return func(s schema.Schema) (schema.Schema, error) {
 		switch {
 		case s.Keyspace(n.Keyspace) == nil:
@@ -163,6 +165,6 @@ func (p *planner) truncate(stmt *parse.Truncate) schema.Change {
 		case s.TableNamed(n.Keyspace, n.Name) == nil:
 			return s, wire.Invalidf("unconfigured table %[1]s: table %[1]s does not exist", n.Name)
 		}
-		return schema.Truncate(n.Keyspace, n.Name)(s)
+		return removal.Undo.Truncate(n.Keyspace, n.Name)(s)
 	}
 }

@@ -47,7 +47,7 @@ type Catalog interface {
 	Refresh(context.Context) error
 }
 
-// Env is what an Executor uses of the node around it. Every field but MutationBytes is needed.
+// Env is what an Executor uses of the node around it. Every field but MutationBytes and Undo is needed.
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
@@ -67,6 +67,10 @@ type Env struct {
 	Seed        [32]byte // of uuid()
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
+
+	// Undo says for how long tables that are dropped or truncated now are kept, or else why they
+	// are not. Nil: their rows go at once.
+	Undo func(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string)
 }
 
 // Session is what a connection adds to its requests. It belongs to one goroutine.
@@ -242,11 +246,11 @@ func (c *call) define(s *statement) (wire.Result, error) {
 	if err := roles.Check(&c.session.Caller, &needs); err != nil {
 		return nil, err
 	}
-	changed, err := c.env.Catalog.Define(c.ctx, d.Change)
+	changed, err := c.decide(d)
 	if changed || err != nil {
 		c.session.Caller.Audit(d.Did, d.Needs.String(), err)
 	}
-	if c.warnings = d.Warnings; !changed || err != nil {
+	if !changed || err != nil {
 		return nil, err
 	}
 	return d.Result, nil

@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// Undoer lists, brings back and forgets offline tables: *node.Node. A name is "keyspace.table", or
+// "keyspace" for all of its tables.
+type Undoer interface {
+	OfflineTables(ctx context.Context) (client.OfflineTables, error)
+	Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error)
+	Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error)
+}
+
+var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
+
+// undoing wraps a handler that needs Env.Undo, and limits its time.
+func (s *Server) undoing(handle http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if s.env.Undo == nil {
+			fail(w, http.StatusNotImplemented, "this node does not support offline tables", "")
+			return
+		}
+		if name := r.PathValue("table"); name != "" && !tableOrKeyspace.MatchString(name) {
+			fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: give keyspace.table, or a keyspace", name), "table")
+			return
+		}
+		if r.URL.RawQuery != "" { // an ignored ?id= would widen what is deleted
+			fail(w, http.StatusBadRequest, "this route takes no query parameters: options go into a JSON body", "")
+			return
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
+		defer cancel()
+		handle(w, r.WithContext(ctx))
+	}
+}
+
+func (s *Server) offlineTables(w http.ResponseWriter, r *http.Request) {
+	tables, err := s.env.Undo.OfflineTables(r.Context())
+	if err != nil {
+		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		return
+	}
+	answer(w, tables)
+}
+
+func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options client.UndropOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	isTable := strings.Contains(name, ".")
+	if as := options.As; as != "" && (!tableOrKeyspace.MatchString(as) || strings.Contains(as, ".") != isTable) {
+		fail(w, http.StatusBadRequest, fmt.Sprintf("the new name is %.300q: give keyspace.table for a table, and a keyspace for a keyspace", as), "as")
+		return
+	}
+	done, err := s.env.Undo.Undrop(r.Context(), name, options)
+	if audit(w, "table undrop", name+" "+asJSON(options), err) != nil {
+		refuseUndo(w, err)
+		return
+	}
+	answer(w, done)
+}
+
+func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options client.ForgetOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	done, err := s.env.Undo.Forget(r.Context(), name, options)
+	if audit(w, "table forget", name+" "+asJSON(options), err) != nil {
+		refuseUndo(w, err)
+		return
+	}
+	answer(w, done)
+}
+
+// NotOfflineError says that a name has no offline table that a request could be about.
+type NotOfflineError struct{ Detail string }
+
+// Error is the detail.
+func (e *NotOfflineError) Error() string { return e.Detail }
+
+func refuseUndo(w http.ResponseWriter, err error) {
+	if errors.As(err, new(*NotOfflineError)) {
+		fail(w, http.StatusNotFound, err.Error(), "table")
+		return
+	}
+	refuseTableChange(w, err)
+}

@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// fakeUndoer has one offline table, ks.t.
+type fakeUndoer struct{}
+
+func (fakeUndoer) OfflineTables(context.Context) (list client.OfflineTables, _ error) {
+	return list, nil
+}
+
+func (u fakeUndoer) Undrop(ctx context.Context, name string, _ client.UndropOptions) (client.Undropped, error) {
+	_, err := u.Forget(ctx, name, client.ForgetOptions{})
+	return client.Undropped{}, err
+}
+
+func (fakeUndoer) Forget(_ context.Context, name string, _ client.ForgetOptions) (list client.OfflineTables, _ error) {
+	if name != "ks.t" {
+		return list, &NotOfflineError{Detail: "none is kept"}
+	}
+	return list, nil
+}
+
+func TestUndoRoutes(t *testing.T) {
+	n := &fakeNode{}
+	s := newServer(t, n, nil)
+	s.env.Undo = fakeUndoer{}
+	root := n.users.Add("root", "admin keyspace:*")
+	for _, c := range []struct {
+		request, body string
+		status        int
+		audited       string
+	}{
+		{"POST /v1/tables/ks.t/undrop", ``, 200, `did="table undrop" on="ks.t {}" ok=true`},
+		{"POST /v1/tables/ks.t/undrop", `{"as":"ks.u"}`, 200, `did="table undrop" on="ks.t {\"as\":\"ks.u\"}" ok=true`},
+		{"POST /v1/tables/ks.t/undrop", `{"as":"u"}`, 400, `ok=false`},
+		{"POST /v1/tables/ks/undrop", `{"as":"ks.u"}`, 400, `ok=false`},
+		{"POST /v1/tables/ks.u/undrop", `{}`, 404, `did="table undrop" on="ks.u {}" ok=false`},
+		{"POST /v1/tables/ks.t/forget", `{"id":7}`, 200, `did="table forget" on="ks.t {\"id\":7}" ok=true`},
+		{"POST /v1/tables/ks.t/forget?id=7", ``, 400, `ok=false`},
+		{"POST /v1/tables/ks.t/forget", `{"ids":[7]}`, 400, `ok=false`},
+		{"POST /v1/tables/ks./forget", ``, 400, `ok=false`},
+	} {
+		w := doFrom(s, "127.0.0.1", c.request, c.body, root)
+		if lines := n.users.Audited(); w.Code != c.status || len(lines) != 1 || !strings.Contains(lines[0], c.audited) {
+			t.Errorf("%s %s: %d %s, audited %q", c.request, c.body, w.Code, w.Body, lines)
+		}
+	}
+}

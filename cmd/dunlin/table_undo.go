@@ -1,0 +1,192 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// tableUndo is what the commands about offline tables share.
+type tableUndo struct {
+	port   adminFlag
+	output outputFlag
+}
+
+// runs gives a command its flags, and a function that gets a client.
+func (u *tableUndo) runs(cmd *cobra.Command, run func(c *client.Admin, args []string) error) *cobra.Command {
+	u.output.add(cmd, "table", "json")
+	u.port.add(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) > 0 && args[0] == "" {
+			return &usageError{errors.New("the name is empty: give KEYSPACE.TABLE, or a KEYSPACE")}
+		}
+		if id := cmd.Flags().Lookup("id"); id != nil && id.Changed && id.Value.String() == "0" {
+			return &usageError{errors.New(`--id is 0: "dunlin table offline" lists the ids`)}
+		}
+		c, err := u.port.client()
+		if err != nil {
+			return &usageError{err}
+		}
+		err = run(c, args)
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+			err = errors.New("this node runs an older release, which keeps no dropped tables")
+		}
+		return wrap("table "+cmd.Name(), err)
+	}
+	return cmd
+}
+
+func newTableOffline() *cobra.Command {
+	var u tableUndo
+	cmd := &cobra.Command{
+		Use:   "offline",
+		Short: "List dropped and truncated tables that can be undropped",
+		Long: `List the tables that clients do not see, but whose rows the cluster keeps: those that
+DROP, TRUNCATE, an undrop or a restore has taken offline for the undo window
+(tables.undo_window), and those that an unfinished restore is filling.`,
+		Example: "  dunlin table offline\n  dunlin table offline -o json",
+		Args:    cobra.NoArgs,
+	}
+	return u.runs(cmd, func(c *client.Admin, _ []string) error {
+		list, err := c.OfflineTables(cmd.Context())
+		switch {
+		case err != nil:
+			return err
+		case u.output.json():
+			return printJSON(cmd.OutOrStdout(), list)
+		case len(list.Tables) == 0:
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), "No table is offline: there is nothing to undrop.")
+			return err
+		}
+		return printOffline(cmd.OutOrStdout(), list)
+	})
+}
+
+func printOffline(out io.Writer, list client.OfflineTables) error {
+	var rows [][]string
+	for _, t := range list.Tables {
+		until := "it finishes (" + text.Plain(t.Label) + ")"
+		if !t.Until.IsZero() {
+			until = text.Time(&t.Until)
+		}
+		rows = append(rows, []string{t.Table, fmt.Sprint(t.ID), strings.ReplaceAll(t.Reason, "_", " "), text.Time(&t.Since), text.Bytes(t.Bytes), until})
+	}
+	err := text.Table(out, []string{"TABLE", "ID", "OFFLINE BY", "SINCE", "ON ALL DISKS", "KEPT UNTIL"}, rows)
+	if err == nil && list.MembersMissing > 0 {
+		_, err = fmt.Fprintf(out, "The sizes lack %s that did not respond.\n", text.Count(list.MembersMissing, "member", "members"))
+	}
+	return err
+}
+
+func newTableUndrop() *cobra.Command {
+	var u tableUndo
+	var options client.UndropOptions
+	cmd := &cobra.Command{
+		Use:   "undrop KEYSPACE[.TABLE]",
+		Short: "Undo a DROP TABLE, DROP KEYSPACE or TRUNCATE",
+		Long: `Undo a DROP TABLE or TRUNCATE, or with a keyspace alone a DROP KEYSPACE, within the undo
+window (tables.undo_window). No rows are copied. A dropped keyspace, missing types, and
+the grants that the DROP revoked come back too. Of several tables with one name, the
+newest that has rows comes back; --id chooses another.
+
+If the name belongs to a table that has rows, nothing is changed: use --as, or
+--replace. A table that loses its name goes offline in turn, so its rows are not lost.`,
+		Example: "  dunlin table undrop shop.orders\n  dunlin table undrop shop.orders --as shop.orders_old\n" +
+			"  dunlin table undrop dunlin.events --replace\n  dunlin table undrop shop",
+		Args: cobra.ExactArgs(1),
+	}
+	cmd.Flags().StringVar(&options.As, "as", "", "bring it back under this `NAME`")
+	cmd.Flags().Uint32Var(&options.ID, "id", 0, "the table with this `ID`, from \"dunlin table offline\"")
+	cmd.Flags().BoolVar(&options.Replace, "replace", false, "take the name from a table that has rows, which goes offline")
+	return u.runs(cmd, func(c *client.Admin, args []string) error {
+		done, err := c.Undrop(cmd.Context(), args[0], options)
+		if err != nil {
+			return err
+		}
+		if u.output.json() {
+			return printJSON(cmd.OutOrStdout(), done)
+		}
+		_, err = io.WriteString(cmd.OutOrStdout(), undroppedText(done))
+		return err
+	})
+}
+
+func undroppedText(done client.Undropped) string {
+	var b strings.Builder
+	for _, t := range done.Tables {
+		fmt.Fprintf(&b, "%s is online, with the rows that it had at %s.\n", t.Table, text.Time(&t.Since))
+		switch r := t.Replaced; {
+		case r == nil || r.Empty:
+		case r.Until.IsZero():
+			fmt.Fprintln(&b, "The table that had this name could not be kept, and is dropped for good.")
+		default:
+			fmt.Fprintf(&b, "The rows of the table that had this name are kept until %s. To get at them: dunlin table undrop %s --id %d --as %[2]s_replaced\n",
+				text.Time(&r.Until), t.Table, r.ID)
+		}
+	}
+	return b.String()
+}
+
+func newTableForget(canAsk func() bool) *cobra.Command {
+	var u tableUndo
+	var options client.ForgetOptions
+	var yes bool
+	cmd := &cobra.Command{
+		Use:   "forget KEYSPACE[.TABLE]",
+		Short: "Free the disk space of dropped or truncated tables at once",
+		Long: `End the undo window of all dropped and truncated tables with this name, or in this
+keyspace, and delete their rows for good. Online tables are not touched. The table of an
+unfinished restore is forgotten only by its --id.
+
+On a terminal the command lists the tables and asks first, unless --yes is given.`,
+		Example: "  dunlin table forget shop.orders\n  dunlin table forget shop.orders --id 12\n  dunlin table forget shop --dry-run",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().Uint32Var(&options.ID, "id", 0, "only the table with this `ID`, from \"dunlin table offline\"")
+	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "list what would be deleted, and change nothing")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask first")
+	return u.runs(cmd, func(c *client.Admin, args []string) error {
+		if !yes && !options.DryRun && canAsk() {
+			if err := askToForget(cmd, c, args[0], options.ID); err != nil {
+				return err
+			}
+		}
+		list, err := c.Forget(cmd.Context(), args[0], options)
+		out := cmd.OutOrStdout()
+		switch {
+		case err != nil:
+			return err
+		case u.output.json():
+			return printJSON(out, list)
+		case options.DryRun:
+			defer fmt.Fprintln(out, "Nothing was changed (--dry-run).")
+			return printOffline(out, list)
+		}
+		for _, t := range list.Tables {
+			_, err = fmt.Fprintf(out, "%s (id %d) is forgotten: about %s are being freed.\n", t.Table, t.ID, text.Bytes(t.Bytes))
+		}
+		return err
+	})
+}
+
+// askToForget lists what would be forgotten, and returns nil if the person agrees.
+func askToForget(cmd *cobra.Command, c *client.Admin, name string, id uint32) error {
+	list, err := c.Forget(cmd.Context(), name, client.ForgetOptions{ID: id, DryRun: true})
+	if err != nil {
+		return err
+	}
+	if err := printOffline(cmd.ErrOrStderr(), list); err != nil {
+		return err
+	}
+	if !confirm(cmd, "Delete their rows for good?") {
+		return errors.New("not confirmed: nothing was changed")
+	}
+	return nil
+}

@@ -1,0 +1,35 @@
+package exec
+
+import (
+	"sync/atomic"
+
+	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// decide has the catalog make the change of a DDL statement, and sets the warnings for its client.
+func (c *call) decide(d *define.Definition) (changed bool, err error) {
+	if r := d.Removal; r != nil && c.env.Undo != nil {
+		var tables []uint32
+		for _, t := range c.env.Catalog.View().Tables() {
+			if r.Covers(t.Table) {
+				tables = append(tables, t.ID)
+			}
+		}
+		r.Undo, r.WhyNot = c.env.Undo(c.ctx, tables)
+	}
+	// The catalog applies a change to each version that it tries to follow, on any goroutine.
+	var last atomic.Pointer[[2]schema.Schema]
+	changed, err = c.env.Catalog.Define(c.ctx, func(before schema.Schema) (schema.Schema, error) {
+		after, err := d.Change(before)
+		if err == nil {
+			last.Store(&[2]schema.Schema{before, after})
+		}
+		return after, err
+	})
+	c.warnings = d.Warnings
+	if step := last.Load(); changed && step != nil {
+		c.warnings = append(c.warnings, d.UndoWarnings(&step[0], &step[1])...)
+	}
+	return changed, err
+}

@@ -1,0 +1,131 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// sizesPatience is how long a list of offline tables waits for members to report their sizes.
+const sizesPatience = time.Second
+
+// offline lists the offline tables, the newest first.
+func offline(v *schema.View) (tables []*schema.TableView) {
+	for _, t := range v.Tables() {
+		if t.Offline != nil {
+			tables = append(tables, t)
+		}
+	}
+	slices.SortFunc(tables, func(a, b *schema.TableView) int {
+		return cmp.Or(b.Offline.Since.Compare(a.Offline.Since), cmp.Compare(b.ChangedAt, a.ChangedAt), cmp.Compare(b.ID, a.ID))
+	})
+	return tables
+}
+
+// newestView is the view after asking other members for a newer one. Without them it is this
+// node's own: a change that is made from it fails for lack of a majority.
+func (n *Node) newestView(ctx context.Context) (*schema.View, error) {
+	if n.View() == nil {
+		return nil, coordinator.ErrNoCatalog
+	}
+	ctx, cancel := context.WithTimeout(ctx, sizesPatience)
+	defer cancel()
+	_ = n.catalog.Refresh(ctx)
+	return n.View(), nil
+}
+
+// OfflineTables lists the tables that can be undropped, and those that restores fill.
+func (n *Node) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
+	v, err := n.newestView(ctx)
+	if err != nil {
+		return client.OfflineTables{}, err
+	}
+	return n.describeOffline(ctx, offline(v))
+}
+
+func (n *Node) describeOffline(ctx context.Context, tables []*schema.TableView) (client.OfflineTables, error) {
+	list := client.OfflineTables{Tables: []client.OfflineTable{}}
+	if len(tables) == 0 {
+		return list, nil
+	}
+	for _, t := range tables {
+		list.Tables = append(list.Tables, client.OfflineTable{
+			ID: t.ID, Table: t.ClientName(), Reason: string(t.Offline.Reason), Label: t.Offline.Label, Since: t.Offline.Since, Until: t.Offline.Until,
+		})
+	}
+	ctx, cancel := context.WithTimeout(ctx, sizesPatience)
+	defer cancel()
+	disks, err := n.survey.Disks(ctx, tableIDs(tables))
+	for _, disk := range disks {
+		if disk == nil {
+			list.MembersMissing++
+			continue
+		}
+		for i, t := range tables {
+			list.Tables[i].Bytes += disk.Bytes[t.ID]
+		}
+	}
+	return list, err
+}
+
+// Forget drops offline tables of "keyspace.table" or "keyspace" for good.
+func (n *Node) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
+	v, err := n.newestView(ctx)
+	if err != nil {
+		return client.OfflineTables{}, err
+	}
+	tables, err := findOffline(v, name, options.ID)
+	if err != nil {
+		return client.OfflineTables{}, err
+	}
+	list, err := n.describeOffline(ctx, tables)
+	if err != nil || options.DryRun {
+		return list, err
+	}
+	_, err = n.catalog.Define(ctx, schema.Forget(tableIDs(tables)...))
+	return list, err
+}
+
+// findOffline lists the undoable tables of a name, the newest first, or the offline one with an id
+// unless that is 0. A restore's table is found only by its id: it often has the name of a dropped
+// table that is forgotten to make room for it.
+func findOffline(v *schema.View, name string, id uint32) (found []*schema.TableView, err error) {
+	var restore *schema.TableView
+	for _, t := range offline(v) {
+		switch {
+		case t.ClientName() != name && t.ClientKeyspace() != name:
+		case t.ID == id, id == 0 && t.Undoable():
+			found = append(found, t)
+		case id == 0:
+			restore = t
+		}
+	}
+	keyspace, table, _ := strings.Cut(name, ".")
+	var detail string
+	switch {
+	case len(found) > 0:
+		return found, nil
+	case id != 0:
+		detail = fmt.Sprintf("%s has no offline table with id %d", name, id)
+	case restore != nil:
+		return nil, fmt.Errorf(`%s has only the table of an unfinished restore: run that restore again, or abandon it with "dunlin table forget %s --id %d"`,
+			name, restore.ClientName(), restore.ID)
+	case v.Features < schema.FeatureOfflineTables:
+		return nil, &admin.NotOfflineError{Detail: `dropped tables are kept only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`}
+	case v.TableNamed(keyspace, table) != nil:
+		detail = fmt.Sprintf("table %s is online, and no dropped or truncated copy of it is kept", name)
+	case table == "":
+		detail = fmt.Sprintf("no table of a keyspace %s is kept (a single table is named keyspace.table)", name)
+	default:
+		detail = fmt.Sprintf("no table %s is kept: it never existed, was forgotten, has given way to a full disk or schema, or its undo window has ended", name)
+	}
+	return nil, &admin.NotOfflineError{Detail: detail + `; "dunlin table offline" lists what can be undone`}
+}

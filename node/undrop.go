@@ -1,0 +1,176 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// probePatience is how long an undrop reads where the result only guides a choice or a message.
+const probePatience = 3 * time.Second
+
+// undropping is one table that is to come back.
+type undropping struct {
+	table  *schema.TableView
+	to     schema.Naming
+	holder *schema.TableView // has the name; nil: it is free
+}
+
+// Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
+// in one catalog version.
+func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOptions) (done client.Undropped, err error) {
+	v, err := n.newestView(ctx)
+	if err != nil {
+		return done, err
+	}
+	tables, err := n.chooseUndrop(ctx, v, name, options.ID)
+	if err != nil {
+		return done, err
+	}
+	plan := make([]undropping, len(tables))
+	for i, t := range tables {
+		if plan[i], err = n.planUndrop(ctx, v, t, name, options); err != nil {
+			return done, err
+		}
+	}
+	n.keepHolders(plan)
+	change := schema.BringOnline(plan[0].table.ID, plan[0].to)
+	for _, u := range plan[1:] {
+		change = change.Then(schema.BringOnline(u.table.ID, u.to))
+	}
+	_, err = n.catalog.Define(ctx, change)
+	if errors.As(err, new(*schema.ExistsError)) {
+		return done, fmt.Errorf("%w: it was created or truncated just now, and nothing was changed: try again", err)
+	}
+	if err != nil {
+		return done, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	defer cancel()
+	for _, u := range plan {
+		done.Tables = append(done.Tables, client.UndroppedTable{
+			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
+			Replaced: n.replaced(ctx, u.holder),
+		})
+	}
+	return done, nil
+}
+
+// chooseUndrop finds the table that an undrop is about, or all that one DROP KEYSPACE has dropped.
+// Without an id it is the newest that has rows: a TRUNCATE that was sent twice, or a script that
+// has run twice, leaves an empty one on top.
+func (n *Node) chooseUndrop(ctx context.Context, v *schema.View, name string, id uint32) ([]*schema.TableView, error) {
+	candidates, err := findOffline(v, name, id)
+	if err != nil {
+		return nil, err
+	}
+	if t := candidates[0]; !t.Undoable() {
+		return nil, fmt.Errorf("table %d is incomplete: it belongs to an unfinished restore, which goes on if you run it again", t.ID)
+	}
+	isKeyspace := !strings.Contains(name, ".")
+	byOtherDrop := func(t *schema.TableView) bool { return t.Offline.Reason != schema.ReasonDropKeyspace }
+	if isKeyspace {
+		example := candidates[0].ClientName()
+		candidates = slices.DeleteFunc(candidates, byOtherDrop)
+		if len(candidates) == 0 {
+			return nil, &admin.NotOfflineError{Detail: fmt.Sprintf("there is no DROP KEYSPACE %s to undo: name a table, such as %s", name, example)}
+		}
+	}
+	chosen := n.firstWithRows(ctx, candidates)
+	if !isKeyspace {
+		return []*schema.TableView{chosen}, nil
+	}
+	return slices.DeleteFunc(undoable(v), func(t *schema.TableView) bool { return t.Keyspace != chosen.Keyspace || byOtherDrop(t) }), nil
+}
+
+// firstWithRows returns the first of some tables that is not known to be empty, or else the first.
+func (n *Node) firstWithRows(ctx context.Context, tables []*schema.TableView) *schema.TableView {
+	if len(tables) == 1 {
+		return tables[0]
+	}
+	ctx, cancel := context.WithTimeout(ctx, probePatience)
+	defer cancel()
+	for _, t := range tables {
+		if rows, err := n.hasRows(ctx, t); rows || err != nil {
+			return t
+		}
+	}
+	return tables[0]
+}
+
+// planUndrop finds a table's name, and refuses to take it from a table with rows unless asked to.
+func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableView, name string, options client.UndropOptions) (undropping, error) {
+	keyspace, table, _ := strings.Cut(cmp.Or(options.As, name), ".")
+	u := undropping{table: t, to: schema.Naming{Keyspace: keyspace, Name: cmp.Or(table, t.Name)}}
+	u.holder = v.TableNamed(u.to.Keyspace, u.to.Name)
+	if u.holder == nil {
+		return u, nil
+	}
+	u.to.Replaces = u.holder.ID
+	if options.Replace {
+		return u, nil
+	}
+	const advice = "undrop under another name with --as, or add --replace, which takes the present table offline in turn"
+	if u.holder.FullName() != t.ClientName() {
+		return u, fmt.Errorf("table %s already exists, and nothing was changed: %s", u.holder.FullName(), advice)
+	}
+	rows, err := n.hasRows(ctx, u.holder)
+	switch {
+	case err != nil:
+		return u, fmt.Errorf("cannot tell whether rows were written to %s since (%w), and nothing was changed: %s", u.holder.FullName(), err, advice)
+	case rows:
+		return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
+	}
+	return u, nil
+}
+
+// keepHolders gives the tables that lose their names an undo window, even where undo is turned
+// off: a table that was found empty may have got rows since.
+func (n *Node) keepHolders(plan []undropping) {
+	was := plan[0].table.Offline
+	undo := schema.Undo{Now: medianTime(n.wall.Now(), n.offsets()), Window: cmp.Or(n.cfg.UndoWindow, was.Until.Sub(was.Since))}
+	for i := range plan {
+		plan[i].to.Undo = undo
+	}
+}
+
+// replaced describes a table after it has lost its name; nil for nil. It takes no more writes, so
+// what is read of it now is final.
+func (n *Node) replaced(ctx context.Context, holder *schema.TableView) *client.ReplacedTable {
+	if holder == nil {
+		return nil
+	}
+	replaced := &client.ReplacedTable{ID: holder.ID}
+	if t := n.View().Table(holder.ID); t != nil && t.Offline != nil {
+		rows, err := n.hasRows(ctx, t)
+		replaced.Empty = !rows && err == nil
+		replaced.Until = t.Offline.Until
+	}
+	return replaced
+}
+
+// hasRows reports whether a read at quorum finds a row in a table.
+func (n *Node) hasRows(ctx context.Context, t *schema.TableView) (bool, error) {
+	scan := coordinator.ScanRequest{Table: t, First: token.Min, Last: token.Max, MaxRows: 1, Options: coordinator.ReadOptions{Level: quorum.Quorum}}
+	for {
+		page, err := n.coordinator.Scan(ctx, &scan)
+		if err != nil {
+			return false, err
+		}
+		if len(page.Partitions) > 0 || !page.More {
+			return len(page.Partitions) > 0, nil
+		}
+		scan.After = page.End
+	}
+}

@@ -1,0 +1,23 @@
+package survey
+
+import (
+	"context"
+
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// diskRequest asks for a Disk.
+type diskRequest struct {
+	Tables []uint32 `json:"tables"`
+}
+
+// Disk is what a member stores of some tables, and whether it has room for more.
+type Disk struct {
+	Bytes map[uint32]uint64 `json:"bytes"` // by table
+	Full  bool              `json:"full,omitempty"`
+}
+
+// Disks asks all members about some tables. Those that do not respond before ctx ends have nil.
+func (k *Surveyor) Disks(ctx context.Context, tables []uint32) (map[ring.NodeID]*Disk, error) {
+	return ask[Disk](ctx, k, question{Disk: &diskRequest{Tables: tables}})
+}
