@@ -1,6 +1,6 @@
 # Settings of this node. /usr/share/doc/dunlin/docs/install.md has the steps, and
 # /usr/share/doc/dunlin/dunlin.example.yaml lists all settings.
-# Check this file with: dunlin config check --config /etc/dunlin/dunlin.yaml
+# Check this file with: dunlin config check /etc/dunlin/dunlin.yaml
 
 # Before the first start, set this machine's address, its zone, and the cluster's first nodes.
 #listen:

@@ -77,6 +77,7 @@ func bootGuest(w *network, i int, shared string) *guest {
 		g.init = strings.TrimSpace(contents(fmt.Sprintf("/proc/%d/task/%[1]d/children", cmd.Process.Pid)))
 		return strings.Contains(console.String(), "Multi-User System")
 	})
+	g.run(`echo "127.0.1.1 $HOSTNAME" >> /etc/hosts`) // or sudo complains
 	return g
 }
 
@@ -178,7 +179,7 @@ func TestDeploySystemd(t *testing.T) {
 	c.run("systemctl show dunlin -p ActiveState -p NRestarts", "ActiveState=active\n", "NRestarts=0")
 	c.run("systemctl show dunlin-backup.timer -p UnitFileState", "=disabled")
 	c.run("stat -c '%U %a' /var/lib/dunlin/admin.key /etc/dunlin/backup.env", "dunlin 600\nroot 600")
-	c.run("journalctl -u dunlin", "25%")
+	c.run("dunlin config show /etc/dunlin/dunlin.yaml | grep ^memory.budget", "25%")
 	c.run("grep -l dunlin /usr/share/{bash-completion/completions/dunlin,zsh/vendor-completions/_dunlin,fish/vendor_completions.d/dunlin.fish}")
 
 	const mainPID = "systemctl show dunlin -p MainPID"
