@@ -35,6 +35,8 @@
 //     unsynced work together are bounded.
 //   - After Close everything gets ErrClosed.
 //
+// A Workspace reads the directories of stopped nodes, of older formats too, and never writes to them.
+//
 // Goroutines: the committers, the reclaimer, the keeper of hot keys and the syncer of
 // "periodic", owned by the Engine and ended by Close, and Pebble's own.
 package storage

@@ -1,0 +1,209 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// lockFile is Pebble's lock in each store.
+const lockFile = "LOCK"
+
+// ErrNoDataDir says that a directory is not the data directory of a node.
+var ErrNoDataDir = errors.New("it is not a data directory: it has no subdirectory " + metaDir)
+
+// RowReader reads a store of rows.
+type RowReader struct{ engine *Engine }
+
+// Cursor is Engine.Cursor.
+func (r RowReader) Cursor(lower, upper []byte) (*Cursor, error) { return r.engine.Cursor(lower, upper) }
+
+// DamageAround is Engine.DamageAround.
+func (r RowReader) DamageAround(key []byte) (s Span, found bool, err error) {
+	return r.engine.DamageAround(key)
+}
+
+// Size estimates the bytes that a span takes on disk; 0 if the estimate meets damage.
+func (r RowReader) Size(s Span) int64 {
+	size, _ := r.engine.rows.EstimateDiskUsage(s.Lower, s.Upper)
+	return int64(size)
+}
+
+// Stopped is the data directory of a stopped node, or a snapshot of a running node's. It shows
+// what the node would find at its next start, and refuses writes.
+type Stopped struct {
+	RowReader
+	// Format is the directory's format version: an older one, or that of this release.
+	Format uint64
+}
+
+// Meta returns the meta store.
+func (s *Stopped) Meta() *Meta { return s.engine.Meta() }
+
+// Hints returns the hint store.
+func (s *Stopped) Hints() *Hints { return s.engine.Hints() }
+
+// Open opens a data directory, and keeps a node from starting in it until the workspace is closed.
+// The errors are ErrNoDataDir, ErrInUse, *FormatError, *PartialError, ErrCorrupt, and others.
+func (w *Workspace) Open(dir string) (*Stopped, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := os.Stat(filepath.Join(dir, metaDir)); errors.Is(err, fs.ErrNotExist) {
+		return nil, ErrNoDataDir
+	}
+	unlock, err := lockShared(filepath.Join(dir, metaDir, lockFile))
+	if err != nil {
+		return nil, err
+	}
+	w.closers = append(w.closers, unlock)
+
+	e := w.newEngine(dir)
+	s := &Stopped{RowReader: RowReader{e}}
+	if e.meta, err = w.openStore(e, metaDir, nil); err != nil {
+		return nil, err
+	}
+	if s.Format, err = e.storedFormat(); err != nil {
+		return nil, err
+	}
+	if e.hints, err = w.openStore(e, hintsDir, nil); err != nil {
+		return nil, err
+	}
+	if e.rows, err = w.openStore(e, rowsDir, e.merger()); err != nil {
+		return nil, err
+	}
+	return s, e.checkStoreIDs()
+}
+
+// openStore opens a store through a temporary directory of links to its files.
+//
+// Opened read-only in place, a store would keep its unflushed log in memory: up to 64 MiB for each
+// directory. So it is first opened for writing among the links. That flushes the log into new files
+// beside them, and whatever Pebble deletes is only a link.
+func (w *Workspace) openStore(e *Engine, name string, merger *pebble.Merger) (*pebble.DB, error) {
+	source := filepath.Join(e.cfg.Dir, name)
+	files, err := os.ReadDir(source)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, &PartialError{Dir: e.cfg.Dir, Reason: "the store " + name + " is missing"}
+	}
+	if err != nil {
+		return nil, err
+	}
+	links, err := linkFiles(w.dir, source, files)
+	if err != nil {
+		return nil, temporaryError(err)
+	}
+	options := w.options(merger)
+	options.ErrorIfNotExists = true
+	options.DisableAutomaticCompactions = true
+	err = w.write(func() error {
+		db, err := pebble.Open(links, options)
+		if err != nil {
+			return e.openError(name, err)
+		}
+		return db.Close()
+	})
+	if err != nil {
+		return nil, err
+	}
+	options.ReadOnly = true
+	db, err := pebble.Open(links, options)
+	if err != nil {
+		return nil, e.openError(name, err)
+	}
+	return db, nil
+}
+
+// linkFiles makes a directory in parent with symbolic links to files of source.
+func linkFiles(parent, source string, files []os.DirEntry) (dir string, err error) {
+	if dir, err = os.MkdirTemp(parent, filepath.Base(source)); err != nil {
+		return "", err
+	}
+	for _, f := range files {
+		if f.Name() == lockFile { // locking it would truncate it
+			continue
+		}
+		if err := os.Symlink(filepath.Join(source, f.Name()), filepath.Join(dir, f.Name())); err != nil {
+			return "", err
+		}
+	}
+	return dir, nil
+}
+
+// linkFS never opens an existing file for writing, since that could be a link into a data
+// directory. Create is safe as it is: it replaces the link. Nothing here outlives the process, so
+// nothing is synced.
+type linkFS struct{ vfs.FS }
+
+type unsyncedFile struct{ vfs.File }
+
+func (unsyncedFile) Sync() error     { return nil }
+func (unsyncedFile) SyncData() error { return nil }
+
+func unsynced(f vfs.File, err error) (vfs.File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return unsyncedFile{f}, nil
+}
+
+func (l linkFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	return unsynced(l.FS.Create(name, category))
+}
+
+func (l linkFS) OpenDir(name string) (vfs.File, error) { return unsynced(l.FS.OpenDir(name)) }
+
+func (l linkFS) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	if err := l.Remove(oldname); err != nil {
+		return nil, err
+	}
+	return l.Create(newname, category)
+}
+
+func (linkFS) OpenReadWrite(name string, _ vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
+	return nil, &fs.PathError{Op: "open for writing", Path: name, Err: fs.ErrPermission}
+}
+
+// storedFormat reads the format version, and refuses one that is newer than this release.
+func (e *Engine) storedFormat() (uint64, error) {
+	value, _, err := e.facts.Get(keyFormat)
+	if err != nil {
+		return 0, err
+	}
+	found, n := binary.Uvarint(value)
+	switch {
+	case n <= 0:
+		return 0, &PartialError{Dir: e.cfg.Dir, Reason: "its format version is missing"}
+	case found > formatVersion:
+		return 0, &FormatError{Dir: e.cfg.Dir, Found: found, Known: formatVersion}
+	}
+	return found, nil
+}
+
+// checkStoreIDs refuses stores of different nodes. A damaged block hides an id, but proves nothing.
+func (e *Engine) checkStoreIDs() error {
+	var first []byte
+	for _, s := range e.stores() {
+		id, ok, err := get(s.db, []byte(s.key))
+		switch {
+		case errors.Is(err, ErrCorrupt):
+		case err != nil:
+			return err
+		case !ok:
+			return &PartialError{Dir: e.cfg.Dir, Reason: fmt.Sprintf("the store %s has no store id", s.name)}
+		case first == nil:
+			first = id
+		case !bytes.Equal(id, first):
+			return &PartialError{Dir: e.cfg.Dir, Reason: "its stores come from different nodes"}
+		}
+	}
+	return nil
+}
