@@ -65,14 +65,10 @@ func (r *Replica) setFence(ctx context.Context, to hlc.Timestamp) error {
 }
 
 func (r *Replica) loadFence() error {
-	b, ok, err := r.engine.Meta().Get(fenceKey)
-	if err != nil || !ok {
+	to, err := StoredFence(r.engine.Meta())
+	if err != nil || to == 0 {
 		return err
 	}
-	if len(b) != 8 {
-		return fmt.Errorf("%d bytes: %w", len(b), storage.ErrCorrupt)
-	}
-	to := hlc.Timestamp(binary.BigEndian.Uint64(b))
 	r.fence.Store(int64(to))
 	r.metrics.fence.Set(float64(to.Seconds()))
 	return r.setFence(r.ctx, to)

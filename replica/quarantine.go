@@ -119,12 +119,8 @@ func encodeGaps(gaps []storage.Gap) ([]byte, error) {
 
 // loadQuarantine finds the gaps that there were.
 func (r *Replica) loadQuarantine() error {
-	b, ok, err := r.engine.Meta().Get(gapsKey)
-	if err != nil || !ok {
-		return err
-	}
-	var gaps []storage.Gap
-	if err := json.Unmarshal(b, &gaps); err != nil {
+	gaps, err := StoredGaps(r.engine.Meta())
+	if err != nil {
 		return err
 	}
 	r.metrics.quarantined.Set(float64(r.quarantine.replace(gaps)))

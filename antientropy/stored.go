@@ -1,0 +1,12 @@
+package antientropy
+
+import (
+	"github.com/dunlindb/dunlin/antientropy/purge"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// StoredHorizons reads the GC horizon of each range in a node's meta store, in Unix seconds.
+func StoredHorizons(meta *storage.Meta) (*[token.Ranges]int64, error) {
+	return purge.StoredHorizons(meta)
+}

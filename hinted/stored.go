@@ -1,0 +1,26 @@
+package hinted
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// EachCounted calls f with the accept time and the entries of each hint in a stopped node's store
+// that counted toward a write, until f fails. It skips a hint that cannot be decoded, and ends at
+// a damaged block. The error is storage.ErrCorrupt in both cases.
+func EachCounted(store *storage.Hints, f func(born hlc.Timestamp, entries []byte) error) error {
+	var failed, undecodable error
+	err := store.Scan([]byte{byte(Counted)}, []byte{byte(Counted) + 1}, func(_, value []byte) bool {
+		h, err := decodeHint(value)
+		if err != nil {
+			undecodable = fmt.Errorf("%w: %w", storage.ErrCorrupt, err)
+			return true
+		}
+		failed = f(h.Born, h.Entries)
+		return failed == nil
+	})
+	return cmp.Or(failed, err, undecodable)
+}
