@@ -54,7 +54,9 @@ type FormatError struct {
 func (e *FormatError) Error() string {
 	if e.Found < e.Known {
 		return fmt.Sprintf("storage: %s has format version %d, this binary reads version %d: "+
-			"keep the directory, run the older release that wrote it, and see docs/upgrade.md", e.Dir, e.Found, e.Known)
+			"keep the directory, run the older release that wrote it, or migrate: stop all old nodes, run "+
+			`"dunlin backup create DEST --from-data-dir DIR..." on their directories, and "dunlin restore DEST" `+
+			"into a new cluster (docs/upgrade.md)", e.Dir, e.Found, e.Known)
 	}
 	return fmt.Sprintf("storage: %s has format version %d; this binary supports up to %d: run the newer binary again", e.Dir, e.Found, e.Known)
 }

@@ -35,6 +35,7 @@ type backupCreate struct {
 	port     adminFlag
 	location locationFlag
 	form     outputFlag
+	from     dataDirsFlag
 	options  livebackup.Options
 	every    time.Duration
 }
@@ -43,7 +44,7 @@ func newBackupCreateCommand() *cobra.Command {
 	var c backupCreate
 	cmd := &cobra.Command{
 		Use:   "create LOCATION",
-		Short: "Back up a running cluster",
+		Short: "Back up a running cluster, or the data directories of stopped nodes",
 		Long: `Back up the rows, schema and users of a running cluster. The backup has every write
 that was acknowledged at quorum, local_quorum or above before it began, and may have any
 part of what is written meanwhile. If a range cannot be read, the backup fails.
@@ -56,11 +57,18 @@ The command needs an administrator. With DUNLIN_USER and DUNLIN_PASSWORD it uses
 that it can reach, and survives the failure of any. An admin.key (--data-dir) is valid on
 its own node only.
 
+With --from-data-dir it reads stopped nodes or disk snapshots instead, of this or any
+earlier release. It changes no directory and contacts no node. Give one directory for each
+node, of all nodes if you can: they must hold a quorum of every range, or one replica with
+--level one. Temporary files go to $TMPDIR: up to 70 MB for each directory, and its hints.
+
 ` + locationHelp,
 		Example: `  dunlin backup create /mnt/backups
   dunlin backup create s3://backups/prod --rate 100MB --every 24h
-  dunlin backup create s3://backups/orders --table shop.orders`,
-		Args: oneLocation,
+  dunlin backup create s3://backups/orders --table shop.orders
+  dunlin backup create /mnt/migration --from-data-dir /mnt/old/node*
+  dunlin backup create /mnt/rescue --from-data-dir /mnt/snapshot --table shop.orders --level one`,
+		Args: c.from.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
 	}
 	flags := cmd.Flags()
@@ -69,6 +77,7 @@ its own node only.
 	flags.Var((*units.Rate)(&c.options.Rate), "rate", "read at most this `SIZE` of rows a second, before compression, such as 100MB")
 	flags.DurationVar(&c.every, "every", 0, "keep running, and start a backup at this `INTERVAL`, such as 24h")
 	flags.StringVar(&c.options.Level, "level", livebackup.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
+	c.from.add(cmd)
 	c.location.add(cmd)
 	c.port.add(cmd)
 	c.form.add(cmd, "text", "json")
@@ -110,6 +119,9 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(createHeapBytes)
+	}
+	if len(c.from.dirs) > 0 {
+		return c.fromDataDirs(cmd, repo)
 	}
 	if c.every == 0 {
 		return c.once(cmd, repo)
@@ -176,7 +188,7 @@ func (c *backupCreate) create(cmd *cobra.Command, source livebackup.Source, repo
 		return result, nil
 	case cmd.Context().Err() != nil:
 		return nil, errors.New("backup create: interrupted: run the same command again to resume")
-	case errors.As(err, new(*livebackup.ReadError)):
+	case errors.As(err, new(*livebackup.ReadError)) && len(c.from.dirs) == 0:
 		return nil, fmt.Errorf("backup create: %w\nThe backup is unfinished, and earlier ones are intact. Check the cluster with \"dunlin doctor\", then run the same command again to resume", err)
 	}
 	return nil, fmt.Errorf("backup create: %w", err)

@@ -18,15 +18,16 @@ type CopyError struct {
 // Error says what was found, and the ways on.
 func (e *CopyError) Error() string {
 	const restore = `run "dunlin node restore --name NAME --data-dir DIR" on it, which makes it part of a separate cluster`
+	const backup = `To get its tables without starting it, run "dunlin backup create DEST --from-data-dir DIR..."`
 	if !e.Older {
 		return fmt.Sprintf("this data directory is a copy of a node that is running: %s. Its data is untouched. "+
-			"To move the node, stop the original and copy it again. To read this copy, or to run it beside the original, %s",
-			e.Evidence, restore)
+			"To move the node, stop the original and copy it again. %s. To run it beside the original, %s",
+			e.Evidence, backup, restore)
 	}
 	return fmt.Sprintf("this data directory is an older copy of its node: %s. It could bring deleted rows back, and lacks writes "+
 		"that the node has acknowledged. Its data is untouched: keep it. If the other replicas are intact, run "+
 		`"dunlin node replace" for this node and start a new node with an empty directory. `+
-		"To read this copy, or to restore the whole cluster from copies (then do so for each), %s", e.Evidence, restore)
+		"%s. To restore the whole cluster from copies (then do so for each), %s", e.Evidence, backup, restore)
 }
 
 // evidence is the result of one round of inquiries. The lists hold descriptions for people.

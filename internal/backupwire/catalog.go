@@ -36,6 +36,8 @@ type Catalog struct {
 	Users     []access.User     `json:"users,omitempty"` // with the hashes of their secrets
 	// Sizes estimates the compressed bytes of one copy of each table, by id.
 	Sizes map[uint32]int64 `json:"sizes,omitempty"`
+	// Warnings go into the manifest. A source of data directories has them; a node does not.
+	Warnings []string `json:"-"`
 }
 
 // Table finds a table by its name with its keyspace; nil if there is none.

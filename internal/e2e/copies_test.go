@@ -57,7 +57,7 @@ func TestRollingCopyIsRestoredBesideOriginal(t *testing.T) {
 		n.start()
 	}
 	for _, n := range copies {
-		n.awaitRefusal("is a copy of a node that is running", "dunlin node restore")
+		n.awaitRefusal("is a copy of a node that is running", "dunlin node restore", "dunlin backup create DEST --from-data-dir")
 	}
 
 	for dir, says := range map[string]string{originals[0].dir: "in use", filepath.Join(t.TempDir(), "none"): "not a data directory"} {

@@ -264,7 +264,7 @@ func (j *job) contents() backup.Contents {
 	contents := backup.Contents{
 		// Two nodes' clocks need not agree, so the duration is this process's.
 		Finished: j.writer.Header().Started.Add(time.Since(j.began)),
-		Release:  j.opts.Release, Source: j.opts.Source, Level: j.opts.Level, Warnings: slices.Clone(j.opts.Warnings),
+		Release:  j.opts.Release, Source: j.opts.Source, Level: j.opts.Level, Warnings: slices.Concat(j.opts.Warnings, j.catalog.Warnings),
 		Keyspaces: j.catalog.Keyspaces, Types: j.catalog.Types, Users: j.catalog.Users,
 	}
 	if contents.Source == "" {

@@ -1,0 +1,151 @@
+package datadir
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/antientropy"
+	"github.com/dunlindb/dunlin/catalog"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// The directory formats of the releases.
+const (
+	format1 = 1 // release 0.1
+	format3 = 3 // since release 0.2
+)
+
+// Keys of the meta store that all formats share.
+const (
+	keyNode    = "catalog/node"
+	keyCeiling = "node/ceiling"
+)
+
+// directory is what one node has stored, in the terms of the current format.
+type directory struct {
+	path  string
+	store *storage.Stopped
+
+	node    ring.NodeID
+	catalog *document.Document
+	view    *schema.View
+	// lastRun is about when the node was stopped or copied: its clock ceiling, which a running
+	// node keeps a few seconds ahead.
+	lastRun  time.Time
+	fence    hlc.Timestamp
+	horizons *[token.Ranges]int64 // tombstones up to these Unix seconds may be gone
+	gaps     []storage.Gap        // what the node had in quarantine
+}
+
+func openDirectory(w *storage.Workspace, path string) (*directory, error) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return nil, err
+	}
+	if !info.IsDir() {
+		return nil, fmt.Errorf("%s is not a directory: give a node's data directory, and unpack an archive first", path)
+	}
+	d := &directory{path: path}
+	if d.store, err = w.Open(path); err == nil {
+		err = d.load()
+	}
+	if err != nil {
+		return nil, explain(path, err)
+	}
+	return d, nil
+}
+
+// explain says what to do about a directory that cannot be opened.
+func explain(path string, err error) error {
+	var partial *storage.PartialError
+	switch {
+	case errors.Is(err, storage.ErrInUse):
+		return fmt.Errorf("a node is running in %s: stop it, give a snapshot of its disk, or back up the live cluster without --from-data-dir", path)
+	case errors.Is(err, storage.ErrNoDataDir):
+		return fmt.Errorf("%s is not a data directory: %s", path, suggest(path))
+	case errors.Is(err, catalog.ErrNoCatalog):
+		return fmt.Errorf("the node of %s never joined a cluster, so it has no data: leave it out", path)
+	case errors.Is(err, os.ErrPermission):
+		return fmt.Errorf("cannot read %s: %w: run the command as the node's account", path, err)
+	case errors.As(err, &partial):
+		return fmt.Errorf("%s is not a complete data directory: %s. Leave it out, or copy it again: "+
+			"from a stopped node, or with an atomic snapshot", path, partial.Reason)
+	case errors.Is(err, storage.ErrCorrupt):
+		return fmt.Errorf("%s is damaged: %w. Leave it out: other replicas may hold its ranges", path, err)
+	}
+	return fmt.Errorf("cannot read %s: %w", path, err)
+}
+
+// suggest looks for data directories inside one that is none, such as a mounted snapshot.
+func suggest(path string) string {
+	const marker = "meta"
+	for _, depth := range []string{"*", "*/*", "*/*/*"} {
+		found, _ := filepath.Glob(filepath.Join(path, depth, marker))
+		for i := range found {
+			found[i] = filepath.Dir(found[i])
+		}
+		if len(found) > 0 {
+			return "did you mean " + strings.Join(found, " ") + "?"
+		}
+	}
+	return "give the directory that contains meta, rows and hints"
+}
+
+// load reads the meta store.
+func (d *directory) load() (err error) {
+	meta := d.store.Meta()
+	switch d.store.Format {
+	case format1:
+		err = d.loadFormat1(meta)
+	case format3:
+		err = d.loadFormat3(meta)
+	default:
+		err = fmt.Errorf("it has format version %d, which no release wrote: run the binary that wrote it", d.store.Format)
+	}
+	if err != nil {
+		return err
+	}
+	origin := schema.Origin{Cluster: d.catalog.Cluster, Version: d.catalog.Version}
+	if d.view, err = schema.NewView(origin, &d.catalog.Layout, &d.catalog.Schema); err != nil {
+		return err
+	}
+	if d.fence, err = replica.StoredFence(meta); err != nil {
+		return err
+	}
+	id, _, err := meta.Get(keyNode)
+	if err != nil {
+		return err
+	}
+	if d.node, err = uuid.ParseBytes(id); err != nil {
+		return fmt.Errorf("its node id: %w: %w", storage.ErrCorrupt, err)
+	}
+	ceiling, _, err := meta.Get(keyCeiling)
+	if len(ceiling) == 8 {
+		d.lastRun = hlc.Timestamp(binary.BigEndian.Uint64(ceiling)).Time()
+	}
+	return err
+}
+
+func (d *directory) loadFormat3(meta *storage.Meta) (err error) {
+	if d.catalog, err = catalog.StoredDocument(meta); err != nil {
+		return err
+	}
+	if d.horizons, err = antientropy.StoredHorizons(meta); err != nil {
+		return err
+	}
+	d.gaps, err = replica.StoredGaps(meta)
+	return err
+}
