@@ -215,8 +215,8 @@ rebalance:
   # --rebalance-give-up, DUNLIN_REBALANCE_GIVE_UP
   give_up: 10m
 
-  # Target for p99 request latency during rebalancing, in percent of its baseline.
-  # Rebalancing slows down to meet it. 0 turns this throttle off.
+  # Target for p99 request latency during rebalancing and backups, in percent of its baseline.
+  # They slow down to meet it. 0 turns this throttle off.
   # --rebalance-latency-percent, DUNLIN_REBALANCE_LATENCY_PERCENT
   latency_percent: 200
 

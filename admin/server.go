@@ -74,6 +74,8 @@ type Env struct {
 	Undo Undoer
 	// Backups records finished backups. If it is nil, reports are refused.
 	Backups BackupRecorder
+	// BackupSource serves the reads of backups. If it is nil, they are refused.
+	BackupSource BackupSource
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
 	Examiner Examiner
 }
@@ -93,6 +95,8 @@ type Guard interface {
 type Server struct {
 	env Env
 	mux *http.ServeMux
+
+	backupReads recentReads
 }
 
 // operationTimeout bounds a change of the catalog.
@@ -146,6 +150,8 @@ func (s *Server) routes() []route {
 		{"GET /v1/repair", onlookers, s.repair},
 		{"POST /v1/repair", administrators, s.repairNow},
 		{"POST /v1/backups", administrators, s.reportBackup},
+		{"POST /v1/backup/catalog", administrators, s.backupCatalog},
+		{"POST /v1/backup/segments", administrators, s.backupSegment},
 		{"GET /v1/users", onlookers, s.users},
 		{"POST /v1/users", administrators, s.changeUser},
 		{"POST /v1/auth", administrators, s.protect},

@@ -152,7 +152,7 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Rebalance.BytesPerSecond }},
 		{key: "rebalance.give_up", kind: kindDuration, help: "How long a joining node may be unreachable before its join is aborted.",
 			field: func(c *Config) any { return &c.Node.Rebalance.GiveUp }},
-		{key: "rebalance.latency_percent", kind: kindPercent, help: "Target for p99 request latency during rebalancing, in percent of its baseline.\nRebalancing slows down to meet it. 0 turns this throttle off.",
+		{key: "rebalance.latency_percent", kind: kindPercent, help: "Target for p99 request latency during rebalancing and backups, in percent of its baseline.\nThey slow down to meet it. 0 turns this throttle off.",
 			field: func(c *Config) any { return &c.Node.Rebalance.LatencyPercent }},
 		{key: "clock.max_skew", kind: kindDuration, help: "How far another clock may be ahead of this node's. Writes with later timestamps are refused,\nand the time of a peer that is further ahead is ignored.",
 			field: func(c *Config) any { return &c.Node.Clock.MaxSkew }},

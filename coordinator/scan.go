@@ -29,6 +29,8 @@ type ScanRequest struct {
 	// the most.
 	MaxRows, MaxBytes int
 	Options           ReadOptions // there are no receipts
+	// SkipRepair leaves stale replicas as they are, so that one with a full disk cannot fail the scan.
+	SkipRepair bool
 }
 
 // Position is where a scan goes on. Any node takes it.

@@ -36,7 +36,7 @@ func (a *arrears) add(p *panel, to ring.NodeID, row owed) {
 // replicas were merged as the level needs, so a blocking repair waits for all, as if they were one.
 func (s *scanner) settle(ctx context.Context, a arrears, like wire.Group) error {
 	c, t := s.c, s.table
-	if len(a) == 0 || t.ReadRepair == schema.RepairOff {
+	if len(a) == 0 || s.skipRepair || t.ReadRepair == schema.RepairOff {
 		return nil
 	}
 	p := &repair{c: c, extension: s.extension, wake: make(chan struct{}, 1), equals: quorum.NewEquals(quorum.Sets{{Members: 1, Need: 1}}, 1)}

@@ -29,6 +29,8 @@ type scanner struct {
 	table *schema.TableView
 	level quorum.Level
 
+	skipRepair bool
+
 	next    wire.ScanRequest // First and After are how far the page has come
 	page    scanPage
 	done    bool // nothing is left
@@ -41,7 +43,7 @@ type scanner struct {
 }
 
 func (c *Coordinator) newScanner(view *schema.View, t *schema.TableView, req *ScanRequest) *scanner {
-	s := &scanner{c: c, view: view, table: t, level: req.Options.Level}
+	s := &scanner{c: c, view: view, table: t, level: req.Options.Level, skipRepair: req.SkipRepair}
 	s.page = scanPage{counts: req.Count, rows: wire.AtMost(req.MaxRows, c.cfg.PageRows), bytes: wire.AtMost(req.MaxBytes, c.cfg.PageBytes)}
 	s.next = wire.ScanRequest{
 		Version: max(t.ChangedAt, view.Ring.MaxChangedAt()), Table: t.ID, First: req.First, Last: req.Last, Now: c.env.Clock.Physical().Unix(),

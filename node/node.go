@@ -58,6 +58,7 @@ type Node struct {
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
+	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
 	logins      *login.Logins
 	ids         *event.IDs // of all doors
@@ -138,6 +139,7 @@ func (n *Node) build() error {
 	if err := n.openCoordinator(); err != nil {
 		return err
 	}
+	n.backups = n.newBackupSource()
 	n.watch()
 	if n.doors, err = n.openFrontDoors(); err != nil {
 		return err

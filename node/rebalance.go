@@ -33,9 +33,9 @@ func (n *Node) moving() bool {
 	return v != nil && v.Ring.Change() != nil
 }
 
-// keepPace tells the coordinator whether data moves.
+// keepPace tells the coordinator whether data moves, or a backup reads.
 func (n *Node) keepPace(context.Context) (idle bool, err error) {
-	n.coordinator.KeepPace(n.moving())
+	n.coordinator.KeepPace(n.backups.Active() || n.moving())
 	return true, nil
 }
 
