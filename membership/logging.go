@@ -101,7 +101,7 @@ func (l *limitedLog) admit() (suppressed int, ok bool) {
 // Write takes a line of memberlist's: "[LEVEL] memberlist: text".
 func (l *limitedLog) Write(p []byte) (int, error) {
 	level, text := parseLine(p)
-	if aboutEarlierRun(text, l.self) {
+	if aboutEarlierRun(text, l.self) || forFormerOccupant(text) {
 		level = slog.LevelDebug
 	}
 	l.add(level, text, nil)
@@ -113,6 +113,12 @@ func (l *limitedLog) Write(p []byte) (int, error) {
 // declared is not among them.
 func aboutEarlierRun(text, self string) bool {
 	return text == "Refuting a dead message (from: "+self+")" || strings.HasPrefix(text, "Refuting an alive message")
+}
+
+// forFormerOccupant recognizes a probe of the node that had this node's address before. The peer
+// that has sent it reports that node as down.
+func forFormerOccupant(text string) bool {
+	return strings.HasPrefix(text, "Got ping for unexpected node")
 }
 
 // parseLine splits a line of memberlist's. What it calls an error is a peer

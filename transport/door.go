@@ -146,10 +146,7 @@ func (t *Transport) judge(theirs wire.Hello, member bool) error {
 	case t.isStopping():
 		return errStopping
 	case theirs.Wanted != t.env.Self && theirs.Wanted != (ring.NodeID{}):
-		if member && t.isSelf(theirs) {
-			return errOwnAddress
-		}
-		return fmt.Errorf("node %s is not at this address", theirs.Wanted)
+		return fmt.Errorf("node %s %w", theirs.Wanted, errNotHere)
 	}
 	switch theirs.Purpose {
 	case wire.Greeting:

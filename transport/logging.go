@@ -25,6 +25,10 @@ var (
 	errJustJoined = errors.New("it was not a member when it connected")
 )
 
+// errNotHere refuses a peer that looks for the node which had this address before. That peer warns
+// of the node that it misses; nothing is wrong with this one.
+var errNotHere = errors.New("is not at this address")
+
 // refusedHereError is why this node did not admit the node that it dialled.
 type refusedHereError struct{ error }
 
@@ -39,8 +43,11 @@ func (t *Transport) transient(err error) bool {
 
 // refusalLevel is the level at which to log the refusal of an inbound hello.
 func (t *Transport) refusalLevel(err error) slog.Level {
-	if t.transient(err) || errors.Is(err, errOwnAddress) {
+	switch {
+	case t.transient(err):
 		return slog.LevelDebug
+	case errors.Is(err, errNotHere):
+		return slog.LevelInfo
 	}
 	return slog.LevelWarn
 }
