@@ -50,13 +50,16 @@ func (q *query) local(ctx context.Context) error {
 	return nil
 }
 
-// peers has no ports, so it has one row for an IP address: nodes that peers or clients tell apart
-// by their ports alone are all in peers_v2 only.
+// peers has no ports, so it has one row for an IP address: nodes that clients tell apart by their
+// ports alone are all in peers_v2 only.
 func (q *query) peers(ctx context.Context) error {
 	keys := map[netip.Addr]bool{}
 	forClients := map[netip.Addr]bool{}
 	for _, p := range q.others(ctx, q.view) {
 		key, ip := p.broadcast.Addr(), p.at.Addr()
+		if keys[key] { // nodes reach each other at ports of one address
+			key = ip
+		}
 		if keys[key] || forClients[ip] {
 			continue
 		}
