@@ -52,7 +52,7 @@ func hideToken(err error, content []byte) error {
 func parseFile(path string, content []byte) (*viper.Viper, error) {
 	values, err := parseYAML(content)
 	if err != nil {
-		return nil, fmt.Errorf("config: read %s: %w", path, err)
+		return nil, fmt.Errorf("config: read %s: %w%s", path, err, syntaxHint(content))
 	}
 	v := viper.New()
 	if err := v.MergeConfigMap(values); err != nil {
@@ -62,6 +62,23 @@ func parseFile(path string, content []byte) (*viper.Viper, error) {
 		return nil, fmt.Errorf("config: %s: unknown %s; dunlin.example.yaml and \"dunlin config show\" list all keys", path, strings.Join(unknown, ", "))
 	}
 	return v, nil
+}
+
+// syntaxHint names what copying from a page or an editor leaves in a file, where it is hard to see
+// and YAML's own message does not say.
+func syntaxHint(content []byte) string {
+	for i, line := range strings.Split(string(content), "\n") {
+		line, _, _ = strings.Cut(line, "#")
+		switch text := strings.TrimLeft(line, " "); {
+		case strings.HasPrefix(text, "\t") && strings.TrimSpace(text) != "":
+			return fmt.Sprintf("; line %d is indented with a tab: use spaces", i+1)
+		case strings.Contains(text, "\u00a0"):
+			return fmt.Sprintf("; line %d has a non-breaking space: replace it with a plain one", i+1)
+		case strings.HasPrefix(text, "```"):
+			return fmt.Sprintf("; line %d is a Markdown fence: remove it", i+1)
+		}
+	}
+	return ""
 }
 
 func unknownKeys(v *viper.Viper) []string {
