@@ -18,7 +18,9 @@ type backupSource struct {
 }
 
 func (n *Node) newBackupSource() *backupSource {
-	env := backupread.Env{View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace}
+	env := backupread.Env{
+		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault,
+	}
 	return &backupSource{Reader: backupread.New(env, n.cfg.Storage.MemoryBudget), node: n}
 }
 
@@ -28,6 +30,9 @@ func (b *backupSource) Catalog(ctx context.Context, q backupwire.CatalogRequest)
 	now := n.wall.Now()
 	if n.View() == nil {
 		return nil, catalog.ErrNoCatalog
+	}
+	if err := n.clockFault(); err != nil && !q.AllowStale {
+		return nil, fmt.Errorf("this node cannot date a backup: %w", err)
 	}
 	if err := n.catalog.Refresh(ctx); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -170,10 +172,19 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), reportTimeout)
 	defer cancel()
-	if err := cluster.Report(ctx, client.BackupReport{ID: result.ID, Destination: repo.String(), Tables: result.Only}); err != nil {
+	if err := cluster.Report(ctx, client.BackupReport{ID: result.ID, Destination: absoluteLocation(repo.String()), Tables: result.Only}); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the backup is complete, but the cluster did not record it for its metrics:", err)
 	}
 	return c.show(cmd, repo, result)
+}
+
+// absoluteLocation makes a location mean the same in any working directory.
+func absoluteLocation(location string) string {
+	path, err := filepath.Abs(location)
+	if err != nil || strings.HasPrefix(location, "s3://") {
+		return location
+	}
+	return path
 }
 
 // create makes a backup of a source, and shows its progress.

@@ -24,6 +24,8 @@ type Env struct {
 	Scan    func(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error)
 	// Pace is the share of the time that background work may run, from 0 to 1.
 	Pace func() float64
+	// ClockFault says why the node's clock is in doubt; nil if it is not.
+	ClockFault func() error
 }
 
 const (
@@ -131,6 +133,10 @@ func (r *Reader) read(ctx context.Context, q *backupwire.Request, level quorum.L
 
 	deadline := time.Now().Add(readTime)
 	for more := true; more && !builder.Full() && time.Now().Before(deadline); {
+		// A clock that is ahead would hide rows that have not expired.
+		if err := r.env.ClockFault(); err != nil && (level == quorum.EachQuorum || level == quorum.All) {
+			return nil, fmt.Errorf("this node cannot tell which rows have expired: %w", err)
+		}
 		began := time.Now()
 		page, err := r.env.Scan(ctx, &w.next)
 		if err != nil {

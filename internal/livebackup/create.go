@@ -227,8 +227,8 @@ func (j *job) checkpoint(ctx context.Context) error {
 	return j.writer.Flush(ctx)
 }
 
-// salvage makes a last checkpoint after the source has failed. Any other error may be the
-// writer's, which must not be used again.
+// salvage makes a last checkpoint after a read has failed or was interrupted. Any other error may
+// be the writer's, which must not be used again.
 func (j *job) salvage(ctx context.Context, cause error) {
 	if !errors.As(cause, new(*ReadError)) {
 		return

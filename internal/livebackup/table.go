@@ -79,7 +79,7 @@ func (c *tableCopy) run(ctx context.Context) error {
 			}
 		case <-allowed:
 		case <-ctx.Done():
-			return ctx.Err()
+			return &ReadError{Table: c.table.FullName(), Err: ctx.Err()}
 		}
 	}
 	return nil

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestRepeatBackups(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Hour)
+		defer cancel()
+		failure := errors.New("the bucket is full")
+		var log strings.Builder
+		if err := repeatBackups(ctx, 24*time.Hour, &log, func() error { return failure }); err != failure {
+			t.Errorf("the first backup has failed: %v", err)
+		}
+
+		began := time.Now()
+		var starts []time.Duration
+		err := repeatBackups(ctx, 24*time.Hour, &log, func() error {
+			starts = append(starts, time.Since(began))
+			if len(starts) == 2 {
+				return failure
+			}
+			time.Sleep(time.Hour)
+			return nil
+		})
+		want := []time.Duration{0, 24 * time.Hour, 24*time.Hour + retryInterval, 48*time.Hour + retryInterval}
+		if err != nil || !slices.Equal(starts, want) || !strings.Contains(log.String(), failure.Error()) {
+			t.Errorf("backups began at %v: %v\n%s", starts, err, &log)
+		}
+	})
+}
+
+func TestBackupCreateUsage(t *testing.T) {
+	for flags, want := range map[string]string{
+		"--rate 100":   "with a unit",
+		"--every 0":    "at least 1s",
+		"--level any":  "give each_quorum",
+		"--level most": "give each_quorum",
+		"--table=":     "--table is empty",
+	} {
+		var out strings.Builder
+		args := append([]string{"backup", "create", t.TempDir()}, strings.Fields(flags)...)
+		if code := run(t.Context(), args, &out, &out); code != 2 || !strings.Contains(out.String(), want) {
+			t.Errorf("%s: exit code %d: %s", flags, code, &out)
+		}
+	}
+}
