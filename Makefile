@@ -104,6 +104,15 @@ drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while n
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../bin/drivers
 
+.PHONY: monitoring
+monitoring: ## test the alert rules and the dashboard, with promtool and a real Prometheus
+	bash scripts/prometheus.sh
+	bin/prometheus/promtool check rules deploy/prometheus/alerts.yaml
+	bin/prometheus/promtool test rules deploy/prometheus/alerts_test.yaml
+	$(GO) test -C scripts/dashboard -count=1 .
+	$(GOTEST) ./internal/tidy -run TestAlerts
+	$(GOTEST) ./internal/e2e -run 'TestIdleSeries|TestMonitoring' -v -args -prometheus ../../bin/prometheus
+
 .PHONY: gocql gocql-v4
 gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
 gocql-v4: ## the same with protocol v4, no compression, one node

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/transport"
 )
 
@@ -17,6 +18,14 @@ var (
 	clusterInfoDesc = prometheus.NewDesc("dunlin_cluster_info",
 		"Always 1. The labels give the node's cluster and id, and are empty until it is a member. Alerts and the dashboard join on it.",
 		[]string{"cluster_name", "cluster_id", "node_id"}, nil)
+	votersDesc = describeCluster("voters",
+		"Members that vote on changes of the catalog.")
+	liveVotersDesc = describeCluster("live_voters",
+		"Voters that this node considers alive. Members, schema and users can change only while they are a majority.")
+	shortagesDesc = describeCluster("replica_shortages",
+		"Keyspaces that need more replicas than there are nodes, counted once for each datacenter.")
+	changingDesc = describeCluster("topology_changing",
+		"1 while a topology change is in progress, else 0.")
 	peerInfoDesc = describePeer("info",
 		"Always 1, for each member including this node. Join on peer to add the internode address to other metrics.")
 	peerUpDesc = describePeer("up",
@@ -27,16 +36,23 @@ var (
 		"Age of the oldest hint that this node stores for the member; 0 if there is none.")
 )
 
+func describeCluster(name, help string) *prometheus.Desc {
+	return prometheus.NewDesc("dunlin_cluster_"+name, help, nil, nil)
+}
+
 func describePeer(name, help string) *prometheus.Desc {
 	return prometheus.NewDesc("dunlin_peer_"+name, help, []string{"peer", "address"}, nil)
 }
 
-// clusterCollector exports which cluster a node belongs to, and how it sees each member.
+// clusterCollector exports which cluster a node belongs to, and how it sees that cluster and each member.
 type clusterCollector struct{ n *Node }
 
 // Describe implements prometheus.Collector.
 func (clusterCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{clusterInfoDesc, peerInfoDesc, peerUpDesc, peerHintBytesDesc, peerHintAgeDesc} {
+	for _, d := range []*prometheus.Desc{
+		clusterInfoDesc, votersDesc, liveVotersDesc, shortagesDesc, changingDesc,
+		peerInfoDesc, peerUpDesc, peerHintBytesDesc, peerHintAgeDesc,
+	} {
 		to <- d
 	}
 }
@@ -51,20 +67,28 @@ func (c clusterCollector) Collect(to chan<- prometheus.Metric) {
 		return
 	}
 	to <- constGauge(clusterInfoDesc, 1, doc.Name, v.Cluster.String(), n.Self().String())
+	to <- constGauge(shortagesDesc, float64(len(doc.Shortages(false))))
+	to <- constGauge(changingDesc, oneIf(v.Ring.Change() != nil))
+	c.collectMembers(to, v)
+}
 
+func (c clusterCollector) collectMembers(to chan<- prometheus.Metric, v *schema.View) {
+	n := c.n
 	hints := map[ring.NodeID]hinted.TargetStatus{}
 	if n.hints != nil {
 		for _, s := range n.hints.Status() {
 			hints[s.Target] = s
 		}
 	}
+	var voters, liveVoters float64
 	for i := range v.Ring.Members() {
 		m := v.Ring.Member(uint16(i))
 		id := m.ID.String()
 		address := n.transport.Where(transport.Peer{ID: m.ID, Address: m.Internode})
-		up := 0.0
-		if n.alive(m.ID) {
-			up = 1
+		up := oneIf(n.alive(m.ID))
+		if m.Voter {
+			voters++
+			liveVoters += up
 		}
 		held := hints[m.ID]
 		to <- constGauge(peerInfoDesc, 1, id, address)
@@ -72,6 +96,15 @@ func (c clusterCollector) Collect(to chan<- prometheus.Metric) {
 		to <- constGauge(peerHintBytesDesc, float64(held.Plain.Bytes+held.Counted.Bytes), id, address)
 		to <- constGauge(peerHintAgeDesc, oldestHintAge(held, n.env.Physical()).Seconds(), id, address)
 	}
+	to <- constGauge(votersDesc, voters)
+	to <- constGauge(liveVotersDesc, liveVoters)
+}
+
+func oneIf(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
 }
 
 func oldestHintAge(s hinted.TargetStatus, now time.Time) (age time.Duration) {

@@ -40,6 +40,20 @@ groups:
           description: "At least {{ $value }} of the 1024 ranges of cluster {{ $labels.cluster_name }} have no quorum of live replicas."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinquorumlost
 
+      - alert: DunlinMajorityLost
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_cluster_live_voters / dunlin_cluster_voters
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) <= 0.5
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: Members, schema and users cannot change.
+          description: "Only {{ $value | humanizePercentage }} of the voters of cluster {{ $labels.cluster_name }} are alive."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinmajoritylost
+
       - alert: DunlinRequestsFailing
         expr: |
           sum by (cluster_name, cluster_id) (
@@ -297,18 +311,48 @@ groups:
 
       - alert: DunlinTopologyChangeStuck
         expr: |
-          (
-            dunlin_rebalance_ranges - dunlin_rebalance_complete_ranges > 0
-            and changes(dunlin_rebalance_complete_ranges[5m]) == 0
-          )
-          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          max by (cluster_name, cluster_id) (
+            dunlin_cluster_topology_changing
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) == 1
+          unless sum by (cluster_name, cluster_id) (
+            changes(dunlin_rebalance_complete_ranges[5m])
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
         for: 15m
         labels:
           severity: warning
         annotations:
           summary: A topology change makes no progress.
-          description: "{{ $labels.instance }} still lacks {{ $value }} ranges, and has completed none for 15 minutes."
+          description: "No node of cluster {{ $labels.cluster_name }} has received a range for 15 minutes."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintopologychangestuck
+
+      - alert: DunlinTooFewNodes
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_cluster_replica_shortages
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: A keyspace needs more replicas than there are nodes.
+          description: "Cluster {{ $labels.cluster_name }} keeps fewer copies of some data than its replication factor says."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintoofewnodes
+
+      # A node with antientropy.enabled set to false has no anti-entropy metrics.
+      - alert: DunlinRepairDisabled
+        expr: |
+          group by (namespace, job, instance, cluster_name, cluster_id) (dunlin_cluster_info{cluster_id!=""})
+          unless on (namespace, job, instance) dunlin_antientropy_oldest_unverified_seconds
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: Anti-entropy is turned off.
+          description: "{{ $labels.instance }} neither repairs its replicas nor removes tombstones."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrepairdisabled
 
   - name: dunlin-nodes
     rules:

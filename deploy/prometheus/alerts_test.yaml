@@ -63,6 +63,31 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinquorumlost
       - {alertname: DunlinQuorumLost, eval_time: 16m}
 
+  # In cluster b, one node is cut off.
+  - name: DunlinMajorityLost
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - *b-n2
+      - {series: 'dunlin_cluster_live_voters{namespace="a",instance="n1"}', values: 4x4 2x9 3x9}
+      - {series: 'dunlin_cluster_live_voters{namespace="b",instance="n1"}', values: 1x30}
+      - {series: 'dunlin_cluster_voters{namespace="a",instance="n1"}', values: 4x30}
+      - {series: 'dunlin_cluster_voters{namespace="b",instance="n1"}', values: 3x30}
+      - {series: 'dunlin_cluster_live_voters{namespace="b",instance="n2"}', values: 2x30}
+      - {series: 'dunlin_cluster_voters{namespace="b",instance="n2"}', values: 3x30}
+    alert_rule_test:
+      - {alertname: DunlinMajorityLost, eval_time: 6m}
+      - alertname: DunlinMajorityLost
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, cluster_name: dunlin, cluster_id: a}
+            exp_annotations:
+              summary: Members, schema and users cannot change.
+              description: "Only 50% of the voters of cluster dunlin are alive."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinmajoritylost
+      - {alertname: DunlinMajorityLost, eval_time: 16m}
+
   # The mistakes of cluster b's clients do not count.
   - name: DunlinRequestsFailing
     interval: 1m
@@ -450,21 +475,59 @@ tests:
     input_series:
       - *a-n1
       - *b-n1
-      - {series: 'dunlin_rebalance_ranges{namespace="a",instance="n1"}', values: 100x40}
-      - {series: 'dunlin_rebalance_ranges{namespace="b",instance="n1"}', values: 100x40}
-      - {series: 'dunlin_rebalance_complete_ranges{namespace="a",instance="n1"}', values: 0+10x3 30x25 100x9}
+      - {series: 'dunlin_cluster_topology_changing{namespace="a",instance="n1"}', values: 1x30 0x9}
+      - {series: 'dunlin_cluster_topology_changing{namespace="b",instance="n1"}', values: 1x40}
+      - {series: 'dunlin_rebalance_complete_ranges{namespace="a",instance="n1"}', values: 0+10x3 30x40}
       - {series: 'dunlin_rebalance_complete_ranges{namespace="b",instance="n1"}', values: 0+1x40}
     alert_rule_test:
       - {alertname: DunlinTopologyChangeStuck, eval_time: 18m}
       - alertname: DunlinTopologyChangeStuck
         eval_time: 25m
         exp_alerts:
-          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
             exp_annotations:
               summary: A topology change makes no progress.
-              description: "n1 still lacks 70 ranges, and has completed none for 15 minutes."
+              description: "No node of cluster dunlin has received a range for 15 minutes."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintopologychangestuck
       - {alertname: DunlinTopologyChangeStuck, eval_time: 31m}
+
+  - name: DunlinTooFewNodes
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_cluster_replica_shortages{namespace="a",instance="n1"}', values: 0x4 1x34 0x9}
+      - {series: 'dunlin_cluster_replica_shortages{namespace="b",instance="n1"}', values: 0x50}
+    alert_rule_test:
+      - {alertname: DunlinTooFewNodes, eval_time: 34m}
+      - alertname: DunlinTooFewNodes
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
+            exp_annotations:
+              summary: A keyspace needs more replicas than there are nodes.
+              description: "Cluster dunlin keeps fewer copies of some data than its replication factor says."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlintoofewnodes
+      - {alertname: DunlinTooFewNodes, eval_time: 41m}
+
+  - name: DunlinRepairDisabled
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_antientropy_oldest_unverified_seconds{namespace="a",instance="n1"}', values: _x20 5x9}
+      - {series: 'dunlin_antientropy_oldest_unverified_seconds{namespace="b",instance="n1"}', values: 5x30}
+    alert_rule_test:
+      - {alertname: DunlinRepairDisabled, eval_time: 14m}
+      - alertname: DunlinRepairDisabled
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: Anti-entropy is turned off.
+              description: "n1 neither repairs its replicas nor removes tombstones."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrepairdisabled
+      - {alertname: DunlinRepairDisabled, eval_time: 22m}
 
   - name: DunlinClockSkewed
     interval: 1m

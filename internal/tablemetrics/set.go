@@ -75,7 +75,11 @@ func (s *Set) next(previous *index, view *schema.View) *index {
 	x := &index{view: view, byID: map[uint32]*Table{}, labeled: map[name]*Table{}}
 	var online []*schema.TableView
 	for _, t := range view.Tables() {
-		online = append(online, t)
+		if t.Offline != nil {
+			x.offline = append(x.offline, t.ID)
+		} else {
+			online = append(online, t)
+		}
 	}
 	// TRUNCATE gives a table a new id, which must not cost it its label.
 	slices.SortFunc(online, func(a, b *schema.TableView) int { return cmp.Compare(a.Identity(), b.Identity()) })

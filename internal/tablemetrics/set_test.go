@@ -173,3 +173,16 @@ func BenchmarkRecord(b *testing.B) {
 		})
 	}
 }
+
+func TestOfflineTablesAreSummedWithoutLabels(t *testing.T) {
+	f := newFixture(t, 4)
+	undo := schema.Undo{Now: kit.Day(1), Window: 24 * time.Hour}
+	f.write("rows", 4)
+	f.write("days", 2)
+	f.apply(undo.Truncate("dunlin", "rows"))
+	f.apply(undo.DropTable("dunlin", "days"))
+	f.expect("rows_written_total", "events=0 kv=0 rows=4")
+	f.expect("disk_bytes", "events=100 kv=100 rows=100")
+	f.expect("offline_tables", "2")
+	f.expect("offline_disk_bytes", "200")
+}
