@@ -107,6 +107,7 @@ func TestMonitoring(t *testing.T) {
 	await(t, readyDeadline, "the series of a new table", func() bool { return p.values(`sum(dunlin_table_rows_written_total{table="old"})`) == "1" })
 	runCQL(t, nodes[0], "DROP TABLE shop.old;")
 	await(t, readyDeadline, "the series of a dropped table to go", func() bool { return p.values(`count({table="old"})`) == "" })
+	await(t, readyDeadline, "its bytes to count as offline", func() bool { return p.values(`count(dunlin_table_offline_disk_bytes > 0)`) == "3" })
 	reportBackup(t, nodes[0])
 
 	nodes[2].kill()
