@@ -257,6 +257,9 @@ var metricInText = regexp.MustCompile(`\bdunlin_[a-z0-9_*]+`)
 // unknownMetrics returns the names in a page that match no metric. A name may contain *.
 func unknownMetrics(page string, metrics []metricInfo) (unknown []string) {
 	for _, pattern := range metricInText.FindAllString(page, -1) {
+		if strings.Contains(pattern, "_linux_") {
+			continue // the name of a release artifact
+		}
 		matches := func(m metricInfo) bool {
 			names := []string{m.name}
 			if m.kind == "histogram" {
