@@ -113,6 +113,17 @@ monitoring: ## test the alert rules and the dashboard, with promtool and a real 
 	$(GOTEST) ./internal/tidy -run TestAlerts
 	$(GOTEST) ./internal/e2e -run 'TestIdleSeries|TestMonitoring' -v -args -prometheus ../../bin/prometheus
 
+.PHONY: haproxy
+haproxy: ## restart a cluster behind HAProxy, with shutdown.delay and without: only the latter may fail requests
+	bash scripts/proxies/get.sh
+	$(GO) test ./internal/e2e -run TestRollingRestartBehindHAProxy -count=1 -v -args -proxies ../../bin/proxies
+
+.PHONY: nat
+nat: ## use the four drivers through port forwarders, while nodes restart and join
+	bash scripts/proxies/get.sh
+	bash scripts/drivers/get.sh
+	$(GO) test ./internal/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../bin/proxies -drivers ../../bin/drivers
+
 .PHONY: gocql gocql-v4
 gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
 gocql-v4: ## the same with protocol v4, no compression, one node
