@@ -24,6 +24,7 @@ type ListOptions struct {
 	After   string // a name, exclusive
 	Limit   int    // 0: no limit
 	Details bool
+	Level   string // how many replicas of each range must respond; empty: one
 }
 
 // Pages of streams; details cost a look at each stream.
@@ -66,6 +67,7 @@ func (c *Client) streams(ctx context.Context, o ListOptions, limit int) (all []S
 	query := url.Values{"limit": {strconv.Itoa(limit)}}
 	set(query, "prefix", o.Prefix)
 	set(query, "after", o.After)
+	setLevel(query, "r", o.Level)
 	if o.Details {
 		query.Set("details", "1")
 	}

@@ -31,6 +31,16 @@ type ListRequest struct {
 	MaxRows int
 	// Timeout counts from the call; 0 is Config.ReadTimeout.
 	Timeout time.Duration
+	// Level says how many replicas of each range must respond; nil is quorum.One. A partition
+	// is listed if any of them has a visible row of it.
+	Level *quorum.Level
+}
+
+func (r *ListRequest) level() quorum.Level {
+	if r.Level == nil {
+		return quorum.One
+	}
+	return *r.Level
 }
 
 // Listed is a partition in a page of names. Its outline is there if details were asked for.
@@ -49,12 +59,12 @@ type ListResult struct {
 	Clock hlc.Timestamp // for the client's session token
 }
 
-// List returns a page of names. One live replica of each range is asked, as a read at level one
-// is: as few nodes as hold all ranges. Errors: those of Read.
+// List returns a page of names. At level one, one live replica of each range is asked: as few
+// nodes as hold all ranges. Errors: those of Read.
 func (c *Coordinator) List(ctx context.Context, req *ListRequest) (*ListResult, error) {
 	start := time.Now()
 	result, err := c.list(ctx, req, start)
-	c.observeRead(opList, quorum.One, req.Table.ID, start, 0, err)
+	c.observeRead(opList, req.level(), req.Table.ID, start, 0, err)
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +87,11 @@ func (c *Coordinator) list(ctx context.Context, req *ListRequest, start time.Tim
 		if err != nil {
 			return nil, err
 		}
-		err = l.run(ctx)
+		if req.level() == quorum.One {
+			err = l.run(ctx)
+		} else {
+			err = l.runAt(ctx, req.level())
+		}
 		if err == nil {
 			return l.result()
 		}
@@ -140,11 +154,16 @@ func (c *Coordinator) newLister(view *schema.View, req *ListRequest) (*lister, e
 
 // sources returns the nodes that can be reached and may be read from, with those of some
 // ranges that they have, nearest first.
-func (c *Coordinator) sources(at quorum.Place, wanted token.Set) (all []source, err error) {
+func (c *Coordinator) sources(at quorum.Place, wanted token.Set) ([]source, error) {
+	return c.sourcesAt(quorum.One, at, wanted)
+}
+
+// sourcesAt is sources for the replicas that count toward a level.
+func (c *Coordinator) sourcesAt(level quorum.Level, at quorum.Place, wanted token.Set) (all []source, err error) {
 	ranges := make([]token.Set, at.Ring.Members())
 	sets := make(quorum.Sets, 0, 2)
 	for at.Range = range wanted.All() {
-		if sets, err = quorum.One.Reads(sets, &at); err != nil {
+		if sets, err = level.Reads(sets, &at); err != nil {
 			return nil, err
 		}
 		writers := at.Ring.Writers(at.Placement, at.Range)
@@ -207,22 +226,27 @@ func (l *lister) ask(ctx context.Context) (questions int) {
 		}
 		l.nodes[node].ranges, l.asked = l.nodes[node].ranges.Without(ranges), l.asked.Or(ranges)
 		questions++
-		question, id, start := l.wire, l.nodes[node].id, time.Now()
-		question.Ranges = ranges
-		l.c.admission.BeginTask()
-		go func() {
-			defer l.c.admission.EndTask()
-			a, err := l.c.env.Peers.List(ctx, id, &question)
-			if err == nil {
-				l.c.latencies.Observe(id, operation{Table: question.Table, Op: opList}, time.Since(start), time.Now())
-			}
-			select {
-			case l.replies <- listReply{node: node, ranges: ranges, answer: a, err: err}:
-			case <-ctx.Done():
-			}
-		}()
+		l.send(ctx, node, ranges)
 	}
 	return questions
+}
+
+// send asks a node about some ranges. Its reply comes on l.replies.
+func (l *lister) send(ctx context.Context, node int, ranges token.Set) {
+	question, id, start := l.wire, l.nodes[node].id, time.Now()
+	question.Ranges = ranges
+	l.c.admission.BeginTask()
+	go func() {
+		defer l.c.admission.EndTask()
+		a, err := l.c.env.Peers.List(ctx, id, &question)
+		if err == nil {
+			l.c.latencies.Observe(id, operation{Table: question.Table, Op: opList}, time.Since(start), time.Now())
+		}
+		select {
+		case l.replies <- listReply{node: node, ranges: ranges, answer: a, err: err}:
+		case <-ctx.Done():
+		}
+	}()
 }
 
 // hear takes up an answer. What it does not speak for is asked of others.

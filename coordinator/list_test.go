@@ -121,3 +121,40 @@ func TestCover(t *testing.T) {
 		}
 	})
 }
+
+// TestListAtQuorum: a replica that has missed a partition does not keep it from the list.
+func TestListAtQuorum(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := newCluster(t, 3, 3, nil)
+		behind := cl.nodes[0]
+		behind.behave(func(n *node) { n.refuses = &wire.Verdict{Code: wire.Failed} })
+		res, err := cl.nodes[1].write(t, WriteOptions{}, func(w *Write) { put(t, w, "missed", 1, "v") })
+		if err = errors.Join(err, resErr(res)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		behind.behave(func(n *node) { n.refuses = nil })
+		list := func(level quorum.Level) (names int, err error) {
+			result, err := behind.coordinator.List(t.Context(), &ListRequest{Table: cl.current().Table(kit.Rows.ID), Level: &level, Timeout: time.Second})
+			if err != nil {
+				return 0, err
+			}
+			return len(result.Partitions), nil
+		}
+		if names, err := list(quorum.One); names != 0 || err != nil {
+			t.Fatalf("the replica that is behind lists %d names, %v", names, err)
+		}
+		cl.nodes[1].behave(func(n *node) { n.hangs = true })
+		if names, err := list(quorum.Quorum); names != 1 || err != nil {
+			t.Errorf("a quorum lists %d names, %v", names, err)
+		}
+		if _, err := list(quorum.All); !errors.As(err, new(*quorum.TimeoutError)) {
+			t.Errorf("all replicas, of which one hangs: %v", err)
+		}
+		cl.nodes[1].behave(func(n *node) { n.hangs, n.dead = false, true })
+		cl.nodes[2].behave(func(n *node) { n.unread = token.AllRanges() })
+		if _, err := list(quorum.Quorum); !errors.As(err, new(*quorum.UnavailableError)) {
+			t.Errorf("with one replica dead and one unreadable: %v", err)
+		}
+	})
+}

@@ -238,14 +238,16 @@ paths:
     get:
       summary: List streams in order of name.
       description: |
-        Streams that were deleted or dropped by retention leave the list at once. Only one replica of each range is read, so a stream that
-        was created a moment ago may be missing. A page ends at `limit` names, or after half of the timeout. It can be short, or even empty,
+        Streams that were deleted or dropped by retention leave the list at once. By default one replica of each range is read, so a stream that
+        was created a moment ago may be missing. With `r=quorum` none is, but one that was deleted a moment ago may be listed.
+        A page ends at `limit` names, or after half of the timeout. It can be short, or even empty,
         and still have a successor: continue until `next` is null.
       parameters:
         - {name: prefix, in: query, description: "list only names with this prefix, such as harbour/", schema: {type: string}}
         - {name: after, in: query, description: "list names after this one, usually `next` from the previous page", schema: {type: string}}
         - {name: cursor, in: query, description: "an alias of `after`", schema: {type: string}}
         - {name: details, in: query, description: "1 returns objects instead of names", schema: {enum: [0, 1]}}
+        - {name: r, in: query, description: "how many replicas of each range must respond (default: one)", schema: {$ref: "#/components/schemas/Level"}}
         - {$ref: "#/components/parameters/limit"}
         - {$ref: "#/components/parameters/timeout"}
       responses:

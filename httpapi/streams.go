@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -27,7 +28,7 @@ type streamsPage struct {
 
 // getStreams lists streams in order of name.
 func (a *API) getStreams(w *answer, r *http.Request) error {
-	q, err := a.request(r, "limit", "prefix", "after", "cursor", "details")
+	q, err := a.request(r, "limit", "prefix", "after", "cursor", "details", "r")
 	if err != nil {
 		return err
 	}
@@ -43,6 +44,10 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	level, err := quorum.ParseLevel(cmp.Or(q.query["r"], "one"))
+	if err != nil {
+		return err
+	}
 	t, err := rows.Table(a.env.View(), schema.EventsTable)
 	if err != nil {
 		return err
@@ -51,7 +56,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 		return err
 	}
 	result, err := a.env.Coordinator.List(r.Context(), &coordinator.ListRequest{
-		Table: t, Prefix: []byte(q.query["prefix"]), After: []byte(after), Details: details, MaxRows: limit, Timeout: q.timeout,
+		Table: t, Prefix: []byte(q.query["prefix"]), After: []byte(after), Details: details, MaxRows: limit, Timeout: q.timeout, Level: &level,
 	})
 	if err != nil {
 		return err

@@ -1,0 +1,213 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/event"
+)
+
+const (
+	exportPageEvents = 5000
+	// exportAhead is how many streams have their first page read while another is written.
+	exportAhead = 8
+)
+
+func newEventExport() *cobra.Command {
+	var nodes httpFlag
+	var o client.ReadOptions
+	var prefix string
+	var times timeFlags
+	cmd := &cobra.Command{
+		Use:   "export [STREAM|PREFIX*]",
+		Short: "Write the events of a live cluster as NDJSON that event load takes",
+		Long: `Write a stream, all streams with a prefix, or without an argument all streams, to
+standard output: one event per line, with its stream and id, stream after stream.
+
+The output has every event that was acknowledged at a quorum before the export began,
+and the command ends even while clients keep appending. If a range cannot be read at
+the level --r, the exit code is 1. Loading the output twice adds no duplicates.
+
+Write timestamps and TTLs are not exported: "dunlin backup create" keeps those.
+"dunlin backup export" writes the same lines from a backup.`,
+		Example: `  dunlin event export 'harbour/*' > harbour.ndjson
+  dunlin event export --from 2026-01-01 | zstd > events.ndjson.zst
+  dunlin event export --prefix harbour/ --node old | dunlin event load -f - --node new`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 && cmd.Flags().Changed("prefix") {
+				return errors.New("give a stream or --prefix, not both")
+			}
+			return cobra.MaximumNArgs(1)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cmp.Or(times.resolve("--from", &o.From), times.resolve("--to", &o.To)); err != nil {
+				return err
+			}
+			c, err := nodes.client()
+			if err != nil {
+				return &usageError{err}
+			}
+			return wrap("event export", exportLive(cmd, c, args, prefix, o))
+		},
+	}
+	nodes.add(cmd)
+	levelFlag(cmd, "r", &o.Level)
+	times.add(cmd)
+	f := cmd.Flags()
+	f.StringVar(&prefix, "prefix", "", "export all streams whose names start with `PREFIX`")
+	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time or a common log format")
+	f.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
+	return cmd
+}
+
+// exportLive writes the stream or streams of the argument, or without one those with the prefix.
+func exportLive(cmd *cobra.Command, c *client.Client, args []string, prefix string, o client.ReadOptions) (err error) {
+	many := true
+	if len(args) > 0 {
+		if prefix, many, err = prefixOf(cmd.Context(), c, args[0], o.Level, cmd.ErrOrStderr()); err != nil {
+			return err
+		}
+	}
+	e := &liveExport{client: c, options: o, out: bufio.NewWriterSize(cmd.OutOrStdout(), 256<<10)}
+	workers, ctx := errgroup.WithContext(cmd.Context())
+	streams := c.Streams(ctx, client.ListOptions{Prefix: prefix, Level: o.Level})
+	if !many {
+		streams = func(yield func(client.Stream, error) bool) { yield(client.Stream{Name: args[0]}, nil) }
+	}
+	opened := make(chan *openedStream, exportAhead)
+	workers.Go(func() error {
+		defer close(opened)
+		return e.openAll(ctx, workers, streams, opened)
+	})
+	workers.Go(func() error { return e.writeAll(ctx, opened) })
+	if err := errors.Join(workers.Wait(), e.out.Flush()); err != nil {
+		return fmt.Errorf("the output is incomplete: %w", err)
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "Exported %s of %s.\n", text.Count(e.events, "event", "events"), text.Count(e.streams, "stream", "streams"))
+	return nil
+}
+
+// liveExport writes stream after stream. Unlike a merge by time, that takes the same memory for
+// any number of streams.
+type liveExport struct {
+	client  *client.Client
+	options client.ReadOptions
+	out     *bufio.Writer
+
+	events, streams int // written
+}
+
+// openedStream is a stream whose first page is being read.
+type openedStream struct {
+	name  string
+	ready chan struct{} // closed when first is set
+	first client.Page
+}
+
+func (e *liveExport) openAll(ctx context.Context, workers *errgroup.Group, streams iter.Seq2[client.Stream, error], opened chan<- *openedStream) error {
+	for listed, err := range streams {
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Field == "r" && p.Status == 400 {
+			return fmt.Errorf("list the streams: %w (nodes of release 0.2 cannot list streams at a consistency level)", err)
+		}
+		if err != nil {
+			return fmt.Errorf("list the streams: %w", err)
+		}
+		s := &openedStream{name: listed.Name, ready: make(chan struct{})}
+		select {
+		case opened <- s:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		workers.Go(func() (err error) {
+			if s.first, err = e.client.Page(ctx, s.name, e.options, exportPageEvents, ""); err != nil {
+				return fmt.Errorf("stream %q: %w", s.name, err)
+			}
+			close(s.ready)
+			return nil
+		})
+	}
+	return nil
+}
+
+func (e *liveExport) writeAll(ctx context.Context, opened <-chan *openedStream) error {
+	for s := range opened {
+		select {
+		case <-s.ready:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		before := e.events
+		if err := e.writeStream(ctx, s.name, s.first); err != nil {
+			return fmt.Errorf("stream %q: %w", s.name, err)
+		}
+		if e.events > before {
+			e.streams++
+		}
+	}
+	return nil
+}
+
+// writeStream writes a stream up to the event that is its last one now, so that it ends even if
+// clients append faster than it reads.
+func (e *liveExport) writeStream(ctx context.Context, name string, page client.Page) error {
+	if err := e.writePage(name, page); err != nil || page.Next == nil {
+		return err
+	}
+	last, found, err := e.lastID(ctx, name)
+	if err != nil || !found {
+		return err
+	}
+	for page.Next != nil {
+		if page, err = e.client.Page(ctx, name, e.options, exportPageEvents, *page.Next); err != nil {
+			return err
+		}
+		if err := e.writePage(name, page); err != nil {
+			return err
+		}
+		if len(page.Events) == 0 {
+			continue
+		}
+		reached, err := event.ParseID(page.Events[len(page.Events)-1].ID)
+		if err != nil || reached.Compare(last) >= 0 {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *liveExport) lastID(ctx context.Context, stream string) (id event.ID, found bool, err error) {
+	o := e.options
+	o.Desc = true
+	o.Limit = 1
+	for ev, err := range e.client.Events(ctx, stream, o) {
+		if err != nil {
+			return id, false, err
+		}
+		id, err = event.ParseID(ev.ID)
+		return id, true, err
+	}
+	return id, false, nil
+}
+
+func (e *liveExport) writePage(stream string, page client.Page) error {
+	for _, ev := range page.Events {
+		id, err := event.ParseID(ev.ID)
+		if err != nil {
+			return fmt.Errorf("an event's id %w", err)
+		}
+		if _, err := e.out.Write(event.AppendLine(e.out.AvailableBuffer(), []byte(stream), id, []byte(ev.Type), ev.Data)); err != nil {
+			return err
+		}
+	}
+	e.events += len(page.Events)
+	return nil
+}
