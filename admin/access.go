@@ -60,22 +60,35 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 			rt.handle(w, r)
 			return
 		}
-		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, cmp.Or(bodyLimits[rt.pattern], bodyMax)))
-		if err != nil {
-			fail(w, http.StatusBadRequest, "the body cannot be read: "+err.Error(), "")
+		memory := bounds.NewHolder(r, nil)
+		defer memory.Close()
+		body, ok := s.receive(w, r, rt, memory)
+		if !ok {
 			return
 		}
 		if _, err := s.admit(r, rt); err != nil { // a body may come long after its header
 			deny(w, r, err)
 			return
 		}
-		r.Body = io.NopCloser(bytes.NewReader(body))
+		r.Body = &receivedBody{ReadCloser: io.NopCloser(bytes.NewReader(body)), data: body}
 		out := &audited{ResponseWriter: w, who: caller.Name, did: rt.pattern}
 		rt.handle(out, r)
 		if !out.repeated {
 			caller.Audit(out.did, out.on, out.err)
 		}
 	}
+}
+
+// receive reads a request's body, or responds with why it cannot.
+func (s *Server) receive(w http.ResponseWriter, r *http.Request, rt route, memory *bounds.Holder) (body []byte, ok bool) {
+	if limit := restoreBodyLimit(rt.pattern); limit > 0 {
+		return s.receiveLarge(w, r, limit, memory)
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, cmp.Or(bodyLimits[rt.pattern], bodyMax)))
+	if err != nil {
+		fail(w, http.StatusBadRequest, "the body cannot be read: "+err.Error(), "")
+	}
+	return body, err == nil
 }
 
 // guard refuses what a web page may have asked for.

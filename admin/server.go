@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/internal/units"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
@@ -76,6 +77,10 @@ type Env struct {
 	Backups BackupRecorder
 	// BackupSource serves the reads of backups. If it is nil, they are refused.
 	BackupSource BackupSource
+	// Restores takes the steps of restores. If it is nil, they are refused.
+	Restores *restorewrite.Service
+	// RestoreMemory limits the bytes that those requests hold; nil: nothing does.
+	RestoreMemory *bounds.Bound
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
 	Examiner Examiner
 }
@@ -122,7 +127,7 @@ type route struct {
 }
 
 func (s *Server) routes() []route {
-	return []route{
+	return append(s.restoreRoutes(), []route{
 		{"GET /{$}", anybody, showRoot},
 		{"GET /healthz", anybody, s.health},
 		{"GET /readyz", anybody, s.ready},
@@ -162,7 +167,7 @@ func (s *Server) routes() []route {
 		{"GET /debug/pprof/profile", keyHolders, pprof.Profile},
 		{"GET /debug/pprof/symbol", keyHolders, pprof.Symbol},
 		{"GET /debug/pprof/trace", keyHolders, pprof.Trace},
-	}
+	}...)
 }
 
 // ServeHTTP answers one request.

@@ -39,9 +39,10 @@ func (w *Write) limit(configured int) int {
 	return w.maxBytes
 }
 
-// rowLimit is the largest row of a table. Those of the built-in ones must stay readable over HTTP.
+// rowLimit is the largest row of a table. Those of the built-in ones must stay readable over HTTP,
+// unless they come from a backup: its cluster may have had higher limits.
 func (w *Write) rowLimit(t *schema.TableView) int {
-	if t.Keyspace == schema.BuiltinKeyspace {
+	if t.Keyspace == schema.BuiltinKeyspace && !t.Restoring() {
 		return w.c.cfg.RowBytes
 	}
 	return w.limit(w.c.cfg.RowBytes)

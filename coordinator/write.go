@@ -133,6 +133,10 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	return w, nil
 }
 
+// Strict makes only replicas count toward the write's level, even if its table is sloppy. It is
+// for before Commit.
+func (w *Write) Strict() { w.terms.strict = true }
+
 // stamp gives a write its timestamp, and what it appends its place, which no client decides.
 // It waits for the clock's ceiling to rise only if it must.
 func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline time.Time) (timestamp, place hlc.Timestamp, err error) {
@@ -238,7 +242,7 @@ func (w *Write) addRow(t *schema.TableView, tok token.Token, key, value []byte) 
 		start: start, end: len(w.added),
 		key:   [2]int{keyStart, keyStart + len(key)},
 		table: t.ID, placement: t.Placement, token: tok,
-		appends: t.AppendOnly && !frees && space != record.SpaceHeads,
+		appends: t.AppendOnly && !frees && space != record.SpaceHeads && !t.Restoring(), // restored rows keep their ingest times
 	})
 }
 

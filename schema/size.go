@@ -19,6 +19,7 @@ const (
 	columnBytes   = 46
 	keyBytes      = 40 // more, of a key column
 	offlineBytes  = 140
+	restoredBytes = 80
 	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	typeBytes     = 64 // of one that has parts
 )
@@ -63,6 +64,9 @@ func (s *Schema) bytes() (n size) {
 		n.add(tableBytes, t.Keyspace, t.Name)
 		if t.Offline != nil {
 			n.add(offlineBytes, t.Offline.Label)
+		}
+		if t.Restored.Label != "" {
+			n.add(restoredBytes, t.Restored.Label)
 		}
 		if t.FirstKeyspace != "" || t.ContentTypes {
 			n.add(movedBytes, t.FirstKeyspace)

@@ -60,6 +60,7 @@ type Table struct {
 	Offline       *Offline `json:"offline,omitempty"`        // nil: clients find it by its name
 	FirstKeyspace string   `json:"first_keyspace,omitempty"` // where its id was created; empty: it was never in another keyspace
 	ContentTypes  bool     `json:"content_types,omitempty"`  // it is a copy of dunlin.kv; see HasContentTypes
+	Restored      Restored `json:"restored,omitzero"`        // zero: its rows are not from a backup
 }
 
 // Identity names a table for its whole life. ID names its rows, and changes when it is truncated.

@@ -60,6 +60,7 @@ func (u Undo) Truncate(keyspace, table string) Change {
 		empty.ID = s.NextTable
 		empty.FirstID = t.Identity()
 		empty.FirstKeyspace = ""
+		empty.Restored = Restored{}
 		next := s.Clone()
 		u.retire(&next, t, ReasonTruncate)
 		next.Tables = append(next.Tables, &empty)

@@ -2,6 +2,8 @@ package main
 
 import (
 	"errors"
+	"os"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -26,7 +28,7 @@ into a cluster of any size.
   dunlin backup list s3://backups/prod --max-age 26h
   dunlin backup prune s3://backups/prod --keep 30d`,
 	}
-	cmd.AddCommand(newBackupCreateCommand(), newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand())
+	cmd.AddCommand(newBackupCreateCommand(), newBackupListCommand(), newBackupVerifyCommand(), newBackupPruneCommand(), newBackupExportCommand())
 	return cmd
 }
 
@@ -45,6 +47,13 @@ func (l *locationFlag) open(location string) (*backup.Repository, error) {
 		return nil, err
 	}
 	return backup.Open(store), nil
+}
+
+// limitBackupHeap makes the collector run sooner where rows of many megabytes are in flight.
+func limitBackupHeap() {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(createHeapBytes)
+	}
 }
 
 // oneLocation checks the arguments of a command that takes only a location.

@@ -134,7 +134,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
 		newStatusCommand(), newDoctorCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
-		newHintsCommand(), newRepairCommand(), newBackupCommand(),
+		newHintsCommand(), newRepairCommand(), newBackupCommand(), newRestoreCommand(),
 		newEventCommand(), newStreamCommand(), newKVCommand(), newCQLCommand(), newBenchCommand(),
 		newVersionCommand(),
 	)

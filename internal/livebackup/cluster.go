@@ -164,6 +164,9 @@ func (c *Cluster) Report(ctx context.Context, report client.BackupReport) error 
 	return c.call(ctx, jsonMessage("/v1/backups", report), func([]byte) error { return nil })
 }
 
+// ID is the id of the cluster.
+func (c *Cluster) ID() uuid.UUID { return c.id }
+
 // Post sends a request that is safe to repeat to one node after another, and returns the body of
 // the first successful response. Only the statuses 400 and 410 end it before RetryTime.
 func (c *Cluster) Post(ctx context.Context, path, contentType string, body []byte) (response []byte, err error) {

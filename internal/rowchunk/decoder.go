@@ -59,6 +59,9 @@ func (d *Decoder) ResetRaw(raw []byte) {
 // Record is what Next has read. Its slices are reused by Next, and its bytes by Reset.
 func (d *Decoder) Record() *Record { return &d.record }
 
+// AtEnd reports whether no record follows the one that Next has read.
+func (d *Decoder) AtEnd() bool { return len(d.rest) == 0 }
+
 // Err is why Next has returned false before the end of the chunk.
 func (d *Decoder) Err() error { return d.err }
 

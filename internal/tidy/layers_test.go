@@ -29,6 +29,7 @@ var layerOf = map[string]int{
 
 	"internal/objstore": 0, "internal/rowchunk": 3, "internal/backup": 4,
 	"internal/segment": 2, "internal/backupwire": 4, "internal/backupread": 5, "internal/livebackup": 5,
+	"internal/restorewrite": 5, "internal/restore": 6, "internal/export": 6,
 	"internal/datadir": 6,
 
 	"internal/kit":  testLayer,

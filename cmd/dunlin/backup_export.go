@@ -1,0 +1,98 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/export"
+)
+
+const eventsTable = "dunlin.events"
+
+func newBackupExportCommand() *cobra.Command {
+	var location locationFlag
+	var id string
+	var o export.Options
+	cmd := &cobra.Command{
+		Use:   "export LOCATION --table KEYSPACE.TABLE",
+		Short: "Write a table of a backup as NDJSON, without a cluster",
+		Long: `Write a table of the newest backup to standard output, one JSON object per line, in no
+particular order. No cluster is needed.
+
+  dunlin.events   events with stream and id, as "dunlin event load" takes them
+  dunlin.kv       bucket, key, the value in hexadecimal after 0x, and its content_type
+  other tables    rows as SELECT JSON returns them, and INSERT JSON takes them
+
+What has expired is left out. Write timestamps and TTLs are not exported: "dunlin restore"
+keeps those. If a file is damaged, the output is incomplete and the exit code is 1.
+"dunlin event export" reads events from a live cluster.
+
+` + locationHelp,
+		Example: `  dunlin backup export /mnt/backups --table shop.orders > orders.ndjson
+  dunlin backup export s3://backups/prod --prefix harbour/ | dunlin event load -f -`,
+		Args: oneLocation,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if o.Table == "" && cmd.Flags().Changed("prefix") {
+				o.Table = eventsTable
+			}
+			if o.Table == "" {
+				return &usageError{errors.New("--table is missing: name the table to export, such as --table " + eventsTable)}
+			}
+			if err := checkTableName("--table", o.Table); err != nil {
+				return &usageError{err}
+			}
+			repo, err := location.open(args[0])
+			if err != nil {
+				return &usageError{err}
+			}
+			return wrap("backup export", exportBackup(cmd, repo, id, o))
+		},
+	}
+	location.add(cmd)
+	f := cmd.Flags()
+	f.StringVar(&id, "backup", "", "`ID` of the backup, or its beginning (default: the newest)")
+	f.StringVar(&o.Table, "table", "", "`KEYSPACE.TABLE` to export (default with --prefix: "+eventsTable+")")
+	f.StringVar(&o.Prefix, "prefix", "", "export only the streams whose names start with `PREFIX`")
+	return cmd
+}
+
+func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o export.Options) error {
+	limitBackupHeap()
+	m, err := repo.Find(cmd.Context(), id, []string{o.Table})
+	if err != nil {
+		return err
+	}
+	loud := cmd.ErrOrStderr()
+	for _, warning := range m.Warnings {
+		fmt.Fprintln(loud, "Warning:", warning)
+	}
+	stop := func() {}
+	if !outIsTerminal() { // a bar would garble the lines
+		display := showProgress(cmd)
+		o.Progress = display.report
+		stop = display.stop
+	}
+	o.Now = time.Now()
+	counts, err := export.Table(cmd.Context(), repo, m, cmd.OutOrStdout(), o)
+	stop()
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(loud, "Exported %s of %s from the backup %s.\n", text.Count(int(counts.Lines), "row", "rows"), o.Table, m.ID)
+	if counts.Lines == 0 && strings.HasSuffix(o.Prefix, "*") {
+		fmt.Fprintln(loud, "The * in --prefix is an ordinary character: leave it out.")
+	}
+	if counts.Expired > 0 {
+		fmt.Fprintf(loud, "%s left out.\n", text.Count(int(counts.Expired), "expired row was", "expired rows were"))
+	}
+	if counts.Expiring > 0 {
+		fmt.Fprintf(loud, "%s a TTL, which the export does not keep.\n", text.Count(int(counts.Expiring), "row has", "rows have"))
+	}
+	return nil
+}

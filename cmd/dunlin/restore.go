@@ -1,0 +1,309 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/livebackup"
+	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// restoreCommand is "dunlin restore".
+type restoreCommand struct {
+	port     adminFlag
+	location locationFlag
+	output   outputFlag
+
+	options     restore.Options
+	backup      string
+	replication string
+	dryRun, yes bool
+}
+
+func newRestoreCommand() *cobra.Command {
+	var c restoreCommand
+	cmd := &cobra.Command{
+		Use:   "restore LOCATION",
+		Short: "Restore a backup into a cluster of any size",
+		Long: `Restore the newest backup in a location, or some of its tables. Missing keyspaces and
+types are created. Each table is filled offline, read back and compared with the backup.
+Then all tables get their names in one step. Timestamps and TTLs stay as they were, and
+what has expired is left out.
+
+A table that has rows, or another definition, is replaced only with --replace. On a
+terminal the command asks first. "dunlin table undrop" brings the replaced table back.
+
+Run an interrupted restore again to resume it. A table that was restored from the same
+backup before is left as it is, unless it has changed and --replace is given.
+
+A table keeps its retention, unless that would delete restored rows at once.
+
+` + locationHelp,
+		Example: `  dunlin restore s3://backups/prod --users
+  dunlin restore /mnt/backups --replication 1 --dry-run
+  dunlin restore /mnt/backups --table shop.orders --as shop.orders_then
+  dunlin restore /mnt/backups --backup 20260301 --table shop.orders --replace`,
+		Args: oneLocation,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := c.check(cmd); err != nil {
+				return &usageError{err}
+			}
+			return wrap("restore", c.run(cmd, args[0]))
+		},
+	}
+	c.port.add(cmd)
+	c.location.add(cmd)
+	c.output.add(cmd, "text", "json")
+	f := cmd.Flags()
+	f.StringVar(&c.backup, "backup", "", "`ID` of the backup, or its beginning (default: the newest)")
+	f.StringSliceVar(&c.options.Tables, "table", nil, "restore only this `KEYSPACE.TABLE`; may be repeated")
+	f.StringVar(&c.options.As, "as", "", "restore the one --table under this `KEYSPACE.TABLE`")
+	f.BoolVar(&c.options.Replace, "replace", false, "replace tables that have rows, or another definition")
+	f.BoolVar(&c.options.Users, "users", false, "also add the users that the cluster lacks, with their passwords and permissions")
+	f.StringVar(&c.replication, "replication", "", "replication of the keyspaces that are created: a `FACTOR`, or DC=FACTOR,… (default: as in the backup)")
+	f.BoolVar(&c.dryRun, "dry-run", false, "show what would be restored, and change nothing")
+	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask before replacing tables")
+	return cmd
+}
+
+// check completes the options from the command line.
+func (c *restoreCommand) check(cmd *cobra.Command) (err error) {
+	o := &c.options
+	// An unset shell variable must not turn into a restore of more, or of something else.
+	for _, name := range []string{"backup", "as", "replication"} {
+		if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
+			return fmt.Errorf("--%s is empty", name)
+		}
+	}
+	if cmd.Flags().Changed("table") && len(o.Tables) == 0 {
+		return errors.New("--table is empty")
+	}
+	for _, name := range o.Tables {
+		if err := checkTableName("--table", name); err != nil {
+			return err
+		}
+	}
+	if o.As != "" && len(o.Tables) != 1 {
+		return errors.New("--as needs exactly one --table")
+	}
+	if o.As != "" {
+		if err := checkTableName("--as", o.As); err != nil {
+			return err
+		}
+	}
+	if c.replication != "" {
+		o.Replication, err = parseReplication(c.replication)
+	}
+	return err
+}
+
+func checkTableName(flag, name string) error {
+	if keyspace, table, _ := strings.Cut(name, "."); keyspace == "" || table == "" {
+		return fmt.Errorf("%s is %q: give keyspace.table, such as dunlin.events", flag, name)
+	}
+	return nil
+}
+
+// parseReplication reads --replication. The cluster checks the names of the datacenters.
+func parseReplication(argument string) (map[string]int, error) {
+	var named []string
+	for part := range strings.SplitSeq(argument, ",") {
+		datacenter, _, found := strings.Cut(part, "=")
+		if !found {
+			datacenter = ""
+		}
+		named = append(named, datacenter)
+	}
+	if strings.ContainsAny(argument, ",=") && slices.Contains(named, "") {
+		return nil, fmt.Errorf("--replication is %q: give one factor, such as 3, or one for each datacenter, such as east=3,west=2", argument)
+	}
+	factors, err := parseFactors(argument, named)
+	return factors, wrap("--replication", err)
+}
+
+func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
+	ctx := cmd.Context()
+	limitBackupHeap()
+	repo, err := c.location.open(location)
+	if err != nil {
+		return &usageError{err}
+	}
+	manifest, err := repo.Find(ctx, c.backup, c.options.Tables)
+	if err != nil {
+		return err
+	}
+	cfg, err := c.port.cluster()
+	if err != nil {
+		return &usageError{err}
+	}
+	cluster, err := livebackup.Connect(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+
+	display := showProgress(cmd)
+	c.options.Progress = func(p backup.Progress) { display.report(p) }
+	prepared, err := restore.Prepare(ctx, repo, manifest, cluster, c.options)
+	display.stop()
+	if err != nil {
+		return err
+	}
+	report := prepared.Report()
+	if c.dryRun {
+		report.DryRun = true
+		return c.print(cmd.OutOrStdout(), report)
+	}
+	if err := c.confirm(cmd, report); err != nil {
+		return err
+	}
+
+	display = showProgress(cmd)
+	report, err = prepared.Run(ctx)
+	display.stop()
+	if err != nil {
+		return err
+	}
+	return c.print(cmd.OutOrStdout(), report)
+}
+
+// confirm asks before tables are replaced. A script needs --yes only if that cannot be undone.
+func (c *restoreCommand) confirm(cmd *cobra.Command, plan *restore.Report) error {
+	replaces := slices.ContainsFunc(plan.Tables, func(t restore.TableReport) bool { return t.Replaces })
+	switch {
+	case c.yes || !replaces:
+		return nil
+	case onTerminal(cmd) && interactive():
+		if err := printRestorePlan(cmd.ErrOrStderr(), plan); err != nil {
+			return err
+		}
+		if !confirm(cmd, "Replace these tables?") {
+			return errors.New("not confirmed: nothing was changed")
+		}
+	case plan.UndoSeconds == 0:
+		return errors.New("the replaced tables would be deleted at once, because the cluster keeps no undo window: add --yes to confirm")
+	}
+	return nil
+}
+
+func (c *restoreCommand) print(out io.Writer, r *restore.Report) error {
+	switch {
+	case c.output.json():
+		return printJSON(out, r)
+	case !r.DryRun:
+		return printRestored(out, r)
+	}
+	if err := printRestorePlan(out, r); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintln(out, "Nothing was changed (--dry-run).")
+	return err
+}
+
+func printRestorePlan(out io.Writer, r *restore.Report) error {
+	fmt.Fprintf(out, "The backup %s has what was written before %s.\n\n", r.Backup, text.Time(&r.Started))
+	var rows [][]string
+	replaces := false
+	for _, t := range r.Tables {
+		action := string(t.Action)
+		switch {
+		case t.Action == restore.ActionKeep:
+			action = "keep: restored from this backup before"
+		case t.Replaces:
+			action += ", replacing the existing table"
+			replaces = true
+		}
+		rows = append(rows, []string{restoredName(&t), fmt.Sprint(t.Rows), text.Bytes(uint64(t.Bytes)), action})
+	}
+	if err := text.Table(out, []string{"TABLE", "ROWS", "SIZE", "ACTION"}, rows); err != nil {
+		return err
+	}
+	fmt.Fprintln(out)
+	switch {
+	case replaces && r.UndoSeconds == 0:
+		fmt.Fprintln(out, "Replaced tables are deleted at once: the cluster keeps no undo window.")
+	case replaces:
+		fmt.Fprintf(out, "Replaced tables can be undropped for %s.\n", units.FormatDuration(time.Duration(r.UndoSeconds)*time.Second))
+	}
+	printRestoreExtras(out, r, "Create", "Add")
+	return nil
+}
+
+func printRestored(out io.Writer, r *restore.Report) error {
+	var rows [][]string
+	var filled, kept int
+	var undo []string
+	for _, t := range r.Tables {
+		rows = append(rows, []string{restoredName(&t), fmt.Sprint(t.Rows), fmt.Sprint(t.Expired), restoredResult(&t)})
+		if t.Action == restore.ActionKeep {
+			kept++
+		} else {
+			filled++
+		}
+		if t.Replaces && !t.UndoUntil.IsZero() {
+			undo = append(undo, fmt.Sprintf("The replaced %s is kept until %s. To get it back: dunlin table undrop %[1]s --as %[1]s_old", t.Name, text.Time(&t.UndoUntil)))
+		}
+	}
+	if err := text.Table(out, []string{"TABLE", "ROWS", "EXPIRED", "RESULT"}, rows); err != nil {
+		return err
+	}
+	fmt.Fprintln(out)
+	printRestoreExtras(out, r, "Created", "Added")
+	for _, line := range undo {
+		fmt.Fprintln(out, text.Plain(line))
+	}
+	if kept > 0 {
+		fmt.Fprintf(out, "%s restored from this backup before, and not touched. --replace restores those that have changed since.\n", text.Count(kept, "table was", "tables were"))
+	}
+	_, err := fmt.Fprintf(out, "Restored %s from the backup %s of %s.\n", text.Count(filled, "table", "tables"), r.Backup, text.Time(&r.Started))
+	return err
+}
+
+func restoredName(t *restore.TableReport) string {
+	if t.Source != t.Name {
+		return t.Source + " as " + t.Name
+	}
+	return t.Name
+}
+
+func restoredResult(t *restore.TableReport) string {
+	if t.Action == restore.ActionKeep {
+		return "restored before"
+	}
+	parts := []string{"restored and verified"}
+	if t.Replaces && t.UndoUntil.IsZero() {
+		parts = append(parts, "the replaced table is deleted")
+	}
+	if t.Skipped > 0 {
+		parts = append(parts, text.Count(int(t.Skipped), "row was", "rows were")+" sent by an earlier run")
+	}
+	if t.Trimmed > 0 {
+		parts = append(parts, text.Count(int(t.Trimmed), "row has", "rows have")+" lost expired cells")
+	}
+	return strings.Join(parts, "; ")
+}
+
+// printRestoreExtras prints all but the tables, with the verbs of a plan or of a result.
+func printRestoreExtras(out io.Writer, r *restore.Report, create, add string) {
+	for _, k := range r.NewKeyspaces {
+		fmt.Fprintln(out, text.Plain(fmt.Sprintf("%s the keyspace %s (%s).", create, k.Name, k.Replication)))
+	}
+	if len(r.NewUsers) > 0 {
+		fmt.Fprintf(out, "%s users: %s\n", add, text.Plain(strings.Join(r.NewUsers, ", ")))
+	}
+	if len(r.KeptUsers) > 0 {
+		fmt.Fprintf(out, "These users exist, and keep their passwords and permissions: %s\n", text.Plain(strings.Join(r.KeptUsers, ", ")))
+	}
+	for _, note := range r.Notes {
+		fmt.Fprintln(out, "note:", text.Plain(note))
+	}
+}
