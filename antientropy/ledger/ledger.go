@@ -28,6 +28,9 @@ type Ledger struct {
 	unread map[token.RangeID]time.Duration // when something was left out that cannot be read
 	round  uint64                          // how many are over
 	began  time.Duration                   // the present one
+	// Nothing can be overdue from before a range got its replicas, or a placement its first table.
+	moved [token.Ranges]time.Duration
+	used  map[string]time.Duration // by placement
 }
 
 // pair is a range and another replica of it.
@@ -53,7 +56,30 @@ func (l *Ledger) meet(v *schema.View) {
 			delete(l.last, p)
 		}
 	}
+	if l.view != nil {
+		l.noteChanges(v)
+	}
 	l.view = v
+}
+
+// noteChanges records which ranges and placements are new in the view after l.view. l.mu is held.
+func (l *Ledger) noteChanges(v *schema.View) {
+	now := time.Since(l.start)
+	for id := range token.RangeID(token.Ranges) {
+		if l.view.Version.Generation != v.Version.Generation || v.Ring.ChangedAt(id) > l.view.Version.Number {
+			l.moved[id] = now
+		}
+	}
+	used := map[string]time.Duration{}
+	for placement := range v.Ring.Placements() {
+		name := overlap.Name(v, placement)
+		if old, ok := l.view.Ring.PlacementNamed(name); ok && l.view.HasTables(old) {
+			used[name] = l.used[name]
+		} else {
+			used[name] = now
+		}
+	}
+	l.used = used
 }
 
 // Credit records that a range was verified with a peer, by a comparison that went by a view:
@@ -89,7 +115,7 @@ func (l *Ledger) Verified(v *schema.View, placement string, id token.RangeID, pe
 type Count struct {
 	Ranges, Never int           // all, and those that were never verified
 	Round         int           // those verified in the present round
-	Oldest        time.Duration // since any was verified last
+	Oldest        time.Duration // since any was last verified, or else became due
 }
 
 // Count counts the ranges of a placement.
@@ -98,9 +124,10 @@ func (l *Ledger) Count(v *schema.View, placement int) (c Count) {
 	defer l.mu.Unlock()
 	l.meet(v)
 	now := time.Since(l.start)
-	l.each(v, placement, func(_ token.RangeID, at time.Duration, ok bool) {
+	used := l.used[overlap.Name(v, placement)]
+	l.each(v, placement, func(id token.RangeID, at time.Duration, ok bool) {
 		c.Ranges++
-		c.Oldest = max(c.Oldest, now-at)
+		c.Oldest = max(c.Oldest, now-max(at, used, l.moved[id]))
 		if !ok {
 			c.Never++
 		} else if at > l.began {

@@ -99,3 +99,36 @@ func TestOtherReplicas(t *testing.T) {
 		t.Error("it does not count that the new replicas were compared")
 	}
 }
+
+// TestNewRangesAreNotOverdue: on a node that has run for long, a topology change or a new keyspace
+// must not look like repair that lags by the node's uptime.
+func TestNewRangesAreNotOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := kit.Cluster(t, kit.Members(2), 2)
+		v := c.View()
+		l := New(self)
+		time.Sleep(10 * time.Hour)
+		for id := range token.RangeID(token.Ranges) {
+			l.Credit(v, overlap.Range{ID: id}, peer, time.Now())
+		}
+
+		c = c.Move(0)
+		c.Schema = c.Schema.Clone()
+		placement := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 2}}
+		c.Schema.Keyspaces = append(c.Schema.Keyspaces, schema.Keyspace{Name: "shop", Replication: placement})
+		table := kit.Days.Table
+		table.Keyspace = "shop"
+		c.Schema.Tables = append(c.Schema.Tables, &table)
+		v = c.View()
+		l.Count(v, 0)
+		time.Sleep(time.Minute)
+
+		v = c.At(9).View() // a later version forgets nothing
+		for keyspace, never := range map[string]int{schema.BuiltinKeyspace: 1, "shop": token.Ranges} {
+			placement, _ := v.PlacementOf(keyspace)
+			if got := l.Count(v, placement); got.Never != never || got.Oldest != time.Minute {
+				t.Errorf("%s: %+v, want %d never verified, for a minute", keyspace, got, never)
+			}
+		}
+	})
+}
