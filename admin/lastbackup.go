@@ -13,7 +13,7 @@ import (
 
 // BackupRecorder keeps the record of the last backup of the whole cluster: *node.Node.
 type BackupRecorder interface {
-	RecordBackup(ctx context.Context, id, destination string) error
+	RecordBackup(ctx context.Context, report client.BackupReport) error
 	// LastBackup is nil if there has been none.
 	LastBackup() *client.LastBackup
 }
@@ -40,7 +40,7 @@ func (s *Server) reportBackup(w http.ResponseWriter, r *http.Request) {
 	operate(w, r, "backup report", asJSON(report), func(ctx context.Context) (client.BackupRecorded, error) {
 		whole := len(report.Tables) == 0
 		if whole {
-			if err := s.env.Backups.RecordBackup(ctx, report.ID, report.Destination); err != nil {
+			if err := s.env.Backups.RecordBackup(ctx, report); err != nil {
 				return client.BackupRecorded{}, err
 			}
 		}
@@ -59,8 +59,20 @@ func checkBackupReport(report client.BackupReport) (field, detail string) {
 	if !valid(report.Destination, backupDestinationMax) {
 		return "destination", fmt.Sprintf("give the backup's directory or URL: 1 to %d bytes, without control characters", backupDestinationMax)
 	}
-	if u, err := url.Parse(report.Destination); err == nil && u.User != nil {
-		return "destination", "give the URL without credentials: it is stored, logged and shown"
+	if report.Endpoint != "" && !valid(report.Endpoint, backupDestinationMax) {
+		return "endpoint", fmt.Sprintf("give the S3 server's URL: at most %d bytes, without control characters", backupDestinationMax)
+	}
+	const noCredentials = "give the URL without credentials: it is stored, logged and shown"
+	switch {
+	case hasCredentials(report.Destination):
+		return "destination", noCredentials
+	case hasCredentials(report.Endpoint):
+		return "endpoint", noCredentials
 	}
 	return "", ""
+}
+
+func hasCredentials(location string) bool {
+	u, err := url.Parse(location)
+	return err == nil && u.User != nil
 }

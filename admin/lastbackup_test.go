@@ -16,9 +16,9 @@ type fakeBackups struct {
 
 func (f *fakeBackups) LastBackup() *client.LastBackup { return f.last }
 
-func (f *fakeBackups) RecordBackup(_ context.Context, id, destination string) error {
+func (f *fakeBackups) RecordBackup(_ context.Context, r client.BackupReport) error {
 	if f.err == nil {
-		f.last = &client.LastBackup{ID: id, Destination: destination}
+		f.last = &client.LastBackup{ID: r.ID, Destination: r.Destination}
 	}
 	return f.err
 }
@@ -39,6 +39,7 @@ func TestOnlyBackupsOfTheWholeClusterAreRecorded(t *testing.T) {
 		{`{"id":"b","destination":"/a\nb"}`, 400, `"field":"destination"`},
 		{`{"id":"b","destination":"` + strings.Repeat("a", backupDestinationMax+1) + `"}`, 400, `"field":"destination"`},
 		{`{"id":"b","destination":"s3://key:secret@bucket"}`, 400, `without credentials`},
+		{`{"id":"b","destination":"s3://bucket","endpoint":"https://key:secret@s3.example"}`, 400, `"field":"endpoint"`},
 		{`{"id":"b","destination":"/backups","table":"shop.orders"}`, 400, `"field":"table"`},
 	} {
 		w := do(s, "POST /v1/backups", c.body)

@@ -11,7 +11,8 @@ import (
 // BackupReport tells a cluster that a backup of it has finished.
 type BackupReport struct {
 	ID          string `json:"id"`
-	Destination string `json:"destination"` // a directory or a URL, without credentials
+	Destination string `json:"destination"`        // a directory or a URL, without credentials
+	Endpoint    string `json:"endpoint,omitempty"` // of an S3 server, if --endpoint named one
 	// Tables are the only tables in the backup. If it is empty, the backup has the whole cluster.
 	Tables []string `json:"tables,omitempty"`
 }
@@ -20,6 +21,7 @@ type BackupReport struct {
 type LastBackup struct {
 	ID          string    `json:"id"`
 	Destination string    `json:"destination"`
+	Endpoint    string    `json:"endpoint,omitempty"`
 	Finished    time.Time `json:"finished"`
 }
 

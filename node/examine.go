@@ -36,7 +36,7 @@ func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		s.Replacing = *doc.Replacing
 	}
 	if b := doc.LastBackup; b != nil {
-		s.LastBackup = &doctor.Backup{ID: b.ID, Destination: b.Destination, Age: n.wall.Now().Sub(b.Finished)}
+		s.LastBackup = &doctor.Backup{ID: b.ID, Destination: b.Destination, Endpoint: b.Endpoint, Age: n.wall.Now().Sub(b.Finished)}
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)

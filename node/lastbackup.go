@@ -11,12 +11,12 @@ import (
 )
 
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
-func (n *Node) RecordBackup(ctx context.Context, id, destination string) error {
+func (n *Node) RecordBackup(ctx context.Context, r client.BackupReport) error {
 	// A time in the future would silence the alert on old backups.
 	if err := n.unfit(); err != nil {
 		return document.Conflictf("report the backup to another node: %v", err)
 	}
-	backup := document.Backup{ID: id, Destination: destination, Finished: n.wall.Now().UTC()}
+	backup := document.Backup{ID: r.ID, Destination: r.Destination, Endpoint: r.Endpoint, Finished: n.wall.Now().UTC()}
 	return n.catalog.Propose(ctx, func(d document.Document) (document.Document, error) {
 		return d.RecordBackup(backup)
 	})

@@ -9,6 +9,7 @@ import "time"
 type Backup struct {
 	ID          string    `json:"id"`
 	Destination string    `json:"destination"`
+	Endpoint    string    `json:"endpoint,omitempty"`
 	Finished    time.Time `json:"finished"` // by the clock of the node that it was reported to
 }
 

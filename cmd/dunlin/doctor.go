@@ -1,15 +1,10 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"net"
 	"net/http"
-	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -17,9 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/doctor"
 )
 
 // doctorFlags are the flags of "dunlin doctor".
@@ -137,7 +130,7 @@ func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
 		})
 		if finding, ok := findingOf(err); ok {
 			reason := fmt.Sprintf("it cannot be checked. %s. %s", finding.Summary, finding.Detail)
-			v = client.StopVerdict{Nodes: []string{}, Reasons: []string{reason}, Permanent: errors.Is(err, errOldRelease)}
+			v = client.StopVerdict{Nodes: []string{}, Reasons: []string{reason}, Permanent: errors.As(err, new(*oldReleaseError))}
 			err = nil
 		}
 		if err != nil || v.Safe || v.Permanent {
@@ -187,88 +180,4 @@ func (f *doctorFlags) print(cmd *cobra.Command, result any, asText func(io.Write
 	}
 	asText(cmd.OutOrStdout())
 	return nil
-}
-
-var errOldRelease = errors.New("no node that could be asked runs a release after 0.2")
-
-// ask puts a question to the node of the flags. If that runs release 0.2, it tries the other
-// members, and self is the id of the first node.
-func (f *doctorFlags) ask(ctx context.Context, question func(c *client.Admin, self string) error) error {
-	c, err := f.port.client() // anew each time: a node's key changes when it restarts
-	switch {
-	case errors.Is(err, fs.ErrNotExist) && f.port.dir != "" && isDirectory(f.port.dir):
-		return &stoppedError{f.port.dir}
-	case err != nil:
-		return &usageError{err}
-	}
-	if err := question(c, client.SelfNode); !isStatus(err, http.StatusNotFound) {
-		return err
-	}
-	_, status, err := moves.Connect(ctx, c)
-	if err != nil {
-		return err
-	}
-	for _, m := range status.Members {
-		other, err := c.At(m.Admin, status.Protected)
-		if m.Self || !m.Alive || err != nil {
-			continue
-		}
-		if err := question(other, status.Node); err == nil || isStatus(err, http.StatusBadRequest) {
-			return err
-		}
-	}
-	return errOldRelease
-}
-
-// stoppedError says that a data directory has no running node.
-type stoppedError struct{ dir string }
-
-func (e *stoppedError) Error() string { return "no node is running in " + e.dir }
-
-func isDirectory(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
-func isStatus(err error, status int) bool {
-	var problem *client.Problem
-	return errors.As(err, &problem) && problem.Status == status
-}
-
-// findingOf makes a finding of an error that is about the asked node, and not about the caller's
-// command line or credentials.
-func findingOf(err error) (client.Finding, bool) {
-	f := client.Finding{Check: "asked-node", Severity: client.SeverityCritical}
-	start := client.Fix{Description: "Start the node, for example with systemd", Command: doctor.StartCommand}
-	var (
-		stopped *stoppedError
-		request *url.Error
-		network *net.OpError
-		problem *client.Problem
-	)
-	switch {
-	case errors.Is(err, errOldRelease):
-		f.Severity = client.SeverityWarning
-		f.Summary = "The asked node runs release 0.2, which cannot diagnose the cluster"
-		f.Detail = "No upgraded member could be asked instead. With authentication on, that needs DUNLIN_USER."
-		f.Fixes = []client.Fix{{Description: "Until one is upgraded, check that all members are alive", Command: "dunlin status --node ADDRESS"}}
-		return f, true
-	case errors.As(err, &stopped):
-		f.Summary = "No node is running in " + stopped.dir
-		f.Detail = "The rest of the cluster was not checked."
-		f.Fixes = []client.Fix{start}
-	case errors.As(err, &request) && (request.Timeout() || errors.As(err, &network) || errors.Is(err, io.EOF)):
-		at, _ := url.Parse(request.URL) // the request was made from it
-		start.Host = at.Hostname()
-		f.Summary = fmt.Sprintf("The node at %s does not respond", at.Host)
-		f.Detail = fmt.Sprintf("The rest of the cluster was not checked: %v.", request.Err)
-		f.Fixes = []client.Fix{start}
-	case errors.As(err, &problem) && problem.Status == http.StatusServiceUnavailable:
-		f.Summary = "The asked node cannot check the cluster"
-		f.Detail = fmt.Sprintf("It says: %s.", problem.Detail)
-	default:
-		return f, false
-	}
-	f.Fixes = append(f.Fixes, client.Fix{Description: "Ask another member", Command: "dunlin doctor --node ADDRESS"})
-	return f, true
 }

@@ -42,8 +42,14 @@ func countFindings(d client.Diagnosis) string {
 	for _, f := range d.Findings {
 		counts[f.Severity]++
 	}
-	return text.Count(counts[client.SeverityCritical], "critical problem", "critical problems") + " and " +
-		text.Count(counts[client.SeverityWarning], "warning", "warnings")
+	var parts []string
+	if n := counts[client.SeverityCritical]; n > 0 {
+		parts = append(parts, text.Count(n, "critical problem", "critical problems"))
+	}
+	if n := counts[client.SeverityWarning]; n > 0 {
+		parts = append(parts, text.Count(n, "warning", "warnings"))
+	}
+	return "found " + strings.Join(parts, " and ")
 }
 
 func printVerdict(out io.Writer, v client.StopVerdict) {

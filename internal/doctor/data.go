@@ -175,10 +175,14 @@ func (e *exam) inProductionFor(d time.Duration) bool {
 	})
 }
 
-// backupDestination is where the last backup went, as a word of a command.
+// backupDestination is where the last backup went, as arguments of a command.
 func (e *exam) backupDestination() string {
-	if e.LastBackup == nil {
-		return "DESTINATION"
+	switch last := e.LastBackup; {
+	case last == nil:
+		return "LOCATION"
+	case last.Endpoint != "":
+		return Quote(last.Destination) + " --endpoint " + Quote(last.Endpoint)
+	default:
+		return Quote(last.Destination)
 	}
-	return Quote(e.LastBackup.Destination)
 }

@@ -115,6 +115,8 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 	switch f.words[0] {
 	case "backup": // AGE DESTINATION
 		s.LastBackup = &Backup{ID: "b7", Age: f.duration(1), Destination: f.rest(2)}
+	case "endpoint": // of that backup
+		s.LastBackup.Endpoint = f.words[1]
 	case "change": // PHASE AGE [WHAT IT WAITS FOR]
 		s.Change = &Change{PhaseAge: f.duration(2)}
 		s.Change.ChangeProgress = client.ChangeProgress{ID: 9, Kind: "join", Phase: f.words[1], Done: 100, Ranges: 768}

@@ -77,7 +77,7 @@ func (e *exam) checkMajority() {
 	}
 	self := e.member(e.Self)
 	// Recovery takes the key of a node, never credentials.
-	recovery := onMachine(self, "Only if their disks are gone, see the plan of a recovery", command+" --data-dir "+Quote(self.Report.DataDir))
+	recovery := onMachine(self, "Only if their disks are gone, see the plan of a recovery; it needs --force to run", command+" --data-dir "+Quote(self.Report.DataDir))
 	e.add(client.Finding{
 		Check: "no-majority", Severity: client.SeverityCritical, Nodes: ids(missing),
 		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
@@ -107,11 +107,11 @@ func (e *exam) nodeDown(m *Member) client.Finding {
 	f := client.Finding{
 		Check: "node-down", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s is down", m.name()),
-		Detail:  fmt.Sprintf("No member that responded reaches it: %s.", m.Err),
+		Detail:  fmt.Sprintf("It has stopped, hangs or is cut off: %s.", m.Err),
 		Fixes:   []client.Fix{start(m)},
 	}
 	if m.DownFor >= time.Second {
-		f.Summary = fmt.Sprintf("Node %s has been down for %s", m.name(), about(m.DownFor))
+		f.Summary = fmt.Sprintf("Node %s has been down for at least %s", m.name(), about(m.DownFor))
 	}
 	if hints := e.HintsFor(m.ID); hints.Count > 0 {
 		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", count(hints.Count, "hint"))

@@ -44,12 +44,12 @@ func (l *lostQuorum) String() string {
 	return fmt.Sprintf("no quorum%s for %d of %d ranges of %s", where, l.ranges, token.Ranges, subject)
 }
 
-// keyspacesByPlacement groups the keyspaces that have tables. Those of a placement have the same
+// keyspacesByPlacement groups the keyspaces with online tables. Those of a placement have the same
 // replicas, so the cost of a check does not grow with the number of keyspaces.
 func keyspacesByPlacement(v *schema.View, ignored []string) map[int][]string {
 	groups := map[int][]string{}
 	seen := map[string]bool{}
-	for _, t := range v.Tables() {
+	for _, t := range v.OnlineTables() {
 		if !seen[t.Keyspace] && !slices.Contains(ignored, t.Keyspace) {
 			groups[t.Placement] = append(groups[t.Placement], t.Keyspace)
 		}

@@ -120,8 +120,8 @@ type GCBlocker struct {
 
 // Backup is the last backup of the whole cluster.
 type Backup struct {
-	ID, Destination string
-	Age             time.Duration
+	ID, Destination, Endpoint string
+	Age                       time.Duration
 }
 
 // versionWithoutReports is the only release that can be a member and does not know the request.

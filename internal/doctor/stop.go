@@ -99,7 +99,7 @@ func (s *Snapshot) losses(o outage, ignored, doubts []string) []string {
 	}
 	isUp := func(m uint16) bool { return o.serves(m, noRange) }
 	if up, voters := s.majority(isUp); 2*up <= voters {
-		reasons = append(reasons, fmt.Sprintf("the catalog would have no majority: %d of %d voters would be left", up, voters))
+		reasons = append(reasons, fmt.Sprintf("the catalog would have no majority: it could count on %d of %d voters", up, voters))
 		for i := range s.Members {
 			if s.Members[i].Voter && !isUp(uint16(i)) {
 				missing[uint16(i)] = true

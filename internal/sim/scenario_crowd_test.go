@@ -59,6 +59,13 @@ func TestManyNodesFoundACluster(t *testing.T) {
 		o.checkShares()
 		o.begin()
 		o.write()
+		// Members are asked at once, so a diagnosis takes one round trip at any size.
+		time.Sleep(10 * time.Second)
+		began := time.Now()
+		o.expectFindings(0)
+		if took := time.Since(began); took > 100*time.Millisecond {
+			t.Errorf("a diagnosis of %d nodes took %s of simulated time", nodes, took)
+		}
 	})
 }
 
