@@ -66,9 +66,8 @@ type Env struct {
 	Guard    Guard // nil lets all pass
 	// Connections bounds how many may be open at once; nil: nothing does.
 	Connections *bounds.Bound
-	// Serving reports whether the node would be ready if it reached a quorum. If it is nil,
-	// /readyz always needs the quorum.
-	Serving func() bool
+	// Local answers /readyz?quorum=false. If it is nil, /readyz always needs the quorum.
+	Local LocalReadiness
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
 	// Undo manages offline tables. If it is nil, their routes are refused.
@@ -83,6 +82,11 @@ type Env struct {
 	RestoreMemory *bounds.Bound
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
 	Examiner Examiner
+}
+
+// LocalReadiness is readiness without regard to the quorum: *node.Node.
+type LocalReadiness interface {
+	LocallyReady() bool
 }
 
 // TablePlanner tells what a change of a table would delete: *node.Node.
@@ -214,7 +218,7 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	reasons := s.env.Node.Unready()
-	if len(reasons) == 0 || !needsQuorum && s.env.Serving != nil && s.env.Serving() {
+	if len(reasons) == 0 || !needsQuorum && s.env.Local != nil && s.env.Local.LocallyReady() {
 		_, _ = io.WriteString(w, "ready\n")
 		return
 	}

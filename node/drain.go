@@ -20,5 +20,5 @@ func (n *Node) drain(g *group) {
 	}
 }
 
-// takesRequests is readiness without regard to the quorum.
-func (n *Node) takesRequests() bool { return n.serving.Load() && n.unfit() == nil }
+// LocallyReady reports whether the node would be ready if it reached a quorum.
+func (n *Node) LocallyReady() bool { return n.serving.Load() && n.unfit() == nil }
