@@ -11,11 +11,10 @@ RUN go mod download
 COPY . .
 ARG VERSION=dev
 RUN scripts/dist/binary.sh "$(go env GOOS)/$(go env GOARCH)" "$VERSION" /out
-RUN scripts/dist/rootfs.sh /out /rootfs
+RUN scripts/dist/rootfs.sh /out /rootfs && chown 65532:65532 /rootfs/data
 
 FROM scratch
 COPY --from=build /rootfs /
-COPY --from=build --chown=65532:65532 /rootfs/data /data
 USER 65532:65532
 WORKDIR /data
 ENV PATH=/usr/bin DUNLIN_DATA_DIR=/data/dunlin

@@ -234,7 +234,7 @@ func (r *chartRelease) backUp() {
 	r.store("Secret/dunlin-backup", kubeObject{Data: map[string]string{"DUNLIN_USER": "backup", "DUNLIN_PASSWORD": password, "ca.pem": r.ca}})
 	r.apply(chartHosts, "backup.destination=/backup/dunlin", "backup.existingClaim=backups", "backup.existingSecret=dunlin-backup")
 	job := r.runJob("dunlin-backup", 8)
-	if rows := job.exec("dunlin", "backup", "export", "/backup/dunlin", "--table", "dunlin.events"); strings.Count(rows, "Knot") != r.written {
-		r.t.Errorf("the backup lacks some of %d events:\n%s", r.written, rows)
+	if out := job.exec("dunlin", "backup", "verify", "--read", "/backup/dunlin"); !strings.Contains(out, fmt.Sprintf("ok: %d rows read", r.written)) {
+		r.t.Errorf("the backup lacks some of %d events:\n%s", r.written, out)
 	}
 }

@@ -170,7 +170,7 @@ func TestDeploySystemd(t *testing.T) {
 	guests := []*guest{bootGuest(w, 1, shared), bootGuest(w, 2, shared), bootGuest(w, 3, shared)}
 	followInstallPage(t, guests)
 	a, c := guests[0], guests[2]
-	a.run("dunlin backup export /mnt/backup/dunlin --table dunlin.events", "Knot")
+	a.run("dunlin backup verify --read /mnt/backup/dunlin", "ok: 1 row read")
 
 	if out := c.run("systemd-analyze verify dunlin.service dunlin-backup.service dunlin-backup.timer"); out != "" {
 		t.Errorf("systemd-analyze verify: %s", out)
