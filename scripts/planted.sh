@@ -276,3 +276,16 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
 
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
   's/baseOf(all, o) == base {/(true || baseOf(all, o) == base) {/'
+
+package=./internal/sim
+scenario=TestUndropAfterTruncate
+plant 'undo: a retry writes to the truncated table' coordinator/retry.go '' \
+  's/t = view.Current(was)/_ = was/'
+
+scenario=TestUndoWindowRestsOnNoOneClock
+plant 'undo: the window begins by one clock' node/undo.go '' \
+  's/return now.Add(all\[len(all)\/2\])/return now/'
+
+scenario=TestEraseCoversTruncatedEvents
+plant 'undo: erasure leaves the truncated events' schema/view.go '' \
+  's/copies = append(copies, t)/_ = t/'

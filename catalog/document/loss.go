@@ -19,6 +19,9 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 	survives := func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }
 	for i, k := range d.Schema.Keyspaces {
 		loss := client.Loss{Keyspace: k.Name, Tables: []string{}}
+		if k.Offline() {
+			loss.Keyspace = k.ClientName() + " (dropped)"
+		}
 		for id := range token.RangeID(token.Ranges) {
 			// A keyspace whose datacenter has no nodes has no replicas, and nothing to lose.
 			if replicas := r.Current(r.PlacementOf(i), id); len(replicas) > 0 && !slices.ContainsFunc(replicas, survives) {
@@ -30,7 +33,11 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 		}
 		loss.Share = float64(loss.Ranges) / token.Ranges
 		for _, t := range d.Schema.Tables {
-			if t.Keyspace == k.Name {
+			switch {
+			case t.Keyspace != k.Name:
+			case t.Offline != nil:
+				loss.Tables = append(loss.Tables, t.Name+" (offline)")
+			default:
 				loss.Tables = append(loss.Tables, t.Name)
 			}
 		}

@@ -24,8 +24,8 @@ func (u *tableUndo) runs(cmd *cobra.Command, run func(c *client.Admin, args []st
 	u.output.add(cmd, "table", "json")
 	u.port.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 && args[0] == "" {
-			return &usageError{errors.New("the name is empty: give KEYSPACE.TABLE, or a KEYSPACE")}
+		if len(args) > 0 && strings.Trim(args[0], ".") == "" { // it would vanish from the request's path
+			return &usageError{fmt.Errorf("the name is %q: give KEYSPACE.TABLE, or a KEYSPACE", args[0])}
 		}
 		if id := cmd.Flags().Lookup("id"); id != nil && id.Changed && id.Value.String() == "0" {
 			return &usageError{errors.New(`--id is 0: "dunlin table offline" lists the ids`)}

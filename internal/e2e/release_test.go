@@ -72,6 +72,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	await(t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
 	r.restart(r.nodes[2], r.release)
 	r.checkStored("both versions run", last, first)
+	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // no undo yet
 	r.restart(last, binary)
 	r.requireLevelUnchanged("one node runs the release")
 
