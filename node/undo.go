@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
 )
@@ -37,6 +38,15 @@ func (n *Node) undoFor(ctx context.Context, tables []uint32) (_ schema.Undo, why
 	if n.catalog.FeatureLevel() < schema.FeatureOfflineTables {
 		return schema.Undo{}, `that needs all members to run this release ("dunlin status" shows the feature level)`
 	}
+	if id, full := n.fullDisk(ctx, tables); full {
+		return schema.Undo{}, fmt.Sprintf("the disk of node %s is full, so the rows are deleted at once", id)
+	}
+	return schema.Undo{Now: medianTime(n.wall.Now(), n.offsets()), Window: n.cfg.UndoWindow}, ""
+}
+
+// fullDisk finds a member whose disk is full and has rows of some tables; without tables, any
+// whose disk is full.
+func (n *Node) fullDisk(ctx context.Context, tables []uint32) (_ ring.NodeID, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, diskPatience)
 	defer cancel()
 	disks, _ := n.survey.Disks(ctx, tables) // it fails only on a node that is no member
@@ -45,10 +55,10 @@ func (n *Node) undoFor(ctx context.Context, tables []uint32) (_ schema.Undo, why
 			continue
 		}
 		if len(tables) == 0 || slices.ContainsFunc(tables, func(table uint32) bool { return disk.Bytes[table] > 0 }) {
-			return schema.Undo{}, fmt.Sprintf("the disk of node %s is full, so the rows are deleted at once", id)
+			return id, true
 		}
 	}
-	return schema.Undo{Now: medianTime(n.wall.Now(), n.offsets()), Window: n.cfg.UndoWindow}, ""
+	return ring.NodeID{}, false
 }
 
 // medianTime is the time by most of this node's and its peers' clocks, or the later of two. An

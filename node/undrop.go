@@ -119,6 +119,10 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 	}
 	u.to.Replaces = u.holder.ID
 	if options.Replace {
+		if id, full := n.fullDisk(ctx, []uint32{u.holder.ID}); full {
+			return u, fmt.Errorf("the disk of node %s is full, so the present rows of %s could not be kept, and nothing was changed: undrop under another name with --as",
+				id, u.holder.FullName())
+		}
 		return u, nil
 	}
 	const advice = "undrop under another name with --as, or add --replace, which takes the present table offline in turn"

@@ -246,18 +246,28 @@ func TestUndoWindowRestsOnNoOneClock(t *testing.T) {
 		defer s.end()
 		s.insertRows("ks.a", wire.All, 0, 5)
 		table := s.node(0).View().TableNamed("ks", "a")
-		time.Sleep(6 * time.Minute) // nodes that have just started trust no clock
-		s.jump(1, -48*time.Hour)
-		time.Sleep(10 * time.Second)
+		// A running node does not believe a jump. One that starts without peers has no choice.
+		misled := func(by time.Duration) {
+			mend := s.sever(1, 0, 2)
+			s.c.Kill(1, false, 0)
+			s.jump(1, by)
+			s.c.Start(1)
+			time.Sleep(30 * time.Second)
+			mend()
+			time.Sleep(time.Minute)
+		}
+		time.Sleep(5 * time.Minute) // nodes that have just started trust no clock
+		misled(-48 * time.Hour)
 		s.warns(1, "DROP TABLE ks.a", "can be undone for 20m")
-		time.Sleep(2 * time.Minute)
-		s.jump(1, 96*time.Hour)
+		dropped := time.Now()
+		time.Sleep(time.Minute)
+		s.kept("ks.a")
+		misled(96 * time.Hour)
 		time.Sleep(7 * time.Minute)
-		s.jump(1, -48*time.Hour)
-		s.restart(0)
+		misled(-48 * time.Hour)
+		s.restart(0) // none has watched the whole window
 		s.restart(2)
-		s.restart(1)
-		time.Sleep(9 * time.Minute)
+		time.Sleep(time.Until(dropped.Add(19 * time.Minute)))
 		s.kept("ks.a")
 		time.Sleep(3 * time.Minute)
 		s.kept()
@@ -292,7 +302,8 @@ func TestUndoGivesWayToAFullDisk(t *testing.T) {
 		s.clean()
 		const full = 2
 		s.run("CREATE TABLE ks.elsewhere (p text, c int, PRIMARY KEY (p, c))")
-		for _, p := range []part{s.on(full, "a"), s.on(full, "b"), s.on(0, "elsewhere")} {
+		s.run("CREATE TABLE ks.live (p text, c int, PRIMARY KEY (p, c))")
+		for _, p := range []part{s.on(full, "live"), s.on(full, "a"), s.on(full, "b"), s.on(0, "elsewhere")} {
 			s.run("INSERT INTO ks.%s (p, c) VALUES ('%s', 1)", p.table, p.partition)
 		}
 		a := s.node(0).View().TableNamed("ks", "a")
@@ -309,6 +320,9 @@ func TestUndoGivesWayToAFullDisk(t *testing.T) {
 		s.kept("ks.elsewhere", "ks.restored")
 		if keys, _ := s.onDisk(a, full); keys > 0 {
 			t.Errorf("%d keys are left", keys)
+		}
+		if _, err := s.node(0).Undrop(t.Context(), "ks.elsewhere", api.UndropOptions{As: "ks.live", Replace: true}); err == nil || !strings.Contains(err.Error(), "is full") {
+			t.Errorf("replacing a table that could not be kept: %v", err)
 		}
 	})
 }
