@@ -30,7 +30,10 @@ import (
 
 var proxiesDir = flag.String("proxies", "", "where scripts/proxies/get.sh has put HAProxy and socat; empty: their tests are skipped")
 
-const balancerHost = "127.0.77.114"
+const (
+	balancerHost  = "127.0.77.114"
+	balancerStats = balancerHost + ":9999"
+)
 
 // TestRollingRestartBehindHAProxy uses examples/haproxy.cfg with its retries turned off. The
 // control shows that the clients notice what the delay prevents.
@@ -75,7 +78,10 @@ func rollBehindHAProxy(t *testing.T, delay string) []*balancedLoad {
 		stops = append(stops, load.start(t))
 	}
 	for _, n := range nodes {
-		time.Sleep(4 * time.Second) // HAProxy takes the last node back after two checks
+		awaitBalanced(t, len(loads)*len(nodes))
+		for _, load := range loads {
+			load.awaitRequests(t, 200)
+		}
 		n.signal(syscall.SIGTERM)
 		n.awaitEnd(readyDeadline)
 		n.start()
@@ -138,15 +144,23 @@ func startHAProxy(t *testing.T, nodes []*node, ca, site string) {
 			t.Fatalf("examples/haproxy.cfg has no %q", edits[i])
 		}
 	}
-	startProxy(t, "usr/sbin/haproxy", "-n", "500", "-f", writeFile(t, strings.NewReplacer(edits...).Replace(example)))
-	awaitPort(t, balancerHost+":8443")
+	global := "global\n  maxconn 500\n  stats socket ipv4@" + balancerStats + "\n"
+	startProxy(t, "usr/sbin/haproxy", "-f", writeFile(t, global+strings.NewReplacer(edits...).Replace(example)))
+	awaitBalanced(t, 2*len(nodes))
 }
 
-func awaitPort(t *testing.T, address string) {
+// awaitBalanced waits until so many servers pass HAProxy's checks.
+func awaitBalanced(t *testing.T, servers int) {
 	t.Helper()
-	await(t, readyDeadline, address+" to accept", func() bool {
-		c, err := net.Dial("tcp", address)
-		return err == nil && c.Close() == nil
+	await(t, readyDeadline, "HAProxy to use all nodes", func() bool {
+		c, err := net.Dial("tcp", balancerStats)
+		if err != nil {
+			return false
+		}
+		defer c.Close()
+		fmt.Fprintln(c, "show stat -1 4 -1") // the servers of all proxies
+		stats, _ := io.ReadAll(c)
+		return strings.Count(string(stats), ",UP,") == servers
 	})
 }
 
@@ -187,9 +201,11 @@ func (l *balancedLoad) start(t *testing.T) (stop func()) {
 		clients.Go(func() {
 			c := &keepAlive{ctx: ctx, load: l}
 			defer c.close()
+			pace := time.NewTicker(20 * time.Millisecond)
+			defer pace.Stop()
 			for ctx.Err() == nil {
 				step(c)
-				time.Sleep(20 * time.Millisecond)
+				<-pace.C
 			}
 		})
 	}
@@ -208,6 +224,17 @@ func (l *balancedLoad) start(t *testing.T) (stop func()) {
 	}
 	t.Cleanup(stop)
 	return stop
+}
+
+func (l *balancedLoad) awaitRequests(t *testing.T, more int) {
+	t.Helper()
+	count := func() int {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.requests
+	}
+	goal := count() + more
+	await(t, readyDeadline, "requests through "+l.name, func() bool { return count() >= goal })
 }
 
 // longPoll returns a step that polls from where the last poll ended.
