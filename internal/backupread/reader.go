@@ -42,6 +42,9 @@ const (
 	readTime = time.Minute
 	// maxPause limits the pause after a page.
 	maxPause = 2 * time.Second
+	// trivialBytes is the size below which a segment ends without a pause. Its time is spent
+	// waiting for the network, and a cluster may have thousands of tables with no more.
+	trivialBytes = 32 << 10
 )
 
 // Errors of Read, besides the coordinator's and backupwire.ErrTableGone.
@@ -132,23 +135,25 @@ func (r *Reader) read(ctx context.Context, q *backupwire.Request, level quorum.L
 	w.next.SkipRepair = true
 
 	deadline := time.Now().Add(readTime)
-	for more := true; more && !builder.Full() && time.Now().Before(deadline); {
+	began := time.Now() // of the work since the last pause
+	for {
 		// A clock that is ahead would hide rows that have not expired.
 		if err := r.env.ClockFault(); err != nil && (level == quorum.EachQuorum || level == quorum.All) {
 			return nil, fmt.Errorf("this node cannot tell which rows have expired: %w", err)
 		}
-		began := time.Now()
 		page, err := r.env.Scan(ctx, &w.next)
 		if err != nil {
 			return nil, err
 		}
-		more = w.take(page)
+		if more := w.take(page); !more || builder.Full() || !time.Now().Before(deadline) {
+			break
+		}
 		if err := r.pause(ctx, began); err != nil {
 			return nil, err
 		}
+		began = time.Now()
 	}
 
-	began := time.Now()
 	// A column may have been added since the read began. The newest definition knows all of them.
 	table = r.env.View().Table(table.ID)
 	if table == nil {
@@ -156,8 +161,8 @@ func (r *Reader) read(ctx context.Context, q *backupwire.Request, level quorum.L
 	}
 	parts, end := builder.Finish(w.reached)
 	response, err := backupwire.NewResponse(table.Table, parts, end)
-	if err != nil {
-		return nil, err
+	if err != nil || builder.Size() < trivialBytes {
+		return response, err
 	}
 	return response, r.pause(ctx, began)
 }

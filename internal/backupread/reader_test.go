@@ -14,7 +14,9 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backupwire"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/rowchunk"
 	"github.com/dunlindb/dunlin/internal/segment"
+	"github.com/dunlindb/dunlin/record"
 )
 
 const scanTime = 10 * time.Millisecond
@@ -68,11 +70,35 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+func TestEmptyTablesAreNotPaced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		env, q := newEnv(t)
+		env.Pace = func() float64 { return 0 }
+		began := time.Now()
+		if err := New(*env, budgetPerPermit).Read(t.Context(), q, discard); err != nil || time.Since(began) != scanTime {
+			t.Errorf("it took %s: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestReadsFollowThePace(t *testing.T) {
-	for pace, want := range map[float64]time.Duration{1: scanTime, 0.25: 4 * scanTime, 0: scanTime + 2*maxPause} {
+	// The shared compressor makes a channel at its first use, which must not belong to one bubble.
+	if _, err := new(rowchunk.Encoder).Finish(nil); err != nil {
+		t.Fatal(err)
+	}
+	for pace, want := range map[float64]time.Duration{1: 2 * scanTime, 0.25: 8 * scanTime, 0: 2 * (scanTime + maxPause)} {
 		synctest.Test(t, func(t *testing.T) {
 			env, q := newEnv(t)
 			env.Pace = func() float64 { return pace }
+			pages := 0
+			env.Scan = func(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error) {
+				time.Sleep(scanTime)
+				pages++
+				row := coordinator.Row{Suffix: kit.Rows.Suffix(pages)}
+				row.Row.Cells = []record.Cell{{Column: kit.Column, Timestamp: 1, Value: make([]byte, trivialBytes)}}
+				p := coordinator.Partition{Key: []byte("p"), Rows: []coordinator.Row{row}}
+				return &coordinator.ScanResult{Partitions: []coordinator.Partition{p}, More: pages < 2, End: coordinator.Position{Partition: p.Key, Suffix: row.Suffix}}, nil
+			}
 			r := New(*env, budgetPerPermit)
 			began := time.Now()
 			if err := r.Read(t.Context(), q, discard); err != nil || time.Since(began) != want {

@@ -44,10 +44,23 @@ type Options struct {
 	Apart bool
 	// Beat, if set, is the virtual time so far, for a watchdog outside the bubble.
 	Beat *atomic.Int64
+
+	// beside, if set, runs while the faults do, until ctx ends.
+	beside func(ctx context.Context, w *workload)
+	// finally, if set, is called after the final reads.
+	finally func(w *workload)
 }
 
 func (o Options) plan() PlanOptions {
 	return PlanOptions{Nodes: o.Nodes + o.Spare, Length: o.Length, MaxSkew: o.MaxSkew, Kinds: o.Kinds}
+}
+
+func (o Options) startBeside(ctx context.Context, w *workload) (wait func()) {
+	var running sync.WaitGroup
+	if o.beside != nil {
+		running.Go(func() { o.beside(ctx, w) })
+	}
+	return running.Wait
 }
 
 // DefaultOptions are five nodes, four clients, and one virtual hour.
@@ -147,6 +160,7 @@ func Run(o Options) Report {
 		c.load(w, clients[:o.Clients], r.Plan, func(ctx context.Context) {
 			defer tail.start(ctx)()
 			defer batches.start(ctx)()
+			defer o.startBeside(ctx, w)()
 			if o.Spare > 0 {
 				operator.run(ctx)
 			}
@@ -161,6 +175,9 @@ func Run(o Options) Report {
 			}
 			w.finish(context.Background(), o.Clients, own)
 			batches.finish(&r, tail)
+			if o.finally != nil {
+				o.finally(w)
+			}
 		}
 	}
 	for _, x := range clients {
