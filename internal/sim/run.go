@@ -63,6 +63,12 @@ func (o Options) startBeside(ctx context.Context, w *workload) (wait func()) {
 	return running.Wait
 }
 
+func (o Options) runFinally(w *workload) {
+	if o.finally != nil {
+		o.finally(w)
+	}
+}
+
 // DefaultOptions are five nodes, four clients, and one virtual hour.
 func DefaultOptions(seed uint64, launch Launch) Options {
 	return Options{
@@ -175,9 +181,7 @@ func Run(o Options) Report {
 			}
 			w.finish(context.Background(), o.Clients, own)
 			batches.finish(&r, tail)
-			if o.finally != nil {
-				o.finally(w)
-			}
+			o.runFinally(w)
 		}
 	}
 	for _, x := range clients {
