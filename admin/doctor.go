@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 
 	"github.com/dunlindb/dunlin/client"
@@ -31,9 +32,14 @@ func (s *Server) examine(w http.ResponseWriter, r *http.Request) *doctor.Snapsho
 	return snapshot
 }
 
-// knownParameters refuses a misspelled parameter, which would silently change the verdict.
+// knownParameters refuses a misspelled or malformed parameter, which would silently change the verdict.
 func knownParameters(w http.ResponseWriter, r *http.Request, known ...string) bool {
-	for name := range r.URL.Query() {
+	query, err := url.ParseQuery(r.URL.RawQuery)
+	if err != nil {
+		fail(w, http.StatusBadRequest, "the query cannot be read: "+err.Error(), "")
+		return false
+	}
+	for name := range query {
 		if !slices.Contains(known, name) {
 			fail(w, http.StatusBadRequest, fmt.Sprintf("there is no parameter %q: the parameters are %q", name, known), name)
 			return false
