@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -196,6 +197,20 @@ func TestRestoreKeepsRetentionUnlessItDeletes(test *testing.T) {
 		if got := t.values(definition.Name); result.Tables[0].Retention != want || len(got) != 2 {
 			t.Errorf("with a row of %d hours: a retention of %s, and the rows %q", age, result.Tables[0].Retention, got)
 		}
+	}
+}
+
+func TestRestoreKeepsItsPromiseOfUndo(test *testing.T) {
+	t := newRestoreTest(test)
+	t.createEmpty("t")
+	t.must(t.insert("t", "mine"))
+	req := t.request("b", "t", 3)
+	req.Replace = true
+	req.RequireUndo = true
+	t.fill(req, testRecord("restored", time.Now(), 3))
+	t.service.Undo = func(context.Context) schema.Undo { return schema.Undo{Now: time.Now()} }
+	if _, err := t.service.Finish(t.Context(), req); !restorewrite.Refused(err) || !slices.Equal(t.values("t"), []string{"mine"}) {
+		t.Errorf("without an undo window: %v, and the rows %q", err, t.values("t"))
 	}
 }
 

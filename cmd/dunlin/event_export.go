@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -115,7 +116,7 @@ type openedStream struct {
 
 func (e *liveExport) openAll(ctx context.Context, workers *errgroup.Group, streams iter.Seq2[client.Stream, error], opened chan<- *openedStream) error {
 	for listed, err := range streams {
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Field == "r" && p.Status == 400 {
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Field == "r" && !strings.Contains(p.Detail, "consistency level") {
 			return fmt.Errorf("list the streams: %w (nodes of release 0.2 cannot list streams at a consistency level)", err)
 		}
 		if err != nil {

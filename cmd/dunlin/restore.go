@@ -71,7 +71,7 @@ A table keeps its retention, unless that would delete restored rows at once.
 	f.BoolVar(&c.options.Users, "users", false, "also add the users that the cluster lacks, with their passwords and permissions")
 	f.StringVar(&c.replication, "replication", "", "replication of the keyspaces that are created: a `FACTOR`, or DC=FACTOR,… (default: as in the backup)")
 	f.BoolVar(&c.dryRun, "dry-run", false, "show what would be restored, and change nothing")
-	f.BoolVarP(&c.yes, "yes", "y", false, "do not ask before replacing tables")
+	f.BoolVarP(&c.yes, "yes", "y", false, "replace tables without asking, even if they cannot be undropped")
 	return cmd
 }
 
@@ -190,7 +190,7 @@ func (c *restoreCommand) confirm(cmd *cobra.Command, plan *restore.Report) error
 			return errors.New("not confirmed: nothing was changed")
 		}
 	case plan.UndoSeconds == 0:
-		return errors.New("the replaced tables would be deleted at once, because the cluster keeps no undo window: add --yes to confirm")
+		return errors.New("the replaced tables would be deleted at once, because tables.undo_window is 0 or a disk is full: add --yes to confirm")
 	}
 	return nil
 }
@@ -230,7 +230,7 @@ func printRestorePlan(out io.Writer, r *restore.Report) error {
 	fmt.Fprintln(out)
 	switch {
 	case replaces && r.UndoSeconds == 0:
-		fmt.Fprintln(out, "Replaced tables are deleted at once: the cluster keeps no undo window.")
+		fmt.Fprintln(out, "Replaced tables are deleted at once, because tables.undo_window is 0 or a disk is full.")
 	case replaces:
 		fmt.Fprintf(out, "Replaced tables can be undropped for %s.\n", units.FormatDuration(time.Duration(r.UndoSeconds)*time.Second))
 	}
@@ -250,7 +250,7 @@ func printRestored(out io.Writer, r *restore.Report) error {
 			filled++
 		}
 		if t.Replaces && !t.UndoUntil.IsZero() {
-			undo = append(undo, fmt.Sprintf("The replaced %s is kept until %s. To get it back: dunlin table undrop %[1]s --as %[1]s_old", t.Name, text.Time(&t.UndoUntil)))
+			undo = append(undo, fmt.Sprintf("The replaced %s is kept until %s. To get it back: dunlin table undrop %[1]s --replace", t.Name, text.Time(&t.UndoUntil)))
 		}
 	}
 	if err := text.Table(out, []string{"TABLE", "ROWS", "EXPIRED", "RESULT"}, rows); err != nil {

@@ -28,7 +28,7 @@ const (
 
 func skipRestoreIfShort(t *testing.T) {
 	if testing.Short() {
-		t.Skip("starts two clusters")
+		t.Skip("takes several seconds")
 	}
 }
 
@@ -63,7 +63,7 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	_, cursor := tailUntilNow(t, source, "start")
 	source.loadEvents(100)
 	later, _ := tailUntilNow(t, source, cursor)
-	secret := addUser(t, source, "ada", "--read", "table:shop.orders")
+	secret := addUser(t, source, "ada", "--read", "table:shop.orders", "--read", "harbour/*")
 	addUser(t, source, "bob", "--read", "keyspace:*")
 	source.runCQL(`INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 4`)
 	location := source.backUp()
@@ -87,6 +87,9 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 		if want := map[string]int64{"shop.readings": 1}[table.Name]; table.Expired != want {
 			t.Errorf("%s: %d rows have expired, want %d", table.Name, table.Expired, want)
 		}
+	}
+	if !hasNote(report, "shop.readings keeps its retention of 30d") || !hasNote(report, "dunlin auth on") {
+		t.Errorf("the notes: %q", report.Notes)
 	}
 	if offline := target.offlineTables(); strings.Contains(offline, "dunlin") || strings.Contains(offline, "shop") {
 		t.Errorf("tables are left offline: %s", offline)
@@ -117,12 +120,14 @@ func TestRestoreIntoAnotherCluster(t *testing.T) {
 	requireSameLines(t, "after a second restore", target.dump(), before)
 
 	protect(t, nodes)
-	for user, password := range map[string]string{"ada": secret, "bob": bobsSecret} {
-		target.login = client.Login{User: user, Password: password}
-		stream := map[string]string{"ada": "", "bob": "other"}[user]
-		_, err := connect(t, 1, target).Page(t.Context(), "other", client.ReadOptions{}, 1, "")
-		if status := httpStatus(err); stream == "" && status != 403 || stream != "" && err != nil {
-			t.Errorf("%s reads a stream: %v", user, err)
+	for _, c := range []struct {
+		user, password, stream string
+		allowed                bool
+	}{{"ada", secret, "harbour/a", true}, {"ada", secret, "other", false}, {"bob", bobsSecret, "other", true}, {"bob", bobsSecret, "harbour/a", false}} {
+		target.login = client.Login{User: c.user, Password: c.password}
+		_, err := connect(t, 1, target).Page(t.Context(), c.stream, client.ReadOptions{}, 1, "")
+		if c.allowed && err != nil || !c.allowed && httpStatus(err) != 403 {
+			t.Errorf("%s reads %s: %v", c.user, c.stream, err)
 		}
 	}
 }
@@ -167,6 +172,23 @@ CREATE TYPE clash.address (street int)`)
 	n.runCQL(`TRUNCATE shop.orders`)
 	n.restore(location, "--table", "shop.orders")
 	requireSameLines(t, "after TRUNCATE", orders("shop.orders"), backedUp)
+}
+
+func TestRestoreWithoutAnUndoWindow(t *testing.T) {
+	skipRestoreIfShort(t)
+	n := newNodes(t, restoreSource, 1)[0]
+	n.env = []string{"DUNLIN_TABLES_UNDO_WINDOW=0"}
+	n.start()
+	n.awaitReady()
+	n.runCQL(shopSchema + `INSERT INTO shop.readings (sensor, at, value) VALUES ('lasting', toTimestamp(now()), 1)
+INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 3`)
+	location := n.backUp()
+	await(t, 10*time.Second, "a row to expire", func() bool { return len(n.selectAll(`SELECT value FROM shop.readings`)) == 1 })
+	n.restoreFails("add --yes", location, "--table", "shop.readings", "--replace")
+	table := n.restore(location, "--table", "shop.readings", "--replace", "--yes").Tables[0]
+	if table.Rows != 1 || !table.Replaces || !table.UndoUntil.IsZero() {
+		t.Errorf("%+v", table)
+	}
 }
 
 func TestRestoreOfADamagedBackupChangesNothing(t *testing.T) {

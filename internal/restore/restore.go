@@ -153,6 +153,7 @@ func (r *Restore) keepUnchanged(ctx context.Context) error {
 
 // Run carries the restore out. After an error, running it again resumes it.
 func (r *Restore) Run(ctx context.Context) (*Report, error) {
+	r.request.RequireUndo = r.plan.UndoSeconds > 0
 	begun, err := r.askPlan(ctx, restorewrite.BeginPath)
 	if err != nil {
 		return nil, err
@@ -193,6 +194,9 @@ const resumeAdvice = `what has been sent is kept offline: run the command again 
 
 // giveUp takes back what this run has created, if running it again could not help.
 func (r *Restore) giveUp(ctx context.Context, begun *restorewrite.Plan, cause error) error {
+	if ctx.Err() != nil {
+		return errors.New("interrupted; " + resumeAdvice)
+	}
 	hopeless := errors.As(cause, new(*backup.DamageError)) || errors.As(cause, new(*mismatchError)) || refused(cause)
 	if !hopeless {
 		return fmt.Errorf("%w; %s", cause, resumeAdvice)

@@ -55,6 +55,9 @@ func (s *Service) name(ctx context.Context, req *Request, found *survey) error {
 		if st.State == Absent || st.ID != st.table.Verified {
 			return refusef("the table that was filled for %s has been dropped: run the restore again", st.table.Definition.FullName())
 		}
+		if st.Replaces && req.RequireUndo && found.undo.Window <= 0 {
+			return refusef("%s was not replaced, because it could not be undropped any more: free disk space, or confirm with --yes", st.table.Definition.FullName())
+		}
 	}
 	if !slices.ContainsFunc(found.steps, func(st step) bool { return st.unnamed() }) {
 		return nil

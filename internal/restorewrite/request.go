@@ -46,6 +46,9 @@ type Request struct {
 	Tables  []Table       `json:"tables"`
 	Users   []access.User `json:"users,omitempty"`
 	Replace bool          `json:"replace,omitempty"` // tables that have rows may be displaced
+	// RequireUndo refuses to displace rows without an undo window. The restore itself may fill a
+	// disk, and so end the window that its plan has promised.
+	RequireUndo bool `json:"require_undo,omitempty"`
 }
 
 // Table is a table to restore.
