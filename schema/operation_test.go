@@ -109,6 +109,8 @@ func TestSameSeesEveryField(t *testing.T) {
 			b.Columns[1].Desc = true
 		case reflect.Map:
 			b.Options = map[string]string{"comment": ""}
+		case reflect.Struct:
+			b.Restored.Pending = true
 		case reflect.Pointer:
 			b.Offline = &Offline{Reason: ReasonDrop}
 		case reflect.Int64:

@@ -138,7 +138,10 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 		table := &Table{
 			math.MaxUint32, text(), text(), slices.Repeat([]Column{column}, rapid.IntRange(0, 200).Draw(t, "columns")), math.MaxUint16, math.MaxInt64, math.MaxInt64,
 			math.MaxUint32, true, true, RepairBlocking, math.MaxUint64, math.MaxUint32, TTLMax, map[string]string{text(): text()},
-			nil, "", false,
+			nil, "", false, Restored{},
+		}
+		if rapid.Bool().Draw(t, "restored") {
+			table.Restored = Restored{"x" + text(), math.MaxUint32, true, true}
 		}
 		if rapid.Bool().Draw(t, "offline") {
 			table.Offline = &Offline{ReasonDropKeyspace, text(), noon, noon}
