@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -42,6 +43,8 @@ type Stopped struct {
 	RowReader
 	// Format is the directory's format version: an older one, or that of this release.
 	Format uint64
+	// LostRows and LostHints say that a log is damaged: the store lacks all that was written after that.
+	LostRows, LostHints bool
 }
 
 // Meta returns the meta store.
@@ -71,6 +74,10 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 	if e.meta, err = w.openStore(e, metaDir, nil); err != nil {
 		return nil, err
 	}
+	// An earlier state of the meta store would pass for the present one, with its catalog and horizons.
+	if hole, err := newestLogHasHole(filepath.Join(dir, metaDir)); err != nil || hole {
+		return nil, cmp.Or(err, fmt.Errorf("storage: the log of the store %s: %w", metaDir, ErrCorrupt))
+	}
 	if s.Format, err = e.storedFormat(); err != nil {
 		return nil, err
 	}
@@ -78,6 +85,12 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 		return nil, err
 	}
 	if e.rows, err = w.openStore(e, rowsDir, e.merger()); err != nil {
+		return nil, err
+	}
+	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {
+		return nil, err
+	}
+	if s.LostHints, err = newestLogHasHole(filepath.Join(dir, hintsDir)); err != nil {
 		return nil, err
 	}
 	return s, e.checkStoreIDs()

@@ -123,12 +123,17 @@ func (s *Source) checkCoverage(t *table, readable []token.Set) error {
 	failure := &CoverageError{Table: t.ClientName(), Level: s.opts.Level}
 	lacking := map[string]bool{}
 	for r := range token.AllRanges().All() {
-		var given quorum.Replicas
+		var given, counted quorum.Replicas
 		var others []*ring.Member
 		for i, member := range view.Ring.Writers(t.Placement, r) {
 			m := view.Ring.Member(member)
-			if dir := s.indexOf(m.ID); dir >= 0 && readable[dir].Has(r) {
+			dir := s.indexOf(m.ID)
+			if dir >= 0 && readable[dir].Has(r) {
 				given.Add(i)
+			}
+			// What precedes the damage in a log is a true earlier state, but lacks acknowledged writes.
+			if given.Has(i) && !s.dirs[dir].store.LostRows {
+				counted.Add(i)
 			} else {
 				others = append(others, m)
 			}
@@ -139,7 +144,7 @@ func (s *Source) checkCoverage(t *table, readable []token.Set) error {
 			return fmt.Errorf("table %s: %w", t.ClientName(), err)
 		case given == 0:
 			failure.Absent++
-		case s.opts.Level != quorum.One && !enough(sets, given):
+		case s.opts.Level != quorum.One && !enough(sets, counted):
 			failure.Short++
 		default:
 			continue

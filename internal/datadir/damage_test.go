@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -97,6 +98,41 @@ func TestReplicasDamagedInDifferentRanges(t *testing.T) {
 	r := open(t, levelOne(), disks...)
 	r.expect(kit.Rows.ID, all...)
 	r.expectWarning(disks[0].path, disks[1].path)
+}
+
+// flipLog changes a byte among the last writes in a store's log.
+func (d *disk) flipLog(store string) {
+	d.must(d.engine.Close())
+	names, err := filepath.Glob(filepath.Join(d.path, store, "*.log"))
+	d.must(err)
+	data, err := os.ReadFile(slices.Max(names))
+	d.must(err)
+	data[len(data)-20] ^= 0xff
+	d.must(os.WriteFile(slices.Max(names), data, 0o600))
+}
+
+func TestDamagedLogs(t *testing.T) {
+	disks := newDisks(t, kit.Cluster(t, kit.Members(3), 3, kit.Rows), 3)
+	for _, d := range disks {
+		d.write(kit.Rows.Entry("p", 1, 1, "first"))
+		d.write(kit.Rows.Entry("p", 2, 1, "second"))
+		d.logBatch(1, kit.Rows.Entry("p", 1, 1, "first"))
+	}
+	disks[0].flipLog("rows")
+	r := open(t, eachQuorum(), disks...)
+	r.expect(kit.Rows.ID, "first", "second")
+	r.expectWarning("the log of " + disks[0].path + " is damaged")
+	_, err := tryOpen(t, eachQuorum(), disks[:2]...)
+	expectError(t, err, "too few replicas", disks[0].path+" (damaged)")
+	open(t, levelOne(), disks[0]).expect(kit.Rows.ID, "first")
+
+	disks[1].flipLog("hints")
+	_, err = tryOpen(t, eachQuorum(), disks...)
+	expectError(t, err, "hints of "+disks[1].path+" are damaged")
+
+	disks[2].flipLog("meta")
+	_, err = tryOpen(t, levelOne(), disks[2])
+	expectError(t, err, disks[2].path+" is damaged", "Leave it out")
 }
 
 func TestUndecodableRow(t *testing.T) {

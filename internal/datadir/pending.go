@@ -29,7 +29,11 @@ func (s *Source) loadPending(ctx context.Context) (err error) {
 	}
 	for _, d := range s.dirs {
 		hints := d.store.Hints()
-		for _, err := range []error{hinted.EachCounted(hints, add), batchlog.EachStored(hints, add)} {
+		errs := []error{hinted.EachCounted(hints, add), batchlog.EachStored(hints, add)}
+		if d.store.LostHints {
+			errs = append(errs, fmt.Errorf("%w in their log", storage.ErrCorrupt))
+		}
+		for _, err := range errs {
 			if err == nil {
 				continue
 			}

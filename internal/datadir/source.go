@@ -143,6 +143,9 @@ func (s *Source) add(d *directory) error {
 				other.path, d.path, d.node, formatTime(other.lastRun), formatTime(d.lastRun))
 		}
 	}
+	if d.store.LostRows {
+		s.warnf("the log of %s is damaged: its latest writes are missing, unless another replica has them", d.path)
+	}
 	s.dirs = append(s.dirs, d)
 	if s.newest == nil || d.catalog.Version.After(s.newest.catalog.Version) {
 		s.newest = d

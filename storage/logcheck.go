@@ -1,0 +1,119 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+)
+
+// Pebble's log is blocks of chunks. A chunk's header is
+//
+//	checksum u32 | length u16 | type u8 | log number u32 | synced offset u64, from logTypeSynced on
+//
+// in little endian. A log that was closed ends with an empty header of the next log's number.
+const (
+	logBlockSize        = 32 << 10
+	logHeaderSize       = 11
+	logSyncedHeaderSize = logHeaderSize + 8
+	logTypeFirst        = 5
+	logTypeSynced       = 9
+	logTypeLast         = 12
+)
+
+// newestLogHasHole reports whether recovery would silently stop in the middle of a store's newest log.
+//
+// Pebble takes an invalid chunk in that log for the torn end of a crash, unless a later block proves
+// that it was synced. So it misses damage in the last block, and anywhere in a store's first log,
+// whose chunks have no synced offset. A running node gets those writes back by anti-entropy, but
+// a reader of its directory would not know that they are missing.
+func newestLogHasHole(dir string) (bool, error) {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return false, err
+	}
+	var newest uint64
+	var name string
+	for _, f := range files {
+		digits, isLog := strings.CutSuffix(f.Name(), ".log")
+		if number, _ := strconv.ParseUint(digits, 10, 64); isLog && number > newest {
+			newest = number
+			name = f.Name()
+		}
+	}
+	if name == "" {
+		return false, nil
+	}
+	data, err := os.ReadFile(filepath.Join(dir, name))
+	return logFile{data, uint32(newest)}.hasHole(), err
+}
+
+type logFile struct {
+	data   []byte
+	number uint32 // chunks with a lower one are left from an earlier use of the file
+}
+
+func (l logFile) hasHole() bool {
+	end := l.readableEnd()
+	if end >= len(l.data) || l.closesAt(end) {
+		return false
+	}
+	for at := end + 1; at < len(l.data); at++ {
+		// A chunk with a synced offset below the hole may have overtaken it on the way to the disk.
+		if size, synced := l.chunkAt(at); size > 0 && synced > uint64(end) || l.closesAt(at) {
+			return true
+		}
+	}
+	return false
+}
+
+// readableEnd is the offset of the first chunk that is not valid.
+func (l logFile) readableEnd() (at int) {
+	for at < len(l.data) {
+		size, _ := l.chunkAt(at)
+		if rest := logBlockSize - at%logBlockSize; size == 0 && rest < logSyncedHeaderSize && !l.closesAt(at) {
+			size = rest // padding
+		}
+		if size == 0 {
+			break
+		}
+		at += size
+	}
+	return at
+}
+
+// chunkAt returns the size of a valid chunk, or 0, and up to where the log was synced when it was
+// written. For a chunk that does not say, that is its own offset.
+func (l logFile) chunkAt(at int) (size int, synced uint64) {
+	b := l.data[at:]
+	if len(b) < logHeaderSize || b[6] < logTypeFirst || b[6] > logTypeLast || binary.LittleEndian.Uint32(b[7:]) != l.number {
+		return 0, 0
+	}
+	header := logHeaderSize
+	if b[6] >= logTypeSynced {
+		header = logSyncedHeaderSize
+	}
+	size = header + int(binary.LittleEndian.Uint16(b[4:]))
+	if size > len(b) || binary.LittleEndian.Uint32(b) != logChecksum(b[6:size]) {
+		return 0, 0
+	}
+	if header == logHeaderSize {
+		return size, uint64(at)
+	}
+	return size, binary.LittleEndian.Uint64(b[logHeaderSize:])
+}
+
+func (l logFile) closesAt(at int) bool {
+	trailer := [logHeaderSize]byte{6: logTypeFirst}
+	binary.LittleEndian.PutUint32(trailer[7:], l.number+1)
+	return bytes.HasPrefix(l.data[at:], trailer[:])
+}
+
+// logChecksum is CRC-32C, masked as in LevelDB.
+func logChecksum(b []byte) uint32 {
+	sum := crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli))
+	return (sum>>15 | sum<<17) + 0xa282ead8
+}
