@@ -94,6 +94,18 @@ upgrade: ## upgrade a real cluster from the last commit without CQL, node by nod
 	cd bin/before && $(GO) build -o ../dunlin-before ./cmd/dunlin && cd .. && rm -rf before
 	$(GO) test ./internal/e2e -run TestRollingUpgrade -count=1 -v -timeout 20m -args -before ../../bin/dunlin-before
 
+# The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
+.PHONY: migrate
+migrate: ## back up directories that each release's binary has written, restore them, and compare
+	set -e; for release in 0.1:96b2979 $$(awk '!/^#/ && NF { print $$1 ":" $$2 }' scripts/compat/releases); do \
+	  name=$${release%:*}; \
+	  rm -rf bin/migrate && mkdir -p bin/migrate && git archive $${release#*:} | tar -x -C bin/migrate; \
+	  $(GO) build -C bin/migrate -buildvcs=false -o ../dunlin-$$name ./cmd/dunlin; \
+	  rm -rf bin/migrate; \
+	  $(GOTEST) ./internal/e2e -run '^TestMigrateFromRelease$$' -v -timeout 15m -args -migrate-from ../../bin/dunlin-$$name \
+	    $(if $(FIXTURES),-write-fixture ../datadir/testdata/$$name.tar.gz); \
+	done
+
 .PHONY: senders
 senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs
 	bash scripts/senders/get.sh

@@ -289,3 +289,23 @@ plant 'undo: the window begins by one clock' node/undo.go '' \
 scenario=TestEraseCoversTruncatedEvents
 plant 'undo: erasure leaves the truncated events' schema/view.go '' \
   's/copies = append(copies, t)/_ = t/'
+
+package=./internal/datadir
+scenario=TestValuesOfReleases
+plant 'data directories: counted hints are left out' internal/datadir/pending.go '' \
+  's/if t == nil || s.delivered(t, k, born) {/if t == nil || born > 0 {/'
+
+plant 'data directories: values of format 1 are not converted' internal/datadir/scan.go '' \
+  's/^\tif m.convert {/\tif m.convert \&\& m.now < 0 {/'
+
+scenario=TestHintsOlderThanTheHorizonWereDelivered
+plant 'data directories: a delivered hint is merged again' internal/datadir/pending.go '' \
+  's/if t == nil || s.delivered(t, k, born) {/if t == nil {/'
+
+scenario=TestScanMatchesModel
+plant 'data directories: ranges that were given away are read' internal/datadir/scan.go '' \
+  's/readable\[i\].And(within)/within/'
+
+scenario=TestDirectoryOlderThanTheHorizon
+plant 'data directories: an old directory is merged' internal/datadir/coverage.go '' \
+  's/d.fence.Seconds() >= horizon {/d.fence.Seconds() >= 0 {/'

@@ -57,9 +57,8 @@ func (f *dataDirsFlag) checkArgs(cmd *cobra.Command, args []string) error {
 		}
 		return oneLocation(cmd, args)
 	}
-	const usage = "dunlin backup create LOCATION --from-data-dir DIR..."
 	if f.argsBefore != 1 && len(args) != 1 {
-		return errors.New("give one location before the directories: " + usage)
+		return errors.New("give one location before --from-data-dir and its directories")
 	}
 	for _, other := range []string{"every", "admin", "data-dir"} {
 		if f.flags.Changed(other) {
@@ -68,7 +67,7 @@ func (f *dataDirsFlag) checkArgs(cmd *cobra.Command, args []string) error {
 	}
 	f.dirs = append(f.dirs, args[1:]...)
 	if dir := enclosingDataDir(args[0]); dir != "" {
-		return fmt.Errorf("the backup would be written into the data directory %s: give another location: %s", dir, usage)
+		return fmt.Errorf("the backup would be written into the data directory %s: give another location, before --from-data-dir", dir)
 	}
 	return nil
 }

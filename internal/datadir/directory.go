@@ -53,7 +53,7 @@ type directory struct {
 func openDirectory(w *storage.Workspace, path string) (*directory, error) {
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, err
+		return nil, explain(path, err)
 	}
 	if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a directory: give a node's data directory, and unpack an archive first", path)
