@@ -161,6 +161,20 @@ func followInstallPage(t *testing.T, guests []*guest) {
 	}
 }
 
+// moveDataDirectory: invalid settings fail the start for good, and the node can write to another
+// directory only once the unit allows it.
+func moveDataDirectory(g *guest) {
+	g.run("systemctl stop dunlin; mv /var/lib/dunlin /opt/dunlin")
+	g.run("sed -i 's|^data_dir: .*|data_dri: /opt/dunlin|' /etc/dunlin/dunlin.yaml; ! systemctl start dunlin")
+	g.run("systemctl show dunlin -p ActiveState", "=failed")
+	g.run("sed -i s/^data_dri/data_dir/ /etc/dunlin/dunlin.yaml; ! systemctl start dunlin")
+	g.awaitOutput("journalctl -u dunlin", "read-only file system")
+	g.run(`mkdir /etc/systemd/system/dunlin.service.d
+		printf '[Service]\nReadWritePaths=/opt/dunlin\n' > /etc/systemd/system/dunlin.service.d/override.conf
+		systemctl daemon-reload
+		systemctl restart dunlin`)
+}
+
 // TestDeploySystemd follows docs/install.md with the .deb on three machines under systemd, and then
 // reloads, kills, upgrades and removes a node.
 func TestDeploySystemd(t *testing.T) {
@@ -193,6 +207,9 @@ func TestDeploySystemd(t *testing.T) {
 	c.run("systemctl restart dunlin; curl -sf http://10.0.0.3:7483/readyz")
 	c.run("systemctl kill --signal=KILL dunlin")
 	c.awaitOutput("systemctl show dunlin -p NRestarts -p ActiveState | sort | xargs", "ActiveState=active NRestarts=1")
+	a.awaitSettled()
+
+	moveDataDirectory(guests[1])
 	a.awaitSettled()
 
 	c.run("dpkg --purge dunlin", "data is kept")
