@@ -69,6 +69,9 @@ type Node struct {
 	mu         sync.Mutex // guards membership, which exists once the node is a member
 	membership *membership.Membership
 
+	peersMu   sync.Mutex // guards peersView, and orders the calls of setPeers
+	peersView *schema.View
+
 	gone       chan error    // one slot: why this node is no member any more
 	adopted    chan struct{} // one slot: the catalog has changed
 	republish  chan struct{} // the same, for the file of what clients trust
@@ -328,8 +331,17 @@ func (n *Node) adopt(v *schema.View) error {
 	return nil
 }
 
-// setPeers tells transport and membership whom to be in touch with.
+// setPeers tells transport and membership whom to be in touch with, by the newest view that it was
+// given. The catalog passes a view before it is visible, so the start of the node may pass an
+// older one afterwards. That one would drop a joiner, whose join would then wait for ever.
 func (n *Node) setPeers(v *schema.View) {
+	n.peersMu.Lock()
+	defer n.peersMu.Unlock()
+	if n.peersView != nil && n.peersView.Version.After(v.Version) {
+		v = n.peersView
+	}
+	n.peersView = v
+
 	n.transport.SetPeers(dialledPeers(v, n.catalog.Self()))
 	if m := n.gossip(); m != nil {
 		m.SetPeers(n.gossipPeers(v))
