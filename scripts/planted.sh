@@ -309,3 +309,15 @@ plant 'data directories: ranges that were given away are read' internal/datadir/
 scenario=TestDirectoryOlderThanTheHorizon
 plant 'data directories: an old directory is merged' internal/datadir/coverage.go '' \
   's/d.fence.Seconds() >= horizon {/d.fence.Seconds() >= 0 {/'
+
+scenario=TestBackupThroughAStaleReplica package=./internal/sim
+plant 'backups: one replica says that a segment is unchanged' internal/backupread/reader.go '' \
+  's/^\tw.next.Options.Level = level/&\n\tif len(q.Previous) > 0 {\n\t\tw.next.Options.Level = quorum.One\n\t}/'
+
+scenario=TestBackupSeesChangesToOldRows
+plant 'backups: checksums are not compared' internal/segment/builder.go '' \
+  's/if p.Count > 0 \&\& bytes.Equal(p.Sum, previous\[i\].Sum) {/if p.Sum = previous[i].Sum; p.Count > 0 {/'
+
+scenario=TestBackupOfTwoDatacenters
+plant 'backups: a plain quorum of two datacenters' internal/livebackup/create.go '' \
+  's/DefaultLevel = "each_quorum"/DefaultLevel = "quorum"/'
