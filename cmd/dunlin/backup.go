@@ -43,8 +43,11 @@ func (l *locationFlag) add(cmd *cobra.Command) {
 
 func (l *locationFlag) open(location string) (*backup.Repository, error) {
 	store, err := objstore.Open(location, l.options)
-	if err != nil {
+	switch {
+	case errors.As(err, new(objstore.CredentialsError)):
 		return nil, err
+	case err != nil:
+		return nil, &usageError{err}
 	}
 	return backup.Open(store), nil
 }

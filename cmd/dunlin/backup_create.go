@@ -117,7 +117,7 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 	}
 	repo, err := c.location.open(location)
 	if err != nil {
-		return &usageError{err}
+		return err
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(createHeapBytes)

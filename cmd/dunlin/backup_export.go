@@ -49,7 +49,7 @@ keeps those. If a file is damaged, the output is incomplete and the exit code is
 			}
 			repo, err := location.open(args[0])
 			if err != nil {
-				return &usageError{err}
+				return err
 			}
 			return wrap("backup export", exportBackup(cmd, repo, id, o))
 		},

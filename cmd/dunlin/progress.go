@@ -24,7 +24,7 @@ const (
 // progressDisplay shows long work on standard error: as a bar on a terminal, and otherwise as
 // a line now and then. Work that ends within the first interval shows nothing.
 type progressDisplay struct {
-	mu     sync.Mutex
+	mu     sync.Mutex // guards latest
 	latest backup.Progress
 
 	// stop ends the display, and clears the bar. It may be called more than once.

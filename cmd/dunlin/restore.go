@@ -135,7 +135,7 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	limitBackupHeap()
 	repo, err := c.location.open(location)
 	if err != nil {
-		return &usageError{err}
+		return err
 	}
 	manifest, err := repo.Find(ctx, c.backup, c.options.Tables)
 	if err != nil {

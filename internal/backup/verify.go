@@ -94,7 +94,7 @@ type verifier struct {
 	options VerifyOptions
 	sizes   *packSizes
 
-	mu       sync.Mutex
+	mu       sync.Mutex       // guards the fields below
 	intact   map[string]spans // of each pack: backups share most chunks, which are read once
 	damage   []*DamageError   // of the current backup
 	progress Progress

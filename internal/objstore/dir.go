@@ -16,6 +16,7 @@ import (
 // since a backup has all the data and the hashes of passwords.
 type Dir string
 
+// String implements Store.
 func (d Dir) String() string { return string(d) }
 
 func (d Dir) path(name string) string { return filepath.Join(string(d), filepath.FromSlash(name)) }

@@ -15,8 +15,15 @@ import (
 
 // Store is a directory or a prefix in a bucket.
 type Store interface {
+	Reader
 	// Put stores an object.
 	Put(ctx context.Context, name string, data []byte) error
+	// Delete removes an object, if it exists.
+	Delete(ctx context.Context, name string) error
+}
+
+// Reader is the part of a Store that changes nothing.
+type Reader interface {
 	// Get reads a whole object. The error for a missing one wraps ErrNotExist.
 	Get(ctx context.Context, name string) ([]byte, error)
 	// GetRange reads a part of an object. The error for a shorter object wraps ErrShort.
@@ -24,8 +31,6 @@ type Store interface {
 	// List returns what is directly in a folder, sorted by name. The top folder is "".
 	// A folder that does not exist is empty.
 	List(ctx context.Context, folder string) ([]Entry, error)
-	// Delete removes an object, if it exists.
-	Delete(ctx context.Context, name string) error
 	// String is the location as a user writes it.
 	String() string
 }
@@ -42,6 +47,9 @@ var (
 	ErrNotExist = fs.ErrNotExist
 	ErrShort    = errors.New("the file is cut off")
 )
+
+// CredentialsError says that Open has found no usable credentials for S3.
+type CredentialsError struct{ error }
 
 // Open returns the store at a location: a directory, or s3://bucket/path. It creates nothing.
 func Open(location string, options S3Options) (Store, error) {

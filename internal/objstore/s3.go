@@ -55,7 +55,7 @@ func openS3(location string, options S3Options) (Store, error) {
 	}
 	creds, err := findCredentials(profile)
 	if err != nil {
-		return nil, err
+		return nil, CredentialsError{err}
 	}
 	client, err := minio.NewCore(server.Host, &minio.Options{
 		Creds:     creds,
