@@ -111,6 +111,12 @@ senders: ## send events with real programs while nodes are killed: Telegraf, the
 	bash scripts/senders/get.sh
 	$(GO) test ./internal/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../bin/senders
 
+.PHONY: s3
+s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
+s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), and restore from it
+	scripts/dist/tools.sh weed
+	$(GOTEST) ./internal/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
+
 .PHONY: drivers
 drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
 	bash scripts/drivers/get.sh

@@ -44,6 +44,7 @@ for program in "$@"; do
     kube-apiserver) from_conda kube-apiserver kubernetes-server=1.34.3 || from_module kube-apiserver k8s.io/kubernetes v1.34.3 /cmd/kube-apiserver ;;
     kubectl) from_conda kubectl kubernetes-client=1.34.3 || from_module kubectl k8s.io/kubernetes v1.34.3 /cmd/kubectl ;;
     docker-compose) from_conda docker-compose docker-compose || from_module docker-compose github.com/docker/compose/v2 v2.40.3 /cmd ;;
+    weed) from_conda weed seaweedfs=4.18 || { echo "tools: install micromamba, or put SeaweedFS's weed into the PATH" >&2 && exit 1; } ;;
     gcc) debian+=(gcc libc6-dev) ;;
     aarch64-linux-gnu-gcc) debian+=(gcc-aarch64-linux-gnu libc6-dev-arm64-cross) ;;
     x86_64-linux-gnu-gcc) debian+=(gcc-x86-64-linux-gnu libc6-dev-amd64-cross) ;;

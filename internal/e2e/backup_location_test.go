@@ -1,0 +1,248 @@
+package e2e
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+)
+
+var seaweed = flag.String("seaweedfs", "", "SeaweedFS's program, weed; TestS3 needs it")
+
+// locationUser runs commands against one node.
+type locationUser struct {
+	t    *testing.T
+	node *node
+}
+
+func newLocationUser(t *testing.T, host int) locationUser {
+	return locationUser{t, startNodes(t, host, 1)[0]}
+}
+
+func (u locationUser) expect(code int, text string, args ...string) string {
+	u.t.Helper()
+	switch {
+	case args[0] == "event":
+		args = append(args, "--node", u.node.host)
+	case args[0] == "restore" || args[1] == "create":
+		args = append(args, "--data-dir", u.node.dir)
+	}
+	got, out := cli(u.t, args...)
+	if got != code || !strings.Contains(out, text) {
+		u.t.Fatalf("%q: exit code %d, want %d and %q:\n%.2000s", args, got, code, text, out)
+	}
+	return out
+}
+
+// load writes events of about 1 KB that do not compress well.
+func (u locationUser) load(count int) {
+	u.t.Helper()
+	var lines strings.Builder
+	noise := make([]byte, 500)
+	for i := range count {
+		for j := range noise {
+			noise[j] = byte(rand.Uint32())
+		}
+		fmt.Fprintf(&lines, `{"stream":"s/%d","data":"%x"}`+"\n", i%50, noise)
+	}
+	u.expect(0, "", "event", "load", "-f", writeFile(u.t, lines.String()))
+}
+
+// backUp returns the id of a new backup.
+func (u locationUser) backUp(args ...string) string {
+	u.t.Helper()
+	out := u.expect(0, "", append([]string{"backup", "create", "-o", "json"}, args...)...)
+	var result struct{ ID string }
+	if err := json.Unmarshal([]byte(out[strings.Index(out, "{"):]), &result); err != nil {
+		u.t.Fatalf("%v: %s", err, out)
+	}
+	return result.ID
+}
+
+func (u locationUser) events() []string {
+	lines := strings.Split(u.expect(0, "", "event", "export"), "\n")
+	lines = slices.DeleteFunc(lines, func(line string) bool { return !strings.HasPrefix(line, "{") })
+	slices.Sort(lines)
+	return lines
+}
+
+func TestBackupLifeCycle(t *testing.T) {
+	source, target := newLocationUser(t, 66), newLocationUser(t, 67)
+	dir := filepath.Join(t.TempDir(), "backups")
+	source.expect(1, "has no backups", "backup", "list", dir)
+	source.load(200)
+	first := source.backUp(dir)
+	source.load(20)
+	second := source.backUp(dir)
+	source.expect(0, second, "backup", "list", dir, "--max-age", "1d")
+	source.expect(1, "--max-age", "backup", "list", dir, "--max-age", "1ms")
+	source.expect(1, "give the location above it", "backup", "list", filepath.Join(dir, second))
+	target.expect(1, "another cluster", "backup", "create", dir)
+
+	for _, name := range []string{"started.json", "manifest.json", "index/000001", "packs/000001"} {
+		path := filepath.Join(dir, second, name)
+		intact := []byte(contents(path))
+		flipped := slices.Clone(intact)
+		flipped[len(flipped)/2] ^= 1
+		for _, damaged := range [][]byte{flipped, intact[:len(intact)-1]} {
+			if err := os.WriteFile(path, damaged, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			source.expect(1, name+" is damaged", "backup", "verify", dir, "--read")
+			source.expect(0, "ok", "backup", "verify", dir, "--read", "--backup", first)
+		}
+		if err := os.WriteFile(path, intact, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	source.expect(2, "--keep", "backup", "prune", dir)
+	source.expect(0, "Removed 0 backups", "backup", "prune", dir, "--keep", "30d")
+	source.expect(0, "Would remove 1 backup", "backup", "prune", dir, "--keep", "0", "--dry-run")
+	source.expect(0, first+"  removed", "backup", "prune", dir, "--keep", "0")
+	target.expect(0, "", "restore", dir, "--yes")
+	if got := target.events(); len(got) != 220 || !slices.Equal(got, source.events()) {
+		t.Errorf("the %d restored events differ from the source's", len(got))
+	}
+}
+
+func TestBackupToAFullOrReadOnlyDisk(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=1m"); err != nil {
+		t.Skip("cannot mount a file system:", err)
+	}
+	t.Cleanup(func() { _ = syscall.Unmount(dir, syscall.MNT_DETACH) })
+	remount := func(flags uintptr, size string) {
+		if err := syscall.Mount("", dir, "", syscall.MS_REMOUNT|flags, size); err != nil {
+			t.Fatal(err)
+		}
+	}
+	u := newLocationUser(t, 68)
+	u.load(100)
+	first := u.backUp(dir)
+	u.load(3000)
+	u.expect(1, "no space left on device: free space", "backup", "create", dir)
+	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, _ error) error {
+		if strings.HasSuffix(path, ".tmp") {
+			t.Errorf("%s was left behind", path)
+		}
+		return nil
+	})
+	remount(syscall.MS_RDONLY, "size=8m")
+	u.expect(1, "read-only file system: mount", "backup", "create", dir)
+	u.expect(0, first+"  ok: 100 rows", "backup", "verify", dir, "--read")
+	remount(0, "size=8m")
+	u.expect(0, u.backUp(dir)+"  ok: 3100 rows", "backup", "verify", dir, "--read")
+}
+
+// seaweedFS returns an S3 server that checks signatures, with the bucket "backups".
+func seaweedFS(t *testing.T) (server *node, endpoint string) {
+	const host = "127.0.77.69"
+	identities := writeFile(t, `{"identities": [
+		{"name": "writer", "credentials": [{"accessKey": "WRITER", "secretKey": "secret"}], "actions": ["Admin", "Read", "List", "Write"]},
+		{"name": "reader", "credentials": [{"accessKey": "READER", "secretKey": "secret"}], "actions": ["Read", "List"]}]}`)
+	dir := t.TempDir()
+	server = &node{t: t, host: host, program: *seaweed, args: []string{
+		"server", "-dir", dir, "-ip", host, "-ip.bind", host, "-master.telemetry=false", "-master.volumeSizeLimitMB", "256", "-volume.max", "20",
+		"-filer.localSocket", dir + "/filer.sock", "-s3", "-s3.localSocket", dir + "/s3.sock", "-s3.port.iceberg", "0", "-s3.config", identities,
+	}}
+	server.start()
+	client, err := minio.New(host+":8333", &minio.Options{Creds: credentials.NewStaticV4("WRITER", "secret", ""), MaxRetries: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	await(t, 2*time.Minute, "SeaweedFS to make a bucket", func() bool {
+		return client.MakeBucket(t.Context(), "backups", minio.MakeBucketOptions{}) == nil
+	})
+	return server, "http://" + host + ":8333"
+}
+
+func TestS3(t *testing.T) {
+	if *seaweed == "" {
+		t.Skip("make s3 runs it")
+	}
+	server, endpoint := seaweedFS(t)
+	for _, variable := range os.Environ() {
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	t.Setenv("AWS_ENDPOINT_URL", endpoint)
+	const location = "s3://backups/prod/eu west"
+	source, target := newLocationUser(t, 66), newLocationUser(t, 67)
+	source.load(100)
+
+	source.expect(1, "no S3 credentials", "backup", "create", location)
+	t.Setenv("AWS_ACCESS_KEY_ID", "WRITER")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "mistyped")
+	source.expect(1, "refuses the credentials", "backup", "create", location)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	source.expect(1, `the bucket "bakcups" does not exist`, "backup", "create", "s3://bakcups/prod")
+	source.expect(1, "does not use TLS", "backup", "create", location, "--endpoint", strings.TrimPrefix(endpoint, "http://"))
+	first := source.backUp(location)
+
+	// The server dies midway. The next run keeps what was stored.
+	source.load(80_000)
+	create := exec.Command(binary, "backup", "create", location, "--rate", "20MB", "--data-dir", source.node.dir)
+	if err := create.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = create.Process.Kill() })
+	await(t, 2*time.Minute, "the first index file", func() bool { return countS3Files(t, endpoint, "/index/") > 1 })
+	server.kill()
+	if err := create.Wait(); err == nil {
+		t.Fatal("the backup succeeded without its server")
+	}
+	server.start()
+	await(t, 2*time.Minute, "SeaweedFS to return", func() bool {
+		status, _ := get(endpoint)
+		if status != http.StatusForbidden && status != http.StatusOK {
+			return false
+		}
+		code, _ := cli(t, "backup", "verify", location, "--read")
+		return code == 0
+	})
+	source.expect(0, "unfinished", "backup", "list", location)
+	if out := source.expect(0, "reused", "backup", "create", location); !strings.Contains(out[strings.Index(out, "reused"):], "MiB") {
+		t.Errorf("little was reused: %s", out)
+	}
+	source.backUp(location, "--full")
+	source.expect(0, "Removed 1 backup", "backup", "prune", location, "--keep", "0")
+	source.expect(0, first, "backup", "list", location) // the unfinished backup builds on it
+
+	t.Setenv("AWS_ACCESS_KEY_ID", "READER")
+	source.expect(1, "access denied", "backup", "create", location)
+	source.expect(0, "ok: 80100 rows", "backup", "verify", location, "--read")
+	target.expect(0, "", "restore", location, "--yes")
+	if got := target.events(); len(got) != 80_100 || !slices.Equal(got, source.events()) {
+		t.Errorf("the %d restored events differ from the source's", len(got))
+	}
+}
+
+func countS3Files(t *testing.T, endpoint, part string) (count int) {
+	client, err := minio.New(strings.TrimPrefix(endpoint, "http://"), &minio.Options{Creds: credentials.NewStaticV4("WRITER", "secret", "")})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for object := range client.ListObjectsIter(t.Context(), "backups", minio.ListObjectsOptions{Recursive: true}) {
+		if strings.Contains(object.Key, part) {
+			count++
+		}
+	}
+	return count
+}
