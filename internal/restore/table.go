@@ -12,7 +12,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/internal/rowchunk"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // job restores one table.
@@ -27,6 +26,7 @@ type job struct {
 	expired  int64 // rows of which nothing is left
 	trimmed  int64 // rows that have lost some cells
 	skipped  atomic.Int64
+	windows  windowCounts
 
 	oldestWindow *uint32 // set by verify
 }
@@ -64,6 +64,7 @@ func (j *job) fill(ctx context.Context, mode sendMode) error {
 	j.expired = 0
 	j.trimmed = 0
 	j.skipped.Store(0)
+	j.windows = windowCounts{shape: j.source.Definition.Shape(), rows: map[uint32]int64{}}
 	j.progress.step(j.source.Name())
 
 	hasher := restorewrite.NewHasher(j.source.Definition, j.base)
@@ -71,6 +72,7 @@ func (j *job) fill(ctx context.Context, mode sendMode) error {
 	sender := newSender(j, workers, mode)
 	visit := backup.Visitor{Chunk: j.progress.read, Record: func(r *rowchunk.Record) error {
 		live, expired := hasher.Add(&j.expected, r)
+		j.windows.add(r)
 		switch {
 		case expired && live:
 			j.trimmed++
@@ -98,18 +100,16 @@ func (e *mismatchError) Error() string {
 	return "the checksum of the rows that were read back differs from the backup's"
 }
 
-// verifiers is how many parts of the ring are read back at once.
-const verifiers = 4
-
 // verify reads the whole table back, and compares it with what fill has summed up.
 func (j *job) verify(ctx context.Context) error {
 	j.progress.step("verifying " + j.source.Name())
 	var mu sync.Mutex // guards total
 	var total restorewrite.ChecksumResponse
 	workers, ctx := errgroup.WithContext(ctx)
-	const rangesEach = token.Ranges / verifiers
-	for first := token.RangeID(0); first < token.Ranges; first += rangesEach {
-		request := restorewrite.ChecksumRequest{Table: j.id, Base: j.base, First: first.First(), Last: (first + rangesEach - 1).Last()}
+	workers.SetLimit(verifiers)
+	for _, request := range j.windows.parts() {
+		request.Table = j.id
+		request.Base = j.base
 		workers.Go(func() error {
 			for {
 				var part restorewrite.ChecksumResponse

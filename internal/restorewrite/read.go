@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -31,6 +32,9 @@ func (s *Service) Checksum(ctx context.Context, req *ChecksumRequest) (*Checksum
 	sum := newSummer(t, req.Base)
 	scan := newScan(t, req.First, req.Last, quorum.EachQuorum)
 	scan.After = req.After
+	if req.Windows != nil && t.Windowed() {
+		scan.Spans = []record.Span{req.Windows.span(&t.Shape)}
+	}
 	for start := time.Now(); time.Since(start) < checksumTime; {
 		page, err := s.Coordinator.Scan(ctx, scan)
 		if err != nil {

@@ -156,11 +156,13 @@ type ProbeRequest struct {
 
 // ChecksumRequest asks for the checksum of the rows in a span of tokens.
 type ChecksumRequest struct {
-	Table uint32               `json:"table"`
-	Base  int64                `json:"base"` // of the checksum
-	First token.Token          `json:"first"`
-	Last  token.Token          `json:"last"`
-	After coordinator.Position `json:"after"`
+	Table uint32      `json:"table"`
+	Base  int64       `json:"base"` // of the checksum
+	First token.Token `json:"first"`
+	Last  token.Token `json:"last"`
+	// Windows narrows a table with time windows down to some of them; nil: all.
+	Windows *Windows             `json:"windows,omitempty"`
+	After   coordinator.Position `json:"after"`
 }
 
 // ChecksumResponse covers some rows, as they were read at each_quorum.
