@@ -49,6 +49,12 @@ func (p *restoreProxy) sentBytes() int {
 	return p.sent
 }
 
+func (p *restoreProxy) requests(step string) int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.counts[step]
+}
+
 func (p *restoreProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -154,12 +160,13 @@ func TestRestoreResumesAfterKill(t *testing.T) {
 	n, proxy := f.nodes[0], f.proxy
 	proxy.succeeds(t, f.location)
 	whole := proxy.sentBytes()
+	checksums := proxy.requests("checksum")
 
 	for _, c := range []struct {
 		step     string
 		nth      int
 		mostSent int // by the next run
-	}{{"plan", 1, whole}, {"begin", 1, whole}, {"rows", 12, whole * 3 / 4}, {"checksum", 16, 0}, {"finish", 1, 0}} {
+	}{{"plan", 1, whole}, {"begin", 1, whole}, {"rows", 12, whole * 3 / 4}, {"checksum", checksums, 0}, {"finish", 1, 0}} {
 		f.empty()
 		proxy.killAt(t, c.step, c.nth, f.location)
 		if events := n.selectAll(`SELECT id FROM dunlin.events LIMIT 1`); (len(events) > 0) != (c.step == "finish") {

@@ -248,8 +248,10 @@ CREATE TABLE big.t (k int PRIMARY KEY, v blob, m map<int, blob>)`)
 
 	target := startNodes(t, restoreTarget, 3)[0] // with the default limits
 	cmd := exec.Command(binary, "restore", location, "--data-dir", target.dir, "--replication", "3")
-	if peak := peakMemory(t, cmd); peak > 256<<20 {
-		t.Errorf("the command has taken %d MiB", peak>>20)
+	peak := peakMemory(t, cmd)
+	t.Logf("the command has taken %d MiB", peak>>20)
+	if peak > 256<<20 {
+		t.Error("that is over its limit")
 	}
 	for _, k := range []int{0, 1, 2, 9} {
 		read := fmt.Sprint(`SELECT v, m FROM big.t WHERE k = `, k)
