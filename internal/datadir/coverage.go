@@ -109,11 +109,11 @@ type CoverageError struct {
 func (e *CoverageError) Error() string {
 	lacking := listSome(e.Lacking)
 	if e.Absent > 0 {
-		return fmt.Sprintf("%d of the %d ranges of %s cannot be read from any given directory. Their replicas are %s. "+
-			"Add the directories of these nodes, or choose other tables with --table", e.Absent, token.Ranges, e.Table, lacking)
+		return fmt.Sprintf("%d of the %d ranges of %s cannot be read from any given directory. Missing or unusable: %s. "+
+			"Add intact directories of these nodes, or choose other tables with --table", e.Absent, token.Ranges, e.Table, lacking)
 	}
 	return fmt.Sprintf("the directories hold too few replicas of %d of the %d ranges of %s for level %s, so acknowledged writes and "+
-		"deletions may be missing. The other replicas are %s. Add their directories, or accept that with --level one",
+		"deletions may be missing. Missing or unusable: %s. Add intact directories of these nodes, or accept that with --level one",
 		e.Short, token.Ranges, e.Table, e.Level, lacking)
 }
 
