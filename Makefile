@@ -61,7 +61,7 @@ compat: ## hold this tree against each release in scripts/compat/releases: Go AP
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/admission ./internal/conformance
+	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./internal/admission ./internal/backupread ./internal/livebackup ./internal/conformance
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults
@@ -70,6 +70,10 @@ sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prin
 .PHONY: sim-layout
 sim-layout: ## simulate nodes that join, leave, burn and are replaced under load: SEEDS=n or SEED=k as for sim
 	$(GO) test ./internal/sim -run TestLayoutSeeds -count=1 -timeout 30m -v -args -virtual 11m $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
+
+.PHONY: sim-backup
+sim-backup: ## simulate backups under faults and restore each: SEEDS=n or SEED=k as for sim
+	$(GO) test ./internal/sim -run TestBackupSeeds -count=1 -timeout 60m -v -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
 
 .PHONY: sim-long
 sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n at a time; prints the seeds that fail
@@ -184,6 +188,10 @@ bench: ## the Go benchmarks, with allocations
 bench-growth: ## what each thing that users make many of costs at 1x and 10x: ONLY=regexp picks cases, e.g. Data/map
 	$(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
 	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/growth/ratios.awk
+
+.PHONY: bench-backup
+bench-backup: ## increments, restore time, compression and memory of backups, with 4 and 100,000 streams: SIZE=1GB of JSON
+	$(GOTEST) ./internal/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
 
 .PHONY: marks
 marks: build ## measure the marks of docs/performance.md on this machine (ratios, interleaved)

@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -119,9 +117,7 @@ func (c *backupCreate) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return err
 	}
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(createHeapBytes)
-	}
+	limitBackupHeap()
 	if len(c.from.dirs) > 0 {
 		return c.fromDataDirs(cmd, repo)
 	}
@@ -170,12 +166,23 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(cmd.Context(), reportTimeout)
-	defer cancel()
-	if err := cluster.Report(ctx, client.BackupReport{ID: result.ID, Destination: absoluteLocation(repo.String()), Tables: result.Only}); err != nil {
+	if err := c.report(cmd.Context(), cluster, repo, result); err != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning: the backup is complete, but the cluster did not record it for its metrics:", err)
 	}
 	return c.show(cmd, repo, result)
+}
+
+// report records a backup in the cluster. One that was read below a quorum is left out, since it
+// would silence the alert on old backups.
+func (c *backupCreate) report(ctx context.Context, cluster *livebackup.Cluster, repo *backup.Repository, result *livebackup.Result) error {
+	if !c.keepsPromise() && c.options.Level != quorum.Quorum.String() && c.options.Level != quorum.LocalQuorum.String() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	return cluster.Report(ctx, client.BackupReport{
+		ID: result.ID, Destination: absoluteLocation(repo.String()), Endpoint: c.location.options.Endpoint, Tables: result.Only,
+	})
 }
 
 // absoluteLocation makes a location mean the same in any working directory.
