@@ -263,6 +263,10 @@ func TestUnknownTableWritesNothing(t *testing.T) {
 }
 
 func TestRate(t *testing.T) {
+	// The shared zstd codecs make channels at their first use, which must not belong to one bubble.
+	warm := newFixture(t, 0, "t")
+	warm.fill("t", 1, 0, 1)
+	warm.backUp()
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t, 4<<10, "t", "u", "v")
 		f.fill("t", 100, 0, 2000)
