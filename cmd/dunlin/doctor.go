@@ -79,8 +79,19 @@ func (f *doctorFlags) check(cmd *cobra.Command) error {
 		return errors.New("--backup-max-age cannot be combined with --safe-to-stop")
 	case !stopping && cmd.Flags().Changed("ignore-keyspace"):
 		return errors.New("--ignore-keyspace needs --safe-to-stop")
+	case slices.ContainsFunc(f.stop.Nodes, isSelf) && f.namesSeveralNodes():
+		// The verdict would be about the first that responds, and a script would stop another.
+		return errors.New("--safe-to-stop self is ambiguous, because --node or DUNLIN_NODE names several nodes: " +
+			"give the node's id or address instead, or its --data-dir")
 	}
 	return nil
+}
+
+func isSelf(name string) bool { return strings.EqualFold(strings.TrimSpace(name), client.SelfNode) }
+
+func (f *doctorFlags) namesSeveralNodes() bool {
+	urls, _ := f.port.urls(client.Login{}) // connecting reports the error
+	return len(urls) > 1
 }
 
 func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
@@ -121,7 +132,7 @@ func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {
 			request := f.stop
 			request.Nodes = slices.Clone(request.Nodes)
 			for i, name := range request.Nodes {
-				if strings.EqualFold(strings.TrimSpace(name), client.SelfNode) {
+				if isSelf(name) {
 					request.Nodes[i] = self
 				}
 			}
