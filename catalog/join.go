@@ -156,7 +156,7 @@ func said(err error) string {
 	return err.Error()
 }
 
-var errWrongPort = errors.New("that is not a node's internode port; it may be its HTTP, admin or CQL port: " +
+var errWrongPort = errors.New("that is not a node's internode port; it may be its HTTP, gossip, admin or CQL port: " +
 	"give --join the host alone for port 7481, or with the member's listen.internode_port")
 
 // errSelf: a node has met itself.

@@ -52,6 +52,11 @@ func refuse(reason, format string, args ...any) *refusal {
 	return &refusal{reason: reason, detail: fmt.Sprintf(format, args...)}
 }
 
+// tlsHandshakeMark is the first byte of a TLS connection.
+const tlsHandshakeMark = 22
+
+var errTLS = refuse(reasonGarbage, "it begins with a TLS handshake: a node or a client was given the gossip port by mistake")
+
 // authenticator tells whether bytes were sealed with one of the cluster's keys, without
 // keeping or changing them.
 type authenticator struct {
@@ -135,6 +140,9 @@ func (a *authenticator) readStream(r io.Reader) ([]byte, *refusal) {
 	head := make([]byte, a.headerSize()+5)
 	if _, err := io.ReadFull(r, head[:1]); err != nil {
 		return nil, refuse(reasonIncomplete, "it ended before its first byte: %v", err)
+	}
+	if head[0] == tlsHandshakeMark {
+		return nil, errTLS
 	}
 	if head[0] != labelMark {
 		return nil, refuse(reasonGarbage, "it does not begin with a cluster label")

@@ -203,6 +203,12 @@ func (t *transport) again(err error) bool {
 func (t *transport) admit(c *trackedConn) {
 	_ = c.SetReadDeadline(time.Now().Add(headerTimeout))
 	message, r := t.auth.readStream(c)
+	if r == errTLS {
+		// A joining node retries a connection that just closes, since a proxy closes it too while
+		// the member is down. A response that is not TLS tells it that the port is wrong.
+		_ = c.SetWriteDeadline(time.Now().Add(headerTimeout))
+		_, _ = io.WriteString(c, "this port is for gossip\n")
+	}
 	if r != nil {
 		t.refuse("stream", c.RemoteAddr(), r)
 		_ = c.Close()

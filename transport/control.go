@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -96,7 +97,7 @@ func (t *Transport) Knock(ctx context.Context, address, kind string, body func(t
 
 func (t *Transport) knock(ctx context.Context, address, kind string, body func(theirs wire.Hello) ([]byte, error)) ([]byte, error) {
 	c, theirs, err := t.dial(ctx, address, wire.Once, ring.NodeID{})
-	if errors.Is(err, errWrongPort) {
+	if errors.Is(err, errWrongPort) || isInvalidPort(err) {
 		return nil, wire.Refuse(wire.KindWrongPort, "%v", err)
 	}
 	if err != nil {
@@ -131,6 +132,12 @@ func (t *Transport) knock(ctx context.Context, address, kind string, body func(t
 		return nil, failure(ctx, err)
 	}
 	return answer, nil
+}
+
+// isInvalidPort reports whether a dial has failed because its port is out of range.
+func isInvalidPort(err error) bool {
+	invalid, ok := errors.AsType[*net.AddrError](err)
+	return ok && invalid.Err == "invalid port" // net has no type for it
 }
 
 // readCallAnswer reads the only answer on a connection.

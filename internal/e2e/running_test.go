@@ -84,7 +84,7 @@ func TestJoinAtAClientPort(t *testing.T) {
 	member.awaitReady()
 	join := func() {
 		t.Helper()
-		for _, port := range []string{":7480", ":7483", ":9042"} {
+		for _, port := range []string{":7480", ":7482", ":7483", ":9042", ":74810"} {
 			joiner.args = append(joiner.args, "--join", member.host+port)
 			joiner.start()
 			joiner.awaitEnd(readyDeadline)
