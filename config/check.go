@@ -18,9 +18,12 @@ import (
 func (c Config) Check() (warnings []string, err error) {
 	warnings = append(warnings, c.Warnings...)
 	if entries, err := os.ReadDir(c.Node.DataDir); (err == nil || errors.Is(err, fs.ErrNotExist)) && len(entries) == 0 {
-		if !c.Node.Bootstrap && len(c.Node.Join) == 0 {
-			warnings = append(warnings, fmt.Sprintf("data_dir %s holds no data yet: the first start needs bootstrap or join", c.Node.DataDir))
+		if need := c.missingForFirstStart(); need != "" {
+			warnings = append(warnings, fmt.Sprintf("data_dir %s holds no data yet: the first start needs %s", c.Node.DataDir, need))
 		}
+	}
+	if _, free, err := machine.Volume(c.Node.DataDir); err == nil && c.Node.Storage.DiskReserve > free {
+		warnings = append(warnings, fmt.Sprintf("storage.disk_reserve is more than the %s that are free in data_dir, so the node would refuse all writes: lower it", units.FormatSize(free>>20<<20)))
 	}
 	if err := checkListenHost(c.Node.Listen.Host); err != nil {
 		warnings = append(warnings, fmt.Sprintf("listen.host is not an address of this machine: %v", err))
@@ -29,6 +32,19 @@ func (c Config) Check() (warnings []string, err error) {
 		warnings = append(warnings, fmt.Sprintf("memory.budget is more than the %s of this machine or cgroup: lower it, for example to 50%%", units.FormatSize(available>>20<<20)))
 	}
 	return warnings, errors.Join(c.Node.CheckFiles(), checkDataDir(c.Node.DataDir), checkAuditFile(c.Log.AuditFile))
+}
+
+// missingForFirstStart names what a node without data lacks to become a member; empty: nothing.
+func (c Config) missingForFirstStart() string {
+	switch n := c.Node; {
+	case n.Bootstrap:
+		return ""
+	case len(n.Join) == 0:
+		return "bootstrap or join"
+	case n.JoinToken == "" && n.JoinTokenFile == "":
+		return "a token to join: set DUNLIN_JOIN_TOKEN or join_token_file"
+	}
+	return ""
 }
 
 func checkListenHost(host string) error {

@@ -19,7 +19,7 @@ In the file, the part of a key before the dot is a section, as in [dunlin.exampl
 
 | value | examples | notes |
 |---|---|---|
-| size | '1048576', '64KiB', '4G', '1.5gb' | 'G', 'Gi' and 'GiB' are powers of 1024, and 'GB' is a power of 1000; likewise 'K', 'M' and 'T'. A rate may end in '/s' |
+| size | '1048576', '64KiB', '4G', '1.5gb' | 'G', 'Gi' and 'GiB' are powers of 1024, and 'GB' is a power of 1000; likewise 'K', 'M' and 'T'. A rate may end in '/s', and is in bytes: 'Mb' and 'Gb' are refused |
 | share | '50%' | Of the memory for 'memory.budget'. Of the volume for 'storage.disk_reserve', 'hints.target_bytes' and 'hints.total_bytes' |
 | duration | '500ms', '1h30m', '3d', '2w', '1y', '5 minutes' | A day is 24 hours, and a year 365 days. Months and numbers without a unit are refused |
 

@@ -70,6 +70,7 @@ func TestAllErrorsAreReportedWithTheirOrigins(t *testing.T) {
 	for file, want := range map[string][]string{
 		"memory: {budget: lots}\nhints: {max_age: 3}": {`memory.budget (dunlin.yaml) is "lots"`, `hints.max_age (dunlin.yaml) is "3"`},
 		"join_count: 0\nshutdown: {delay: 1h}":        {"give 1 to 64 (dunlin.yaml)", "give 0s to 10m (dunlin.yaml)"},
+		"advertise: {client_host: '${POD_IP}'}":       {"advertise.client_host", "are not expanded"},
 		"advertise: {client_host: 'a.example:9042'}":  {"advertise.client_host", "ports have their own settings"},
 		"advertise: {cql_port: 7480}":                 {"advertise.cql_port", "another of this node's ports"},
 	} {
@@ -107,7 +108,7 @@ func TestEverySizeAndDurationTakesUnits(t *testing.T) {
 
 func TestShareOfTheVolume(t *testing.T) {
 	dir := t.TempDir()
-	volume, err := machine.Volume(dir)
+	volume, _, err := machine.Volume(dir)
 	if err != nil {
 		t.Skip(err)
 	}
@@ -179,5 +180,24 @@ func TestCheck(t *testing.T) {
 	}
 	if entries, _ := os.ReadDir("."); len(entries) != 1 {
 		t.Errorf("the check has created files: %v", entries)
+	}
+}
+
+func TestCheckWarnsOfANodeThatCannotWork(t *testing.T) {
+	for file, want := range map[string]string{
+		"join: a": "needs a token",
+		"bootstrap: true\nstorage: {disk_reserve: 900000T}": "would refuse all writes",
+		"bootstrap: true\nstorage: {disk_reserve: 16M}":     "",
+		"join: a\njoin_token: " + secretToken:               "",
+	} {
+		c, err := Load(inDir(t, file), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		warnings, err := c.Check()
+		got := strings.Join(warnings, "\n")
+		if err != nil || !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%q: %q, %v; want %q", file, got, err, want)
+		}
 	}
 }

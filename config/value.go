@@ -101,7 +101,10 @@ func (s setting) parseNumber(c *Config, text string) (int64, error) {
 	case kindMemory:
 		return parseShare(text, machine.Memory)
 	case kindDisk:
-		return parseShare(text, func() (int64, error) { return machine.Volume(c.Node.DataDir) })
+		return parseShare(text, func() (int64, error) {
+			size, _, err := machine.Volume(c.Node.DataDir)
+			return size, err
+		})
 	case kindPercent:
 		text = strings.TrimSuffix(strings.TrimSpace(text), "%")
 	}

@@ -124,7 +124,7 @@ func (q query) duration(name string, most time.Duration) (time.Duration, error) 
 	}
 	d, err := units.ParseDuration(text)
 	if err != nil || d <= 0 || d > most {
-		return 0, problem.BadInput(name, fmt.Sprintf("is %s: use a duration such as 500ms or 5s, at most %s", problem.Quoted(text), most))
+		return 0, problem.BadInput(name, fmt.Sprintf("is %s: use a duration such as 500ms or 5s, at most %s", problem.Quoted(text), units.FormatDuration(most)))
 	}
 	return d, nil
 }

@@ -92,5 +92,8 @@ func checkHost(host string) error {
 	if _, err := netip.ParseAddr(host); err != nil && strings.ContainsAny(host, ":/[], \t\r\n") {
 		return fmt.Errorf("is %q: give one name or IP address, without a scheme, brackets or port; ports have their own settings", host)
 	}
+	if strings.ContainsAny(host, "${}()<>") {
+		return fmt.Errorf("is %q: give a name or an IP address; variables and placeholders are not expanded", host)
+	}
 	return nil
 }

@@ -4,5 +4,5 @@ package machine
 
 import "errors"
 
-// Volume returns the size in bytes of the file system that holds dir.
-func Volume(string) (int64, error) { return 0, errors.ErrUnsupported }
+// Volume returns the size and the free bytes of the file system that holds dir.
+func Volume(string) (size, free int64, err error) { return 0, 0, errors.ErrUnsupported }

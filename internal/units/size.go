@@ -13,6 +13,9 @@ const number = `(?:\d+(?:_\d+)*(?:\.\d*)?|\.\d+)(?:[eE][+-]?\d{1,2})?`
 
 var sizePattern = regexp.MustCompile(`^\+?(` + number + `) ?([A-Za-z]*)$`)
 
+// bitsPattern matches the units in which the speed of a network is given, such as 100Mb.
+var bitsPattern = regexp.MustCompile(`[KMGT]i?b$`)
+
 // sizeUnits follows GNU coreutils: K and KiB are 1024, and KB is 1000.
 var sizeUnits = map[string]int64{
 	"": 1, "b": 1, "byte": 1, "bytes": 1,
@@ -55,6 +58,9 @@ func ParseRate(text string) (int64, error) {
 	per = strings.ToLower(normalize(per))
 	if found && per != "s" && per != "sec" && per != "second" {
 		return 0, errors.New("give bytes per second, such as 100MB or 64MiB/s")
+	}
+	if bitsPattern.MatchString(normalize(size)) {
+		return 0, errors.New("a rate is in bytes, and a small b stands for bits: divide by 8, and write B, as in 100MB/s")
 	}
 	return ParseSize(size)
 }

@@ -46,7 +46,7 @@ func TestRates(t *testing.T) {
 			t.Errorf("%q: %d, %v", text, got, err)
 		}
 	}
-	for _, text := range []string{"100MB/m", "100MB/h", "100MB/", "/s", "100Mbit/s"} {
+	for _, text := range []string{"100MB/m", "100MB/h", "100MB/", "/s", "100Mbit/s", "100Mb/s", "1 Gb"} {
 		if got, err := ParseRate(text); err == nil {
 			t.Errorf("%q was read as %d", text, got)
 		}
