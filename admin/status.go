@@ -115,6 +115,14 @@ type Table struct {
 	Floor            *time.Time `json:"floor,omitempty"`             // nothing from before is kept
 	Sloppy           bool       `json:"sloppy"`                      // other nodes may stand in for replicas that are not alive
 	ReadRepair       string     `json:"read_repair"`                 // blocking, async or off
+	// Coordinated is nil in the status of release 0.2.
+	Coordinated *RowCounts `json:"coordinated_rows,omitempty"`
+}
+
+// RowCounts are the rows of a table that a node has written and read as coordinator, since it started.
+type RowCounts struct {
+	Written uint64 `json:"written"`
+	Read    uint64 `json:"read"`
 }
 
 // Hints is what a node keeps for others that missed writes.

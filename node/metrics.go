@@ -14,6 +14,7 @@ type metrics struct {
 	skewed      prometheus.Gauge
 	clockJump   prometheus.Gauge
 	info        *prometheus.GaugeVec
+	tables      *tablemetrics.Set
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {

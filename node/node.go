@@ -152,10 +152,11 @@ func (n *Node) build() error {
 }
 
 func (n *Node) openCoordinator() (err error) {
+	n.metrics.tables = n.newTableMetrics()
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
-		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.newTableMetrics(),
+		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.metrics.tables,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints

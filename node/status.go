@@ -134,6 +134,8 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 			RetentionSeconds: int64(time.Duration(t.Retention) / time.Second),
 			Sloppy:           t.Sloppy, ReadRepair: string(cmp.Or(t.ReadRepair, schema.RepairBlocking)),
 		}
+		written, read := n.metrics.tables.Table(t.ID).Rows()
+		row.Coordinated = &admin.RowCounts{Written: written, Read: read}
 		if t.Floor > 0 {
 			floor := t.Shape.WindowStart(t.Floor)
 			row.Floor = &floor

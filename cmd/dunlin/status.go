@@ -28,7 +28,8 @@ and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on
 member for others. A member that is down, or runs release 0.2, shows "?".
 
 The sizes of tables are estimates for the asked node only. Recent writes count
-uncompressed, so a table's size can drop when the memtable is flushed.
+uncompressed, so a table's size can drop when the memtable is flushed. ROWS WRITTEN
+and ROWS READ count what that node has coordinated since it started.
 
 The exit code is 0 whatever the cluster's state. To check it, use "dunlin doctor".`,
 		Example: "  dunlin status\n  dunlin status --node 127.0.0.2 -o json",
@@ -125,11 +126,23 @@ func printStatus(out io.Writer, s admin.Status) error {
 		return err
 	}
 	fmt.Fprintln(out)
-	rows = nil
-	for _, t := range s.Tables {
-		rows = append(rows, []string{t.Name, text.Bytes(t.Bytes), windowsText(t), retentionText(t)})
+	return printTables(out, s.Tables)
+}
+
+func printTables(out io.Writer, tables []admin.Table) error {
+	header := []string{"TABLE", "ON THIS DISK", "WINDOWS", "RETENTION"}
+	if len(tables) > 0 && tables[0].Coordinated != nil {
+		header = append(header, "ROWS WRITTEN", "ROWS READ")
 	}
-	return text.Table(out, []string{"TABLE", "ON THIS DISK", "WINDOWS", "RETENTION"}, rows)
+	var rows [][]string
+	for _, t := range tables {
+		row := []string{t.Name, text.Bytes(t.Bytes), windowsText(t), retentionText(t)}
+		if c := t.Coordinated; c != nil {
+			row = append(row, strconv.FormatUint(c.Written, 10), strconv.FormatUint(c.Read, 10))
+		}
+		rows = append(rows, row)
+	}
+	return text.Table(out, header, rows)
 }
 
 func aliveText(m admin.Member) string {

@@ -1,6 +1,7 @@
 package tablemetrics
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -44,10 +45,14 @@ func (s *Set) Describe(to chan<- *prometheus.Desc) {
 func (s *Set) Collect(to chan<- prometheus.Metric) {
 	x := s.current()
 	exported := map[name]*Table{}
-	maps.Copy(exported, x.labeled)
-	unlabeled := len(x.byID) - len(x.labeled)
-	if unlabeled > 0 {
-		exported[otherName] = s.other
+	unlabeled := 0
+	for n, t := range x.byName {
+		if t.sum == nil {
+			exported[n] = t
+			continue
+		}
+		exported[otherName] = t.sum
+		unlabeled++
 	}
 	to <- gauge(unlabeledDesc, uint64(unlabeled))
 	to <- gauge(offlineTablesDesc, uint64(len(x.offline)))
@@ -82,7 +87,7 @@ func (s *Set) collectSizes(to chan<- prometheus.Metric, x *index, exported map[n
 	}
 	totals := map[*Table]uint64{}
 	for id, t := range x.byID {
-		totals[t] += sizes[id]
+		totals[cmp.Or(t.sum, t)] += sizes[id]
 	}
 	for n, t := range exported {
 		to <- gauge(diskBytesDesc, totals[t], n.keyspace, n.table)

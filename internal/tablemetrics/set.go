@@ -26,8 +26,8 @@ type DiskBytes func(ids []uint32) (map[uint32]uint64, error)
 // index assigns the tables of one view to their series. It is immutable.
 type index struct {
 	view    *schema.View
-	byID    map[uint32]*Table // every online table; those over the limit share Set.other
-	labeled map[name]*Table
+	byID    map[uint32]*Table // every online table
+	byName  map[name]*Table
 	offline []uint32
 }
 
@@ -70,9 +70,10 @@ func (s *Set) current() *index {
 	return x
 }
 
-// next builds the index of a view. Tables that keep their name keep their counts.
+// next builds the index of a view. Tables keep their counts while they keep their name, and stay
+// on one side of the limit.
 func (s *Set) next(previous *index, view *schema.View) *index {
-	x := &index{view: view, byID: map[uint32]*Table{}, labeled: map[name]*Table{}}
+	x := &index{view: view, byID: map[uint32]*Table{}, byName: map[name]*Table{}}
 	var online []*schema.TableView
 	for _, t := range view.Tables() {
 		if t.Offline != nil {
@@ -84,16 +85,16 @@ func (s *Set) next(previous *index, view *schema.View) *index {
 	// TRUNCATE gives a table a new id, which must not cost it its label.
 	slices.SortFunc(online, func(a, b *schema.TableView) int { return cmp.Compare(a.Identity(), b.Identity()) })
 	for i, t := range online {
+		var sum *Table
 		if i >= s.limit {
-			x.byID[t.ID] = s.other
-			continue
+			sum = s.other
 		}
 		n := name{t.Keyspace, t.Name}
-		table := previous.labeled[n]
-		if table == nil {
-			table = &Table{}
+		table := previous.byName[n]
+		if table == nil || table.sum != sum {
+			table = &Table{sum: sum}
 		}
-		x.labeled[n] = table
+		x.byName[n] = table
 		x.byID[t.ID] = table
 	}
 	return x

@@ -92,6 +92,11 @@ func TestTablesOverTheLimitAreSummed(t *testing.T) {
 	f.expect("disk_bytes", "(other)=200 events=100 kv=100 rows=100")
 	f.expect("unlabeled_tables", "2")
 
+	f.create("later")
+	if written, _ := f.set.Table(f.view.TableNamed("dunlin", "days").ID).Rows(); written != 2 {
+		t.Errorf("a table over the limit counts %d rows of its own, want 2", written)
+	}
+
 	f = newFixture(t, 0)
 	f.write("kv", 1)
 	f.expect("rows_written_total", "(other)=1")

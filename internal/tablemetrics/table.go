@@ -27,6 +27,16 @@ type Table struct {
 	rowsRead    atomic.Uint64
 	failures    atomic.Uint64
 	latency     [Ops]histogram
+	// sum is set for a table over the limit. It is exported in that table's place.
+	sum *Table
+}
+
+// Rows returns how many rows were written and read. Both are 0 if t is nil.
+func (t *Table) Rows() (written, read uint64) {
+	if t == nil {
+		return 0, 0
+	}
+	return t.rowsWritten.Load(), t.rowsRead.Load()
 }
 
 // Record counts a request, and the rows that it stored or returned. It does nothing if t is nil.
@@ -34,6 +44,7 @@ func (t *Table) Record(op Op, elapsed time.Duration, rows int, failed bool) {
 	if t == nil {
 		return
 	}
+	t.sum.Record(op, elapsed, rows, failed)
 	t.latency[op].observe(elapsed)
 	if op == Write {
 		t.rowsWritten.Add(uint64(rows))
