@@ -232,7 +232,7 @@ groups:
         expr: |
           max by (cluster_name, cluster_id) (
             dunlin_backup_last_success_seconds
-            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info{cluster_id!=""}
           ) == 0
         for: 26h
         labels:
@@ -471,6 +471,7 @@ groups:
         expr: |
           sum by (namespace, job, instance) (
             rate(dunlin_httpapi_bound_refused_total[5m])
+            or rate(dunlin_tail_bound_refused_total[5m])
             or label_replace(rate(dunlin_cql_bound_refused_total[5m]), "frontend", "cql", "", "")
             or rate(dunlin_coordinator_requests_total{op!="write",outcome="throttled"}[5m])
           )
@@ -481,7 +482,7 @@ groups:
           severity: warning
         annotations:
           summary: A node keeps refusing requests because a limit is full.
-          description: "{{ $labels.instance }} refuses {{ $value | humanize }} requests or connections a second."
+          description: "{{ $labels.instance }} refuses {{ $value | printf `%.2f` }} requests or connections a second."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinoverloaded
 
       - alert: DunlinShipperRefused
@@ -495,7 +496,7 @@ groups:
           severity: warning
         annotations:
           summary: A log shipper keeps being refused.
-          description: "Cluster {{ $labels.cluster_name }} refuses {{ $value | humanize }} requests a second from log shippers."
+          description: "Cluster {{ $labels.cluster_name }} refuses {{ $value | printf `%.2f` }} requests a second from log shippers."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperrefused
 
       - alert: DunlinRecordsRejected
@@ -509,5 +510,5 @@ groups:
           severity: warning
         annotations:
           summary: A producer keeps sending invalid records.
-          description: "Cluster {{ $labels.cluster_name }} rejects {{ $value | humanize }} records a second."
+          description: "Cluster {{ $labels.cluster_name }} rejects {{ $value | printf `%.2f` }} records a second."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrecordsrejected

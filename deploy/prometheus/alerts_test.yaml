@@ -363,6 +363,9 @@ tests:
       - *b-n1
       - {series: 'dunlin_backup_last_success_seconds{namespace="a",instance="n1"}', values: 0x1600 96000x20}
       - {series: 'dunlin_backup_last_success_seconds{namespace="b",instance="n1"}', values: 60x1620}
+      # A node that is no member yet has nothing to back up.
+      - {series: 'dunlin_cluster_info{namespace="c",instance="n1"}', values: 1x1620}
+      - {series: 'dunlin_backup_last_success_seconds{namespace="c",instance="n1"}', values: 0x1620}
     alert_rule_test:
       - {alertname: DunlinBackupMissing, eval_time: 1559m}
       - alertname: DunlinBackupMissing
@@ -699,6 +702,7 @@ tests:
       - *b-n1
       - {series: 'dunlin_httpapi_bound_refused_total{namespace="a",instance="n1",bound="connections"}', values: 0+60x20 1200x20}
       - {series: 'dunlin_httpapi_bound_refused_total{namespace="b",instance="n1",bound="connections"}', values: 9x40}
+      - {series: 'dunlin_tail_bound_refused_total{namespace="a",instance="n1",bound="readers that follow events"}', values: 0+60x20 1200x20}
       - {series: 'dunlin_cql_bound_refused_total{namespace="a",instance="n1",bound="connections"}', values: 0+60x20 1200x20}
       - {series: 'dunlin_coordinator_requests_total{namespace="a",instance="n1",op="read",outcome="throttled"}', values: 0+60x20 1200x20}
       - {series: 'dunlin_coordinator_requests_total{namespace="b",instance="n1",op="write",outcome="throttled"}', values: 0+60x40}
@@ -710,7 +714,7 @@ tests:
           - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
             exp_annotations:
               summary: A node keeps refusing requests because a limit is full.
-              description: "n1 refuses 3 requests or connections a second."
+              description: "n1 refuses 4.00 requests or connections a second."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinoverloaded
       - {alertname: DunlinOverloaded, eval_time: 30m}
 
@@ -729,7 +733,7 @@ tests:
           - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
             exp_annotations:
               summary: A log shipper keeps being refused.
-              description: "Cluster dunlin refuses 2 requests a second from log shippers."
+              description: "Cluster dunlin refuses 2.00 requests a second from log shippers."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperrefused
       - {alertname: DunlinShipperRefused, eval_time: 30m}
 
@@ -748,6 +752,6 @@ tests:
           - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
             exp_annotations:
               summary: A producer keeps sending invalid records.
-              description: "Cluster dunlin rejects 2 records a second."
+              description: "Cluster dunlin rejects 2.00 records a second."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrecordsrejected
       - {alertname: DunlinRecordsRejected, eval_time: 30m}
