@@ -311,6 +311,8 @@ MEMBER    HTTP           ZONE  STATE   ALIVE            SINCE  RANGES OWNED  REP
 0f12ffff  10.0.0.2:7480  z1    normal  yes              -      341           1024           
 461eee54  10.0.0.3:7480  z1    normal  NO               -      341           1024           no connection
 
+This node runs release 0.2. Ask an upgraded node for each member's version, disk and hints.
+
 TABLE  ON THIS DISK  WINDOWS  RETENTION
 `},
 	} {
