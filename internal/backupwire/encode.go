@@ -2,6 +2,7 @@ package backupwire
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/dunlindb/dunlin/internal/rowchunk"
 	"github.com/dunlindb/dunlin/internal/segment"
@@ -19,7 +20,7 @@ func NewResponse(table *schema.Table, parts []segment.Part, end segment.Key) (*R
 		part := &parts[i]
 		layer := Stored{Layer: part.Layer, Kept: part.Kept, Rows: part.Count, Bytes: part.Bytes}
 		if part.Kept < 0 {
-			if err := layer.encode(part, converter, &encoder); err != nil {
+			if err := layer.encode(table, part, converter, &encoder); err != nil {
 				return nil, fmt.Errorf("encode rows of %s: %w", table.FullName(), err)
 			}
 		}
@@ -30,7 +31,7 @@ func NewResponse(table *schema.Table, parts []segment.Part, end segment.Key) (*R
 	return response, nil
 }
 
-func (l *Stored) encode(part *segment.Part, converter *rowchunk.Converter, encoder *rowchunk.Encoder) error {
+func (l *Stored) encode(table *schema.Table, part *segment.Part, converter *rowchunk.Converter, encoder *rowchunk.Encoder) error {
 	encoder.Grow(part.Bytes)
 	var row rowchunk.Row
 	for key, fragment := range part.Rows() {
@@ -43,6 +44,11 @@ func (l *Stored) encode(part *segment.Part, converter *rowchunk.Converter, encod
 		row.Static = position.Suffix == nil
 		if err := record.DecodeRow(fragment, &row.Row); err != nil {
 			return err
+		}
+		// A replica may know a column that this node does not yet. The chunk lacks its cells, so
+		// the checksum, which has them, must not let the next backup keep the chunk.
+		if slices.ContainsFunc(row.Cells, func(c record.Cell) bool { return c.Column >= table.NextColumn }) {
+			l.Sum = nil
 		}
 		converted, err := converter.ToRecord(&row)
 		if err != nil {
