@@ -275,7 +275,7 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
   's/all, err := r.lookAgain(ctx, first)/all := first/'
 
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
-  's/baseOf(all, o) == base {/(true || baseOf(all, o) == base) {/'
+  's/if baseOf(all, o) != base {/if false {/'
 
 package=./internal/sim
 scenario=TestUndropAfterTruncate

@@ -207,7 +207,7 @@ func (c *backupCreate) create(cmd *cobra.Command, source livebackup.Source, repo
 	case cmd.Context().Err() != nil:
 		return nil, errors.New("backup create: interrupted: run the same command again to resume")
 	case errors.As(err, new(*livebackup.ReadError)) && len(c.from.dirs) == 0:
-		return nil, fmt.Errorf("backup create: %w\nThe backup is unfinished, and earlier ones are intact. Check the cluster with \"dunlin doctor\", then run the same command again to resume", err)
+		return nil, fmt.Errorf("backup create: %w\nEarlier backups are intact. Check the cluster with \"dunlin doctor\", then run the same command again to resume", err)
 	}
 	return nil, fmt.Errorf("backup create: %w", err)
 }

@@ -15,6 +15,8 @@ const (
 	runLimit = 6 * 24 * time.Hour
 	// resumedMax is how many interrupted backups the next one builds on.
 	resumedMax = 8
+	// withdrawTimeout limits the cleanup after a failure, which may be the store's.
+	withdrawTimeout = 5 * time.Second
 )
 
 // Options say what is to be backed up.
@@ -40,26 +42,49 @@ func (r *Repository) Begin(ctx context.Context, o Options) (*Writer, error) {
 	const attempts = 5
 	for range attempts {
 		header := newHeader(all, o)
-		started := header.ID + "/" + startedFile
-		if err := r.putSealed(ctx, started, header); err != nil {
+		w, err := r.start(ctx, header, baseOf(all, o), o)
+		if err == nil {
+			return w, nil
+		}
+		r.withdraw(ctx, header.ID)
+		if !errors.Is(err, errBaseReplaced) {
 			return nil, err
 		}
-		// Prune spares only what the started files that it has seen build on, and the newest
-		// backups. So look again: if the base is still the newest, no prune can have chosen it.
-		base := baseOf(all, o)
 		if all, err = r.List(ctx); err != nil {
 			return nil, err
 		}
-		err = r.checkCluster(all, o.Cluster)
-		if err == nil && baseOf(all, o) == base {
-			return r.newWriter(ctx, header, all)
-		}
-		if err := errors.Join(err, r.store.Delete(ctx, started)); err != nil {
-			return nil, err
-		}
-		all = slices.DeleteFunc(all, func(s Summary) bool { return s.ID == header.ID })
 	}
 	return nil, fmt.Errorf("other backups keep finishing in %s: run one at a time", r)
+}
+
+var errBaseReplaced = errors.New("another backup has finished meanwhile")
+
+// start stores the started file of a backup, and returns its writer.
+func (r *Repository) start(ctx context.Context, header Header, base string, o Options) (*Writer, error) {
+	if err := r.putSealed(ctx, header.ID+"/"+startedFile, header); err != nil {
+		return nil, err
+	}
+	// Prune spares only what the started files that it has seen build on, and the newest
+	// backups. So look again: if the base is still the newest, no prune can have chosen it.
+	all, err := r.List(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.checkCluster(all, o.Cluster); err != nil {
+		return nil, err
+	}
+	if baseOf(all, o) != base {
+		return nil, errBaseReplaced
+	}
+	return r.newWriter(ctx, header, all)
+}
+
+// withdraw deletes the started file of a backup that has stored nothing else, also after ctx has
+// ended. Otherwise it would be listed for a week, and keep its base from being pruned.
+func (r *Repository) withdraw(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	_ = r.store.Delete(ctx, id+"/"+startedFile) // if it stays, Prune deletes it later
 }
 
 // checkCluster keeps clusters apart, since a restore takes the newest backup of a location.
@@ -87,15 +112,15 @@ func newHeader(all []Summary, o Options) Header {
 	for _, b := range all {
 		h.Sequence = max(h.Sequence, b.Sequence+1)
 	}
-	// Resume what was interrupted since the last finished backup of these tables.
+	// Resume what was interrupted since the last finished backup that has these tables. What came
+	// before may name the damaged or erased rows that a full backup has left behind.
+	last := newestCovering(all, o.Only)
 	for _, b := range slices.Backward(all) {
-		if !slices.Equal(b.Only, o.Only) {
-			continue
-		}
-		if b.State == Finished || len(h.BuildsOn) == resumedMax {
+		if last != nil && b.ID == last.ID || len(h.BuildsOn) == resumedMax {
 			break
 		}
-		if b.State == Unfinished && (b.Full || !o.Full) && h.Started.Sub(b.Started) < runLimit {
+		resumable := b.State == Unfinished && slices.Equal(b.Only, o.Only) && (b.Full || !o.Full)
+		if resumable && h.Started.Sub(b.Started) < runLimit {
 			h.BuildsOn = append(h.BuildsOn, b.ID)
 		}
 	}

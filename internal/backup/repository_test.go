@@ -419,3 +419,42 @@ func TestFind(t *testing.T) {
 	_, err = r.Find(t.Context(), "2026", nil)
 	wantErrorWith(t, err, "give more of the id")
 }
+
+func TestFailedBeginLeavesNothing(t *testing.T) {
+	s := newMemStore()
+	mustBackUp(t, s, onDay(0), "ab")
+	before := s.names()
+	for failAt := 1; ; failAt++ {
+		steps := 0
+		s.before = func() error {
+			steps++
+			if steps == failAt {
+				return errors.New("the store has failed")
+			}
+			return nil
+		}
+		if _, err := Open(s).Begin(t.Context(), onDay(1)); err == nil {
+			return
+		}
+		if !slices.Equal(s.names(), before) {
+			t.Fatalf("a failure at step %d has left %q", failAt, s.names())
+		}
+	}
+}
+
+// A full backup is the remedy for damage, so no later one may reach behind it.
+func TestNothingIsResumedFromBeforeAFullBackup(t *testing.T) {
+	s := newMemStore()
+	oneTable := onDay(0)
+	oneTable.Only = []string{"dunlin.kv"}
+	interrupted := mustBackUp(t, s, oneTable, "ab")
+	delete(s.files, interrupted.ID+"/"+manifestFile)
+	full := onDay(1)
+	full.Full = true
+	base := mustBackUp(t, s, full, "ab")
+
+	oneTable.Started = onDay(2).Started
+	if m := mustBackUp(t, s, oneTable, "ab"); !slices.Equal(m.BuildsOn, []string{base.ID}) {
+		t.Errorf("it builds on %q, want only %s", m.BuildsOn, base.ID)
+	}
+}

@@ -16,8 +16,8 @@ const (
 	indexBytes = 1 << 20
 )
 
-// Writer writes one backup. After an error it must be abandoned, which needs no call. It is not
-// safe for concurrent use.
+// Writer writes one backup. After an error only Abandon may be called. It is not safe for
+// concurrent use.
 type Writer struct {
 	repo    *Repository
 	header  Header
@@ -159,6 +159,13 @@ func (w *Writer) put(ctx context.Context, name string, data []byte) error {
 
 func (w *Writer) fileName(folder string, before int) string {
 	return fmt.Sprintf("%s/%s/%06d", w.header.ID, folder, before+1)
+}
+
+// Abandon gives the backup up. It stays as an unfinished one only if it has stored something.
+func (w *Writer) Abandon(ctx context.Context) {
+	if w.stored == 0 {
+		w.repo.withdraw(ctx, w.header.ID)
+	}
 }
 
 // Commit finishes the backup. Of each table it needs the Definition and the Lineage; one

@@ -101,9 +101,14 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
 		j.salvage(ctx, err)
+		writer.Abandon(ctx)
 		return nil, err
 	}
-	return j.commit(ctx, names)
+	result, err := j.commit(ctx, names)
+	if err != nil {
+		writer.Abandon(ctx)
+	}
+	return result, err
 }
 
 // segmentSize keeps a request to about a second of the rate, so that the load is even.

@@ -1,6 +1,7 @@
 package livebackup
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -260,6 +261,37 @@ func TestUnknownTableWritesNothing(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "ks.t") || len(files) > 0 {
 		t.Errorf("%v; %d files", err, len(files))
 	}
+}
+
+func TestFailuresBeforeTheFirstRowLeaveNothing(t *testing.T) {
+	f := newFixture(t, 0, "empty", "t")
+	f.fill("t", 1, 0, 5)
+	wantNothing := func(failure string, err error) {
+		t.Helper()
+		if files, _ := os.ReadDir(f.dir); err == nil || len(files) > 0 {
+			t.Fatalf("%s: the error %v has left %v", failure, err, files)
+		}
+	}
+	f.failAfter(1)
+	_, err := f.try()
+	wantNothing("an unreadable table", err)
+
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	f.before = func(int) error {
+		interrupt()
+		return ctx.Err()
+	}
+	_, err = Create(ctx, f.model, f.repo, f.opts)
+	wantNothing("an interruption", err)
+
+	f.opts.Tables = []string{"ks.t"}
+	f.before = func(int) error {
+		f.drop("t")
+		return nil
+	}
+	_, err = f.try()
+	wantNothing("a dropped table", err)
 }
 
 func TestRate(t *testing.T) {
