@@ -27,24 +27,33 @@ func (d Dir) Put(ctx context.Context, name string, data []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+	err := d.put(name, data)
+	if err != nil {
+		d.removeEmptyFolders(name)
+	}
+	return d.explain(err)
+}
+
+func (d Dir) put(name string, data []byte) error {
 	target := d.path(name)
 	folder := filepath.Dir(target)
 	if err := makeDirs(folder); err != nil {
-		return d.explain(err)
+		return err
 	}
 	file, err := os.CreateTemp(folder, filepath.Base(target)+".*.tmp")
 	if err != nil {
-		return d.explain(err)
+		return err
 	}
+	d.handOver(file, path.Dir(name))
 	err = writeAndClose(file, data)
 	if err == nil {
 		err = os.Rename(file.Name(), target)
 	}
 	if err != nil {
 		_ = os.Remove(file.Name()) // the first error is the one to report
-		return d.explain(err)
+		return err
 	}
-	return d.explain(syncDir(folder))
+	return syncDir(folder)
 }
 
 func writeAndClose(file *os.File, data []byte) error {
@@ -155,11 +164,15 @@ func (d Dir) Delete(ctx context.Context, name string) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return d.explain(err)
 	}
+	d.removeEmptyFolders(name)
+	return nil
+}
+
+func (d Dir) removeEmptyFolders(name string) {
 	folder := path.Dir(name)
 	for folder != "." && syscall.Rmdir(d.path(folder)) == nil {
 		folder = path.Dir(folder)
 	}
-	return nil
 }
 
 // explain adds what to do about the errors that an operator can fix.

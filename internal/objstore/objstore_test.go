@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -164,6 +165,40 @@ func TestBrokenDownloadsAreRepeated(t *testing.T) {
 	}
 	if data, err := store.Get(t.Context(), "a"); string(data) != "data" || broken != 2 {
 		t.Errorf("got %q (%v) after %d broken responses", data, err, broken)
+	}
+}
+
+func TestOnlyTheFirstResponseMustBePrompt(t *testing.T) {
+	isolate(t)
+	useKeys(t)
+	for _, region := range []string{"", "eu-west-3"} { // without one, the client first asks for it
+		t.Setenv("AWS_REGION", region)
+		var delay atomic.Int64
+		store := mustOpen(t, "s3://backups", fakeS3(t, func(_ http.ResponseWriter, r *http.Request) bool {
+			select {
+			case <-time.After(time.Duration(delay.Load())):
+			case <-r.Context().Done():
+			}
+			return false
+		})).(*s3Store)
+		list := func(timeout, serverDelay time.Duration) error {
+			store.contactTimeout = timeout
+			delay.Store(int64(serverDelay))
+			_, err := store.List(t.Context(), "")
+			return err
+		}
+		wantError(t, list(20*time.Millisecond, time.Hour), "no response from http://127.0.0.1")
+		if err := errors.Join(list(time.Hour, 0), list(time.Millisecond, 50*time.Millisecond)); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+func TestFailedPutLeavesNoFolder(t *testing.T) {
+	dir := Dir(t.TempDir())
+	err := dir.Put(t.Context(), "a/b/"+strings.Repeat("long", 100), nil)
+	if entries, _ := dir.List(t.Context(), ""); err == nil || len(entries) > 0 {
+		t.Errorf("the error %v has left %v", err, entries)
 	}
 }
 

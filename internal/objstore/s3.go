@@ -9,11 +9,13 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"net/url"
 	"os"
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/minio/minio-go/v7"
@@ -27,13 +29,21 @@ type S3Options struct {
 	Endpoint string
 }
 
-// s3Timeout limits one operation with its retries. It lets a pack through at 30 kB/s.
-const s3Timeout = 10 * time.Minute
+const (
+	// s3Timeout limits one operation with its retries. It lets a pack through at 30 kB/s.
+	s3Timeout = 10 * time.Minute
+	// contactTimeout limits the wait for a server's first response. Silence from the start is more
+	// likely a wrong endpoint or a firewall than a slow server.
+	contactTimeout = 15 * time.Second
+)
 
 type s3Store struct {
 	client *minio.Core
 	bucket string
 	prefix string // empty, or with a slash at its end
+
+	contactTimeout time.Duration
+	responded      atomic.Bool
 }
 
 func openS3(location string, options S3Options) (Store, error) {
@@ -66,7 +76,7 @@ func openS3(location string, options S3Options) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("S3 endpoint %s: %w", server, err)
 	}
-	return &s3Store{client: client, bucket: bucket, prefix: prefix}, nil
+	return &s3Store{client: client, bucket: bucket, prefix: prefix, contactTimeout: contactTimeout}, nil
 }
 
 func parseEndpoint(endpoint string) (*url.URL, error) {
@@ -146,6 +156,8 @@ func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectO
 func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
 	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
 	defer cancel()
+	ctx, stop := s.awaitContact(ctx) // every command begins with a listing
+	defer stop()
 	prefix := s.prefix
 	if folder != "" {
 		prefix += folder + "/"
@@ -153,7 +165,7 @@ func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
 	var entries []Entry
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
 		if object.Err != nil {
-			return nil, s.explain("list", folder, object.Err)
+			return nil, s.explain("list", folder, cmp.Or(context.Cause(ctx), object.Err))
 		}
 		name, isFolder := strings.CutSuffix(strings.TrimPrefix(object.Key, prefix), "/")
 		if name != "" { // some tools make an object for the folder itself
@@ -162,11 +174,26 @@ func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
 	}
 	// The iterator ends without an error when the context does. A partial listing must never
 	// pass for a whole one, since prune deletes what no listed backup needs.
-	if err := ctx.Err(); err != nil {
+	if err := context.Cause(ctx); err != nil {
 		return nil, s.explain("list", folder, err)
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, nil
+}
+
+// awaitContact returns a context that ends early if the server has never responded.
+func (s *s3Store) awaitContact(ctx context.Context) (_ context.Context, stop func()) {
+	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { s.responded.Store(true) }})
+	ctx, cancel := context.WithCancelCause(ctx)
+	timer := time.AfterFunc(s.contactTimeout, func() {
+		if !s.responded.Load() {
+			cancel(fmt.Errorf("no response from %s for %s: check --endpoint and the network", s.client.EndpointURL(), s.contactTimeout))
+		}
+	})
+	return ctx, func() {
+		timer.Stop()
+		cancel(nil)
+	}
 }
 
 func (s *s3Store) Delete(ctx context.Context, name string) error {
