@@ -86,7 +86,7 @@ func (m *Maker) rowKey(t *schema.TableView, stream []byte, id event.ID) error {
 }
 
 // DeleteStream adds a partition deletion, or a range tombstone, to a write. A whole stream is
-// also deleted from the copies that TRUNCATE has left, so that an undrop does not bring it back.
+// also deleted from the copies that are kept for undo, so that an undrop does not bring it back.
 func (m *Maker) DeleteStream(w *coordinator.Write, stream []byte, before time.Time, some bool) error {
 	t, err := Table(w.View(), schema.EventsTable)
 	if err != nil {

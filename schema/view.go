@@ -229,10 +229,13 @@ func (v *View) OnlineTables() []*TableView {
 }
 
 // Copies lists the other tables with a table's identity that are online or can be undropped: what
-// it was before a TRUNCATE, or has become since.
+// it was before a TRUNCATE, or has become since. For dunlin.events it adds the dropped copies under
+// other names that have its replicas, so that a write to them cannot fail where its own succeeds.
 func (v *View) Copies(of *TableView) (copies []*TableView) {
 	for _, t := range v.tables {
-		if t.ID != of.ID && t.Identity() == of.Identity() && (t.Offline == nil || t.Undoable()) {
+		sameTable := t.Identity() == of.Identity() && !t.Restoring()
+		droppedEvents := t.Undoable() && t.AppendOnly && of.AppendOnly && t.Placement == of.Placement
+		if t.ID != of.ID && (sameTable || droppedEvents) {
 			copies = append(copies, t)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
-	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -75,8 +74,9 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 		}
 		return here("is rewriting its files")
 	}
-	if restore := k.restoreInto(d.Table); restore != nil {
-		return here(fmt.Sprintf("holds an unfinished restore of %s, which the erasure does not cover: finish it and erase again, or forget it", restore.ClientName()))
+	why, elsewhere := k.uncovered(ctx, d)
+	if why != "" {
+		return here(why)
 	}
 	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
 		return append(here("keeps tombstones until no node can resurrect the deleted data"), k.env.Blocked()...)
@@ -88,25 +88,39 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 	case left:
 		return here("is about to drop its rows")
 	}
-	if !k.add(key, spans) {
+	if !k.add(key, append(spans, elsewhere...)) {
 		return here("has many other erasures queued")
 	}
 	return here("is rewriting its files")
 }
 
-// restoreInto finds the table of an unfinished restore that is to replace a built-in one; nil if
-// there is none.
-func (k *Surveyor) restoreInto(table uint32) *schema.TableView {
+// uncovered looks into the copies of dunlin.events that the deletion of a stream does not reach.
+// why says what somebody has to do about one. If it is empty, spans are where the stream was in them.
+func (k *Surveyor) uncovered(ctx context.Context, d Deleted) (why string, spans []storage.Span) {
 	v := k.env.View()
-	if v == nil || v.Table(table) == nil {
-		return nil
+	if v == nil || v.Table(d.Table) == nil || !v.Table(d.Table).AppendOnly {
+		return "", nil
 	}
+	covered := v.Copies(v.Table(d.Table))
 	for _, t := range v.Tables() {
-		if t.Offline != nil && !t.Undoable() && t.Identity() == v.Table(table).Identity() {
-			return t
+		if !t.AppendOnly || t.ID == d.Table || slices.Contains(covered, t) {
+			continue
 		}
+		if t.Restoring() { // it may get the stream yet
+			return fmt.Sprintf("holds an unfinished restore of %s, which the erasure does not cover: finish it and erase again, or forget it", t.ClientName()), nil
+		}
+		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
+		switch {
+		case err != nil:
+			return "cannot determine its state: " + err.Error(), nil
+		case left && t.Undoable():
+			return fmt.Sprintf(`has events of the stream in an offline copy of dunlin.events: run "dunlin table forget %s --id %d"`, t.ClientName(), t.ID), nil
+		case left:
+			return fmt.Sprintf("has events of the stream in %s, a copy of dunlin.events: DELETE the stream there too, or drop and forget that table", t.ClientName()), nil
+		}
+		spans = append(spans, more...)
 	}
-	return nil
+	return "", spans
 }
 
 // left is Store.Left for a table and all that it was before a TRUNCATE. Copies that are dropped

@@ -173,9 +173,10 @@ those files, and the command returns when no member's files hold any of the even
 It prints what it is waiting for: a node that is down must return or be removed. To
 resume after an interruption, pass the --at value that was printed.
 
-This covers what TRUNCATE has kept of dunlin.events for undo. It does not cover copies
-in other tables, backups, the disks of removed nodes, stream names in logs and storage
-manifests, or blocks that the file system has freed but not overwritten.`,
+This covers what is kept of dunlin.events for undo. If a copy that was undropped or
+restored under another name has the stream, --wait names it, and waits until it is gone
+there too. It does not cover backups, the disks of removed nodes, stream names in logs
+and storage manifests, or blocks that the file system has freed but not overwritten.`,
 		Example: "  dunlin stream erase harbour/tugs --wait\n  dunlin stream erase harbour/tugs --wait --at 1773468031250114",
 		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {

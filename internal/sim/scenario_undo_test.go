@@ -327,6 +327,25 @@ func TestUndoGivesWayToAFullDisk(t *testing.T) {
 	})
 }
 
+// awaitErased waits until a stream is reported as erased, and checks that no file has its events.
+func (s *cqlStory) awaitErased(at int64, secrets [][]byte) {
+	s.t.Helper()
+	for began := time.Now(); ; time.Sleep(5 * time.Second) {
+		gone, why := s.erased(1, at)
+		if gone {
+			break
+		}
+		if time.Since(began) > time.Hour {
+			s.t.Fatal(why)
+		}
+	}
+	for i := range 3 {
+		if files := s.filesWith(i, secrets); len(files) > 0 {
+			s.t.Errorf("machine %d has events in %v", i, files)
+		}
+	}
+}
+
 // TestEraseCoversTruncatedEvents: those that can be undropped, and those that were forgotten.
 func TestEraseCoversTruncatedEvents(t *testing.T) {
 	skipIfShort(t)
@@ -354,21 +373,39 @@ func TestEraseCoversTruncatedEvents(t *testing.T) {
 		if err := json.Unmarshal(a.body, &deleted); err != nil || deleted.Timestamp == 0 {
 			t.Fatalf("delete: %s, %v", a.detail(), err)
 		}
-		for began := time.Now(); ; time.Sleep(5 * time.Second) {
-			gone, why := s.erased(1, deleted.Timestamp)
-			if gone {
-				break
-			}
-			if time.Since(began) > time.Hour {
-				t.Fatal(why)
-			}
-		}
-		for i := range 3 {
-			if files := s.filesWith(i, secrets); len(files) > 0 {
-				t.Errorf("machine %d has events in %v", i, files)
-			}
-		}
+		s.awaitErased(deleted.Timestamp, secrets)
 		s.undrop(0, "dunlin.events", api.UndropOptions{})
 		s.counts("dunlin.events", outageStreams)
+	})
+}
+
+// TestEraseWaitsForRenamedEvents: a copy of dunlin.events under another name is covered once it is
+// dropped. While it is online, the stream is not reported as erased.
+func TestEraseWaitsForRenamedEvents(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newCQLStory(t, 3, 3, everyday)
+		defer s.end()
+		var secrets [][]byte
+		for i, name := range []string{"dunlin.dropped", "dunlin.online"} {
+			secrets = append(secrets, []byte(rotValue(i, 1)[200:212]))
+			s.fillRotten("all", i, i+1)
+			s.warns(0, "TRUNCATE dunlin.events", "can be undone")
+			s.undrop(0, "dunlin.events", api.UndropOptions{As: name})
+		}
+		s.warns(0, "DROP TABLE dunlin.dropped", "can be undone")
+		a := s.client.do(t.Context(), request{node: 0, method: http.MethodDelete, path: "/v1/streams/" + rotten})
+		var deleted struct{ Timestamp int64 }
+		if err := json.Unmarshal(a.body, &deleted); err != nil || deleted.Timestamp == 0 {
+			t.Fatalf("delete: %s, %v", a.detail(), err)
+		}
+		time.Sleep(time.Minute)
+		if gone, why := s.erased(1, deleted.Timestamp); gone || !strings.Contains(why, "in dunlin.online, a copy") {
+			t.Fatalf("with an online copy: %s", why)
+		}
+		s.ask(0, wire.All, fmt.Sprintf("DELETE FROM dunlin.online WHERE stream = '%s'", rotten))
+		s.awaitErased(deleted.Timestamp, secrets)
+		s.undrop(0, "dunlin.dropped", api.UndropOptions{})
+		s.counts("dunlin.dropped", 0)
 	})
 }
