@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -49,5 +50,26 @@ func TestTenuresFollowATable(t *testing.T) {
 				t.Errorf("%d rows after the second move, want %d", got, tc.rows)
 			}
 		})
+	}
+}
+
+// TestAdoptSkipsUnchangedKeyspaces: an application's tests leave hundreds of dropped keyspaces. A
+// schema change must not read the tenures of them all, which here would fail.
+func TestAdoptSkipsUnchangedKeyspaces(t *testing.T) {
+	f := start(t, 1, nil)
+	c := f.first
+	v := c.View()
+	for i := range 3 {
+		c = c.WithSchema(schema.CreateKeyspace(fmt.Sprint("k", i), c.Schema.Keyspaces[0].Replication)(c.Schema))
+		var err error
+		if v, err = v.Next(c.View().Origin, &f.first.Layout, &c.Schema); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.Adopt(t.Context(), v); err != nil {
+			t.Fatal(err)
+		}
+		if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, []byte("unreadable")); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

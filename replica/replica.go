@@ -79,6 +79,7 @@ type Replica struct {
 	leaves     *rangeMarks
 	directory  directory
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
+	renewed    *schema.View      // whose tenures are stored; nil: unknown. It belongs to Adopt
 
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc

@@ -144,9 +144,11 @@ type lineage struct{ source, keyspace string }
 func (r *Replica) renewTenures(ctx context.Context, v *schema.View) error {
 	changes := map[string][]byte{}
 	current := map[string]bool{} // keyspaces whose stored tenures are those of v
-	if before := r.adopted.Load(); before != nil {
+	before := r.renewed
+	r.renewed = nil
+	if before != nil {
 		for _, t := range before.Tables() {
-			current[t.Keyspace] = before.Ring == v.Ring // only tables have changed: this node holds what it held
+			current[t.Keyspace] = v.KeepsReplicas(before, t.Keyspace)
 			if t.FirstKeyspace != "" && v.Table(t.ID) == nil {
 				changes[movedKey(t.ID)] = nil
 			}
@@ -154,7 +156,7 @@ func (r *Replica) renewTenures(ctx context.Context, v *schema.View) error {
 	}
 	lineages := map[lineage][]*schema.TableView{}
 	for _, t := range v.Tables() {
-		source, err := r.tenureSource(t.Table)
+		source, err := r.tenureSource(t.Table, before)
 		if err != nil {
 			return err
 		}
@@ -177,17 +179,24 @@ func (r *Replica) renewTenures(ctx context.Context, v *schema.View) error {
 			changes[tenurePrefix+l.keyspace] = renewed[l.keyspace].encode()
 		}
 	}
-	if len(changes) == 0 {
-		return nil
+	if len(changes) > 0 {
+		if err := r.engine.Meta().SetAll(changes); err != nil {
+			return err
+		}
 	}
-	return r.engine.Meta().SetAll(changes)
+	r.renewed = v
+	return nil
 }
 
 // tenureSource names the keyspace whose stored tenures describe this node's rows of a table.
 // Those of its present keyspace may be of an earlier one with that name, or long out of date.
-func (r *Replica) tenureSource(t *schema.Table) (string, error) {
+// before is the view whose tenures are stored, or nil.
+func (r *Replica) tenureSource(t *schema.Table, before *schema.View) (string, error) {
 	if t.FirstKeyspace == "" {
 		return t.Keyspace, nil
+	}
+	if before != nil && before.Table(t.ID) != nil { // spares a read for each of a thousand dropped tables
+		return before.Table(t.ID).Keyspace, nil
 	}
 	keyspace, moved, err := r.engine.Meta().Get(movedKey(t.ID))
 	if !moved {
@@ -275,13 +284,11 @@ func (r *Replica) CleanUp(ctx context.Context, from token.RangeID) (next token.R
 	}
 	me, member := v.Ring.Index(r.env.Self)
 	for id := from; id < token.Ranges; id++ {
-		seen := map[int]bool{}
-		for _, t := range v.Tables() {
-			if seen[t.Placement] || member && v.Ring.Holds(t.Placement, id, me) {
+		for placement := range v.Ring.Placements() {
+			if !v.HasTables(placement) || member && v.Ring.Holds(placement, id, me) {
 				continue
 			}
-			seen[t.Placement] = true
-			if removed, err = r.emptyUnheld(ctx, v, t.Placement, id); removed || err != nil {
+			if removed, err = r.emptyUnheld(ctx, v, placement, id); removed || err != nil {
 				return id, removed, err
 			}
 		}

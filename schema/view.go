@@ -114,13 +114,29 @@ func (v *View) Next(at Origin, l *ring.Layout, s *Schema) (next *View, err error
 	return next, nil
 }
 
-// placesLike reports whether the ring of v is also that of next. Documents do not change, so
-// a layout in the same memory is the same.
+// placesLike reports whether the ring of v is also that of next.
 func (v *View) placesLike(next *View) bool {
-	l := next.layout
 	alike := func(a, b Keyspace) bool { return a.Name == b.Name && a.Replication.Equal(b.Replication) }
-	return v != nil && len(l.Owners) > 0 && &l.Owners[0] == &v.layout.Owners[0] && &l.Members[0] == &v.layout.Members[0] &&
-		l.Change == v.layout.Change && slices.EqualFunc(next.schema.Keyspaces, v.schema.Keyspaces, alike)
+	return v != nil && v.sharesLayout(next) && slices.EqualFunc(next.schema.Keyspaces, v.schema.Keyspaces, alike)
+}
+
+// sharesLayout reports whether two views have their layout in the same memory. Documents do not
+// change, so it is the same.
+func (v *View) sharesLayout(o *View) bool {
+	l := o.layout
+	return len(l.Owners) > 0 && &l.Owners[0] == &v.layout.Owners[0] && &l.Members[0] == &v.layout.Members[0] && l.Change == v.layout.Change
+}
+
+// KeepsReplicas reports whether a keyspace is known to have the replicas that it had in an earlier
+// view: the ring is the same, or only other keyspaces have changed and no rows are moving.
+func (v *View) KeepsReplicas(before *View, keyspace string) bool {
+	if v.Ring == before.Ring {
+		return true
+	}
+	i, is := v.keyspaces[keyspace]
+	j, was := before.keyspaces[keyspace]
+	return is && was && v.layout.Change == nil && v.sharesLayout(before) &&
+		v.schema.Keyspaces[i].Replication.Equal(before.schema.Keyspaces[j].Replication)
 }
 
 // place works out the ring, and where each keyspace is in it.
