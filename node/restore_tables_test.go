@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
@@ -253,4 +254,54 @@ func TestRestoreRefusesBadRequests(test *testing.T) {
 	if tables := t.node.View().Tables(); len(tables) != 2 {
 		t.Errorf("%d tables are left", len(tables))
 	}
+}
+
+// TestRestoreReplacesAnAlteredTable: equal rows must not spare a table whose definition has changed.
+func TestRestoreReplacesAnAlteredTable(test *testing.T) {
+	t := newRestoreTest(test)
+	restored := t.request("b", "t", 3)
+	id := t.fill(restored, testRecord("restored", time.Now(), 3))
+	_, err := t.service.Finish(t.Context(), restored)
+	t.must(err)
+	for name, tc := range map[string]struct {
+		inBackup func(*schema.Table)
+		earlier  uint32
+	}{
+		"nothing":     {func(*schema.Table) {}, id},
+		"retention":   {func(d *schema.Table) { d.Retention = schema.Seconds(24 * time.Hour) }, id},
+		"column name": {func(d *schema.Table) { d.Columns[1].Name = "then" }, 0},
+		"default TTL": {func(d *schema.Table) { d.DefaultTTL = 60 }, 0},
+	} {
+		req := t.request("b", "t", 3)
+		req.Replace = true
+		tc.inBackup(&req.Tables[0].Definition)
+		plan, err := t.service.Plan(t.Context(), req)
+		t.must(err)
+		if got := plan.Tables[0]; got.Earlier != tc.earlier || !got.Replaces {
+			t.Errorf("%s differs: the plan is %+v, want the earlier table %d", name, got, tc.earlier)
+		}
+	}
+}
+
+// TestRestoreIntoARecreatedKeyspace: rows that were placed for a dropped keyspace are of no use, and
+// the refusal says how to start again.
+func TestRestoreIntoARecreatedKeyspace(test *testing.T) {
+	t := newRestoreTest(test)
+	req := t.request("b", "t", 3)
+	req.Tables[0].Definition.Keyspace = "shop"
+	req.Keyspaces = []schema.Keyspace{{Name: "shop", Replication: ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 1}}}}
+	id := t.fill(req, testRecord("restored", time.Now(), 3))
+	other := t.node.View().Keyspace(schema.BuiltinKeyspace).Replication
+	_, err := t.node.catalog.Define(t.Context(), schema.DropKeyspace("shop"))
+	t.must(err)
+	_, err = t.node.catalog.Define(t.Context(), schema.CreateKeyspace("shop", other))
+	t.must(err)
+	if _, err := t.service.Plan(t.Context(), req); err == nil || !strings.Contains(err.Error(), fmt.Sprint("table forget shop.t --id ", id)) {
+		t.Fatalf("the plan: %v", err)
+	}
+	_, err = t.node.catalog.Define(t.Context(), schema.Forget(id))
+	t.must(err)
+	t.fill(req, testRecord("restored", time.Now(), 3))
+	_, err = t.service.Finish(t.Context(), req)
+	t.must(err)
 }

@@ -3,6 +3,7 @@ package restorewrite
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -70,6 +71,9 @@ func nameTables(s schema.Schema, steps []step, replace bool, undo schema.Undo) (
 		if t == nil {
 			return s, errChanged
 		}
+		if err := checkPlacement(&s, t); err != nil {
+			return s, err
+		}
 		done := schema.Restored{Label: st.label, Pending: true}
 		if holder := s.TableNamed(t.ClientKeyspace(), t.Name); holder != nil {
 			if !replace && !sameColumns(holder, t) {
@@ -93,6 +97,17 @@ func nameTables(s schema.Schema, steps []step, replace bool, undo schema.Undo) (
 	return s, nil
 }
 
+// checkPlacement refuses a table whose rows are not where its keyspace would look for them. No
+// further run of the restore could change that.
+func checkPlacement(s *schema.Schema, t *schema.Table) error {
+	now := s.Keyspace(t.ClientKeyspace())
+	if now == nil || now.Replication.After().Equal(s.KeyspaceOf(t.Keyspace).Replication.After()) {
+		return nil
+	}
+	return fmt.Errorf(`keyspace %s was dropped during the restore, and created again with another replication: `+
+		`run "dunlin table forget %s --id %d", and then the restore`, now.Name, t.ClientName(), t.ID)
+}
+
 // errChanged may pass: the next attempt looks at the tables again.
 var errChanged = errors.New("the schema has changed during the request")
 
@@ -109,6 +124,13 @@ func sameColumns(a, b *schema.Table) bool {
 		}
 	}
 	return true
+}
+
+// sameSettings reports whether a restored table still has the settings of the backup's. Its
+// retention may be off, since a restore can leave it so.
+func sameSettings(restored, backup *schema.Table) bool {
+	return (restored.Retention == 0 || restored.Retention == backup.Retention) && restored.DefaultTTL == backup.DefaultTTL &&
+		restored.Sloppy == backup.Sloppy && restored.ReadRepair == backup.ReadRepair && maps.Equal(restored.Options, backup.Options)
 }
 
 func sameType(a, b *types.Type) bool {

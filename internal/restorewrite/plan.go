@@ -157,7 +157,7 @@ func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Re
 		st.TablePlan = TablePlan{State: Restored, ID: holder.ID}
 		return st, hasRows, nil
 	}
-	if sameBackup {
+	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) {
 		st.Earlier = holder.ID
 	}
 	st.Replaces = hasRows || !sameColumns(holder, &t.Definition)

@@ -122,7 +122,7 @@ type TablePlan struct {
 	ID    uint32 `json:"id,omitempty"` // of the table with the backup's rows, unless Absent
 	// Replaces: the name belongs to a table with rows, or with another definition.
 	Replaces bool `json:"replaces,omitempty"`
-	// Earlier is the id of that table, if it was restored from the same backup.
+	// Earlier is the id of that table, if it was restored from the same backup and not altered.
 	Earlier uint32 `json:"earlier,omitempty"`
 }
 
