@@ -99,9 +99,11 @@ func (n *Node) Forget(ctx context.Context, name string, options client.ForgetOpt
 // table that is forgotten to make room for it.
 func findOffline(v *schema.View, name string, id uint32) (found []*schema.TableView, err error) {
 	var restore *schema.TableView
+	var similar string
 	for _, t := range offline(v) {
 		switch {
 		case t.ClientName() != name && t.ClientKeyspace() != name:
+			similar = cmp.Or(similar, meantBy(name, t))
 		case t.ID == id, id == 0 && t.Undoable():
 			found = append(found, t)
 		case id == 0:
@@ -120,6 +122,8 @@ func findOffline(v *schema.View, name string, id uint32) (found []*schema.TableV
 			name, restore.ClientName(), restore.ID)
 	case v.Features < schema.FeatureOfflineTables:
 		return nil, &admin.NotOfflineError{Detail: `dropped tables are kept only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`}
+	case similar != "":
+		detail = fmt.Sprintf("nothing is kept under the name %s, but there is %s", name, similar)
 	case v.TableNamed(keyspace, table) != nil:
 		detail = fmt.Sprintf("table %s is online, and no dropped or truncated copy of it is kept", name)
 	case table == "":
@@ -128,4 +132,16 @@ func findOffline(v *schema.View, name string, id uint32) (found []*schema.TableV
 		detail = fmt.Sprintf("no table %s is kept: it never existed, was forgotten, has given way to a full disk or schema, or its undo window has ended", name)
 	}
 	return nil, &admin.NotOfflineError{Detail: detail + `; "dunlin table offline" lists what can be undone`}
+}
+
+// meantBy returns the name of an offline table or its keyspace, if a name is that as CQL would take
+// it: in any case, or without the keyspace. Otherwise it is empty.
+func meantBy(name string, t *schema.TableView) string {
+	switch {
+	case strings.EqualFold(name, t.ClientName()), strings.EqualFold(name, t.Name):
+		return t.ClientName()
+	case strings.EqualFold(name, t.ClientKeyspace()):
+		return t.ClientKeyspace()
+	}
+	return ""
 }

@@ -133,10 +133,14 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 	switch {
 	case err != nil:
 		return u, fmt.Errorf("cannot tell whether rows were written to %s since (%w), and nothing was changed: %s", u.holder.FullName(), err, advice)
-	case rows:
-		return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
+	case !rows:
+		return u, nil
 	}
-	return u, nil
+	// An undrop that is repeated finds the empty table that it has replaced. --replace would undo it.
+	if rows, err := n.hasRows(ctx, t); !rows && err == nil {
+		return u, fmt.Errorf("table %s is online and has rows, while its offline copy (id %d) has none: there are no rows to bring back", u.holder.FullName(), t.ID)
+	}
+	return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
 }
 
 // keepHolders gives the tables that lose their names an undo window, even where undo is turned
