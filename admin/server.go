@@ -105,7 +105,7 @@ type Server struct {
 	env Env
 	mux *http.ServeMux
 
-	backupReads recentReads
+	backupReads *recentReads
 }
 
 // operationTimeout bounds a change of the catalog.
@@ -116,7 +116,7 @@ func New(env Env) (*Server, error) {
 	if env.Node == nil || env.Access == nil || env.Logins == nil || env.Gatherer == nil {
 		return nil, errors.New("admin: Env.Node, Env.Access, Env.Logins and Env.Gatherer are needed")
 	}
-	s := &Server{env: env, mux: http.NewServeMux()}
+	s := &Server{env: env, mux: http.NewServeMux(), backupReads: &recentReads{}}
 	for _, rt := range s.routes() {
 		s.mux.Handle(rt.pattern, s.serve(rt))
 	}

@@ -25,13 +25,13 @@ const (
 
 // undo says for how long a table that is removed now is kept.
 func (n *Node) undo(ctx context.Context) schema.Undo {
-	undo, _ := n.undoFor(ctx, nil)
+	undo, _ := n.UndoFor(ctx, nil)
 	return undo
 }
 
-// undoFor is undo for some tables; none: they are not known. If they are not kept, whyNot says
+// UndoFor is undo for some tables; none: they are not known. If they are not kept, whyNot says
 // why, unless that is the setting.
-func (n *Node) undoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string) {
+func (n *Node) UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string) {
 	if n.cfg.UndoWindow <= 0 {
 		return schema.Undo{}, ""
 	}

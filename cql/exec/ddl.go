@@ -16,7 +16,7 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 				tables = append(tables, t.ID)
 			}
 		}
-		r.Undo, r.WhyNot = c.env.Undo(c.ctx, tables)
+		r.Undo, r.WhyNot = c.env.Undo.UndoFor(c.ctx, tables)
 	}
 	// The catalog applies a change to each version that it tries to follow, on any goroutine.
 	var last atomic.Pointer[[2]schema.Schema]

@@ -68,9 +68,14 @@ type Env struct {
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
 
-	// Undo says for how long tables that are dropped or truncated now are kept, or else why they
-	// are not. Nil: their rows go at once.
-	Undo func(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string)
+	// Undo keeps dropped and truncated tables. Nil: their rows go at once.
+	Undo UndoPolicy
+}
+
+// UndoPolicy decides whether a DROP or TRUNCATE can be undone.
+type UndoPolicy interface {
+	// UndoFor says for how long tables that are removed now are kept, or else why they are not.
+	UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string)
 }
 
 // Session is what a connection adds to its requests. It belongs to one goroutine.
