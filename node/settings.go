@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"net"
+	"slices"
 
 	"github.com/dunlindb/dunlin/antientropy"
 	"github.com/dunlindb/dunlin/catalog"
@@ -161,7 +162,7 @@ func (c Config) cql() cql.Config {
 func (c Config) httpapi() httpapi.Config {
 	s := httpapi.DefaultConfig()
 	s.Version = c.Version
-	s.Hosts = append([]string{c.advertiseHost(), c.clientHost()}, c.HTTPHosts...)
+	s.Hosts = append(slices.Compact([]string{c.advertiseHost(), c.clientHost()}), c.HTTPHosts...)
 	if net.ParseIP(c.Listen.Host) == nil { // 0.0.0.0 is no name of this node, unless http.hosts has it
 		s.Hosts = append(s.Hosts, c.Listen.Host)
 	}
