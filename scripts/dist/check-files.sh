@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Checks the files in dist/: checksums, that each binary is for its platform, and that those for
-# Linux are static and run, on another architecture under QEMU. Installs and removes the .rpm in
-# a copy of the Debian system $1. Needs root.
+# Checks the files in dist/: checksums, the manual's links, that each binary is for its platform, and
+# that those for Linux are static and run, on another architecture under QEMU. Installs and removes
+# the .rpm in a copy of the Debian system $1. Needs root.
 set -euo pipefail
 debian=$(realpath "$1")
 cd "$(dirname "$0")/../../dist"
@@ -13,6 +13,15 @@ fail() {
   exit 1
 }
 
+# check_links DIR fails if a page in DIR links to a file that is not there.
+check_links() {
+  local page target broken=
+  while IFS=: read -r page target; do
+    [[ -e ${page%/*}/$target ]] || broken+=$'\n'"${page#"$work"/}: $target"
+  done < <(grep -roP --include='*.md' '\]\(\K[^):#]+(?=[)#])' "$1")
+  [[ -z $broken ]] || fail "broken links in the manual:$broken"
+}
+
 sha256sum --check --quiet SHA256SUMS
 (($(wc -l <SHA256SUMS) == $(find . -type f ! -name SHA256SUMS | wc -l))) || fail "SHA256SUMS lacks a file"
 
@@ -20,6 +29,7 @@ for archive in dunlin_*.tar.gz; do
   name=${archive%.tar.gz}
   IFS=_ read -r _ version os arch <<<"$name"
   tar -xzf "$archive" -C "$work"
+  check_links "$work/$name"
   binary=$work/$name/dunlin
   built=$(go version -m "$binary")
   [[ $built == *"GOARCH=$arch"*"GOOS=$os"* ]] || fail "$archive is for another platform"
@@ -45,7 +55,9 @@ for archive in dunlin_*.tar.gz; do
     [[ $("${@:2}" event read tugs) == *Knot* ]]
   ' - "$work/$name/data" "${emulator[@]}" "$binary" || fail "$archive does not store and read an event: $(<"$work/$name/data.log")"
 
-  dpkg-deb --fsys-tarfile "$name.deb" | tar -xO ./usr/bin/dunlin | cmp - "$binary"
+  dpkg-deb --extract "$name.deb" "$work/deb-$arch"
+  cmp "$work/deb-$arch/usr/bin/dunlin" "$binary"
+  check_links "$work/deb-$arch/usr/share/doc/dunlin"
   skopeo --insecure-policy --override-arch "$arch" copy --quiet "oci-archive:dunlin_${version}_image.tar" "oci:$work/image:$arch"
   umoci raw unpack --image "$work/image:$arch" "$work/image-$arch"
   cmp "$work/image-$arch/usr/bin/dunlin" "$binary"
