@@ -28,6 +28,9 @@ func (c Config) Check() (warnings []string, err error) {
 	if err := checkListenHost(c.Node.Listen.Host); err != nil {
 		warnings = append(warnings, fmt.Sprintf("listen.host is not an address of this machine: %v", err))
 	}
+	if peer := c.peerThatCannotConnect(); peer != "" {
+		warnings = append(warnings, fmt.Sprintf("listen.host is %s, which the node at %s cannot reach: set it to this machine's address", c.Node.Listen.Host, peer))
+	}
 	if available, err := machine.Memory(); err == nil && c.Node.Storage.MemoryBudget > available {
 		warnings = append(warnings, fmt.Sprintf("memory.budget is more than the %s of this machine or cgroup: lower it, for example to 50%%", units.FormatSize(available>>20<<20)))
 	}
@@ -43,6 +46,24 @@ func (c Config) missingForFirstStart() string {
 		return "bootstrap or join"
 	case n.JoinToken == "" && n.JoinTokenFile == "":
 		return "a token to join: set DUNLIN_JOIN_TOKEN or join_token_file"
+	}
+	return ""
+}
+
+// peerThatCannotConnect returns an IP address in join that is on the network while this node has
+// only a loopback address; empty: there is none. Names are not resolved.
+func (c Config) peerThatCannotConnect() string {
+	if !net.ParseIP(c.Node.Listen.Host).IsLoopback() || c.Node.Advertise.Host != "" {
+		return ""
+	}
+	for _, address := range c.Node.Join {
+		host, _, err := net.SplitHostPort(address)
+		if err != nil { // it has no port
+			host = address
+		}
+		if net.ParseIP(host).IsGlobalUnicast() {
+			return address
+		}
 	}
 	return ""
 }

@@ -189,6 +189,11 @@ func TestCheckWarnsOfANodeThatCannotWork(t *testing.T) {
 		"bootstrap: true\nstorage: {disk_reserve: 900000T}": "would refuse all writes",
 		"bootstrap: true\nstorage: {disk_reserve: 16M}":     "",
 		"join: a\njoin_token: " + secretToken:               "",
+
+		"join: [10.0.0.1]\njoin_token: " + secretToken:                              "node at 10.0.0.1 cannot reach",
+		"join: [a, '10.0.0.2:7481']\njoin_token: " + secretToken:                    "node at 10.0.0.2:7481 cannot reach",
+		"join: [127.0.0.2]\njoin_token: " + secretToken:                             "",
+		"join: [10.0.0.1]\nadvertise: {host: 10.0.0.2}\njoin_token: " + secretToken: "",
 	} {
 		c, err := Load(inDir(t, file), nil)
 		if err != nil {
