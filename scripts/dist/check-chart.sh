@@ -59,6 +59,9 @@ refused "replicaCount" render --set replicaCount=5
 refused "raise replicas" render --set replicas=1
 refused "the chart manages it" render --set config.bootstrap=true
 refused "share of the whole machine" render --set resources.limits=null
+refused "share of the whole machine" render --set resources=null
+refused "/config/memory" render --set config.memory=512Mi
+refused "put the tag into image.tag" render --set $image:0.3.0
 refused "backup.existingSecret is not set" render --set backup.destination=s3://b/p
 refused "there would be no backups" render --set backup.existingSecret=s
 refused "would not outlive the pod" render --set backup.destination=/backup,backup.existingSecret=s
@@ -84,6 +87,7 @@ grep -q destination "$work/values.yaml" || fail "docs/install.md has no values.y
 helm lint --strict --quiet "$chart" --values "$work/values.yaml"
 accepted
 accepted --values "$work/values.yaml"
+accepted --values "$work/values.yaml" --set image.repository=registry.example:5000/dunlin,resources.limits.memory=1G,backup.resources.limits.memory=256Mi
 release=a-release-name-that-is-as-long-as-helm-allows-it-0123 accepted --values "$work/values.yaml" --values scripts/dist/all-values.yaml
 refused "unknown field" strictly < <(render | sed s/minReadySeconds/minReadySecs/)
 refused "unknown field" strictly < <(render --set monitoring.rules=true | sed s/expr:/exp:/)

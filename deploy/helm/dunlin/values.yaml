@@ -34,10 +34,10 @@ config:
 # This must exceed shutdown.delay plus stop_timeout (15s).
 terminationGracePeriodSeconds: 60
 
+# Kubernetes requests as much memory as the limit, unless you set requests.memory.
 resources:
   requests:
     cpu: "1"
-    memory: 2Gi
   limits:
     memory: 2Gi
 
@@ -91,7 +91,6 @@ backup:
   resources:
     requests:
       cpu: 500m
-      memory: 512Mi
     limits:
       memory: 512Mi
 

@@ -33,6 +33,9 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{/* What the nodes' and the backup's containers share. */}}
 {{- define "dunlin.container" -}}
 {{- $repository := required "image.repository is not set. No Dunlin image is published: push the one from \"make dist\" to your registry, and name it here (docs/install.md)" .Values.image.repository -}}
+{{- if contains ":" (base $repository) -}}
+  {{- fail (printf "image.repository is %q, which includes a tag or a digest: put the tag into image.tag" $repository) -}}
+{{- end -}}
 image: {{ printf "%s:%s" $repository (default .Chart.AppVersion .Values.image.tag) | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 securityContext: {{- toYaml .Values.securityContext | nindent 2 }}
@@ -71,7 +74,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- if and (hasKey $config "zone") .Values.zoneLabel -}}
   {{- fail "config.zone and zoneLabel are both set: set zoneLabel to \"\", or remove config.zone" -}}
 {{- end -}}
-{{- if and (dig "memory" "budget" "" $config | toString | hasSuffix "%") (not (dig "limits" "memory" "" .Values.resources)) -}}
+{{- if and (dig "memory" "budget" "" $config | toString | hasSuffix "%") (not (dig "limits" "memory" "" (default dict .Values.resources))) -}}
   {{- fail "config.memory.budget is a percentage, but resources.limits.memory is not set, so it would be a share of the whole machine: set the limit, or give the budget as a size" -}}
 {{- end -}}
 
