@@ -4,6 +4,7 @@ import (
 	"cmp"
 	crand "crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -155,6 +156,17 @@ func firstReachable(urls []string) string {
 	return urls[last]
 }
 
+// packagedDataDir is the data directory of a node that a package has installed.
+const packagedDataDir = "/var/lib/dunlin"
+
+// localAdvice says how to reach a node on this machine, which may have its data in dir.
+func localAdvice(dir string) string {
+	if _, err := client.ReadLocal(dir); errors.Is(err, os.ErrPermission) {
+		return fmt.Sprintf("This account cannot read %s. For the node on this machine, run the command as its account: sudo -u dunlin dunlin …", dir)
+	}
+	return "For a node on this machine, you can also give its --data-dir."
+}
+
 // findLocal looks where data directories usually are, for the node at a URL or else for the
 // first one: a key goes to no other than its own node. Of two at one address the later one runs.
 func findLocal(url string) (found client.Local) {
@@ -164,7 +176,7 @@ func findLocal(url string) (found client.Local) {
 	if dir := os.Getenv("DUNLIN_DATA_DIR"); dir != "" {
 		here = []string{dir}
 	}
-	for _, dir := range append(here, "/var/lib/dunlin") {
+	for _, dir := range append(here, packagedDataDir) {
 		l, err := client.ReadLocal(dir)
 		if url = cmp.Or(url, l.URL); err == nil && samePort(l.URL, url) && l.Started.After(found.Started) {
 			found = l

@@ -92,7 +92,7 @@ func advice(cmd *cobra.Command, err error) string {
 	refused, untrusted := errors.Is(err, syscall.ECONNREFUSED), errors.As(err, new(x509.UnknownAuthorityError))
 	switch {
 	case refused && cmd.Flags().Lookup("node") != nil && cmd.Flags().Lookup("data-dir") != nil:
-		return nobody + "\nFor a node on this machine, you can also give its --data-dir."
+		return nobody + "\n" + localAdvice(packagedDataDir)
 	case refused && cmd.Flags().Lookup("node") != nil:
 		return nobody
 	case untrusted && os.Getenv(client.CAVariable) == "":
