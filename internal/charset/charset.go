@@ -48,7 +48,7 @@ func Detect(head []byte) (enc encoding.Encoding, bom int) {
 	head = head[:min(len(head), sampleBytes)]
 	var zeros [2]int
 	for i, b := range head {
-		if b == 0 {
+		if b == 0 && !endsSurrogatePair(head, i) {
 			zeros[i%2]++
 		}
 	}
@@ -60,6 +60,13 @@ func Detect(head []byte) (enc encoding.Encoding, bom int) {
 		return utf16BE, 0
 	}
 	return nil, 0
+}
+
+// endsSurrogatePair reports whether text[i] is the low byte of a surrogate pair's second code
+// unit. It is zero in some emoji, on the other side than the zeros of ASCII.
+func endsSurrogatePair(text []byte, i int) bool {
+	high := i ^ 1
+	return high >= 2 && high < len(text) && text[high]&0xfc == 0xdc && text[high-2]&0xfc == 0xd8
 }
 
 // Decode returns a whole text in UTF-8, without byte order marks. It may alias text.

@@ -81,6 +81,17 @@ func TestEveryWrappingGivesTheSameText(t *testing.T) {
 	})
 }
 
+// The second code unit of U+1F600 has a zero byte, on the other side than ASCII's.
+func TestShortUTF16WithAnEmoji(t *testing.T) {
+	const want = "line: 😀😀"
+	for _, order := range []binary.AppendByteOrder{binary.LittleEndian, binary.BigEndian} {
+		got, err := io.ReadAll(NewReader(bytes.NewReader(inUTF16(order, want)), nil))
+		if err != nil || string(got) != want {
+			t.Errorf("%s: got %q, %v", order, got, err)
+		}
+	}
+}
+
 func TestContentIsKept(t *testing.T) {
 	for _, text := range []string{"", "x", "(", "a\rb\nc\n", "{\"m\":\"\\\"5%\r9%\"}", "a\n1%\r2%\r3%\n", "Gr\xfc\xdfe\n", "8=FIX\x019=5\x0135=0\x0110=1\x01\n", "a\x00b\n"} {
 		if got, err := ReadAll(strings.NewReader(text)); err != nil || string(got) != text {
