@@ -54,8 +54,9 @@ func (l *locationFlag) open(location string) (*backup.Repository, error) {
 
 // limitBackupHeap makes the collector run sooner where rows of many megabytes are in flight.
 func limitBackupHeap() {
+	const heapBytes = 160 << 20
 	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(createHeapBytes)
+		debug.SetMemoryLimit(heapBytes)
 	}
 }
 

@@ -20,8 +20,6 @@ import (
 )
 
 const (
-	// createHeapBytes makes the collector run sooner where rows of many megabytes are in flight.
-	createHeapBytes = 160 << 20
 	// minRate catches a number whose unit was forgotten.
 	minRate = 1000
 	// reportTimeout limits the attempt to record a finished backup in the cluster.

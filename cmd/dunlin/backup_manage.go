@@ -50,7 +50,7 @@ ADDED is the part that earlier backups did not have. No cluster is needed.
 			return err
 		}
 		if len(all) == 0 {
-			return fmt.Errorf(`%s has no backups: check the location, or make one with "dunlin backup create"`, repo)
+			return repo.NoBackupsError()
 		}
 		if form.json() {
 			err = printJSON(cmd.OutOrStdout(), map[string]any{"backups": all})

@@ -53,7 +53,7 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 		return Pruned{}, err
 	}
 	if len(first) == 0 {
-		return Pruned{}, r.errEmpty()
+		return Pruned{}, r.NoBackupsError()
 	}
 	files, err := r.listFiles(ctx, first, retain(first, o.Keep, o.Now))
 	if err != nil {

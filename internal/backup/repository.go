@@ -178,7 +178,7 @@ func (r *Repository) Find(ctx context.Context, id string, tables []string) (*Man
 	case err != nil:
 		return nil, err
 	case len(all) == 0:
-		return nil, r.errEmpty()
+		return nil, r.NoBackupsError()
 	case id != "":
 		return r.findByID(ctx, all, id)
 	}
@@ -246,7 +246,8 @@ func (r *Repository) pick(all []Summary, prefix string) (*Summary, error) {
 	return nil, fmt.Errorf("the ids of %d backups start with %q: give more of the id", len(matches), prefix)
 }
 
-func (r *Repository) errEmpty() error {
+// NoBackupsError is the error for a command that needs a backup and finds none.
+func (r *Repository) NoBackupsError() error {
 	return fmt.Errorf(`%s has no backups: check the location, or make one with "dunlin backup create"`, r)
 }
 

@@ -67,7 +67,7 @@ func (r *Repository) toVerify(ctx context.Context, id string) ([]Summary, error)
 		return nil, err
 	}
 	if len(all) == 0 {
-		return nil, r.errEmpty()
+		return nil, r.NoBackupsError()
 	}
 	if id != "" {
 		b, err := r.pick(all, id)
