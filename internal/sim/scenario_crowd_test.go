@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/sim/network"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -44,6 +45,19 @@ func (o *outage) checkShares() {
 	}
 }
 
+// loseNothing ends the loss of packets between a machine and the others.
+func (o *outage) loseNothing(machine int) {
+	lossless := network.LAN()
+	lossless.Loss = 0
+	address := o.c.machines[machine].address
+	for i, other := range o.c.machines {
+		if i != machine {
+			o.c.net.SetProfile(address, other.address, &lossless)
+			o.c.net.SetProfile(other.address, address, &lossless)
+		}
+	}
+}
+
 // TestManyNodesFoundACluster: all nodes start at the same moment, in three zones, and none has
 // to be started again.
 func TestManyNodesFoundACluster(t *testing.T) {
@@ -59,7 +73,9 @@ func TestManyNodesFoundACluster(t *testing.T) {
 		o.checkShares()
 		o.begin()
 		o.write()
-		// Members are asked at once, so a diagnosis takes one round trip at any size.
+		// Members are asked at once, so a diagnosis takes one round trip at any size, unless a
+		// segment is lost and sent again.
+		o.loseNothing(0)
 		time.Sleep(10 * time.Second)
 		began := time.Now()
 		o.expectFindings(0)
