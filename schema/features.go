@@ -23,8 +23,11 @@ const (
 	// FeatureOfflineTables allows tables without a name for clients, which restores fill and
 	// which let DROP and TRUNCATE be undone.
 	FeatureOfflineTables FeatureLevel = 3
+	// FeatureSustainedIngest allows sealed runs on disk, and anti-entropy that compares only
+	// what has arrived since the last comparison.
+	FeatureSustainedIngest FeatureLevel = 4
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureOfflineTables }
+func NewestFeatureLevel() FeatureLevel { return FeatureSustainedIngest }
