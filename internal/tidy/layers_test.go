@@ -32,6 +32,8 @@ var layerOf = map[string]int{
 	"internal/restorewrite": 5, "internal/restore": 6, "internal/export": 6,
 	"internal/datadir": 6,
 
+	"internal/runs": 2,
+
 	"internal/kit":  testLayer,
 	"internal/sim":  testLayer,
 	"internal/e2e":  testLayer,
