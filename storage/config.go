@@ -36,8 +36,8 @@ type Config struct {
 	QueueItems   int           // bound of each committer's items that are not answered
 	QueueBytes   int           // and of their bytes
 	DiskReserve  int64         // bytes: writes are refused while less is free, so that compactions can go on
-	// DiskReserveGrows makes DiskReserve the least reserve: it grows with the stores, to at most
-	// 5 % of the volume.
+	// DiskReserveGrows makes DiskReserve the least reserve: it grows with the stores and with
+	// Memory, to at most 5 % of the volume.
 	DiskReserveGrows bool
 }
 

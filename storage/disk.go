@@ -122,10 +122,10 @@ func (g *diskGuard) check() error {
 }
 
 // checkFreeing is check for writes that lead to space being freed. They may use half of the
-// reserve, and of a large one all but half of the default: a node must always be able to
-// delete its way out.
+// reserve, and of a large one all but half of what an empty store reserves: a node must always
+// be able to delete its way out.
 func (g *diskGuard) checkFreeing() error {
-	if s := g.look(); s != nil && s.free < min(s.reserve, defaultReserve)/2 {
+	if s := g.look(); s != nil && s.free < min(s.reserve, uint64(g.engine.memory.scaled(defaultReserve)))/2 {
 		return g.refusal(s)
 	}
 	return nil

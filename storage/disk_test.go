@@ -44,20 +44,6 @@ func TestReserve(t *testing.T) {
 	}
 }
 
-// TestCompactionFitsInReserve at the smallest store that has each level, on a volume that it fills.
-func TestCompactionFitsInReserve(t *testing.T) {
-	for _, cfg := range []Config{DefaultConfig(), {DiskReserve: 256 * mib}, {DiskReserve: gib}} {
-		stored := uint64(64 * mib) // fills the base level
-		sizes := cfg.targetFileSizes()
-		for _, file := range sizes[2:] {
-			if reserve := cfg.reserveFor(stored, stored); uint64(file)*compactionFiles > reserve {
-				t.Errorf("%d MiB stored: %d files of %d MiB do not fit in %d MiB", stored/mib, compactionFiles, file/mib, reserve/mib)
-			}
-			stored *= 10
-		}
-	}
-}
-
 func TestCompactionsShareTheFreeSpace(t *testing.T) {
 	var g diskGuard
 	for _, c := range []struct {

@@ -105,9 +105,11 @@ func open(cfg Config, env Env, tentative bool) (*Engine, error) {
 }
 
 func newEngine(cfg Config, env Env) *Engine {
+	memory := splitMemory(cfg.Memory, offHeap).fitDisk(cfg, freeBytes(env.FS, cfg.Dir))
+	cfg.DiskReserve = cfg.leastReserve(memory)
 	e := &Engine{
 		cfg: cfg, env: env, gate: newGate(),
-		memory: splitMemory(cfg.Memory, offHeap), metrics: newMetrics(env.Registerer),
+		memory: memory, metrics: newMetrics(env.Registerer),
 	}
 	e.pressure.measure = func() int { return e.Pressure().Sublevels }
 	e.pressure.cramped = e.cramped

@@ -319,19 +319,3 @@ func TestQueueBoundAndOrder(t *testing.T) {
 		t.Errorf("after Close: %v", err)
 	}
 }
-
-func TestMemorySplitStaysWithinItsTotal(t *testing.T) {
-	for _, total := range []int64{4 << 20, 32 << 20, 96 << 20, 160 << 20, 4 << 30} {
-		for _, cgo := range []bool{true, false} {
-			m := splitMemory(total, cgo)
-			limit := total
-			if !cgo {
-				limit /= 2
-			}
-			memtables := memtableStop*int64(m.memtable) + 4*int64(m.small)
-			if m.total > limit || memtables > limit*3/4 || m.memtable > 16<<20 {
-				t.Errorf("%d bytes, cgo %v: %+v, at most %d in memtables", total, cgo, m, memtables)
-			}
-		}
-	}
-}

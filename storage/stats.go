@@ -50,17 +50,29 @@ func (e *Engine) RowsEstimate() (uint64, error) {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	levels, err := e.rows.SSTables(pebble.WithProperties())
+	levels, err := e.rows.SSTables()
 	if err != nil {
 		return 0, corrupted("storage: estimate rows", err)
 	}
-	rows := e.written.Load() - e.flushed.Load()
-	for _, level := range levels {
-		for _, table := range level {
-			rows += table.Properties.NumEntries
+	return e.written.Load() - e.flushed.Load() + estimateEntries(slices.Concat(levels...)), nil
+}
+
+// estimateEntries adds up the entries of table files without opening any. Pebble loads their
+// statistics in the background after a start: files that lack them count by their size.
+func estimateEntries(files []pebble.SSTableInfo) uint64 {
+	var entries, knownBytes, unknownBytes uint64
+	for _, f := range files {
+		if f.TableStats.NumEntries == 0 {
+			unknownBytes += f.Size
+			continue
 		}
+		entries += f.TableStats.NumEntries
+		knownBytes += f.Size
 	}
-	return rows, nil
+	if knownBytes == 0 {
+		return 0
+	}
+	return entries + uint64(float64(entries)*float64(unknownBytes)/float64(knownBytes))
 }
 
 // RowsOf estimates how many rows table files have of the partition that a slice is of. What is
