@@ -14,7 +14,7 @@ var layerOf = map[string]int{
 	"internal/charset":  -1,
 	"internal/textfile": 0, "internal/timeparse": 0, "internal/loosejson": 0,
 	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
-	"internal/machine": 0, "internal/units": 0, "internal/bulk": 0, "internal/eventgen": 0,
+	"internal/machine": 0, "internal/units": 0, "internal/bulk": 0, "internal/workers": 0, "internal/eventgen": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
