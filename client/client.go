@@ -41,6 +41,10 @@ type Config struct {
 	Rand *rand.Rand
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
+	// NoBatching gives every call of Append a request of its own. By default, appends that find
+	// eight requests of their level in flight share the next one, which costs the nodes far less.
+	// A shared request has none of the values of its callers' contexts, such as a trace.
+	NoBatching bool
 }
 
 // DefaultConfig is a client of the local node.
@@ -100,6 +104,9 @@ type Client struct {
 	// appendOnly: the user may append, but not choose timestamps.
 	appendOnly atomic.Bool
 
+	batcher        batcher
+	unbatchedUntil atomic.Int64 // Unix nanoseconds until which appends are sent alone
+
 	mu     sync.Mutex // guards spread
 	spread *rand.Rand
 }
@@ -138,6 +145,7 @@ func New(cfg Config) (*Client, error) {
 		}
 		c.nodes = append(c.nodes, &node{url: strings.TrimSuffix(n, "/")})
 	}
+	c.batcher.send, c.batcher.lanes = c.sendBatch, map[string]*lane{}
 	c.next.Store(cfg.Rand.Uint32())
 	return c, nil
 }

@@ -70,27 +70,6 @@ func eventPath(stream, id string) (path string, query url.Values, err error) {
 	return path, query, nil
 }
 
-// Append stores one event. Level is one, two, three, quorum, all, local_one, local_quorum,
-// each_quorum, a number, or empty for quorum. Local is the datacenter of the node that answers.
-func (c *Client) Append(ctx context.Context, stream string, ev Event, level string) (Appended, error) {
-	if err := c.identify(&ev); err != nil {
-		return Appended{}, err
-	}
-	ev.Stream = ""
-	body, err := appendEvent(nil, &ev)
-	if err != nil {
-		return Appended{}, err
-	}
-	path, query := streamPath("/events", stream)
-	setLevel(query, "w", level)
-	answer, err := c.doAppend(ctx, &request{method: http.MethodPost, path: path, query: query, body: body, header: contentType("application/json")})
-	if err != nil {
-		return Appended{}, err
-	}
-	var a Appended
-	return a, answer.decode(&a)
-}
-
 // identify gives an event an id, so that it can be sent again.
 func (c *Client) identify(ev *Event) error {
 	if ev.ID != "" || ev.Key != "" {
@@ -139,10 +118,11 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 		if err := c.identify(&events[i]); err != nil {
 			return 0, err
 		}
-		from := len(body)
-		if body, err = appendEvent(body, &events[i]); err != nil {
+		if err := checkData(events[i].Data); err != nil {
 			return 0, err
 		}
+		from := len(body)
+		body = encodeEvent(body, &events[i])
 		for j := from; j < len(body); j++ {
 			if body[j] == '\n' || body[j] == '\r' { // between the tokens of data; strings have none
 				body[j] = ' '
@@ -179,11 +159,15 @@ func readSummary(p *Problem, err error) (int, error) {
 	return s.Accepted, err
 }
 
-// appendEvent appends an event's JSON, its data byte for byte.
-func appendEvent(dst []byte, ev *Event) ([]byte, error) {
-	if !json.Valid(ev.Data) {
-		return nil, errors.New("client: the event's data is not valid JSON")
+func checkData(data []byte) error {
+	if !json.Valid(data) {
+		return errors.New("client: the event's data is not valid JSON")
 	}
+	return nil
+}
+
+// encodeEvent appends an event's JSON, its data byte for byte. The data must have passed checkData.
+func encodeEvent(dst []byte, ev *Event) []byte {
 	dst = append(dst, '{')
 	for _, f := range [...]struct{ name, value string }{
 		{"stream", ev.Stream}, {"id", ev.ID}, {"time", ev.Time}, {"key", ev.Key}, {"type", ev.Type},
@@ -195,7 +179,7 @@ func appendEvent(dst []byte, ev *Event) ([]byte, error) {
 	if ev.Seq != nil {
 		dst = append(strconv.AppendUint(append(dst, `"seq":`...), *ev.Seq, 10), ',')
 	}
-	return append(append(append(dst, `"data":`...), ev.Data...), '}'), nil
+	return append(append(append(dst, `"data":`...), ev.Data...), '}')
 }
 
 // ReadOptions say which events to read, and from how many replicas.

@@ -57,6 +57,16 @@ type request struct {
 	// first is asked next; nil: whose turn it is. A question for the time has here in the
 	// end who has answered.
 	first *node
+	// failed is the error of a first attempt that was made as part of a batch.
+	failed error
+}
+
+// resume makes r the retry of an attempt that a batch has made with a timestamp, or without one.
+func (r *request) resume(timestamp string, failed error) {
+	r.failed = failed
+	if timestamp != "" {
+		r.header["Dunlin-Timestamp"] = timestamp
+	}
 }
 
 // answer is an answer that was read whole.
@@ -88,7 +98,7 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 			}
 			pause, asked = min(2*pause, c.cfg.PauseMax), 0
 		}
-		a, err := c.once(ctx, r)
+		a, err := c.attempt(ctx, r)
 		if err == nil {
 			return a, nil
 		}
@@ -110,7 +120,7 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 
 // doAppend is do for events. It stamps them unless the user has turned out to lack the right.
 func (c *Client) doAppend(ctx context.Context, r *request) (*answer, error) {
-	r.stamped = !c.appendOnly.Load()
+	r.stamped = !c.appendOnly.Load() || r.header["Dunlin-Timestamp"] != ""
 	a, err := c.do(ctx, r)
 	if p, ok := errors.AsType[*Problem](err); !ok || p.Status != http.StatusForbidden || !r.stamped || c.cfg.Login.User == "" {
 		return a, err
@@ -126,7 +136,7 @@ func (c *Client) doAppend(ctx context.Context, r *request) (*answer, error) {
 // stamp fixes a write's timestamp for all its attempts: one that is repeated cannot
 // bring back what was deleted between them, nor hide what was written.
 func (c *Client) stamp(ctx context.Context, r *request) error {
-	if !r.stamped {
+	if !r.stamped || r.failed != nil {
 		return nil
 	}
 	ts, n, err := c.timestamp(ctx)
@@ -156,6 +166,15 @@ func (c *Client) forgetClock(err error) bool {
 func refusedStamp(err error) bool {
 	var p *Problem
 	return errors.As(err, &p) && p.Field == "Dunlin-Timestamp"
+}
+
+// attempt makes the next attempt, or accounts for the one that a batch has made.
+func (c *Client) attempt(ctx context.Context, r *request) (*answer, error) {
+	if err := r.failed; err != nil {
+		r.failed = nil
+		return nil, err
+	}
+	return c.once(ctx, r)
 }
 
 // once sends a request to one node and reads its answer. Statuses from 400 on
@@ -193,6 +212,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
+	c.clock.observe(readClock(resp.Trailer)) // of a response that began before the write
 	if resp.StatusCode >= 400 {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}

@@ -41,7 +41,7 @@ func (a *API) ingest(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return a.serveText(w, r, &q, unfoldFree, ingest.Request{Stream: q.stream, Lines: lines, Form: form, Times: q.times})
+	return a.serveText(w, r, &q, unfoldFree, ingest.Request{Stream: q.stream, Lines: lines, Form: form, Acks: q.query["ack"] == "each", Times: q.times})
 }
 
 // serveText stores the lines or the JSON of a body, which may unfold to so many bytes in any case.
@@ -99,8 +99,10 @@ func (a *API) checkLevel(l quorum.Level) error {
 func answerForm(q *request, h http.Header) (ingest.Form, error) {
 	ack, given := q.query["ack"]
 	switch {
+	case ack == "each":
+		return ingest.Lines, nil
 	case given && ack != "errors":
-		return 0, problem.BadInput("ack", "is "+problem.Quoted(ack)+": use errors, or omit it")
+		return 0, problem.BadInput("ack", "is "+problem.Quoted(ack)+": use errors or each, or omit it")
 	case q.receipt && (given || !accepts(h, ingest.MediaType)):
 		return 0, problem.BadInput("receipt", "needs one response line for each input line: send Accept: "+ingest.MediaType+", and omit ack")
 	case given:

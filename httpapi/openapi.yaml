@@ -275,15 +275,16 @@ paths:
         stored as it arrives, as fast as replicas accept it. An invalid line fails alone, but after 10,000 in a row the rest is not read.
         Bodies may be compressed (`Content-Encoding: gzip` or `zstd`). Beyond 1 MiB, the compression ratio may be at most 200.
 
-        The response has one of three forms:
+        The response has one of four forms:
 
         - By default, one summary at the end. The status is 200 only if **all** lines are stored; 422 if some lines are invalid and the rest
           are stored; 503, 429 or 504 if any line can be retried; 400 if the body was truncated.
         - With `Accept: application/x-ndjson`, status 200 and one response line for each input line, in order.
+        - With `ack=each`, the same, and a stored line also has `timestamp`, `acks` and `replicas`, like the response to a single append.
         - With `ack=errors`, status 200, one line for each error, and `{"through":N}` every 1,000 lines or every second. It means that every
           line up to N has been stored or reported as an error.
 
-        With the last two forms, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
+        With the last three forms, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
         When the node is at its request limit, it may end an idle request with 429. The lines read until then are stored.
       parameters: *write
       requestBody:
@@ -550,7 +551,7 @@ components:
     r: {name: r, in: query, description: "read consistency level: how many replicas must respond", schema: {$ref: "#/components/schemas/Level"}}
     timeout: {name: timeout, in: query, description: "deadline, such as 500ms or 5s (default: 5s for writes, 10s for reads); in a bulk request it applies to each batch of lines", schema: {type: string}}
     receipt: {name: receipt, in: query, description: "report which replicas responded, in the body or, if that has no field for it, in the Dunlin-Receipt header", schema: {enum: [0, 1]}}
-    ack: {name: ack, in: query, description: "bulk only: stream errors and progress instead of a summary", schema: {enum: [errors]}}
+    ack: {name: ack, in: query, description: "bulk only: instead of a summary, stream errors and progress, or the result of each line", schema: {enum: [errors, each]}}
     key:
       name: key
       in: query

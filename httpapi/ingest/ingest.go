@@ -92,6 +92,7 @@ type Request struct {
 	Stream  []byte                   // of all lines; nil: each names its own
 	Lines   *rows.Lines              // makes the ids of events that bring none; nil: each is new
 	Form    Form
+	Acks    bool                // with Lines: a stored line also has its timestamp, acks and replicas
 	Stamped func(hlc.Timestamp) // hears the timestamp of each batch before its lines are answered
 	Holder  *bounds.Holder
 	// Allowed is asked before each line is written, with its stream; with nil if none is known. An

@@ -105,7 +105,7 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 			stored++
 			r.summary.countStored(l)
 			if r.form == Lines {
-				r.lineStored(l, result)
+				r.lineStored(x, l, result)
 			}
 			continue
 		}
@@ -144,9 +144,14 @@ func (s *Result) countRefused(l *line) {
 	}
 }
 
-func (r *report) lineStored(l *line, result *coordinator.GroupResult) {
+func (r *report) lineStored(x *batch, l *line, result *coordinator.GroupResult) {
 	r.buf = strconv.AppendInt(append(r.buf, `{"line":`...), int64(l.number), 10)
 	r.buf = append(l.id.AppendText(append(r.buf, `,"id":"`...)), `","status":"ok"`...)
+	if r.request.Acks {
+		r.buf = strconv.AppendInt(append(r.buf, `,"timestamp":`...), int64(x.write.Timestamp()), 10)
+		r.buf = strconv.AppendInt(append(r.buf, `,"acks":`...), int64(result.Acks), 10)
+		r.buf = strconv.AppendInt(append(r.buf, `,"replicas":`...), int64(result.Replicas), 10)
+	}
 	if l.notes.MayDouble {
 		r.buf = append(r.buf, `,"may_double":true`...)
 	}

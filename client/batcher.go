@@ -1,0 +1,158 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+)
+
+const (
+	// appendPermits is how many append requests of one level are in flight before further appends
+	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
+	appendPermits = 8
+	// permitTimeout is how long a request keeps its permit. Without it, a few requests to a node
+	// that hangs would hold up all appends until they time out.
+	permitTimeout = 50 * time.Millisecond
+
+	// A full batch is sent without a permit, so no more than one batch of a level ever waits.
+	batchEvents = 256
+	batchBytes  = 64 << 10
+)
+
+// batcher decides which appends share a request. It never waits for a batch to fill: appends wait
+// only while all permits are taken.
+type batcher struct {
+	// send writes a batch and completes it. It is called on a goroutine of its own, which ends
+	// with the request, or when the last caller has left.
+	send func(*batch)
+
+	mu    sync.Mutex       // guards lanes, what they hold, and batch.callers
+	lanes map[string]*lane // by consistency level; only those with a permit in use
+}
+
+// lane is the appends of one consistency level.
+type lane struct {
+	level   string
+	permits int    // in use
+	open    *batch // waits for a permit; nil unless all are in use
+}
+
+// batch is appends that share a request. Its members do not change once it is no longer open.
+type batch struct {
+	lane    *lane
+	members []*member
+	events  map[eventName]struct{}
+	bytes   int
+
+	// ctx has no caller's values or deadline, since they are not the others'.
+	ctx     context.Context
+	cancel  context.CancelFunc
+	callers int // that still wait
+
+	done      chan struct{} // closed when timestamp and the members' results are set
+	timestamp string        // of the request; empty if the node chose it
+}
+
+// eventName is what identifies an event.
+type eventName struct {
+	stream string
+	id     event.ID
+}
+
+// member is one call of Append that may join a batch.
+type member struct {
+	ctx    context.Context
+	name   eventName
+	line   []byte // of NDJSON
+	result result
+}
+
+// join returns either a permit, with which the caller sends its own request and which it then
+// releases, or the batch that it has joined.
+func (q *batcher) join(level string, m *member) (release func(), joined *batch) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	l := q.lanes[level]
+	if l == nil {
+		l = &lane{level: level}
+		q.lanes[level] = l
+	}
+	if l.permits < appendPermits {
+		l.permits++
+		return q.lease(l), nil
+	}
+	if l.open != nil && !l.open.fits(m) {
+		go q.send(l.open)
+		l.open = nil
+	}
+	if l.open == nil {
+		l.open = newBatch(l)
+	}
+	l.open.add(m)
+	return nil, l.open
+}
+
+// lease returns the function that releases a permit, unless permitTimeout has done so.
+func (q *batcher) lease(l *lane) (release func()) {
+	expiry := time.AfterFunc(permitTimeout, func() { q.release(l) })
+	return func() {
+		if expiry.Stop() {
+			q.release(l)
+		}
+	}
+}
+
+// release passes a permit on to the open batch, or frees it.
+func (q *batcher) release(l *lane) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if b := l.open; b != nil {
+		l.open = nil
+		release := q.lease(l)
+		go func() {
+			defer release()
+			q.send(b)
+		}()
+		return
+	}
+	l.permits--
+	if l.permits == 0 {
+		delete(q.lanes, l.level)
+	}
+}
+
+// leave is for a caller that stops waiting. The last one to leave cancels the request.
+func (q *batcher) leave(b *batch) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	b.callers--
+	if b.callers > 0 {
+		return
+	}
+	b.cancel()
+	if b.lane.open == b {
+		b.lane.open = nil
+	}
+}
+
+func newBatch(l *lane) *batch {
+	b := &batch{lane: l, events: map[eventName]struct{}{}, done: make(chan struct{})}
+	b.ctx, b.cancel = context.WithCancel(context.Background())
+	return b
+}
+
+// fits reports whether m may join. Two versions of one event may not share a request: they would
+// have one timestamp, and the stored event could get the type of one and the data of the other.
+func (b *batch) fits(m *member) bool {
+	_, repeated := b.events[m.name]
+	return !repeated && len(b.members) < batchEvents && b.bytes+len(m.line) <= batchBytes
+}
+
+func (b *batch) add(m *member) {
+	b.members = append(b.members, m)
+	b.events[m.name] = struct{}{}
+	b.bytes += len(m.line)
+	b.callers++
+}
