@@ -2,38 +2,37 @@ package coordinator
 
 import (
 	"runtime"
-	"sync"
+	"slices"
+	"sync/atomic"
 )
 
-// departures gathers writes that come at the same moment, so that they leave together.
+// departures gathers writes that come at the same moment, so that they leave together. It is a
+// lock-free stack, from which the first write's goroutine takes all at once.
 type departures struct {
-	mu      sync.Mutex // guards the fields below
-	waiting []*Write   // the first one's goroutine takes all along
-	spare   []*Write   // an array for the next
+	last atomic.Pointer[Write] // the others follow by Write.earlier
 }
 
 // join adds a write, and reports whether it is the first.
 func (d *departures) join(w *Write) (first bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.waiting = append(d.waiting, w)
-	return len(d.waiting) == 1
+	for {
+		earlier := d.last.Load()
+		w.earlier = earlier
+		if d.last.CompareAndSwap(earlier, w) {
+			return earlier == nil
+		}
+	}
 }
 
-// take returns all that wait; keep takes the array back.
-func (d *departures) take() []*Write {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	all := d.waiting
-	d.waiting, d.spare = d.spare, nil
+// take appends all that wait to an empty slice, in the order in which they came.
+func (d *departures) take(all []*Write) []*Write {
+	for w := d.last.Swap(nil); w != nil; {
+		all = append(all, w)
+		earlier := w.earlier
+		w.earlier = nil
+		w = earlier
+	}
+	slices.Reverse(all)
 	return all
-}
-
-func (d *departures) keep(all []*Write) {
-	clear(all)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.spare = all[:0]
 }
 
 // deliver sends a write to its replicas, in one delivery with those that come at the same
@@ -48,11 +47,11 @@ func (c *Coordinator) deliver(w *Write) {
 		return
 	}
 	runtime.Gosched()
-	all := c.departures.take()
+	var room [64]*Write // enough for most, without an allocation
+	all := c.departures.take(room[:0])
 	for rest := all; len(rest) > 0; {
 		rest = c.depart(rest)
 	}
-	c.departures.keep(all)
 }
 
 // depart sends the first of some writes with those of the same terms, up to

@@ -4,18 +4,20 @@ import (
 	"math"
 	"math/bits"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// latencies remembers how fast replicas answered. It is safe for concurrent use.
+// latencies remembers how fast replicas answered. It is safe for concurrent use, and takes no lock:
+// of two observations at the same moment it may lose one, which changes no estimate much.
 type latencies struct {
 	initial, least time.Duration
+	epoch          time.Time // so long ago that a time of 0 counts as never
 
-	mu       sync.Mutex // guards the maps and what they hold
-	replicas map[ring.NodeID]average
-	kinds    map[operation]*histogram
+	replicas sync.Map // of *average, by ring.NodeID
+	kinds    sync.Map // of *histogram, by operation
 }
 
 // operation is what has a percentile of its own: an operation on a table.
@@ -27,18 +29,23 @@ type operation struct {
 // newLatencies remembers nothing yet. Hedge returns initial until enough was observed, and
 // never less than least afterwards.
 func newLatencies(initial, least time.Duration) *latencies {
-	return &latencies{
-		initial: initial, least: least,
-		replicas: map[ring.NodeID]average{},
-		kinds:    map[operation]*histogram{},
-	}
+	return &latencies{initial: initial, least: least, epoch: time.Now().Add(-2 * averageStale)}
 }
 
-// average is an exponentially weighted moving average.
+// entry returns the value of a key, which it adds if it is missing.
+func entry[V any, K comparable](m *sync.Map, key K) *V {
+	value, ok := m.Load(key)
+	if !ok {
+		value, _ = m.LoadOrStore(key, new(V))
+	}
+	return value.(*V)
+}
+
+// average is an exponentially weighted moving average. Its times count from latencies.epoch.
 type average struct {
-	value   time.Duration
-	at      time.Time
-	refused time.Time // when it last refused
+	value   atomic.Int64 // a time.Duration
+	at      atomic.Int64
+	refused atomic.Int64 // when it last refused
 }
 
 // refusalCounts is how long a refusal says that others are to be asked before.
@@ -53,10 +60,8 @@ const averageStale = 10 * time.Second
 
 // Observe records that a replica answered after d.
 func (m *latencies) Observe(id ring.NodeID, of operation, d time.Duration, now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.average(id, d, now)
-	m.histogram(of).add(d)
+	entry[histogram](&m.kinds, of).add(d)
 }
 
 // Lost records that a replica had not answered after d, when a spare, asked after
@@ -64,84 +69,69 @@ func (m *latencies) Observe(id ring.NodeID, of operation, d time.Duration, now t
 // the histogram it counts as just below delay: left out, delay would shrink with
 // each hedge, and as what it is, one hanging replica would drive it up for ever.
 func (m *latencies) Lost(id ring.NodeID, of operation, d, delay time.Duration, now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.average(id, d, now)
-	m.histogram(of).add(min(d, delay-time.Microsecond))
+	entry[histogram](&m.kinds, of).add(min(d, delay-time.Microsecond))
 }
 
 // Refused records that a replica did not do what it was asked. How fast it said so
 // is no latency: it would look near because it does nothing.
 func (m *latencies) Refused(id ring.NodeID, now time.Time) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	a := m.replicas[id]
-	a.refused = now
-	m.replicas[id] = a
+	entry[average](&m.replicas, id).refused.Store(int64(now.Sub(m.epoch)))
 }
 
 // Refuses reports whether a replica has refused lately.
 func (m *latencies) Refuses(id ring.NodeID, now time.Time) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return now.Sub(m.replicas[id].refused) < refusalCounts
+	return m.age(&entry[average](&m.replicas, id).refused, now) < refusalCounts
 }
 
-// average updates a replica's average; mu is held.
+func (m *latencies) age(at *atomic.Int64, now time.Time) time.Duration {
+	return now.Sub(m.epoch) - time.Duration(at.Load())
+}
+
+// average updates a replica's average.
 func (m *latencies) average(id ring.NodeID, d time.Duration, now time.Time) {
-	a := m.replicas[id]
-	if a.at.IsZero() || now.Sub(a.at) > averageStale {
-		a.value = d
-	} else {
-		a.value += (d - a.value) / averageWeight
+	a := entry[average](&m.replicas, id)
+	if m.age(&a.at, now) <= averageStale {
+		before := time.Duration(a.value.Load())
+		d = before + (d-before)/averageWeight
 	}
-	a.at = now
-	m.replicas[id] = a
-}
-
-// histogram returns a kind's histogram; mu is held.
-func (m *latencies) histogram(of operation) *histogram {
-	h := m.kinds[of]
-	if h == nil {
-		h = &histogram{}
-		m.kinds[of] = h
-	}
-	return h
+	a.value.Store(int64(d))
+	a.at.Store(int64(now.Sub(m.epoch)))
 }
 
 // Replica returns a replica's moving average, or 0 if there is no recent one.
 func (m *latencies) Replica(id ring.NodeID, now time.Time) time.Duration {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if a := m.replicas[id]; now.Sub(a.at) <= averageStale {
-		return a.value
+	a := entry[average](&m.replicas, id)
+	if m.age(&a.at, now) > averageStale {
+		return 0
 	}
-	return 0
+	return time.Duration(a.value.Load())
 }
 
 // Hedge returns how long to wait before a spare replica is asked: about the 99th
 // percentile of what was observed.
 func (m *latencies) Hedge(of operation) time.Duration {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.kinds[of]
-	if h == nil || h.total < histogramEnough {
+	p99 := time.Duration(entry[histogram](&m.kinds, of).recentP99.Load())
+	if p99 == 0 {
 		return m.initial
 	}
-	return max(h.p99(), m.least)
+	return max(p99, m.least)
 }
 
 // histogram counts durations in buckets of a quarter of a power of two
 // microseconds. Counts are halved now and then, so that it follows the load.
 type histogram struct {
-	counts [histogramBuckets]uint32
-	total  uint32
+	counts [histogramBuckets]atomic.Uint32
+	added  atomic.Uint64
+	// recentP99 spares each read a pass over counts, which all cores write; 0: too few were added.
+	recentP99 atomic.Int64
 }
 
 const (
 	histogramBuckets = 4 * 28 // up to 2^28 µs, four minutes
 	histogramEnough  = 128
 	histogramFull    = 8192
+	histogramRefresh = 16 // durations after which recentP99 is computed again
 )
 
 // stepOf numbers durations in steps of about a quarter: durations of one step are
@@ -164,26 +154,32 @@ func bucketEnd(i int) time.Duration {
 }
 
 func (h *histogram) add(d time.Duration) {
-	h.counts[bucketOf(d)]++
-	h.total++
-	if h.total < histogramFull {
-		return
+	h.counts[bucketOf(d)].Add(1)
+	added := h.added.Add(1)
+	if added >= histogramFull && added%(histogramFull/2) == 0 {
+		for i := range h.counts {
+			h.counts[i].Store(h.counts[i].Load() / 2)
+		}
 	}
-	h.total = 0
-	for i := range h.counts {
-		h.counts[i] /= 2
-		h.total += h.counts[i]
+	if added >= histogramEnough && added%histogramRefresh == 0 {
+		h.recentP99.Store(int64(h.p99()))
 	}
 }
 
 // p99 returns the upper bound of the bucket that holds the 99th percentile.
 func (h *histogram) p99() time.Duration {
-	over := h.total / 100
+	var counts [histogramBuckets]uint32
+	var total uint32
+	for i := range counts {
+		counts[i] = h.counts[i].Load()
+		total += counts[i]
+	}
+	over := total / 100
 	for i := histogramBuckets - 1; i >= 0; i-- {
-		if h.counts[i] > over {
+		if counts[i] > over {
 			return bucketEnd(i)
 		}
-		over -= h.counts[i]
+		over -= counts[i]
 	}
 	return 0
 }

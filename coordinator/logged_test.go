@@ -84,9 +84,9 @@ func TestCommitLogged(t *testing.T) {
 				test.entries = twoTables
 			}
 			if test.busy {
-				c.admission.inFlight = c.cfg.InFlightBytes
+				c.admission.inFlight.Store(c.cfg.InFlightBytes)
 			}
-			before := c.admission.inFlight
+			before := c.admission.inFlight.Load()
 			w, _ := begin(c, WriteOptions{Level: test.level}, test.entries...)
 			res, err := c.CommitLogged(t.Context(), w)
 			got := ""
@@ -100,7 +100,7 @@ func TestCommitLogged(t *testing.T) {
 			if p.story() != test.story || got != test.err {
 				t.Errorf("%s: %q and %q, want %q and %q", name, p.story(), got, test.story, test.err)
 			}
-			if c.admission.Open() != 0 || c.admission.inFlight != before {
+			if c.admission.Open() != 0 || c.admission.inFlight.Load() != before {
 				t.Errorf("%s: it stays admitted", name)
 			}
 		})

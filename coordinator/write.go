@@ -58,6 +58,7 @@ type Write struct {
 
 	tallies []tableTally // scratch space of observeTables
 
+	earlier   *Write        // in Coordinator.departures
 	delivery  *delivery     // what takes the rows to their replicas
 	groups    []*group      // of the delivery, that have rows of this write
 	sent      chan struct{} // one token: the groups are about to be sent, and can tell how they are
