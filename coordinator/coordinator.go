@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -14,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/workers"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -100,10 +102,12 @@ type Coordinator struct {
 	departures departures
 	densities  densities
 	legTimes   legTimes
-	delays     hlc.Longest // of appends, from their stamp to replicas
-	writes     sync.Pool   // of *Write
-	deliveries sync.Pool   // of *delivery
-	pages      sync.Pool   // of *page.Memory
+	delays     hlc.Longest   // of appends, from their stamp to replicas
+	writes     sync.Pool     // of *Write
+	deliveries sync.Pool     // of *delivery
+	pages      sync.Pool     // of *page.Memory
+	workers    workers.Pool  // for requests to replicas; open during Run
+	shuffles   atomic.Uint64 // the seed of the last shuffle
 
 	mu sync.Mutex // guards env.Rand
 }
@@ -120,6 +124,7 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 		latencies: newLatencies(cfg.HedgeDelay, cfg.HedgeMin),
 		pacer:     pace.New(cfg.Pace),
 	}
+	c.shuffles.Store(env.Rand.Uint64())
 	var err error
 	c.metrics, err = newMetrics(env.Registerer, c.admission, c.pacer)
 	if err != nil {
@@ -131,6 +136,8 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 // Run waits for ctx to end, refuses new requests from then on, and returns when
 // the open ones have ended, stragglers included, or after Config.DrainTimeout.
 func (c *Coordinator) Run(ctx context.Context) error {
+	c.workers.Open()
+	defer c.workers.Close()
 	<-ctx.Done()
 	c.admission.Stop()
 	timer := time.NewTimer(c.cfg.DrainTimeout)

@@ -35,6 +35,6 @@
 // the I/O is in delivery, handoff, gather, repair, leg and list.
 //
 // Goroutines: writes have none of their own (acknowledgements arrive on the
-// transport's), reads and scans one for each replica asked. All are counted
+// transport's), reads and scans one for each replica asked, which reads take from a pool. All are counted
 // as open work, end by their deadline, and Run waits for them when it is stopped.
 package coordinator

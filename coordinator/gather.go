@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -84,14 +85,17 @@ func (c *Coordinator) distance(self, m *ring.Member, now time.Time) distance {
 
 // shuffle spreads reads over equally near replicas.
 func (c *Coordinator) shuffle(near []candidate) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.env.Rand.Shuffle(len(near), func(i, j int) { near[i], near[j] = near[j], near[i] })
+	var random rand.PCG // of its own, so that reads share no lock
+	random.Seed(0, c.shuffles.Add(1))
+	for i := len(near) - 1; i > 0; i-- {
+		j := random.Uint64() % uint64(i+1)
+		near[i], near[j] = near[j], near[i]
+	}
 }
 
 // gather asks candidates, nearest first, and collects what they answer: the I/O
-// of reads. It belongs to the goroutine of the request; one more
-// goroutine for each question ends with the answer or with ctx.
+// of reads. It belongs to the goroutine of the request. Each question takes a kept goroutine until
+// it is answered or ctx ends: even this node's own, so that a read can hedge when its disk hangs.
 type gather[A any] struct {
 	c      *Coordinator
 	ctx    context.Context
@@ -166,11 +170,11 @@ func (g *gather[A]) ask(i int, digest bool, question func(context.Context, ring.
 	c.asked = time.Now()
 	start, id := c.asked, c.id
 	g.c.admission.BeginTask()
-	go func() {
+	g.c.workers.Go(func() {
 		defer g.c.admission.EndTask()
 		a, err := question(g.ctx, id)
 		g.replies <- reply[A]{candidate: i, digest: digest, answer: a, err: err, took: time.Since(start)}
-	}()
+	})
 }
 
 // choose returns as few candidates as are enough, the nearest ones, beside some that were

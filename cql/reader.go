@@ -297,7 +297,9 @@ func (r *reader) start(j *job) {
 	}
 	j.session.Arrived = r.arrived
 	j.session.Releases = true
-	r.jobs.Go(func() {
+	r.jobs.Add(1)
+	r.server.workers.Go(func() {
+		defer r.jobs.Done()
 		r.run(j)
 		r.server.statements.Give(r.traffic, places)
 		r.end()

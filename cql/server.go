@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/workers"
 )
 
 // Server is the front door. Run serves it.
@@ -28,6 +29,7 @@ type Server struct {
 	waiting                     atomic.Int64 // bytes of large rows that wait for the memory of answers
 	calls                       sync.Pool    // of *call
 	buffers                     sync.Pool    // of *buffer
+	workers                     workers.Pool // for jobs; open during Run
 
 	mu    sync.Mutex // guards conns
 	conns map[*conn]struct{}
@@ -77,6 +79,8 @@ func (s *Server) Run(ctx context.Context, l net.Listener) error {
 	defer context.AfterFunc(ctx, func() { l.Close() })()
 	work, abort := context.WithCancel(context.WithoutCancel(ctx))
 	defer abort()
+	s.workers.Open()
+	defer s.workers.Close()
 	var served sync.WaitGroup
 	err := s.accept(ctx, s.connections.Listen(l), func(socket net.Conn) {
 		c := s.open(work, socket)
