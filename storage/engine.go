@@ -48,6 +48,7 @@ type Engine struct {
 	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
+	arrivals          arrivals
 	bulkKeys          bulkKeys
 	readers           sync.Pool // of *slicer
 	committers        []*committer
@@ -197,7 +198,7 @@ func (e *Engine) openStores() error {
 		}
 		*s.db = db
 		if s.dir == metaDir {
-			if err := errors.Join(e.checkFormat(), e.newest.load(e.meta)); err != nil {
+			if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.facts)); err != nil {
 				return err
 			}
 		}

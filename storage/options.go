@@ -25,6 +25,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o.Experimental.SpanPolicyFunc = e.bulkKeys.spanPolicy
 	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
+		func() pebble.BlockPropertyCollector { return arrivalCollector{arrivals: &e.arrivals} },
 	}
 	o.EventListener.FlushBegin = func(pebble.FlushInfo) { e.flushing.Store(e.written.Load()) }
 	ended := o.EventListener.FlushEnd
