@@ -3,6 +3,8 @@ package bounds
 import (
 	"context"
 	"fmt"
+	"math"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -36,8 +38,11 @@ type Bound struct {
 	patience time.Duration // 0: any
 	places   bool          // of whole requests
 	strict   bool          // also with a holder that is alone
+	shards   []shard       // the fast path; none on a small machine
 
 	mu      sync.Mutex // guards the fields below
+	calm    int        // releases in a row that left the bound nearly empty, while the shards are closed
+	sharded bool       // the shards are open
 	used    int64
 	holders map[*Holder]int64
 	parties map[string]int64
@@ -65,7 +70,9 @@ type waiter struct {
 // New makes a bound; what it counts is for errors. patience is how long anybody
 // waits; 0 is as long as its context lasts.
 func New(what string, size int64, patience time.Duration) *Bound {
-	return &Bound{what: what, size: size, patience: patience, holders: map[*Holder]int64{}, parties: map[string]int64{}, waiting: map[string]int{}}
+	b := &Bound{what: what, size: size, patience: patience, holders: map[*Holder]int64{}, parties: map[string]int64{}, waiting: map[string]int{}}
+	b.makeShards(shardsFor(runtime.GOMAXPROCS(0)))
+	return b
 }
 
 // NewPlaces makes a bound of what requests hold from their beginning to their end.
@@ -80,14 +87,19 @@ func (b *Bound) Load() Load {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	l := b.load
-	l.Used = b.used
+	l.Used = b.used + b.usedInShards()
 	return l
 }
 
 // Take takes n for a holder, and waits for it if need be; but not if all who have some
 // would wait for one another. The error is a *FullError, or why ctx ended.
 func (b *Bound) Take(ctx context.Context, h *Holder, n int64) error {
+	if b.takeFast(h, n) {
+		h.took(b)
+		return nil
+	}
 	b.mu.Lock()
+	b.closeShards()
 	if b.fits(h, n) {
 		b.grant(h, n)
 		b.mu.Unlock()
@@ -152,19 +164,29 @@ func (b *Bound) await(ctx context.Context, w *waiter) error {
 
 // Give gives back n of what a holder has.
 func (b *Bound) Give(h *Holder, n int64) {
+	n -= b.giveFast(h, n)
+	if n == 0 {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.release(h, n)
 	b.serve()
+	b.reopenShards()
 }
 
 // leave gives back all of it.
 func (b *Bound) leave(h *Holder) {
+	b.giveFast(h, math.MaxInt64)
+	if !h.central.Load() {
+		return
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n, ok := b.holders[h]; ok {
 		b.release(h, n)
 		b.serve()
+		b.reopenShards()
 	}
 }
 
@@ -172,6 +194,7 @@ func (b *Bound) leave(h *Holder) {
 func (b *Bound) move(h *Holder, party string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.closeShards()
 	if n := b.holders[h]; n > 0 {
 		b.release(h, n)
 		h.party = party
@@ -245,6 +268,7 @@ func (b *Bound) crowded(h *Holder, n int64) bool {
 }
 
 func (b *Bound) grant(h *Holder, n int64) {
+	h.central.Store(true)
 	b.used += n
 	b.holders[h] += n
 	b.parties[h.party] += n

@@ -12,6 +12,7 @@
 //   - While others wait, no party gets more than half; alone it may have all. It does not
 //     keep more than others by sending a byte now and then. A party is a user, or the address
 //     of those who have not logged in.
+//   - Shards (shards.go) only spare the mutex: they grant nothing that these rules would not.
 //
 // There are no goroutines: who waits does the work, and nothing is stopped while a
 // mutex is held.

@@ -14,13 +14,15 @@ import (
 // the node is at work for it, or it waits for its client.
 type Holder struct {
 	address string
-	party   string      // whose share it counts in: its address, or its user
-	place   *Bound      // of a connection; its mutex guards party
-	named   atomic.Bool // a connection's party is a user
-	endless atomic.Bool // it may be ended while the node is at work for it
-	request bool        // and no connection
-	conn    *Holder     // of a request: its connection; nil: unknown
-	asked   atomic.Bool // a request came
+	party   string        // whose share it counts in: its address, or its user
+	place   *Bound        // of a connection; its mutex guards party
+	named   atomic.Bool   // a connection's party is a user
+	endless atomic.Bool   // it may be ended while the node is at work for it
+	request bool          // and no connection
+	conn    *Holder       // of a request: its connection; nil: unknown
+	asked   atomic.Bool   // a request came
+	shard   atomic.Uint32 // selects its shard of each bound; 0: not chosen yet
+	central atomic.Bool   // some bound has counted it outside the shards
 
 	mu     sync.Mutex // guards the fields below
 	stop   func()

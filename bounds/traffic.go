@@ -17,7 +17,12 @@ func NewStrict(what string, size int64) *Bound {
 
 // Try takes n for a holder if that needs no waiting.
 func (b *Bound) Try(h *Holder, n int64) bool {
+	if b.takeFast(h, n) {
+		h.took(b)
+		return true
+	}
 	b.mu.Lock()
+	b.closeShards()
 	fits := b.fits(h, n)
 	if fits {
 		b.grant(h, n)
