@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"net"
+	"runtime"
 	"slices"
 
 	"github.com/dunlindb/dunlin/antientropy"
@@ -89,6 +90,25 @@ func (c Config) transport() transport.Config {
 	s.ControlBytes = bulk.MutationMax + 1<<20                // anti-entropy's pieces
 	s.QueueBytes = int(3*c.inFlightBytes()) + s.RequestBytes // in flight, stragglers, and bulk writes
 	s.LargeBytes = max(s.LargeBytes, int(2*c.inFlightBytes()))
+	return scaleTransport(s, runtime.GOMAXPROCS(0), c.Storage.MemoryBudget)
+}
+
+// scaleTransport raises the readers and the connections to each peer as far as both the cores
+// and the memory budget allow.
+func scaleTransport(s transport.Config, cores int, budget int64) transport.Config {
+	const (
+		readersPerCore = 8 // a read that misses the caches waits for the disk
+		readerBudget   = 5 << 20
+		readersMax     = 1024
+
+		coresPerConnection = 4
+		connectionBudget   = 256 << 20
+		connectionsMax     = 8
+	)
+	queuePerReader := s.ReadQueue / s.Readers
+	s.Readers = max(s.Readers, int(min(int64(cores*readersPerCore), budget/readerBudget, readersMax)))
+	s.ReadQueue = s.Readers * queuePerReader
+	s.DataConnections = max(1, int(min(int64(cores/coresPerConnection), budget/connectionBudget, connectionsMax)))
 	return s
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/transport"
 )
 
 // TestConnectionsLeaveFilesForTheStores: however many clients connect, flushes find
@@ -38,6 +39,27 @@ func TestPeersAreSentWhatIsAdmitted(t *testing.T) {
 	to := c.coordinator()
 	if admitted, sent := to.InFlightBytes+to.StragglerBytes, int64(c.transport().QueueBytes); sent < admitted {
 		t.Errorf("%d bytes of writes are admitted, and %d may be on their way to a peer", admitted, sent)
+	}
+}
+
+func TestTransportFollowsCoresAndMemory(t *testing.T) {
+	for _, c := range []struct {
+		cores                int
+		budget               int64
+		readers, connections int
+	}{
+		{1, 64 << 20, 32, 1},
+		{2, 16 << 30, 32, 1},
+		{32, 160 << 20, 32, 1},
+		{32, 640 << 20, 128, 2},
+		{8, 4 << 30, 64, 2},
+		{32, 16 << 30, 256, 8},
+		{512, 1 << 62, 1024, 8},
+	} {
+		s := scaleTransport(transport.DefaultConfig(), c.cores, c.budget)
+		if err := s.Validate(); err != nil || s.Readers != c.readers || s.DataConnections != c.connections {
+			t.Errorf("%+v: %d readers, %d connections, %v", c, s.Readers, s.DataConnections, err)
+		}
 	}
 }
 

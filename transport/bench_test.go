@@ -57,14 +57,14 @@ func (quietHandler) Stranger(context.Context, wire.Hello, string, []byte) ([]byt
 }
 
 // benchNode runs a node on a loopback socket.
-func benchNode(b *testing.B, n byte) (*Transport, string) {
+func benchNode(b *testing.B, n byte, cfg Config) (*Transport, string) {
 	b.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		b.Fatal(err)
 	}
 	var d net.Dialer
-	t, err := New(DefaultConfig(), Env{
+	t, err := New(cfg, Env{
 		Self: id(n), Listener: l, Handler: quietHandler{},
 		Dial:  func(ctx context.Context, address string) (net.Conn, error) { return d.DialContext(ctx, "tcp", address) },
 		Admit: func(wire.Hello) error { return nil }, Hello: func() wire.Hello { return wire.Hello{Key: publicKey(n)} },
@@ -89,10 +89,10 @@ func benchNode(b *testing.B, n byte) (*Transport, string) {
 }
 
 // benchPair connects node 1 to node 2.
-func benchPair(b *testing.B) *Transport {
+func benchPair(b *testing.B, cfg Config) *Transport {
 	b.Helper()
-	t, _ := benchNode(b, 1)
-	_, address := benchNode(b, 2)
+	t, _ := benchNode(b, 1, cfg)
+	_, address := benchNode(b, 2, cfg)
 	t.SetPeers([]Peer{{id(2), address}})
 	tick := time.NewTicker(time.Millisecond)
 	defer tick.Stop()
@@ -133,7 +133,7 @@ func share(b *testing.B, callers int, op func(caller int) error) {
 func BenchmarkApply(b *testing.B) {
 	for _, callers := range []int{1, 16, 128, 1024} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
-			t := benchPair(b)
+			t := benchPair(b, DefaultConfig())
 			g := &wire.Group{Version: 1, Born: 1, Count: 1, Entries: make([]byte, 24+256)}
 			waiters := make([]waiter, callers)
 			for i := range waiters {
@@ -150,7 +150,7 @@ func BenchmarkApply(b *testing.B) {
 func BenchmarkRead(b *testing.B) {
 	for _, callers := range []int{1, 128} {
 		b.Run(fmt.Sprintf("callers=%d", callers), func(b *testing.B) {
-			t := benchPair(b)
+			t := benchPair(b, DefaultConfig())
 			ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
 			defer cancel()
 			q := &wire.ReadRequest{Partition: []byte("stream"), MaxRows: 1, MaxBytes: 1 << 20}
@@ -162,9 +162,27 @@ func BenchmarkRead(b *testing.B) {
 	}
 }
 
+// BenchmarkReadOnLanes is for -cpu and -mutexprofile: the locks that reads of one peer share.
+func BenchmarkReadOnLanes(b *testing.B) {
+	for _, connections := range []int{1, lanesMax} {
+		b.Run(fmt.Sprintf("connections=%d", connections), func(b *testing.B) {
+			cfg := DefaultConfig()
+			cfg.DataConnections = connections
+			t := benchPair(b, cfg)
+			ctx, cancel := context.WithTimeout(context.Background(), time.Hour)
+			defer cancel()
+			q := &wire.ReadRequest{Partition: []byte("stream"), MaxRows: 1, MaxBytes: 1 << 20}
+			share(b, 512, func(int) error {
+				_, err := t.Read(ctx, id(2), q)
+				return err
+			})
+		})
+	}
+}
+
 // BenchmarkApplyHere is the local short cut.
 func BenchmarkApplyHere(b *testing.B) {
-	t, _ := benchNode(b, 1)
+	t, _ := benchNode(b, 1, DefaultConfig())
 	g := &wire.Group{Version: 1, Born: 1, Count: 1, Entries: make([]byte, 24+256)}
 	w := make(waiter, 1)
 	share(b, 1, func(int) error {
@@ -174,7 +192,7 @@ func BenchmarkApplyHere(b *testing.B) {
 }
 
 func BenchmarkPeerState(b *testing.B) {
-	t, _ := benchNode(b, 1)
+	t, _ := benchNode(b, 1, DefaultConfig())
 	for b.Loop() {
 		if !t.Peer(id(1)).Connected {
 			b.Fatal("not connected to itself")

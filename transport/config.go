@@ -14,6 +14,10 @@ type Config struct {
 	Slots int
 	// QueueBytes bounds the encoded bytes of unanswered requests per peer.
 	QueueBytes int
+	// DataConnections is the most connections for writes and reads that this node opens to one
+	// peer, up to 8; 0 means 1. Each after the first adds Slots, and together they add less than
+	// half of QueueBytes.
+	DataConnections int
 	// FrameBytes is the size at which a frame is closed; a larger request goes
 	// alone.
 	FrameBytes int
@@ -84,6 +88,7 @@ func (c Config) Validate() error {
 		value, lo, hi int
 	}{
 		{"Slots", c.Slots, 1, 1 << slot.IndexBits},
+		{"DataConnections", c.DataConnections, 0, lanesMax},
 		{"FrameBytes", c.FrameBytes, 1 << 10, 1 << 20},
 		{"RequestBytes", c.RequestBytes, 1 << 10, 64 << 20},
 		{"AnswerBytes", c.AnswerBytes, 1 << 10, 64 << 20},
@@ -122,7 +127,7 @@ func (c Config) Validate() error {
 
 // limits are what this node's hello says on a connection for some purpose.
 func (c Config) limits(purpose wire.Purpose) wire.Limits {
-	if purpose == wire.Requests {
+	if carriesData(purpose) {
 		return wire.Limits{Slots: uint32(c.Slots), RequestBytes: uint32(c.RequestBytes), AnswerBytes: uint32(c.AnswerBytes)}
 	}
 	most := uint32(c.ControlBytes + 2*wire.ControlKindMax)
@@ -131,8 +136,11 @@ func (c Config) limits(purpose wire.Purpose) wire.Limits {
 
 // queueBytes bounds the unanswered requests of a line.
 func (c Config) queueBytes(purpose wire.Purpose) int {
-	if purpose == wire.Requests {
+	switch {
+	case purpose == wire.Requests:
 		return c.QueueBytes
+	case isLane(purpose):
+		return c.QueueBytes / 2 / c.DataConnections
 	}
 	return 2 * (c.ControlBytes + 2*wire.ControlKindMax)
 }

@@ -7,6 +7,7 @@
 // requests travel there, and the answers come back on the same connection. Requests of all
 // callers are coalesced: a caller encodes into the line's current frame under a mutex, the
 // sender wakes, yields once and drains; there is no added delay and no message per write.
+// A node with many cores opens more lines for writes and reads (lanes.go).
 // Who is no peer yet is called by address, on a connection for one control call.
 //
 // Invariants:
@@ -22,7 +23,8 @@
 //   - Everything has a bound: slots and bytes per line, work and answers per
 //     asker, running and waiting queries, connections that have not said who they are,
 //     strangers, bytes of large frames. A length is checked before what it promises is read.
-//   - A node has one line of each kind to this one: a newer one takes over.
+//   - A node has one line of each purpose to this one: a newer one takes over.
+//   - Requests may overtake each other. Only the groups of the batch log keep their order.
 //   - A peer is who has its key, wherever it is. So hellos, and others, may tell where
 //     to dial it; what is wrong of that costs a dial, and is tried in turns with what
 //     SetPeers gave.
@@ -34,5 +36,5 @@
 // Goroutines: Run owns all of them and returns after the last has ended: the one that
 // accepts, one or two for each connection, the sweeper of deadlines (it has no timer while
 // no request is open), the one that keeps connections alive, and the readers that execute
-// queries. Nothing runs before Run.
+// queries (idle ones are kept, and told to end when Run returns). Nothing runs before Run.
 package transport

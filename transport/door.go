@@ -148,12 +148,12 @@ func (t *Transport) judge(theirs wire.Hello, member bool) error {
 	case theirs.Wanted != t.env.Self && theirs.Wanted != (ring.NodeID{}):
 		return fmt.Errorf("node %s %w", theirs.Wanted, errNotHere)
 	}
-	switch theirs.Purpose {
-	case wire.Greeting:
+	switch purpose := theirs.Purpose; {
+	case purpose == wire.Greeting:
 		return nil
-	case wire.Once:
+	case purpose == wire.Once:
 		return t.env.Hello().SameCluster(theirs)
-	case wire.Requests, wire.Calls:
+	case purpose == wire.Calls || carriesData(purpose):
 		if err := t.admit(theirs); err != nil || member {
 			return err
 		}

@@ -17,7 +17,7 @@ import (
 func (t *Transport) ownHello(purpose wire.Purpose) wire.Hello {
 	h := t.env.Hello()
 	h.Node, h.Version = t.env.Self, t.env.CatalogVersion()
-	h.Protocol, h.Features, h.Limits = wire.Protocol, wire.Features, t.cfg.limits(purpose)
+	h.Protocol, h.Features, h.Limits = wire.Protocol, wire.Features|featureLanes, t.cfg.limits(purpose)
 	h.Purpose = purpose
 	return h
 }

@@ -75,12 +75,10 @@ type line struct {
 	tried      chan struct{} // closed when an attempt to connect has ended, well or not
 
 	// Written under mu or by the one receiver; read by anybody.
-	connected   atomic.Bool
-	owes        atomic.Int64  // since when it has owed answers to writes and taken none, ns; 0: it owes none
-	latency     atomic.Int64  // ns
-	readLatency atomic.Int64  // ns
-	attempts    atomic.Uint64 // ended attempts to connect
-	problem     atomic.Pointer[error]
+	connected atomic.Bool
+	owes      atomic.Int64  // since when it has owed answers to writes and taken none, ns; 0: it owes none
+	attempts  atomic.Uint64 // ended attempts to connect
+	problem   atomic.Pointer[error]
 }
 
 func newLine(p *peer, purpose wire.Purpose) *line {
@@ -118,7 +116,9 @@ func (l *line) enterLending(kind wire.Kind, size int, deadline time.Time, o call
 	id, ok := l.slots.Add(now, end, wire.ItemSize+size, uint8(kind), o)
 	if !ok {
 		l.mu.Unlock()
-		l.t.metrics.overloads.Inc()
+		if !isLane(l.purpose) { // what a lane refuses goes to the first line
+			l.t.metrics.overloads.Inc()
+		}
 		return 0, verdictFull
 	}
 	wakeSweeper := l.slots.Open() == 1
@@ -215,13 +215,21 @@ var errAnswerKind = errors.New("the response does not match the kind of request"
 func (l *line) conclude(outcomes []outcome) {
 	for i := range outcomes {
 		o := &outcomes[i]
-		average(&l.latency, o.latency)
-		if o.kind != wire.KindApply {
-			average(&l.readLatency, o.latency)
-		}
+		l.to.noteLatency(o.kind, o.latency)
 		l.t.metrics.answerSeconds(o.kind).Observe(float64(o.latency) / 1e9)
 		o.tell(o.verdict, o.payload)
 		*o = outcome{}
+	}
+}
+
+// noteLatency counts an answer in the peer's averages. Control calls may take any time.
+func (p *peer) noteLatency(kind wire.Kind, ns int64) {
+	if kind == wire.KindCall {
+		return
+	}
+	average(&p.latency, ns)
+	if kind != wire.KindApply {
+		average(&p.readLatency, ns)
 	}
 }
 

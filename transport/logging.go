@@ -67,6 +67,12 @@ func (l *line) logEnd(ctx context.Context, address string, err error) {
 	level := slog.LevelWarn
 	message := "no connection to peer"
 	switch {
+	case isLane(l.purpose): // the first line warns of a peer that is lost
+		level = slog.LevelDebug
+		if l.to.requests.connected.Load() && !l.t.isStopping() {
+			level = slog.LevelInfo
+		}
+		message = "an additional connection to peer is closed"
 	case errors.Is(err, endedError(verdictStopping.Detail)):
 		l.to.allowStartup()
 		level = slog.LevelInfo

@@ -136,7 +136,7 @@ func (c *peerCollector) Describe(ch chan<- *prometheus.Desc) {
 func (c *peerCollector) Collect(ch chan<- prometheus.Metric) {
 	for _, p := range c.t.peers.Load().list {
 		id := p.ID.String()
-		used, bytes := p.requests.load()
+		used, bytes := p.load()
 		state := p.state(c.t.now())
 		gauge := func(d *prometheus.Desc, v float64) {
 			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, id)

@@ -21,12 +21,16 @@ type peer struct {
 	back     chan struct{} // the peer has dialled us: it can be dialled again at once
 	stop     context.CancelFunc
 
-	requests *line    // groups, reads, listings
-	calls    *line    // control calls; nil of this node
-	own      [2]*line // both
+	requests *line   // groups, reads, listings
+	calls    *line   // control calls; nil of this node
+	lanes    []*line // more lines like requests
+	lines    []*line // all of these
 
 	mu        sync.Mutex // guards addresses
 	addresses []string   // where it may be; it is dialled at the first
+
+	// Moving averages over the lines for data, ns. Of two samples at once, one may be lost.
+	latency, readLatency atomic.Int64
 
 	clock         atomic.Int64 // what it last showed, less t.now(), ns; 0: nothing yet
 	clockAhead    atomic.Int64 // the value of its clock, of its physical time, ns
@@ -42,30 +46,24 @@ func newPeer(t *Transport, p Peer) *peer {
 		back: make(chan struct{}, 1),
 	}
 	made.requests = newLine(made, wire.Requests)
+	made.lines = []*line{made.requests}
 	if !made.local {
 		made.calls = newLine(made, wire.Calls)
+		made.lanes = newLanes(made)
+		made.lines = append(append(made.lines, made.calls), made.lanes...)
 	}
 	made.allowStartup()
-	made.own = [2]*line{made.requests, made.calls}
 	return made
-}
-
-// lines are those that the peer has.
-func (p *peer) lines() []*line {
-	if p.local {
-		return p.own[:1]
-	}
-	return p.own[:]
 }
 
 // state is the peer as the coordinator sees it.
 func (p *peer) state(now int64) PeerState {
 	s := PeerState{
 		Connected:   p.local || p.requests.connected.Load(),
-		Latency:     time.Duration(p.requests.latency.Load()),
-		ReadLatency: time.Duration(p.requests.readLatency.Load()),
+		Latency:     time.Duration(p.latency.Load()),
+		ReadLatency: time.Duration(p.readLatency.Load()),
 	}
-	if since := p.requests.owes.Load(); since != 0 {
+	if since := p.owesSince(); since != 0 {
 		s.OwesWrites = time.Duration(max(now-since, 0))
 	}
 	return s

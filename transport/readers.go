@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/wire"
@@ -19,57 +19,55 @@ type query struct {
 	deadline time.Time
 }
 
-// readers executes queries on a bounded number of goroutines that live while
-// there is work. They belong to the transport's running group.
+// readers executes a limited number of queries at once, and queues a limited number more. It takes
+// no lock while a reader is free. Readers belong to the transport's running group.
 type readers struct {
 	t         *Transport
-	most      int    // at once
-	waitsMost int    // more queries than these are refused
+	most      int64  // at once
+	waitsMost int64  // more queries than these are refused
 	bound     string // what is full then, for the metric
 	full      wire.Verdict
 
-	mu      sync.Mutex // guards busy, waiting
-	busy    int
-	waiting []query // oldest first
+	// load counts the queries that run or wait. Each that raises it above most is sent to waiting,
+	// and each that lowers it from above most receives one from there.
+	load    atomic.Int64
+	waiting chan query
+}
+
+func (t *Transport) newReaders(most, waitsMost int, bound string, full wire.Verdict) *readers {
+	// Every reader may have counted a query out that it has not received yet. With room for those
+	// too, submit never blocks.
+	waiting := make(chan query, waitsMost+most)
+	return &readers{t: t, most: int64(most), waitsMost: int64(waitsMost), bound: bound, full: full, waiting: waiting}
 }
 
 // submit takes a query unless all readers and all waiting places are taken.
 func (r *readers) submit(q query) bool {
-	r.mu.Lock()
-	if r.busy < r.most {
-		r.busy++
-		r.mu.Unlock()
-		r.t.running.Go(func() { r.run(q) })
+	for {
+		load := r.load.Load()
+		switch {
+		case load >= r.most+r.waitsMost:
+			return false
+		case !r.load.CompareAndSwap(load, load+1):
+			continue
+		case load >= r.most:
+			r.waiting <- q
+		default:
+			r.t.running.Add(1)
+			r.t.workers.Go(func() { r.run(q) })
+		}
 		return true
 	}
-	defer r.mu.Unlock()
-	if len(r.waiting) >= r.waitsMost {
-		return false
-	}
-	r.waiting = append(r.waiting, q)
-	return true
 }
 
 // run executes queries until none waits.
 func (r *readers) run(q query) {
-	for more := true; more; q, more = r.next() {
+	defer r.t.running.Done()
+	q.execute()
+	for r.load.Add(-1) >= r.most {
+		q = <-r.waiting
 		q.execute()
 	}
-}
-
-// next hands over the oldest waiting query, or ends the reader.
-func (r *readers) next() (query, bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.waiting) == 0 {
-		r.waiting = nil
-		r.busy--
-		return query{}, false
-	}
-	q := r.waiting[0]
-	r.waiting[0] = query{}
-	r.waiting = r.waiting[1:]
-	return q, true
 }
 
 // execute asks the handler and answers. What has expired while it waited is not
@@ -85,10 +83,10 @@ func (q *query) execute() {
 		s.shed(q.id, "answers", verdictUnread)
 		return
 	}
-	ctx, cancel := context.WithDeadline(s.conn.ctx, q.deadline)
-	defer cancel()
+	ctx := &lazyContext{parent: s.conn.ctx, deadline: q.deadline}
+	defer ctx.cancel()
 	if q.request.Call != nil {
-		s.begin(q.id, cancel)
+		s.begin(q.id, ctx.cancel)
 	}
 	kind, verdict, payload := q.ask(ctx)
 	switch {

@@ -15,6 +15,8 @@ import (
 // the node is this one). A timeout counts from the deadline; the answer of a
 // group that was sent may still come later, and is only counted. The id is for GiveUp.
 //
+// Groups may arrive in any order, except those of the batch log.
+//
 // Entries of more than 2 MiB are not copied, and must never change afterwards.
 func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) (id uint32) {
 	p := t.peer(to)
@@ -31,7 +33,7 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 		head.Entries, tail = nil, g.Entries
 	}
 	encode := func(b []byte) []byte { return wire.AppendGroup(b, &head) }
-	id, refused := p.requests.enterLending(wire.KindApply, wire.GroupSize(g), deadline, o, encode, tail)
+	_, id, refused := p.enter(p.writeLane(g), wire.KindApply, wire.GroupSize(g), deadline, o, encode, tail)
 	if refused.Code != wire.OK {
 		sink.Done(tag, refused)
 	}
@@ -41,7 +43,7 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 // GiveUp ends the wait for the answer to a group, by the id that Apply returned: the
 // sink hears of a timeout now, from inside this call, unless it has heard already.
 func (t *Transport) GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32) {
-	if p := t.peer(to); p != nil && p.requests.forget(id, caller{sink: sink, tag: tag}) {
+	if p := t.peer(to); p != nil && p.forget(id, caller{sink: sink, tag: tag}) {
 		sink.Done(tag, wire.Verdict{Code: wire.Timeout, Detail: "cancelled before the deadline"})
 	}
 }
@@ -59,15 +61,16 @@ func (t *Transport) Read(ctx context.Context, to ring.NodeID, r *wire.ReadReques
 	ctx, cancel := t.withDeadline(ctx)
 	defer cancel()
 	if p.local {
-		if !t.beginOwn(ctx) {
+		permit, ok := t.own.acquire(ctx)
+		if !ok {
 			return wire.ReadAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
 		}
-		defer t.endOwn()
+		defer permit.release()
 		a := t.env.Handler.Read(ctx, t.env.Self, r)
 		return a, a.Verdict.Err()
 	}
 	size := wire.ReadRequestSize(r)
-	verdict, payload, err := p.requests.ask(ctx, wire.KindRead, size, func(b []byte) []byte { return wire.AppendReadRequest(b, r) })
+	verdict, payload, err := p.ask(ctx, wire.KindRead, size, func(b []byte) []byte { return wire.AppendReadRequest(b, r) })
 	if err != nil {
 		return wire.ReadAnswer{Verdict: verdict}, err
 	}
@@ -93,7 +96,7 @@ func (t *Transport) List(ctx context.Context, to ring.NodeID, r *wire.ListReques
 		return a, a.Verdict.Err()
 	}
 	size := wire.ListRequestSize(r)
-	verdict, payload, err := p.requests.ask(ctx, wire.KindList, size, func(b []byte) []byte { return wire.AppendListRequest(b, r) })
+	verdict, payload, err := p.ask(ctx, wire.KindList, size, func(b []byte) []byte { return wire.AppendListRequest(b, r) })
 	if err != nil {
 		return wire.ListAnswer{Verdict: verdict}, err
 	}
@@ -115,15 +118,16 @@ func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanReques
 	ctx, cancel := t.withDeadline(ctx)
 	defer cancel()
 	if p.local {
-		if !t.beginOwn(ctx) {
+		permit, ok := t.own.acquire(ctx)
+		if !ok {
 			return wire.ScanAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
 		}
-		defer t.endOwn()
+		defer permit.release()
 		a := t.env.Handler.Scan(ctx, t.env.Self, r)
 		return a, a.Verdict.Err()
 	}
 	request := wire.AppendScanRequest(make([]byte, 0, 512), r)
-	verdict, payload, err := p.requests.ask(ctx, wire.KindScan, len(request), func(b []byte) []byte { return append(b, request...) })
+	verdict, payload, err := p.ask(ctx, wire.KindScan, len(request), func(b []byte) []byte { return append(b, request...) })
 	if err != nil {
 		return wire.ScanAnswer{Verdict: verdict}, err
 	}
@@ -137,20 +141,18 @@ func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanReques
 
 var verdictNoReader = wire.Verdict{Code: wire.Expired, Detail: "the deadline passed while the read was queued"}
 
-// beginOwn waits until this node may read for itself, or ctx ends. A reader needs some times the
-// size of a row, and nobody knows that size before.
-func (t *Transport) beginOwn(ctx context.Context) bool {
-	select {
-	case t.own <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
+// ask sends a read, listing or scan and waits for its answer, at most until ctx ends.
+func (p *peer) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {
+	deadline, _ := ctx.Deadline()
+	c := &call{done: make(chan struct{})}
+	l, id, refused := p.enter(p.readLane(), kind, size, deadline, caller{call: c}, encode, nil)
+	if refused.Code != wire.OK {
+		return refused, nil, refused.Err()
 	}
+	return l.await(ctx, id, c)
 }
 
-func (t *Transport) endOwn() { <-t.own }
-
-// ask sends a query and waits for its answer, at most until ctx ends.
+// ask is peer.ask on one line.
 func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {
 	deadline, _ := ctx.Deadline()
 	c := &call{done: make(chan struct{})}
@@ -158,6 +160,11 @@ func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]
 	if refused.Code != wire.OK {
 		return refused, nil, refused.Err()
 	}
+	return l.await(ctx, id, c)
+}
+
+// await waits for the answer to a query, and gives it up when ctx ends.
+func (l *line) await(ctx context.Context, id uint32, c *call) (wire.Verdict, []byte, error) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():

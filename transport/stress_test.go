@@ -42,6 +42,7 @@ func TestEveryRequestHearsOnce(t *testing.T) {
 
 func (x *fixture) stress(seed uint64) {
 	x.cfg.Slots, x.cfg.QueueBytes, x.cfg.RequestBytes = 64, 64<<10, 32<<10
+	x.cfg.DataConnections = 1 << seed
 	var peers []Peer
 	var nodes []*node
 	for n := byte(1); n <= 3; n++ {

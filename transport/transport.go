@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/workers"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -31,8 +32,9 @@ type Transport struct {
 	pool                      *wire.BufferPool
 	base                      time.Time      // where ns count from
 	readers                   *readers       // of reads and listings
-	own                       chan struct{}  // slots of the reads and scans that this node asks of itself
+	own                       permits        // for the reads and scans that this node asks of itself
 	callers                   *readers       // of control calls
+	workers                   workers.Pool   // on which readers and callers run
 	running                   sync.WaitGroup // every goroutine of Run
 	accepted                  sync.WaitGroup // of them, those that accept and serve connections
 	conns                     conns
@@ -100,9 +102,9 @@ func New(cfg Config, env Env) (*Transport, error) {
 		stopping:     make(chan struct{}),
 		told:         map[ring.NodeID]string{},
 	}
-	t.readers = &readers{t: t, most: cfg.Readers, waitsMost: cfg.ReadQueue, bound: "reads", full: verdictReads}
-	t.own = make(chan struct{}, cfg.Readers)
-	t.callers = &readers{t: t, most: cfg.ControlCalls, bound: "control", full: verdictCalls}
+	t.readers = t.newReaders(cfg.Readers, cfg.ReadQueue, "reads", verdictReads)
+	t.own = newPermits(cfg.Readers)
+	t.callers = t.newReaders(cfg.ControlCalls, 0, "control", verdictCalls)
 	lostPlace := func(a net.Addr) { t.refusedConnection(a, refusedFull, nil) }
 	t.arriving = bounds.NewLobby(cfg.Arriving, lostPlace)
 	t.strangers = bounds.NewLobby(cfg.Strangers, lostPlace)
@@ -131,6 +133,8 @@ func (t *Transport) Run(ctx context.Context) error {
 	}
 	t.mu.Unlock()
 
+	t.workers.Open()
+	defer t.workers.Close()
 	serving, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	accepting := make(chan error, 1)
@@ -188,7 +192,7 @@ func (t *Transport) drain(expired <-chan struct{}) {
 	for {
 		open := false
 		for _, p := range t.peers.Load().list {
-			for _, l := range p.lines() {
+			for _, l := range p.lines {
 				open = l.close() || open
 			}
 		}
@@ -225,7 +229,7 @@ func (t *Transport) sweepDeadlines(ctx context.Context) {
 			t.metrics.sweeps.Inc()
 			now := t.now()
 			for _, p := range t.peers.Load().list {
-				for _, l := range p.lines() {
+				for _, l := range p.lines {
 					var some bool
 					scratch, some = l.expire(now, scratch)
 					open = open || some
@@ -299,6 +303,12 @@ func (t *Transport) start(p *peer) {
 		p.calls.openOnDemand(ctx)
 		p.calls.close()
 	})
+	for _, lane := range p.lanes {
+		t.running.Go(func() {
+			lane.openWhenWanted(ctx)
+			lane.close()
+		})
+	}
 }
 
 func (t *Transport) isStopping() bool {
