@@ -9,9 +9,12 @@ package storage
 
 // Keeps the C heap as small as what is in use: glibc would give every thread a heap
 // of its own, and learn from the first memtable that is freed to keep the next
-// ones. It has to run before there are threads.
+// ones. It has to run before there are threads, and so before the memory budget is
+// known. A large machine trades memory for less contention with MALLOC_ARENA_MAX.
 __attribute__((constructor)) static void dunlin_tune_heap(void) {
-	mallopt(M_ARENA_MAX, 1);
+	if (getenv("MALLOC_ARENA_MAX") == NULL) {
+		mallopt(M_ARENA_MAX, 1);
+	}
 	mallopt(M_MMAP_THRESHOLD, 256 << 10);
 	mallopt(M_TRIM_THRESHOLD, 1 << 20);
 }
