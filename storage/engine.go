@@ -189,7 +189,7 @@ func (e *Engine) openStores() error {
 	}{
 		{metaDir, &e.meta, e.smallOptions(cache, small)},
 		{hintsDir, &e.hints, e.smallOptions(cache, small)},
-		{rowsDir, &e.rows, e.rowOptions(cache, OpenFiles()-2*small)},
+		{rowsDir, &e.rows, e.rowOptions(cache, e.memory.openFiles(fileLimit())-2*small)},
 	} {
 		s.options.ErrorIfNotExists = existing
 		db, err := pebble.Open(filepath.Join(e.cfg.Dir, s.dir), s.options)

@@ -2,8 +2,8 @@
 
 package storage
 
-// OpenFiles is Pebble's own default where no limit can be asked for.
-func OpenFiles() int { return 1000 }
+// fileLimit gives the stores Pebble's own default where no limit can be asked for.
+func fileLimit() int { return 2000 }
 
 // isLock recognises a file lock that another process holds.
 func isLock(error) bool { return false }

@@ -9,14 +9,13 @@ import (
 	"syscall"
 )
 
-// OpenFiles is how many files the stores may have open together: half of what the
-// process may, at most 16384.
-func OpenFiles() int {
+// fileLimit is how many files the process may have open.
+func fileLimit() int {
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return 1000
+		return 2000
 	}
-	return int(min(uint64(limit.Cur)/2, 16384))
+	return int(min(uint64(limit.Cur), 1<<30))
 }
 
 // isLock recognises a file lock that another process holds.

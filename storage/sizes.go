@@ -121,6 +121,17 @@ func (m memory) compactions(cores int) int {
 	return int(max(1, min(int64(wanted), m.total/memoryPerCompaction)))
 }
 
+// OpenFiles is how many files the stores may have open together: half of what the process may, at
+// most 16384. With over 2 GiB of Config.Memory they may use more of that half.
+func OpenFiles() int { return memory{}.openFiles(fileLimit()) }
+
+// openFiles grows with memory, because a store of 1 TB has over 16,000 files, and opening one
+// again costs several reads.
+func (m memory) openFiles(processLimit int) int {
+	const memoryPerFile = 128 << 10
+	return int(min(int64(processLimit/2), max(16384, m.total/memoryPerFile)))
+}
+
 // indexBlockSize is the size of the index blocks in a level. Pebble reads such a block whole. The
 // upper levels stay cached, so one block for a file saves them an index of indexes. The last two
 // hold nearly all data, and in a large store most of their indexes are not cached.

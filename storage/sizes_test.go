@@ -82,6 +82,17 @@ func TestCompactionsFollowCoresAndMemory(t *testing.T) {
 	}
 }
 
+func TestOpenFilesFollowMemoryWithinHalfOfTheLimit(t *testing.T) {
+	for _, c := range []struct {
+		memory      int64
+		limit, want int
+	}{{80 * mib, 1024, 512}, {80 * mib, 1 << 20, 16384}, {8 * gib, 1 << 20, 65536}, {8 * gib, 65536, 32768}} {
+		if got := splitMemory(c.memory, true).openFiles(c.limit); got != c.want {
+			t.Errorf("%d MiB, a limit of %d: %d files, want %d", c.memory/mib, c.limit, got, c.want)
+		}
+	}
+}
+
 func TestFreeBytesOfADirectoryThatIsNotMadeYet(t *testing.T) {
 	if free := freeBytes(vfs.Default, t.TempDir()+"/a/b"); free == math.MaxUint64 {
 		t.Error("the volume of the parent directory was not measured")
