@@ -7,6 +7,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -39,6 +40,7 @@ type Bound struct {
 	places   bool          // of whole requests
 	strict   bool          // also with a holder that is alone
 	shards   []shard       // the fast path; none on a small machine
+	turn     atomic.Uint32 // spreads new holders over the shards
 
 	mu      sync.Mutex // guards the fields below
 	calm    int        // releases in a row that left the bound nearly empty, while the shards are closed

@@ -1,9 +1,6 @@
 package bounds
 
-import (
-	"math/rand/v2"
-	"sync"
-)
+import "sync"
 
 // Every request takes from the same few bounds, so on many cores their mutexes would be contended.
 // But fairness and eviction matter only when a bound is nearly full. While it is not, each holder
@@ -51,7 +48,7 @@ func (b *Bound) shardOf(h *Holder) *shard {
 		return nil
 	}
 	if h.shard.Load() == 0 {
-		h.shard.CompareAndSwap(0, max(rand.Uint32(), 1))
+		h.shard.CompareAndSwap(0, max(b.turn.Add(1), 1))
 	}
 	return &b.shards[h.shard.Load()%uint32(len(b.shards))]
 }

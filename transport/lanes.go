@@ -2,8 +2,8 @@ package transport
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/wire"
@@ -66,22 +66,22 @@ func (p *peer) writeLane(g *wire.Group) *line {
 	if g.Batch != (wire.Batch{}) {
 		return nil
 	}
-	return p.pickLane(0, (p.width()+1)/2)
+	return p.pickLane(&p.writeTurn, 0, (p.width()+1)/2)
 }
 
 // readLane chooses the lane for a read, listing or scan; nil: the first line.
 func (p *peer) readLane() *line {
 	width := p.width()
-	return p.pickLane((width+1)/2, width)
+	return p.pickLane(&p.readTurn, (width+1)/2, width)
 }
 
-// pickLane chooses among the lines for data numbered from up to to, where the first line is 0 and
-// nil. A lane that is not open is asked to open, and passed over.
-func (p *peer) pickLane(from, to int) *line {
+// pickLane takes turns among the lines for data numbered in [from, to), where the first line is 0
+// and nil. A lane that is not open is asked to open, and passed over.
+func (p *peer) pickLane(turn *atomic.Uint32, from, to int) *line {
 	if to <= 1 {
 		return nil
 	}
-	number := from + rand.IntN(to-from)
+	number := from + int(turn.Add(1)%uint32(to-from))
 	if number == 0 {
 		return nil
 	}

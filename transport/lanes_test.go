@@ -186,7 +186,7 @@ func TestManyPeersShareTheLanes(t *testing.T) {
 func TestPermitsAddUp(t *testing.T) {
 	for n := 1; n < 300; n++ {
 		sum := 0
-		for _, shard := range newPermits(n) {
+		for _, shard := range newPermits(n).shards {
 			sum += cap(shard)
 		}
 		if sum != n {

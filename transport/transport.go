@@ -32,7 +32,7 @@ type Transport struct {
 	pool                      *wire.BufferPool
 	base                      time.Time      // where ns count from
 	readers                   *readers       // of reads and listings
-	own                       permits        // for the reads and scans that this node asks of itself
+	own                       *permits       // for the reads and scans that this node asks of itself
 	callers                   *readers       // of control calls
 	workers                   workers.Pool   // on which readers and callers run
 	running                   sync.WaitGroup // every goroutine of Run
