@@ -146,7 +146,9 @@ storage:
 
   # Disk space reserved for compactions. While less is free, writes are refused; deletes continue.
   # 0 means 10% of the stored data, at most 5% of the volume, but never less than 256MiB.
+  # That minimum follows memory.budget up to 4GiB, as far as 5% of the free space allows.
   # A fixed size, or a percentage of the volume, must be at least 16MiB. Below 256MiB, a compaction may not fit.
+  # It limits memtables to 1/16 of it, though not below 16MiB.
   # --storage-disk-reserve, DUNLIN_STORAGE_DISK_RESERVE
   disk_reserve: 0
 

@@ -321,3 +321,11 @@ plant 'backups: checksums are not compared' internal/segment/builder.go '' \
 scenario=TestBackupOfTwoDatacenters
 plant 'backups: a plain quorum of two datacenters' internal/livebackup/create.go '' \
   's/DefaultLevel = "each_quorum"/DefaultLevel = "quorum"/'
+
+scenario=TestShardsChangeNoDecision package=./bounds
+plant 'limiters: shards open while the limiter is nearly full' bounds/shards.go '' \
+  's/ || b.used > b.size\/4 {/ {/'
+
+scenario=TestBatchLogKeepsItsOrder package=./transport
+plant 'lanes: the batch log takes any connection' transport/lanes.go '' \
+  's/if g.Batch != (wire.Batch{}) {/if false {/'
