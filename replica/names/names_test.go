@@ -85,6 +85,22 @@ func TestWriter(t *testing.T) {
 	}
 }
 
+// TestWriterRemembersWhatFits: with ten slots for each partition, hardly an entry is written twice.
+// One slot for each hash would repeat a tenth of them in every round.
+func TestWriterRemembersWhatFits(t *testing.T) {
+	const partitions = 2000
+	w := NewWriter(10 * partitions)
+	needed := 0
+	for i := range 2 * partitions {
+		if w.Need(kit.Days.Key(fmt.Sprint(i%partitions), 1)) != nil {
+			needed++
+		}
+	}
+	if repeated := needed - partitions; repeated < 0 || repeated > partitions/50 {
+		t.Errorf("%d entries of %d were needed again", repeated, partitions)
+	}
+}
+
 // BenchmarkNeed is the cost of a row: of the same partition as the one before, of another whose
 // entry was written, and of a new one.
 func BenchmarkNeed(b *testing.B) {

@@ -3,6 +3,7 @@ package names
 import (
 	"bytes"
 	"hash/maphash"
+	"slices"
 
 	"github.com/dunlindb/dunlin/record"
 )
@@ -11,7 +12,7 @@ import (
 // belongs to one goroutine.
 type Writer struct {
 	seed  maphash.Seed
-	slots []uint64 // hashes of partitions in a window, each at its own place
+	slots []uint64 // hashes of partitions in a window, in sets; 0 is an empty slot
 	run   []byte   // what the keys of the partition at hand begin with
 	key   []byte   // of the entry
 }
@@ -37,27 +38,35 @@ func (w *Writer) Need(row []byte) []byte {
 		return nil
 	}
 	w.run = append(w.run[:0], row[:len(row)-len(k.Suffix)]...)
-	slot, hash := w.slot()
-	if *slot == hash {
+	set, hash := w.set()
+	if slices.Contains(set, hash) {
 		return nil
 	}
-	*slot = hash
+	copy(set[1:], set) // forgets the oldest
+	set[0] = hash
 	e := Entry{Table: k.Table, Name: k.Partition, Window: k.Window}
 	w.key = e.Append(w.key[:0])
 	return w.key
 }
 
-// slot is the place of the partition at hand, and what is there if its entry was written.
-func (w *Writer) slot() (place *uint64, hash uint64) {
-	hash = maphash.Bytes(w.seed, w.run) | 1 // 0 is an empty place
-	return &w.slots[hash>>1%uint64(len(w.slots))], hash
+// setSlots is how many slots a partition can be in: one cache line. With a single one, two partitions
+// that share it would keep evicting each other, and each eviction costs a write to the store.
+const setSlots = 8
+
+// set returns the slots of the partition at hand, and what one of them has if its entry was written.
+func (w *Writer) set() (set []uint64, hash uint64) {
+	hash = maphash.Bytes(w.seed, w.run) | 1
+	size := min(setSlots, len(w.slots))
+	first := int(hash>>1%uint64(len(w.slots)/size)) * size
+	return w.slots[first : first+size], hash
 }
 
 // Forget forgets that an entry was written, by what the keys of its rows begin with.
 func (w *Writer) Forget(run []byte) {
 	w.run = append(w.run[:0], run...)
-	if slot, hash := w.slot(); *slot == hash {
-		*slot = 0
+	set, hash := w.set()
+	if i := slices.Index(set, hash); i >= 0 {
+		set[i] = 0
 	}
 	w.run = w.run[:0]
 }
