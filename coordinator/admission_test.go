@@ -2,6 +2,9 @@ package coordinator
 
 import (
 	"errors"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -137,4 +140,48 @@ func TestAdmissionDrains(t *testing.T) {
 	idle := newAdmission(admissionLimits{InFlightBytes: 100, StragglerBytes: 100, Reads: 10})
 	idle.Stop()
 	<-idle.Drained()
+}
+
+// TestAdmissionUnderContention: the limits hold, and Drained is closed once, after the last has ended.
+func TestAdmissionUnderContention(t *testing.T) {
+	const limit = 3
+	a := newAdmission(admissionLimits{InFlightBytes: limit, StragglerBytes: 100, Patience: time.Hour, Reads: limit})
+	var reads, writes, admitted atomic.Int64
+	hold := func(held *atomic.Int64) {
+		if n := held.Add(1); n > limit {
+			t.Errorf("%d are admitted, the limit is %d", n, limit)
+		}
+		if admitted.Add(1) == 5000 {
+			a.Stop()
+		}
+		runtime.Gosched()
+		select {
+		case <-a.Drained():
+			t.Error("drained while work is open")
+		default:
+		}
+		held.Add(-1)
+	}
+	var callers sync.WaitGroup
+	for range 16 {
+		callers.Go(func() {
+			for err := error(nil); !errors.Is(err, ErrStopping); runtime.Gosched() {
+				if a.BeginRead() == nil {
+					hold(&reads)
+					a.EndRead()
+				}
+				if err = a.BeginWrite(1, time.Now()); err == nil {
+					hold(&writes)
+					w := openWrites{writes: 1, bytes: 1}
+					a.AnswerWrites(&w, time.Now())
+					a.EndWrites(&w)
+				}
+			}
+		})
+	}
+	callers.Wait()
+	<-a.Drained()
+	if inFlight, straggling, reads := a.Load(); inFlight != 0 || straggling != 0 || reads != 0 {
+		t.Errorf("load %d, %d, %d", inFlight, straggling, reads)
+	}
 }

@@ -77,10 +77,14 @@ func BenchmarkRead(b *testing.B) {
 			req := &ReadRequest{Table: r.current().Table(kit.Rows.ID), Partition: []byte("p"), Options: ReadOptions{Level: level}}
 			ctx := context.Background()
 			b.ReportAllocs()
+			n.coordinator.workers.Open()
+			defer n.coordinator.workers.Close()
 			for b.Loop() {
-				if result, err := n.coordinator.Read(ctx, req); err != nil || len(result.Rows) != 1 {
+				result, err := n.coordinator.Read(ctx, req)
+				if err != nil || len(result.Rows) != 1 {
 					b.Fatal(err)
 				}
+				result.Release()
 			}
 		})
 	}

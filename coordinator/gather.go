@@ -105,7 +105,7 @@ type gather[A any] struct {
 	candidates []candidate
 	sets       quorum.Sets     // of candidates: who has to answer
 	asked      quorum.Replicas // candidates that were chosen
-	replies    chan reply[A]
+	replies    chan *reply[A]
 	timer      *time.Timer // when to hedge
 	delay      time.Duration
 
@@ -138,14 +138,14 @@ var eventNames = [...]string{failed: "failed", slow: "slow"}
 // questions is how many questions at a time a candidate may be asked.
 const questions = 2
 
-func newGather[A any](ctx context.Context, c *Coordinator, of operation, candidates []candidate, sets quorum.Sets) *gather[A] {
+func newGather[A any](ctx context.Context, deadline time.Time, c *Coordinator, of operation, candidates []candidate, sets quorum.Sets) *gather[A] {
 	g := &gather[A]{
 		c: c, of: of, candidates: candidates, sets: sets,
-		replies:  make(chan reply[A], questions*len(candidates)),
+		replies:  make(chan *reply[A], questions*len(candidates)),
 		delay:    c.latencies.Hedge(of),
 		failures: quorum.NewTracker(sets, quorum.First(len(candidates))),
 	}
-	g.ctx, g.cancel = context.WithCancel(ctx)
+	g.ctx, g.cancel = context.WithDeadline(ctx, deadline)
 	g.timer = time.NewTimer(g.delay)
 	return g
 }
@@ -173,7 +173,7 @@ func (g *gather[A]) ask(i int, digest bool, question func(context.Context, ring.
 	g.c.workers.Go(func() {
 		defer g.c.admission.EndTask()
 		a, err := question(g.ctx, id)
-		g.replies <- reply[A]{candidate: i, digest: digest, answer: a, err: err, took: time.Since(start)}
+		g.replies <- &reply[A]{candidate: i, digest: digest, answer: a, err: err, took: time.Since(start)}
 	})
 }
 
@@ -200,22 +200,22 @@ func (g *gather[A]) hedged(why event) {
 	g.c.metrics.hedges.WithLabelValues(opNames[g.of.Op], eventNames[why]).Inc()
 }
 
-// wait returns the next thing that happens. The error is that too few candidates
-// are left, or no time; got are those that have answered, for the error.
-func (g *gather[A]) wait(got quorum.Replicas) (reply[A], event, error) {
+// wait returns the next thing that happens, with its reply unless that is slow. The error is that
+// too few candidates are left, or no time; got are those that have answered, for the error.
+func (g *gather[A]) wait(got quorum.Replicas) (*reply[A], event, error) {
 	select {
 	case r := <-g.replies:
 		return g.hear(r, got)
 	case <-g.timer.C:
 		g.timer.Reset(g.delay)
-		return reply[A]{}, slow, nil
+		return nil, slow, nil
 	case <-g.ctx.Done():
-		return reply[A]{}, failed, g.sets.Timeout(got, false)
+		return nil, failed, g.sets.Timeout(got, false)
 	}
 }
 
 // hear takes note of a reply.
-func (g *gather[A]) hear(r reply[A], got quorum.Replicas) (reply[A], event, error) {
+func (g *gather[A]) hear(r *reply[A], got quorum.Replicas) (*reply[A], event, error) {
 	c := &g.candidates[r.candidate]
 	c.pending--
 	c.heard, c.code = true, wire.OK

@@ -103,8 +103,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 	}
 	defer c.admission.EndRead()
 	extension := c.newExtension(ctx, start, req.Options)
-	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
-	defer cancel()
+	deadline := start.Add(c.readTimeout(req.Options))
 	bounded := *req
 	bounded.MaxRows = wire.AtMost(req.MaxRows, c.cfg.PageRows)
 	bounded.MaxBytes = wire.AtMost(req.MaxBytes, c.cfg.PageBytes)
@@ -118,7 +117,7 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		return nil, &quorum.UnknownTableError{Table: req.Table.ID}
 	}
 	for first := true; ; first = false {
-		r, err := c.newReader(ctx, view, &bounded)
+		r, err := c.newReader(ctx, deadline, view, &bounded)
 		if err != nil {
 			return nil, err
 		}
@@ -127,7 +126,9 @@ func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Tim
 		if err == nil {
 			return r.result(req, start), nil
 		}
-		newer, err := c.nextTry(ctx, view, err, first)
+		retry, cancel := context.WithDeadline(ctx, deadline)
+		newer, err := c.nextTry(retry, view, err, first)
+		cancel()
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
+	runtimemetrics "runtime/metrics"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -367,4 +369,43 @@ func TestReadByAnOlderTable(t *testing.T) {
 	if err != nil || len(r.Rows) != 1 {
 		t.Errorf("%+v, %v", r, err)
 	}
+}
+
+// TestReadsStartNoGoroutine once a running coordinator has some, and still hedge when this node's
+// own replica hangs.
+func TestReadsStartNoGoroutine(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cl := newCluster(t, 3, 3, nil)
+		n := cl.nodes[0]
+		go func() { _ = n.coordinator.Run(t.Context()) }() // synctest fails if it leaves a goroutine
+		for _, r := range cl.nodes {
+			r.local("p", 1, valueRow(10, "v"))
+		}
+		read := func() {
+			synctest.Wait()
+			if got, err := n.read(t, quorum.Quorum, "p"); err != nil || got[1] != "v" {
+				t.Fatal(got, err)
+			}
+		}
+		created := func() uint64 {
+			sample := []runtimemetrics.Sample{{Name: "/sched/goroutines-created:goroutines"}}
+			runtimemetrics.Read(sample)
+			return sample[0].Value.Uint64()
+		}
+		reads := 100 * runtime.GOMAXPROCS(0) // each shard of the pool starts its own
+		before := created()
+		for range reads {
+			read()
+		}
+		if started := created() - before; started > uint64(reads/10) {
+			t.Errorf("%d reads started %d goroutines", reads, started)
+		}
+
+		n.behave(func(n *node) { n.hangs = true })
+		start := time.Now()
+		read()
+		if took := time.Since(start); took > DefaultConfig().HedgeDelay {
+			t.Errorf("a read took %s", took)
+		}
+	})
 }

@@ -34,12 +34,13 @@ type reader struct {
 	active quorum.Replicas    // they take part in the merge
 	asking quorum.Replicas    // they have a question of the merge open
 
+	agreed    bool // the first round was equal and filled the page, as usual: nothing needs repair
 	extension extension
 	repaired  bool
 }
 
 // newReader finds the replicas; the error is that the level cannot be reached.
-func (c *Coordinator) newReader(ctx context.Context, view *schema.View, req *ReadRequest) (*reader, error) {
+func (c *Coordinator) newReader(ctx context.Context, deadline time.Time, view *schema.View, req *ReadRequest) (*reader, error) {
 	tok := token.Of(req.Partition)
 	candidates, sets, err := c.candidates(req.Options.Level, &quorum.Place{
 		Ring: view.Ring, Placement: req.Table.Placement, Range: tok.Range(), Self: c.env.Self,
@@ -48,10 +49,11 @@ func (c *Coordinator) newReader(ctx context.Context, view *schema.View, req *Rea
 		return nil, err
 	}
 	now := c.env.Clock.Physical().Unix()
-	deadline, _ := ctx.Deadline()
+	g := newGather[wire.ReadAnswer](ctx, deadline, c, operation{Table: req.Table.ID, Op: opRead}, candidates, sets)
+	deadline, _ = g.ctx.Deadline() // the caller's may be earlier
 	memory, _ := c.pages.Get().(*page.Memory)
 	return &reader{
-		gather: newGather[wire.ReadAnswer](ctx, c, operation{Table: req.Table.ID, Op: opRead}, candidates, sets),
+		gather: g,
 		view:   view, most: c.cfg.PageRows, token: tok, born: c.env.Clock.Begun(), enough: halfway(time.Now(), deadline),
 		wire: wire.ReadRequest{
 			Version: view.ChangedAt(view.Table(req.Table.ID), tok.Range()), Table: req.Table.ID, Partition: req.Partition, Start: req.Start, End: req.End,
@@ -112,6 +114,10 @@ func (r *reader) fill() error {
 	if err := r.firstRound(); err != nil {
 		return err
 	}
+	r.agreed = r.agreed && r.page.Done()
+	if r.agreed {
+		return nil
+	}
 	r.timer.Reset(r.delay)
 	for {
 		r.page.Merge()
@@ -169,7 +175,7 @@ func (r *reader) compare() error {
 	if !equal {
 		r.c.metrics.mismatches.Inc()
 	}
-	r.active = r.heard
+	r.active, r.agreed = r.heard, equal
 	for i := range r.data.All() {
 		if !equal || i == speaker {
 			if err := r.take(i, r.first[i]); err != nil {

@@ -75,7 +75,7 @@ type repairGroup struct {
 // when as many replicas as the level asks for have what the read answers, so that
 // a later read cannot answer less; the error is that they could not be had in time.
 func (r *reader) repair(t *schema.TableView) (repaired bool, err error) {
-	if r.sets.Single() || t.ReadRepair == schema.RepairOff {
+	if r.sets.Single() || t.ReadRepair == schema.RepairOff || r.agreed {
 		return false, nil
 	}
 	p := r.planRepair(t)

@@ -72,7 +72,8 @@ func (x *share) ask(ctx context.Context, q wire.ChangesRequest, digests bool) (a
 		x.missing = x.unheard(nil)
 		return nil, err
 	}
-	g := newGather[wire.ChangesAnswer](ctx, s.c, operation{Table: s.table.ID, Op: opChanges}, candidates, sets)
+	deadline, _ := ctx.Deadline() // run has set it
+	g := newGather[wire.ChangesAnswer](ctx, deadline, s.c, operation{Table: s.table.ID, Op: opChanges}, candidates, sets)
 	defer g.stop()
 	ask := func(i int, digest bool) {
 		question := q

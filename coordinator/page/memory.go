@@ -4,9 +4,10 @@ import "github.com/dunlindb/dunlin/record"
 
 // Memory is what pages are made of, for one after another.
 type Memory struct {
-	taken  []Row // of the first answer that is decoded
-	merged []Row
-	cells  []record.Cell
+	taken   []Row // of the first answer that is decoded
+	merged  []Row
+	cells   []record.Cell
+	sources []source
 
 	digester record.Digester
 	lent     []Row // taken, while the page has it
@@ -34,6 +35,8 @@ func (m *Memory) takeRows(n int) []Row {
 func (p *Page) Free() *Memory {
 	m := p.memory
 	m.taken, m.merged, m.cells, m.lent = emptied(m.lent[:cap(m.lent)], rowsMax), emptied(p.rows, rowsMax), emptied(p.cells, blockMax), nil
+	clear(p.sources)
+	m.sources = p.sources[:0]
 	*p = Page{}
 	return m
 }

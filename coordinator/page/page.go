@@ -72,7 +72,9 @@ func New(cfg Config) *Page {
 		m = new(Memory)
 	}
 	m.digester.Now = cfg.Now
-	return &Page{cfg: cfg, sources: make([]source, cfg.Sources), digester: &m.digester, memory: m, cells: m.cells, rows: m.merged}
+	sources := slices.Grow(m.sources, cfg.Sources)[:cfg.Sources]
+	m.sources = nil
+	return &Page{cfg: cfg, sources: sources, digester: &m.digester, memory: m, cells: m.cells, rows: m.merged}
 }
 
 // Done reports that the page is complete.
