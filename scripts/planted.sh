@@ -166,6 +166,16 @@ scenario=TestPurgeWaitsForComparisons package=./antientropy
 plant 'the horizon needs no comparison' antientropy/purge/keeper.go '' \
   's/if over \&\& k.view == v {/if _ = over; k.view == v {/'
 
+scenario=TestRetriesAfterABatch package=./client
+plant 'client: the retry of a batched append takes a new timestamp' client/request.go '' \
+  's/if !r.stamped || r.failed != nil {/if !r.stamped {/'
+plant "client: another event's acknowledgement counts" client/batch_request.go '' \
+  's/ \&\& l.ID == m.name.id.String():/:/'
+
+scenario=TestVersionsOfOneEventGetTwoTimestamps
+plant 'client: two versions of an event share a timestamp' client/batcher.go '' \
+  's/return !repeated \&\& /_ = repeated\n\treturn /'
+
 scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'
