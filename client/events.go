@@ -51,6 +51,9 @@ type Receipt struct {
 type ReplicaReceipt struct {
 	Node    string `json:"node"`
 	Outcome string `json:"outcome"`
+	// Latency is the time in milliseconds from the start of the request to this replica's response.
+	// It is 0 if there was none yet, or the coordinator runs release 0.2.
+	Latency float64 `json:"latency_ms,omitempty"`
 }
 
 // streamPath makes the path of a stream's resource; the name goes into the query,

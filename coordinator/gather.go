@@ -22,6 +22,7 @@ type candidate struct {
 	pending int       // questions without an answer
 	heard   bool
 	code    wire.Code // of its last answer
+	heardAt time.Time // when that came
 }
 
 // distance orders replicas: this node, its zone, its datacenter, the others, those that
@@ -219,6 +220,7 @@ func (g *gather[A]) hear(r *reply[A], got quorum.Replicas) (*reply[A], event, er
 	c := &g.candidates[r.candidate]
 	c.pending--
 	c.heard, c.code = true, wire.OK
+	c.heardAt = c.asked.Add(r.took)
 	if r.err == nil {
 		g.c.latencies.Observe(c.id, g.of, r.took, time.Now())
 		return r, answered, nil
@@ -274,7 +276,7 @@ func (g *gather[A]) receipt(version uint64, start time.Time) *Receipt {
 		case c.pending > 0:
 			outcome = "pending"
 		}
-		r.Replicas = append(r.Replicas, ReplicaReceipt{Node: c.id, Outcome: outcome})
+		r.Replicas = append(r.Replicas, ReplicaReceipt{Node: c.id, Outcome: outcome, Latency: latencyOf(start, c.heardAt)})
 	}
 	return r
 }

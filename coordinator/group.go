@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/ring"
@@ -37,6 +38,8 @@ type group struct {
 	full    bool   // detail is that of a full disk, and stays
 	newer   uint64 // the newest catalog version that a replica told of
 	from    ring.NodeID
+
+	responded []time.Time // by replica; nil unless a write wants a receipt
 }
 
 // What codes says of replicas without a verdict.
@@ -64,6 +67,9 @@ func (g *group) fill(d *delivery, entries []byte) {
 		if p.at().appends && (g.wire.Place == 0 || p.w.place < g.wire.Place) {
 			g.wire.Place = p.w.place
 		}
+		if p.w.receipt && g.responded == nil {
+			g.responded = make([]time.Time, len(g.members))
+		}
 	}
 	start := len(d.codes)
 	for range g.members {
@@ -79,6 +85,9 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 		return // and hears of it again
 	}
 	g.mu.Lock()
+	if g.responded != nil {
+		g.responded[tag] = time.Now()
+	}
 	before := g.tracker.Outcome()
 	after := g.count(tag, v)
 	if g.codes[tag] == codeHolding && v.Code == wire.OK {
@@ -132,8 +141,8 @@ func (g *group) result() GroupResult {
 	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced}
 }
 
-// outcomes is how each replica has answered by now.
-func (g *group) outcomes() (replicas []ReplicaReceipt, hinted bool) {
+// outcomes is how each replica has answered by now, and how long after start.
+func (g *group) outcomes(start time.Time) (replicas []ReplicaReceipt, hinted bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	for tag, member := range g.members {
@@ -146,7 +155,11 @@ func (g *group) outcomes() (replicas []ReplicaReceipt, hinted bool) {
 		case code >= 0:
 			outcome = wire.Code(code).String()
 		}
-		replicas = append(replicas, ReplicaReceipt{Node: g.d.terms.view.Ring.Member(member).ID, Outcome: outcome})
+		receipt := ReplicaReceipt{Node: g.d.terms.view.Ring.Member(member).ID, Outcome: outcome}
+		if g.responded != nil {
+			receipt.Latency = latencyOf(start, g.responded[tag])
+		}
+		replicas = append(replicas, receipt)
 	}
 	return replicas, hinted
 }

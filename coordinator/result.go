@@ -23,6 +23,16 @@ type ReplicaReceipt struct {
 	// Outcome is a transport code's name, "pending" (no answer yet), or "dead"
 	// (not asked because it was not alive).
 	Outcome string
+	// Latency is the time from the start of the request to the replica's last response; 0: there was none.
+	Latency time.Duration
+}
+
+// latencyOf is a ReplicaReceipt's Latency. responded is zero if the replica has not.
+func latencyOf(start, responded time.Time) time.Duration {
+	if responded.IsZero() {
+		return 0
+	}
+	return responded.Sub(start)
 }
 
 // GroupResult is what became of the rows of one group.

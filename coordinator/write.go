@@ -369,7 +369,7 @@ func (w *Write) report() (stale staleGroups) {
 
 func (w *Write) makeReceipt(g *group) *Receipt {
 	r := &Receipt{Version: w.terms.view.Version.Number, Timestamp: w.timestamp, Latency: time.Since(w.start)}
-	r.Replicas, r.Hinted = g.outcomes()
+	r.Replicas, r.Hinted = g.outcomes(w.start)
 	return r
 }
 

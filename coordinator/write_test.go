@@ -82,6 +82,9 @@ func TestTwoOfThreeDown(t *testing.T) {
 		outcomes := map[string]int{}
 		for _, r := range res.Row(0).Receipt.Replicas {
 			outcomes[r.Outcome]++
+			if r.Latency > res.Row(0).Receipt.Latency || r.Outcome == "dead" && r.Latency != 0 {
+				t.Errorf("a replica that is %s responded after %s", r.Outcome, r.Latency)
+			}
 		}
 		if outcomes["ok"] != 1 || outcomes["dead"] != 2 {
 			t.Errorf("receipt says %v", outcomes)

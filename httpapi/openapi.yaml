@@ -641,7 +641,12 @@ components:
         latency_ms: {type: number}
         replicas:
           type: array
-          items: {type: object, properties: {node: {type: string, format: uuid}, outcome: {type: string}}}
+          items:
+            type: object
+            properties:
+              node: {type: string, format: uuid}
+              outcome: {type: string}
+              latency_ms: {type: number, description: "when the replica responded, from the start of the request; absent if it has not"}
         repaired: {type: boolean}
         hinted: {type: boolean}
     Problem:

@@ -17,7 +17,7 @@ func NewReceipt(r *coordinator.Receipt) *client.Receipt {
 		Repaired: r.Repaired, Hinted: r.Hinted, Replicas: make([]client.ReplicaReceipt, len(r.Replicas)),
 	}
 	for i, replica := range r.Replicas {
-		out.Replicas[i] = client.ReplicaReceipt{Node: replica.Node.String(), Outcome: replica.Outcome}
+		out.Replicas[i] = client.ReplicaReceipt{Node: replica.Node.String(), Outcome: replica.Outcome, Latency: float64(replica.Latency.Microseconds()) / 1000}
 	}
 	return out
 }
