@@ -8,7 +8,6 @@
 package workers
 
 import (
-	"math/rand/v2"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -21,6 +20,7 @@ const idlePerShard = 64
 // that nobody runs leaves nothing behind. The zero value is ready for use.
 type Pool struct {
 	shards atomic.Pointer[[]shard] // one for each processor, so that no lock is shared by all; nil: closed
+	turn   atomic.Uint32           // shards are used in turns
 }
 
 type shard struct {
@@ -54,7 +54,7 @@ func (p *Pool) Go(f func()) {
 		go f()
 		return
 	}
-	s := &(*shards)[rand.IntN(len(*shards))]
+	s := &(*shards)[p.turn.Add(1)%uint32(len(*shards))]
 	if inbox := s.takeIdle(); inbox != nil {
 		inbox <- f
 		return
