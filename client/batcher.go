@@ -11,7 +11,7 @@ import (
 const (
 	// appendPermits is how many append requests of one level are in flight before further appends
 	// wait, and share the next one. A caller waits for about 1/appendPermits of a round trip.
-	appendPermits = 8
+	appendPermits = 4
 	// permitTimeout is how long a request keeps its permit. Without it, a few requests to a node
 	// that hangs would hold up all appends until they time out.
 	permitTimeout = 50 * time.Millisecond

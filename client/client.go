@@ -42,7 +42,7 @@ type Config struct {
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
 	// NoBatching gives every call of Append a request of its own. By default, appends that find
-	// eight requests of their level in flight share the next one, which costs the nodes far less.
+	// four requests of their level in flight share the next one, which costs the nodes far less.
 	// A shared request has none of the values of its callers' contexts, such as a trace.
 	NoBatching bool
 }
