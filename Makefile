@@ -11,7 +11,7 @@ CHAOS   ?= 2m
 
 .PHONY: help
 help: ## list the targets
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 .PHONY: build
 build: ## build bin/dunlin
@@ -38,6 +38,7 @@ test-all: lint test-packages test-sim ## all tests that need only Go and a C com
 
 test-packages: ## the part of test-all that is not the simulator
 	$(GOTEST) -timeout 30m $$($(GO) list ./... | grep -v '/internal/sim$$')
+	$(GO) test -C scripts/compare -count=1 ./internal/... ./sustained
 
 # A simulation runs on one core, so the tests are dealt out to JOBS processes.
 test-sim: ## the part of test-all that is the simulator
@@ -205,11 +206,20 @@ heal: build ## measure how fast a replica that was away becomes equal again
 grow-marks: build ## measure what joins and replacements of nodes cost and how long they take
 	bash scripts/grow.sh
 
+.PHONY: bench-sustained
+bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h
+	bash scripts/sustained.sh -size $(or $(SIZE),4GB) $(if $(LOADS),-loads $(LOADS)) $(ARGS)
+
 .PHONY: compare
-compare: build ## put one load on Dunlin, NATS JetStream and etcd in turns: ROUNDS=3 EACH=10s
+compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd in turns: ROUNDS=3 EACH=10s WARMUP=1m ARGS=-h (needs Java 17)
+	bash scripts/drivers/get.sh cassandra
 	cd scripts/compare && $(GO) build -o ../../bin/compare/ . github.com/nats-io/nats-server/v2
 	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
-	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),10s)
+	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),10s) -warmup $(or $(WARMUP),1m) $(ARGS)
+
+.PHONY: charts
+charts: ## make the tables and charts of those two from their JSON files in DIR=docs/benchmarks
+	$(GO) run -C scripts/compare ./charts $(abspath $(or $(DIR),docs/benchmarks))
 
 .PHONY: dist
 dist: ## build archives, packages, the image and the chart into dist/: VERSION=0.3.0 PLATFORMS=linux/amd64

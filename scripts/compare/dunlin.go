@@ -1,49 +1,129 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
-	"os"
-	"path/filepath"
-	"strings"
-	"time"
+	"net/http"
+	"net/url"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// dunlin runs as "dunlin dev" runs it: level quorum, each write synced.
-type dunlin struct {
-	binary  string
-	running processes
+// startDunlin starts a cluster with the default settings on 127.0.network.1 to 3.
+func startDunlin(network int, connect func(context.Context, *system, *servers.Dunlin) error) func(context.Context, *system, *options, string) error {
+	return func(ctx context.Context, s *system, o *options, dir string) error {
+		cluster, err := servers.StartDunlin(ctx, o.dunlin, dir, network)
+		if err != nil {
+			return err
+		}
+		s.nodes = cluster.Group
+		return connect(ctx, s, cluster)
+	}
 }
 
-// base is the first node's address; no other cluster should be there.
-const base = "127.0.61.1"
+// connectClient uses the Go client, which gathers concurrent appends into batches.
+func connectClient(_ context.Context, s *system, cluster *servers.Dunlin) error {
+	one, quorum := &bench.Nodes{ReadLevel: "one"}, &bench.Nodes{ReadLevel: "quorum"}
+	s.one, s.quorum = one, quorum
+	return errors.Join(
+		one.Connect(cluster.URLs(), clientsMax, 1, rand.New(rand.NewPCG(rand.Uint64(), 1))),
+		quorum.Connect(cluster.URLs(), clientsMax, 1, rand.New(rand.NewPCG(rand.Uint64(), 2))),
+	)
+}
 
-func (d *dunlin) start(ctx context.Context, dir string) (bench.Target, error) {
-	if err := d.running.launch(dir, "dunlin", d.binary, "dev", "--dir", filepath.Join(dir, "nodes"), "--base", base); err != nil {
-		return nil, err
-	}
-	err := until(ctx, func(context.Context) error {
-		text, err := os.ReadFile(filepath.Join(dir, "dunlin.log"))
-		if err == nil && !strings.Contains(string(text), "nodes are ready") {
-			err = errors.New("the nodes are not ready")
-		}
-		return err
-	})
+func connectDunlinCQL(ctx context.Context, s *system, cluster *servers.Dunlin) error {
+	return connectCQL(ctx, s, cluster.Hosts)
+}
+
+// connectHTTP uses net/http alone, with one request for each call, as programs in other languages do.
+func connectHTTP(_ context.Context, s *system, cluster *servers.Dunlin) error {
+	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: clientsMax, DisableCompression: true}}
+	s.one = &httpTarget{client: client, urls: cluster.URLs(), level: "one"}
+	s.quorum = &httpTarget{client: client, urls: cluster.URLs(), level: "quorum"}
+	return nil
+}
+
+type httpTarget struct {
+	client *http.Client
+	urls   []string
+	level  string // of reads
+	turn   atomic.Uint64
+}
+
+// do sends a request to the next node, and returns the body of a successful response.
+func (t *httpTarget) do(ctx context.Context, method, path, contentType string, body []byte) ([]byte, error) {
+	node := t.urls[t.turn.Add(1)%uint64(len(t.urls))]
+	req, err := http.NewRequestWithContext(ctx, method, node+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
 	}
-	var urls []string
-	for i := range 3 {
-		urls = append(urls, fmt.Sprintf("http://127.0.61.%d:7480", i+1))
+	if contentType != "" {
+		req.Header.Set("Content-Type", contentType)
 	}
-	target := new(bench.Nodes)
-	return target, target.Connect(urls, clientsMax, 1, rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 1)))
+	response, err := t.client.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err = io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK && response.StatusCode != http.StatusCreated {
+		err = errors.New(response.Status)
+	}
+	return body, err
 }
 
-func (d *dunlin) nodes() processes { return d.running }
+func (t *httpTarget) Append(ctx context.Context, stream string, data [][]byte) (int, error) {
+	body := make([]byte, 0, len(data)*(len(data[0])+16))
+	for _, d := range data {
+		body = append(append(append(body, `{"data":`...), d...), "}\n"...)
+	}
+	contentType := "application/x-ndjson"
+	if len(data) == 1 {
+		contentType = "application/json"
+	}
+	_, err := t.do(ctx, http.MethodPost, "/v1/stream/events?stream="+url.QueryEscape(stream), contentType, body)
+	return acknowledged(len(data), err)
+}
 
-func (d *dunlin) stop() { d.running.stop() }
+func (t *httpTarget) page(ctx context.Context, stream string, limit int) ([]byte, error) {
+	path := fmt.Sprintf("/v1/stream/events?stream=%s&order=desc&limit=%d&r=%s", url.QueryEscape(stream), limit, t.level)
+	return t.do(ctx, http.MethodGet, path, "", nil)
+}
+
+// Read does not decode the events, as the clients of the other systems do not decode their values.
+func (t *httpTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
+	body, err := t.page(ctx, stream, limit)
+	return bytes.Count(body, []byte(`"data":`)), err
+}
+
+func (t *httpTarget) IDs(ctx context.Context, stream string) (ids []string, err error) {
+	body, err := t.page(ctx, stream, idsOfStream)
+	if err != nil {
+		return nil, err
+	}
+	var page struct{ Events []struct{ ID string } }
+	err = json.Unmarshal(body, &page)
+	for _, ev := range page.Events {
+		ids = append(ids, ev.ID)
+	}
+	return ids, err
+}
+
+func (t *httpTarget) Get(ctx context.Context, stream, id string) error {
+	_, err := t.do(ctx, http.MethodGet, "/v1/stream/events/"+id+"?stream="+url.QueryEscape(stream)+"&r="+t.level, "", nil)
+	return err
+}
+
+func (*httpTarget) Kind(err error) string {
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err.Error() // without the URL, which differs each time
+	}
+	return err.Error()
+}

@@ -10,19 +10,14 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// etcd keeps each event under a key of its own. It syncs each write.
-type etcd struct {
-	servers string
-	running processes
-}
-
-func (e *etcd) start(ctx context.Context, dir string) (bench.Target, error) {
-	ports, err := freePorts(6)
+// startEtcd starts etcd, which keeps each event under a key of its own, and syncs each write.
+func startEtcd(ctx context.Context, s *system, o *options, dir string) error {
+	ports, err := servers.FreePorts(6)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	url := func(i int) string { return fmt.Sprintf("http://127.0.0.1:%d", ports[i]) }
 	var members, endpoints []string
@@ -32,29 +27,30 @@ func (e *etcd) start(ctx context.Context, dir string) (bench.Target, error) {
 	}
 	for i := range 3 {
 		name := fmt.Sprintf("e%d", i+1)
-		err := e.running.launch(dir, name, filepath.Join(e.servers, "etcd"), "--name", name, "--data-dir", filepath.Join(dir, name),
+		err := s.nodes.Launch(dir, name, filepath.Join(o.servers, "etcd"), "--name", name, "--data-dir", filepath.Join(dir, name),
 			"--listen-client-urls", url(i), "--advertise-client-urls", url(i), "--listen-peer-urls", url(3+i), "--initial-advertise-peer-urls", url(3+i),
 			"--initial-cluster", strings.Join(members, ","), "--quota-backend-bytes", fmt.Sprint(8<<30), "--log-level", "error")
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return &etcdTarget{client: c}, until(ctx, func(ctx context.Context) error {
+	s.one = &etcdTarget{client: c, read: []clientv3.OpOption{clientv3.WithSerializable()}}
+	s.quorum = &etcdTarget{client: c}
+	return s.nodes.Until(ctx, retryPause, func(ctx context.Context) error {
 		_, err := c.Put(ctx, "ready", "yes")
 		return err
 	})
 }
 
-func (e *etcd) nodes() processes { return e.running }
-
-func (e *etcd) stop() { e.running.stop() }
-
 type etcdTarget struct {
 	client *clientv3.Client
+	// read has the options of reads. A serializable one is served by one member alone; the
+	// default first confirms with a majority that the member is up to date.
+	read   []clientv3.OpOption
 	number atomic.Uint64
 }
 
@@ -70,14 +66,15 @@ func (t *etcdTarget) Append(ctx context.Context, stream string, data [][]byte) (
 	}
 	if len(puts) == 1 {
 		_, err := t.client.Do(ctx, puts[0])
-		return done(1, err)
+		return acknowledged(1, err)
 	}
 	_, err := t.client.Txn(ctx).Then(puts...).Commit()
-	return done(len(puts), err)
+	return acknowledged(len(puts), err)
 }
 
 func (t *etcdTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
-	page, err := t.client.Get(ctx, stream+"/", clientv3.WithPrefix(), clientv3.WithLimit(int64(limit)))
+	options := append([]clientv3.OpOption{clientv3.WithPrefix(), clientv3.WithLimit(int64(limit))}, t.read...)
+	page, err := t.client.Get(ctx, stream+"/", options...)
 	if err != nil {
 		return 0, err
 	}
@@ -85,7 +82,7 @@ func (t *etcdTarget) Read(ctx context.Context, stream string, limit int) (int, e
 }
 
 func (t *etcdTarget) IDs(ctx context.Context, stream string) (keys []string, err error) {
-	page, err := t.client.Get(ctx, stream+"/", clientv3.WithPrefix(), clientv3.WithLimit(100), clientv3.WithKeysOnly())
+	page, err := t.client.Get(ctx, stream+"/", clientv3.WithPrefix(), clientv3.WithLimit(idsOfStream), clientv3.WithKeysOnly())
 	if err != nil {
 		return nil, err
 	}
@@ -96,7 +93,7 @@ func (t *etcdTarget) IDs(ctx context.Context, stream string) (keys []string, err
 }
 
 func (t *etcdTarget) Get(ctx context.Context, _, key string) error {
-	_, err := t.client.Get(ctx, key)
+	_, err := t.client.Get(ctx, key, t.read...)
 	return err
 }
 

@@ -12,18 +12,8 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
-
-// jetstreams is NATS JetStream: one stream with three replicas, and a subject for each of
-// the load's streams. With sync each write is synced before it is acknowledged, as Dunlin
-// does; by default JetStream syncs every two minutes.
-type jetstreams struct {
-	servers string
-	sync    bool
-	running processes
-	target  jetstreamTarget
-}
 
 const natsConfig = `server_name: n%d
 listen: 127.0.0.1:%d
@@ -31,10 +21,19 @@ cluster { name: compare, listen: 127.0.0.1:%d, routes: [%s] }
 jetstream { store_dir: %q%s }
 `
 
-func (j *jetstreams) start(ctx context.Context, dir string) (bench.Target, error) {
-	ports, err := freePorts(6)
+// startJetStream starts NATS JetStream: one stream with three replicas, and a subject for each
+// of the load's streams. With sync, each write is synced before it is acknowledged, as in
+// Dunlin; by default JetStream syncs every two minutes. It has no read from a majority.
+func startJetStream(sync bool) func(context.Context, *system, *options, string) error {
+	return func(ctx context.Context, s *system, o *options, dir string) error {
+		return launchJetStream(ctx, s, filepath.Join(o.servers, "nats-server"), dir, sync)
+	}
+}
+
+func launchJetStream(ctx context.Context, s *system, binary, dir string, sync bool) error {
+	ports, err := servers.FreePorts(6)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	var urls, routes []string
 	for i := range 3 {
@@ -42,7 +41,7 @@ func (j *jetstreams) start(ctx context.Context, dir string) (bench.Target, error
 		routes = append(routes, fmt.Sprintf("nats://127.0.0.1:%d", ports[3+i]))
 	}
 	synced := ""
-	if j.sync {
+	if sync {
 		synced = ", sync_interval: always"
 	}
 	for i := range 3 {
@@ -50,33 +49,25 @@ func (j *jetstreams) start(ctx context.Context, dir string) (bench.Target, error
 		file := filepath.Join(dir, name+".conf")
 		text := fmt.Sprintf(natsConfig, i+1, ports[i], ports[3+i], strings.Join(routes, ", "), filepath.Join(dir, name), synced)
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			return nil, err
+			return err
 		}
-		if err := j.running.launch(dir, name, filepath.Join(j.servers, "nats-server"), "-c", file); err != nil {
-			return nil, err
+		if err := s.nodes.Launch(dir, name, binary, "-c", file); err != nil {
+			return err
 		}
 	}
-	t := &j.target
+	t := new(jetstreamTarget)
+	s.one = t
 	for i := range 3 { // clients are spread over the nodes, as Dunlin's are
-		if err := t.connect(ctx, urls[i]); err != nil {
-			return nil, err
+		if err := t.connect(ctx, s.nodes, urls[i]); err != nil {
+			return err
 		}
 	}
-	return t, until(ctx, func(ctx context.Context) error {
+	return s.nodes.Until(ctx, retryPause, func(ctx context.Context) error {
 		_, err := t.connections[0].CreateStream(ctx, jetstream.StreamConfig{
 			Name: "bench", Subjects: []string{"bench.*"}, Replicas: 3, Storage: jetstream.FileStorage, AllowDirect: true,
 		})
 		return err
 	})
-}
-
-func (j *jetstreams) nodes() processes { return j.running }
-
-func (j *jetstreams) stop() {
-	for _, c := range j.target.connections {
-		c.Conn().Close()
-	}
-	j.running.stop()
 }
 
 // jetstreamTarget gives each client one of the nodes.
@@ -85,8 +76,8 @@ type jetstreamTarget struct {
 	turn        atomic.Uint64
 }
 
-func (t *jetstreamTarget) connect(ctx context.Context, url string) error {
-	return until(ctx, func(context.Context) error {
+func (t *jetstreamTarget) connect(ctx context.Context, nodes servers.Group, url string) error {
+	return nodes.Until(ctx, retryPause, func(context.Context) error {
 		c, err := nats.Connect(url)
 		if err != nil {
 			return err
@@ -109,7 +100,7 @@ func (t *jetstreamTarget) Append(ctx context.Context, stream string, data [][]by
 	js := t.next()
 	if len(data) == 1 {
 		_, err := js.Publish(ctx, subject(stream), data[0])
-		return done(1, err)
+		return acknowledged(1, err)
 	}
 	acks := make([]jetstream.PubAckFuture, len(data))
 	for i, d := range data {
@@ -138,7 +129,7 @@ func (t *jetstreamTarget) Read(ctx context.Context, stream string, limit int) (i
 }
 
 func (t *jetstreamTarget) IDs(ctx context.Context, stream string) ([]string, error) {
-	return t.page(ctx, stream, 100)
+	return t.page(ctx, stream, idsOfStream)
 }
 
 // Get asks any replica for an event by its sequence.

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+// cassandraConfig has the memtables, table format and compaction that Cassandra 5 recommends
+// in cassandra_latest.yaml. A commit log in batch mode syncs before it acknowledges, as Dunlin
+// does; with 128 concurrent writes, that many can share a sync.
+const cassandraConfig = `listen_address: %[1]s
+rpc_address: %[1]s
+seed_provider: [{class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [{seeds: "%[2]s"}]}]
+partitioner: Murmur3Partitioner
+endpoint_snitch: SimpleSnitch
+num_tokens: 1
+initial_token: %[3]d
+auto_bootstrap: false
+auto_snapshot: false
+commitlog_sync: batch
+concurrent_writes: 128
+memtable: {configurations: {default: {class_name: TrieMemtable}}}
+memtable_allocation_type: offheap_objects
+sstable: {selected_format: bti}
+default_compaction: {class_name: UnifiedCompactionStrategy, parameters: {scaling_parameters: T4}}
+storage_compatibility_mode: NONE
+crypto_provider: [{class_name: org.apache.cassandra.security.JREProvider}]
+request_timeout: 30s
+read_request_timeout: 30s
+range_request_timeout: 30s
+write_request_timeout: 30s
+`
+
+const cassandraLogging = `<configuration>
+  <appender name="out" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%level %msg%n</pattern></encoder></appender>
+  <root level="WARN"><appender-ref ref="out"/></root>
+</configuration>`
+
+var cassandraTokens = [3]int64{-9223372036854775808, -3074457345618258603, 3074457345618258602}
+
+// cassandraOpens are the JDK's packages that Cassandra reaches into.
+var cassandraOpens = []string{
+	"java.base/java.io", "java.base/java.nio", "java.base/java.lang", "java.base/java.lang.reflect",
+	"java.base/java.util", "java.base/java.util.concurrent", "java.base/java.util.concurrent.atomic",
+	"java.base/sun.nio.ch", "java.base/jdk.internal.misc", "java.base/jdk.internal.ref",
+	"java.rmi/sun.rmi.registry", "jdk.management/com.sun.management.internal",
+}
+
+func startCassandra(ctx context.Context, s *system, o *options, dir string) error {
+	agents, _ := filepath.Glob(filepath.Join(o.jars, "jamm-*.jar"))
+	if len(agents) == 0 {
+		return fmt.Errorf(`%s lacks Cassandra's jars: run "scripts/drivers/get.sh cassandra"`, o.jars)
+	}
+	hosts, err := servers.FreeHosts(64, "9042")
+	if err != nil {
+		return err
+	}
+	for i, host := range hosts {
+		name := fmt.Sprint("cassandra", i+1)
+		home := filepath.Join(dir, name)
+		config := fmt.Sprintf(cassandraConfig, host, strings.Join(hosts, ","), cassandraTokens[i])
+		err := errors.Join(
+			os.Mkdir(home, 0o700),
+			os.WriteFile(filepath.Join(home, "cassandra.yaml"), []byte(config), 0o600),
+			os.WriteFile(filepath.Join(home, "logback.xml"), []byte(cassandraLogging), 0o600),
+		)
+		if err != nil {
+			return err
+		}
+		if err := s.nodes.Launch(dir, name, "java", cassandraArgs(home, o.jars, agents[0])...); err != nil {
+			return err
+		}
+	}
+	for _, host := range hosts {
+		err := s.nodes.Until(ctx, retryPause, func(ctx context.Context) error {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", host+":9042")
+			if err != nil {
+				return err
+			}
+			return conn.Close()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return connectCQL(ctx, s, hosts)
+}
+
+func cassandraArgs(home, jars, agent string) []string {
+	args := []string{
+		"-Xms2g", "-Xmx2g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=300", "-XX:+PerfDisableSharedMem",
+		"-XX:-UseDynamicNumberOfCompilerThreads", // a thread that has exited could not be told from the rest
+		"-javaagent:" + agent,
+		"-Djava.net.preferIPv4Stack=true",
+		"-Dlogback.configurationFile=" + filepath.Join(home, "logback.xml"),
+		"-Dcassandra-foreground=yes",
+		"-Dcassandra.config=file://" + filepath.Join(home, "cassandra.yaml"),
+		"-Dcassandra.storagedir=" + home,
+		// These let three empty nodes start at once.
+		"-Dcassandra.skip_wait_for_gossip_to_settle=0", "-Dcassandra.ring_delay_ms=1000",
+		"-Dcassandra.consistent.rangemovement=false", "-Dcassandra.allow_unsafe_join=true",
+	}
+	for _, pkg := range cassandraOpens {
+		args = append(args, "--add-opens="+pkg+"=ALL-UNNAMED")
+	}
+	return append(args, "-cp", filepath.Join(jars, "*"), "org.apache.cassandra.service.CassandraDaemon")
+}

@@ -1,0 +1,95 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+)
+
+// Dunlin and Cassandra get the same schema, statements and driver.
+var cqlSchema = []string{
+	"CREATE KEYSPACE IF NOT EXISTS bench WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}",
+	"CREATE TABLE IF NOT EXISTS bench.events (stream text, id timeuuid, data blob, PRIMARY KEY (stream, id)) WITH CLUSTERING ORDER BY (id DESC)",
+	"SELECT id FROM bench.events WHERE stream = 'ready'", // at ALL, it succeeds once every node has the table
+}
+
+const (
+	cqlInsert = "INSERT INTO events (stream, id, data) VALUES (?, ?, ?)"
+	cqlPage   = "SELECT id, data FROM events WHERE stream = ? LIMIT ?"
+	cqlGet    = "SELECT data FROM events WHERE stream = ? AND id = ?"
+)
+
+func connectCQL(ctx context.Context, s *system, hosts []string) error {
+	cluster := gocql.NewCluster(hosts...)
+	cluster.Timeout = 30 * time.Second
+	cluster.Logger = gocql.NewLogger(gocql.LogLevelNone)
+	err := s.nodes.Until(ctx, time.Second, func(ctx context.Context) error {
+		session, err := cluster.CreateSession()
+		if err != nil {
+			return err
+		}
+		defer session.Close()
+		for _, statement := range cqlSchema {
+			if err := session.Query(statement).Consistency(gocql.All).ExecContext(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	cluster.Keyspace = "bench"
+	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy(), gocql.ShuffleReplicas())
+	session, err := cluster.CreateSession()
+	s.one, s.quorum = &cqlTarget{session, gocql.One}, &cqlTarget{session, gocql.Quorum}
+	return err
+}
+
+type cqlTarget struct {
+	session *gocql.Session
+	level   gocql.Consistency // of reads
+}
+
+// Append sends several events as an unlogged batch of one partition, which is one mutation.
+func (t *cqlTarget) Append(ctx context.Context, stream string, data [][]byte) (int, error) {
+	if len(data) == 1 {
+		return acknowledged(1, t.session.Query(cqlInsert, stream, gocql.TimeUUID(), data[0]).Consistency(gocql.Quorum).ExecContext(ctx))
+	}
+	batch := t.session.Batch(gocql.UnloggedBatch).Consistency(gocql.Quorum)
+	for _, d := range data {
+		batch.Query(cqlInsert, stream, gocql.TimeUUID(), d)
+	}
+	return acknowledged(len(data), batch.ExecContext(ctx))
+}
+
+func (t *cqlTarget) page(ctx context.Context, stream string, limit int) (ids []gocql.UUID, err error) {
+	rows := t.session.Query(cqlPage, stream, limit).Consistency(t.level).IterContext(ctx)
+	var id gocql.UUID
+	var data []byte
+	for rows.Scan(&id, &data) {
+		ids = append(ids, id)
+	}
+	return ids, rows.Close()
+}
+
+func (t *cqlTarget) Read(ctx context.Context, stream string, limit int) (int, error) {
+	ids, err := t.page(ctx, stream, limit)
+	return len(ids), err
+}
+
+func (t *cqlTarget) IDs(ctx context.Context, stream string) (texts []string, err error) {
+	ids, err := t.page(ctx, stream, idsOfStream)
+	for _, id := range ids {
+		texts = append(texts, id.String())
+	}
+	return texts, err
+}
+
+func (t *cqlTarget) Get(ctx context.Context, stream, id string) error {
+	var data []byte
+	return t.session.Query(cqlGet, stream, id).Consistency(t.level).ScanContext(ctx, &data)
+}
+
+func (*cqlTarget) Kind(err error) string { return err.Error() }

@@ -1,0 +1,231 @@
+package servers
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/catalog/invite"
+)
+
+// Dunlin is a cluster of three nodes. Unless flags say otherwise it has the default settings:
+// three replicas, each write synced, and TLS between nodes.
+type Dunlin struct {
+	Group
+	Hosts []string
+
+	binary, dir string
+	flags       []string
+}
+
+const startLimit = 2 * time.Minute
+
+// adminClient does not ask for compression, which would count as the nodes' CPU.
+var adminClient = &http.Client{Transport: &http.Transport{DisableCompression: true}}
+
+// StartDunlin creates a cluster in dir, on 127.0.network.1 to 3. It returns when the cluster
+// uses the newest formats of its binary.
+func StartDunlin(ctx context.Context, binary, dir string, network int, flags ...string) (*Dunlin, error) {
+	hosts, err := FreeHosts(network, "7483")
+	if err != nil {
+		return nil, err
+	}
+	token, err := invite.NewToken(rand.Reader)
+	if err != nil {
+		return nil, err
+	}
+	if err := os.WriteFile(filepath.Join(dir, "join-token"), []byte(token), 0o600); err != nil {
+		return nil, err
+	}
+	d := &Dunlin{Hosts: hosts, binary: binary, dir: dir, flags: flags}
+	if err := d.start(ctx, nil); err != nil {
+		d.Kill()
+		return nil, err
+	}
+	return d, nil
+}
+
+// start launches all nodes, with more flags.
+func (d *Dunlin) start(ctx context.Context, more []string) error {
+	d.Group = nil
+	for i := range d.Hosts {
+		p, err := d.launch(i, more)
+		if err != nil {
+			return err
+		}
+		d.Group = append(d.Group, p)
+	}
+	return d.awaitFormed(ctx)
+}
+
+func (d *Dunlin) launch(node int, more []string) (*Process, error) {
+	role := "--bootstrap" // a member ignores both
+	if node > 0 {
+		role = "--join=" + d.Hosts[0]
+	}
+	args := []string{"serve", role, "--data-dir", d.dataDir(node), "--listen-host", d.Hosts[node], "--join-token-file", filepath.Join(d.dir, "join-token")}
+	return Launch(d.dir, filepath.Base(d.dataDir(node)), d.binary, slices.Concat(args, d.flags, more)...)
+}
+
+func (d *Dunlin) dataDir(node int) string { return filepath.Join(d.dir, "n"+strconv.Itoa(node+1)) }
+
+// status is the part of GET /v1/status that says whether a cluster has formed.
+type status struct {
+	Ready     bool `json:"ready"`
+	Level     int  `json:"feature_level"`
+	Supported int  `json:"supported_feature_level"`
+	Members   []struct {
+		Alive bool   `json:"alive"`
+		State string `json:"state"`
+	} `json:"members"`
+}
+
+func (s *status) formed() bool {
+	for _, m := range s.Members {
+		if !m.Alive || m.State != "normal" {
+			return false
+		}
+	}
+	return s.Ready && len(s.Members) == 3 && s.Level == s.Supported
+}
+
+func (d *Dunlin) awaitFormed(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	return d.Until(ctx, 100*time.Millisecond, func(ctx context.Context) error {
+		for node := range d.Hosts {
+			body, err := d.Admin(ctx, node, "/v1/status")
+			if err != nil {
+				return err
+			}
+			var s status
+			if err := json.Unmarshal(body, &s); err != nil {
+				return err
+			}
+			if !s.formed() {
+				return fmt.Errorf("the cluster has not formed: node %d reports %+v", node+1, s)
+			}
+		}
+		return nil
+	})
+}
+
+// Restart stops all nodes, and starts them with more flags, which last until the next start.
+func (d *Dunlin) Restart(ctx context.Context, more ...string) error {
+	if err := d.Check(); err != nil {
+		return err
+	}
+	d.Stop()
+	return d.start(ctx, more)
+}
+
+// Crash kills a node with SIGKILL and starts it again. It returns how long the new process
+// took to become ready.
+func (d *Dunlin) Crash(ctx context.Context, node int) (time.Duration, error) {
+	d.Group[node : node+1].Kill()
+	began := time.Now()
+	p, err := d.launch(node, nil)
+	if err != nil {
+		return 0, err
+	}
+	d.Group[node] = p
+	ready, cancel := context.WithTimeout(ctx, startLimit)
+	defer cancel()
+	err = d.Until(ready, 5*time.Millisecond, func(ctx context.Context) error {
+		_, err := d.Admin(ctx, node, "/readyz")
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	took := time.Since(began)
+	return took, d.awaitFormed(ctx)
+}
+
+// URLs returns the addresses of the HTTP API.
+func (d *Dunlin) URLs() (urls []string) {
+	for _, host := range d.Hosts {
+		urls = append(urls, "http://"+host+":7480")
+	}
+	return urls
+}
+
+// Admin gets a path from a node's admin port.
+func (d *Dunlin) Admin(ctx context.Context, node int, path string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+d.Hosts[node]+":7483"+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	if key, err := os.ReadFile(filepath.Join(d.dataDir(node), "admin.key")); err == nil { // only profiles need it
+		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(key)))
+	}
+	response, err := adminClient.Do(req)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("GET %s: %s: %s", req.URL, response.Status, body)
+	}
+	return body, err
+}
+
+// Metrics returns each metric, summed over its labels and over the nodes.
+func (d *Dunlin) Metrics(ctx context.Context) (map[string]float64, error) {
+	sums := map[string]float64{}
+	for node := range d.Hosts {
+		body, err := d.Admin(ctx, node, "/metrics")
+		if err != nil {
+			return nil, errors.Join(d.Check(), err)
+		}
+		for line := range strings.Lines(string(body)) {
+			if !strings.HasPrefix(line, "dunlin_") {
+				continue
+			}
+			value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
+			if err != nil {
+				return nil, fmt.Errorf("metric %q: %w", line, err)
+			}
+			sums[line[:strings.IndexAny(line, "{ ")]] += value
+		}
+	}
+	return sums, nil
+}
+
+// DiskBytes returns the size of all nodes' files, except write-ahead logs: Pebble recycles
+// those, so their size follows the memory budget and not the data.
+func (d *Dunlin) DiskBytes() (sum int64, err error) {
+	err = filepath.WalkDir(d.dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() || filepath.Ext(path) == ".log" {
+			return err
+		}
+		if info, err := entry.Info(); err == nil { // else a compaction has just removed it
+			sum += info.Size()
+		}
+		return nil
+	})
+	return sum, err
+}
+
+// DunlinVersion returns what a binary says it is.
+func DunlinVersion(binary string) (string, error) {
+	out, err := exec.Command(binary, "--version").Output()
+	if err != nil {
+		return "", fmt.Errorf("run %s: %w", binary, err)
+	}
+	version, _, _ := strings.Cut(string(out), "\n")
+	return version, nil
+}

@@ -1,0 +1,94 @@
+package servers
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Usage is what servers have used since their start.
+type Usage struct {
+	CPU     time.Duration // user and system time, without JIT
+	JIT     time.Duration // CPU time of the JVM's compiler threads
+	Written int64         // bytes sent to disks
+	Memory  int64         // the highest peak of resident memory of any one server
+}
+
+// Since returns what was used after an earlier reading. Memory stays the peak.
+func (u Usage) Since(before Usage) Usage {
+	u.CPU -= before.CPU
+	u.JIT -= before.JIT
+	u.Written -= before.Written
+	return u
+}
+
+// Usage adds up the servers' usage. A server that has exited counts as nothing: call Check.
+func (g Group) Usage() (all Usage) {
+	for _, p := range g {
+		pid := p.cmd.Process.Pid
+		dir := fmt.Sprintf("/proc/%d/", pid)
+		jit := jitTime(dir)
+		all.CPU += ProcessCPU(pid) - jit
+		all.JIT += jit
+		all.Written += field(dir+"io", "write_bytes:")
+		all.Memory = max(all.Memory, field(dir+"status", "VmHWM:")<<10)
+	}
+	return all
+}
+
+// ProcessCPU returns the CPU time of a process. Its clock counts nanoseconds, where
+// /proc/PID/stat counts hundredths of a second.
+func ProcessCPU(pid int) time.Duration {
+	clock := int32(^pid<<3 | 2) // as clock_getcpuclockid(3) makes it
+	var t unix.Timespec
+	if unix.ClockGettime(clock, &t) != nil {
+		return 0
+	}
+	return time.Duration(t.Nano())
+}
+
+// jitTime returns the CPU time of a JVM's compiler threads, or 0 for another program.
+func jitTime(dir string) (sum time.Duration) {
+	if name, _ := os.ReadFile(dir + "comm"); string(name) != "java\n" {
+		return 0
+	}
+	threads, _ := filepath.Glob(dir + "task/*")
+	for _, thread := range threads {
+		if name, _ := os.ReadFile(thread + "/comm"); strings.Contains(string(name), "CompilerThre") {
+			sum += time.Duration(field(thread+"/schedstat", ""))
+		}
+	}
+	return sum
+}
+
+// field returns the number that follows a name in a file.
+func field(file, name string) int64 {
+	text, _ := os.ReadFile(file)
+	_, rest, _ := strings.Cut(string(text), name)
+	n, _ := strconv.ParseInt(strings.Fields(rest + " 0")[0], 10, 64)
+	return n
+}
+
+// AwaitQuiet waits until the servers together use less than a fifth of a core, but for no
+// longer than limit. That is more than throttled repair takes, and less than a compaction.
+func (g Group) AwaitQuiet(ctx context.Context, limit time.Duration) error {
+	const interval = 200 * time.Millisecond
+	before := g.Usage().CPU
+	for range limit / interval {
+		if err := Sleep(ctx, interval); err != nil {
+			return err
+		}
+		now := g.Usage().CPU
+		if now-before < interval/5 {
+			break
+		}
+		before = now
+	}
+	return g.Check()
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/bench"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+// system is a cluster of three nodes, and one way of using it.
+type system struct {
+	name string
+	// start launches the nodes in dir and sets the fields below. It adds each node as soon
+	// as it runs, so that stop finds it after a failure.
+	start func(ctx context.Context, s *system, o *options, dir string) error
+	jvm   bool
+
+	nodes servers.Group
+	// Both targets wait for two replicas when they write. They read from one, or from a
+	// majority; quorum is nil if the system cannot.
+	one, quorum bench.Target
+	filled      bool
+}
+
+// systems lists the systems in the order of their turns.
+func systems() []*system {
+	return []*system{
+		{name: "Dunlin, HTTP", start: startDunlin(61, connectHTTP)},
+		{name: "Dunlin, Go client", start: startDunlin(62, connectClient)},
+		{name: "Dunlin, CQL", start: startDunlin(63, connectDunlinCQL)},
+		{name: "Cassandra", start: startCassandra, jvm: true},
+		{name: "JetStream, sync", start: startJetStream(true)},
+		{name: "JetStream, no sync", start: startJetStream(false)},
+		{name: "etcd", start: startEtcd},
+	}
+}
+
+// retryPause is the time between attempts to reach a server that is starting.
+const retryPause = 200 * time.Millisecond
+
+func (s *system) launch(ctx context.Context, o *options, parent string) error {
+	fmt.Println("starting", s.name)
+	dir, err := os.MkdirTemp(parent, "")
+	if err != nil {
+		return err
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	defer cancel()
+	if err := s.start(ctx, s, o, dir); err != nil {
+		return fmt.Errorf("%w%s", err, s.nodes.LastLines())
+	}
+	ids := new(sync.Map)
+	s.one = &idCache{s.one, ids}
+	if s.quorum != nil {
+		s.quorum = &idCache{s.quorum, ids}
+	}
+	return nil
+}
+
+func (s *system) stop() { s.nodes.Kill() }
+
+// idCache remembers the ids that point reads choose from, which each turn asks for.
+type idCache struct {
+	bench.Target
+	ids *sync.Map // of stream to []string
+}
+
+// idsOfStream is how many events of a stream are read by id, in every system.
+const idsOfStream = 100
+
+func (c *idCache) IDs(ctx context.Context, stream string) ([]string, error) {
+	if ids, ok := c.ids.Load(stream); ok {
+		return ids.([]string), nil
+	}
+	ids, err := c.Target.IDs(ctx, stream)
+	if err != nil {
+		return nil, err
+	}
+	ids = ids[:min(len(ids), idsOfStream)]
+	c.ids.Store(stream, ids)
+	return ids, nil
+}
+
+// acknowledged returns how many of some events were stored: all, or none after an error.
+func acknowledged(events int, err error) (int, error) {
+	if err != nil {
+		return 0, err
+	}
+	return events, nil
+}
