@@ -56,7 +56,7 @@ var libraryOf = map[string][]string{
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/rowchunk", "internal/backup"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/rowchunk", "internal/backup", "internal/runs"},
 	"github.com/minio/minio-go/v7":            {"internal/objstore"},
 	"gopkg.in/ini.v1":                         {"internal/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},

@@ -2,140 +2,161 @@ package pack
 
 import (
 	"bytes"
-	"encoding/binary"
-	"errors"
+	"fmt"
 	"sort"
-
-	"github.com/dunlindb/dunlin/record"
 )
 
-// Level chooses between CPU and size.
-type Level uint8
-
-// The levels. A reader need not know which one wrote a pack.
-const (
-	Fast  Level = iota // for packs that will be rewritten
-	Small              // for packs that stay
+var (
+	errKeys   = fmt.Errorf("%w: keys", ErrCorrupt)
+	errValues = fmt.Errorf("%w: values", ErrCorrupt)
 )
 
-// ErrCorrupt means that bytes are not a pack that this version can read.
-var ErrCorrupt = errors.New("pack: damaged or of an unknown format")
-
-// Writer builds packs, one after the other. The zero value is ready.
-type Writer struct {
-	body, last []byte
-	rows, size int
-	latest     int64
-}
-
-// Add copies a row into the pack. Its key must be greater than the last one.
-func (w *Writer) Add(key, value []byte) error {
-	if w.rows > 0 && bytes.Compare(key, w.last) <= 0 {
-		return errors.New("pack: keys are not in ascending order")
-	}
-	w.body = append(binary.AppendUvarint(w.body, uint64(len(key))), key...)
-	w.body = append(binary.AppendUvarint(w.body, uint64(len(value))), value...)
-	w.last = append(w.last[:0], key...)
-	w.rows++
-	w.size += len(key) + len(value)
-	w.latest = max(w.latest, record.Latest(value))
-	return nil
-}
-
-// Len returns the number of rows added.
-func (w *Writer) Len() int { return w.rows }
-
-// Size returns the bytes of the keys and values added.
-func (w *Writer) Size() int { return w.size }
-
-// Full reports that the pack has reached the best size for a level.
-func (w *Writer) Full(Level) bool { return w.size >= 16<<10 }
-
-// LastKey returns the last key added. It stays valid after Finish, until the next Add.
-func (w *Writer) LastKey() []byte { return w.last }
-
-// Reset drops the rows added.
-func (w *Writer) Reset() { *w = Writer{body: w.body[:0], last: w.last} }
-
-// Finish appends the pack to dst, and resets the writer.
-func (w *Writer) Finish(dst []byte, _ Level) []byte {
-	dst = binary.BigEndian.AppendUint32(append(dst, 0), uint32(w.rows))
-	dst = binary.BigEndian.AppendUint32(dst, uint32(w.size))
-	dst = binary.BigEndian.AppendUint64(dst, uint64(w.latest))
-	dst = append(dst, w.body...)
-	w.Reset()
-	return dst
-}
-
-const headerSize = 17
-
-// Header is what can be read of a pack without decompressing it.
-type Header struct {
-	First  []byte // the first key; it aliases the pack
-	Rows   int
-	Size   int   // bytes of all keys and values
-	Latest int64 // the greatest record.Latest of the values, and at least 0
-}
-
-// ReadHeader reads a pack's header.
-func ReadHeader(b []byte) (Header, error) {
-	if len(b) < headerSize || b[0] != 0 {
-		return Header{}, ErrCorrupt
-	}
-	first, _, _ := take(b[headerSize:])
-	return Header{
-		First:  first,
-		Rows:   int(binary.BigEndian.Uint32(b[1:])),
-		Size:   int(binary.BigEndian.Uint32(b[5:])),
-		Latest: int64(binary.BigEndian.Uint64(b[9:])),
-	}, nil
-}
-
-func take(b []byte) (field, rest []byte, ok bool) {
-	n, width := binary.Uvarint(b)
-	if width <= 0 || n > uint64(len(b)-width) {
-		return nil, nil, false
-	}
-	end := width + int(n)
-	return b[width:end:end], b[end:], true
-}
-
-// Pack is a decoded pack. The zero value is empty; Decode reuses its memory.
+// Pack is a decoded pack. The zero value is empty, and Decode reuses its memory. It belongs
+// to one goroutine at a time, also for reading.
+//
+// Most reads want few of its rows, so it does as little as it can: Decode reads the columns
+// of the keys, the first Value reads those of the values, and a key or a value is put
+// together when it is asked for.
 type Pack struct {
-	body   []byte
-	fields [][]byte
+	encoded []byte // a copy of the input, which the tables alias
+	size    int
+	rows    []rowKey
+	keys    []byte // the stems, and then the keys that were asked for
+
+	runs                    []int64 // how many rows each stem has
+	stems, suffixes, values tableReader
+
+	unread []byte // the values, until they are opened
+	opened bool
+	err    error // of opening them
+	origin byte
+	codec  valueCodec
+	value  []byte
 }
 
-// Decode replaces the rows with those of b, which it does not keep.
+// rowKey is where a row's stem and key are in Pack.keys.
+type rowKey struct {
+	stem, key span
+	built     bool // key is set
+}
+
+type span struct{ start, end uint32 }
+
+// Decode replaces the rows with those of b, which the caller may then reuse. The error is
+// ErrCorrupt, and leaves the pack empty.
 func (p *Pack) Decode(b []byte) error {
-	p.fields = p.fields[:0]
-	h, err := ReadHeader(b)
+	if max(p.size, len(p.encoded)) > retainMax {
+		*p = Pack{}
+	}
+	p.keys, p.rows = p.keys[:0], p.rows[:0]
+	p.encoded = append(p.encoded[:0], b...)
+	in := &input{rest: p.encoded}
+	header, err := readHeader(in)
 	if err != nil {
 		return err
 	}
-	p.body = append(p.body[:0], b[headerSize:]...)
-	rest := p.body
-	for range 2 * h.Rows {
-		field, after, ok := take(rest)
-		if !ok {
-			p.fields = p.fields[:0]
-			return ErrCorrupt
-		}
-		p.fields, rest = append(p.fields, field), after
+	if header.Rows == 0 && header.Size == 0 && in.done() {
+		return nil
 	}
+	p.size = header.Size
+	if !p.readStems(in, header.Rows) || !p.readSuffixes(in) || !bytes.Equal(p.Key(0), header.First) {
+		p.rows = p.rows[:0]
+		return errKeys
+	}
+	p.unread, p.opened = in.rest, false
 	return nil
 }
 
+// readStems reports whether the input has stems for that many rows, at least one.
+func (p *Pack) readStems(in *input, rows int) bool {
+	p.runs = resize(p.runs, in.count(rows))
+	if len(p.runs) == 0 {
+		return false
+	}
+	budget := min(p.size, keyBytesMax)
+	p.stems.numbers.read(in, p.runs)
+	p.stems.read(in, len(p.runs), budget)
+	if in.failed {
+		return false
+	}
+	for i, run := range p.runs {
+		start := len(p.keys)
+		var ok bool
+		p.keys, ok = appendStem(p.keys, p.stems.entry(i))
+		if !ok || run < 1 || run > int64(rows-len(p.rows)) {
+			return false
+		}
+		// Each row will have a copy of its stem, which a few damaged bytes could make huge.
+		copies := run * int64(len(p.keys)-start)
+		if copies > int64(budget) {
+			return false
+		}
+		budget -= int(copies)
+		for range run {
+			p.rows = append(p.rows, rowKey{stem: span{uint32(start), uint32(len(p.keys))}})
+		}
+	}
+	return len(p.rows) == rows
+}
+
+// readSuffixes reports whether every row has a suffix. It tries one of each group, so that
+// Key cannot fail.
+func (p *Pack) readSuffixes(in *input) bool {
+	t := &p.suffixes
+	t.read(in, len(p.rows), min(p.size, keyBytesMax))
+	ok := !in.failed
+	for i := 0; i < len(t.groups) && ok; i++ {
+		p.value, ok = appendSuffix(p.value[:0], t.member(&t.groups[i], 0))
+	}
+	return ok
+}
+
 // Len returns the number of rows.
-func (p *Pack) Len() int { return len(p.fields) / 2 }
+func (p *Pack) Len() int { return len(p.rows) }
 
 // Key returns the key of row i. It is valid until the next Decode.
-func (p *Pack) Key(i int) []byte { return p.fields[2*i] }
-
-// Value returns the value of row i. It is valid until the next Value or Decode.
-func (p *Pack) Value(i int) ([]byte, error) { return p.fields[2*i+1], nil }
+func (p *Pack) Key(i int) []byte {
+	row := &p.rows[i]
+	if !row.built {
+		start := len(p.keys)
+		p.keys = append(p.keys, p.keys[row.stem.start:row.stem.end]...)
+		p.keys, _ = appendSuffix(p.keys, p.suffixes.entry(i))
+		row.key, row.built = span{uint32(start), uint32(len(p.keys))}, true
+	}
+	return p.keys[row.key.start:row.key.end:row.key.end]
+}
 
 // Search returns the first row whose key is not less than key, or Len.
 func (p *Pack) Search(key []byte) int {
 	return sort.Search(p.Len(), func(i int) bool { return bytes.Compare(p.Key(i), key) >= 0 })
+}
+
+// Value returns the value of row i. It is valid until the next Value or Decode. The error is
+// ErrCorrupt.
+func (p *Pack) Value(i int) ([]byte, error) {
+	stem := p.rows[i].stem
+	suffix := p.Key(i)[stem.end-stem.start:]
+	if !p.opened {
+		p.opened, p.err = true, p.openValues()
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	origin := originOf(p.origin, keyTime(suffix))
+	var ok bool
+	p.value, ok = p.codec.append(p.value[:0], p.values.entry(i), origin)
+	if !ok {
+		return nil, errValues
+	}
+	return p.value, nil
+}
+
+func (p *Pack) openValues() error {
+	in := &input{rest: p.unread}
+	p.origin = byte(in.count(originKeyTime))
+	p.values.read(in, len(p.rows), p.size)
+	if !in.done() {
+		return errValues
+	}
+	return nil
 }
