@@ -158,6 +158,16 @@ scenario=TestCrashLosesNothingAcknowledged package=./storage
 plant 'what a node knows of itself is not synced' storage/meta.go '' \
   's/batch.Commit(pebble.Sync)/batch.Commit(pebble.NoSync)/'
 
+scenario=TestAnyRowsComeBack package=./internal/runs/pack
+plant 'packs: a token is taken for the hash of its partition' internal/runs/pack/keys.go '' \
+  's/ || parsed.Token != token.Of(parsed.Partition)//'
+plant 'packs: a float is rounded to a decimal' internal/runs/pack/strings.go '' \
+  's/return decimal, f.fromDecimal(decimal) == float/return decimal, true/'
+
+scenario=TestStoredPacksAreRead
+plant 'packs: the format changes for writer and reader alike' internal/runs/pack/keys.go '' \
+  's/return time \* 1000/return time * 1024/'
+
 scenario=TestCrashBetweenPromiseAndAccept package=./catalog
 plant 'an acceptor is never stored' catalog/acceptor.go '' \
   's/if err := c.env.Meta.Set(acceptorKey, text); err != nil {/if err := error(nil); len(text) == 0 {/'
