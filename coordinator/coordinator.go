@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/sampling"
 	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/workers"
 	"github.com/dunlindb/dunlin/ring"
@@ -73,6 +74,8 @@ type Env struct {
 	Registerer prometheus.Registerer
 	// TableMetrics counts requests by table. Nil: they are not counted.
 	TableMetrics *tablemetrics.Set
+	// Samples receives the timing of some requests. Nil: none are sampled.
+	Samples sampling.Recorder
 }
 
 // validate names the first missing field.
@@ -102,6 +105,7 @@ type Coordinator struct {
 	departures departures
 	densities  densities
 	legTimes   legTimes
+	samplers   samplers
 	delays     hlc.Longest   // of appends, from their stamp to replicas
 	writes     sync.Pool     // of *Write
 	deliveries sync.Pool     // of *delivery
@@ -123,6 +127,7 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 		admission: newAdmission(admissionLimits{InFlightBytes: cfg.InFlightBytes, StragglerBytes: cfg.StragglerBytes, Patience: Patience, Reads: cfg.Reads}),
 		latencies: newLatencies(cfg.HedgeDelay, cfg.HedgeMin),
 		pacer:     pace.New(cfg.Pace),
+		samplers:  samplers{writes: sampling.NewSampler(), reads: sampling.NewSampler()},
 	}
 	c.shuffles.Store(env.Rand.Uint64())
 	var err error

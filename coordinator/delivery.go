@@ -257,6 +257,7 @@ func (d *delivery) prepare(g *group) (asked int, err error) {
 			g.codes[tag] = codeHolding
 		}
 	}
+	g.beginSample(can.Len())
 	return can.Len(), nil
 }
 

@@ -39,7 +39,8 @@ type group struct {
 	newer   uint64 // the newest catalog version that a replica told of
 	from    ring.NodeID
 
-	responded []time.Time // by replica; nil unless a write wants a receipt
+	responded []time.Time  // by replica; nil unless a write wants a receipt
+	sample    *writeSample // nil unless the group is sampled
 }
 
 // What codes says of replicas without a verdict.
@@ -98,9 +99,13 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	if v.Code == wire.StaleCatalog && v.Version > g.newer {
 		g.newer, g.from = v.Version, d.terms.view.Ring.Member(g.members[tag]).ID
 	}
+	sample := g.timeResponse(tag)
 	g.mu.Unlock()
 	if before == quorum.Open && after != quorum.Open {
 		g.decide()
+	}
+	if sample != nil {
+		d.c.recordWrite(sample)
 	}
 	d.forget()
 }

@@ -78,6 +78,9 @@ func (c *Coordinator) observeRead(o op, level quorum.Level, table uint32, start 
 	if err != nil {
 		c.metrics.countError(o, err)
 	}
+	if o == opRead && err == nil {
+		c.sampleRead(level, table, start, elapsed)
+	}
 	c.env.TableMetrics.Table(table).Record(o, elapsed, rows, isFailure(err))
 }
 

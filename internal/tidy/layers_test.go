@@ -34,6 +34,8 @@ var layerOf = map[string]int{
 
 	"internal/runs": 2,
 
+	"internal/sampling": 2, "internal/staleness": 4, "internal/stalecheck": 6,
+
 	"internal/kit":  testLayer,
 	"internal/sim":  testLayer,
 	"internal/e2e":  testLayer,
