@@ -19,6 +19,7 @@ JSON, for administrators if authentication is on:
   GET /v1/doctor          what is wrong, and how to fix it (dunlin doctor)
   GET /v1/doctor/safe-to-stop
                           with ?node=ID, whether that node can be stopped now
+  GET /v1/staleness       how stale reads can be at each R and W (dunlin advise)
   GET /v1/layout          replicas per node (dunlin layout)
   GET /v1/layout/change   the topology change in progress
   GET /v1/offline-tables  dropped tables that can be undropped (dunlin table offline)

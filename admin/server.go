@@ -82,6 +82,8 @@ type Env struct {
 	RestoreMemory *bounds.Bound
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.
 	Examiner Examiner
+	// Staleness asks all members for their measurements. If it is nil, there is no advice on levels.
+	Staleness StalenessSource
 }
 
 // LocalReadiness is readiness without regard to the quorum: *node.Node.
@@ -139,6 +141,7 @@ func (s *Server) routes() []route {
 		{"GET /v1/status", onlookers, s.status},
 		{"GET /v1/doctor", onlookers, s.diagnose},
 		{"GET /v1/doctor/safe-to-stop", onlookers, s.safeToStop},
+		{"GET /v1/staleness", onlookers, s.staleness},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},
 		{"POST /v1/layout/plan", administrators, s.plan},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -26,43 +27,48 @@ func (instant) Apply(_ ring.NodeID, _ *wire.Group, _ time.Time, sink wire.Sink, 
 // five nodes, three replicas.
 func BenchmarkWrite(b *testing.B) {
 	for _, rows := range []int{1, 100} {
-		b.Run(fmt.Sprintf("rows=%d", rows), func(b *testing.B) {
-			cl := newCluster(b, 5, 3, nil)
-			c := cl.nodes[0].coordinator
-			c.env.Peers = instant{cl}
-			table := cl.current().Table(kit.Rows.ID)
-			value := make([]byte, 256)
-			keys := make([][]byte, 1024)
-			tokens := make([]token.Token, len(keys))
-			for i := range keys {
-				partition := binary.BigEndian.AppendUint64(nil, uint64(i)*0x9e3779b97f4a7c15)
-				tokens[i] = token.Of(partition)
-				keys[i] = kit.Rows.Key(string(partition), i)
-			}
-			ctx := context.Background()
-			b.ReportAllocs()
-			next := 0
-			for b.Loop() {
-				w, err := c.NewWrite(ctx, WriteOptions{})
-				if err != nil {
-					b.Fatal(err)
-				}
-				for range rows {
-					i := next % len(keys)
-					next++
-					if _, err := w.Add(table, tokens[i], keys[i], value); err != nil {
-						b.Fatal(err)
-					}
-				}
-				res, err := c.Commit(ctx, w)
-				if err != nil || res.Err() != nil {
-					b.Fatal(err, res.Err())
-				}
-				w.Release()
-			}
-			b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
+		b.Run(fmt.Sprintf("rows=%d", rows), func(b *testing.B) { benchmarkWrite(b, rows, nil) })
+		b.Run(fmt.Sprintf("rows=%d,sampled", rows), func(b *testing.B) {
+			benchmarkWrite(b, rows, func(_ *Config, env *Env) { env.Samples = staleness.NewRecorder(env.Self) })
 		})
 	}
+}
+
+func benchmarkWrite(b *testing.B, rows int, change func(*Config, *Env)) {
+	cl := newCluster(b, 5, 3, change)
+	c := cl.nodes[0].coordinator
+	c.env.Peers = instant{cl}
+	table := cl.current().Table(kit.Rows.ID)
+	value := make([]byte, 256)
+	keys := make([][]byte, 1024)
+	tokens := make([]token.Token, len(keys))
+	for i := range keys {
+		partition := binary.BigEndian.AppendUint64(nil, uint64(i)*0x9e3779b97f4a7c15)
+		tokens[i] = token.Of(partition)
+		keys[i] = kit.Rows.Key(string(partition), i)
+	}
+	ctx := context.Background()
+	b.ReportAllocs()
+	next := 0
+	for b.Loop() {
+		w, err := c.NewWrite(ctx, WriteOptions{})
+		if err != nil {
+			b.Fatal(err)
+		}
+		for range rows {
+			i := next % len(keys)
+			next++
+			if _, err := w.Add(table, tokens[i], keys[i], value); err != nil {
+				b.Fatal(err)
+			}
+		}
+		res, err := c.Commit(ctx, w)
+		if err != nil || res.Err() != nil {
+			b.Fatal(err, res.Err())
+		}
+		w.Release()
+	}
+	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*rows), "ns/row")
 }
 
 // BenchmarkRead is a read of one 256-byte row from replicas in memory that agree.

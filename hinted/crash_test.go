@@ -56,6 +56,7 @@ func TestReopen(t *testing.T) {
 					}
 					// Not persisted; and the oldest is exact only after a start.
 					q.Replayed, q.LastError, q.Oldest = 0, "", time.Time{}
+					q.LastReplay = time.Time{}
 				}
 			}
 			return all

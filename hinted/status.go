@@ -23,6 +23,7 @@ type QueueStatus struct {
 	Rate               float64       // bytes a second, over about the last ten seconds of replay
 	Remaining          time.Duration // at that rate; 0: not known
 	Damaged            int64         // of the hints: in segments that cannot be read
+	LastReplay         time.Time     // when a replay last began or advanced; zero if none has since the start
 	LastError          string        // why the last replay stopped, if it had to
 }
 
@@ -51,7 +52,7 @@ func (h *Handoff) Status() []TargetStatus {
 func (q *queue) status() QueueStatus {
 	s := QueueStatus{
 		Hints: q.hints, Rows: q.rows, Bytes: q.bytes,
-		Replaying: q.running, Replayed: q.progress.hints, Rate: q.progress.rate,
+		Replaying: q.running, Replayed: q.progress.hints, Rate: q.progress.rate, LastReplay: q.progress.last,
 	}
 	if oldest, ok := q.oldest(); ok {
 		s.Oldest = oldest

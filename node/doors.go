@@ -53,7 +53,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: httpapi.NewGuard(cfg.Hosts), Connections: connections,
-		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n,
+		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
 	})
 	if err != nil {

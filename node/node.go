@@ -22,6 +22,7 @@ import (
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
@@ -58,6 +59,7 @@ type Node struct {
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
+	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
 	logins      *login.Logins
@@ -153,10 +155,14 @@ func (n *Node) build() error {
 
 func (n *Node) openCoordinator() (err error) {
 	n.metrics.tables = n.newTableMetrics()
+	n.staleness = staleness.NewRecorder(n.catalog.Self())
+	if err := n.env.Registry.Register(n.staleness); err != nil {
+		return fmt.Errorf("node: register metrics: %w", err)
+	}
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
-		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.metrics.tables,
+		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.metrics.tables, Samples: n.staleness,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints
@@ -277,6 +283,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.answerSurvey(ctx, from, body)
 	case kind == callReport:
 		return s.node.answerReport(from)
+	case kind == callStaleness:
+		return s.node.answerStaleness(from, body)
 	case kind == callCQLAccepts || kind == callCQLCloses:
 		s.node.cql.ports.hear(from, kind == callCQLCloses)
 		return nil, nil

@@ -208,7 +208,7 @@ func metricKinds(t *testing.T, registry *prometheus.Registry) func(name string) 
 	histograms := map[string]bool{}
 	kindOf := func(name string) string {
 		switch {
-		case histograms[name], strings.HasSuffix(name, "_duration_seconds"):
+		case histograms[name], strings.HasSuffix(name, "_duration_seconds"), strings.HasSuffix(name, "_visibility_lag_seconds"):
 			return "histogram"
 		case strings.HasSuffix(name, "_total"):
 			return "counter"
