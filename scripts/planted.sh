@@ -349,3 +349,15 @@ plant 'limiters: shards open while the limiter is nearly full' bounds/shards.go 
 scenario=TestBatchLogKeepsItsOrder package=./transport
 plant 'lanes: the batch log takes any connection' transport/lanes.go '' \
   's/if g.Batch != (wire.Batch{}) {/if false {/'
+
+package=./internal/sim
+scenario=TestStalenessOfAReplicaThatWasAway
+plant 'staleness: replicas that missed a write are left out' internal/staleness/lag.go '' \
+  's/^\tlacking := read.Members()/\tvar lacking quorum.Replicas\n\tfor _, c := range t {\n\t\tlacking.Add(c.replica)\n\t}/'
+
+plant 'staleness: the ledger is believed after a start' node/staleness.go '' \
+  's/r.NeverVerified = status.Never/r.NeverVerified = 0/'
+
+scenario=TestStalenessBoundIsTight
+plant 'staleness: a sample ends when its client has a response' coordinator/sample.go '' \
+  's/^\tif s.pending > 0 {/\tfor i := range s.Stored {\n\t\tif g.codes[i] == codePending {\n\t\t\ts.Stored[i] = time.Since(s.sent)\n\t\t}\n\t}\n\tif s.pending > 0 \&\& g.tracker.Outcome() != quorum.Reached {/'

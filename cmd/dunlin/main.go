@@ -131,7 +131,7 @@ The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
   dunlin status`
 	root.AddCommand(
 		newServeCommand(), newConfigCommand(), newInitCommand(), newDevCommand(),
-		newStatusCommand(), newDoctorCommand(), newLayoutCommand(), newTableCommand(),
+		newStatusCommand(), newDoctorCommand(), newAdviseCommand(), newLayoutCommand(), newTableCommand(),
 		newNodeCommand(), newKeyspaceCommand(), newRecoverCommand(),
 		newUserCommand(), newAuthCommand(), newCACommand(),
 		newHintsCommand(), newRepairCommand(), newBackupCommand(), newRestoreCommand(),

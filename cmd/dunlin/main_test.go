@@ -31,6 +31,8 @@ func TestWrongCommandLinesExitWithTwo(t *testing.T) {
 		{"serve", "extra"}, {"serve", "--zoen", "a"}, {"table", "set", "dunlin.events"}, {"version", "-o", "xml"}, {"status", "--admin", "nowhere"},
 		{"node", "bogus"}, {"node", "remove"}, {"node", "zone", "a"}, {"layout", "plan"}, {"layout", "bogus"}, {"keyspace", "replication", "k"}, {"recover", "--force"},
 		{"dev", "--add", "--remove", "3"}, {"dev", "--add", "--nodes", "4"}, {"dev", "--remove", "3", "--wipe"},
+		{"advise", "events"}, {"advise", "--stale", "-1s"}, {"advise", "--stale", "50"}, {"advise", "--percentile", "NaN"}, {"advise", "--percentile", "0.99"},
+		{"advise", "--survive", "-1"}, {"advise", "--check", "1h"}, {"advise", "--host", "a"},
 		{"cql", "SELECT"}, {"cql", "-e", "HELP", "-f", "file"},
 	} {
 		if code := run(t.Context(), args, io.Discard, io.Discard); code != 2 {

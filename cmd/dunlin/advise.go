@@ -1,0 +1,178 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
+	"github.com/dunlindb/dunlin/internal/stalecheck"
+	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/units"
+)
+
+// adviseFlags are the flags of "dunlin advise".
+type adviseFlags struct {
+	port   adminFlag
+	output outputFlag
+	goal   staleness.Goal
+	check  time.Duration
+	hosts  []string
+}
+
+// levelAdvice is what "dunlin advise" prints.
+type levelAdvice struct {
+	*staleness.Report
+	Check *stalecheck.Result `json:"check,omitempty"`
+}
+
+func newAdviseCommand() *cobra.Command {
+	var f adviseFlags
+	cmd := &cobra.Command{
+		Use:   "advise [KEYSPACE.TABLE]",
+		Short: "Show how stale reads can be at each R and W, and advise a pair",
+		Long: `Show how stale a read of a table (default dunlin.events) can be at each pair of
+consistency levels, what each pair costs and survives, and which is the fastest that
+meets your needs. The figures come from the acknowledgements of the last five minutes'
+writes, on all members. Without --stale, only pairs that are never stale are advised.
+
+--check also measures from outside, and gives an idle cluster its samples. It writes 500
+keys a second over CQL, and reads each once through another node. The keys expire after
+five minutes. They go to dunlin.kv or, if the keyspace is replicated differently, to a
+table dunlin_staleness_check that is created there and can be dropped afterwards.
+
+The exit code is 1 if no pair meets the needs, or if the check sees more stale reads
+than the bounds allow.`,
+		Example: `  dunlin advise
+  dunlin advise dunlin.events --stale 50ms --survive 1
+  dunlin advise shop.orders --stale 10ms --percentile 99 --check 30s`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			table := "dunlin.events"
+			if len(args) > 0 {
+				table = args[0]
+			}
+			if err := f.validate(table); err != nil {
+				return &usageError{err}
+			}
+			return f.run(cmd, table)
+		},
+	}
+	flags := cmd.Flags()
+	flags.DurationVar(&f.goal.Stale, "stale", 0, "how long after its acknowledgement a write may be missed by reads (default: never)")
+	flags.Float64Var(&f.goal.Percentile, "percentile", staleness.DefaultPercentile, "the `PERCENT` of writes for which --stale must hold")
+	flags.IntVar(&f.goal.Survive, "survive", staleness.DefaultSurvive, "how many `NODES` may be lost for good, without a failed request or a lost write")
+	flags.DurationVar(&f.check, "check", 0, "write and read for this long, such as 30s, and compare the stale reads with the bounds")
+	flags.StringSliceVar(&f.hosts, "host", nil, "with --check: exact `ADDRESSES` of CQL ports, with commas (default: those that the members advertise)")
+	f.port.add(cmd)
+	f.output.add(cmd, "text", "json")
+	return cmd
+}
+
+func (f *adviseFlags) validate(table string) error {
+	percentileInRange := f.goal.Percentile >= 50 && f.goal.Percentile <= staleness.MaxPercentile // NaN is not
+	switch {
+	case !strings.Contains(table, "."):
+		return fmt.Errorf("%q names no keyspace: give KEYSPACE.TABLE, such as dunlin.events", table)
+	case f.goal.Stale < 0 || f.goal.Survive < 0:
+		return errors.New("--stale and --survive cannot be negative")
+	case !percentileInRange:
+		return fmt.Errorf("--percentile: give a number from 50 to %v, such as 99.9", staleness.MaxPercentile)
+	case f.check != 0 && (f.check < stalecheck.MinDuration || f.check > stalecheck.MaxDuration):
+		return fmt.Errorf("--check: give a duration from %s to %s", units.FormatDuration(stalecheck.MinDuration), units.FormatDuration(stalecheck.MaxDuration))
+	case f.check == 0 && len(f.hosts) > 0:
+		return errors.New("--host needs --check; to choose the node that is asked, give --node")
+	}
+	return nil
+}
+
+func (f *adviseFlags) run(cmd *cobra.Command, table string) error {
+	admin, err := f.port.client()
+	if err != nil {
+		return &usageError{err}
+	}
+	fetch := func(ctx context.Context, window time.Duration) (*staleness.Report, error) {
+		return fetchStaleness(ctx, admin, table, client.StalenessOptions{
+			Stale: f.goal.Stale, Percentile: f.goal.Percentile, Survive: &f.goal.Survive, Window: window,
+		})
+	}
+	var a levelAdvice
+	if a.Report, err = fetch(cmd.Context(), 0); err != nil {
+		return wrap("advise", err)
+	}
+	if f.check > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Writing and reading for %s.\n", units.FormatDuration(f.check))
+		if a.Check, err = f.runCheck(cmd.Context(), a.Report, stalecheck.Options{Report: fetch}); err != nil {
+			return wrap("advise: check", err)
+		}
+		if a.Report, err = fetch(cmd.Context(), 0); err != nil {
+			return wrap("advise", err)
+		}
+	}
+	if f.output.json() {
+		err = printJSON(cmd.OutOrStdout(), a)
+	} else {
+		err = printAdvice(cmd.OutOrStdout(), a)
+	}
+	switch {
+	case err != nil:
+		return err
+	case a.Check != nil && !a.Check.Passed:
+		return reportedError{errors.New("advise: the check did not confirm the bounds")}
+	case a.Advice.W == "":
+		return reportedError{errors.New("advise: no pair of levels meets these needs")}
+	}
+	return nil
+}
+
+func fetchStaleness(ctx context.Context, admin *client.Admin, table string, o client.StalenessOptions) (*staleness.Report, error) {
+	raw, err := admin.Staleness(ctx, table, o)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+		return nil, fmt.Errorf("this node does not measure staleness: give the admin port of a node that is newer than release 0.2 (%w)", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	var report staleness.Report
+	if err := json.Unmarshal(raw, &report); err != nil {
+		return nil, fmt.Errorf("read the response: %w", err)
+	}
+	return &report, nil
+}
+
+// runCheck connects to the nodes, and completes the options.
+func (f *adviseFlags) runCheck(ctx context.Context, before *staleness.Report, o stalecheck.Options) (*stalecheck.Result, error) {
+	hosts := f.hosts
+	if len(hosts) == 0 {
+		hosts = before.Probe.Addresses
+	}
+	if len(hosts) == 0 {
+		return nil, errors.New("no member that is up serves CQL")
+	}
+	login, err := loginFromEnvironment()
+	if err != nil {
+		return nil, err
+	}
+	for _, host := range hosts {
+		node := shell.Nodes{Hosts: []string{host}, Port: defaultCQLPort, Login: login}
+		conn, err := node.Dial(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("%w (--host chooses the CQL addresses)", err)
+		}
+		defer conn.Close()
+		o.Nodes = append(o.Nodes, conn)
+	}
+	if o.Rand, err = newRandom(); err != nil {
+		return nil, err
+	}
+	o.Duration = f.check
+	o.Rate = stalecheck.Rate
+	return stalecheck.Run(ctx, before, o)
+}

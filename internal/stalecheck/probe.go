@@ -1,0 +1,119 @@
+package stalecheck
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// OwnTable is the table that probes use outside the built-in keyspace. It is created if need be,
+// and stays: a drop would break a check that runs at the same time.
+const OwnTable = "dunlin_staleness_check"
+
+const (
+	// keyTTL is long enough for no clock within the skew to expire a key before it is read.
+	keyTTL       = 5 * time.Minute
+	probeTimeout = 30 * time.Second
+)
+
+var consistencies = map[string]wire.Consistency{
+	"one": wire.One, "two": wire.Two, "quorum": wire.Quorum, "all": wire.All,
+	"local_quorum": wire.LocalQuorum, "each_quorum": wire.EachQuorum,
+}
+
+// prober sends the probes of one run.
+type prober struct {
+	nodes          []*driver.Conn
+	insert, lookup string
+	bucket         []byte // no other run has it
+}
+
+// probe is one write, and one read of it.
+type probe struct {
+	number         int
+	pair           int // in the run's pairs
+	w, r           string
+	writer, reader int
+	delay          time.Duration // planned, and then as it was
+
+	readLatency time.Duration
+	stale       bool
+	err         error
+}
+
+func newProber(ctx context.Context, nodes []*driver.Conn, keyspace string) (p *prober, table string, err error) {
+	name := "kv"
+	if keyspace != schema.BuiltinKeyspace {
+		name = OwnTable
+	}
+	quoted := `"` + strings.ReplaceAll(keyspace, `"`, `""`) + `".` + name
+	table = keyspace + "." + name
+	if name == OwnTable {
+		create := "CREATE TABLE IF NOT EXISTS " + quoted + " (bucket text, key text, value blob, PRIMARY KEY ((bucket, key)))"
+		for _, node := range nodes { // so that each of them knows it
+			if err := define(ctx, node, create); err != nil {
+				return nil, "", fmt.Errorf("create the table %s: %w", table, err)
+			}
+		}
+	}
+	return &prober{
+		nodes:  nodes,
+		insert: fmt.Sprintf("INSERT INTO %s (bucket, key, value) VALUES (?, ?, 0x01) USING TTL %d", quoted, keyTTL/time.Second),
+		lookup: "SELECT value FROM " + quoted + " WHERE bucket = ? AND key = ?",
+		bucket: []byte("dunlin-advise-" + rand.Text()),
+	}, table, nil
+}
+
+func define(ctx context.Context, node *driver.Conn, statement string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	_, err := node.Do(ctx, driver.Query(statement))
+	return err
+}
+
+// send fills in a probe's outcome.
+func (p *prober) send(ctx context.Context, x *probe) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	key := []byte(strconv.Itoa(x.number))
+	if _, err := p.query(ctx, x.writer, p.insert, x.w, key); err != nil {
+		return fmt.Errorf("write at %s: %w", x.w, err)
+	}
+	acknowledged := time.Now()
+	select {
+	case <-time.After(x.delay):
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	began := time.Now()
+	response, err := p.query(ctx, x.reader, p.lookup, x.r, key)
+	if err != nil {
+		return fmt.Errorf("read at %s: %w", x.r, err)
+	}
+	rows, ok := response.Result.(*wire.Rows)
+	if !ok {
+		return errors.New("the response to a read has no rows")
+	}
+	x.delay = began.Sub(acknowledged)
+	x.readLatency = time.Since(began)
+	x.stale = rows.Len() == 0
+	return nil
+}
+
+func (p *prober) query(ctx context.Context, node int, statement, level string, key []byte) (wire.Response, error) {
+	consistency, ok := consistencies[level]
+	if !ok {
+		return wire.Response{}, errors.New("this release does not know the level")
+	}
+	request := driver.Query(statement, p.bucket, key)
+	request.Consistency = consistency
+	return p.nodes[node].Do(ctx, request)
+}
