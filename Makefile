@@ -48,7 +48,7 @@ test-sim: ## the part of test-all that is the simulator
 
 .PHONY: vet
 vet: ## gofmt and go vet (the house rules are tests: internal/tidy)
-	@unformatted=$$(find . -path ./bin -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
+	@unformatted=$$(find . -path ./bin -prune -o -name node_modules -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags surface ./...
 
@@ -56,13 +56,29 @@ vet: ## gofmt and go vet (the house rules are tests: internal/tidy)
 lint: vet ## vet and staticcheck
 	$(GO) tool staticcheck -tags surface ./...
 
+CONSOLE := internal/console/ui
+$(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
+	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
+	touch $@
+
+.PHONY: console console-lint console-test
+console: $(CONSOLE)/node_modules ## build the web console into internal/console/static, which is committed (needs Node 20)
+	npm run --silent --prefix $(CONSOLE) build
+
+console-lint: $(CONSOLE)/node_modules ## check the console's types and style, and that the committed files match its source
+	npm run --silent --prefix $(CONSOLE) check
+
+console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, against real nodes: SCREENSHOTS=DIR keeps pictures
+	[ -n "$$CHROMIUM" ] || .ci/need chromium
+	SCREENSHOTS='$(abspath $(SCREENSHOTS))' npm test --silent --prefix $(CONSOLE)
+
 .PHONY: compat
 compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
 	bash scripts/compat/check.sh
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./admin ./internal/backup ./internal/backupread ./internal/livebackup ./internal/tablemetrics ./internal/admission ./internal/backupread ./internal/livebackup ./internal/conformance
+	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./admin ./internal/console ./internal/backup ./internal/backupread ./internal/livebackup ./internal/tablemetrics ./internal/admission ./internal/backupread ./internal/livebackup ./internal/conformance
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults

@@ -114,6 +114,12 @@ http:
   # --http-hosts, DUNLIN_HTTP_HOSTS
   hosts: []
 
+console:
+  # While authentication is off, let other machines read and write data through the admin port, as the web console does.
+  # Anyone who can reach that port can then read, write and delete all data. With authentication on, this has no effect.
+  # --console-remote-data, DUNLIN_CONSOLE_REMOTE_DATA
+  remote_data: false
+
 tls:
   # PEM file with the certificate chain to present to clients. It is reloaded when it changes.
   # If empty, the node issues and renews its own certificate from the cluster's CA (see "dunlin ca").

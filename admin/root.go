@@ -6,7 +6,8 @@ import (
 )
 
 const rootPage = `This is the admin port of a Dunlin node. Data is read and written on the HTTP
-port (7480 by default) and the CQL port (9042).
+port (7480 by default) and the CQL port (9042). Open this address in a browser
+for the web console.
 
 No credentials needed:
   GET /healthz            liveness: the process is running
@@ -26,8 +27,14 @@ JSON, for administrators if authentication is on:
   GET /v1/hints           hinted handoff (dunlin hints)
   GET /v1/repair          anti-entropy and tombstone GC (dunlin repair)
   GET /v1/streams/top     the busiest or largest streams (dunlin stream top)
+  GET /v1/traffic         each member's request counters and latencies
   GET /v1/users           users and permissions (dunlin user list)
   GET /v1/ca              the cluster's CA certificate (dunlin ca)
+
+For the console, with each user's own permissions:
+  GET /v1/session         who is logged in, and what they may do
+  POST /v1/cql            run one CQL statement
+  and the routes of the HTTP port, which /v1/openapi.yaml lists
 
 With "Authorization: Bearer KEY", where KEY is admin.key in the data directory:
   GET /debug/pprof/       Go profiles
@@ -37,6 +44,7 @@ To change the cluster, use the dunlin command: see "dunlin --help".
 
 // showRoot says what the port serves. It is public, so it says nothing about the cluster.
 func showRoot(w http.ResponseWriter, _ *http.Request) {
+	w.Header().Set("Vary", "Accept") // browsers get the console
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	_, _ = io.WriteString(w, rootPage) // fails only if the client is gone
 }

@@ -84,6 +84,16 @@ type Env struct {
 	Examiner Examiner
 	// Staleness asks all members for their measurements. If it is nil, there is no advice on levels.
 	Staleness StalenessSource
+	// Traffic asks all members for their request counters. If it is nil, they are not served.
+	Traffic TrafficSource
+	// Console serves the web console, the data API and CQL. If it is nil, the port has none of them.
+	Console Console
+}
+
+// Console takes some of the port's requests, and authenticates them itself.
+type Console interface {
+	// Handler returns nil for a request that is not the console's.
+	Handler(*http.Request) http.Handler
 }
 
 // LocalReadiness is readiness without regard to the quorum: *node.Node.
@@ -144,6 +154,7 @@ func (s *Server) routes() []route {
 		{"GET /v1/staleness", onlookers, s.staleness},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},
+		{"GET /v1/traffic", onlookers, s.traffic},
 		{"POST /v1/layout/plan", administrators, s.plan},
 		{"POST /v1/layout/changes", administrators, s.change},
 		{"GET /v1/layout/change", onlookers, s.progress},
@@ -179,6 +190,12 @@ func (s *Server) routes() []route {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.env.Console != nil {
+		if h := s.env.Console.Handler(r); h != nil {
+			h.ServeHTTP(w, r)
+			return
+		}
+	}
 	holder := bounds.NewHolder(r, nil)
 	defer holder.Close()
 	r = r.WithContext(r.Context()) // a copy: net/http looks at its own body

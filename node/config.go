@@ -41,6 +41,9 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// ConsoleRemoteData lets other machines use the data API and CQL on the admin port of an open cluster.
+	ConsoleRemoteData bool
+
 	// UndoWindow is how long a table that is dropped or truncated through this node can be undropped; 0: it cannot.
 	UndoWindow time.Duration
 

@@ -23,6 +23,7 @@ import (
 type cqlDoor struct {
 	n        *Node
 	server   *cql.Server
+	executor *exec.Executor
 	tables   *system.Tables
 	listener net.Listener
 	ports    *cqlPorts
@@ -46,12 +47,12 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 	}
 	d := &cqlDoor{n: n, listener: keeper.Listen(listener), ports: newCQLPorts()}
 	d.tables = n.systemTables(func() []system.Client { return d.server.Clients() })
-	executor, err := n.openExecutor(d.tables)
+	d.executor, err = n.openExecutor(d.tables)
 	if err != nil {
 		return nil, err
 	}
 	d.server, err = cql.New(n.cfg.cql(), cql.Env{
-		Executor: executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
+		Executor: d.executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
 	})
 	return d, err
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi"
+	"github.com/dunlindb/dunlin/internal/console"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -23,6 +24,7 @@ import (
 type frontDoors struct {
 	api           *httpapi.API
 	admin         *admin.Server
+	console       *console.Console
 	httpListener  net.Listener
 	adminListener net.Listener
 	keeper        *certs.Keeper
@@ -50,20 +52,23 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 		return nil, err
 	}
 	n.exportLastBackup()
-	key, _ := access.Generate()
-	ops, err := admin.New(admin.Env{
-		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: httpapi.NewGuard(cfg.Hosts), Connections: connections,
-		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
-		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
-	})
-	if err != nil {
-		return nil, err
-	}
 	api, err := n.openHTTP(cfg)
 	if err != nil {
 		return nil, err
 	}
-	return &frontDoors{api: api, admin: ops, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
+	guard := httpapi.NewGuard(cfg.Hosts)
+	web := n.newConsole(api, guard)
+	key, _ := access.Generate()
+	ops, err := admin.New(admin.Env{
+		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
+		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
+		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
+		Console: web, Traffic: trafficSource{n},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &frontDoors{api: api, admin: ops, console: web, httpListener: keeper.Listen(httpListener, "http/1.1", "h2"), adminListener: keeper.Listen(adminListener), keeper: keeper, key: key}, nil
 }
 
 // openProtection builds what all front doors share: logins, and a certificate for some names.

@@ -5,6 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/dunlindb/dunlin/internal/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/traffic"
 )
 
 // metrics are the counters of the wiring itself.
@@ -15,6 +16,7 @@ type metrics struct {
 	clockJump   prometheus.Gauge
 	info        *prometheus.GaugeVec
 	tables      *tablemetrics.Set
+	traffic     *traffic.Meter
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {

@@ -23,6 +23,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/traffic"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
@@ -155,6 +156,7 @@ func (n *Node) build() error {
 
 func (n *Node) openCoordinator() (err error) {
 	n.metrics.tables = n.newTableMetrics()
+	n.metrics.traffic = traffic.NewMeter(n.env.Registry)
 	n.staleness = staleness.NewRecorder(n.catalog.Self())
 	if err := n.env.Registry.Register(n.staleness); err != nil {
 		return fmt.Errorf("node: register metrics: %w", err)
@@ -162,7 +164,7 @@ func (n *Node) openCoordinator() (err error) {
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
-		Logger: n.log, Registerer: n.env.Registry, TableMetrics: n.metrics.tables, Samples: n.staleness,
+		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints
@@ -281,6 +283,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.node.answerSurvey(ctx, from, body)
+	case kind == callTraffic:
+		return s.node.answerTraffic(from)
 	case kind == callReport:
 		return s.node.answerReport(from)
 	case kind == callStaleness:

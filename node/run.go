@@ -102,6 +102,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("coordinator", n.coordinator.Run)
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("http", n.doors.runHTTP)
+	g.start("console", n.doors.console.Open())
 	n.cql.start(g)
 	n.serving.Store(true)
 	v := n.View()

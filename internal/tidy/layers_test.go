@@ -32,6 +32,8 @@ var layerOf = map[string]int{
 	"internal/restorewrite": 5, "internal/restore": 6, "internal/export": 6,
 	"internal/datadir": 6,
 
+	"internal/traffic": 0, "internal/console": 6,
+
 	"internal/runs": 2,
 
 	"internal/sampling": 2, "internal/staleness": 4, "internal/stalecheck": 6,
@@ -73,7 +75,7 @@ var libraryOf = map[string][]string{
 	"golang.org/x/sync":                       {},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
-	"github.com/prometheus/client_model":      {"admin"},
+	"github.com/prometheus/client_model":      {"admin", "internal/traffic"},
 }
 
 // testOnly lists the libraries that only tests and the test layer may use.

@@ -98,6 +98,7 @@ Try next, in another terminal:
   %[5]s dev --add%[6]s         # one more node
   %[5]s dev --remove %[7]d%[6]s    # decommission it
 
+The web console is at %[2]s/
 Cassandra's drivers and cqlsh connect to %[8]s.
 Ctrl-C stops the cluster; data stays in %[4]s.
 `, first.httpURL(), first.adminURL(), "PID-OF-A-NODE", filepath.Dir(first.dir), os.Args[0], o.where(), unused(plan), first.address(first.ports.CQL))

@@ -1,0 +1,27 @@
+package admin
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/dunlindb/dunlin/internal/traffic"
+)
+
+// TrafficSource collects the request counters of all members.
+type TrafficSource interface {
+	// Traffic fails only on a node that is not a member.
+	Traffic(ctx context.Context) (*traffic.Cluster, error)
+}
+
+func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
+	if s.env.Traffic == nil {
+		fail(w, http.StatusNotImplemented, "this node does not report traffic", "")
+		return
+	}
+	counters, err := s.env.Traffic.Traffic(r.Context())
+	if err != nil {
+		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		return
+	}
+	answer(w, counters)
+}

@@ -1,0 +1,128 @@
+package console
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/login"
+)
+
+// Env is what the console uses of the node around it.
+type Env struct {
+	// Data is the data API. It checks origins, logins and permissions itself.
+	Data http.Handler
+	// Execute runs a CQL statement with the caller's permissions.
+	Execute func(context.Context, login.Caller, *wire.Request) (_ wire.Result, warnings []string, _ *wire.Error)
+	Guard   Guard
+	Logins  *login.Logins
+	// Cluster returns zero values until the node is a member.
+	Cluster func() (name string, users access.Users)
+	// RemoteData lets other machines use Data and Execute while the cluster is open.
+	RemoteData bool
+}
+
+// Guard refuses requests that a page of another site may have made: *httpapi.Guard.
+type Guard interface {
+	Host(*http.Request) error
+	Page(*http.Request) error
+}
+
+// Console implements admin.Console.
+type Console struct {
+	env        Env
+	gate       gate
+	statements chan struct{} // a permit for each CQL statement that runs, or whose result is being sent
+}
+
+// New returns a Console that serves its page at once, and data after Open.
+func New(env Env) *Console {
+	return &Console{env: env, statements: make(chan struct{}, maxStatements)}
+}
+
+// dataResources are the data API's path segments after /v1/.
+var dataResources = []string{"events", "ingest", "keys", "kv", "logs", "openapi.yaml", "stream", "streams"}
+
+// Handler returns nil for a request that belongs to the admin API.
+func (c *Console) Handler(r *http.Request) http.Handler {
+	path := r.URL.Path
+	reads := r.Method == http.MethodGet || r.Method == http.MethodHead
+	rest, versioned := strings.CutPrefix(path, "/v1/")
+	resource, _, _ := strings.Cut(rest, "/")
+	switch {
+	case reads && path == "/" && strings.Contains(r.Header.Get("Accept"), "text/html"):
+		return staticFile("index.html")
+	case reads && strings.HasPrefix(path, staticPrefix):
+		return staticFile(strings.TrimPrefix(path, staticPrefix))
+	case path == "/v1/session":
+		return only(http.MethodGet, c.serveSession)
+	case path == "/v1/cql":
+		return only(http.MethodPost, c.withData(c.serveCQL))
+	case reads && path == "/v1/streams/top": // the data API has only DELETE for a stream named top
+		return nil
+	case versioned && slices.Contains(dataResources, resource):
+		return c.withData(c.env.Data.ServeHTTP)
+	}
+	return nil
+}
+
+func only(method string, next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != method {
+			w.Header().Set("Allow", method)
+			fail(w, http.StatusMethodNotAllowed, "use "+method+" here")
+			return
+		}
+		next(w, r)
+	}
+}
+
+// problem is an error as RFC 9457 has it.
+type problem struct {
+	Type   string `json:"type"`
+	Title  string `json:"title"`
+	Status int    `json:"status"`
+	Detail string `json:"detail"`
+	Code   string `json:"code,omitempty"` // of a CQL error
+}
+
+func (p problem) write(w http.ResponseWriter) {
+	p.Type = "about:blank"
+	p.Title = http.StatusText(p.Status)
+	respond(w, p.Status, "application/problem+json", p)
+}
+
+func fail(w http.ResponseWriter, status int, detail string) {
+	problem{Status: status, Detail: detail}.write(w)
+}
+
+// failLogin responds with why a login was refused.
+func failLogin(w http.ResponseWriter, r *http.Request, err error) {
+	status := http.StatusForbidden
+	switch {
+	case errors.Is(err, login.ErrMissing), errors.Is(err, login.ErrWrong):
+		status = http.StatusUnauthorized
+		login.Challenge(w.Header(), r)
+	case errors.As(err, new(*bounds.FullError)):
+		status = http.StatusTooManyRequests
+	}
+	fail(w, status, err.Error())
+}
+
+func respond(w http.ResponseWriter, status int, mediaType string, body any) {
+	h := w.Header()
+	h.Set("Content-Type", mediaType)
+	h.Set("Cache-Control", "no-store")
+	h.Set("X-Content-Type-Options", "nosniff")
+	h.Set("Cross-Origin-Resource-Policy", "same-origin")
+	w.WriteHeader(status)
+	encoder := json.NewEncoder(w)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(body) // fails only if the client is gone
+}

@@ -1,0 +1,112 @@
+// Requests to the node that served the page. Paths are relative, so a proxy may add a prefix.
+
+import type { CqlResult, Session } from "./types";
+
+/** A response that is an error, or no response at all (status 0). */
+export class ApiError extends Error {
+  constructor(
+    message: string,
+    readonly status: number,
+  ) {
+    super(message);
+  }
+}
+
+export type Query = Record<string, string | number | undefined>;
+
+interface Options {
+  query?: Query;
+  method?: string;
+  headers?: Record<string, string>;
+  body?: string;
+  signal?: AbortSignal;
+  /** Error statuses that the caller handles. */
+  expect?: number[];
+}
+
+/** The only copy of the credentials. It is never stored, so a reload logs out. */
+let authorization: string | undefined;
+let onLoginLost = () => {};
+
+/** Longer than the node's own timeouts, whose errors say more. */
+const responseTimeoutMs = 40_000;
+
+export function whenLoginIsLost(callback: () => void) {
+  onLoginLost = callback;
+}
+
+export async function logIn(user: string, password: string): Promise<Session> {
+  const utf8 = new TextEncoder().encode(`${user}:${password}`);
+  const header = `Basic ${btoa(String.fromCharCode(...utf8))}`;
+  const response = await request("v1/session", { headers: { Authorization: header }, expect: [401] });
+  if (response.status === 401) {
+    throw new ApiError("Wrong user name or password.", 401);
+  }
+  authorization = header;
+  return response.json();
+}
+
+export function logOut() {
+  authorization = undefined;
+}
+
+/** Omits what is empty: the APIs refuse empty parameters. */
+export function queryString(query: Query): string {
+  const given = Object.entries(query).filter(([, value]) => value !== undefined && value !== "");
+  const text = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+  return text && `?${text}`;
+}
+
+export async function request(path: string, options: Options = {}): Promise<Response> {
+  const { query = {}, method, body, signal, expect = [] } = options;
+  const headers = { ...(authorization && { Authorization: authorization }), ...options.headers };
+  // The timeout ends with the header, because a tail's body has no end.
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(), responseTimeoutMs);
+  let response: Response;
+  try {
+    response = await fetch(path + queryString(query), {
+      method,
+      headers,
+      body,
+      signal: signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal,
+      // Dunlin sets no cookie, but an authenticating proxy may need its own. Without a secure context
+      // the node cannot tell a browser, which would respond to its 401 with a prompt of its own.
+      credentials: isSecureContext ? "same-origin" : "omit",
+      cache: "no-store",
+    });
+  } catch {
+    throw new ApiError(`This node does not respond.${method ? " The request may have been applied." : ""}`, 0);
+  } finally {
+    clearTimeout(timer);
+  }
+  if (response.ok || expect.includes(response.status)) {
+    return response;
+  }
+  if (response.status === 401) {
+    onLoginLost();
+  }
+  const problem: { detail?: string } | null = await response.json().catch(() => null);
+  throw new ApiError(problem?.detail ?? `The node responded with status ${response.status}.`, response.status);
+}
+
+export async function get<T>(path: string, query: Query, signal?: AbortSignal): Promise<T> {
+  return (await request(path, { query, signal })).json();
+}
+
+export interface Statement {
+  statement: string;
+  keyspace?: string;
+  consistency?: string;
+  page_size?: number;
+  cursor?: string;
+}
+
+export async function cql(statement: Statement, signal?: AbortSignal): Promise<CqlResult> {
+  const headers = { "Content-Type": "application/json" };
+  return (await request("v1/cql", { method: "POST", headers, body: JSON.stringify(statement), signal })).json();
+}
+
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

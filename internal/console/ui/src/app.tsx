@@ -1,0 +1,45 @@
+import { useEffect, useState } from "preact/hooks";
+import { get, logOut, whenLoginIsLost } from "./api";
+import { Loading } from "./components/states";
+import { useLoad } from "./load";
+import { Login, Unreachable } from "./login";
+import { SessionContext } from "./permissions";
+import { Shell } from "./shell";
+import { ThemeContext, useTheme } from "./theme";
+import type { Session } from "./types";
+
+/** How soon the console offers what a user was granted meanwhile. */
+const sessionEveryMs = 30_000;
+
+export function App() {
+  const [theme, toggleTheme] = useTheme();
+  // Each login and logout starts afresh, so nothing that one user has loaded is shown to the next.
+  const [visit, setVisit] = useState({ number: 0, expired: false });
+  const restart = (expired: boolean) => setVisit(({ number }) => ({ number: number + 1, expired }));
+  const session = useLoad([visit.number], (signal) => get<Session>("v1/session", {}, signal), sessionEveryMs);
+
+  useEffect(() => {
+    whenLoginIsLost(() => {
+      logOut();
+      restart(true);
+    });
+  }, []);
+  const leave = () => {
+    logOut();
+    restart(false);
+  };
+
+  if (!session.data) {
+    return session.error ? <Unreachable error={session.error} retry={session.reload} /> : <Loading />;
+  }
+  if (session.data.protected && !session.data.user) {
+    return <Login expired={visit.expired} onLogin={() => restart(false)} />;
+  }
+  return (
+    <ThemeContext.Provider value={theme}>
+      <SessionContext.Provider value={session.data}>
+        <Shell onLogOut={leave} onToggleTheme={toggleTheme} />
+      </SessionContext.Provider>
+    </ThemeContext.Provider>
+  );
+}

@@ -1,0 +1,67 @@
+import type uPlot from "uplot";
+import { Chart, type ChartSpec, colors } from "../components/chart";
+import { Card } from "../components/layout";
+import { Empty, Loading } from "../components/states";
+import { latency, percent } from "../format";
+import type { Loaded } from "../load";
+import type { Pair, Staleness } from "../types";
+
+// Both axes are logarithmic, and have no zero: what is less is drawn at their start.
+const seconds = { min: 1e-4, max: 10 };
+const minShare = 1e-4;
+
+const spec: ChartSpec = {
+  series: [
+    { label: "At most", color: colors.amber },
+    { label: "Likely", color: colors.violet, dashed: true },
+  ],
+  x: { format: latency, scale: { time: false, distr: 3, range: () => [seconds.min, seconds.max] }, splits: [1e-4, 1e-3, 0.01, 0.1, 1, 10] },
+  y: { format: (share) => (share <= minShare ? "≤" : "") + percent(share), scale: { distr: 3, range: () => [minShare, 1] }, splits: [1e-4, 1e-3, 0.01, 0.1, 1] },
+  height: 250,
+  stepped: true,
+};
+
+function columns(curve: Pair["curve"]): uPlot.AlignedData {
+  const points = [
+    { ...curve.findLast((p) => p.seconds <= seconds.min)!, seconds: seconds.min },
+    ...curve.filter((p) => p.seconds > seconds.min && p.seconds < seconds.max),
+    { ...curve.at(-1)!, seconds: seconds.max },
+  ];
+  return [points.map((p) => p.seconds), points.map((p) => Math.max(p.bound, minShare)), points.map((p) => Math.max(p.likely, minShare))];
+}
+
+export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; r: string }) {
+  const pair = report.data?.pairs.find((p) => p.w === w && p.r === r);
+
+  function content() {
+    if (!report.data && !report.error) {
+      return <Loading />;
+    }
+    if (!report.data) {
+      return <Empty icon="critical" title="The curve could not be loaded" />;
+    }
+    if (!pair) {
+      return <Empty icon="info" title="There is no curve for these levels" />;
+    }
+    if (pair.overlap === "always") {
+      return (
+        <Empty icon="good" title="Never stale">
+          A read at {r} always asks a replica that has acknowledged a write at {w}.
+        </Empty>
+      );
+    }
+    if (pair.curve.length === 0) {
+      return (
+        <Empty icon="streams" title="No recent writes to measure">
+          The curve comes from real acknowledgements. <code>dunlin advise --check 30s</code> gives an idle cluster some.
+        </Empty>
+      );
+    }
+    return <Chart label="Staleness curve" spec={spec} data={columns(pair.curve)} />;
+  }
+  return (
+    <Card title="Chance of a stale read" note={`By time since the acknowledgement, for writes at ${w} and reads at ${r}`}>
+      {content()}
+    </Card>
+  );
+}

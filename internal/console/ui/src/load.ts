@@ -1,0 +1,101 @@
+import { useEffect, useRef, useState } from "preact/hooks";
+import { asError } from "./api";
+
+export interface Loaded<T> {
+  /** The last result. It stays when a refresh fails. */
+  data?: T;
+  error?: Error;
+  reload: () => void;
+}
+
+export function pause(ms: number, signal: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    const done = () => {
+      clearTimeout(timer);
+      signal.removeEventListener("abort", done);
+      resolve();
+    };
+    const timer = setTimeout(done, ms);
+    signal.addEventListener("abort", done);
+  });
+}
+
+export function useVisible(): boolean {
+  const [visible, setVisible] = useState(!document.hidden);
+  useEffect(() => {
+    const follow = () => setVisible(!document.hidden);
+    document.addEventListener("visibilitychange", follow);
+    return () => document.removeEventListener("visibilitychange", follow);
+  }, []);
+  return visible;
+}
+
+/**
+ * Loads whenever the key changes, and then every so often while the tab is visible. The key lists
+ * all that the result depends on; null loads nothing. Requests never overlap, so a slow node gets fewer.
+ */
+export function useLoad<T>(key: unknown[] | null, load: (signal: AbortSignal) => Promise<T>, everyMs?: number): Loaded<T> {
+  const id = key && JSON.stringify(key);
+  const [state, setState] = useState<{ id?: string; data?: T; error?: Error }>({});
+  const [attempt, setAttempt] = useState(0);
+  const latest = useRef(load);
+  latest.current = load;
+  const suspended = !useVisible() && everyMs !== undefined;
+
+  useEffect(() => {
+    if (id === null || suspended) {
+      return;
+    }
+    const controller = new AbortController();
+    const { signal } = controller;
+    const run = async () => {
+      while (!signal.aborted) {
+        const outcome = await latest.current(signal).then(
+          (data) => ({ data }),
+          (thrown) => ({ error: asError(thrown) }),
+        );
+        if (signal.aborted) {
+          return;
+        }
+        setState((old) => ({ id, data: old.id === id ? old.data : undefined, ...outcome }));
+        if (everyMs === undefined) {
+          return;
+        }
+        await pause(everyMs, signal);
+      }
+    };
+    void run();
+    return () => controller.abort();
+  }, [id, attempt, suspended, everyMs]);
+
+  const reload = () => setAttempt((n) => n + 1);
+  return state.id === id ? { data: state.data, error: state.error, reload } : { reload };
+}
+
+export interface Action<T, A extends unknown[]> {
+  run: (...args: A) => Promise<void>;
+  busy: boolean;
+  data?: T;
+  error?: Error;
+}
+
+/** Runs something at the user's request, one at a time. */
+export function useAction<T, A extends unknown[]>(act: (...args: A) => Promise<T>): Action<T, A> {
+  const [state, setState] = useState<{ busy: boolean; data?: T; error?: Error }>({ busy: false });
+  const running = useRef(false);
+  const run = async (...args: A) => {
+    if (running.current) {
+      return;
+    }
+    running.current = true;
+    setState((old) => ({ busy: true, data: old.data }));
+    try {
+      setState({ busy: false, data: await act(...args) });
+    } catch (thrown) {
+      setState({ busy: false, error: asError(thrown) });
+    } finally {
+      running.current = false;
+    }
+  };
+  return { ...state, run };
+}

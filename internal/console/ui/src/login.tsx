@@ -1,0 +1,61 @@
+import type { ComponentChildren } from "preact";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ApiError, logIn } from "./api";
+import { Field, Form } from "./components/controls";
+import { ErrorNotice, Notice } from "./components/states";
+import { useAction } from "./load";
+
+function Entrance({ title, children }: { title: string; children: ComponentChildren }) {
+  return (
+    <main class="entrance">
+      <div class="card">
+        <img src="console/icon.svg" alt="" width={44} height={44} />
+        <h1>{title}</h1>
+        {children}
+      </div>
+    </main>
+  );
+}
+
+export function Login({ expired, onLogin }: { expired: boolean; onLogin: () => void }) {
+  const [user, setUser] = useState("");
+  const [password, setPassword] = useState("");
+  const first = useRef<HTMLInputElement>(null);
+  useLayoutEffect(() => first.current?.focus(), []);
+  const login = useAction(() => logIn(user.trim(), password).then(onLogin));
+  return (
+    <Entrance title="Log in to Dunlin">
+      <Form class="stack" onSubmit={login.run}>
+        {expired && !login.error && <Notice tone="warning">Your login is no longer valid, or the cluster now requires one.</Notice>}
+        <Field label="User">
+          <input ref={first} required autocomplete="username" autocapitalize="none" value={user} onInput={(e) => setUser(e.currentTarget.value)} />
+        </Field>
+        <Field label="Password">
+          <input required type="password" autocomplete="current-password" value={password} onInput={(e) => setPassword(e.currentTarget.value)} />
+        </Field>
+        <ErrorNotice error={login.error} />
+        <button class="primary" aria-busy={login.busy}>
+          Log in
+        </button>
+      </Form>
+      <p class="hint">
+        Your password stays in this tab's memory, so a reload logs you out. <code>dunlin user add</code> creates users.
+      </p>
+    </Entrance>
+  );
+}
+
+/** Shown in place of the login form, so that no password is sent where it would be refused. */
+export function Unreachable({ error, retry }: { error: Error; retry: () => void }) {
+  const needsTls = error instanceof ApiError && error.status === 403 && location.protocol === "http:";
+  return (
+    <Entrance title="The console cannot start">
+      <ErrorNotice error={error} retry={retry} />
+      {needsTls && (
+        <a class="button primary" href={location.href.replace(/^http:/, "https:")}>
+          Continue with HTTPS
+        </a>
+      )}
+    </Entrance>
+  );
+}

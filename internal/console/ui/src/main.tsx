@@ -1,0 +1,8 @@
+import "uplot/dist/uPlot.min.css";
+import "./styles/base.css";
+import "./styles/components.css";
+import "./styles/views.css";
+import { render } from "preact";
+import { App } from "./app";
+
+render(<App />, document.getElementById("app")!);

@@ -1,0 +1,146 @@
+import type { ComponentChildren } from "preact";
+import { ApiError, get } from "../api";
+import { Card, Meter, PageHeader } from "../components/layout";
+import { Await, ErrorNotice, Notice } from "../components/states";
+import { bytes, capitalize, compact, count, duration, percent, plural, since } from "../format";
+import { type Loaded, useLoad } from "../load";
+import type { Params } from "../router";
+import type { Change, Diagnosis, Staleness, Status } from "../types";
+import { assess, consoleUrl, type Node } from "./condition";
+import { Health } from "./health";
+import { Nodes } from "./nodes";
+import { Rings } from "./ring";
+import { type History, TrafficCharts } from "./traffic";
+
+const everyMs = 4000;
+
+export function Overview({ params, traffic }: { params: Params; traffic: Loaded<History> }) {
+  const cluster = useLoad(
+    [],
+    async (signal) => {
+      // Together, so that the sentence and the table do not contradict each other.
+      const [status, diagnosis, staleness] = await Promise.all([
+        get<Status>("v1/status", { members: "all" }, signal),
+        get<Diagnosis>("v1/doctor", {}, signal),
+        // It only adds detail, and the Consistency view shows its errors.
+        get<Staleness>("v1/staleness", {}, signal).catch(() => undefined),
+      ]);
+      return { status, diagnosis, nodes: assess(status.members ?? [], staleness?.worst_case.behind ?? []), at: new Date().toISOString() };
+    },
+    everyMs,
+  );
+  const { data } = cluster;
+  // Traffic is polled more often and with less patience, so it is the first to miss the node.
+  const lost = traffic.error instanceof ApiError && traffic.error.status === 0;
+  const error = lost ? traffic.error : cluster.error;
+  const header = <PageHeader title="Overview" actions={data && <span class="hint">Dunlin {data.status.version} at {location.host}</span>} />;
+  if (!data) {
+    return (
+      <>
+        {header}
+        <Card>
+          <Await loaded={cluster}>{() => null}</Await>
+        </Card>
+      </>
+    );
+  }
+  return (
+    <>
+      {header}
+      {error ? <Outdated error={error} at={data.at} nodes={data.nodes} /> : <Health diagnosis={data.diagnosis} nodes={data.nodes} />}
+      <div class={error ? "stack outdated" : "stack"}>
+        {data.status.change && <Progress change={data.status.change} />}
+        <Figures status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.failed} />
+        {!error && <ErrorNotice error={traffic.error} />}
+        <TrafficCharts traffic={traffic} />
+        <div class="columns topology">
+          <Rings nodes={data.nodes} />
+          <Nodes nodes={data.nodes} filter={params.node} />
+        </div>
+      </div>
+    </>
+  );
+}
+
+/** Replaces the verdict on health, which must not outlive the node that gave it. */
+function Outdated({ error, at, nodes }: { error: Error; at: string; nodes: Node[] }) {
+  const others = nodes.filter((n) => n.alive && !n.self).slice(0, 3);
+  return (
+    <Notice tone="critical">
+      <strong>{capitalize(error.message)}</strong> What you see is {since(at)} old.
+      {others.length > 0 && " Other nodes serve this console too:"}
+      {others.map((n) => (
+        <a key={n.id} class="spaced" href={consoleUrl(n)}>
+          {n.admin}
+        </a>
+      ))}
+    </Notice>
+  );
+}
+
+function Figure({ label, value, children }: { label: string; value: string; children: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd class="value">{value}</dd>
+      <dd class="hint clip">{children}</dd>
+    </div>
+  );
+}
+
+function Figures({ status, nodes, failed }: { status: Status; nodes: Node[]; failed?: number | null }) {
+  const sum = (of: (n: Node) => number | undefined) => nodes.reduce((total, n) => total + (of(n) ?? 0), 0);
+  const up = nodes.filter((n) => n.alive).length;
+  const unreported = nodes.filter((n) => !n.disk).length;
+  const hints = sum((n) => n.hints_pending?.hints);
+  const datacenters = new Set(nodes.map((n) => n.datacenter)).size;
+  const backup = status.last_backup;
+  return (
+    <dl class="card figures">
+      <Figure label="Nodes up" value={`${up} of ${nodes.length}`}>
+        in {plural(datacenters, "datacenter")}
+      </Figure>
+      <Figure label="Stored" value={bytes(sum((n) => n.disk?.stored_bytes))}>
+        {unreported > 0 ? `without ${plural(unreported, "node")}` : "all replicas together"}
+      </Figure>
+      <Figure label="Pending hints" value={count(hints)}>
+        {hints > 0 ? `${bytes(sum((n) => n.hints_pending?.bytes))} to replay` : "nothing to replay"}
+      </Figure>
+      <Figure label="Failed requests" value={failed == null ? "–" : compact(failed)}>
+        per second
+      </Figure>
+      <Figure label="Last backup" value={backup ? `${since(backup.finished)} ago` : "None"}>
+        {backup ? <span title={`${backup.id} in ${backup.destination}`}>{backup.destination}</span> : <code>dunlin backup create</code>}
+      </Figure>
+    </dl>
+  );
+}
+
+const phases: Record<string, string> = {
+  announced: "Announcing it to all nodes",
+  streaming: "Copying data",
+  flipped: "Switching reads to the new replicas",
+};
+
+function Progress({ change }: { change: Change }) {
+  const share = change.ranges > 0 ? change.done / change.ranges : 0;
+  const facts = [
+    `${count(change.done)} of ${plural(change.ranges, "range replica")}`,
+    `${bytes(change.bytes_done)} of about ${bytes(change.bytes_total)}`,
+    change.bytes_per_second && `${bytes(change.bytes_per_second)}/s`,
+    change.remaining_seconds && `about ${duration(change.remaining_seconds)} left`,
+  ];
+  return (
+    <Card title={`Topology change: ${change.kind}`} note={phases[change.phase] ?? change.phase} actions={<strong>{percent(share)}</strong>}>
+      <div class="body progress">
+        <Meter share={share} />
+        <p class="hint">{facts.filter(Boolean).join(" · ")}</p>
+        {change.waiting?.map((reason) => (
+          <Notice key={reason} tone="info">
+            {capitalize(reason)}
+          </Notice>
+        ))}
+      </div>
+    </Card>
+  );
+}

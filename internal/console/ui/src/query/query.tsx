@@ -1,0 +1,113 @@
+import { useRef, useState } from "preact/hooks";
+import { cql, get, type Statement } from "../api";
+import { Form, Segments, Select } from "../components/controls";
+import { Icon } from "../components/icon";
+import { Card, PageHeader } from "../components/layout";
+import { useAction, useLoad } from "../load";
+import { seesCluster, useSession } from "../permissions";
+import { type Params, update, useDraft } from "../router";
+import type { Status } from "../types";
+import { type Page, Results } from "./results";
+import { listTables, TableSchema, TableTree } from "./schema";
+
+const levels = ["one", "local_one", "quorum", "local_quorum", "each_quorum", "all"];
+
+/** The URL goes into the browser's history, where no password belongs. */
+const linkable = (text: string) => !/password/i.test(text) && text.length <= 8000;
+
+export function QueryView({ params }: { params: Params }) {
+  const { table, keyspace, consistency = "quorum" } = params;
+  const [text, setText] = useDraft(params.q);
+  const editor = useRef<HTMLTextAreaElement>(null);
+  // Choosing a table shows its schema, until a statement is run.
+  const [resultOver, setResultOver] = useState<string>();
+  const showsSchema = table !== undefined && table !== resultOver;
+
+  const tables = useLoad([], listTables);
+  const status = useLoad(seesCluster(useSession()) ? [] : null, (signal) => get<Status>("v1/status", {}, signal));
+  const [schemaChanges, setSchemaChanges] = useState(0);
+
+  const execution = useAction(async (statement: Statement, cursors: string[]): Promise<Page> => {
+    const started = performance.now();
+    const result = await cql({ ...statement, cursor: cursors.at(-1) });
+    if (result.keyspace) {
+      update({ keyspace: result.keyspace }, "replace");
+    }
+    if (result.changed) {
+      tables.reload();
+      status.reload();
+      setSchemaChanges((n) => n + 1);
+    }
+    return { statement, cursors, result, seconds: (performance.now() - started) / 1000 };
+  });
+
+  const keepInUrl = (statement: string) => {
+    if (linkable(statement)) {
+      update({ q: statement }, "replace");
+    }
+  };
+  const run = (statement: string) => {
+    if (statement.trim() === "") {
+      editor.current?.focus();
+      return;
+    }
+    setText(statement);
+    keepInUrl(statement);
+    setResultOver(table);
+    void execution.run({ statement, keyspace, consistency }, []);
+  };
+  const runOnCtrlEnter = (event: KeyboardEvent) => {
+    if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
+      event.preventDefault();
+      run(editor.current!.value);
+    }
+  };
+
+  const sizes = status.data?.tables ?? [];
+  const keyspaces = ["", ...(tables.data?.keys() ?? [])];
+  const tabs = table && (
+    <Segments label="Show" value={showsSchema ? "Schema" : "Result"} options={["Result", "Schema"]} onChange={(tab) => setResultOver(tab === "Result" ? table : undefined)} />
+  );
+  return (
+    <>
+      <PageHeader title="Query" />
+      <div class="columns browser">
+        <TableTree tables={tables} sizes={sizes} params={params} onChoose={() => setResultOver(undefined)} />
+        <div class="stack">
+          <Card>
+            <Form class="editor" onSubmit={() => run(text)}>
+              <textarea
+                ref={editor}
+                aria-label="CQL statement"
+                placeholder="SELECT * FROM dunlin.events LIMIT 10"
+                rows={5}
+                spellcheck={false}
+                autocapitalize="none"
+                value={text}
+                onInput={(e) => setText(e.currentTarget.value)}
+                onBlur={() => keepInUrl(text)}
+                onKeyDown={runOnCtrlEnter}
+              />
+              <div class="toolbar centered inline">
+                <Select label="Keyspace" value={keyspace ?? ""} options={keyspaces} describe={(k) => k || "none"} onChange={(k) => update({ keyspace: k }, "replace")} />
+                <Select label="Consistency" value={consistency} options={levels} onChange={(level) => update({ consistency: level }, "replace")} />
+                <span class="hint grow end">
+                  <kbd>{/Mac/.test(navigator.userAgent) ? "⌘" : "Ctrl"}</kbd> <kbd>Enter</kbd>
+                </span>
+                <button class="primary" aria-busy={execution.busy}>
+                  <Icon name="play" />
+                  Run
+                </button>
+              </div>
+            </Form>
+          </Card>
+          {showsSchema ? (
+            <TableSchema key={schemaChanges} name={table} size={sizes.find((t) => t.name === table)} tabs={tabs} run={run} />
+          ) : (
+            <Results execution={execution} tabs={tabs} />
+          )}
+        </div>
+      </div>
+    </>
+  );
+}

@@ -1,0 +1,123 @@
+import { useContext, useEffect, useRef } from "preact/hooks";
+import { Icon } from "./components/icon";
+import { Card } from "./components/layout";
+import { Empty } from "./components/states";
+import { Consistency } from "./consistency/consistency";
+import { capitalize } from "./format";
+import { Overview } from "./overview/overview";
+import { useTraffic } from "./overview/traffic";
+import { seesCluster, useSession } from "./permissions";
+import { QueryView } from "./query/query";
+import { href, type Params, useRoute } from "./router";
+import { StreamList } from "./streams/list";
+import { Stream } from "./streams/stream";
+import { ThemeContext } from "./theme";
+
+const views = ["overview", "streams", "consistency", "query"] as const;
+
+export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onToggleTheme: () => void }) {
+  const session = useSession();
+  const theme = useContext(ThemeContext);
+  const offered = views.filter((name) => name !== "overview" || seesCluster(session));
+  const route = useRoute();
+  const view = route.view || offered[0]!;
+  // Polled here, so that the charts keep their history while another view is open.
+  const traffic = useTraffic(seesCluster(session));
+  const main = useRef<HTMLElement>(null);
+  // Each view's link leads back to where the user left it.
+  const lastParams = useRef(new Map<string, Params>()).current;
+  lastParams.set(view, route.params);
+
+  const subject = route.params.stream ?? capitalize(view);
+  useEffect(() => {
+    document.title = `${subject} · ${session.cluster ?? "Dunlin"}`;
+    scrollTo(0, 0);
+  }, [subject, session.cluster]);
+  useEffect(() => {
+    addEventListener("keydown", focusSearchOnSlash);
+    return () => removeEventListener("keydown", focusSearchOnSlash);
+  }, []);
+
+  function content() {
+    const { params } = route;
+    if (view === "overview") {
+      return seesCluster(session) ? <Overview params={params} traffic={traffic} /> : <Refused title="The overview is for administrators" />;
+    }
+    if (view === "consistency") {
+      return <Consistency params={params} />;
+    }
+    if (view !== "streams" && view !== "query") {
+      return <Refused title="There is no such page" />;
+    }
+    if (session.data_refused) {
+      return <Refused title="Data is not available from here" reason={`${capitalize(session.data_refused)}.`} />;
+    }
+    if (view === "query") {
+      return <QueryView params={params} />;
+    }
+    return params.stream ? <Stream key={params.stream} name={params.stream} params={params} /> : <StreamList params={params} />;
+  }
+
+  return (
+    <div class="shell">
+      <button class="skip" onClick={() => main.current?.focus()}>
+        Skip to content
+      </button>
+      <header class="sidebar">
+        <a class="brand" href="#/">
+          <img src="console/icon.svg" alt="" width={32} height={32} />
+          <span>
+            <strong>Dunlin</strong>
+            <small title={`Served by ${location.host}`}>{session.cluster ?? "not a member yet"}</small>
+          </span>
+        </a>
+        <nav aria-label="Views">
+          {offered.map((name) => (
+            <a key={name} href={href(name, name === view ? {} : lastParams.get(name))} aria-current={name === view ? "page" : undefined}>
+              <Icon name={name} />
+              {capitalize(name)}
+            </a>
+          ))}
+        </nav>
+        <footer>
+          <button onClick={onToggleTheme}>
+            <Icon name={theme === "dark" ? "sun" : "moon"} />
+            {theme === "dark" ? "Light theme" : "Dark theme"}
+          </button>
+          {session.user && (
+            <button onClick={onLogOut}>
+              <Icon name="logout" />
+              Log out
+            </button>
+          )}
+          <p>
+            <Icon name={session.user ? "user" : "unlocked"} />
+            <span class="clip">{session.user ?? "Authentication is off"}</span>
+          </p>
+        </footer>
+      </header>
+      <main ref={main} tabIndex={-1}>
+        {content()}
+      </main>
+    </div>
+  );
+}
+
+function Refused({ title, reason = "Choose another view from the menu." }: { title: string; reason?: string }) {
+  return (
+    <Card>
+      <Empty icon="locked" title={title}>
+        {reason}
+      </Empty>
+    </Card>
+  );
+}
+
+function focusSearchOnSlash(event: KeyboardEvent) {
+  const typing = event.target instanceof Element && event.target.matches("input, textarea, select");
+  const search = document.querySelector<HTMLInputElement>("input[type=search]");
+  if (event.key === "/" && !event.ctrlKey && !event.metaKey && !typing && search) {
+    event.preventDefault();
+    search.select();
+  }
+}

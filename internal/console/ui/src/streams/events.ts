@@ -1,0 +1,84 @@
+import { request } from "../api";
+import { rawMember } from "../json";
+import type { Watermark } from "../types";
+
+export interface StoredEvent {
+  id: string;
+  time: string;
+  type?: string;
+  /** JSON, as the node has sent it. */
+  data: string;
+}
+
+const ndjson = { Accept: "application/x-ndjson" };
+
+function parseLine(line: string): StoredEvent | Watermark {
+  const parsed: StoredEvent | Watermark = JSON.parse(line);
+  return "id" in parsed ? { ...parsed, data: rawMember(line, "data") ?? "null" } : parsed;
+}
+
+/** Yields the complete lines of a response, as they arrive. */
+async function* lines(response: Response): AsyncGenerator<string> {
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const parts = (rest + chunk.value).split("\n");
+    rest = parts.pop()!;
+    yield* parts.filter((line) => line.trim() !== "");
+  }
+}
+
+export interface Selection {
+  stream: string;
+  order: string;
+  from?: string;
+  to?: string;
+  type?: string;
+  cursor?: string;
+}
+
+const pageSize = 50;
+/** The API does not filter pages by type. The console does, in up to so many requests of so many events. */
+const search = { requests: 25, events: 200 };
+
+export async function readPage({ type, cursor, ...range }: Selection, signal: AbortSignal) {
+  const events: StoredEvent[] = [];
+  const enough = type ? pageSize : 1;
+  let searched = 0;
+  let next = cursor;
+  for (let i = 0; i < search.requests && events.length < enough; i++) {
+    const query = { ...range, cursor: next, limit: type ? search.events : pageSize };
+    const response = await request("v1/stream/events", { query, headers: ndjson, signal });
+    for await (const line of lines(response)) {
+      const event = parseLine(line) as StoredEvent;
+      searched++;
+      if (!type || event.type === type) {
+        events.push(event);
+      }
+    }
+    next = response.headers.get("Dunlin-Next") ?? undefined;
+    if (!next) {
+      break;
+    }
+  }
+  return { events, searched, next };
+}
+
+/** Yields events and watermarks until the node ends the response. */
+export async function* tail(query: { stream: string; type?: string; after?: string }, signal: AbortSignal) {
+  for await (const line of lines(await request("v1/stream/tail", { query, headers: ndjson, signal }))) {
+    yield parseLine(line);
+  }
+}
+
+/** Returns the new event's id. */
+export async function append(stream: string, type: string, data: string): Promise<string> {
+  try {
+    JSON.parse(data); // one complete value, so it cannot add members to the body below
+  } catch (cause) {
+    throw new Error(`The data is not JSON. ${(cause as Error).message}`);
+  }
+  const body = `{"type":${JSON.stringify(type || null)},"data":${data}}`;
+  const response = await request("v1/stream/events", { method: "POST", query: { stream }, headers: { "Content-Type": "application/json" }, body });
+  return (await response.json()).id;
+}

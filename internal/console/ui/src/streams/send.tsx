@@ -1,0 +1,60 @@
+import { useRef, useState } from "preact/hooks";
+import { Field, Form } from "../components/controls";
+import { Icon } from "../components/icon";
+import { ErrorNotice } from "../components/states";
+import { useAction } from "../load";
+import { append } from "./events";
+
+interface Props {
+  /** Without it, the user names the stream. */
+  stream?: string;
+  onSent: (stream: string, id: string) => void;
+}
+
+export function SendButton({ stream, onSent }: Props) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  const [name, setName] = useState(stream ?? "");
+  const [type, setType] = useState("test");
+  const [data, setData] = useState('{"hello": "world"}');
+  const send = useAction(async () => {
+    const id = await append(name, type, data);
+    dialog.current?.close();
+    onSent(name, id);
+  });
+  return (
+    <>
+      <button class="primary" onClick={() => dialog.current?.showModal()}>
+        <Icon name="plus" />
+        Send event
+      </button>
+      <dialog ref={dialog} class="card" aria-label="Send an event">
+        <Form class="stack" onSubmit={send.run}>
+          <div>
+            <h2>Send an event</h2>
+            <p class="hint">It is stored at quorum like any other, and the stream's consumers will receive it.</p>
+          </div>
+          {stream === undefined && (
+            <Field label="Stream">
+              <input required spellcheck={false} value={name} onInput={(e) => setName(e.currentTarget.value)} />
+            </Field>
+          )}
+          <Field label="Type">
+            <input spellcheck={false} value={type} onInput={(e) => setType(e.currentTarget.value)} />
+          </Field>
+          <Field label="Data (JSON)">
+            <textarea required rows={7} spellcheck={false} value={data} onInput={(e) => setData(e.currentTarget.value)} />
+          </Field>
+          <ErrorNotice error={send.error} />
+          <div class="actions">
+            <button type="button" onClick={() => dialog.current?.close()}>
+              Cancel
+            </button>
+            <button class="primary" aria-busy={send.busy}>
+              Send
+            </button>
+          </div>
+        </Form>
+      </dialog>
+    </>
+  );
+}

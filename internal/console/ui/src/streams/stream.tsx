@@ -1,0 +1,117 @@
+import { useState } from "preact/hooks";
+import { Field, Form, Pager, Segments, Select } from "../components/controls";
+import { Icon } from "../components/icon";
+import { Card, PageHeader } from "../components/layout";
+import { Await, Empty, Notice } from "../components/states";
+import { count, plural } from "../format";
+import { useLoad } from "../load";
+import { mayOnStream, useSession } from "../permissions";
+import { href, type Params, update, useDraft, usePaging } from "../router";
+import { EventTable } from "./event-table";
+import { readPage } from "./events";
+import { SendButton } from "./send";
+import { Tail } from "./tail";
+
+export function Stream({ name, params }: { name: string; params: Params }) {
+  const session = useSession();
+  const [sent, setSent] = useState<string>();
+  const live = params.mode === "live";
+  const title = (
+    <>
+      <a href={href("streams")}>Streams</a>
+      <Icon name="chevron" />
+      <span class="name" title={name}>
+        {name}
+      </span>
+    </>
+  );
+  const actions = (
+    <>
+      <Segments
+        label="Mode"
+        value={live ? "live" : ""}
+        options={["", "live"]}
+        describe={(mode) => (mode ? "Live tail" : "Browse")}
+        onChange={(mode) => update({ mode, cursor: undefined })}
+      />
+      {mayOnStream(session, "append", name) && <SendButton stream={name} onSent={(_, id) => setSent(id)} />}
+    </>
+  );
+  return (
+    <>
+      <PageHeader title={title} actions={actions} />
+      {sent && (
+        <Notice tone="good">
+          Stored the event <code>{sent}</code>
+        </Notice>
+      )}
+      {live ? <Tail stream={name} type={params.type} /> : <Browse stream={name} params={params} lastSent={sent} />}
+    </>
+  );
+}
+
+function Browse({ stream, params, lastSent }: { stream: string; params: Params; lastSent?: string }) {
+  const { from, to, type, cursor, order = "desc" } = params;
+  const selection = { stream, from, to, type, cursor, order };
+  const page = useLoad([selection, lastSent], (signal) => readPage(selection, signal));
+  const paging = usePaging(cursor, page.data?.next);
+  const filtered = !!(from || to || type);
+  return (
+    <Card>
+      <Filters params={params} order={order} refresh={page.reload} />
+      <Await loaded={page}>
+        {({ events, next }) => {
+          if (events.length > 0) {
+            return <EventTable events={events} opened={params.event} onOpen={(event) => update({ event }, "replace")} />;
+          }
+          if (next) {
+            return (
+              <Empty icon="search" title="None so far">
+                Next continues the search. A range of time makes it shorter.
+              </Empty>
+            );
+          }
+          return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : filtered ? "No event matches" : "This stream has no events"} />;
+        }}
+      </Await>
+      <Pager paging={paging}>
+        {page.data && plural(page.data.events.length, "event")}
+        {page.data && type && ` of this type, among ${count(page.data.searched)}`}
+      </Pager>
+    </Card>
+  );
+}
+
+function Filters({ params, order, refresh }: { params: Params; order: string; refresh: () => void }) {
+  const [from, setFrom] = useDraft(params.from);
+  const [to, setTo] = useDraft(params.to);
+  const [type, setType] = useDraft(params.type);
+  const apply = (changes: Params) => update({ from: from.trim(), to: to.trim(), type, cursor: undefined, event: undefined, ...changes });
+  const submit = () => {
+    apply({});
+    refresh();
+  };
+  return (
+    <Form class="toolbar" onSubmit={submit}>
+      <Field label="From (UTC)">
+        <input placeholder="YYYY-MM-DD hh:mm" value={from} onInput={(e) => setFrom(e.currentTarget.value)} />
+      </Field>
+      <Field label="Before (UTC)">
+        <input placeholder="YYYY-MM-DD hh:mm" value={to} onInput={(e) => setTo(e.currentTarget.value)} />
+      </Field>
+      <Field label="Type">
+        <input placeholder="Any" spellcheck={false} value={type} onInput={(e) => setType(e.currentTarget.value)} />
+      </Field>
+      <Select label="Order" value={order} options={["desc", "asc"]} describe={(o) => (o === "asc" ? "Oldest first" : "Newest first")} onChange={(o) => apply({ order: o })} />
+      <button>
+        <Icon name="refresh" />
+        Apply
+      </button>
+      {(params.from || params.to || params.type) && (
+        <button type="button" class="quiet" onClick={() => apply({ from: "", to: "", type: "" })}>
+          Clear
+        </button>
+      )}
+    </Form>
+  );
+}

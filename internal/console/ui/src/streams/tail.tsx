@@ -1,0 +1,132 @@
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { ApiError, asError } from "../api";
+import { Search } from "../components/controls";
+import { Icon } from "../components/icon";
+import { Badge, Card } from "../components/layout";
+import { Empty, ErrorNotice, Notice } from "../components/states";
+import { plural, shortId, timestamp } from "../format";
+import { pause, useVisible } from "../load";
+import { update } from "../router";
+import type { Watermark } from "../types";
+import { EventTable } from "./event-table";
+import { type StoredEvent, tail } from "./events";
+
+const maxEvents = 200;
+const renderEveryMs = 250;
+const reconnectMs = 2000;
+
+interface Feed {
+  /** By id, oldest first. After a reconnect, events since the last watermark come again. */
+  events: Map<string, StoredEvent>;
+  watermark?: Watermark;
+  connected: boolean;
+  error?: Error;
+  changed: boolean;
+}
+
+const isFinal = (error?: Error) => error instanceof ApiError && error.status >= 400 && error.status < 500 && error.status !== 429;
+
+/** Tails into feed, and resumes from its last watermark whenever the response ends. */
+async function follow(feed: Feed, stream: string, type: string | undefined, signal: AbortSignal) {
+  while (!signal.aborted) {
+    let error: Error | undefined;
+    try {
+      for await (const item of tail({ stream, type, after: feed.watermark?.after }, signal)) {
+        if ("id" in item) {
+          feed.events.set(item.id, item);
+        } else {
+          feed.watermark = item;
+        }
+        if (feed.events.size > maxEvents) {
+          feed.events.delete(feed.events.keys().next().value!);
+        }
+        Object.assign(feed, { connected: true, error: undefined, changed: true });
+      }
+    } catch (thrown) {
+      error = thrown instanceof TypeError ? new Error("The connection to this node was lost.") : asError(thrown);
+    }
+    if (signal.aborted) {
+      return;
+    }
+    Object.assign(feed, { connected: false, error, changed: true });
+    if (isFinal(error)) {
+      return;
+    }
+    await pause(reconnectMs, signal);
+  }
+}
+
+/** A busy stream has more events than can be rendered, so rendering follows a timer. */
+function useFeed(stream: string, type: string | undefined, active: boolean): Feed {
+  // eslint-disable-next-line react-hooks/exhaustive-deps -- another selection starts an empty feed
+  const feed = useMemo((): Feed => ({ events: new Map(), connected: false, changed: false }), [stream, type]);
+  const [, setRenders] = useState(0);
+  useEffect(() => {
+    if (!active) {
+      return;
+    }
+    const controller = new AbortController();
+    void follow(feed, stream, type, controller.signal);
+    const timer = setInterval(() => {
+      if (feed.changed) {
+        feed.changed = false;
+        setRenders((n) => n + 1);
+      }
+    }, renderEveryMs);
+    return () => {
+      controller.abort();
+      clearInterval(timer);
+    };
+  }, [feed, stream, type, active]);
+  return feed;
+}
+
+export function Tail({ stream, type }: { stream: string; type?: string }) {
+  const [paused, setPaused] = useState(false);
+  const [opened, setOpened] = useState<string>();
+  // Browsers allow six connections to a host, which hidden tabs must not use up.
+  const visible = useVisible();
+  const feed = useFeed(stream, type, visible && !paused);
+  const events = [...feed.events.values()].reverse();
+  const { complete, waiting } = feed.watermark ?? {};
+  const open = (id?: string) => {
+    setOpened(id);
+    setPaused(true); // or the event would scroll away while it is read
+  };
+  return (
+    <Card>
+      <div class="toolbar centered">
+        <State feed={feed} paused={paused} />
+        <span class="hint grow" title="Every event that was acknowledged at quorum until then has been delivered">
+          {complete ? `Watermark: complete up to ${timestamp(complete)} UTC` : "No watermark yet"}
+        </span>
+        <Search label="Only this type" value={type} onSearch={(text) => update({ type: text }, "replace")} />
+        <button onClick={() => setPaused(!paused)}>
+          <Icon name={paused ? "play" : "pause"} />
+          {paused ? "Resume" : "Pause"}
+        </button>
+      </div>
+      <ErrorNotice error={feed.error} />
+      {waiting && <Notice tone="warning">The watermark waits for nodes that do not respond: {waiting.nodes.map(shortId).join(", ")}.</Notice>}
+      {events.length > 0 && <EventTable events={events} opened={opened} onOpen={open} />}
+      {events.length === 0 && !feed.error && (
+        <Empty icon="streams" title="Waiting for events">
+          New events appear here about a second after they are stored.
+        </Empty>
+      )}
+      {events.length > 0 && (
+        <footer class="pager hint">{events.length === maxEvents ? `The last ${maxEvents} events` : plural(events.length, "event")}, latest arrival first</footer>
+      )}
+    </Card>
+  );
+}
+
+function State({ feed, paused }: { feed: Feed; paused: boolean }) {
+  if (isFinal(feed.error)) {
+    return <Badge tone="critical">Stopped</Badge>;
+  }
+  if (paused) {
+    return <Badge>Paused</Badge>;
+  }
+  return feed.connected ? <Badge tone="good">Live</Badge> : <Badge tone="warning">Connecting</Badge>;
+}

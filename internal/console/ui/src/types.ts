@@ -1,0 +1,162 @@
+// The fields of the node's responses that the console reads.
+
+export interface Session {
+  protected: boolean;
+  cluster?: string;
+  user?: string;
+  administrator?: boolean;
+  grants?: Grant[];
+  data_refused?: string;
+}
+
+export interface Grant {
+  right: "read" | "append" | "write" | "define" | "admin";
+  on: string;
+}
+
+export interface Status {
+  version: string;
+  members: Member[] | null;
+  tables: Table[] | null;
+  change?: Change;
+  last_backup?: { id: string; destination: string; finished: string };
+}
+
+export interface Member {
+  id: string;
+  admin: string;
+  zone: string;
+  datacenter: string;
+  state: "normal" | "joining" | "leaving" | "dead";
+  self?: boolean;
+  alive: boolean;
+  since?: string;
+  detail?: string;
+  ranges_owned: number;
+  version?: string;
+  uptime_seconds?: number;
+  ready?: boolean;
+  disk?: { stored_bytes: number; free_bytes: number; total_bytes: number };
+  hints_pending?: { hints: number; bytes: number };
+}
+
+export interface Table {
+  name: string;
+  bytes: number;
+  window_seconds?: number;
+  retention_seconds?: number;
+}
+
+export interface Change {
+  kind: string;
+  phase: string;
+  ranges: number;
+  done: number;
+  bytes_total: number;
+  bytes_done: number;
+  bytes_per_second?: number;
+  remaining_seconds?: number;
+  waiting?: string[];
+}
+
+export interface Diagnosis {
+  healthy: boolean;
+  members: number;
+  findings: Finding[];
+}
+
+export interface Finding {
+  check: string;
+  severity: "critical" | "warning" | "note";
+  nodes?: string[];
+  summary: string;
+  detail?: string;
+  fixes?: { description: string; command: string; host?: string }[];
+}
+
+export interface Traffic {
+  members: Record<string, Counters>;
+  silent: string[];
+}
+
+export interface Counters {
+  uptime_seconds: number;
+  rows_written: number;
+  rows_read: number;
+  failed: number;
+  writes: Latencies;
+  reads: Latencies;
+}
+
+/** Requests by bucket. Bucket i ends at 2^(i/8) seconds. */
+export type Latencies = Record<string, number>;
+
+export interface StreamSummary {
+  stream: string;
+  last: string;
+  events: number;
+  bytes: number;
+  about: boolean;
+}
+
+export interface HeavyStream {
+  stream: string;
+  events: number;
+  bytes: number;
+}
+
+export interface Watermark {
+  after: string;
+  complete?: string;
+  waiting?: { nodes: string[]; ranges: number };
+}
+
+export interface Receipt {
+  latency_ms: number;
+  replicas: { node: string; outcome: string; latency_ms?: number }[];
+  repaired: boolean;
+  hinted: boolean;
+}
+
+export interface Staleness {
+  table: string;
+  window_seconds: number;
+  percentile: number;
+  samples: number;
+  samples_needed: number;
+  advice: { w: string; r: string; reason: string };
+  pairs: Pair[];
+  worst_case: { summary: string; behind: Laggard[]; silent: Laggard[] };
+}
+
+export interface Laggard {
+  node: string;
+  address: string;
+  reason: string;
+  seconds: number;
+}
+
+export interface Pair {
+  w: string;
+  r: string;
+  advised: boolean;
+  rejected: string;
+  overlap: "always" | "datacenter" | "never";
+  available: boolean;
+  copies: number;
+  write_survives: { nodes: number };
+  read_survives: { nodes: number };
+  bound: { state: "never" | "measured" | "unknown" | "unbounded"; seconds: number; likely_seconds: number };
+  write_p99_seconds: number | null;
+  read_p99_seconds: number | null;
+  curve: { seconds: number; bound: number; likely: number }[];
+}
+
+export interface CqlResult {
+  columns: { name: string; type: string }[];
+  rows: (string | null)[][];
+  next: string | null;
+  keyspace?: string;
+  changed?: string;
+  warnings?: string[];
+}

@@ -1,0 +1,47 @@
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { chromium } from "playwright-core";
+
+export function launch() {
+  const onPath = process.env.PATH.split(delimiter).map((dir) => join(dir, "chromium"));
+  const executablePath = process.env.CHROMIUM ?? onPath.find(existsSync);
+  if (!executablePath) {
+    throw new Error("chromium is not on PATH: install it, or set CHROMIUM to a browser's path");
+  }
+  return chromium.launch({ executablePath, args: ["--disable-gpu", "--disable-quic"] });
+}
+
+/** Opens a tab, and collects what must never happen in it. */
+export async function openTab(browser, origins) {
+  // The nodes' certificates come from their cluster's own CA.
+  const context = await browser.newContext({ viewport: { width: 1366, height: 860 }, ignoreHTTPSErrors: true });
+  const page = await context.newPage();
+  page.setDefaultTimeout(45_000);
+  const faults = [];
+  page.on("pageerror", (error) => faults.push(`exception: ${error.stack}`));
+  page.on("dialog", (dialog) => faults.push(`dialog: ${dialog.message()}`));
+  page.on("console", (message) => {
+    // Policy violations are logged as errors. So are the failed requests that the tests cause.
+    if (message.type() === "error" && !message.text().startsWith("Failed to load resource")) {
+      faults.push(`console: ${message.text()}`);
+    }
+  });
+  page.on("request", (request) => {
+    if (!origins.includes(new URL(request.url()).host)) {
+      faults.push(`request: ${request.url()}`);
+    }
+  });
+  return { page, faults };
+}
+
+/** Saves the page in both themes, if SCREENSHOTS names a directory. */
+export async function screenshot(page, name) {
+  if (!process.env.SCREENSHOTS) {
+    return;
+  }
+  for (const colorScheme of ["dark", "light"]) {
+    await page.emulateMedia({ colorScheme });
+    await page.waitForTimeout(300);
+    await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${colorScheme}.png`) });
+  }
+}

@@ -1,0 +1,374 @@
+// The console in Chromium, against three real nodes. The tests share the cluster, and run in order:
+// the last ones turn authentication on, which cannot be undone.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { after, before, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { launch, openTab, screenshot } from "./browser.js";
+import { Cluster } from "./cluster.js";
+
+const markup = `<img src=x onerror=alert(1)>"'&amp;</script>`;
+const oddName = `odd/../ ${markup}?a=b#c+%2F 港`;
+const cluster = new Cluster();
+let browser;
+
+before(async () => {
+  await cluster.start();
+  browser = await launch();
+  const tugs = Array.from({ length: 600 }, (_, i) => ({
+    stream: "harbour/tugs",
+    time: new Date(Date.UTC(2026, 2, 14, 6, i)).toISOString(),
+    type: i === 7 ? "aground" : ["position", "position", "tow_started", "position", "tow_ended"][i % 5],
+    data: { n: i, tug: ["Avocet", "Curlew", "Knot"][i % 3], knots: (i * 7) % 13, position: { lat: 53.54, lon: 9.97 }, towing: i % 5 === 2 },
+  }));
+  await cluster.append([...tugs, ...Array.from({ length: 40 }, (_, i) => ({ stream: `sensors/buoy-${10 + i}`, data: { i } }))]);
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster.stop();
+});
+
+/** A test with a tab of its own. It also fails on an exception, a policy violation or a request to another host. */
+function browserTest(name, body) {
+  test(name, async () => {
+    const { page, faults } = await openTab(browser, [1, 2, 3].map((n) => `${cluster.host(n)}:7483`));
+    try {
+      await body(page);
+    } catch (error) {
+      const shown = await page.locator("body").innerText();
+      throw new Error(`${error.message}\n${faults.join("\n")}\nThe page shows:\n${shown.slice(0, 1500)}`, { cause: error });
+    } finally {
+      await page.context().close();
+    }
+    assert.deepEqual(faults, []);
+  });
+}
+
+const open = (page, fragment, n = 1) => page.goto(`${cluster.admin(n)}/#/${fragment}`);
+const see = (scope, text) => scope.getByText(text).filter({ visible: true }).first().waitFor();
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const link = (page, name) => page.getByRole("link", { name, exact: true });
+const rows = (page, table) => page.getByRole("table", { name: table }).locator("tbody tr");
+const nodeRow = (page, n) => rows(page, "Nodes").filter({ hasText: cluster.host(n) });
+
+async function runCql(page, statement) {
+  await page.getByLabel("CQL statement").fill(statement);
+  await page.keyboard.press("Control+Enter");
+}
+
+async function sendEvent(page, data) {
+  await button(page, "Send event").click();
+  await page.getByLabel("Data (JSON)").fill(data);
+  await button(page, "Send").click();
+}
+
+/** Writes and reads through the second node, while body runs. */
+async function underLoad(body) {
+  let running = true;
+  const load = (async () => {
+    const streams = ["harbour/cranes", "harbour/cranes", "harbour/cranes", "harbour/gates", "harbour/gates", "harbour/pilots"];
+    for (let i = 0; running; i++) {
+      await cluster.append(Array.from({ length: 30 }, (_, j) => ({ stream: streams[j % streams.length], type: "moved", data: { i, j } })), 2);
+      await (await fetch(`http://${cluster.host(2)}:7480/v1/stream/events?stream=harbour/tugs&limit=10`)).text();
+      await sleep(40);
+    }
+  })();
+  try {
+    await Promise.race([body(), load]);
+  } finally {
+    running = false;
+    await load;
+  }
+}
+
+browserTest("the overview shows health, other nodes' traffic, and the last backup", async (page) => {
+  await open(page, "");
+  await see(page, "The cluster is healthy: all 3 nodes are up.");
+  assert.equal(await rows(page, "Nodes").count(), 3);
+  await underLoad(async () => {
+    await see(page.getByRole("figure", { name: "Throughput" }), /Written [1-9]/);
+    await see(page.getByRole("figure", { name: "Write latency" }), /p99 [\d.]+ m?s/);
+    await see(page.getByRole("figure", { name: "Read latency" }), /p99 [\d.]+ m?s/);
+    await cluster.command("backup", "create", join(cluster.dir, "backups"));
+    await see(page, /^\d+s ago$/);
+    await screenshot(page, "overview");
+  });
+  await page.keyboard.press("/");
+  await page.keyboard.type("zone-b");
+  await nodeRow(page, 1).waitFor({ state: "detached" });
+  await page.reload();
+  await nodeRow(page, 2).waitFor();
+  assert.equal(await rows(page, "Nodes").count(), 1);
+});
+
+browserTest("streams are found by prefix, and paged", async (page) => {
+  await open(page, "streams");
+  await underLoad(() => see(page.getByRole("listitem").filter({ hasText: "harbour/cranes" }), "events/s"));
+  await screenshot(page, "streams");
+  await page.getByLabel("Find by prefix").pressSequentially("sensors/");
+  await see(page, "sensors/buoy-34");
+  await button(page, "Next").click();
+  await see(page, "15 streams");
+  await button(page, "Previous").click();
+  await see(page, "sensors/buoy-10");
+  await page.getByLabel("Find by prefix").fill("nothing");
+  await see(page, "No stream has this prefix");
+});
+
+browserTest("events are paged by time and type, and a link keeps the selection", async (page) => {
+  await open(page, "streams?stream=harbour/tugs");
+  await see(page, '{"n":599,');
+  await button(page, "Next").click();
+  await see(page, '{"n":549,');
+  await rows(page, "Events").nth(2).getByRole("button").press("Enter");
+  await page.reload();
+  await see(page.locator("pre"), '"n": 547');
+  await screenshot(page, "events");
+
+  const filters = page.locator("form.toolbar");
+  await filters.getByLabel("Type").fill("aground");
+  await page.keyboard.press("Enter");
+  await see(page, "1 event of this type, among 600");
+  await button(page, "Clear").click();
+  await see(page, '{"n":599,');
+  for (const from of ["2026-03-14 06:10", " 2026-03-14T07:10:00+01:00 ", "1773468600"]) {
+    await filters.getByLabel("From").fill(from);
+    await filters.getByLabel("Before").fill("2026-03-14 06:13");
+    await page.keyboard.press("Enter");
+    await see(page, "3 events");
+    await page.goBack();
+    await see(page, "50 events");
+  }
+  await filters.getByLabel("From").fill("01/02/2026");
+  await page.keyboard.press("Enter");
+  await see(page.getByRole("alert"), "01/02/2026");
+});
+
+browserTest("a tail shows new events and the watermark, and loses none in a pause", async (page) => {
+  await open(page, "streams?stream=harbour/live&mode=live");
+  await see(page, "Watermark: complete up to");
+  await sendEvent(page, "{oops");
+  await see(page, "The data is not JSON");
+  await screenshot(page, "send");
+  await page.getByLabel("Data (JSON)").fill('{\n  "big": 9007199254740993\n}');
+  await button(page, "Send").click();
+  await see(rows(page, "Events"), "9007199254740993");
+  await button(page, "Pause").click();
+  await cluster.append([{ stream: "harbour/live", type: "late", data: "during the pause" }], 2);
+  await button(page, "Resume").click();
+  await see(page, "during the pause");
+  assert.equal(await rows(page, "Events").count(), 2);
+  await screenshot(page, "tail");
+});
+
+browserTest("the consistency view times each replica, and shows the advisor", async (page) => {
+  await open(page, "consistency?w=all&r=one&percentile=90&stale=1s");
+  await page.getByRole("heading", { name: "Never stale" }).waitFor();
+  await button(page, "Write and read").click();
+  await see(page, "The read saw the write");
+  assert.equal(await page.getByRole("region", { name: "Write at all" }).getByRole("listitem").filter({ hasText: /\d m?s$/ }).count(), 3);
+  await see(page.getByRole("region", { name: "Read at one" }), "not asked");
+  await see(rows(page, "Pairs of levels"), "Advised");
+  await button(page, "quorum / one").click();
+  await page.getByRole("figure", { name: "Staleness curve" }).waitFor();
+  assert.match(page.url(), /w=quorum&r=one/);
+  await button(page, "Write and read").click();
+  await see(page, "Write at quorum");
+  await page.evaluate(() => scrollTo(0, 0));
+  await screenshot(page, "consistency");
+});
+
+browserTest("CQL is run and paged, and the schema is browsed", async (page) => {
+  await open(page, "query");
+  await runCql(page, "CREATE KEYSPACE port WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};");
+  await see(page, "CREATED KEYSPACE port");
+  await runCql(page, "USE port");
+  await see(page, "Using the keyspace port");
+  await runCql(page, 'CREATE TABLE "Ships" (flag text, imo bigint, name text, tags set<text>, PRIMARY KEY (flag, imo))');
+  await page.getByRole("link", { name: "Ships" }).click();
+  await see(rows(page, "Columns").filter({ hasText: "flag" }), "Partition key");
+  await see(page, "on this node");
+  await screenshot(page, "schema");
+  await cluster.cql(`INSERT INTO port."Ships" (flag, imo) VALUES ('DE', 9007199254740993)`);
+  await button(page, "Show rows").click();
+  await see(rows(page, "Result"), "9007199254740993");
+
+  await runCql(page, "SELECT * FROM dunlin.events WHERE stream = 'harbour/tugs' LIMIT 130");
+  await see(page, "Page 1 · 100 rows");
+  await screenshot(page, "query");
+  await button(page, "Next").click();
+  await see(page, "Page 2 · 30 rows");
+  await button(page, "Previous").click();
+  await see(page, "Page 1 · 100 rows");
+  await runCql(page, "SELEC 1");
+  await see(page.getByRole("alert"), "SELEC");
+  await runCql(page, "CREATE ROLE x WITH PASSWORD = 'sesame'");
+  assert.doesNotMatch(page.url(), /sesame/);
+});
+
+browserTest("a link from another site opens the console, but runs nothing", async (page) => {
+  const statements = [];
+  page.on("request", (request) => statements.push(request.postData() ?? ""));
+  await page.setContent(`<a href="${cluster.admin()}/#/query?q=DROP+KEYSPACE+port">link</a>`);
+  await link(page, "link").click();
+  await page.getByRole("link", { name: "Ships" }).waitFor();
+  assert.equal(await page.getByLabel("CQL statement").inputValue(), "DROP KEYSPACE port");
+  assert.doesNotMatch(statements.join(), /DROP/);
+});
+
+browserTest("markup in names and data stays text", async (page) => {
+  const literal = `'${markup.replaceAll("'", "''")}'`;
+  const column = `"${markup.replaceAll('"', '""')}"`;
+  await cluster.append([{ stream: oddName, type: markup, data: { [markup]: markup } }]);
+  await cluster.cql(`CREATE TABLE port.odd (${column} text PRIMARY KEY)`);
+  await cluster.cql(`INSERT INTO port.odd (${column}) VALUES (${literal})`);
+  const noElement = async () => assert.equal(await page.locator("main img, main script").count(), 0);
+
+  await open(page, "streams?prefix=odd");
+  await rows(page, "Streams").getByRole("link").click();
+  await rows(page, "Events").getByRole("button").click();
+  assert.equal(await page.locator("h1 .name").textContent(), oddName);
+  assert.deepEqual(JSON.parse(await page.locator("pre").textContent()), { [markup]: markup });
+  await noElement();
+  await screenshot(page, "markup");
+
+  await open(page, "query?table=port.odd");
+  await see(rows(page, "Columns"), markup);
+  await noElement();
+  await button(page, "Show rows").click();
+  assert.equal(await rows(page, "Result").textContent(), markup);
+  await noElement();
+});
+
+// The one test with made-up responses: a hundred processes would not fit a test machine.
+browserTest("the overview stays usable with 100 nodes and a join", async (page) => {
+  await page.route("**/v1/status?*", async (route) => {
+    const status = await (await fetch(route.request().url())).json();
+    const members = Array.from({ length: 100 }, (_, i) => ({
+      ...status.members[0],
+      id: `${(0x10000000 + i * 0x123457).toString(16)}-0`,
+      admin: `10.0.${i % 2}.${i}:7483`,
+      datacenter: ["eu-west", "us-east"][i % 2],
+      zone: `zone-${"abc"[i % 3]}`,
+      self: i === 0,
+      alive: i !== 77,
+      state: i === 99 ? "joining" : "normal",
+      ranges_owned: i === 99 ? 0 : 10,
+    }));
+    const change = { kind: "join", phase: "streaming", ranges: 40, done: 10, bytes_total: 8e10, bytes_done: 2e10, bytes_per_second: 9e7, remaining_seconds: 660 };
+    await route.fulfill({ json: { ...status, members, change } });
+  });
+  await open(page, "overview");
+  await see(page, "1 of 100 nodes is down");
+  await see(page, "about 11m left");
+  assert.match(await rows(page, "Nodes").first().textContent(), /10\.0\.1\.77.*Down/);
+  assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 1366);
+  await page.setViewportSize({ width: 1280, height: 1100 });
+  await screenshot(page, "hundred");
+});
+
+browserTest("a killed node shows up, falls behind, and recovers", async (page) => {
+  await open(page, "overview");
+  await see(page, "The cluster is healthy");
+  await cluster.kill(3);
+  await see(page, "1 of 3 nodes is down");
+  await see(nodeRow(page, 3), "Down");
+  await cluster.append([{ stream: "harbour/missed", data: 1 }]);
+  await see(nodeRow(page, 3), /\d+ hints?/);
+  await page.locator(".findings summary").first().click();
+  await screenshot(page, "down");
+
+  await link(page, "Consistency").click();
+  await button(page, "Write and read").click();
+  await see(page.getByRole("listitem").filter({ hasText: cluster.host(3) }), "down");
+  await page.getByRole("radiogroup", { name: "Write level" }).getByLabel("all").check();
+  await button(page, "Write and read").click();
+  await see(page.getByRole("alert"), "need 3 replicas");
+
+  await link(page, "Overview").click();
+  await cluster.startNode(3);
+  await see(page, "The cluster is healthy: all 3 nodes are up.");
+  await nodeRow(page, 3).getByText("Up", { exact: true }).waitFor();
+});
+
+browserTest("when its own node stops, the console says so, and later goes on", async (page) => {
+  const tail = await page.context().newPage();
+  await open(tail, "streams?stream=harbour/restart&mode=live", 3);
+  await see(tail, "Watermark: complete up to");
+  await open(page, "overview", 3);
+  await see(page, "The cluster is healthy");
+  assert.equal(await cluster.kill(3, "SIGTERM"), 0, cluster.log(3));
+  await see(page, "This node does not respond");
+  assert.equal(await page.getByText("healthy").count(), 0);
+  await screenshot(page, "lost");
+  await cluster.append([{ stream: "harbour/restart", data: "while it was away" }]);
+  await cluster.startNode(3);
+  await see(page, "The cluster is healthy");
+  await see(tail, "while it was away");
+});
+
+async function addUser(name, ...permissions) {
+  return JSON.parse(await cluster.command("user", "add", name, ...permissions, "-o", "json")).secret;
+}
+
+async function logIn(page, user, password) {
+  await page.getByLabel("User").fill(user);
+  await page.getByLabel("Password").fill(password);
+  await page.keyboard.press("Enter");
+}
+
+browserTest("a protected cluster asks for a login, which stays in memory", async (page) => {
+  await open(page, "overview");
+  await see(page, "Authentication is off");
+  await cluster.command("auth", "on");
+  await see(page, "the cluster now requires one");
+  const password = await addUser("ops", "--administrator");
+
+  await page.goto(`https://${cluster.host(1)}:7483/#/streams?stream=harbour/tugs`);
+  await logIn(page, "ops", "wröng 港");
+  await see(page, "Wrong user name or password");
+  await screenshot(page, "login");
+  await logIn(page, "ops", password);
+  await see(page, '{"n":599,');
+  await link(page, "Overview").click();
+  await see(page, "all 3 nodes are up");
+  assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+  await button(page, "Log out").click();
+  await logIn(page, "ops", password);
+  await see(page, "all 3 nodes are up");
+  await page.reload();
+  await see(page, "Log in to Dunlin");
+});
+
+browserTest("a user sees and does only what they may", async (page) => {
+  const password = await addUser("deckhand", "--read", "harbour/*");
+  await open(page, "");
+  await logIn(page, "deckhand", password);
+  await see(page, "You may read these streams");
+  await screenshot(page, "restricted");
+  assert.equal(await link(page, "Overview").count(), 0);
+  await link(page, "harbour/*").click();
+  await link(page, "harbour/tugs").click();
+  await see(page, '{"n":599,');
+  assert.equal(await button(page, "Send event").count(), 0);
+
+  await open(page, "streams?stream=sensors/buoy-10");
+  await see(page.getByRole("alert"), "sensors/buoy-10");
+  await open(page, "overview");
+  await see(page, "The overview is for administrators");
+  await open(page, "consistency");
+  await see(page, "You may not send this test");
+  await open(page, "query");
+  await runCql(page, "SELECT * FROM dunlin.events WHERE stream = 'harbour/tugs' LIMIT 3");
+  await see(page, "3 rows");
+  await runCql(page, 'SELECT * FROM port."Ships"');
+  await see(page.getByRole("alert"), /deckhand.*SELECT/);
+  await runCql(page, "DROP KEYSPACE port");
+  await see(page.getByRole("alert"), /deckhand.*DROP/);
+
+  await cluster.command("user", "drop", "deckhand");
+  await open(page, "streams?stream=harbour/tugs");
+  await see(page, "Your login is no longer valid");
+});

@@ -1,0 +1,50 @@
+// The console's pure functions, without a browser.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+
+async function load(path) {
+  const entry = fileURLToPath(new URL(`../src/${path}`, import.meta.url));
+  const { outputFiles } = await build({ entryPoints: [entry], bundle: true, format: "esm", write: false });
+  return import(`data:text/javascript,${encodeURIComponent(outputFiles[0].text)}`);
+}
+
+const { indent, rawMember } = await load("json.ts");
+const { rates } = await load("overview/rates.ts");
+const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
+const format = await load("format.ts");
+
+test("JSON is laid out as JSON.stringify does it, with its text unchanged", () => {
+  const laidOut = (json) => indent(json).map((token) => token.text).join("");
+  for (const value of [null, -1.5e-7, 'a "b", {c}: \\', [], {}, [[], {}, [1, { "": [true] }]], { data: { "a:": "\u2028\n" } }]) {
+    assert.equal(laidOut(JSON.stringify(value, null, "\t")), JSON.stringify(value, null, 2));
+    assert.equal(rawMember(JSON.stringify({ type: "data", x: { data: 1 }, data: value, z: 2 }), "data"), JSON.stringify(value));
+  }
+  assert.equal(laidOut('{"2":1.10,"1":9007199254740993}'), '{\n  "2": 1.10,\n  "1": 9007199254740993\n}');
+});
+
+test("rates add up over members, and leave out one that has restarted or just appeared", () => {
+  const node = (uptime, written, writes = {}) => ({ uptime_seconds: uptime, rows_written: written, rows_read: 0, failed: 0, writes, reads: {} });
+  const before = { a: node(10, 100, { "-80": 5 }), b: node(50, 0), restarted: node(99, 5), reset: node(1, 0, { 8: 9 }) };
+  const after = { a: node(12, 300, { "-80": 103 }), b: node(54, 40, { "-8": 2 }), restarted: node(1, 900), fresh: node(5, 900), reset: node(2, 0, { 16: 500 }) };
+  assert.deepEqual(rates(before, after), { written: 110, read: 0, failed: 0, writeP50: 2 ** -10, writeP99: 0.5, readP50: null, readP99: null });
+  assert.equal(rates({}, after).written, null);
+});
+
+test("permissions are read as the node writes them", () => {
+  const user = (right, on) => ({ protected: true, user: "u", grants: [{ right, on }] });
+  assert.ok(mayOnStream(user("write", "a/*"), "append", "a/b"));
+  assert.ok(!mayOnStream(user("write", "a/*"), "read", "a/b"));
+  assert.ok(mayOnStream(user("read", "stream:a*"), "read", "a*"));
+  assert.ok(!mayOnStream(user("read", "stream:a*"), "read", "ab"));
+  assert.ok(mayList(user("read", "*"), "") && mayList(user("read", "keyspace:dunlin"), ""));
+  assert.ok(!mayList(user("read", "a"), "a") && !mayList(user("read", "table:dunlin.kv"), ""));
+  assert.ok(mayOnValues(user("read", "table:dunlin.kv"), "read") && !mayOnValues(user("read", "*"), "read"));
+});
+
+test("sizes and times", () => {
+  assert.deepEqual([0, 1023, 1536, 1010 * 2 ** 20].map(format.bytes), ["0 B", "1023 B", "1.5 KiB", "1010 MiB"]);
+  assert.deepEqual([-1, 59.6, 3605, 90_000].map(format.duration), ["0s", "1m", "1h", "1d 1h"]);
+  assert.deepEqual([0.00042, 0.0846, 2.5].map(format.latency), ["0.42 ms", "84.6 ms", "2.5 s"]);
+});
