@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/http/httptrace"
 	"time"
 	"unicode/utf8"
 
@@ -14,7 +15,7 @@ import (
 // Append stores one event. Level is one, two, three, quorum, all, local_one, local_quorum,
 // each_quorum, a number, or empty for quorum. Local is the datacenter of the node that answers.
 //
-// When many goroutines append at once, their events share requests: see Config.NoBatching. Each
+// When many goroutines append at once, their events may share requests: see Config.Batching. Each
 // call still has its own result, and ends with its own context.
 func (c *Client) Append(ctx context.Context, stream string, ev Event, level string) (Appended, error) {
 	if err := c.identify(&ev); err != nil {
@@ -36,7 +37,7 @@ func (c *Client) Append(ctx context.Context, stream string, ev Event, level stri
 	select {
 	case <-b.done:
 	case <-ctx.Done():
-		c.batcher.leave(b)
+		c.batcher.leave(b, ctx.Err())
 		return Appended{}, fmt.Errorf("client: %w", ctx.Err())
 	}
 	if m.result.outcome == decided {
@@ -71,7 +72,10 @@ const memberBytes = 16 << 10
 
 // newMember prepares an event for a batch. It returns nil if the event must be sent alone.
 func (c *Client) newMember(ctx context.Context, stream string, ev Event) *member {
-	if c.cfg.NoBatching || time.Now().UnixNano() < c.unbatchedUntil.Load() {
+	if c.cfg.Batching == BatchingOff || time.Now().UnixNano() < c.unbatchedUntil.Load() {
+		return nil
+	}
+	if httptrace.ContextClientTrace(ctx) != nil { // net/http itself reads this value
 		return nil
 	}
 	// Data is stored byte for byte, apart from the white space around it. A line has no line breaks.

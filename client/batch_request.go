@@ -38,7 +38,7 @@ var errNoResponse = errors.New("client: the response ended before it reported on
 // sendBatch writes the events of a batch in one request, and completes the batch.
 func (c *Client) sendBatch(b *batch) {
 	defer close(b.done)
-	defer b.cancel()
+	defer b.cancel(nil)
 	r := &request{
 		method: http.MethodPost, path: "/v1/events", query: url.Values{"ack": {"each"}},
 		header: contentType("application/x-ndjson"), stamped: !c.appendOnly.Load(),

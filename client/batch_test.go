@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strconv"
 	"strings"
@@ -58,6 +59,7 @@ func withBusyClient(t *testing.T, test func(*testing.T, *busyClient)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := &busyClient{t: t}
 		c.Client = virtual(t, telling(c.receive))
+		c.cfg.Batching = BatchingOn
 		for range appendPermits {
 			c.start(t.Context(), "holder", Event{}, "")
 		}
@@ -85,7 +87,7 @@ func (c *busyClient) receive(r *http.Request) (*http.Response, error) {
 		}
 		return response, nil
 	case <-r.Context().Done():
-		return nil, r.Context().Err()
+		return nil, context.Cause(r.Context()) // as net/http does
 	}
 }
 
@@ -201,10 +203,50 @@ func TestWhatSharesNoRequest(t *testing.T) {
 				t.Errorf("%s: sent %s", name, r.URL)
 			}
 		}
-		c.cfg.NoBatching = true
+		c.start(httptrace.WithClientTrace(t.Context(), new(httptrace.ClientTrace)), "s", Event{}, "")
+		if r := c.received(1)[0]; httptrace.ContextClientTrace(r.Context()) == nil {
+			t.Error("a request has lost its trace")
+		}
+		c.cfg.Batching = BatchingOff
 		c.startAll("s")
 		c.received(1)
 	})
+}
+
+// TestAProgramsOwnTransportSeesEveryContext: it may take a user's credentials from there.
+func TestAProgramsOwnTransportSeesEveryContext(t *testing.T) {
+	type userKey struct{}
+	synctest.Test(t, func(t *testing.T) {
+		c := &busyClient{t: t}
+		c.Client = virtual(t, telling(c.receive))
+		const calls = 3 * appendPermits
+		for i := range calls {
+			user := strconv.Itoa(i)
+			c.start(context.WithValue(t.Context(), userKey{}, user), user, Event{}, "")
+		}
+		for _, r := range c.received(calls) {
+			if user := r.Context().Value(userKey{}); user != r.URL.Query().Get("stream") {
+				t.Errorf("%s was sent for the user %v", r.URL, user)
+			}
+		}
+	})
+}
+
+func TestBatchingIsOnWithoutAnHTTPClient(t *testing.T) {
+	for _, test := range []struct {
+		http        *http.Client
+		given, want Batching
+	}{
+		{nil, BatchingAuto, BatchingOn},
+		{nil, BatchingOff, BatchingOff},
+		{new(http.Client), BatchingAuto, BatchingOff},
+		{new(http.Client), BatchingOn, BatchingOn},
+	} {
+		c, err := New(Config{Nodes: []string{"db1"}, HTTP: test.http, Batching: test.given})
+		if err != nil || c.cfg.Batching != test.want {
+			t.Errorf("%+v: %v", test, err)
+		}
+	}
 }
 
 func TestVersionsOfOneEventGetTwoTimestamps(t *testing.T) {
@@ -287,6 +329,22 @@ func TestTheLastCallerCancelsTheRequest(t *testing.T) {
 		synctest.Wait()
 		if r.Context().Err() == nil {
 			t.Error("the request outlives its callers")
+		}
+	})
+}
+
+func TestANodeThatOutlastsABatchsDeadlinesIsAvoided(t *testing.T) {
+	withBusyClient(t, func(t *testing.T, c *busyClient) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		c.start(ctx, "s", Event{}, "")
+		hanging := "http://" + c.next().URL.Host
+		<-ctx.Done()
+		synctest.Wait()
+		for range c.nodes {
+			if c.pick().url == hanging {
+				t.Errorf("%s is asked again at once", hanging)
+			}
 		}
 	})
 }

@@ -48,7 +48,7 @@ type batch struct {
 
 	// ctx has no caller's values or deadline, since they are not the others'.
 	ctx     context.Context
-	cancel  context.CancelFunc
+	cancel  context.CancelCauseFunc
 	callers int // that still wait
 
 	done      chan struct{} // closed when timestamp and the members' results are set
@@ -123,15 +123,16 @@ func (q *batcher) release(l *lane) {
 	}
 }
 
-// leave is for a caller that stops waiting. The last one to leave cancels the request.
-func (q *batcher) leave(b *batch) {
+// leave is for a caller that stops waiting. The last one to leave cancels the request, with its own
+// reason: a node that has outlasted a deadline is avoided, as after a request of the caller's own.
+func (q *batcher) leave(b *batch, reason error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	b.callers--
 	if b.callers > 0 {
 		return
 	}
-	b.cancel()
+	b.cancel(reason)
 	if b.lane.open == b {
 		b.lane.open = nil
 	}
@@ -139,7 +140,7 @@ func (q *batcher) leave(b *batch) {
 
 func newBatch(l *lane) *batch {
 	b := &batch{lane: l, events: map[eventName]struct{}{}, done: make(chan struct{})}
-	b.ctx, b.cancel = context.WithCancel(context.Background())
+	b.ctx, b.cancel = context.WithCancelCause(context.Background())
 	return b
 }
 

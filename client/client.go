@@ -41,11 +41,25 @@ type Config struct {
 	Rand *rand.Rand
 	// Now is the clock for events that name no time; nil is time.Now.
 	Now func() time.Time
-	// NoBatching gives every call of Append a request of its own. By default, appends that find
-	// four requests of their level in flight share the next one, which costs the nodes far less.
-	// A shared request has none of the values of its callers' contexts, such as a trace.
-	NoBatching bool
+	// Batching says whether concurrent calls of Append share requests. By default they do,
+	// unless HTTP is set.
+	Batching Batching
 }
+
+// Batching says whether appends that find four requests of their level in flight share the next
+// one, which costs the nodes far less. A shared request has none of the values of its callers'
+// contexts.
+type Batching uint8
+
+const (
+	// BatchingAuto is BatchingOn if Config.HTTP is nil, and BatchingOff otherwise: a program's own
+	// HTTP client may take credentials, a proxy or a trace from each request's context.
+	BatchingAuto Batching = iota
+	// BatchingOn shares requests. A call whose context has an httptrace.ClientTrace is sent alone.
+	BatchingOn
+	// BatchingOff gives every call a request of its own.
+	BatchingOff
+)
 
 // DefaultConfig is a client of the local node.
 func DefaultConfig() Config {
@@ -63,6 +77,12 @@ func (c *Config) setDefaults() {
 	c.Stall = cmp.Or(c.Stall, d.Stall)
 	c.PauseMax = cmp.Or(c.PauseMax, max(d.PauseMax, c.PauseMin))
 	c.PauseMin = cmp.Or(c.PauseMin, min(d.PauseMin, c.PauseMax))
+	if c.Batching == BatchingAuto {
+		c.Batching = BatchingOn
+		if c.HTTP != nil {
+			c.Batching = BatchingOff
+		}
+	}
 }
 
 // baseURL completes an address that has no scheme.
@@ -90,6 +110,8 @@ func (c *Config) validate() error {
 		return errors.New("client: Timeout and Stall must be above 0")
 	case c.PauseMin <= 0 || c.PauseMax < c.PauseMin:
 		return errors.New("client: PauseMin must be above 0, and PauseMax not below it")
+	case c.Batching > BatchingOff:
+		return fmt.Errorf("client: Batching is %d: give BatchingAuto, BatchingOn or BatchingOff", c.Batching)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func TestOnlyAddressesAreRequired(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	for _, cfg := range []Config{{}, {Nodes: []string{""}}, {Nodes: []string{"db1/v1"}}, {Nodes: nodes, Attempts: -1}, {Nodes: nodes, Timeout: -1}} {
+	for _, cfg := range []Config{{}, {Nodes: []string{""}}, {Nodes: []string{"db1/v1"}}, {Nodes: nodes, Attempts: -1}, {Nodes: nodes, Timeout: -1}, {Nodes: nodes, Batching: 3}} {
 		if _, err := New(cfg); err == nil {
 			t.Errorf("%+v is accepted", cfg)
 		}

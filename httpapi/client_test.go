@@ -29,7 +29,7 @@ func (s *sharedRequests) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func (f *front) goClient(authorization string, change func(*client.Config)) *client.Client {
 	credentials, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(authorization, "Authorization: Basic "))
-	cfg := client.Config{Nodes: []string{f.url}, HTTP: f.client}
+	cfg := client.Config{Nodes: []string{f.url}, HTTP: f.client, Batching: client.BatchingOn}
 	cfg.Login.User, cfg.Login.Password, _ = strings.Cut(string(credentials), ":")
 	change(&cfg)
 	c, err := client.New(cfg)
@@ -66,7 +66,7 @@ func TestBatchedAppendsEqualSingleOnes(t *testing.T) {
 		login := f.users.Add("u", grant, "read own/*")
 		shared := &sharedRequests{RoundTripper: f.client.Transport}
 		batching := f.goClient(login, func(c *client.Config) { c.HTTP = &http.Client{Transport: shared} })
-		single := f.goClient(login, func(c *client.Config) { c.NoBatching = true })
+		single := f.goClient(login, func(c *client.Config) { c.Batching = client.BatchingOff })
 
 		const calls = 200
 		var results [calls]client.Appended

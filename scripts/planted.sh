@@ -186,6 +186,14 @@ scenario=TestVersionsOfOneEventGetTwoTimestamps
 plant 'client: two versions of an event share a timestamp' client/batcher.go '' \
   's/return !repeated \&\& /_ = repeated\n\treturn /'
 
+scenario=TestAProgramsOwnTransportSeesEveryContext
+plant "client: a program's own transport gets shared requests" client/client.go '' \
+  's/if c.HTTP != nil {/if false {/'
+
+scenario=TestANodeThatOutlastsABatchsDeadlinesIsAvoided
+plant 'client: a node that hangs is not avoided after a batch' client/batcher.go '' \
+  's/b.cancel(reason)/b.cancel(nil)/'
+
 scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'
