@@ -17,6 +17,8 @@ type Nodes struct {
 	Login  client.Login
 	// The levels at which events are written and read; empty: the nodes' own default.
 	WriteLevel, ReadLevel string
+	// ShareRequests lets concurrent writes of one event each share requests: see client.Batching.
+	ShareRequests bool
 }
 
 // Connect lets so many clients ask the nodes at some URLs. attempts are the tries of a request,
@@ -30,6 +32,10 @@ func (n *Nodes) Connect(urls []string, clients, attempts int, random *rand.Rand)
 	}
 	t.MaxIdleConnsPerHost, t.DisableCompression = clients, true
 	cfg.Login, cfg.HTTP = n.Login, &http.Client{Transport: t}
+	cfg.Batching = client.BatchingOff
+	if n.ShareRequests {
+		cfg.Batching = client.BatchingOn
+	}
 	n.client, err = client.New(cfg)
 	return err
 }

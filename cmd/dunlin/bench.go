@@ -41,6 +41,9 @@ are not retried unless --attempts is above 1.`,
 			if err := cfg.Validate(); err != nil {
 				return &usageError{err}
 			}
+			if target.ShareRequests && cfg.Batch > 1 {
+				return &usageError{errors.New("--share-requests applies only to writes of one event: omit it, or --batch")}
+			}
 			if err := target.connect(&nodes, ports, cfg.Clients); err != nil {
 				return &usageError{err}
 			}
@@ -69,6 +72,7 @@ are not retried unless --attempts is above 1.`,
 	f := cmd.Flags()
 	f.IntVar(&cfg.Clients, "clients", cfg.Clients, "concurrent clients, each with one request in flight")
 	f.IntVar(&cfg.Batch, "batch", cfg.Batch, "events per write request")
+	f.BoolVar(&target.ShareRequests, "share-requests", false, "with --batch 1, let concurrent writes share requests, as the Go client does")
 	f.DurationVar(&cfg.Duration, "duration", cfg.Duration, "length of the run")
 	f.Float64Var(&cfg.Rate, "rate", cfg.Rate, "operations per second over all clients; 0 is unlimited")
 	f.Var((*sizeFlag)(&cfg.ValueSize), "value-size", "size of an event's data, such as 256 or 4K")

@@ -28,6 +28,7 @@ func TestEveryCommandShowsHow(t *testing.T) {
 func TestWrongCommandLinesExitWithTwo(t *testing.T) {
 	for _, args := range [][]string{
 		{"bogus"}, {"event", "bogus"}, {"event", "append"}, {"event", "load"}, {"bench"}, {"bench", "delete"}, {"dev", "--nodes", "0"},
+		{"bench", "write", "--share-requests", "--batch", "2"},
 		{"serve", "extra"}, {"serve", "--zoen", "a"}, {"table", "set", "dunlin.events"}, {"version", "-o", "xml"}, {"status", "--admin", "nowhere"},
 		{"node", "bogus"}, {"node", "remove"}, {"node", "zone", "a"}, {"layout", "plan"}, {"layout", "bogus"}, {"keyspace", "replication", "k"}, {"recover", "--force"},
 		{"dev", "--add", "--remove", "3"}, {"dev", "--add", "--nodes", "4"}, {"dev", "--remove", "3", "--wipe"},

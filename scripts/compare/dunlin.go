@@ -30,7 +30,8 @@ func startDunlin(network int, connect func(context.Context, *system, *servers.Du
 
 // connectClient uses the Go client, which gathers concurrent appends into batches.
 func connectClient(_ context.Context, s *system, cluster *servers.Dunlin) error {
-	one, quorum := &bench.Nodes{ReadLevel: "one"}, &bench.Nodes{ReadLevel: "quorum"}
+	one := &bench.Nodes{ReadLevel: "one", ShareRequests: true}
+	quorum := &bench.Nodes{ReadLevel: "quorum", ShareRequests: true}
 	s.one, s.quorum = one, quorum
 	return errors.Join(
 		one.Connect(cluster.URLs(), clientsMax, 1, rand.New(rand.NewPCG(rand.Uint64(), 1))),
