@@ -22,7 +22,7 @@ import (
 
 // Env is the world around a node: the operating system's in production, the
 // simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish,
-// Founded and SkipDelay is needed.
+// Founded, SkipDelay and DataConnections is needed.
 type Env struct {
 	Network Network
 	// Handshake is how nodes prove their keys to each other; nil: by TLS.
@@ -50,6 +50,9 @@ type Env struct {
 	Fatal func(error)
 	// Simulated keeps tickers and large buffers out, for virtual time.
 	Simulated bool
+	// DataConnections is the most connections for writes and reads to one peer, up to 8;
+	// 0: it follows the cores and the memory budget.
+	DataConnections int
 }
 
 // SystemEnv is the operating system's world.

@@ -234,7 +234,11 @@ func (n *Node) openTransport(handler transport.Handler) error {
 	if err != nil {
 		return err
 	}
-	n.transport, err = transport.New(n.cfg.transport(), transport.Env{
+	cfg := n.cfg.transport()
+	if n.env.DataConnections != 0 {
+		cfg.DataConnections = n.env.DataConnections
+	}
+	n.transport, err = transport.New(cfg, transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
 		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
 		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn,

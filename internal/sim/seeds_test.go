@@ -15,6 +15,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/dunlindb/dunlin/node"
 )
 
 var (
@@ -84,8 +86,21 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
+// launchFor gives the nodes of two seeds in five several data connections to each peer, as large
+// machines have. The number differs from node to node.
+func launchFor(seed uint64) func(Env) (Node, error) {
+	if seed%5 != 2 && seed%5 != 4 {
+		return LaunchNode
+	}
+	return func(e Env) (Node, error) {
+		env := nodeEnv(e)
+		env.DataConnections = [...]int{4, 8, 3, 1, 2}[e.Index%5]
+		return node.Open(nodeConfig(e), env)
+	}
+}
+
 func runSeedOf(t *testing.T, seed uint64, verbose bool, change func(*Options)) {
-	o := DefaultOptions(seed, LaunchNode)
+	o := DefaultOptions(seed, launchFor(seed))
 	o.Length, o.Nodes = *virtualFlag, *nodesFlag
 	for _, name := range strings.FieldsFunc(*faultsFlag, func(r rune) bool { return r == ',' }) {
 		kind, err := KindNamed(name)
