@@ -18,6 +18,7 @@ func rows() []row {
 		{"Health", health()},
 		{"Requests", requests()},
 		{"Replicas", replicas()},
+		{"Staleness", staleness()},
 		{"Tables", tables()},
 		{"Storage and resources", storage()},
 	}
@@ -91,6 +92,22 @@ func replicas() panels {
 			query{maxBy("address", withAddress("dunlin_transport_peer_latency_seconds")), "{{address}}"}),
 		graph("Ranges to receive", units.Number, "What each node still lacks in the topology change in progress.",
 			query{sumBy("instance", "dunlin_rebalance_ranges - dunlin_rebalance_complete_ranges"), "{{instance}}"}).Decimals(0),
+	}
+}
+
+func staleness() panels {
+	const (
+		lag    = "dunlin_coordinator_visibility_lag_seconds"
+		labels = "placement, w, r"
+		legend = "w={{w}}, r={{r}} ({{placement}})"
+	)
+	within := sumBy(labels, rate(lag+`_bucket{le="0.1"}`))
+	return panels{
+		graph("Stale at most: p99", units.Seconds, "How long after its acknowledgement a write can be missed by a read, at levels that do not overlap. "+
+			"5 s means longer, or that writes miss a replica. Replicas that are behind can be staler.",
+			query{quantile(0.99, labels, lag), legend}).Span(12),
+		graph("Writes not visible within 100 ms", units.PercentUnit, "Share of rows that a read could still miss 100 ms after their acknowledgement.",
+			query{"1 - " + within + " / (" + nonzero(sumBy(labels, rate(lag+"_count"))) + ")", legend}).Span(12),
 	}
 }
 
