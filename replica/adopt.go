@@ -22,6 +22,11 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, ctx.Err())
 	}
 	if v.Newer(r.adopted.Load()) {
+		if v.Features >= schema.FeatureSustainedIngest {
+			if err := r.engine.StartSealing(); err != nil {
+				return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
+			}
+		}
 		if err := r.takeOver(ctx, v); err != nil {
 			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
 		}

@@ -5,6 +5,8 @@ import (
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs"
 )
 
 // Arrival is a mark in the order in which rows reach one store. Marks only grow, also across
@@ -45,16 +47,8 @@ func (e *Engine) CursorSince(lower, upper []byte, since Arrival) (*Cursor, error
 	if since > e.arrivals.bound() { // not a mark of this store, so it rules nothing out
 		return e.Cursor(lower, upper)
 	}
-	if !e.gate.enter() {
-		return nil, ErrClosed
-	}
 	filters := append(make([]pebble.BlockPropertyFilter, 0, 2), arrivedSince(since)) // Pebble appends one
-	iter, err := e.rows.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper, PointKeyFilters: filters})
-	if err != nil {
-		e.gate.leave()
-		return nil, corrupted("storage: cursor", err)
-	}
-	return &Cursor{engine: e, iter: iter}, nil
+	return e.cursor(runs.IterOptions{Lower: lower, Upper: upper, Filters: filters, ArrivedSince: uint64(since)})
 }
 
 // arrivalCollector writes the property of one file. Like newestCollector, it ignores keys and blocks.

@@ -6,14 +6,16 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 )
 
 // Batch collects the writes of the items that are committed together.
 type Batch struct {
 	b       *pebble.Batch
-	rows    []entry // merged, but not in b yet
-	size    int     // their bytes
+	keys    runs.Batch // writes to b
+	rows    []entry    // merged, but not in b yet
+	size    int        // their bytes
 	windows *Windows
 	newest  int64  // record.Latest of the rows
 	deleted []Span // where it deletes, for the reclaimer
@@ -24,6 +26,11 @@ type Batch struct {
 	hot     []hotKey      // what the counter has found
 	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
 	removed []Span        // by DeleteRange
+}
+
+func (e *Engine) newBatch() *Batch {
+	b := e.rows.NewBatch()
+	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, failed: e.stopped()}
 }
 
 // entry is a fragment of a row.
@@ -41,7 +48,8 @@ func (b *Batch) Merge(key, value []byte) {
 func (b *Batch) sort() {
 	slices.SortFunc(b.rows, func(x, y entry) int { return bytes.Compare(x.key, y.key) })
 	for _, r := range b.rows {
-		b.newest = max(b.newest, latest(r.key, r.value))
+		newest := latest(r.key, r.value)
+		b.newest = max(b.newest, newest)
 		if space, _ := record.KeySpace(r.key); record.Frees(space, r.value) {
 			b.deletes(r.key)
 		}
@@ -51,7 +59,7 @@ func (b *Batch) sort() {
 		if isHead(r.key) {
 			b.heads = append(b.heads, r)
 		}
-		b.keep(b.b.Merge(r.key, r.value, nil))
+		b.keep(b.keys.Merge(r.key, r.value, newest))
 	}
 	if b.engine != nil {
 		b.engine.countUnflushed(b.rows)
@@ -63,18 +71,20 @@ func (b *Batch) sort() {
 // Set replaces the value of a key: below all tables (table id 0), where replicas
 // keep what must be committed with rows, or of a row in Rewrite.
 func (b *Batch) Set(key, value []byte) {
+	var newest int64
 	if table, _ := record.KeyTable(key); table != 0 {
+		newest = latest(key, value)
 		b.deletes(key) // a row is replaced only by what a purge leaves of it
 	}
 	b.replaces(key)
-	b.keep(b.b.Set(key, value, nil))
+	b.keep(b.keys.Set(key, value, newest))
 }
 
 // Delete removes a key, of those that Set may replace.
 func (b *Batch) Delete(key []byte) {
 	b.deletes(key)
 	b.replaces(key)
-	b.keep(b.b.Delete(key, nil))
+	b.keep(b.keys.Delete(key))
 }
 
 // DeleteRange removes all keys from lower up to upper, exclusive, that nobody writes to
@@ -84,7 +94,7 @@ func (b *Batch) DeleteRange(lower, upper []byte) {
 	span := Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)}
 	b.deleted = append(b.deleted, span)
 	b.removed = append(b.removed, span)
-	b.keep(b.b.DeleteRange(lower, upper, nil))
+	b.keep(b.keys.DeleteRange(lower, upper))
 }
 
 // replaces notes that what is cached of a key does not hold after the batch.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -54,12 +55,13 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 			c.headed.Add(id)
 		}
 	}
-	options := pebble.IterOptions{LowerBound: record.AppendSpacePrefix(nil, q.Shape.Table, q.Shape.Space())}
-	options.UpperBound = record.After(bytes.Clone(options.LowerBound))
+	options := runs.IterOptions{Lower: record.AppendSpacePrefix(nil, q.Shape.Table, q.Shape.Space())}
+	options.Upper = record.After(bytes.Clone(options.Lower))
 	if q.Appended {
-		options.PointKeyFilters = append(make([]pebble.BlockPropertyFilter, 0, 2), writtenAfter(q.After))
+		options.WrittenAfter = q.After
+		options.Filters = append(make([]pebble.BlockPropertyFilter, 0, 2), writtenAfter(q.After))
 	}
-	if c.iter, err = e.rows.NewIter(&options); err != nil {
+	if c.iter, err = e.runs.NewIter(options); err != nil {
 		return out, corrupted("storage: changes", err)
 	}
 	prefix := record.AppendSpacePrefix(nil, q.Shape.Table, record.SpaceHeads)
@@ -72,7 +74,7 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 // changes is one walk.
 type changes struct {
 	q         *ChangesRequest
-	iter      *pebble.Iterator
+	iter      *runs.Iter
 	heads     headFinder
 	headed    token.Set
 	state     visibility

@@ -229,7 +229,9 @@ func (c *committer) commitAll() {
 // fatal error.
 func (c *committer) newBatch() *Batch {
 	c.full = c.engine.disk.check()
-	return &Batch{b: c.engine.rows.NewBatch(), rows: c.rows, engine: c.engine, counter: &c.counter, windows: c.engine.windows, failed: c.engine.stopped()}
+	b := c.engine.newBatch()
+	b.rows, b.engine, b.counter = c.rows, c.engine, &c.counter
+	return b
 }
 
 // Freeing is an Item that may say that its writes lead to space being freed. It is
@@ -260,6 +262,7 @@ func (c *committer) runExclusive(x *exclusive) {
 // commit applies a batch, which answer waits for. Its items are those up to end that were
 // not in one before.
 func (c *committer) commit(b *Batch, end int) {
+	defer b.keys.Close()
 	b.sort()
 	if c.rows = b.rows; cap(c.rows) > queueKept {
 		c.rows = nil
@@ -378,7 +381,8 @@ func (e *Engine) Between(ctx context.Context, committer int, f func() error) err
 // that is synced, and is taken while the disk is full, since it frees space.
 func (e *Engine) Rewrite(ctx context.Context, committer int, f func(b *Batch) error) error {
 	return e.Between(ctx, committer, func() error {
-		b := &Batch{b: e.rows.NewBatch(), windows: e.windows, failed: e.stopped()}
+		b := e.newBatch()
+		defer b.keys.Close()
 		err := f(b)
 		b.sort()
 		if err = cmp.Or(err, b.failed); err != nil || b.b.Empty() {

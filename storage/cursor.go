@@ -1,22 +1,26 @@
 package storage
 
-import "github.com/cockroachdb/pebble/v2"
+import "github.com/dunlindb/dunlin/internal/runs"
 
 // Cursor walks keys of the row store as they were when it was made. It is an
 // iterator and no snapshot, which would keep compactions from merging rows. It
 // belongs to one goroutine, and Engine.Close waits until it is closed.
 type Cursor struct {
 	engine *Engine
-	iter   *pebble.Iterator
+	iter   *runs.Iter
 	at     []byte // where the last move went, or began
 }
 
 // Cursor makes a cursor over the keys from lower (inclusive) to upper (exclusive).
 func (e *Engine) Cursor(lower, upper []byte) (*Cursor, error) {
+	return e.cursor(runs.IterOptions{Lower: lower, Upper: upper})
+}
+
+func (e *Engine) cursor(options runs.IterOptions) (*Cursor, error) {
 	if !e.gate.enter() {
 		return nil, ErrClosed
 	}
-	iter, err := e.rows.NewIter(&pebble.IterOptions{LowerBound: lower, UpperBound: upper})
+	iter, err := e.runs.NewIter(options)
 	if err != nil {
 		e.gate.leave()
 		return nil, corrupted("storage: cursor", err)
@@ -29,7 +33,7 @@ func (c *Cursor) Clone(lower, upper []byte) (*Cursor, error) {
 	if !c.engine.gate.enter() {
 		return nil, ErrClosed
 	}
-	iter, err := c.iter.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: lower, UpperBound: upper}})
+	iter, err := c.iter.Clone(lower, upper)
 	if err != nil {
 		c.engine.gate.leave()
 		return nil, corrupted("storage: cursor", err)

@@ -2,11 +2,13 @@ package storage
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs"
 )
 
 // DamageAround finds the span around a key that cannot be read, so that a Cut can be made
@@ -16,7 +18,7 @@ func (e *Engine) DamageAround(key []byte) (s Span, found bool, err error) {
 		return s, false, ErrClosed
 	}
 	defer e.gate.leave()
-	if s, found, err = damageAround(e.rows, key); err != nil {
+	if s, found, err = e.damageAround(key); err != nil {
 		err = fmt.Errorf("storage: look for damage: %w", err)
 	}
 	if string(s.Lower) == keyRowStore { // the key at its end can be read, and has to stay
@@ -25,18 +27,60 @@ func (e *Engine) DamageAround(key []byte) (s Span, found bool, err error) {
 	return s, found, err
 }
 
-// seek looks for the last key before one, or for the first from it on.
-func (e *Engine) seek(key []byte, back bool) error {
-	iter, err := e.rows.NewIter(nil)
+// damageAround joins the damage around a key in ordinary keys, generations and runs.
+func (e *Engine) damageAround(key []byte) (all Span, found bool, err error) {
+	parts := e.parts(Span{})
+	for _, part := range parts {
+		s, damaged, err := damageInPart(e.rows, part, key)
+		if err == nil && damaged && len(parts) > 1 {
+			s, err = narrowToFiles(e.rows, part, s)
+		}
+		switch {
+		case err != nil:
+			return all, false, err
+		case damaged && found:
+			all = all.With(s)
+		case damaged:
+			all, found = s, true
+		}
+	}
+	return all, found, nil
+}
+
+// narrowToFiles shrinks a damaged span of a part to the bounds of the files in it. The readable
+// keys around it may be far away, or absent, and what other parts have in between is healthy.
+func narrowToFiles(db *pebble.DB, part runs.Part, s Span) (Span, error) {
+	// Its first key and, if it ends right after one, its last key are readable.
+	inner := Span{
+		Lower: slices.Concat(part.Prefix, s.Lower, []byte{0}),
+		Upper: slices.Concat(part.Prefix, bytes.TrimSuffix(s.Upper, []byte{0})),
+	}.Both(Span(part.Span))
+	levels, err := db.SSTables()
 	if err != nil {
-		return err
+		return s, err
 	}
-	if back {
-		iter.SeekLT(key)
-	} else {
-		iter.SeekGE(key)
+	var files Span
+	for _, t := range slices.Concat(levels...) {
+		switch file := fileSpan(&t); {
+		case !file.Meets(inner):
+		case files.Empty():
+			files = file
+		default:
+			files = files.With(file)
+		}
 	}
-	return iter.Close() // with the error of the seek
+	if files = files.Both(Span(part.Span)); files.Empty() {
+		return s, nil
+	}
+	files = Span{Lower: files.Lower[len(part.Prefix):], Upper: files.Upper[len(part.Prefix):]}
+	if part.Packed {
+		files.Lower = runs.WindowStart(files.Lower)
+	}
+	if bytes.Compare(part.First, s.Upper) < 0 { // a file may begin with a range deletion
+		files.Lower = later(files.Lower, part.First)
+	}
+	s = s.Both(files)
+	return Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}, nil
 }
 
 // ErrOwn is a span with something in it that the node keeps of itself.
@@ -70,20 +114,17 @@ func (e *Engine) CutOwn(s Span) error {
 }
 
 func (e *Engine) cut(lower, upper []byte) error {
-	err := e.seek(lower, true)
-	if err == nil {
-		err = e.seek(upper, false)
-	}
-	if err != nil {
-		return corrupted("storage: cut", err)
-	}
-	err = e.hot.remove([]Span{{Lower: lower, Upper: upper}}, func() error {
-		return e.rows.Excise(context.Background(), pebble.KeyRange{Start: lower, End: upper})
+	err := e.hot.remove([]Span{{Lower: lower, Upper: upper}}, func() error {
+		garbage, err := e.runs.Cut(runs.Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)})
+		e.reclaimLater(garbage)
+		return err
 	})
+	if damage, ok := errors.AsType[*runs.DamageError](err); ok {
+		err = damage.Err
+	}
 	if err != nil {
 		return corrupted("storage: cut", err)
 	}
 	e.pace.resumeAll() // what made compactions fail may be gone
-	e.reclaimer.deleted(rowStore, Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)})
 	return nil
 }

@@ -5,9 +5,12 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs"
 )
 
 // seeker is what spans are found with. It has no bounds.
@@ -195,9 +198,15 @@ func leadingBytes(b []byte) uint64 {
 	return binary.BigEndian.Uint64(eight[:])
 }
 
-// damageAround is spanAround in a store.
+// damageAround is spanAround in the ordinary keys of a store.
 func damageAround(db *pebble.DB, at []byte) (s Span, found bool, err error) {
-	it := &storeIterator{db: db}
+	return damageInPart(db, runs.Part{Span: runs.Ordinary()}, at)
+}
+
+// damageInPart is spanAround in a part of a store, in logical keys. In a run the readable keys
+// are the last rows of packs, so the span includes all of the pack after the damage.
+func damageInPart(db *pebble.DB, part runs.Part, at []byte) (s Span, found bool, err error) {
+	it := &storeIterator{db: db, part: part}
 	if err := it.Reopen(); err != nil {
 		return s, false, err
 	}
@@ -205,9 +214,10 @@ func damageAround(db *pebble.DB, at []byte) (s Span, found bool, err error) {
 	return spanAround(it, at)
 }
 
-// storeIterator is a seeker over a store.
+// storeIterator is a seeker over a part of a store.
 type storeIterator struct {
 	db   *pebble.DB
+	part runs.Part
 	it   *pebble.Iterator
 	back bool
 }
@@ -215,7 +225,7 @@ type storeIterator struct {
 // Reopen makes the iterator anew.
 func (w *storeIterator) Reopen() (err error) {
 	w.close()
-	w.it, err = w.db.NewIter(nil)
+	w.it, err = w.db.NewIter(&pebble.IterOptions{LowerBound: w.part.Lower, UpperBound: w.part.Upper})
 	return err
 }
 
@@ -228,6 +238,7 @@ func (w *storeIterator) close() {
 
 // Seek moves to the first key at or after one, or to the last before it.
 func (w *storeIterator) Seek(key []byte, back bool) bool {
+	key = slices.Concat(w.part.Prefix, key)
 	switch w.back = back; {
 	case w.it == nil:
 		return false
@@ -255,5 +266,5 @@ func (w *storeIterator) At() ([]byte, error) {
 	if !w.it.Valid() {
 		return nil, w.it.Error()
 	}
-	return w.it.Key(), nil
+	return w.it.Key()[len(w.part.Prefix):], nil
 }

@@ -24,8 +24,7 @@ func (e *Engine) Reclaim(table uint32) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	all := tableSpan(table)
-	size, err := e.rows.EstimateDiskUsage(all.Lower, all.Upper)
+	size, err := e.diskUsage(tableSpan(table))
 	if err == nil && size >= reclaimMin {
 		_, err = e.rows.AsyncFlush()
 	}

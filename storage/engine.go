@@ -18,12 +18,15 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/token"
 )
 
-// formatVersion is the version of everything under the directory that is not
-// Pebble's; any other is refused. Since 3 a range has several leaves of a table.
-const formatVersion = 3
+// The versions of everything under the directory that is not Pebble's; any other is refused.
+const (
+	formatUnsealed = 3 // a range has several leaves of a table; new directories begin here
+	formatVersion  = 4 // the row store may have generations and runs: see StartSealing
+)
 
 // The stores' directories.
 const (
@@ -40,9 +43,11 @@ type Engine struct {
 	metrics *metrics
 
 	meta, rows, hints *pebble.DB
-	freshLogs         *freshLogs // the file system of all stores
-	health            io.Closer  // of the watch over slow disk operations; nil in the simulator
-	pace              *scheduler // of the row store's compactions
+	freshLogs         *freshLogs  // the file system of all stores
+	health            io.Closer   // of the watch over slow disk operations; nil in the simulator
+	pace              *scheduler  // of the row store's compactions
+	runs              *runs.Store // all reads and writes of rows go through it
+	format            uint64      // of the directory, at the start
 	facts             *Meta
 	identity          Identity
 	tentative         bool // the boot number is left to CountBoot
@@ -113,9 +118,9 @@ func newEngine(cfg Config, env Env) *Engine {
 		memory: memory, metrics: newMetrics(env.Registerer),
 	}
 	e.pressure.measure = func() int { return e.Pressure().Sublevels }
-	e.pressure.cramped = e.cramped
+	e.pressure.cramped = func() bool { return e.cramped() || e.runs.Stats().Behind }
 	e.pressure.tell = func(shedding bool, sublevels int) {
-		env.Logger.Warn("storage: compactions are behind", "writes_refused", shedding, "sublevels", sublevels)
+		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
 	e.disk.engine = e
 	e.reclaimer = newReclaimer(e)
@@ -182,6 +187,7 @@ func (e *Engine) openStores() error {
 	cache := pebble.NewCache(e.memory.total)
 	defer cache.Unref()
 	small := max(OpenFiles()/8, 64)
+	rowOptions := e.rowOptions(cache, e.memory.openFiles(fileLimit())-2*small)
 	for _, s := range []struct {
 		dir     string
 		db      **pebble.DB
@@ -189,7 +195,7 @@ func (e *Engine) openStores() error {
 	}{
 		{metaDir, &e.meta, e.smallOptions(cache, small)},
 		{hintsDir, &e.hints, e.smallOptions(cache, small)},
-		{rowsDir, &e.rows, e.rowOptions(cache, e.memory.openFiles(fileLimit())-2*small)},
+		{rowsDir, &e.rows, rowOptions},
 	} {
 		s.options.ErrorIfNotExists = existing
 		db, err := pebble.Open(filepath.Join(e.cfg.Dir, s.dir), s.options)
@@ -203,7 +209,7 @@ func (e *Engine) openStores() error {
 			}
 		}
 	}
-	return e.bulkKeys.load(e.rows)
+	return errors.Join(e.bulkKeys.load(e.rows), e.openRuns(rowOptions))
 }
 
 // complete is a file that exists once all three stores were made, so that a
@@ -269,9 +275,10 @@ func (e *Engine) checkFormat() error {
 		return err
 	}
 	found, n := binary.Uvarint(value)
-	if n <= 0 || found != formatVersion {
+	if n <= 0 || found < formatUnsealed || found > formatVersion {
 		return &FormatError{Dir: e.cfg.Dir, Found: found, Known: formatVersion}
 	}
+	e.format = found
 	return nil
 }
 
@@ -284,10 +291,16 @@ func (e *Engine) begin() error {
 	if e.windows, err = findWindows(e.rows); err != nil {
 		return err
 	}
+	for _, prefix := range e.runs.Windows() {
+		e.windows.note(prefix)
+	}
 	if err := e.reclaimer.load(); err != nil {
 		return err
 	}
 	e.disk.look() // now, so that no write passes while another goroutine takes the first measurement
+	if err := e.startRuns(); err != nil {
+		return err
+	}
 	e.metrics.watch(e)
 	e.syncer = newSyncer(e.rows, e.cfg.SyncInterval)
 	e.running.Go(e.syncer.run)
@@ -390,7 +403,7 @@ func (e *Engine) create() error {
 			return fmt.Errorf("storage: write the store id: %w", err)
 		}
 	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatUnsealed)); err != nil {
 		return err
 	}
 	if err := e.facts.Set(keyBoot, binary.AppendUvarint(nil, 1)); err != nil {
@@ -437,6 +450,7 @@ func (e *Engine) stopped() error {
 // closes the stores. Whatever is asked of the engine after it gets ErrClosed.
 func (e *Engine) Close() (err error) {
 	e.closing.Do(func() {
+		e.runs.Stop()
 		e.reclaimer.stop()
 		e.hot.stop()
 		for _, c := range e.committers {

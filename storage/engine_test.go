@@ -113,7 +113,7 @@ func TestIdentity(t *testing.T) {
 
 // TestOtherFormatsAreRefused in one line that says which binary to run.
 func TestOtherFormatsAreRefused(t *testing.T) {
-	for found, want := range map[uint64]string{formatVersion - 1: "keep the directory, run the older release that wrote it", formatVersion + 1: "run the newer binary"} {
+	for found, want := range map[uint64]string{formatUnsealed - 1: "keep the directory, run the older release that wrote it", formatVersion + 1: "run the newer binary"} {
 		fs := vfs.NewMem()
 		e := mustOpen(t, testConfig(), fs)
 		if err := e.Meta().Set(keyFormat, binary.AppendUvarint(nil, found)); err != nil {

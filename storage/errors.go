@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
 )
 
 // The errors that callers decide on.
@@ -81,6 +83,9 @@ func corrupted(op string, err error) error {
 	if pebble.IsCorruptionError(err) {
 		line, _, _ := strings.Cut(err.Error(), "\n")
 		return fmt.Errorf("%s: %w: %s", op, ErrCorrupt, line)
+	}
+	if errors.Is(err, record.ErrCorrupt) { // a pack that cannot be decoded
+		return fmt.Errorf("%s: %w: %w", op, ErrCorrupt, err)
 	}
 	return fmt.Errorf("%s: %w", op, err)
 }

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"hash/crc32"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -218,6 +220,11 @@ func (h *hotKeys) probe(k hotKey) (value []byte) {
 	history.owed -= k.bytes
 	if history.owed <= 0 {
 		value, _, _ = get(h.engine.rows, key)
+		h.engine.runs.Locate(key, func(physical []byte) {
+			if recent, _, _ := get(h.engine.rows, physical); len(recent) > len(value) {
+				value = recent
+			}
+		})
 		history.owed = len(value) / 2
 	}
 	h.histories[hash] = history
@@ -249,20 +256,39 @@ func (h *hotKeys) collapse(ctx context.Context, byCommitter [][][]byte) {
 		}
 		_ = h.exclusively(ctx, committer, func() error { // may be skipped: see above
 			for _, key := range keys {
-				value, found, err := get(e.rows, key)
-				if err != nil || !found {
-					continue
-				}
-				if err := e.rows.Set(key, value, pebble.NoSync); err != nil {
+				if err := h.collapseKey(key); err != nil {
 					return err
 				}
-				e.disk.wrote(len(key) + len(value))
-				h.collapsed.Inc()
 			}
 			return nil
 		})
 	}
 	clear(byCommitter)
+}
+
+// collapseKey collapses an ordinary key, and what the open generation has of it.
+func (h *hotKeys) collapseKey(key []byte) error {
+	if !runs.Sealable(key) {
+		return h.replaceByMerge(key)
+	}
+	return h.engine.runs.Exclusively(func() (err error) {
+		h.engine.runs.Locate(key, func(physical []byte) { err = h.replaceByMerge(physical) })
+		return errors.Join(err, h.replaceByMerge(key))
+	})
+}
+
+func (h *hotKeys) replaceByMerge(key []byte) error {
+	e := h.engine
+	value, found, err := get(e.rows, key)
+	if err != nil || !found {
+		return nil // the next read reports the error
+	}
+	if err := e.rows.Set(key, value, pebble.NoSync); err != nil {
+		return err
+	}
+	e.disk.wrote(len(key) + len(value))
+	h.collapsed.Inc()
+	return nil
 }
 
 // exclusively runs f while nobody else changes the keys of a committer.
@@ -292,8 +318,15 @@ func (h *hotKeys) remove(spans []Span, f func() error) error {
 // reports the batch's hot keys.
 func (e *Engine) applyBatch(b *Batch, apply func(*pebble.Batch) error) error {
 	err := e.hot.remove(b.removed, func() error {
-		return e.heads.write(b.heads, func() error { return apply(b.b) })
+		return e.heads.write(b.heads, func() error {
+			garbage, err := b.keys.Apply(apply)
+			e.reclaimLater(garbage)
+			return err
+		})
 	})
+	if damage, ok := errors.AsType[*runs.DamageError](err); ok {
+		return corruptedAt("storage: remove sealed rows", damage.At, damage.Err)
+	}
 	if err == nil {
 		e.hot.report(b.hot...)
 	}

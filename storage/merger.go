@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -28,7 +29,7 @@ func (e *Engine) merger() *pebble.Merger {
 			if !ok {
 				m = &valueMerger{pool: pool, metrics: e.metrics}
 			}
-			space, _ := record.KeySpace(key) // of an unreadable key: any, the result is poison
+			space, _ := record.KeySpace(runs.Logical(key)) // of an unreadable key: any, the result is poison
 			m.merge.Reset(space)
 			m.merge.Add(value)
 			e.bulkKeys.note(key, value) // it may have grown by merges, or come from the log

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
+
+	"github.com/dunlindb/dunlin/internal/runs"
 )
 
 // formatMajorVersion is Pebble's format of our stores. It is named and not
@@ -22,7 +24,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	o := e.baseOptions(cache, openFiles)
 	e.pace = o.Experimental.CompactionScheduler.(*scheduler)
 	o.Merger = e.merger()
-	o.Experimental.SpanPolicyFunc = e.bulkKeys.spanPolicy
+	o.Experimental.SpanPolicyFunc = runs.SpanPolicy(e.bulkKeys.spanPolicy)
 	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{
 		func() pebble.BlockPropertyCollector { return newestCollector{&e.newest} },
 		func() pebble.BlockPropertyCollector { return arrivalCollector{arrivals: &e.arrivals} },

@@ -19,7 +19,8 @@ const (
 type pressureGuard struct {
 	// measure counts the sublevels of level 0. It may take a moment.
 	measure func() (sublevels int)
-	// cramped reports that the compaction of a longer backlog would not fit on the disk; nil: it would.
+	// cramped reports another reason to refuse: the compaction of a longer backlog would not fit
+	// on the disk, or sealing is behind. nil: there is none.
 	cramped func() bool
 	// tell hears when refusing begins and ends.
 	tell func(shedding bool, sublevels int)

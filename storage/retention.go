@@ -25,7 +25,7 @@ func (e *Engine) WindowSizes(ctx context.Context, table, below uint32) (map[uint
 		return nil, corrupted("storage: size of windows", err)
 	}
 	for _, w := range doomed {
-		size, err := e.rows.EstimateDiskUsage(record.AppendWindowPrefix(nil, table, w), afterWindow(table, w))
+		size, err := e.diskUsage(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
 		if err != nil {
 			return nil, corrupted("storage: size of windows", err)
 		}

@@ -8,8 +8,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/cockroachdb/pebble/v2"
-
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -132,7 +131,7 @@ type slicer struct {
 	ctx   context.Context
 	q     *SliceRequest
 	out   *Slice
-	iter  *pebble.Iterator
+	iter  *runs.Iter
 	kept  bool // for the next slice, which is of the same moment
 	state visibility
 	trim  trimmer
@@ -199,7 +198,7 @@ func (s *slicer) bound(e *Engine, keys Span) (err error) {
 		s.iter.SetBounds(keys.Lower, keys.Upper)
 		return nil
 	}
-	s.iter, err = e.rows.NewIter(&pebble.IterOptions{LowerBound: keys.Lower, UpperBound: keys.Upper})
+	s.iter, err = e.runs.NewIter(runs.IterOptions{Lower: keys.Lower, Upper: keys.Upper})
 	return corrupted("storage: slice", err)
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -33,7 +34,7 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		s.Bytes += db.Metrics().DiskSpaceUsage()
 	}
 	for _, id := range tables {
-		n, err := e.rows.EstimateDiskUsage(record.AppendSpacePrefix(nil, id, 0), record.AppendSpacePrefix(nil, id+1, 0))
+		n, err := e.diskUsage(tableSpan(id))
 		if err != nil {
 			return Stats{}, corrupted("storage: stats", err)
 		}
@@ -54,7 +55,8 @@ func (e *Engine) RowsEstimate() (uint64, error) {
 	if err != nil {
 		return 0, corrupted("storage: estimate rows", err)
 	}
-	return e.written.Load() - e.flushed.Load() + estimateEntries(slices.Concat(levels...)), nil
+	files := slices.DeleteFunc(slices.Concat(levels...), func(f pebble.SSTableInfo) bool { return runs.InRun(f.Smallest.UserKey) })
+	return e.written.Load() - e.flushed.Load() + estimateEntries(files) + e.runs.PackedRows(), nil
 }
 
 // estimateEntries adds up the entries of table files without opening any. Pebble loads their
@@ -85,17 +87,26 @@ func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
 	for _, w := range e.windowsOf(q, record.Span{Start: q.Start, End: q.End}) {
 		lower := q.Shape.AppendPartitionPrefix(nil, w, q.Token, q.Partition)
 		upper := append(slices.Clone(lower), partitionEnd)
-		levels, err := e.rows.SSTables(pebble.WithProperties(), pebble.WithKeyRangeFilter(lower, upper), pebble.WithApproximateSpanBytes())
-		if err != nil {
-			return 0, corrupted("storage: estimate a partition", err)
-		}
-		for _, level := range levels {
-			for _, t := range level {
-				rows += uint64(float64(t.Properties.NumEntries) * float64(t.ApproximateSpanBytes) / float64(max(1, t.Size)))
+		for _, part := range e.parts(Span{Lower: lower, Upper: upper}) {
+			n, err := e.rowsIn(part)
+			if err != nil {
+				return 0, corrupted("storage: estimate a partition", err)
 			}
+			rows += n
 		}
 	}
 	return rows, nil
+}
+
+func (e *Engine) rowsIn(part runs.Part) (rows uint64, err error) {
+	if part.Packed {
+		return e.runs.EstimateRows(part)
+	}
+	levels, err := e.rows.SSTables(pebble.WithProperties(), pebble.WithKeyRangeFilter(part.Lower, part.Upper), pebble.WithApproximateSpanBytes())
+	for _, t := range slices.Concat(levels...) {
+		rows += uint64(float64(t.Properties.NumEntries) * float64(t.ApproximateSpanBytes) / float64(max(1, t.Size)))
+	}
+	return rows, err
 }
 
 // Sample finds partitions of a table at about equal distances of bytes: those with which table files
@@ -105,15 +116,14 @@ func (e *Engine) Sample(table uint32) (bytes map[string]uint64, err error) {
 		return nil, ErrClosed
 	}
 	defer e.gate.leave()
-	all := tableSpan(table)
-	levels, err := e.rows.SSTables(pebble.WithKeyRangeFilter(all.Lower, all.Upper))
+	levels, err := e.rows.SSTables()
 	if err != nil {
 		return nil, corrupted("storage: sample a table", err)
 	}
 	bytes = map[string]uint64{}
 	for _, level := range levels {
 		for _, t := range level {
-			if k, err := record.ParseKey(t.Smallest.UserKey); err == nil && k.Table == table && k.Space != record.SpaceHeads {
+			if k, err := record.ParseKey(runs.Logical(t.Smallest.UserKey)); err == nil && k.Table == table && k.Space != record.SpaceHeads {
 				bytes[string(k.Partition)] += t.Size
 			}
 		}

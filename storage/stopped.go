@@ -33,7 +33,7 @@ func (r RowReader) DamageAround(key []byte) (s Span, found bool, err error) {
 
 // Size estimates the bytes that a span takes on disk; 0 if the estimate meets damage.
 func (r RowReader) Size(s Span) int64 {
-	size, _ := r.engine.rows.EstimateDiskUsage(s.Lower, s.Upper)
+	size, _ := r.engine.diskUsage(s)
 	return int64(size)
 }
 
@@ -85,6 +85,9 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 		return nil, err
 	}
 	if e.rows, err = w.openStore(e, rowsDir, e.merger()); err != nil {
+		return nil, err
+	}
+	if err := e.openRunsToRead(); err != nil {
 		return nil, err
 	}
 	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -22,7 +23,7 @@ type Windows struct {
 	mu      sync.Mutex                          // guards replacing byTable
 }
 
-// findWindows seeks from window to window through the row store. Windows that lie in
+// findWindows seeks from window to window through the ordinary keys. Windows that lie in
 // damaged data alone are not found: NoteWindow tells of them.
 func findWindows(db *pebble.DB) (*Windows, error) {
 	w := &Windows{}
@@ -49,7 +50,7 @@ func findWindows(db *pebble.DB) (*Windows, error) {
 
 // find seeks on from a key, and returns where it could not go on, and why.
 func (w *Windows) find(db *pebble.DB, from []byte) (at []byte, err error) {
-	iter, err := db.NewIter(nil)
+	iter, err := db.NewIter(&pebble.IterOptions{UpperBound: runs.Ordinary().Upper})
 	if err != nil {
 		return from, err
 	}

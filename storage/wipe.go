@@ -14,6 +14,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/runs"
 )
 
 // wipeEvery is how often Wipe looks whether files have gone.
@@ -30,10 +32,8 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 	defer e.gate.leave()
 	e.freshLogs.begin()
 	defer e.freshLogs.end()
-	for _, s := range spans {
-		if err := e.rows.Compact(ctx, s.Lower, s.Upper, false); err != nil {
-			return corrupted("storage: rewrite tables", err)
-		}
+	if err := e.compactRemnants(ctx, spans); err != nil {
+		return corrupted("storage: rewrite tables", err)
 	}
 	if err := e.rewriteCut(ctx); err != nil {
 		return corrupted("storage: rewrite tables that were cut", err)
@@ -47,6 +47,37 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 		}
 	}
 	return nil
+}
+
+// compactRemnants compacts wherever files may hold what was deleted from some spans. Runs that are
+// written later have none of it.
+func (e *Engine) compactRemnants(ctx context.Context, spans []Span) error {
+	for _, s := range spans {
+		remnants, err := e.runs.Remnants(runs.Span(s))
+		if err != nil {
+			return err
+		}
+		for _, r := range remnants {
+			if err := e.rows.Compact(ctx, r.Lower, r.Upper, false); err != nil {
+				return err
+			}
+		}
+	}
+	// The files of a source that was just dropped may stay in use until the next flush.
+	return flush(ctx, e.rows)
+}
+
+func flush(ctx context.Context, db *pebble.DB) error {
+	flushed, err := db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // rewriteCut rewrites tables of which a part was cut away: the part is in the file still.
@@ -65,14 +96,7 @@ func (e *Engine) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo)
 	for _, t := range tables {
 		first := bytes.Clone(t.Smallest.UserKey)
 		err := e.Quiesce(ctx, func() error {
-			switch value, ok, err := get(e.rows, first); {
-			case err != nil:
-				return err
-			case !ok:
-				return e.rows.Delete(first, pebble.NoSync)
-			default:
-				return e.rows.Set(first, value, pebble.NoSync)
-			}
+			return e.runs.Exclusively(func() error { return e.writeAgain(first) })
 		})
 		if err == nil {
 			err = e.rows.Compact(ctx, first, append(bytes.Clone(first), 0), false)
@@ -82,6 +106,17 @@ func (e *Engine) rewriteTables(ctx context.Context, tables []pebble.SSTableInfo)
 		}
 	}
 	return nil
+}
+
+func (e *Engine) writeAgain(key []byte) error {
+	switch value, ok, err := get(e.rows, key); {
+	case err != nil:
+		return err
+	case !ok:
+		return e.rows.Delete(key, pebble.NoSync)
+	default:
+		return e.rows.Set(key, value, pebble.NoSync)
+	}
 }
 
 // awaitGone waits until the logs that there are and the tables that are not used any more have
@@ -105,14 +140,8 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 			return nil
 		}
 		if logs {
-			flushed, err := s.db.AsyncFlush()
-			if err != nil {
+			if err := flush(ctx, s.db); err != nil {
 				return err
-			}
-			select {
-			case <-flushed:
-			case <-ctx.Done():
-				return ctx.Err()
 			}
 		}
 		timer := time.NewTimer(wipeEvery)
@@ -125,7 +154,7 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 	}
 }
 
-// files lists a store's logs, and its tables that are not in use.
+// files lists a store's logs, its tables that are not in use, and pieces of runs that are being written.
 func (e *Engine) files(s store) (names []string, err error) {
 	if names, err = e.env.FS.List(filepath.Join(e.cfg.Dir, s.name)); err != nil {
 		return nil, err
@@ -141,7 +170,7 @@ func (e *Engine) files(s store) (names []string, err error) {
 	return slices.DeleteFunc(names, func(name string) bool {
 		number, table := strings.CutSuffix(name, ".sst")
 		n, err := strconv.ParseUint(number, 10, 64)
-		return !strings.HasSuffix(name, ".log") && (!table || err != nil || used[n])
+		return !strings.HasSuffix(name, ".log") && !runs.IsPiece(name) && (!table || err != nil || used[n])
 	}), nil
 }
 

@@ -148,7 +148,7 @@ func (w *Workspace) NewSpool() (*Spool, error) {
 		if err != nil {
 			return temporaryError(err)
 		}
-		return nil
+		return e.openRunsToRead()
 	})
 	if err != nil {
 		return nil, err

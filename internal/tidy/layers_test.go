@@ -53,8 +53,8 @@ const testLayer = 10
 // path prefix. An empty list means any package.
 var libraryOf = map[string][]string{
 	"github.com/buraksezer/consistent":        {"ring"},
-	"github.com/cockroachdb/pebble/v2":        {"storage"},
-	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "internal/sim"},
+	"github.com/cockroachdb/pebble/v2":        {"storage", "internal/runs"},
+	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "internal/runs", "internal/sim"},
 	"github.com/hashicorp/memberlist":         {"membership"},
 	"github.com/spf13/viper":                  {"config"},
 	"go.yaml.in/yaml/v3":                      {"config"},

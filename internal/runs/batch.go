@@ -1,0 +1,178 @@
+package runs
+
+import (
+	"bytes"
+	"errors"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/bulk"
+)
+
+// Batch writes logical keys to a batch of Pebble. It belongs to one goroutine, and nobody else
+// may write its keys meanwhile. Close must follow.
+//
+// All its rows go to one generation, which stays unsealed until Close. What it removes from that
+// one, and from ordinary keys, is in order among its writes. The other sources can change until
+// the last moment, so Apply deals with them.
+type Batch struct {
+	store   *Store
+	batch   *pebble.Batch
+	chosen  bool    // whether rows go to a generation has been decided
+	target  *source // nil: they do not
+	added   tally
+	removed []Span // logical
+	garbage []Span // physical
+}
+
+// Batch returns a Batch that writes to b.
+func (s *Store) Batch(b *pebble.Batch) Batch { return Batch{store: s, batch: b} }
+
+// generation returns the one that the batch writes to; nil before Seal.
+func (b *Batch) generation() *source {
+	if !b.chosen && b.store.Sealing() {
+		b.target = b.store.acquire()
+	}
+	b.chosen = true
+	return b.target
+}
+
+// sealed reports whether a row goes to the generation. A bulk row stays an ordinary key, since it
+// needs a file of its own.
+func (b *Batch) sealed(key, value []byte) (suffix []byte, ok bool) {
+	suffix, ok = suffixOf(key)
+	return suffix, ok && len(value) <= bulk.Threshold && b.generation() != nil
+}
+
+// Merge adds a fragment to a key, given its record.Latest.
+func (b *Batch) Merge(key, value []byte, latest int64) error {
+	suffix, ok := b.sealed(key, value)
+	if !ok {
+		return b.batch.Merge(key, value, nil)
+	}
+	b.added.add(key, suffix, value, latest)
+	op := b.batch.MergeDeferred(prefixSize+len(key), len(value))
+	copy(op.Key, b.target.prefix)
+	copy(op.Key[prefixSize:], key)
+	copy(op.Value, value)
+	return op.Finish()
+}
+
+// Set replaces a key, given the record.Latest of its value.
+func (b *Batch) Set(key, value []byte, latest int64) error {
+	if !Sealable(key) {
+		return b.batch.Set(key, value, nil)
+	}
+	if _, ok := b.sealed(key, value); !ok {
+		return errors.Join(b.remove(keySpan(key)), b.batch.Set(key, value, nil))
+	}
+	return errors.Join(b.Delete(key), b.Merge(key, value, latest))
+}
+
+// Delete removes a key.
+func (b *Batch) Delete(key []byte) error {
+	if err := b.batch.Delete(key, nil); err != nil || !Sealable(key) {
+		return err
+	}
+	return b.remove(keySpan(key))
+}
+
+// DeleteRange removes the keys from lower (inclusive) to upper (exclusive).
+func (b *Batch) DeleteRange(lower, upper []byte) error {
+	span := Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)}.clamp()
+	if err := b.batch.DeleteRange(span.Lower, span.Upper, nil); err != nil || !span.maySeal() {
+		return err
+	}
+	return b.remove(span)
+}
+
+func (b *Batch) remove(span Span) error {
+	target := b.generation()
+	b.removed = append(b.removed, span)
+	if q := newQuery(span); target == nil || b.added.rows == 0 && !target.mayHave(&q) {
+		return nil
+	}
+	physical := target.span(span)
+	b.garbage = append(b.garbage, physical)
+	return deleteSpan(b.batch, physical)
+}
+
+// Apply completes the batch of Pebble and commits it with apply. garbage is the physical spans
+// of sources in which it has removed something. If it fails before apply, nothing is written.
+func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []Span, err error) {
+	s := b.store
+	if b.added.rows > 0 {
+		s.note(b.target, &b.added)
+	}
+	if len(b.removed) == 0 {
+		return nil, apply(b.batch)
+	}
+	err = s.Exclusively(func() error {
+		e := edit{store: s, batch: b.batch, garbage: b.garbage}
+		if err := e.remove(normalize(b.removed), b.target); err != nil {
+			return err
+		}
+		defer e.announce()
+		garbage = e.garbage
+		return apply(b.batch)
+	})
+	return garbage, err
+}
+
+// Close ends the batch, applied or not. It leaves the batch of Pebble open.
+func (b *Batch) Close() {
+	if b.target != nil {
+		b.store.release(b.target)
+		b.target = nil
+	}
+}
+
+// acquire returns the open generation, which no job takes before release.
+func (s *Store) acquire() *source {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.open == nil {
+		s.open = s.create(generation)
+	}
+	s.open.writers++
+	return s.open
+}
+
+func (s *Store) release(g *source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g.arrival.Store(s.env.Arrival())
+	g.writers--
+	if g != s.open && g.writers == 0 {
+		s.signal()
+	}
+}
+
+// note accounts for rows before they are written to a generation, and closes it if it is full.
+func (s *Store) note(g *source, rows *tally) {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	g.widen(rows.windows)
+	g.volume.add(rows.volume)
+	g.size += rows.raw
+	if g == s.open && g.size >= s.cfg.Generation {
+		s.open = nil
+	}
+	if now.Sub(s.written) >= s.cfg.IdleAfter {
+		s.signal() // a worker must watch for the store to be idle again
+	}
+	s.written = now
+}
+
+// Locate calls f with the physical key under which a logical one is written now, if that is in a
+// generation. f may replace it by its merge, inside Exclusively.
+func (s *Store) Locate(key []byte, f func(physical []byte)) {
+	if !s.Sealing() || !Sealable(key) {
+		return
+	}
+	g := s.acquire()
+	defer s.release(g)
+	f(g.key(key))
+}

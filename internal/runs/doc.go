@@ -1,0 +1,23 @@
+// Package runs keeps the rows of windowed tables out of Pebble's compactions, and packs them.
+//
+// Such a row is written under the prefix of a generation. A generation is closed after about two
+// memtables, so its files overlap nothing and Pebble has no reason to rewrite them. Background
+// jobs seal a few generations into a run, whose values are compressed packs of rows, and merge
+// runs of one size into a larger one, twice at most. Generations and runs are sources; keys.go has
+// their layout. All other keys, and rows from before sealing began, are ordinary keys.
+//
+// Invariants:
+//   - A row is the merge of its ordinary key and of what each source has of it. Merging is
+//     commutative and idempotent, so sources have no order, and a duplicate is harmless.
+//   - There is no manifest. Sources are found by their keys, and one loses rows only after its
+//     job has made them durable elsewhere. A crash at any point leaves at most duplicates.
+//   - A source is listed, and its summary covers a row, before the row can be seen. It is
+//     unlisted after its keys are gone. Summaries and filters only save reads: a source that
+//     lacks them is read.
+//   - Removal is physical: a Batch removes a key from every source in one atomic write. A job
+//     never installs what it read before such a write.
+//   - A pack's key is that of its last row. The packs of a run do not overlap, and each lies in
+//     one window of one table.
+//
+// Goroutines: the workers, from Start until Stop.
+package runs

@@ -1,0 +1,267 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+)
+
+// DamageError is damage that a removal has met.
+type DamageError struct {
+	At  []byte // the logical key that it was looking for
+	Err error
+}
+
+// Error says what was found.
+func (e *DamageError) Error() string { return e.Err.Error() }
+
+// Unwrap returns the cause.
+func (e *DamageError) Unwrap() error { return e.Err }
+
+// edit removes logical spans from sources, by adding to a batch. Store.turn is held from its
+// beginning until the batch is applied.
+type edit struct {
+	store   *Store
+	batch   *pebble.Batch
+	garbage []Span // physical
+	changes []change
+}
+
+// change says that a source loses rows in a logical span.
+type change struct {
+	source *source
+	span   Span
+}
+
+// normalize sorts spans and joins those that overlap.
+func normalize(spans []Span) []Span {
+	slices.SortFunc(spans, func(a, b Span) int { return bytes.Compare(a.Lower, b.Lower) })
+	kept := spans[:0]
+	for _, s := range spans {
+		last := len(kept) - 1
+		switch {
+		case last < 0 || bytes.Compare(kept[last].Upper, s.Lower) <= 0:
+			kept = append(kept, s)
+		case bytes.Compare(kept[last].Upper, s.Upper) < 0:
+			kept[last].Upper = s.Upper
+		}
+	}
+	return kept
+}
+
+func deleteSpan(b *pebble.Batch, physical Span) error {
+	if physical.isKey() {
+		return b.Delete(physical.Lower, nil)
+	}
+	return b.DeleteRange(physical.Lower, physical.Upper, nil)
+}
+
+// remove removes sorted, disjoint spans from all sources but one.
+func (e *edit) remove(spans []Span, except *source) error {
+	queries := make([]query, len(spans))
+	for i, span := range spans {
+		queries[i] = newQuery(span)
+	}
+	for _, src := range e.store.list() {
+		var held []Span
+		for i := range queries {
+			if src != except && src.mayHave(&queries[i]) {
+				held = append(held, spans[i])
+			}
+		}
+		if err := e.removeFrom(src, held); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *edit) removeFrom(src *source, spans []Span) error {
+	for _, span := range spans {
+		if src.kind == run && span.isKey() {
+			continue // its pack is rewritten
+		}
+		physical := src.span(span)
+		if err := deleteSpan(e.batch, physical); err != nil {
+			return err
+		}
+		e.garbage = append(e.garbage, physical)
+		e.changes = append(e.changes, change{src, span})
+	}
+	return e.rewriteEdges(src, spans)
+}
+
+// rewriteEdges rewrites the packs in which a bound of some sorted, disjoint spans falls. Every
+// other pack with rows of a span lies inside it, and so does its key.
+func (e *edit) rewriteEdges(src *source, spans []Span) error {
+	if src.kind != run || len(spans) == 0 {
+		return nil
+	}
+	iter, err := e.store.db.NewIter(nil)
+	if err != nil {
+		return err
+	}
+	defer iter.Close() // its errors were returned with the seeks
+	var done []byte    // the last row of the last pack
+	for _, span := range spans {
+		edges := [][]byte{span.Lower, span.Upper}
+		if span.isKey() {
+			edges = edges[:1]
+		}
+		for _, edge := range edges {
+			if !splitsWindow(edge) || bytes.Compare(edge, done) <= 0 {
+				continue
+			}
+			iter.SetBounds(src.key(edge), src.key(appendPacksEnd(nil, edge)))
+			if iter.First() {
+				done = append(done[:0], Logical(iter.Key())...)
+				err = e.rewritePack(src, iter, spans)
+			}
+			if err = cmp.Or(err, iter.Error()); err != nil {
+				return &DamageError{At: edge, Err: err}
+			}
+		}
+	}
+	return nil
+}
+
+// rewritePack replaces the pack at an iterator by its rows outside some spans. The new key is
+// that of a row which stays, so no deletion of the batch covers it.
+func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) error {
+	p := packs.Get().(*pack.Pack)
+	defer packs.Put(p)
+	if err := decodePack(p, iter); err != nil {
+		return err
+	}
+	var kept []int
+	for i := range p.Len() {
+		for len(spans) > 0 && bytes.Compare(spans[0].Upper, p.Key(i)) <= 0 {
+			spans = spans[1:]
+		}
+		if len(spans) == 0 || bytes.Compare(p.Key(i), spans[0].Lower) < 0 {
+			kept = append(kept, i)
+		}
+	}
+	if len(kept) == p.Len() {
+		return nil
+	}
+	old := keySpan(iter.Key())
+	e.garbage = append(e.garbage, old)
+	e.changes = append(e.changes, change{src, Span{Lower: bytes.Clone(p.Key(0)), Upper: Logical(old.Upper)}})
+	if err := e.batch.Delete(old.Lower, nil); err != nil || len(kept) == 0 {
+		return err
+	}
+	w := &e.store.editor
+	w.Reset()
+	for _, i := range kept {
+		value, err := p.Value(i)
+		if err != nil {
+			return undecodable(err)
+		}
+		if err := w.Add(p.Key(i), value); err != nil {
+			return err
+		}
+	}
+	return e.batch.Set(src.key(w.LastKey()), w.Finish(nil, e.store.cfg.Level), nil)
+}
+
+// announce tells jobs that what they have read of their inputs may be out of date.
+func (e *edit) announce() {
+	if len(e.changes) == 0 {
+		return
+	}
+	s := e.store
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range e.changes {
+		c.source.edited = true
+		if j := c.source.job; j != nil && j.output != c.source {
+			j.invalidate(c.span)
+		}
+	}
+	s.signal()
+}
+
+// Cut removes a span from ordinary keys and from all sources, readable or not, while nobody
+// writes there. It excises whole blocks and files, one source after the other, so a crash may
+// leave some: the caller must keep readers away, and repeat it. If a bound lies in damaged data,
+// nothing is removed. garbage is the physical spans that were cut.
+func (s *Store) Cut(span Span) (garbage []Span, err error) {
+	span = span.clamp()
+	err = s.Exclusively(func() error {
+		e := edit{store: s, batch: s.db.NewBatch()}
+		defer e.batch.Close()
+		doomed, sources := []Span{span}, s.storing(span)
+		if err := s.checkBounds(span, Ordinary()); err != nil {
+			return err
+		}
+		for _, src := range sources {
+			doomed = append(doomed, src.span(span))
+			e.changes = append(e.changes, change{src, span})
+			if err := s.checkBounds(src.span(span), src.rows()); err != nil {
+				return err
+			}
+			if err := e.rewriteEdges(src, []Span{span}); err != nil {
+				return err
+			}
+		}
+		defer s.retry(sources)
+		defer e.announce()
+		// Rows that stay must be durable under their new keys before their old packs go.
+		if err := e.batch.Commit(pebble.Sync); err != nil {
+			return err
+		}
+		garbage = append(e.garbage, doomed...)
+		for _, d := range doomed {
+			if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: d.Lower, End: d.Upper}); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return garbage, err
+}
+
+// storing returns the sources that may have rows in a span, or whose files have deleted ones.
+func (s *Store) storing(span Span) (found []*source) {
+	if !span.maySeal() {
+		return nil
+	}
+	q := newQuery(span)
+	for _, src := range s.list() {
+		physical := src.span(span)
+		if size, err := s.db.EstimateDiskUsage(physical.Lower, physical.Upper); err != nil || size > 0 || src.mayHave(&q) {
+			found = append(found, src)
+		}
+	}
+	return found
+}
+
+// checkBounds reads the keys on both sides of a physical span, within another. An excise would
+// take what it cannot read there for the end of the file.
+func (s *Store) checkBounds(span, within Span) error {
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: within.Lower, UpperBound: within.Upper})
+	if err != nil {
+		return err
+	}
+	if iter.SeekLT(span.Lower) || iter.Error() == nil {
+		iter.SeekGE(span.Upper)
+	}
+	return iter.Close() // with the error of the seek
+}
+
+// retry lets jobs take sources again whose damage may be gone.
+func (s *Store) retry(sources []*source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, src := range sources {
+		src.retryAt = time.Time{}
+	}
+	s.signal()
+}

@@ -1,0 +1,82 @@
+package runs
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// A run's filters divide the tokens of each window among them. A filter's key ends with the
+// first bytes of the last token that it speaks for, so a seek finds the one for a token.
+const (
+	filterTokens    = 2048
+	filterTokenSize = 4
+)
+
+// filterWriter writes the filters of a run, whose rows it sees in order.
+type filterWriter struct {
+	table  *tableWriter
+	prefix []byte
+	last   []byte // window and token of the last row
+	tokens []token.Token
+}
+
+// add takes the key of a row. Keys that come again, when a piece is redone, are ignored.
+func (w *filterWriter) add(key []byte) error {
+	const tokenSize = 8
+	at := key[:windowSize+tokenSize]
+	if bytes.Compare(at, w.last) <= 0 {
+		return nil
+	}
+	var err error
+	switch {
+	case len(w.last) == 0:
+	case !bytes.HasPrefix(w.last, at[:windowSize]):
+		err = w.endWindow()
+	case len(w.tokens) >= filterTokens && !bytes.HasPrefix(w.last, at[:windowSize+filterTokenSize]):
+		err = w.flush(binary.BigEndian.Uint32(w.last[windowSize:]))
+	}
+	t, _ := record.KeyToken(key)
+	w.tokens = append(w.tokens, t)
+	w.last = append(w.last[:0], at...)
+	return err
+}
+
+// endWindow writes the filter for the remaining tokens of the last row's window.
+func (w *filterWriter) endWindow() error {
+	if len(w.tokens) == 0 {
+		return nil
+	}
+	return w.flush(math.MaxUint32)
+}
+
+func (w *filterWriter) flush(until uint32) error {
+	key := binary.BigEndian.AppendUint32(appendFilterKey(nil, w.prefix, w.last[:windowSize]), until)
+	filter := pack.AppendFilter(nil, w.tokens)
+	w.tokens = w.tokens[:0]
+	return w.table.set(key, filter)
+}
+
+func appendFilterKey(dst, prefix, rest []byte) []byte {
+	return append(append(append(dst, prefix...), filterTag...), rest...)
+}
+
+// lacksPartition reports whether a run's filter rules out a partition, given the prefix of its
+// keys. A run that is still being written has no filters, and rules out nothing.
+func lacksPartition(iter *pebble.Iterator, s *source, partition []byte, scratch *boundsBuffer) (bool, error) {
+	scratch.lower = appendFilterKey(scratch.lower[:0], s.prefix, partition[:windowSize+filterTokenSize])
+	scratch.upper = record.After(appendFilterKey(scratch.upper[:0], s.prefix, partition[:windowSize]))
+	iter.SetBounds(scratch.lower, scratch.upper)
+	if !iter.First() {
+		return false, iter.Error()
+	}
+	filter, err := iter.ValueAndErr()
+	t, _ := record.KeyToken(partition)
+	return err == nil && !pack.MayContain(filter, t), err
+}

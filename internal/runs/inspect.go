@@ -1,0 +1,182 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/record"
+)
+
+// Stats describes a Store. Bytes are raw unless they are called packed.
+type Stats struct {
+	Generations, Runs int
+	Unsealed          int64 // bytes in generations
+	Pending           int64 // bytes that running and due jobs have yet to read; 0 only if there are none
+	// Behind says that writes outrun the jobs. It is false while these fail, since waiting
+	// would not help then.
+	Behind bool
+
+	// The fields below count from the start.
+	SealedRows, MergedRows int64
+	PackedBytes            int64
+	Conflicts, Failures    int64
+}
+
+func (c *Stats) wrote(merged bool, v volume) {
+	c.PackedBytes += v.packed
+	if merged {
+		c.MergedRows += v.rows
+	} else {
+		c.SealedRows += v.rows
+	}
+}
+
+// count runs f with mu held.
+func (s *Store) count(f func(*Stats)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	f(&s.stats)
+}
+
+// Stats does no I/O.
+func (s *Store) Stats() Stats {
+	now := time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stats := s.stats
+	for _, src := range s.list() {
+		if src.kind == generation {
+			stats.Generations++
+			stats.Unsealed += src.size
+		} else {
+			stats.Runs++
+		}
+		if j := src.job; j != nil && src == j.output {
+			stats.Pending += max(1, sizeOf(j.inputs)-src.size)
+		} else if j != nil {
+			stats.Pending++ // an output without rows is unlisted before its inputs
+		}
+	}
+	waiting := map[kind]int{}
+	for _, inputs := range s.due(now) {
+		stats.Pending += max(1, sizeOf(inputs))
+		waiting[inputs[0].kind]++
+	}
+	stats.Behind = s.cfg.Backlog > 0 && !s.failing && max(waiting[generation], waiting[run]) >= s.cfg.Backlog
+	return stats
+}
+
+func sizeOf(sources []*source) (size int64) {
+	for _, src := range sources {
+		size += src.size
+	}
+	return size
+}
+
+// PackedRows estimates the rows in runs.
+func (s *Store) PackedRows() (rows uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, src := range s.list() {
+		if v := src.volume; src.kind == run && v.raw > 0 {
+			rows += uint64(float64(v.rows) * float64(src.size) / float64(v.raw))
+		}
+	}
+	return rows
+}
+
+// Windows returns the prefix of the keys of each window that a source has, some repeatedly. A
+// damaged source may have more.
+func (s *Store) Windows() (prefixes [][]byte) {
+	for _, src := range s.list() {
+		if all := src.extents.Load(); all != nil {
+			for _, e := range *all {
+				prefixes = append(prefixes, e.window.Lower)
+			}
+		}
+	}
+	return prefixes
+}
+
+// Part is a physical span: of ordinary keys, or of one source.
+type Part struct {
+	Span
+	Prefix []byte // that its keys have before the logical key
+	First  []byte // no row has a logical key before it
+	Packed bool   // its values are packs
+}
+
+// Parts returns where the keys of a logical span are stored, ordinary keys first. A pack counts
+// where its last row is.
+func (s *Store) Parts(span Span) []Part {
+	span = span.clamp()
+	parts := []Part{{Span: span}}
+	if !span.maySeal() {
+		return parts
+	}
+	// Extents are not asked: files may hold deleted rows and damage beyond them.
+	for _, src := range s.list() {
+		first := record.AppendSpacePrefix(nil, 1, record.SpaceWindows)
+		if all := src.extents.Load(); all != nil && len(*all) > 0 {
+			first = (*all)[0].window.Lower
+		}
+		parts = append(parts, Part{Span: src.span(span), Prefix: src.prefix, First: first, Packed: src.kind == run})
+	}
+	return parts
+}
+
+// WindowStart returns where the rows of a pack begin at the earliest, given its logical key.
+func WindowStart(key []byte) []byte { return key[:min(len(key), windowSize)] }
+
+// Remnants returns the physical spans in which files may still hold rows that were removed from a
+// logical span.
+func (s *Store) Remnants(span Span) (spans []Span, err error) {
+	for _, part := range s.Parts(span) {
+		// An old version of a pack lies under the key of its last row. The present version may be
+		// the first pack after the span, and may have lost that row; the second is beyond it.
+		for i := 0; part.Packed && i < 2 && splitsWindow(span.Upper); i++ {
+			end := appendPacksEnd(bytes.Clone(part.Prefix), span.Upper)
+			key, err := s.first(Span{Lower: part.Upper, Upper: end})
+			if err != nil {
+				return nil, err
+			}
+			if key == nil {
+				part.Upper = end
+				break
+			}
+			part.Upper = append(key, 0)
+		}
+		spans = append(spans, part.Span)
+	}
+	return spans, nil
+}
+
+// sampledPacks is how many headers EstimateRows reads.
+const sampledPacks = 16
+
+// EstimateRows estimates the rows in the packs of a part.
+func (s *Store) EstimateRows(part Part) (uint64, error) {
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: part.Lower, UpperBound: part.Upper})
+	if err != nil {
+		return 0, err
+	}
+	var rows, size uint64
+	more := iter.First()
+	for n := 0; more && n < sampledPacks; n++ {
+		value, _ := iter.ValueAndErr() // Close returns the error
+		if h, err := pack.ReadHeader(value); err == nil {
+			rows += uint64(h.Rows)
+			size += uint64(len(value))
+		}
+		more = iter.Next()
+	}
+	if err := iter.Close(); err != nil || !more {
+		return rows, err
+	}
+	onDisk, err := s.db.EstimateDiskUsage(part.Lower, part.Upper)
+	return max(rows, uint64(float64(rows)*float64(onDisk)/float64(cmp.Or(size, 1)))), err
+}

@@ -1,0 +1,367 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// IterOptions says what an Iter shows.
+type IterOptions struct {
+	Lower, Upper []byte // logical; nil is open
+
+	// The fields below let it skip stored fragments, but do not oblige it to.
+
+	// Filters apply to the files of ordinary keys and generations.
+	Filters []pebble.BlockPropertyFilter
+	// WrittenAfter skips fragments whose record.Latest is not later. It needs a forward walk.
+	WrittenAfter int64
+	// ArrivedSince skips runs whose rows all arrived before this mark.
+	ArrivedSince uint64
+}
+
+// Iter walks logical keys as they were when it was made, and merges what the sources have of
+// each. It is used like Pebble's iterator, but a walk does not change direction without a seek,
+// and an error is final. It belongs to one goroutine.
+//
+// Where no source has rows it passes every call to Pebble.
+type Iter struct {
+	sources  []*source
+	ordinary bool // ordinary keys are read too
+	filters  []pebble.BlockPropertyFilter
+	since    uint64
+	query    query
+	bounds   boundsBuffer // of the query
+	legs     []*leg       // one for ordinary keys, and for each source that may have rows in the bounds
+	plain    bool         // only root is used
+
+	root    *pebble.Iterator   // the others are its clones
+	clones  []*pebble.Iterator // to be closed
+	unused  []*pebble.Iterator // of root and clones: those that no leg holds
+	packs   *pebble.Iterator   // shared by all runs; without filters, which could revive replaced packs
+	decoded []decodedPack      // that no leg holds
+
+	heap    []*leg // those that may have more rows, the next one first
+	reverse bool
+	exact   bool // only the key that was sought is wanted
+	err     error
+	culprit *source // in which err was met
+
+	target  []byte
+	scratch boundsBuffer
+	merger  record.Merger
+	merged  []byte
+}
+
+type boundsBuffer struct{ lower, upper []byte }
+
+var iters = sync.Pool{New: func() any { return new(Iter) }}
+
+// retainedMax is the most memory for merging that a pooled Iter keeps.
+const retainedMax = 256 << 10
+
+// NewIter makes an iterator. It does no I/O.
+func (s *Store) NewIter(o IterOptions) (*Iter, error) {
+	span := Span{Lower: o.Lower, Upper: o.Upper}.clamp()
+	for {
+		// A list that is the same before and after has every source with keys at that moment.
+		sources := s.sources.Load()
+		root, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper, PointKeyFilters: o.Filters})
+		if err != nil {
+			return nil, err
+		}
+		if s.sources.Load() == sources {
+			return newIter(root, *sources, true, o), nil
+		}
+		if err := root.Close(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func newIter(root *pebble.Iterator, sources []*source, ordinary bool, o IterOptions) *Iter {
+	it := iters.Get().(*Iter)
+	it.root, it.sources, it.ordinary = root, sources, ordinary
+	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
+	it.unused = append(it.unused, root)
+	it.SetBounds(o.Lower, o.Upper)
+	return it
+}
+
+// Clone makes an iterator of the same moment over other keys, which skips nothing.
+func (it *Iter) Clone(lower, upper []byte) (*Iter, error) {
+	span := Span{Lower: lower, Upper: upper}.clamp()
+	root, err := it.root.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper}})
+	if err != nil {
+		return nil, err
+	}
+	return newIter(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
+}
+
+// SetBounds turns to other keys. A seek must follow.
+func (it *Iter) SetBounds(lower, upper []byte) {
+	it.rest()
+	span := Span{Lower: lower, Upper: upper}.clamp()
+	it.legs = it.legs[:0]
+	if len(it.sources) > 0 && span.maySeal() {
+		it.findLegs(span)
+	}
+	it.plain = len(it.legs) == 0 && it.ordinary
+	if it.plain {
+		it.root.SetBounds(span.Lower, span.Upper)
+	} else if it.ordinary {
+		it.addLeg(nil, nil)
+	}
+}
+
+func (it *Iter) findLegs(span Span) {
+	it.bounds.lower = append(it.bounds.lower[:0], span.Lower...)
+	it.bounds.upper = append(it.bounds.upper[:0], span.Upper...)
+	it.query.Span = Span{Lower: it.bounds.lower, Upper: it.bounds.upper}
+	it.query.partition = it.query.Span.partition()
+	for _, src := range it.sources {
+		if src.kind == run && src.arrival.Load() < it.since {
+			continue
+		}
+		if e, ok := src.find(&it.query); ok {
+			it.addLeg(src, e)
+		}
+	}
+}
+
+func (it *Iter) addLeg(src *source, e *extent) {
+	n := len(it.legs)
+	if n < cap(it.legs) && it.legs[:n+1][n] != nil {
+		it.legs = it.legs[:n+1]
+	} else {
+		it.legs = append(it.legs, new(leg))
+	}
+	it.legs[n].source, it.legs[n].extent = src, e
+}
+
+// rest takes back what the legs hold.
+func (it *Iter) rest() {
+	for _, l := range it.heap {
+		it.retire(l)
+	}
+	it.heap = it.heap[:0]
+}
+
+// First moves to the first key.
+func (it *Iter) First() bool {
+	if it.plain {
+		return it.root.First()
+	}
+	return it.begin(it.query.Lower, false, false)
+}
+
+// Last moves to the last key.
+func (it *Iter) Last() bool {
+	if it.plain {
+		return it.root.Last()
+	}
+	return it.begin(it.query.Upper, true, false)
+}
+
+// SeekPrefixGE moves to a key that is the only one in the bounds, with the help of Bloom filters.
+func (it *Iter) SeekPrefixGE(key []byte) bool {
+	if it.plain {
+		return it.root.SeekPrefixGE(key)
+	}
+	return it.begin(key, false, true)
+}
+
+// SeekGE moves to the first key at or after one.
+func (it *Iter) SeekGE(key []byte) bool {
+	if it.plain {
+		return it.root.SeekGE(key)
+	}
+	if !it.Valid() || it.reverse || it.exact || bytes.Compare(key, it.Key()) < 0 {
+		return it.begin(key, false, false)
+	}
+	// Legs that are beyond the key stay where they are.
+	it.target = append(it.target[:0], key...)
+	for it.Valid() && bytes.Compare(it.heap[0].key, it.target) < 0 {
+		it.moved(it.seek(it.heap[0], it.target))
+	}
+	return it.settle()
+}
+
+// begin starts a walk at a key, or in reverse before it. Each leg waits at the nearest key that
+// its extent allows, and is opened only if the walk comes that far.
+func (it *Iter) begin(key []byte, reverse, exact bool) bool {
+	if bytes.Compare(key, it.query.Lower) < 0 {
+		key = it.query.Lower
+	}
+	it.target = append(it.target[:0], key...)
+	it.rest()
+	it.reverse, it.exact = reverse, exact
+	for _, l := range it.legs {
+		l.wait(it.target, it.query.partition, reverse)
+		it.heap = append(it.heap, l)
+	}
+	for i := len(it.heap)/2 - 1; i >= 0; i-- {
+		it.sink(i)
+	}
+	return it.settle()
+}
+
+// settle opens legs until the first one stands at a row.
+func (it *Iter) settle() bool {
+	for it.Valid() && !it.heap[0].open {
+		it.moved(it.seek(it.heap[0], it.heap[0].key))
+	}
+	return it.Valid()
+}
+
+// NextPrefix moves to the next key.
+func (it *Iter) NextPrefix() bool {
+	if it.plain {
+		return it.root.NextPrefix()
+	}
+	return it.advance()
+}
+
+// Prev moves to the previous key.
+func (it *Iter) Prev() bool {
+	if it.plain {
+		return it.root.Prev()
+	}
+	return it.advance()
+}
+
+func (it *Iter) advance() bool {
+	if !it.Valid() {
+		return false
+	}
+	for legs := it.count(0); legs > 0 && it.err == nil; legs-- {
+		it.moved(it.step(it.heap[0]))
+	}
+	return it.settle()
+}
+
+// count returns how many legs stand at the present key, in the heap from an index down.
+func (it *Iter) count(i int) int {
+	if i >= len(it.heap) || i > 0 && !bytes.Equal(it.heap[i].key, it.heap[0].key) {
+		return 0
+	}
+	return 1 + it.count(2*i+1) + it.count(2*i+2)
+}
+
+// moved puts the first leg in its place, after it has moved to a row or found none.
+func (it *Iter) moved(found bool, err error) {
+	l := it.heap[0]
+	if err != nil {
+		it.err, it.culprit = err, l.source
+		return
+	}
+	if !found {
+		it.retire(l)
+		last := len(it.heap) - 1
+		it.heap[0] = it.heap[last]
+		it.heap = it.heap[:last]
+	}
+	it.sink(0)
+}
+
+func (it *Iter) sink(i int) {
+	h := it.heap
+	for child := 2*i + 1; child < len(h); child = 2*i + 1 {
+		if child+1 < len(h) && it.before(h[child+1], h[child]) {
+			child++
+		}
+		if !it.before(h[child], h[i]) {
+			return
+		}
+		h[i], h[child] = h[child], h[i]
+		i = child
+	}
+}
+
+// before orders legs. One that waits at a key comes first, since it may have that key too.
+func (it *Iter) before(a, b *leg) bool {
+	order := bytes.Compare(a.key, b.key)
+	if order == 0 {
+		return !a.open && b.open
+	}
+	return order < 0 != it.reverse
+}
+
+// Valid reports whether the iterator stands at a key.
+func (it *Iter) Valid() bool {
+	if it.plain {
+		return it.root.Valid()
+	}
+	return it.err == nil && len(it.heap) > 0
+}
+
+// Key returns the present key, which is valid until the iterator moves.
+func (it *Iter) Key() []byte {
+	switch {
+	case it.plain:
+		return it.root.Key()
+	case len(it.heap) == 0:
+		return nil
+	}
+	return it.heap[0].key
+}
+
+// ValueAndErr returns the merged value of the present key, which is valid until the iterator moves.
+func (it *Iter) ValueAndErr() ([]byte, error) {
+	if it.plain {
+		return it.root.ValueAndErr()
+	}
+	if it.count(0) == 1 {
+		return it.value(it.heap[0])
+	}
+	it.merger.Reset(record.SpaceWindows)
+	for _, l := range it.heap {
+		if !bytes.Equal(l.key, it.Key()) {
+			continue
+		}
+		value, err := it.value(l)
+		if err != nil {
+			return nil, err
+		}
+		it.merger.Add(value)
+	}
+	it.merged = it.merger.Finish(it.merged[:0])
+	return it.merged, nil
+}
+
+// Error returns why the iterator ended early.
+func (it *Iter) Error() error {
+	if it.plain {
+		return it.root.Error()
+	}
+	return it.err
+}
+
+// Stats returns Pebble's counts of the work for ordinary keys.
+func (it *Iter) Stats() pebble.IteratorStats { return it.root.Stats() }
+
+// Close ends the iterator, and returns its error.
+func (it *Iter) Close() error {
+	it.rest()
+	err := cmp.Or(it.err, it.root.Close())
+	for _, clone := range it.clones {
+		err = cmp.Or(err, clone.Close())
+	}
+	if it.packs != nil {
+		err = cmp.Or(err, it.packs.Close())
+	}
+	for _, d := range it.decoded {
+		packs.Put(d.Pack)
+	}
+	clear(it.decoded)
+	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
+	it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil
+	if cap(it.merged)+it.merger.Retained() <= retainedMax {
+		iters.Put(it)
+	}
+	return err
+}

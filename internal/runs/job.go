@@ -1,0 +1,211 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+)
+
+// job copies the merged rows of some sources into a new run, and then drops them.
+//
+// It goes in pieces. Each is read from a fresh snapshot, written to a file and ingested, so a job
+// pins nothing for long, and may end after any piece. Until the inputs are trimmed or dropped,
+// installed rows exist twice.
+type job struct {
+	store  *Store
+	inputs []*source
+	output *source
+
+	writer    pack.Writer
+	filters   filterWriter
+	pieceSize int64
+	installed bool    // the output may have keys
+	untrimmed int64   // packed bytes that the inputs have too
+	damaged   *source // the input that could not be read
+
+	// Store.turn guards the fields below against edits.
+	next   []byte // all rows before this logical key are installed
+	edited []byte // the least key from next on that was removed since the snapshot; nil: none
+}
+
+// pieceShrinkMax limits how far pieces shrink while edits spoil them.
+const pieceShrinkMax = 32
+
+// errEdited discards a piece.
+var errEdited = errors.New("rows were removed while they were being copied")
+
+func (j *job) merges() bool { return j.inputs[0].kind == run }
+
+// invalidate notes that rows of a span were removed from an input. Store.turn is held.
+func (j *job) invalidate(span Span) {
+	if bytes.Compare(span.Upper, j.next) > 0 && (j.edited == nil || bytes.Compare(span.Lower, j.edited) < 0) {
+		j.edited = append([]byte{}, span.Lower...)
+	}
+}
+
+func (j *job) run(ctx context.Context) error {
+	trailer := j.store.newTable(trailerSuffix)
+	defer trailer.discard()
+	j.filters = filterWriter{table: trailer, prefix: j.output.prefix}
+
+	err := j.copyAll(ctx)
+	if stopped := j.store.env.Stopped(); stopped != nil {
+		return stopped
+	}
+	if !j.installed {
+		j.store.unlist(j.output)
+	} else {
+		// If this fails the run is whole all the same, and gets a summary after the next start.
+		err = cmp.Or(err, j.finish(trailer))
+	}
+	if !j.complete() {
+		return cmp.Or(err, j.trim())
+	}
+	for _, in := range j.inputs {
+		err = cmp.Or(err, j.store.drop(in))
+	}
+	return err
+}
+
+func (j *job) complete() bool { return string(j.next) == reserved }
+
+func (j *job) copyAll(ctx context.Context) error {
+	cfg := &j.store.cfg
+	for !j.complete() {
+		if err := cmp.Or(ctx.Err(), j.store.env.Stopped(), j.store.env.DiskFull()); err != nil {
+			return err
+		}
+		switch err := j.copyPiece(ctx); {
+		case errors.Is(err, errEdited):
+			j.pieceSize /= 2
+		case err != nil:
+			return err
+		default:
+			j.pieceSize = min(2*j.pieceSize, cfg.Piece)
+		}
+		if j.untrimmed >= cfg.Trim && !j.complete() {
+			if err := j.trim(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// copyPiece copies the next piece. It lets edits go on meanwhile, and is discarded if one of
+// them concerns it. The smallest piece makes them wait instead, so that a job cannot starve.
+func (j *job) copyPiece(ctx context.Context) error {
+	s := j.store
+	if j.pieceSize > s.cfg.Piece/pieceShrinkMax {
+		return j.copyWith(ctx, s.Exclusively)
+	}
+	return s.Exclusively(func() error {
+		return j.copyWith(ctx, func(f func() error) error { return f() })
+	})
+}
+
+func (j *job) copyWith(ctx context.Context, exclusively func(func() error) error) error {
+	s := j.store
+	p := piece{job: j, table: s.newTable(pieceSuffix), bulk: s.db.NewBatch()}
+	defer p.discard()
+	var root *pebble.Iterator
+	err := exclusively(func() (err error) {
+		j.edited = nil
+		root, err = s.db.NewIter(nil)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := p.build(ctx, newIter(root, j.inputs, false, IterOptions{Lower: j.next})); err != nil {
+		return err
+	}
+	// The snapshot may show writes that are not synced. Through the piece, a part of such a batch
+	// would outlive a crash: rows without the marks of their leaves, or a row that has lost its
+	// tombstone here while an older fragment is back in another source.
+	if err := s.db.LogData(nil, pebble.Sync); err != nil {
+		return err
+	}
+	return exclusively(func() error { return j.install(&p) })
+}
+
+// install makes a piece part of the output. Store.turn is held.
+func (j *job) install(p *piece) error {
+	s := j.store
+	if j.edited != nil && bytes.Compare(j.edited, p.end) < 0 {
+		s.count(func(c *Stats) { c.Conflicts++ })
+		return errEdited
+	}
+	if err := p.bulk.Commit(pebble.Sync); err != nil {
+		return err
+	}
+	if p.rows.rows > 0 {
+		s.count(func(c *Stats) {
+			j.output.widen(p.rows.windows)
+			j.output.volume.add(p.rows.volume)
+			j.output.size += p.rows.raw
+			c.wrote(j.merges(), p.rows.volume)
+		})
+		j.installed = true
+		if err := p.table.ingest(); err != nil {
+			return err
+		}
+	}
+	j.next = p.end
+	j.untrimmed += p.rows.packed + int64(p.bulk.Len())
+	return nil
+}
+
+// finish stores the filters and the summary. Filters may have partitions of a piece that was
+// not installed, but lack none.
+func (j *job) finish(trailer *tableWriter) error {
+	j.store.mu.Lock()
+	sum := j.output.summarize()
+	j.store.mu.Unlock()
+	if err := j.filters.endWindow(); err != nil {
+		return err
+	}
+	if err := trailer.set(j.output.key([]byte(summaryTag)), sum.encode()); err != nil {
+		return err
+	}
+	if err := trailer.close(); err != nil {
+		return err
+	}
+	return trailer.ingest()
+}
+
+// trim deletes from the inputs what is installed. It does not excise that: an excise that cannot
+// read the block at its bound loses the rest of the file. Pebble removes the files that a range
+// deletion covers once it is flushed.
+func (j *job) trim() error {
+	if j.untrimmed == 0 {
+		return nil
+	}
+	s := j.store
+	err := s.Exclusively(func() error {
+		b := s.db.NewBatch()
+		defer b.Close()
+		for _, in := range j.inputs {
+			if err := deleteSpan(b, in.span(Span{Upper: j.next})); err != nil {
+				return err
+			}
+		}
+		return b.Commit(pebble.NoSync)
+	})
+	if err != nil {
+		return err
+	}
+	j.untrimmed = 0
+	s.count(func(*Stats) {
+		for _, in := range j.inputs {
+			in.edited = true
+		}
+	})
+	_, err = s.db.AsyncFlush()
+	return err
+}

@@ -1,0 +1,176 @@
+package runs
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// Sources lie above all ordinary keys, which begin with the id of a table:
+//
+//	ff 01 id | key of the last row    a pack of a run
+//	ff 01 id | ff 00 | window | token a filter of its partitions
+//	ff 01 id | ff 01                  its summary
+//	ff 02 id | key                    a row of a generation, as a merge operand
+//
+// A key with such a prefix is physical, and one without it is logical.
+const (
+	reserved   = "\xff"
+	prefixSize = 1 + 1 + 4
+
+	filterTag  = reserved + "\x00"
+	summaryTag = reserved + "\x01"
+
+	// windowSize is the length of what all keys of one window of a table begin with.
+	windowSize = 4 + 1 + 4
+)
+
+type kind byte
+
+const (
+	run        kind = 1
+	generation kind = 2
+)
+
+// Span is the keys from Lower (inclusive) to Upper (exclusive).
+type Span struct{ Lower, Upper []byte }
+
+// Ordinary returns the span of all ordinary keys.
+func Ordinary() Span { return Span{Upper: []byte(reserved)} }
+
+// clamp limits a span, whose Upper may be nil, to logical keys.
+func (s Span) clamp() Span {
+	if s.Upper == nil || string(s.Upper) > reserved {
+		s.Upper = []byte(reserved)
+	}
+	if bytes.Compare(s.Lower, s.Upper) > 0 {
+		s.Lower = s.Upper
+	}
+	return s
+}
+
+func keySpan(key []byte) Span {
+	upper := slices.Concat(key, []byte{0})
+	return Span{Lower: upper[:len(key):len(key)], Upper: upper}
+}
+
+func (s Span) isKey() bool {
+	n := len(s.Lower)
+	return len(s.Upper) == n+1 && s.Upper[n] == 0 && bytes.HasPrefix(s.Upper, s.Lower)
+}
+
+// maySeal is false for a span of one table that ends before the table's windows.
+func (s Span) maySeal() bool {
+	table, ok := record.KeyTable(s.Lower)
+	if other, bounded := record.KeyTable(s.Upper); !ok || !bounded || other != table {
+		return true
+	}
+	return table != 0 && string(s.Upper[4:]) > string(rune(record.SpaceWindows))
+}
+
+// partition returns the prefix of the one partition that a span lies in; nil if there is none.
+func (s Span) partition() []byte {
+	suffix, ok := suffixOf(s.Lower)
+	prefix := s.Lower[:len(s.Lower)-len(suffix)]
+	if !ok || !bytes.HasPrefix(s.Upper, prefix) {
+		return nil
+	}
+	return prefix
+}
+
+// suffixOf returns the clustering columns of a key that belongs in a generation.
+func suffixOf(key []byte) (suffix []byte, ok bool) {
+	if space, _ := record.KeySpace(key); space != record.SpaceWindows {
+		return nil, false
+	}
+	k, err := record.ParseKey(key)
+	return k.Suffix, err == nil && k.Table != 0
+}
+
+// Sealable reports whether a logical key is that of a row of a windowed table.
+func Sealable(key []byte) bool {
+	_, ok := suffixOf(key)
+	return ok
+}
+
+// Logical returns a key of the store without the prefix of its source, if it has one.
+func Logical(key []byte) []byte {
+	if inSource(key) {
+		return key[prefixSize:]
+	}
+	return key
+}
+
+// InRun reports whether a key of the store belongs to a run.
+func InRun(key []byte) bool { return inSource(key) && kind(key[1]) == run }
+
+func inSource(key []byte) bool {
+	return len(key) >= prefixSize && key[0] == reserved[0] && (kind(key[1]) == run || kind(key[1]) == generation)
+}
+
+func sourcePrefix(k kind, id uint32) []byte {
+	return slices.Clip(binary.BigEndian.AppendUint32([]byte{reserved[0], byte(k)}, id))
+}
+
+// after returns the first key after all that begin with a prefix.
+func after(prefix []byte) []byte {
+	return bytes.TrimRight(record.After(bytes.Clone(prefix)), "\x00")
+}
+
+// splitsWindow reports whether a bound may have rows of one window on both sides. Only then
+// can it fall inside a pack.
+func splitsWindow(bound []byte) bool {
+	const tokenSize = 8
+	if space, _ := record.KeySpace(bound); space != record.SpaceWindows || len(bound) <= windowSize {
+		return false
+	}
+	rest := bound[windowSize:]
+	return len(rest) > tokenSize || len(bytes.TrimRight(rest, "\x00")) > 0
+}
+
+// appendPacksEnd appends a bound below which lie the keys of all packs with rows before upper.
+func appendPacksEnd(dst, upper []byte) []byte {
+	if !splitsWindow(upper) {
+		return append(dst, upper...)
+	}
+	dst = append(dst, upper[:windowSize]...)
+	record.After(dst[len(dst)-windowSize:])
+	return dst
+}
+
+// leading is the first eight bytes as a number, padded with zeros.
+func leading(b []byte) uint64 {
+	var padded [8]byte
+	copy(padded[:], b)
+	return binary.BigEndian.Uint64(padded[:])
+}
+
+// SpanPolicy extends a policy for ordinary keys so that no table file has keys of two sources,
+// or of a source and ordinary keys.
+func SpanPolicy(ordinary pebble.SpanPolicyFunc) pebble.SpanPolicyFunc {
+	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
+		policy, end, err := ordinary(start)
+		limit := []byte(reserved)
+		if string(start) >= reserved {
+			limit = nextPrefix(start)
+		}
+		if len(end) == 0 || len(limit) > 0 && bytes.Compare(limit, end) < 0 {
+			end = limit
+		}
+		return policy, end, err
+	}
+}
+
+// nextPrefix returns where the source of a physical key ends; nil if nothing can follow.
+func nextPrefix(key []byte) []byte {
+	var prefix [prefixSize]byte
+	copy(prefix[:], key)
+	if end := record.After(prefix[:]); end[0] == reserved[0] {
+		return end
+	}
+	return nil
+}

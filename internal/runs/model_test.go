@@ -1,0 +1,333 @@
+package runs
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// counterKey is an ordinary key that every batch sets to its number.
+var counterKey = []byte("\x00\x00\x00\x00counter")
+
+// trial compares a store with a map, under random writes, removals, jobs and crashes.
+type trial struct {
+	t      *testing.T
+	random *rand.Rand
+	store  *testStore
+	disk   *vfs.MemFS
+	marks  atomic.Uint64
+
+	now     model
+	history []model           // after each batch
+	arrived map[string]uint64 // the mark before each key's last write
+	clock   int
+	totals  *Stats
+
+	mu      sync.Mutex // guards the fields below, which Pebble's goroutines use too
+	chance  *rand.Rand
+	armed   bool
+	synced  int // batches that must survive a crash
+	crashes []crash
+}
+
+// crash is what was durable before some operation on the disk.
+type crash struct {
+	disk   *vfs.MemFS
+	synced int
+}
+
+func (r *trial) open(disk *vfs.MemFS) {
+	r.disk = disk
+	r.store = openStore(r.t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(24) == 0 {
+			r.crashes = append(r.crashes, crash{disk.CrashClone(vfs.CrashCloneCfg{}), r.synced})
+		}
+		return nil
+	})), &r.marks)
+}
+
+func (r *trial) locked(f func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	f()
+}
+
+func (r *trial) partition() (table, window, partition int) {
+	return 1 + r.random.IntN(8)/7, r.random.IntN(3), r.random.IntN(1 + r.random.IntN(40))
+}
+
+// key is mostly recent, so that extents differ.
+func (r *trial) key() []byte {
+	table, window, partition := r.partition()
+	if r.random.IntN(200) == 0 {
+		return rowKey(table, window, partition, r.random.IntN(r.clock+1))
+	}
+	return rowKey(table, window, partition, r.clock+r.random.IntN(6))
+}
+
+func (r *trial) storedKey() []byte {
+	if keys := r.now.keys(Span{Lower: windowPrefix(1, 0)}); len(keys) > 0 {
+		return []byte(keys[r.random.IntN(len(keys))])
+	}
+	return r.key()
+}
+
+func (r *trial) span(wide bool) Span {
+	table, window, partition := r.partition()
+	s := partitionSpan(table, window, partition)
+	switch n := r.random.IntN(16); {
+	case n < 6:
+		return s
+	case n < 10:
+		s = Span{Lower: rowKey(table, window, partition, r.random.IntN(r.clock+9)), Upper: rowKey(table, window, partition, r.random.IntN(r.clock+9))}
+	case n < 14 || !wide:
+		s.Upper = rowKey(table, window, r.random.IntN(40), r.random.IntN(r.clock+9))
+	case n == 14:
+		return Span{Lower: windowPrefix(table, window), Upper: windowPrefix(table, window+1)}
+	default:
+		s = Span{Lower: r.storedKey(), Upper: r.storedKey()}
+	}
+	if bytes.Compare(s.Lower, s.Upper) > 0 {
+		s.Lower, s.Upper = s.Upper, s.Lower
+	}
+	s.Upper = append(s.Upper, 0)
+	return s
+}
+
+func (r *trial) value() []byte {
+	return fragment(1+r.random.IntN(3), int64(1+r.clock+r.random.IntN(4)), bytes.Repeat([]byte{byte(r.random.Uint32())}, r.random.IntN(900)))
+}
+
+func (r *trial) stage(b *Batch, removals bool) error {
+	key, value := r.key(), r.value()
+	switch n := r.random.IntN(40); {
+	case !removals || n > 12:
+		if n == 13 {
+			key = r.storedKey()
+		}
+		r.now.merge(key, value)
+		r.arrived[string(key)] = r.marks.Load()
+		return b.Merge(key, value, record.Latest(value))
+	case n > 6:
+		key = r.storedKey()
+		delete(r.now, string(key))
+		return b.Delete(key)
+	case n > 0:
+		key = r.storedKey()
+		r.now[string(key)] = value
+		return b.Set(key, value, record.Latest(value))
+	}
+	s := r.span(r.random.IntN(4) == 0)
+	r.now.remove(s)
+	return b.DeleteRange(s.Lower, s.Upper)
+}
+
+func (r *trial) batch(removals bool, durability *pebble.WriteOptions) {
+	r.clock++
+	r.marks.Add(1)
+	r.store.write(durability, func(b *Batch) {
+		for range r.random.IntN(12) {
+			must(r.t, r.stage(b, removals))
+		}
+		r.now[string(counterKey)] = fmt.Append(nil, len(r.history))
+		must(r.t, b.Set(counterKey, r.now[string(counterKey)], 0))
+	})
+	r.history = append(r.history, maps.Clone(r.now))
+	if durability.Sync {
+		r.locked(func() { r.synced = len(r.history) - 1 })
+	}
+}
+
+// job runs a job, amid which rows are removed and read, and which may be interrupted.
+func (r *trial) job() {
+	ctx, cancel := context.WithCancel(r.t.Context())
+	defer cancel()
+	busy := r.random.IntN(2) == 0
+	r.store.writing = func() {
+		switch n := r.random.IntN(40); {
+		case len(r.store.turn) > 0:
+		case n == 0:
+			cancel()
+		case n < 4:
+			r.read()
+		case n < 30 && busy:
+			r.batch(true, pebble.NoSync)
+		}
+	}
+	if _, err := r.store.step(ctx, r.random.IntN(10) == 0); !errors.Is(err, context.Canceled) {
+		must(r.t, err)
+	}
+}
+
+// cut is not atomic, so nothing crashes meanwhile.
+func (r *trial) cut() {
+	r.locked(func() { r.armed = false })
+	s := r.span(true)
+	_, err := r.store.Cut(s)
+	must(r.t, err)
+	r.now.remove(s)
+	r.batch(false, pebble.Sync)
+	r.locked(func() { r.armed = true })
+}
+
+// read reads in all the ways that storage does, with one iterator.
+func (r *trial) read() {
+	it := r.store.iter(IterOptions{})
+	defer it.Close()
+	for range 6 {
+		r.now.check(r.t, it, r.span(true), r.random.IntN(2) == 0)
+	}
+	key := r.storedKey()
+	one := keySpan(key)
+	it.SetBounds(one.Lower, one.Upper)
+	r.now.expect(r.t, it, it.SeekPrefixGE(key), nil, r.now.keys(one))
+
+	s := r.span(true)
+	it.SetBounds(s.Lower, s.Upper)
+	for range 6 {
+		from := r.storedKey()
+		keys := slices.DeleteFunc(r.now.keys(s), func(k string) bool { return k < string(from) })
+		ok := it.SeekGE(from)
+		if ok && len(keys) == 0 {
+			r.t.Fatalf("key %x should not be there", it.Key())
+		}
+		r.now.expect(r.t, it, ok, it.NextPrefix, keys[:min(len(keys), 2)])
+	}
+}
+
+// readRecent checks that skipping old fragments loses no key of a new one.
+func (r *trial) readRecent() {
+	after, since := int64(r.clock-r.random.IntN(30)), r.marks.Load()-min(r.marks.Load(), r.random.Uint64N(30))
+	for o, wanted := range map[*IterOptions]func(string) bool{
+		{WrittenAfter: after}: func(key string) bool { return Sealable([]byte(key)) && record.Latest(r.now[key]) > after },
+		{ArrivedSince: since}: func(key string) bool { return r.arrived[key] >= max(1, since) },
+	} {
+		it, shown := r.store.iter(*o), map[string]bool{}
+		for ok := it.First(); ok; ok = it.NextPrefix() {
+			shown[string(it.Key())] = true
+		}
+		must(r.t, it.Close())
+		for key := range r.now {
+			if wanted(key) && !shown[key] {
+				r.t.Fatalf("key %x is skipped with %+v", key, *o)
+			}
+		}
+	}
+}
+
+// recovered returns after which batch a store is, and requires that it has all of that state.
+func (r *trial) recovered(s *testStore, synced int) (batch int) {
+	value, closer, err := s.db.Get(counterKey)
+	must(r.t, err)
+	_, err = fmt.Sscan(string(value), &batch)
+	must(r.t, errors.Join(err, closer.Close()))
+	if batch < synced {
+		r.t.Fatalf("a crash went back to batch %d, though %d was synced", batch, synced)
+	}
+	s.check(r.history[batch])
+	return batch
+}
+
+// examineCrashes checks the crashes so far, and may go on from the last.
+func (r *trial) examineCrashes() {
+	var crashes []crash
+	r.locked(func() { crashes, r.crashes = r.crashes, nil })
+	for i, c := range crashes {
+		if i < len(crashes)-1 || r.random.IntN(4) > 0 {
+			s := openStore(r.t, c.disk, &r.marks)
+			r.recovered(s, c.synced)
+			s.close()
+			continue
+		}
+		r.close()
+		r.open(c.disk)
+		r.store.Seal()
+		batch := r.recovered(r.store, c.synced)
+		r.history, r.now = r.history[:batch+1], maps.Clone(r.history[batch])
+		clear(r.arrived)
+		r.locked(func() { r.armed, r.synced, r.crashes = true, batch, nil })
+	}
+}
+
+func (r *trial) close() {
+	r.locked(func() { r.armed = false })
+	stats := r.store.Stats()
+	r.totals.SealedRows += stats.SealedRows
+	r.totals.MergedRows += stats.MergedRows
+	r.totals.Conflicts += stats.Conflicts
+	r.store.close()
+}
+
+func (r *trial) run(steps int) {
+	r.open(vfs.NewCrashableMem())
+	defer r.close()
+	for range 5 { // these rows stay ordinary keys
+		r.batch(false, pebble.Sync)
+	}
+	r.store.Seal()
+	r.locked(func() { r.armed = true })
+	for range steps {
+		switch n := r.random.IntN(100); {
+		case n < 8:
+			r.batch(true, pebble.Sync)
+		case n < 60:
+			r.batch(n < 25, pebble.NoSync)
+		case n < 80:
+			r.job()
+		case n < 81:
+			r.cut()
+		case n < 85:
+			r.readRecent()
+		default:
+			r.read()
+		}
+		r.examineCrashes()
+	}
+	r.store.writing = func() {}
+	r.store.drain(true)
+	r.store.check(r.now)
+	if stats := r.store.Stats(); stats.Pending != 0 || stats.Unsealed != 0 {
+		r.t.Errorf("an idle store has work left: %+v", stats)
+	}
+}
+
+// TestModel: whatever jobs do, and wherever a crash strikes, a store holds exactly what a map
+// holds after some batch, and no earlier one than the last that was synced.
+func TestModel(t *testing.T) {
+	seeds := uint64(30)
+	if testing.Short() {
+		seeds = 3
+	}
+	var totals Stats
+	for seed := range seeds {
+		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := &trial{
+				t: t, random: rand.New(rand.NewPCG(seed, 1)), chance: rand.New(rand.NewPCG(seed, 2)),
+				now: model{}, arrived: map[string]uint64{}, totals: &totals,
+			}
+			r.run(250)
+		})
+		if !ok {
+			return
+		}
+	}
+	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 {
+		t.Errorf("the trials were too tame: %+v", totals)
+	}
+	t.Logf("%+v", totals)
+}

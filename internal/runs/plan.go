@@ -1,0 +1,113 @@
+package runs
+
+import (
+	"math"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+)
+
+// Config has the sizes of a Store. Bytes are raw: of keys and values before compression.
+type Config struct {
+	Generation int64 // bytes at which a generation is closed
+	SealFanIn  int   // generations that make a run
+	MergeFanIn int   // runs of one size class that make a larger one
+	Merges     int   // that a sealed run of full size goes through
+	Piece      int64 // bytes that a job installs at once
+	Trim       int64 // packed bytes after which a job frees what it has copied
+	Level      pack.Level
+	Workers    int // at least 2, since one is kept for sealing
+	// After IdleAfter without writes, generations are sealed if they have IdleBytes together.
+	IdleAfter time.Duration
+	IdleBytes int64
+	// Backlog is how many jobs of either kind may wait before the store is Behind; 0: any number.
+	Backlog int
+}
+
+// NewConfig returns the sizes for a database with memtables of a size, and a number of cores.
+func NewConfig(memtable int64, cores int) Config {
+	return Config{
+		// Its files then lie at most three deep in level 0, which Pebble compacts from four.
+		Generation: memtable * 7 / 4,
+		SealFanIn:  4, MergeFanIn: 8, Merges: 2,
+		Piece: min(2*memtable, 256<<20), Trim: 4 * memtable,
+		Level:     pack.Small,
+		Workers:   int(max(3, min(int64(cores/4), memtable/workerMemory))),
+		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20,
+		Backlog: 6,
+	}
+}
+
+// workerMemory is about what a job needs for its packs, compressor and files.
+const workerMemory = 4 << 20
+
+// SimulatedConfig returns sizes at which a few writes are sealed and merged. Its packs leave
+// random text readable, so that tests can look for it in files.
+func SimulatedConfig() Config {
+	return Config{
+		Generation: 16 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 8,
+		Piece: 64 << 10, Trim: 64 << 10, Level: pack.Fast, Workers: 2,
+		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10,
+	}
+}
+
+// smallestClass holds all runs far below the size of a sealed one, which idle stores make.
+const smallestClass = -2
+
+// class is the size class of a run: how many merges of sealed runs make one like it. Such
+// sizes lie in the middle of their classes, so that runs stay there when they are somewhat smaller.
+func (c Config) class(size int64) int {
+	merges := math.Log(float64(size)/float64(c.Generation*int64(c.SealFanIn))) / math.Log(float64(c.MergeFanIn))
+	return int(max(smallestClass, math.Round(merges)))
+}
+
+// candidate is a source that no job has, and that takes no more writes.
+type candidate struct {
+	kind         kind
+	size         int64
+	unsummarized bool
+}
+
+// plan returns the jobs that are due among candidates, as lists of their indexes. Candidates are
+// in the order of their age, and jobs in that of their urgency.
+func (c Config) plan(all []candidate, idle bool) [][]int {
+	var generations, repairs []int
+	var unsealed int64
+	recovered, newestRun := false, -1
+	for i, s := range all {
+		switch {
+		case s.kind == generation:
+			generations = append(generations, i)
+			unsealed += s.size
+			recovered = recovered || s.unsummarized
+		case s.unsummarized || s.size == 0: // a copy has a summary, and nothing is left of an empty one
+			repairs = append(repairs, i)
+		default:
+			newestRun = i
+		}
+	}
+	jobs := group(generations, c.SealFanIn, recovered || idle && unsealed >= c.IdleBytes)
+	jobs = append(jobs, group(repairs, c.MergeFanIn, true)...)
+	for class := smallestClass; class < c.Merges; class++ {
+		var runs []int
+		for i, s := range all {
+			// Tails and anti-entropy read every run that has recent rows. So that these are
+			// small, the newest one waits for the next.
+			if s.kind == run && !s.unsummarized && s.size > 0 && (idle || i != newestRun) && c.class(s.size) == class {
+				runs = append(runs, i)
+			}
+		}
+		jobs = append(jobs, group(runs, c.MergeFanIn, false)...)
+	}
+	return jobs
+}
+
+// group divides sources into groups of a size. rest says whether a smaller last one counts.
+func group(sources []int, size int, rest bool) (groups [][]int) {
+	for len(sources) >= size || rest && len(sources) > 0 {
+		n := min(size, len(sources))
+		groups = append(groups, sources[:n])
+		sources = sources[n:]
+	}
+	return groups
+}

@@ -1,0 +1,190 @@
+package runs
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"sort"
+	"sync/atomic"
+	"time"
+)
+
+// source is a generation or a run.
+type source struct {
+	kind   kind
+	id     uint32
+	prefix []byte
+
+	// extents are sorted by window, and only ever widen. nil: the source may have any row.
+	extents  atomic.Pointer[[]*extent]
+	arrival  atomic.Uint64 // no row has arrived after this mark
+	noFilter atomic.Bool   // its filters cannot be read
+
+	// Store.mu guards the fields below.
+	volume       volume    // as written
+	size         int64     // raw bytes that it has now, about
+	unsummarized bool      // it was found without a summary
+	edited       bool      // size may be too high
+	writers      int       // batches that are writing to a generation
+	job          *job      // that reads or writes it
+	retryAt      time.Time // a job has met damage in it
+}
+
+// volume is how much was written to a source.
+type volume struct {
+	rows   int64
+	raw    int64 // bytes of keys and values, with rowOverhead
+	packed int64 // bytes of packs
+}
+
+// rowOverhead is what a memtable needs for a row besides its key and value.
+const rowOverhead = 48
+
+func (v *volume) add(o volume) {
+	v.rows += o.rows
+	v.raw += o.raw
+	v.packed += o.packed
+}
+
+// extent bounds the rows that a source has in one window of a table.
+type extent struct {
+	window Span
+	// least and greatest are of the leading bytes of suffixes, which hold a row's time.
+	least, greatest atomic.Uint64
+	newest          atomic.Int64 // record.Latest
+}
+
+// bounds is an extent that is not shared.
+type bounds struct {
+	window          [windowSize]byte
+	least, greatest uint64
+	newest          int64
+}
+
+// unbounded covers all rows of a window.
+func unbounded(window [windowSize]byte) bounds {
+	return bounds{window: window, greatest: math.MaxUint64, newest: math.MaxInt64}
+}
+
+// tally sums up rows that are about to be added to a source. It is short if they come in order.
+type tally struct {
+	volume
+	windows []bounds
+}
+
+// add counts a row, given its record.Latest.
+func (t *tally) add(key, suffix, value []byte, latest int64) {
+	t.rows++
+	t.raw += int64(len(key)+len(value)) + rowOverhead
+	window, at := [windowSize]byte(key), leading(suffix)
+	if n := len(t.windows); n == 0 || t.windows[n-1].window != window {
+		t.windows = append(t.windows, bounds{window: window, least: at, greatest: at, newest: latest})
+		return
+	}
+	b := &t.windows[len(t.windows)-1]
+	b.least = min(b.least, at)
+	b.greatest = max(b.greatest, at)
+	b.newest = max(b.newest, latest)
+}
+
+func newSource(k kind, id uint32) *source {
+	s := &source{kind: k, id: id, prefix: sourcePrefix(k, id)}
+	s.extents.Store(new([]*extent))
+	return s
+}
+
+// key returns the physical form of a logical key.
+func (s *source) key(logical []byte) []byte { return slices.Concat(s.prefix, logical) }
+
+// span returns the physical form of a logical span.
+func (s *source) span(logical Span) Span {
+	return Span{Lower: s.key(logical.Lower), Upper: s.key(logical.Upper)}
+}
+
+// rows is the physical span of its rows or packs.
+func (s *source) rows() Span { return s.span(Ordinary()) }
+
+// widen makes the extents cover more rows. Store.mu is held, or the source is not listed yet.
+func (s *source) widen(windows []bounds) {
+	all, shared := *s.extents.Load(), true
+	for _, b := range windows {
+		at, found := slices.BinarySearchFunc(all, b.window, func(e *extent, window [windowSize]byte) int {
+			return bytes.Compare(e.window.Lower, window[:])
+		})
+		if !found {
+			if shared {
+				all, shared = slices.Clone(all), false
+			}
+			window := bytes.Clone(b.window[:])
+			all = slices.Insert(all, at, &extent{window: Span{Lower: window, Upper: after(window)}})
+			all[at].least.Store(b.least)
+		}
+		e := all[at]
+		e.least.Store(min(e.least.Load(), b.least))
+		e.greatest.Store(max(e.greatest.Load(), b.greatest))
+		e.newest.Store(max(e.newest.Load(), b.newest))
+	}
+	if !shared {
+		widened := all
+		s.extents.Store(&widened)
+	}
+}
+
+// query is a span of logical keys whose rows are looked for.
+type query struct {
+	Span
+	partition []byte // Span.partition
+	after     int64  // if positive, only rows with a later record.Latest matter
+}
+
+func newQuery(s Span) query { return query{Span: s, partition: s.partition()} }
+
+// find returns the first extent that may have rows for a query. ok is false if there is none.
+// It may be true with a nil extent, if nothing is known.
+func (s *source) find(q *query) (_ *extent, ok bool) {
+	known := s.extents.Load()
+	if known == nil {
+		return nil, true
+	}
+	all := *known
+	from := sort.Search(len(all), func(i int) bool { return bytes.Compare(q.Lower, all[i].window.Upper) < 0 })
+	for _, e := range all[from:] {
+		if bytes.Compare(e.window.Lower, q.Upper) >= 0 {
+			break
+		}
+		if e.admits(q) {
+			return e, true
+		}
+	}
+	return nil, false
+}
+
+func (s *source) mayHave(q *query) bool {
+	_, ok := s.find(q)
+	return ok
+}
+
+func (e *extent) admits(q *query) bool {
+	if q.after > 0 && e.newest.Load() <= q.after {
+		return false
+	}
+	n := len(q.partition)
+	return n == 0 || leading(q.Lower[n:]) <= e.greatest.Load() && leading(q.Upper[n:]) >= e.least.Load()
+}
+
+// appendFloor appends a key at or before the extent's rows of a partition.
+func (e *extent) appendFloor(dst, partition []byte) []byte {
+	var least [8]byte
+	binary.BigEndian.PutUint64(least[:], e.least.Load())
+	return append(append(dst, partition...), bytes.TrimRight(least[:], "\x00")...)
+}
+
+// appendCeiling appends a key after the extent's rows of a partition.
+func (e *extent) appendCeiling(dst, partition []byte) []byte {
+	greatest := e.greatest.Load()
+	if greatest == math.MaxUint64 {
+		return append(dst, e.window.Upper...)
+	}
+	return binary.BigEndian.AppendUint64(append(dst, partition...), greatest+1)
+}

@@ -1,0 +1,124 @@
+package runs
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+)
+
+// Env is what a Store uses of the engine around it. One that only reads needs none of it.
+type Env struct {
+	FS     vfs.FS
+	Dir    string                // of the database; files wait there to be ingested
+	Table  sstable.WriterOptions // that the database can ingest
+	Logger *slog.Logger
+	// Arrival returns a mark at or after the arrival of all committed rows.
+	Arrival func() uint64
+	// Stopped returns the fatal error after which nothing may be written.
+	Stopped func() error
+	// DiskFull returns an error while jobs must not take more space.
+	DiskFull func() error
+	// Wrote hears of the bytes that jobs write.
+	Wrote func(bytes int)
+}
+
+// Store is the sources in a database. It is safe for concurrent use.
+type Store struct {
+	db  *pebble.DB
+	cfg Config
+	env Env
+
+	sources atomic.Pointer[[]*source] // replaced under mu; older ones first
+	sealing atomic.Bool
+	temps   atomic.Uint64 // temporary files so far
+	wake    chan struct{} // one slot: there may be a job
+	stop    context.CancelFunc
+	workers sync.WaitGroup
+
+	// turn has one slot. It is held while keys of sources are removed or replaced, and while a
+	// piece is installed. It is no mutex, since its holder does I/O.
+	turn   chan struct{}
+	editor pack.Writer // belongs to the holder of turn
+
+	mu      sync.Mutex // guards the fields below, and some of each source
+	lastID  uint32
+	open    *source   // the generation that takes writes; nil until one needs it
+	written time.Time // when rows were last written
+	merges  int       // jobs that are merging runs
+	failing bool      // the last job ended with an error other than damage
+	stats   Stats     // the counters
+}
+
+// Open finds the sources of a database.
+func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
+	s := &Store{db: db, cfg: cfg, env: env, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1), stop: func() {}}
+	found, err := s.load()
+	if err != nil {
+		return nil, err
+	}
+	if len(found) > 0 {
+		s.lastID = found[len(found)-1].id
+	}
+	s.sources.Store(&found)
+	return s, nil
+}
+
+// Seal makes batches write the rows of windowed tables to generations from now on.
+func (s *Store) Seal() { s.sealing.Store(true) }
+
+// Sealing reports whether Seal was called.
+func (s *Store) Sealing() bool { return s.sealing.Load() }
+
+// Exclusively runs f while no key of a source is removed or replaced, and no job adds to ordinary
+// keys. Whoever reads a physical key and writes it back must do so inside f.
+func (s *Store) Exclusively(f func() error) error {
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }() // also when a fatal error ends the goroutine inside Pebble
+	return f()
+}
+
+func (s *Store) list() []*source { return *s.sources.Load() }
+
+// create lists a new, empty source. mu is held.
+func (s *Store) create(k kind) *source {
+	s.lastID++
+	src := newSource(k, s.lastID)
+	all := append(slices.Clone(s.list()), src)
+	s.sources.Store(&all)
+	return src
+}
+
+// drop removes a source whose rows are all durable elsewhere.
+func (s *Store) drop(src *source) error {
+	return s.Exclusively(func() error {
+		if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: src.prefix, End: nextPrefix(src.prefix)}); err != nil {
+			return err
+		}
+		s.unlist(src)
+		return nil
+	})
+}
+
+// unlist forgets a source that has no keys.
+func (s *Store) unlist(src *source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := slices.DeleteFunc(slices.Clone(s.list()), func(o *source) bool { return o == src })
+	s.sources.Store(&all)
+}
+
+func (s *Store) signal() {
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+}

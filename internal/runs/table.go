@@ -1,0 +1,105 @@
+package runs
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Temporary files lie among Pebble's, which ignores them.
+const (
+	pieceSuffix   = ".piece"
+	trailerSuffix = ".trailer" // filters and a summary
+)
+
+// blockSize is so small that a pack mostly has a block to itself.
+const blockSize = 4 << 10
+
+// IsPiece reports whether a file in the database's directory holds rows that wait to be
+// ingested. It is gone within the time that one piece takes.
+func IsPiece(name string) bool { return strings.HasSuffix(name, pieceSuffix) }
+
+// tableWriter writes a table file to be ingested. The file is made for the first key.
+type tableWriter struct {
+	store    *Store
+	path     string
+	writer   *sstable.Writer // nil before the first key, and after close
+	created  bool
+	ingested bool
+	err      error // a table that lacks a key must not be completed
+}
+
+func (s *Store) newTable(suffix string) *tableWriter {
+	return &tableWriter{store: s, path: s.env.FS.PathJoin(s.env.Dir, fmt.Sprint("seal-", s.temps.Add(1), suffix))}
+}
+
+func (t *tableWriter) set(key, value []byte) error {
+	if !t.created {
+		t.created = true
+		t.err = t.create()
+	}
+	if t.err == nil {
+		t.store.env.Wrote(len(key) + len(value))
+		t.err = t.writer.Set(key, value)
+	}
+	return t.err
+}
+
+func (t *tableWriter) create() error {
+	file, err := t.store.env.FS.Create(t.path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	options := t.store.env.Table
+	options.BlockSize = blockSize
+	options.Compression = sstable.NoCompression
+	options.FilterPolicy = nil
+	t.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)
+	return nil
+}
+
+// close completes the file and syncs it.
+func (t *tableWriter) close() error {
+	if t.writer != nil {
+		if err := t.writer.Close(); t.err == nil {
+			t.err = err
+		}
+		t.writer = nil
+	}
+	return t.err
+}
+
+// ingest makes the closed file a durable part of the database.
+func (t *tableWriter) ingest() error {
+	err := t.store.db.Ingest(context.Background(), []string{t.path})
+	t.ingested = err == nil
+	return err
+}
+
+// discard removes the file, unless Pebble has taken it.
+func (t *tableWriter) discard() {
+	_ = t.close() // nobody reads it
+	if t.created && !t.ingested {
+		_ = t.store.env.FS.Remove(t.path) // else the next start does
+	}
+}
+
+func (s *Store) removeTemps() error {
+	names, err := s.env.FS.List(s.env.Dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if !IsPiece(name) && !strings.HasSuffix(name, trailerSuffix) {
+			continue
+		}
+		if err := s.env.FS.Remove(s.env.FS.PathJoin(s.env.Dir, name)); err != nil {
+			return err
+		}
+	}
+	return nil
+}

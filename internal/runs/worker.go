@@ -1,0 +1,170 @@
+package runs
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+const (
+	// failurePause is how long a worker rests after an error, such as a full disk.
+	failurePause = 5 * time.Second
+	// damagePause is how long jobs avoid a damaged source, unless it is cut.
+	damagePause = 10 * time.Minute
+)
+
+// Start removes the temporary files of an earlier process, and starts the workers.
+func (s *Store) Start() error {
+	if err := s.removeTemps(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	s.stop = cancel
+	for range s.cfg.Workers {
+		s.workers.Go(func() { s.work(ctx) })
+	}
+	return nil
+}
+
+// Stop ends the workers. Jobs keep what they have installed.
+func (s *Store) Stop() {
+	s.stop()
+	s.workers.Wait()
+}
+
+func (s *Store) work(ctx context.Context) {
+	for ctx.Err() == nil {
+		s.remeasure()
+		j, recheck := s.pick(time.Now())
+		if j == nil {
+			wait(ctx, recheck, s.wake)
+			continue
+		}
+		s.signal() // there may be another
+		if failed := s.ended(j, j.run(ctx)); failed {
+			wait(ctx, failurePause, nil)
+		}
+	}
+}
+
+// wait returns when ctx ends, at a signal, or after a time if that is positive.
+func wait(ctx context.Context, d time.Duration, signal <-chan struct{}) {
+	var due <-chan time.Time
+	if d > 0 {
+		timer := time.NewTimer(d)
+		defer timer.Stop()
+		due = timer.C
+	}
+	select {
+	case <-ctx.Done():
+	case <-signal:
+	case <-due:
+	}
+}
+
+// remeasure updates the sizes of runs that have lost rows.
+func (s *Store) remeasure() {
+	for _, src := range s.list() {
+		s.mu.Lock()
+		due, written := src.kind == run && src.edited && src.job == nil, src.volume
+		src.edited = src.edited && !due
+		s.mu.Unlock()
+		if !due {
+			continue
+		}
+		size := s.measure(src, written)
+		s.mu.Lock()
+		src.size = size
+		s.mu.Unlock()
+	}
+}
+
+// due returns the inputs of the jobs that are due, the most urgent first. mu is held.
+func (s *Store) due(now time.Time) (jobs [][]*source) {
+	var free []*source
+	var candidates []candidate
+	idle := now.Sub(s.written) >= s.cfg.IdleAfter
+	for _, src := range s.list() {
+		if src.job == nil && src.writers == 0 && (src != s.open || idle) && !now.Before(src.retryAt) {
+			free = append(free, src)
+			candidates = append(candidates, candidate{kind: src.kind, size: src.size, unsummarized: src.unsummarized})
+		}
+	}
+	for _, indexes := range s.cfg.plan(candidates, idle) {
+		var inputs []*source
+		for _, i := range indexes {
+			inputs = append(inputs, free[i])
+		}
+		jobs = append(jobs, inputs)
+	}
+	return jobs
+}
+
+// pick claims the most urgent job. If there is none, it returns when time alone may bring one.
+func (s *Store) pick(now time.Time) (_ *job, recheck time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	jobs := s.due(now)
+	if len(jobs) == 0 || jobs[0][0].kind == run && s.merges >= s.cfg.Workers-1 {
+		recheck = s.written.Add(s.cfg.IdleAfter).Sub(now)
+		for _, src := range s.list() {
+			if d := src.retryAt.Sub(now); d > 0 && (recheck <= 0 || d < recheck) {
+				recheck = d
+			}
+		}
+		return nil, recheck
+	}
+	j := &job{store: s, inputs: jobs[0], output: s.create(run), pieceSize: s.cfg.Piece}
+	j.output.job = j
+	for _, in := range j.inputs {
+		in.job = j
+		j.output.arrival.Store(max(j.output.arrival.Load(), in.arrival.Load()))
+	}
+	if slices.Contains(j.inputs, s.open) {
+		s.open = nil
+	}
+	if j.merges() {
+		s.merges++
+	}
+	return j, 0
+}
+
+func isDamage(err error) bool {
+	return pebble.IsCorruptionError(err) || errors.Is(err, record.ErrCorrupt)
+}
+
+// ended frees the sources of a job, and reports whether it failed for a reason that may persist.
+func (s *Store) ended(j *job, err error) (failed bool) {
+	damaged := j.damaged != nil
+	failed = err != nil && !damaged && !errors.Is(err, context.Canceled)
+	s.mu.Lock()
+	for _, src := range j.inputs {
+		src.job = nil
+	}
+	j.output.job = nil
+	if j.merges() {
+		s.merges--
+	}
+	if damaged {
+		j.damaged.retryAt = time.Now().Add(damagePause)
+	}
+	if damaged || failed {
+		s.stats.Failures++
+	}
+	repeated := s.failing
+	s.failing = failed
+	s.mu.Unlock()
+
+	switch {
+	case damaged:
+		s.env.Logger.Warn("storage: damaged rows are left out of sealing until they are repaired", "error", err)
+	case failed && !repeated:
+		s.env.Logger.Warn("storage: cannot seal or merge rows now; will retry", "error", err)
+	}
+	return failed
+}

@@ -1,0 +1,107 @@
+package storage
+
+import (
+	"encoding/binary"
+	"fmt"
+	"path/filepath"
+	"runtime"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/runs"
+)
+
+// StartSealing has the rows of windowed tables sealed into runs from now on, also after a
+// restart. It raises the directory's format for good, so that older releases refuse it.
+func (e *Engine) StartSealing() error {
+	if e.runs.Sealing() {
+		return nil
+	}
+	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+		return err
+	}
+	e.runs.Seal()
+	return nil
+}
+
+// openRuns finds the generations and runs of the row store, which was opened with some options.
+func (e *Engine) openRuns(options *pebble.Options) (err error) {
+	cfg := runs.NewConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0))
+	if e.env.Simulated {
+		cfg = runs.SimulatedConfig()
+	}
+	options = options.Clone()
+	options.EnsureDefaults()
+	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
+		FS: e.env.FS, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger,
+		Table:    options.MakeWriterOptions(len(options.Levels)-1, e.rows.TableFormat()),
+		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
+		Stopped:  e.stopped,
+		DiskFull: e.disk.check,
+		Wrote:    e.disk.wrote,
+	})
+	if err != nil {
+		return corrupted("storage: find sealed runs", err)
+	}
+	if e.format == formatVersion {
+		e.runs.Seal()
+	}
+	return nil
+}
+
+// openRunsToRead is openRuns for an engine of a Workspace.
+func (e *Engine) openRunsToRead() (err error) {
+	e.runs, err = runs.Open(e.rows, runs.Config{}, runs.Env{})
+	return corrupted("storage: find sealed runs", err)
+}
+
+// startRuns starts the jobs that seal and merge.
+func (e *Engine) startRuns() error {
+	if err := e.runs.Start(); err != nil {
+		return fmt.Errorf("storage: remove unfinished runs: %w", err)
+	}
+	with := promauto.With(e.env.Registerer)
+	gauge := func(name, help string, read func(runs.Stats) int64) {
+		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_storage_" + name, Help: help},
+			func() float64 { return float64(read(e.runs.Stats())) })
+	}
+	counter := func(name, help string, read func(runs.Stats) int64) {
+		with.NewCounterFunc(prometheus.CounterOpts{Name: "dunlin_storage_" + name, Help: help},
+			func() float64 { return float64(read(e.runs.Stats())) })
+	}
+	gauge("seal_pending_bytes", "Uncompressed bytes of rows that are due to be sealed or merged. It is 0 when that work is done.",
+		func(s runs.Stats) int64 { return s.Pending })
+	gauge("unsealed_bytes", "Uncompressed bytes of recent rows of windowed tables that are not in sealed runs yet.",
+		func(s runs.Stats) int64 { return s.Unsealed })
+	gauge("sealed_runs", "Number of sealed runs.", func(s runs.Stats) int64 { return int64(s.Runs) })
+	counter("sealed_rows_total", "Rows written to a sealed run for the first time.", func(s runs.Stats) int64 { return s.SealedRows })
+	counter("merged_rows_total", "Rows rewritten by merges of sealed runs.", func(s runs.Stats) int64 { return s.MergedRows })
+	counter("run_written_bytes_total", "Compressed bytes written to sealed runs, by seals and merges.", func(s runs.Stats) int64 { return s.PackedBytes })
+	counter("seal_failures_total", "Seals and merges that ended early because of damage, an I/O error or a full disk. They are retried.",
+		func(s runs.Stats) int64 { return s.Failures })
+	return nil
+}
+
+// parts returns where the keys of a span are stored.
+func (e *Engine) parts(s Span) []runs.Part { return e.runs.Parts(runs.Span(s)) }
+
+// diskUsage estimates the bytes that the keys of a span take in table files.
+func (e *Engine) diskUsage(s Span) (total uint64, err error) {
+	for _, part := range e.parts(s) {
+		size, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
+		if err != nil {
+			return 0, err
+		}
+		total += size
+	}
+	return total, nil
+}
+
+// reclaimLater tells the reclaimer of physical spans of the row store.
+func (e *Engine) reclaimLater(spans []runs.Span) {
+	for _, s := range spans {
+		e.reclaimer.deleted(rowStore, Span(s))
+	}
+}
