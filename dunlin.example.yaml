@@ -196,9 +196,10 @@ antientropy:
   # --antientropy-enabled, DUNLIN_ANTIENTROPY_ENABLED
   enabled: true
 
-  # Maximum CPU use of background repair, in percent of one core. Priority repair may use up to 25.
+  # Maximum CPU use of background repair, in percent of one core. 0 means 3 for every two cores.
+  # Priority repair may use up to 25.
   # --antientropy-cpu-percent, DUNLIN_ANTIENTROPY_CPU_PERCENT
-  cpu_percent: 3
+  cpu_percent: 0
 
   # Maximum time for a write to reach a replica. A later write is refused there, and anti-entropy delivers it.
   # Tombstones and expired data are kept for more than twice this time.
@@ -206,7 +207,7 @@ antientropy:
   purge_lag: 5m
 
   # Minimum time between two runs of tombstone GC on a range.
-  # Each run reads the range's data in tables that have tombstones or TTLs.
+  # Each run reads the parts of the range that have tombstones or TTLs. Large parts are read less often.
   # --antientropy-purge-pace, DUNLIN_ANTIENTROPY_PURGE_PACE
   purge_pace: 10m
 

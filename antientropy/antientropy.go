@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -80,7 +81,8 @@ type Env struct {
 	Purger  Purger
 	Gaps    Gaps
 	Past    Past
-	Hints   Hints // nil: none are kept
+	Hints   Hints   // nil: none are kept
+	Tallies Tallies // nil: ranges are compared only by reading them
 	Engine  *storage.Engine
 	Clock   Clock
 	// Call asks a peer's Handle, at most until ctx ends. An error of Handle comes
@@ -132,6 +134,7 @@ type AntiEntropy struct {
 	large     chan struct{}       // slots of intakes that keep much
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks
+	links     links
 	wake      chan struct{} // one slot
 	hashing   hashing       // belongs to Run's second goroutine
 
@@ -171,6 +174,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
+	a.hashing.rests = rests{}
 	a.hashing.corrupt = map[record.Leaf]struct{}{}
 	var err error
 	a.purge, err = purge.New(cfg.Purge, purge.Env{
@@ -185,16 +189,24 @@ type Scope struct {
 	Peer   ring.NodeID
 	Table  uint32 // all that is placed like it is compared
 	Ranges []token.RangeID
+	// Full has all rows compared that equal hashes do not cover, and dirty leaves hashed as soon as
+	// they settle. Otherwise only what has arrived since the last comparison is read.
+	Full bool
 }
 
 // Urge has ranges compared at once, without waiting for settling or for their
 // turn, until they were equal: after a peer has come back, after hints were
 // dropped, or when somebody asks for it.
 func (a *AntiEntropy) Urge(s Scope) {
+	for id := range token.RangeID(token.Ranges) {
+		if s.Full && (s.Ranges == nil || slices.Contains(s.Ranges, id)) {
+			a.hashing.endRests[id].Store(true)
+		}
+	}
 	a.mu.Lock()
 	a.urged = append(a.urged, s)
 	if len(a.urged) > token.Ranges { // nobody takes them up: all is urgent
-		a.urged = []Scope{{}}
+		a.urged = []Scope{{Full: slices.ContainsFunc(a.urged, func(s Scope) bool { return s.Full })}}
 	}
 	a.mu.Unlock()
 	a.Wake()

@@ -13,7 +13,7 @@ type Config struct {
 	// way are not taken for differences.
 	Settle time.Duration
 	// Deferrals is for how many rounds a range that does not settle is put off,
-	// before it is compared anyway.
+	// before it is compared anyway. If its sums verify it, only its hashed leaves are.
 	Deferrals int
 	// Round is the least time between two comparisons of all roots with a peer.
 	Round time.Duration

@@ -154,7 +154,7 @@ func TestOnlyDifferencesTravel(t *testing.T) {
 		}
 		spent := 0 // the others are spent whether anything differs or not
 		for kind, n := range c.bytes {
-			if kind != message.Roots && kind != message.Purge {
+			if kind != message.Roots && kind != message.Tallies && kind != message.Purge {
 				spent += n
 			}
 		}

@@ -16,6 +16,10 @@
 // So a node that has nothing is filled by the same messages, and as fast as pages come. Where it
 // has only what clients have written meanwhile, it pulls all and compares by itself.
 //
+// A range that is being written has no root. It is verified by the sums of what both sides have
+// applied (package tally), which costs no read. If these differ, a session walks only the keys that
+// have arrived since the range was last verified. ADR 61 has the proof.
+//
 // Invariants:
 //   - Nobody pushes rows. A session pulls what this node lacks and asks the peer to
 //     pull what it lacks. Both apply what they pulled as any write, and wait for the sync.
@@ -26,7 +30,8 @@
 //   - Rows travel without what a deletion hides, as they count at the larger horizon of
 //     the two sides.
 //   - A session ends well when, of every leaf of the range, the hashes were equal, or every
-//     key that differed was pulled and synced on both sides. No moment is common to both
+//     key that differed was pulled and synced on both sides. It may skip what arrived before
+//     the other side's baseline, which that side has. No moment is common to both
 //     sides, and none is needed: whatever is read is read after the session began, and
 //     content only grows (a merge never takes back), so each side is seen to hold at least
 //     what it held when the session began. So the answering side remembers nothing but

@@ -53,7 +53,7 @@ func (s *session) exchange(ctx context.Context, todo agenda) error {
 func (s *session) compare(ctx context.Context, todo *agenda) (keys int, err error) {
 	p := todo.open[0]
 	todo.open = todo.open[1:]
-	ours, err := s.a.list(ctx, s.subject.Urgent, p, form(&s.subject))
+	ours, err := s.a.list(ctx, s.subject.Urgent, p, s.ownForm())
 	if err != nil {
 		return 0, err
 	}
@@ -98,6 +98,11 @@ func (s *session) takeAll(ctx context.Context, p message.Part, ours *keys) (c co
 
 // move has both sides pull. Who lacks more heads is first, and then sends no rows that these hide.
 func (s *session) move(ctx context.Context, wanted, offered []message.Part) error {
+	if len(wanted)+len(offered) > 0 {
+		if err := s.awaitWrites(ctx); err != nil {
+			return err
+		}
+	}
 	if headsIn(offered) > headsIn(wanted) {
 		return graver(s.each(ctx, offered, s.offer), s.each(ctx, wanted, s.take))
 	}
@@ -158,7 +163,9 @@ func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*p
 // offer has the peer pull parts. What is left after an error includes all that it may not have stored.
 func (s *session) offer(ctx context.Context, parts []message.Part) (rest []message.Part, err error) {
 	m := message.PullRequest{Whole: s.upgraded}
-	for m.Subject = s.subject; len(parts) > 0; {
+	m.Subject = s.subject
+	m.Since = s.since // the peer will ask this node
+	for len(parts) > 0 {
 		if order.Sort(parts); m.Ticket == 0 {
 			rest = parts
 		}

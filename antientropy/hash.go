@@ -3,6 +3,7 @@ package antientropy
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/overlap"
@@ -41,6 +42,9 @@ type hashing struct {
 	// hot is when leaves of a range may be read again that do not settle: what may
 	// go of them goes all the same.
 	hot [token.Ranges]time.Time
+
+	rests    rests
+	endRests [token.Ranges]atomic.Bool // any goroutine may set them
 }
 
 // hotRest is how much longer a range's hot leaves are left alone than the last of
@@ -175,6 +179,7 @@ func (a *AntiEntropy) hashedPiece() {
 			h.hot[id] = h.hot[id].Add(plainRest * a.cfg.Purge.Pace)
 		}
 	}
+	h.rests.begin(time.Now(), h.current)
 	h.hashed, h.current = append(h.hashed, *h.current), nil
 	a.metrics.leaves.Inc()
 }
@@ -248,14 +253,17 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 		if err != nil {
 			return true, err
 		}
-		hot := a.hot(id)
+		hot, rested := a.hot(id), h.endRests[id].Swap(false)
 		for i := range leaves {
 			l := &leaves[i]
+			if rested {
+				delete(h.rests, l.Leaf)
+			}
 			due := hot || !l.Recent
 			if l.Clean {
 				due = a.purgeableLeaf(v, l)
 			}
-			if due && a.wanted(v, l.Leaf) {
+			if due && a.wanted(v, l.Leaf) && a.worthReading(v, l) {
 				h.todo = append(h.todo, l.Leaf)
 			}
 		}

@@ -37,7 +37,7 @@ func (c *cluster) settleUp(tb testing.TB, since time.Time) {
 // spent is what was said about differences, in bytes.
 func (c *cluster) spent() (bytes int) {
 	for kind, n := range c.bytes {
-		if kind != message.Roots && kind != message.Purge {
+		if kind != message.Roots && kind != message.Tallies && kind != message.Purge {
 			bytes += n
 		}
 	}

@@ -9,6 +9,7 @@ import (
 type metrics struct {
 	sessions   *prometheus.CounterVec // by outcome
 	compared   prometheus.Counter
+	tallied    prometheus.Counter
 	rowsPulled prometheus.Counter
 	bytePulled prometheus.Counter
 	sent       prometheus.Counter
@@ -45,6 +46,7 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 	return &metrics{
 		sessions:   vector("sessions_total", "Anti-entropy sessions, each comparing one range with one peer, by outcome.", "outcome"),
 		compared:   counter("equal_ranges_total", "Ranges verified without a transfer, because a peer's Merkle root matched."),
+		tallied:    counter("equal_sums_total", "Ranges with recent writes that were verified without reading a row, because a peer had applied the same writes."),
 		rowsPulled: counter("pulled_rows_total", "Rows that anti-entropy pulled from peers."),
 		bytePulled: counter("pulled_bytes_total", "Bytes of rows that anti-entropy pulled from peers."),
 		sent:       counter("sent_bytes_total", "Bytes of anti-entropy requests and responses sent to peers."),

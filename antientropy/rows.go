@@ -14,12 +14,13 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
 )
 
 // form is how both sides of a question see keys.
 func form(m *message.Subject) tree.Form {
-	f := tree.Form{PurgeForm: record.PurgeForm{Horizon: m.Horizon}}
+	f := tree.Form{PurgeForm: record.PurgeForm{Horizon: m.Horizon}, Since: storage.Arrival(m.Since)}
 	if m.Filling {
 		f.Past = tree.DroppedGaps
 	}
@@ -178,6 +179,11 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 	p.rest = slices.Concat(p.rest, parts[len(m.Parts):])
 	if answer.Rows, err = a.complete(ctx, from, about, answer.Rows, in); err != nil {
 		return p, err
+	}
+	if about.Since != 0 {
+		if answer.Rows, err = a.withoutKnown(answer.Rows); err != nil {
+			return p, err
+		}
 	}
 	if p.Checked, err = answer.Check(m.Parts, a.env.Clock.Confirmed().Seconds()); err != nil {
 		return p, err

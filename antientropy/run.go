@@ -22,6 +22,9 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.tend) })
 	work.Go(func() { a.repeat(ctx, "restore damaged data", newRebuild(a, a).step) })
 	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.abandon) })
+	if a.env.Tallies != nil {
+		work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })
+	}
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))
@@ -100,7 +103,7 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 // do works on a task, and returns what it tells the schedule.
 func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t task) func(now time.Time) {
 	if t.roots != nil {
-		alike, err := a.compareRoots(ctx, v, t.peer.id, t.roots)
+		alike, err := a.compareRanges(ctx, v, t.peer.id, t.roots)
 		return func(now time.Time) {
 			if err != nil {
 				t.peer.asking = false

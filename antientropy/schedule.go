@@ -42,7 +42,8 @@ type peer struct {
 	queue    []shared // that want a session
 	deferred map[shared]int
 	urgent   map[shared]struct{}
-	open     int // sessions
+	full     map[shared]struct{} // of those: Scope.Full
+	open     int                 // sessions
 }
 
 // task is something to do with a peer: compare the roots of all ranges, or make one equal.
@@ -51,6 +52,7 @@ type task struct {
 	roots  []shared // nil: it is a session
 	of     shared
 	urgent bool
+	full   bool // Scope.Full
 }
 
 // again is when roots are compared again of which some are urgent and not equal yet, and
@@ -74,7 +76,7 @@ func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, 
 		if met[m] == nil {
 			id := v.Ring.Member(m).ID
 			if met[m] = before[id]; met[m] == nil {
-				met[m] = &peer{id: id, deferred: map[shared]int{}, urgent: map[shared]struct{}{}}
+				met[m] = &peer{id: id, deferred: map[shared]int{}, urgent: map[shared]struct{}{}, full: map[shared]struct{}{}}
 			}
 			met[m].ranges = nil
 			s.order = append(s.order, met[m])
@@ -138,6 +140,7 @@ func (p *peer) forget(self ring.NodeID) {
 	for r := range p.urgent {
 		if gone(r) {
 			delete(p.urgent, r)
+			delete(p.full, r)
 		}
 	}
 }
@@ -153,6 +156,9 @@ func (s *schedule) urge(scope Scope, placement string) {
 				continue
 			}
 			p.urgent[r] = struct{}{}
+			if scope.Full {
+				p.full[r] = struct{}{}
+			}
 			p.due, p.after, p.failures = time.Time{}, time.Time{}, 0
 		}
 	}
@@ -183,8 +189,9 @@ func (s *schedule) next(now time.Time) (t task, ok bool) {
 // compares lists the ranges whose roots are to be compared now: all of them once a round, and in
 // between those that are urgent. What is known to differ is made equal first, for some rounds.
 func (p *peer) compares(now time.Time, round time.Duration) (ranges []shared) {
+	working := len(p.queue) > 0 && p.open > 0 // a queue that stands still may wait for a range that failed
 	switch {
-	case p.asking || now.Before(p.due) || len(p.queue) > 0 && !p.due.IsZero() && now.Before(p.due.Add(patience*round)):
+	case p.asking || now.Before(p.due) || working && !p.due.IsZero() && now.Before(p.due.Add(patience*round)):
 		return nil
 	case now.Sub(p.round) >= round || len(p.urgent) == 0:
 		p.round = now
@@ -217,6 +224,7 @@ func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool
 		return task{}, false
 	}
 	t = task{peer: p, of: p.queue[at], urgent: urgent}
+	_, t.full = p.full[t.of]
 	p.queue = slices.Delete(p.queue, at, at+1)
 	s.open[t.of.id] = struct{}{}
 	if p.open++; !urgent {
@@ -285,6 +293,7 @@ func (s *schedule) retry(now time.Time, p *peer) {
 func (s *schedule) equal(p *peer, r shared) {
 	delete(p.deferred, r)
 	delete(p.urgent, r)
+	delete(p.full, r)
 	delete(s.sources, r)
 }
 
@@ -305,6 +314,11 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 	}
 	if err == nil {
 		t.peer.failures = 0
+	}
+	// What was asked for during a session that reads less has to wait for the next.
+	_, urgent := t.peer.urgent[t.of]
+	_, full := t.peer.full[t.of]
+	if err == nil && (t.urgent || !urgent) && (t.full || !full) {
 		s.equal(t.peer, t.of)
 	}
 	if came(err) {

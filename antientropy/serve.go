@@ -79,6 +79,8 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	switch kind {
 	case message.Roots:
 		return a.serveRoots(ctx, from, body)
+	case message.Tallies:
+		return a.serveTallies(ctx, from, body)
 	case message.Leaves:
 		return a.serveLeaves(ctx, from, body)
 	case message.Pull:

@@ -19,6 +19,7 @@ type session struct {
 	peer    ring.NodeID
 	subject message.Subject
 	change  uint64 // schema.View.ChangeNumber
+	since   uint64 // the peer's baseline while only arrivals are compared; subject.Since is this node's
 
 	upgraded bool // the peer can store what it pulls of a partition at once
 	whole    bool // so does this node: clients may read the range here
@@ -38,7 +39,16 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	began := time.Now()
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
 	s.subject.Urgent, s.upgraded, s.whole = t.urgent, v.Upgraded, !a.awaits(v, t.of)
-	if err = s.run(ctx); err == nil {
+	compared := true
+	if a.usesTallies(v) && s.whole {
+		compared, err = s.runTallied(ctx, v, t)
+	} else {
+		err = s.run(ctx)
+	}
+	if err == nil && !compared {
+		return nil
+	}
+	if err == nil {
 		err = a.inherit(ctx, v, t.peer.id)
 	}
 	a.metrics.sessions.WithLabelValues(outcome(err)).Inc()
@@ -96,6 +106,7 @@ func (a *AntiEntropy) subject(v *schema.View, r shared) message.Subject {
 type difference struct {
 	record.Leaf
 	here, there bool // it has rows
+	hashed      bool // both sides know its content, which differs
 }
 
 // run makes heads and rows equal together. Where nobody reads yet, heads come first: they decide
@@ -314,7 +325,8 @@ func unequal(ours, theirs []record.LeafState) (leaves []difference) {
 			b, theirs = &theirs[0], theirs[1:]
 			d.Leaf, d.there = b.Leaf, !b.Clean || b.Keys > 0
 		}
-		if !a.Clean || !b.Clean || !a.LeafContent.Equal(&b.LeafContent) {
+		d.hashed = a.Clean && b.Clean
+		if !d.hashed || !a.LeafContent.Equal(&b.LeafContent) {
 			leaves = append(leaves, d)
 		}
 	}

@@ -396,7 +396,7 @@ func TestUnreachablePeerIsLeftAlone(t *testing.T) {
 		c.intercept = func(int, int, string, []byte) error { return context.DeadlineExceeded }
 		a.apply(t, kit.Rows.Entry("p", 1, 1, "v"))
 		c.run(t, 10*time.Minute)
-		if calls := c.calls[message.Roots]; calls < 4 || calls > 40 {
+		if calls := c.calls[message.Roots] + c.calls[message.Tallies]; calls < 4 || calls > 40 {
 			t.Errorf("%d calls in 10 minutes", calls)
 		}
 		if s := a.ae.Status(); s.Tables[0].Never != token.Ranges || s.Tables[0].OldestUnverified < 10*time.Minute || s.Verified != 0 {

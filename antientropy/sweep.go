@@ -2,6 +2,7 @@ package antientropy
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/tree"
@@ -17,6 +18,7 @@ const purgeableMax = 512
 type sweep struct {
 	keys, heads [][]byte      // what is left to do: keys and fragments
 	leaves      []record.Leaf // of the first partition, that are left; nil: not looked up
+	all         []record.Leaf // of the first partition, with that of its head
 	begun       bool
 	after       []byte
 }
@@ -70,6 +72,7 @@ func (a *AntiEntropy) purgeRows(ctx context.Context, c *record.LeafCut, keys [][
 		return nil
 	}
 	done, err := a.env.Purger.PurgeRows(ctx, c.Range, keys, a.hashing.form.PurgeForm)
+	a.notePurged([]record.Leaf{c.Leaf}, keys[0], keys[len(keys)-1])
 	c.Bytes -= min(c.Bytes, uint64(done.Bytes))
 	return err
 }
@@ -90,9 +93,11 @@ func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
 				s.leaves = append(s.leaves, l)
 			}
 		}
+		s.all = append(slices.Clone(s.leaves), c.Leaf)
 	}
 	if len(s.leaves) == 0 {
 		done, err := a.env.Purger.PurgeHead(ctx, c.Range, s.keys[0], s.heads[0], h.form.PurgeForm)
+		a.notePurged(s.all, s.keys[0], s.keys[0])
 		c.Bytes -= min(c.Bytes, uint64(done.Bytes))
 		s.keys, s.heads, s.begun = s.keys[1:], s.heads[1:], false
 		if err == nil && len(s.heads) == 0 {

@@ -107,7 +107,7 @@ type Rebalance struct {
 // AntiEntropy is how hard replicas are kept equal in the background.
 type AntiEntropy struct {
 	Enabled    bool
-	CPUPercent int // of one core, at most; more while something is urgent
+	CPUPercent int // of one core, at most; more while something is urgent. 0: by the number of cores
 	// PurgeLag is how long writes may be under way: deletions and expired data are
 	// kept for more than twice as long. PurgePace is the least time between two
 	// purges of a range.
@@ -156,7 +156,7 @@ func DefaultConfig() Config {
 
 		Hints:       Hints{Enabled: true, MaxAge: 3 * time.Hour, TargetBytes: 2 << 30, TotalBytes: 8 << 30, ReplayRate: 16 << 20},
 		Rebalance:   Rebalance{GiveUp: 10 * time.Minute, BytesPerSecond: 64 << 20, LatencyPercent: 200},
-		AntiEntropy: AntiEntropy{Enabled: true, CPUPercent: 3, PurgeLag: 5 * time.Minute, PurgePace: 10 * time.Minute, ScrubPass: 7 * 24 * time.Hour},
+		AntiEntropy: AntiEntropy{Enabled: true, PurgeLag: 5 * time.Minute, PurgePace: 10 * time.Minute, ScrubPass: 7 * 24 * time.Hour},
 		Limits:      Limits{EventBytes: 1 << 20, ValueBytes: 1 << 20, KeyBytes: 1 << 10, CQLRowBytes: defaultCQLRowBytes, EventsMaxFuture: time.Hour},
 		Timeouts:    Timeouts{Write: 5 * time.Second, Read: 10 * time.Second, CQL: 1800 * time.Millisecond},
 	}
@@ -288,8 +288,8 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 			bad(n.key, "is %d bytes: give 1MiB to %d", n.value, n.most)
 		}
 	}
-	if p := c.AntiEntropy.CPUPercent; p < 1 || p > 100 {
-		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core", p)
+	if p := c.AntiEntropy.CPUPercent; p < 0 || p > 100 {
+		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core, or 0 to follow the number of cores", p)
 	}
 	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
 		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", d)

@@ -38,7 +38,8 @@ func (n *Node) openAntiEntropy() error {
 		return nil
 	}
 	env := antientropy.Env{
-		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica, Purger: n.replica, Gaps: n.replica, Past: n.replica, Engine: n.engine, Clock: n.clock,
+		Self: n.catalog.Self(), Replica: n.replica, Marks: n.replica, Purger: n.replica, Gaps: n.replica, Past: n.replica, Tallies: n.replica,
+		Engine: n.engine, Clock: n.clock,
 		Call: n.transport.ControlTo, Alive: liveness{n}.Alive, OnCorrupt: n.replica.Quarantine,
 		Pace: n.pace, Hints: holdings{n},
 		Logger: n.log, Registerer: n.env.Registry,
@@ -354,7 +355,7 @@ func (n *Node) RepairNow(table string) error {
 	case v == nil:
 		return errors.New("this node has not joined a cluster yet")
 	}
-	var scope antientropy.Scope
+	scope := antientropy.Scope{Full: true}
 	if table != "" {
 		keyspace, name, _ := strings.Cut(table, ".")
 		t := v.TableNamed(keyspace, name)

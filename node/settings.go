@@ -140,9 +140,17 @@ func (c Config) hints() hinted.Config {
 // coreBytes is about what a core reads and hashes in a second.
 const coreBytes = 256 << 20
 
+// cpuPercent is the setting, or by default 3 % of one core for every two cores.
+func (a AntiEntropy) cpuPercent(cores int) int {
+	if a.CPUPercent > 0 {
+		return a.CPUPercent
+	}
+	return min(3*max(cores/2, 1), 100)
+}
+
 func (c Config) antientropy() antientropy.Config {
 	s := antientropy.DefaultConfig()
-	s.CalmBytes, s.UrgentBytes = c.AntiEntropy.CPUPercent*coreBytes/100, int(c.Rebalance.BytesPerSecond)
+	s.CalmBytes, s.UrgentBytes = c.AntiEntropy.cpuPercent(runtime.GOMAXPROCS(0))*(coreBytes/100), int(c.Rebalance.BytesPerSecond)
 	s.Purge.Lag, s.Purge.Pace, s.Purge.Skew = c.AntiEntropy.PurgeLag, c.AntiEntropy.PurgePace, c.Clock.MaxSkew
 	s.MutationBytes = max(c.cqlBytes(), defaultCQLRowBytes+bulk.Overhead)
 	s.Purge.Every = min(s.Purge.Every, s.Purge.Lag/5)

@@ -51,8 +51,11 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		floors = floors || t.Floor > 0
 	}
 	for i := range r.committers {
-		err := r.engine.Between(ctx, i, func() error {
-			r.committers[i].view, r.committers[i].floors = v, floors
+		c := &r.committers[i]
+		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
+			c.tallies.adopt(b, c.view, v)
+			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
+			c.view, c.floors = v, floors
 			return nil
 		})
 		if err != nil {

@@ -132,20 +132,22 @@ func (p *part) Stage(b *storage.Batch) {
 		c.marks.repeat(b)
 	}
 	p.tooLate = a.r.arrived(a.group.Place, c.closed)
-	alone := len(a.parts) == 1
+	alone, accepted := len(a.parts) == 1, a.group.Born.Seconds()
 	for rest := a.group.Entries; len(rest) > 0; {
 		key, value, next, _ := record.NextEntry(rest) // plan has read it before
+		entry := rest[:len(rest)-len(next)]
 		rest = next
 		if !alone && !p.owns(key) {
 			continue
 		}
+		c.tallies.count(c.view, key, entry, accepted) // retired rows too: a peer may not know the cutoff yet
 		if c.floors && retired(c.view, key) {
 			p.retired++
 			continue
 		}
 		c.marks.write(b, c.view, key, value, a.group.Copy)
-		if entry := c.names.Need(key); entry != nil {
-			b.Set(entry, nil)
+		if name := c.names.Need(key); name != nil {
+			b.Set(name, nil)
 			a.r.metrics.entries.Inc()
 		}
 		c.hot.Row(key, len(key)+len(value))
@@ -209,6 +211,7 @@ func (p *part) Done(err error) {
 	default:
 		if p.rows > 0 {
 			a.r.committers[p.committer].marks.broken.Store(true)
+			a.r.committers[p.committer].tallies.restart()
 			a.r.directory.lose()
 		}
 		a.refuse(wire.Verdict{Code: wire.Failed, Detail: err.Error()})

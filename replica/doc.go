@@ -16,6 +16,9 @@
 //   - A leaf (record.Leaf) that is called clean holds what was hashed: the first row
 //     after a hash marks it in the batch that it rides in. Rows of leaves that are
 //     marked already cost a look at a bit.
+//   - Every fragment that is stored is in its range's sum. Whatever may lose one, other than
+//     tombstone GC and retention, first ends the sum's epoch; if it removes rows, it first removes
+//     the range's baselines too (ADR 61).
 //   - Each partition with rows in a window has an entry in the directory (package names), from
 //     the batch of its first row there on. Entries may outlive the rows.
 //   - Every Apply ends in exactly one call of its sink, also after Close.

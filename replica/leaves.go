@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -25,7 +26,10 @@ const (
 	leafClean   = 1
 )
 
-var dirtyRecord = []byte{leafVersion, leafDirty}
+var (
+	dirtyRecord = []byte{leafVersion, leafDirty}
+	plainRecord = []byte{leafVersion, leafDirty, 1} // dirty, and known to have no garbage
+)
 
 func appendLeafKey(dst []byte, l record.Leaf) []byte { return l.Append(append(dst, leafPrefix...)) }
 
@@ -261,12 +265,15 @@ func (r *Replica) readLeaves() (whole bool, err error) {
 		if err != nil {
 			return false, errors.Join(err, cursor.Close())
 		}
-		_, clean := parseCleanRecord(value)
+		content, clean := parseCleanRecord(value)
 		m := r.committers[r.engine.CommitterOf(leaf.Range)].marks
 		s := m.set(leaf)
 		m.know(s, leaf.Range)
 		lower, _ := leaf.Bounds()
 		r.engine.NoteWindow(lower)
+		if clean && holdsGarbage(&content) || !clean && !bytes.Equal(value, plainRecord) {
+			s.garbage.put(leaf.Range)
+		}
 		if !clean {
 			s.dirty.put(leaf.Range)
 			r.leaves[leaf.Range].dirty.Add(1)
@@ -300,6 +307,7 @@ func (r *Replica) discoverLeaves(ctx context.Context) error {
 	for c, leaves := range found {
 		err := r.stage(ctx, c, func(b *storage.Batch, m *marks) {
 			for _, l := range leaves {
+				m.addGarbage(b, m.set(l), l.Range)
 				m.touch(b, m.set(l), l.Range)
 			}
 		})

@@ -35,6 +35,9 @@ type marks struct {
 	broken  *atomic.Bool           // a batch with marks was not committed
 	key     []byte                 // scratch
 	head    record.Head            // scratch
+	row     record.Row             // scratch
+
+	tellsGarbage bool // the feature level allows plainRecord
 }
 
 // leafSet is the leaves of all ranges that are otherwise alike: a bit for each range.
@@ -45,6 +48,8 @@ type leafSet struct {
 	hot         seenBits // written in this period, and since the last cut
 	recent      seenBits // written in this period before that, or in the last
 	hides       leafBits // of heads: deletions have come since the start, by no copy
+	garbage     seenBits // it may have some
+	newGarbage  leafBits // some may have come since the last cut
 }
 
 // leafBits has a bit for each range.
@@ -163,6 +168,9 @@ func (m *marks) write(b *storage.Batch, v *schema.View, key, value []byte, copie
 		s = m.set(leaf)
 		m.at[part] = s
 	}
+	if !s.newGarbage.has(r) && m.hasGarbage(s.Space, value) {
+		m.addGarbage(b, s, r)
+	}
 	switch heads := s.Space == record.SpaceHeads; {
 	case copied > 0 && m.cuts[s.leaf(r)] == copied:
 		m.soil(b, s, r)
@@ -202,10 +210,19 @@ func (m *marks) soil(b *storage.Batch, s *leafSet, r token.RangeID) {
 	}
 	m.know(s, r)
 	s.dirty.put(r)
-	m.key = appendLeafKey(m.key[:0], s.leaf(r))
-	b.Set(m.key, dirtyRecord)
+	m.recordDirty(b, s, r)
 	m.ranges[r].dirty.Add(1)
 	m.changed = append(m.changed, r)
+}
+
+// recordDirty writes the record of a dirty leaf.
+func (m *marks) recordDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
+	m.key = appendLeafKey(m.key[:0], s.leaf(r))
+	if m.tellsGarbage && !s.garbage.has(r) {
+		b.Set(m.key, plainRecord)
+	} else {
+		b.Set(m.key, dirtyRecord)
+	}
 }
 
 // takeChanged returns the ranges whose records the batch at hand changes, for whoever hears
@@ -227,6 +244,7 @@ func (m *marks) hide(b *storage.Batch, v *schema.View, heads *leafSet, r token.R
 		switch {
 		case !inside || !s.HasRowsOf(heads.Leaf):
 		case s.known.has(r):
+			m.addGarbage(b, s, r)
 			m.touch(b, s, r)
 		default:
 			delete(m.cuts, s.leaf(r)) // its first rows may be on their way, by a copy
@@ -273,6 +291,7 @@ func (m *marks) cut(l record.Leaf) uint64 {
 		s.hot.drop(l.Range)
 		s.recent.put(l.Range)
 	}
+	s.newGarbage.drop(l.Range)
 	if len(m.cuts) >= cutsMax {
 		clear(m.cuts)
 	}
@@ -285,10 +304,13 @@ func (m *marks) cut(l record.Leaf) uint64 {
 // leaf without rows goes.
 func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
 	if m.cuts[cut.Leaf] != cut.Ticket {
+		m.scanned(b, cut)
 		return false
 	}
 	delete(m.cuts, cut.Leaf)
 	s, r := m.set(cut.Leaf), cut.Range
+	s.newGarbage.drop(r)
+	s.garbage.drop(r)
 	if s.dirty.has(r) {
 		m.ranges[r].dirty.Add(-1)
 	}
@@ -301,6 +323,9 @@ func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
 		return true
 	}
 	m.know(s, r)
+	if holdsGarbage(&cut.LeafContent) {
+		s.garbage.put(r)
+	}
 	b.Set(m.key, appendCleanRecord(nil, &cut.LeafContent))
 	return true
 }
@@ -320,8 +345,7 @@ func (m *marks) repeat(b *storage.Batch) {
 	for _, s := range m.list {
 		for r := range token.RangeID(token.Ranges) {
 			if s.dirty.has(r) {
-				m.key = appendLeafKey(m.key[:0], s.leaf(r))
-				b.Set(m.key, dirtyRecord)
+				m.recordDirty(b, s, r)
 				m.changed = append(m.changed, r)
 			}
 		}

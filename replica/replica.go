@@ -94,13 +94,14 @@ type Replica struct {
 
 // committer is the state of one of storage's committers.
 type committer struct {
-	view   *schema.View
-	floors bool // some table of the view has a retention floor
-	fence  hlc.Timestamp
-	closed hlc.Timestamp
-	marks  *marks
-	names  *names.Writer
-	hot    *hot.Sampler
+	view    *schema.View
+	floors  bool // some table of the view has a retention floor
+	fence   hlc.Timestamp
+	closed  hlc.Timestamp
+	marks   *marks
+	tallies *tallies
+	names   *names.Writer
+	hot     *hot.Sampler
 }
 
 // New makes a replica and adopts Env.View's view, if there is one.
@@ -125,6 +126,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	}
 	for i := range r.committers {
 		r.committers[i].marks = newMarks(r.leaves)
+		r.committers[i].tallies = newTallies(env.Engine, i)
 		r.committers[i].hot = hot.New(hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 	}

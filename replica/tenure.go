@@ -259,8 +259,11 @@ func (r *Replica) empty(ctx context.Context, v *schema.View, id token.RangeID, o
 // empty that are not written meanwhile.
 func (r *Replica) disownLeaves(ctx context.Context, id token.RangeID, leaves []record.Leaf, also func(*storage.Batch, record.Leaf)) (cuts []record.LeafCut, err error) {
 	staged := make([]record.LeafCut, len(leaves)) // a caller that gives up does not see it
-	err = r.stage(ctx, r.engine.CommitterOf(id), func(b *storage.Batch, m *marks) {
+	c := r.engine.CommitterOf(id)
+	err = r.stage(ctx, c, func(b *storage.Batch, m *marks) {
+		r.committers[c].tallies.forget(b, id)
 		for i, l := range leaves {
+			m.addGarbage(b, m.set(l), l.Range)
 			m.touch(b, m.set(l), l.Range)
 			if also != nil {
 				also(b, l)

@@ -42,6 +42,7 @@ profile write --clients 256
 EACH=$((3 * EACH)) profile write --clients 64 --batch 100 --streams 5000
 sleep 12 # what was just written is left alone
 for n in 1 2 3; do # else reads would pay for the hashing of it
+  curl -sf -X POST "http://$BASE.$n:7483/v1/repair" > /dev/null # or leaves that were hashed before would rest
   until [[ $(curl -sf "http://$BASE.$n:7483/metrics") == *$'\ndunlin_antientropy_dirty_leaves 0\n'* ]]; do sleep 1; done
 done
 bin/dunlin bench read --http "$urls" --streams 5000 --duration "${EACH}s" > /dev/null # and for the compactions that the first ones start

@@ -74,6 +74,7 @@ slice() { # kind, nodes
 settle() { # nodes: until they have hashed and compared what came
   local n
   for n in "$@"; do
+    curl -sf -X POST "http://$BASE.$n:7483/v1/repair" > /dev/null # or leaves that were hashed before would rest
     until [ "$(metric "$n" dunlin_antientropy_dirty_leaves)" = 0 ]; do sleep 1; done
   done
 }

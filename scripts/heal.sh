@@ -65,6 +65,7 @@ steady() { # events: how many rows anti-entropy reads while more come at 5,000 a
   local all=http://$BASE.1:7480,http://$BASE.2:7480,http://$BASE.3:7480 before=0 events n
   while [ "$before" -lt "$1" ]; do before=$((before + $(write "$all" 5))); done
   for n in 1 2 3; do # what came before is hashed and compared
+    curl -sf -X POST "http://$BASE.$n:7483/v1/repair" > /dev/null # or leaves that were hashed before would rest
     until [ "$(metric "$n" dunlin_antientropy_dirty_leaves)" = 0 ]; do sleep 1; done
   done
   local read=(0 "$(metric 1 dunlin_antientropy_read_rows_total)" "$(metric 2 dunlin_antientropy_read_rows_total)" "$(metric 3 dunlin_antientropy_read_rows_total)")

@@ -369,3 +369,38 @@ plant 'staleness: the ledger is believed after a start' node/staleness.go '' \
 scenario=TestStalenessBoundIsTight
 plant 'staleness: a sample ends when its client has a response' coordinator/sample.go '' \
   's/^\tif s.pending > 0 {/\tfor i := range s.Stored {\n\t\tif g.codes[i] == codePending {\n\t\t\ts.Stored[i] = time.Since(s.sent)\n\t\t}\n\t}\n\tif s.pending > 0 \&\& g.tracker.Outcome() != quorum.Reached {/'
+
+scenario=TestSteadyWritesHideNothing package=./internal/sim
+plant 'sums: any two are equal' internal/tally/pair.go '' \
+  's/if s.Own.Sum-s.Peer.Sum != p.offset {/if false {/'
+
+scenario=TestVerifiedIsTrue package=./internal/tally
+plant 'sums: an offset outlasts a restart' internal/tally/pair.go '' \
+  's/if p.epochs != \[2\]uint64{s.Own.Epoch, s.Peer.Epoch} {/if false {/'
+
+plant 'sums: they verify what the cut has left out' internal/tally/pair.go '' \
+  's/case earlier.latest <= s.Cut:/case true:/'
+
+scenario=TestFaultsUnderSteadyWrites package=./antientropy
+plant 'sums: a session reads only from its own beginning' antientropy/incremental.go '' \
+  's/= sample.Own.Baseline, sample.Peer.Baseline$/= sample.Peer.Mark, sample.Own.Mark/'
+
+scenario=TestDroppedRowsEndTheBaseline
+plant 'sums: they outlast dropped rows' replica/tenure.go '' \
+  '/tallies.forget(b, id)/d'
+
+scenario=TestWriteBetweenTwoPurges
+plant 'sums: purged keys are not compared again' antientropy/incremental.go '' \
+  's/case wasPurged:/case wasPurged \&\& false:/'
+
+scenario=TestStoredStateIsStillChecked
+plant 'sums: they overrule hashes' antientropy/incremental.go '' \
+  's/case d.hashed:/case false:/'
+
+scenario=TestWritesOnTheirWayAreNotPulled
+plant 'sums: sessions pull writes in flight' antientropy/incremental.go '' \
+  's/if s.since == 0 || s.subject.Urgent {/if true {/'
+
+scenario=TestTombstonesUnderSteadyWrites
+plant 'sums: tombstones in a busy leaf go unnoticed' replica/marks.go '' \
+  's/if !s.newGarbage.has(r) \&\& m.hasGarbage(s.Space, value) {/if false {/'

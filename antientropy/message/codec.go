@@ -15,6 +15,7 @@ import (
 // The kinds of calls between nodes.
 const (
 	Roots   = "antientropy.roots"
+	Tallies = "antientropy.tallies"
 	Leaves  = "antientropy.leaves"
 	Compare = "antientropy.compare"
 	Rows    = "antientropy.rows"

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/tally"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -45,6 +46,13 @@ func messages() map[string]struct {
 	}
 	roots := RootsRequest{Generation: 1, Placement: "three", Roots: []Root{{0, 5, 7, 0}, {1023, 6, 1 << 63, 1 << 40}}}
 	add("roots", roots.Encode(), roots, func(b []byte) (any, error) { return DecodeRootsRequest(b) })
+	query := tally.Query{Generation: 1, Placement: "three", Cut: 1 << 31, Ranges: []tally.Range{{ID: 0, Changed: 5}, {ID: 1023, Changed: 300}}}
+	add("tallies", EncodeTalliesRequest(&query), query, func(b []byte) (any, error) { return DecodeTalliesRequest(b) })
+	readings := []tally.Reading{{}, {Epoch: 1 << 40, Sum: 1 << 63, Mark: 1<<40 + 7, Latest: 1 << 31, Baseline: 3 << 40}}
+	add("readings", EncodeReadings(readings), readings, func(b []byte) (any, error) { return DecodeReadings(b) })
+	since := RowsRequest{Subject: about, Parts: []Part{part}}
+	since.Since = 1<<40 + 7
+	add("rows since a mark", since.Encode(), since, func(b []byte) (any, error) { return DecodeRowsRequest(b) })
 	like := []Likeness{Alike, Different, Unsettled, Elsewhere, Stale}
 	add("likenesses", EncodeLikenesses(like), like, func(b []byte) (any, error) { return DecodeLikenesses(b) })
 	ask := LeavesRequest{Subject: about, After: &leaf}

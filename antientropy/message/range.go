@@ -19,16 +19,37 @@ type Subject struct {
 	Horizon   int64          // the horizon at which both sides see their rows
 	Urgent    bool
 	Filling   bool // a gap is being filled where it is asked from: what was dropped may be missing here too
+	// Since is an arrival mark of the responding node, which may skip the keys that were not written
+	// after it. Zero does not travel, so that nodes without marks can read the message.
+	Since uint64
 }
+
+// Flags of a subject.
+const (
+	subjectFilling = 1 << 0
+	subjectSince   = 1 << 1
+)
 
 func (m *Subject) append(dst []byte) []byte {
 	b := binary.AppendUvarint(wire.AppendBytes(dst, []byte(m.Placement)), uint64(m.ID))
 	b = binary.AppendUvarint(appendVersion(b, m.Changed), uint64(m.Horizon))
-	return appendFlag(appendFlag(b, m.Urgent), m.Filling)
+	b = appendFlag(appendFlag(b, m.Urgent), m.Filling)
+	if m.Since == 0 {
+		return b
+	}
+	b[len(b)-1] |= subjectSince
+	return binary.AppendUvarint(b, m.Since)
 }
 
 func (r *reader) subject() Subject {
-	return Subject{string(r.bytes()), r.id(), r.version(), r.horizon(), r.flag(), r.flag()}
+	m := Subject{Placement: string(r.bytes()), ID: r.id(), Changed: r.version(), Horizon: r.horizon(), Urgent: r.flag()}
+	flags := r.Flags(subjectFilling | subjectSince)
+	m.Filling = flags&subjectFilling != 0
+	if flags&subjectSince != 0 {
+		m.Since = r.Uvarint()
+		r.Require(m.Since != 0)
+	}
+	return m
 }
 
 // Root is the hash of a range's leaves at one node, as seen at its horizon.

@@ -36,6 +36,8 @@ type Form struct {
 	Strip bool  // fragments are shown without what does not count, empty if nothing does, and without digests
 	Now   int64 // record.Canon's
 	Past  Past
+	// Since lets the walk skip keys that were not written after the mark. The others are seen whole.
+	Since storage.Arrival
 }
 
 // Bounds returns the span's keys: from lower (inclusive) to upper (exclusive).
@@ -77,10 +79,13 @@ type Walked struct {
 
 // Walker walks leaves in canonical form, a piece at a time. It is reused, by one goroutine
 // at a time.
-type Walker struct{ walk *storage.Walker }
+type Walker struct {
+	engine *storage.Engine
+	walk   *storage.Walker
+}
 
 // NewWalker makes a walker of an engine's rows.
-func NewWalker(e *storage.Engine) *Walker { return &Walker{storage.NewWalker(e)} }
+func NewWalker(e *storage.Engine) *Walker { return &Walker{e, storage.NewWalker(e)} }
 
 // Walk visits the keys of a span in order, as they are at one moment, until a
 // limit or the span's gap. Errors are those of storage: ErrCorrupt for what cannot be
@@ -94,9 +99,18 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 	if err := w.walk.Begin(q); err != nil {
 		return at, err
 	}
+	next := w.walk.Next
+	if f.Since > 0 && s.Gap == nil && !q.Span.Empty() { // only a walk through all keys comes to a gap
+		arrived, failed := w.engine.CursorSince(q.Span.Lower, q.Span.Upper, f.Since)
+		if failed != nil {
+			return at, errors.Join(failed, w.walk.End())
+		}
+		defer func() { err = errors.Join(err, arrived.Err(), arrived.Close()) }()
+		next = w.among(arrived, q.Span.Lower)
+	}
 	until, more := time.Now().Add(l.Time), true
 	var last []byte
-	for more && err == nil && w.walk.Next() {
+	for more && err == nil && next() {
 		at.Rows++
 		last = append(last[:0], w.walk.Key()...)
 		more, err = w.visit(s.Leaf, f.Strip, l.Purgeable > 0, &at, see)
@@ -112,6 +126,20 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 		at.Through = last
 	}
 	return at, errors.Join(err, end)
+}
+
+// among returns a function that moves the walk to the next of a cursor's keys that is stored.
+func (w *Walker) among(keys *storage.Cursor, first []byte) func() bool {
+	step := func() bool { return keys.Seek(first) }
+	return func() bool {
+		for step() {
+			step = keys.Next
+			if w.walk.Find(keys.Key()) {
+				return true
+			}
+		}
+		return false
+	}
 }
 
 // visit shows the key at hand.

@@ -20,7 +20,9 @@ func newRepairCommand() *cobra.Command {
 		Use:   "repair",
 		Short: "Show or speed up anti-entropy repair",
 		Long: `Anti-entropy repairs replicas continuously in the background, so you never need to
-schedule a repair. "status" shows its progress on one node, and "now" speeds it up.`,
+schedule a repair. "status" shows its progress on one node, and "now" speeds it up.
+"now" trusts no earlier comparison: it reads all rows of the time windows and tables that are
+being written, on this node and its peers.`,
 		Example: "  dunlin repair status\n  dunlin repair now --table dunlin.events",
 	}
 	cmd.AddCommand(newRepairStatusCommand(), newRepairNowCommand())

@@ -1,0 +1,124 @@
+package tally
+
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/token"
+)
+
+// Range is a range, and the catalog version that last changed its replicas.
+type Range struct {
+	ID      token.RangeID
+	Changed uint64
+}
+
+// Query asks a replica for its readings of ranges in one placement.
+type Query struct {
+	Generation uint64 // of the catalog
+	Placement  string
+	Cut        int64 // fragments that were accepted after this second are left out
+	Ranges     []Range
+}
+
+// Reading is what a replica reports of a range to one peer.
+type Reading struct {
+	// Epoch changes whenever the replica may have lost a fragment that it has counted, as in a
+	// restart. Zero means that the range cannot be compared by its sums.
+	Epoch uint64
+	Sum   uint64 // Sums.Through the query's cut
+	// Mark is an arrival mark of the replica's store. All that arrived there in this epoch before
+	// the mark has been counted, and was accepted by the second Latest.
+	Mark   uint64
+	Latest int64
+	// Baseline is an arrival mark of the peer's store: the replica has all that arrived there
+	// before it. Zero means that none is known.
+	Baseline uint64
+}
+
+// Advance moves a replica's baseline of a range to a mark of the peer, unless an epoch has ended.
+type Advance struct {
+	Range
+	Epoch, Mark uint64
+}
+
+// Sample is the readings of both replicas, taken with the same cut after a moment.
+type Sample struct {
+	Began     time.Time
+	Cut       int64
+	Own, Peer Reading
+}
+
+// Valid reports whether both replicas have given a reading.
+func (s *Sample) Valid() bool { return s.Own.Epoch != 0 && s.Peer.Epoch != 0 }
+
+// HasBaselines reports whether each replica knows since when it may lack rows of the other.
+func (s *Sample) HasBaselines() bool {
+	return s.Valid() && s.Own.Baseline != 0 && s.Peer.Baseline != 0
+}
+
+// Point is a moment, and the peer's arrival mark after it.
+type Point struct {
+	Began  time.Time
+	Mark   uint64
+	latest int64 // a cut from this second on leaves out nothing that either replica had then
+}
+
+// Point is when the sample was taken.
+func (s *Sample) Point() Point {
+	return Point{Began: s.Began, Mark: s.Peer.Mark, latest: max(s.Own.Latest, s.Peer.Latest)}
+}
+
+// Verdict is what a sample shows.
+type Verdict int
+
+// The verdicts.
+const (
+	Unknown  Verdict = iota // nothing yet
+	Verified                // each replica has all that the other had at a point
+	Diverged                // the sums cannot tell any more: rows have to be compared
+)
+
+// missesMax is how many samples in a row may differ. One may have met a slow write.
+const missesMax = 1
+
+// Pair follows the sums of one range on this replica and one peer. The zero value knows nothing.
+type Pair struct {
+	epochs  [2]uint64 // in which offset holds
+	offset  uint64
+	waiting Point // the earliest that no sample has covered yet
+	misses  int
+}
+
+// Rebase records that each replica was found to have all that the other had when a valid sample
+// was taken.
+func (p *Pair) Rebase(s *Sample) {
+	*p = Pair{epochs: [2]uint64{s.Own.Epoch, s.Peer.Epoch}, offset: s.Own.Sum - s.Peer.Sum, waiting: s.Point()}
+}
+
+// Observe takes the next sample. The point is set if the verdict is Verified.
+func (p *Pair) Observe(s *Sample) (Verdict, Point) {
+	if !s.Valid() {
+		return Unknown, Point{}
+	}
+	if p.epochs != [2]uint64{s.Own.Epoch, s.Peer.Epoch} {
+		return Diverged, Point{}
+	}
+	if s.Own.Sum-s.Peer.Sum != p.offset {
+		p.misses++
+		if p.misses > missesMax {
+			return Diverged, Point{}
+		}
+		return Unknown, Point{}
+	}
+	p.misses = 0
+	now, earlier := s.Point(), p.waiting
+	switch {
+	case now.latest <= s.Cut:
+		p.waiting = now
+		return Verified, now
+	case earlier.latest <= s.Cut:
+		p.waiting = now
+		return Verified, earlier
+	}
+	return Unknown, Point{}
+}

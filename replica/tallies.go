@@ -1,0 +1,154 @@
+package replica
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/dunlindb/dunlin/internal/tally"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// tallies adds up the fragments that one committer applies, and holds the baselines of its ranges
+// (ADR 61). It belongs to the committer's goroutine. Fragments are counted when they are staged, and
+// sums are read only between two batches. By then a batch that has failed has ended the epoch.
+type tallies struct {
+	engine    *storage.Engine
+	committer int
+	sums      map[string]*[token.Ranges]tally.Sums // by placement
+	epochs    [token.Ranges]uint64
+	baselines map[token.RangeID][]baseline
+
+	table uint32                    // of the last fragment; 0: there is none in this view
+	at    *[token.Ranges]tally.Sums // of its placement
+}
+
+func newTallies(engine *storage.Engine, committer int) *tallies {
+	t := &tallies{engine: engine, committer: committer, baselines: map[token.RangeID][]baseline{}}
+	t.restart()
+	return t
+}
+
+// restart begins a new epoch of all ranges. Arrival marks serve as epochs, since none repeats.
+func (t *tallies) restart() {
+	t.sums, t.table = map[string]*[token.Ranges]tally.Sums{}, 0
+	epoch := uint64(t.engine.MarkArrival())
+	for id := range t.epochs {
+		t.epochs[id] = epoch
+	}
+}
+
+// count adds an encoded entry, whose table the view has.
+func (t *tallies) count(v *schema.View, key, entry []byte, accepted int64) {
+	table, _ := record.KeyTable(key)
+	if table != t.table {
+		placement := v.Ring.PlacementName(v.Table(table).Placement)
+		if t.sums[placement] == nil {
+			t.sums[placement] = new([token.Ranges]tally.Sums)
+		}
+		t.table, t.at = table, t.sums[placement]
+	}
+	at, _ := record.KeyToken(key)
+	t.at[at.Range()].Add(accepted, xxhash.Sum64(entry))
+}
+
+// forget takes back all that was said of a range, before rows of it are removed.
+func (t *tallies) forget(b *storage.Batch, id token.RangeID) {
+	for _, sums := range t.sums {
+		sums[id] = tally.Sums{}
+	}
+	t.epochs[id] = uint64(t.engine.MarkArrival())
+	delete(t.baselines, id)
+	b.Delete(baselineKey(id))
+}
+
+// adopt takes up a view; before is nil for the first. Sums and baselines are kept by placement, so
+// they say nothing of the rows that a table brings along from another one.
+func (t *tallies) adopt(b *storage.Batch, before, v *schema.View) {
+	t.table = 0
+	switch {
+	case v.Features < schema.FeatureSustainedIngest:
+		t.restart() // a peer that is ahead may have taken a reading
+	case before == nil:
+		t.load(v)
+	case changesPlacement(before, v):
+		for id := range token.RangeID(token.Ranges) {
+			if t.owns(id) {
+				t.forget(b, id)
+			}
+		}
+	}
+}
+
+func (t *tallies) owns(id token.RangeID) bool { return t.engine.CommitterOf(id) == t.committer }
+
+// changesPlacement reports whether any table is placed differently in two views.
+func changesPlacement(before, v *schema.View) bool {
+	return before.Ring != v.Ring && slices.ContainsFunc(v.Tables(), func(t *schema.TableView) bool {
+		was := before.Table(t.ID)
+		return was != nil && before.Ring.PlacementName(was.Placement) != v.Ring.PlacementName(t.Placement)
+	})
+}
+
+// read is the reading of one range of a query, but for its mark.
+func (t *tallies) read(peer ring.NodeID, q *tally.Query, r tally.Range) tally.Reading {
+	reading := tally.Reading{Epoch: t.epochs[r.ID]}
+	if sums := t.sums[q.Placement]; sums != nil {
+		reading.Sum, reading.Latest = sums[r.ID].Through(q.Cut), sums[r.ID].Latest()
+	}
+	of := baselineOf(peer, q, r)
+	for _, b := range t.baselines[r.ID] {
+		if b.subject == of {
+			reading.Baseline = b.mark
+		}
+	}
+	return reading
+}
+
+// ReadTallies returns a reading of each range of a query, for a peer. It reads no row.
+func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
+	// The mark comes first: each committer then finishes, and so has counted, all that came before it.
+	mark := uint64(r.engine.MarkArrival())
+	readings := make([]tally.Reading, len(q.Ranges))
+	id := func(i int) token.RangeID { return q.Ranges[i].ID }
+	err := r.withTallies(ctx, len(q.Ranges), id, func(t *tallies, i int) {
+		if !r.InQuarantine(id(i)) {
+			readings[i] = t.read(peer, q, q.Ranges[i])
+			readings[i].Mark = mark
+		}
+	})
+	if err != nil {
+		return nil, fmt.Errorf("replica: read the sums of applied rows: %w", err)
+	}
+	return readings, nil
+}
+
+// withTallies visits the items of a list, each on the committer of its range, between two batches.
+func (r *Replica) withTallies(ctx context.Context, items int, id func(int) token.RangeID, visit func(*tallies, int)) error {
+	own := make([][]int, len(r.committers))
+	for i := range items {
+		c := r.engine.CommitterOf(id(i))
+		own[c] = append(own[c], i)
+	}
+	for c := range own {
+		if len(own[c]) == 0 {
+			continue
+		}
+		err := r.engine.Between(ctx, c, func() error {
+			for _, i := range own[c] {
+				visit(r.committers[c].tallies, i)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
