@@ -95,7 +95,7 @@ func startCassandra(ctx context.Context, s *system, o *options, dir string) erro
 
 func cassandraArgs(home, jars, agent string) []string {
 	args := []string{
-		"-Xms2g", "-Xmx2g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=300", "-XX:+PerfDisableSharedMem",
+		"-Xms2g", "-Xmx2g", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=300", "-XX:+PerfDisableSharedMem", "-XX:+ExitOnOutOfMemoryError",
 		"-XX:-UseDynamicNumberOfCompilerThreads", // a thread that has exited could not be told from the rest
 		"-javaagent:" + agent,
 		"-Djava.net.preferIPv4Stack=true",

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	gocql "github.com/apache/cassandra-gocql-driver/v2"
@@ -22,9 +23,10 @@ const (
 
 func connectCQL(ctx context.Context, s *system, hosts []string) error {
 	cluster := gocql.NewCluster(hosts...)
-	cluster.Timeout = 30 * time.Second
+	cluster.Timeout, cluster.ConnectTimeout = 30*time.Second, 30*time.Second
 	cluster.Logger = gocql.NewLogger(gocql.LogLevelNone)
-	err := s.nodes.Until(ctx, time.Second, func(ctx context.Context) error {
+	// A schema change in a JVM that has just started takes longer than Until gives an attempt.
+	err := s.nodes.Until(ctx, time.Second, func(context.Context) error {
 		session, err := cluster.CreateSession()
 		if err != nil {
 			return err
@@ -32,6 +34,7 @@ func connectCQL(ctx context.Context, s *system, hosts []string) error {
 		defer session.Close()
 		for _, statement := range cqlSchema {
 			if err := session.Query(statement).Consistency(gocql.All).ExecContext(ctx); err != nil {
+				fmt.Printf("%s is not ready: %v\n", s.name, err)
 				return err
 			}
 		}

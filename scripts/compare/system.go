@@ -52,42 +52,20 @@ func (s *system) launch(ctx context.Context, o *options, parent string) error {
 	if dir, err = filepath.Abs(dir); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	if err := s.start(ctx, s, o, dir); err != nil {
 		return fmt.Errorf("%w%s", err, s.nodes.LastLines())
 	}
 	ids := new(sync.Map)
-	s.one = &idCache{s.one, ids}
+	s.one = &fairTarget{s.one, ids}
 	if s.quorum != nil {
-		s.quorum = &idCache{s.quorum, ids}
+		s.quorum = &fairTarget{s.quorum, ids}
 	}
 	return nil
 }
 
 func (s *system) stop() { s.nodes.Kill() }
-
-// idCache remembers the ids that point reads choose from, which each turn asks for.
-type idCache struct {
-	bench.Target
-	ids *sync.Map // of stream to []string
-}
-
-// idsOfStream is how many events of a stream are read by id, in every system.
-const idsOfStream = 100
-
-func (c *idCache) IDs(ctx context.Context, stream string) ([]string, error) {
-	if ids, ok := c.ids.Load(stream); ok {
-		return ids.([]string), nil
-	}
-	ids, err := c.Target.IDs(ctx, stream)
-	if err != nil {
-		return nil, err
-	}
-	ids = ids[:min(len(ids), idsOfStream)]
-	c.ids.Store(stream, ids)
-	return ids, nil
-}
 
 // acknowledged returns how many of some events were stored: all, or none after an error.
 func acknowledged(events int, err error) (int, error) {
