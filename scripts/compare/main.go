@@ -17,6 +17,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -82,7 +83,10 @@ func run(ctx context.Context, o *options) error {
 	if len(running) == 0 {
 		return fmt.Errorf("no system matches -only %s", o.only)
 	}
-	all := &report.Compared{Machine: report.Machine(), Versions: versions(o), Each: o.each.String(), Warmup: o.warmup.String()}
+	all := &report.Compared{Machine: report.Machine(), Versions: versions(o), Each: o.each.String()}
+	if slices.ContainsFunc(running, func(s *system) bool { return s.jvm }) {
+		all.Warmup = o.warmup.String()
+	}
 	for _, l := range loads {
 		if o.loads.MatchString(l.name) && err == nil {
 			err = l.run(ctx, o, running, all)

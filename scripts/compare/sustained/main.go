@@ -1,5 +1,5 @@
 // Sustained measures what ingest costs as the store grows, for this tree's binary and a
-// release's. docs/performance.md describes the method.
+// release's. docs/benchmarks/README.md describes the method.
 //
 //	make bench-sustained SIZE=4GB LOADS=grouped,scattered,sensors:1GB,single,steady
 //

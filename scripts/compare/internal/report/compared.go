@@ -11,7 +11,7 @@ type Compared struct {
 	Machine  string   `json:"machine"`
 	Versions []string `json:"versions"`
 	Each     string   `json:"each"`
-	Warmup   string   `json:"jvm_warmup"`
+	Warmup   string   `json:"jvm_warmup,omitempty"`
 	Results  []Result `json:"results"`
 }
 
@@ -88,8 +88,11 @@ func (c *Compared) values(system, load string, of column) (values []float64) {
 // Table returns the median of each figure over the rounds, and its range, as Markdown.
 func (c *Compared) Table() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s. Three nodes of each, and their clients, on one machine: %s. Each turn lasted %s. Cassandra had %s of each load first, to warm up.\n",
-		strings.Join(c.Versions, ", "), c.Machine, c.Each, c.Warmup)
+	fmt.Fprintf(&b, "%s. Three nodes of each, and their clients, on one machine: %s. Each turn lasted %s.\n",
+		strings.Join(c.Versions, ", "), c.Machine, c.Each)
+	if c.Warmup != "" {
+		fmt.Fprintf(&b, "Cassandra had %s of each load first, to warm up.\n", c.Warmup)
+	}
 	for _, load := range c.loads() {
 		fmt.Fprintf(&b, "\n**%s**\n\n| |", load)
 		for _, col := range columns {
