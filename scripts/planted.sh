@@ -404,3 +404,11 @@ plant 'sums: sessions pull writes in flight' antientropy/incremental.go '' \
 scenario=TestTombstonesUnderSteadyWrites
 plant 'sums: tombstones in a busy leaf go unnoticed' replica/marks.go '' \
   's/if !s.newGarbage.has(r) \&\& m.hasGarbage(s.Space, value) {/if false {/'
+
+scenario=TestAnOpenClusterServesDataOnlyToItsOwnMachine package=./internal/console
+plant 'console: an open cluster serves data to other machines' internal/console/access.go '' \
+  's/ || isLocal(r) {/ || true {/'
+
+scenario=TestCQLChecksOriginAndLogin
+plant 'console: CQL skips the origin check' internal/console/cql.go '' \
+  's/if !c.guard(w, r) {/if false {/'

@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -13,7 +14,7 @@ import (
 
 var (
 	errRemote = errors.New(`authentication is off, so the admin port serves data only to the node's own machine: ` +
-		`connect to 127.0.0.1 through an SSH tunnel, run "dunlin auth on", or set console.remote_data`)
+		`connect through an SSH tunnel, run "dunlin auth on", or set console.remote_data`)
 	errEmbedded = errors.New("stored data cannot be loaded as part of a page on the admin port")
 )
 
@@ -34,7 +35,22 @@ func isLocal(r *http.Request) bool {
 		}
 	}
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && from.Addr().Unmap().IsLoopback()
+	if err != nil {
+		return false
+	}
+	// Only this machine calls from the address that it calls.
+	source := from.Addr().Unmap()
+	return source.IsLoopback() || source == calledAddress(r)
+}
+
+// calledAddress is the zero value if it is unknown.
+func calledAddress(r *http.Request) netip.Addr {
+	local, ok := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	if !ok {
+		return netip.Addr{}
+	}
+	called, _ := netip.ParseAddrPort(local.String())
+	return called.Addr().Unmap()
 }
 
 // checkDestination keeps stored values from becoming scripts or styles. They share the page's origin

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -69,7 +70,8 @@ func newRequest(from, request string, body io.Reader, headers ...string) *http.R
 			r.Header.Set(name, value)
 		}
 	}
-	return r
+	called := &net.TCPAddr{IP: net.IPv4(10, 0, 0, 5), Port: 7483}
+	return r.WithContext(context.WithValue(r.Context(), http.LocalAddrContextKey, called))
 }
 
 func (f *fixture) serve(r *http.Request) *httptest.ResponseRecorder {
@@ -109,6 +111,7 @@ func TestAnOpenClusterServesDataOnlyToItsOwnMachine(t *testing.T) {
 	}{
 		{from: local, want: true},
 		{from: "[::1]:1", want: true},
+		{from: "10.0.0.5:1", want: true},
 		{from: remote},
 		{from: local, header: "X-Forwarded-For: 10.0.0.6"},
 		{from: local, header: "Sec-Fetch-Dest: script"},

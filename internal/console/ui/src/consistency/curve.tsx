@@ -2,7 +2,7 @@ import type uPlot from "uplot";
 import { Chart, type ChartSpec, colors } from "../components/chart";
 import { Card } from "../components/layout";
 import { Empty, Loading } from "../components/states";
-import { latency, percent } from "../format";
+import { latency, percent, plural } from "../format";
 import type { Loaded } from "../load";
 import type { Pair, Staleness } from "../types";
 
@@ -32,6 +32,7 @@ function columns(curve: Pair["curve"]): uPlot.AlignedData {
 
 export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; r: string }) {
   const pair = report.data?.pairs.find((p) => p.w === w && p.r === r);
+  const samples = report.data && !!pair?.curve.length && <span class="hint">{plural(report.data.samples, "sample")}</span>;
 
   function content() {
     if (!report.data && !report.error) {
@@ -60,7 +61,7 @@ export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; 
     return <Chart label="Staleness curve" spec={spec} data={columns(pair.curve)} />;
   }
   return (
-    <Card title="Chance of a stale read" note={`By time since the acknowledgement, for writes at ${w} and reads at ${r}`}>
+    <Card title="Chance of a stale read" note={`By time since the acknowledgement, at ${w} / ${r}`} actions={samples}>
       {content()}
     </Card>
   );

@@ -16,7 +16,8 @@ function conditionOf(m: Member, lag?: Laggard): Node["condition"] {
   if (m.ready === false) {
     return { label: "Not ready", tone: "warning" };
   }
-  if (lag || m.hints_pending?.hints) {
+  // A lag without an age only says that anti-entropy has not compared the node yet, as after each start.
+  if (lag?.seconds || m.hints_pending?.hints) {
     return { label: "Behind", tone: "warning" };
   }
   return { label: "Up", tone: "good" };

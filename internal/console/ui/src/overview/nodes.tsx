@@ -78,7 +78,7 @@ function Row({ node }: { node: Node }) {
 function Lag({ node: { hints_pending: pending, lag } }: { node: Node }) {
   const age = lag && lag.seconds > 0 && duration(lag.seconds);
   if (!pending?.hints) {
-    return lag ? <>{age || "unverified"}</> : <Missing />;
+    return lag ? <span class="hint">{age || "not compared yet"}</span> : <Missing />;
   }
   return (
     <>

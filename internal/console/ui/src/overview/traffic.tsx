@@ -37,9 +37,10 @@ const timeAxis: Axis = {
   format: clock,
   scale: {
     time: true,
-    range: (_, min, max) => {
-      const end = max ?? Date.now() / 1000;
-      return [Math.min(min ?? end, end - 60), end];
+    // From the data, because uPlot widens the range of a single point to a day.
+    range: ({ data: [times] }) => {
+      const end = times[times.length - 1] ?? Date.now() / 1000;
+      return [Math.min(times[0] ?? end, end - 60), end];
     },
   },
 };

@@ -34,7 +34,7 @@ export function StreamList({ params }: { params: Params }) {
           </div>
           {allowed ? <Await loaded={page}>{(data) => <Streams page={data} prefix={prefix} />}</Await> : <ReadableScopes />}
           {allowed && (paging.first || paging.next || page.data?.streams.length !== 0) && (
-            <Pager paging={paging}>{page.data && plural(page.data.streams.length, "stream")}</Pager>
+            <Pager paging={paging}>{page.data && `${plural(page.data.streams.length, "stream")} on this page`}</Pager>
           )}
         </Card>
         {seesCluster(session) && <Hottest by={params.top === "size" ? "size" : "writes"} />}
