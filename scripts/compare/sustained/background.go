@@ -78,11 +78,13 @@ func (d *side) catchUpHashing(ctx context.Context) (map[string]float64, error) {
 
 // awaitHashing waits until anti-entropy has stopped reading rows.
 func (d *side) awaitHashing(ctx context.Context) (map[string]float64, error) {
-	// A dirty leaf is left alone for up to two periods of ten seconds.
-	const stillIfDirty, stillIfClean = 30 * time.Second, 2 * time.Second
+	// A dirty leaf is left alone for up to two periods of ten seconds. The gauge of dirty
+	// leaves is set once in each, so its first value may date from the node's start.
+	const stillIfDirty, gaugePeriod = 30 * time.Second, 11 * time.Second
 	ctx, cancel := context.WithTimeoutCause(ctx, backgroundLimit, fmt.Errorf("anti-entropy still reads rows %s after the last write", backgroundLimit))
 	defer cancel()
-	rowsRead, changed := 0.0, time.Now()
+	began := time.Now()
+	rowsRead, changed := 0.0, began
 	for {
 		if err := servers.Sleep(ctx, time.Second); err != nil {
 			return nil, err
@@ -94,8 +96,8 @@ func (d *side) awaitHashing(ctx context.Context) (map[string]float64, error) {
 		if metrics[metricRowsRead] != rowsRead {
 			rowsRead, changed = metrics[metricRowsRead], time.Now()
 		}
-		still := time.Since(changed)
-		if still >= stillIfDirty || still >= stillIfClean && metrics[metricDirtyLeaves] == 0 {
+		clean := metrics[metricDirtyLeaves] == 0 && time.Since(began) > gaugePeriod
+		if still := time.Since(changed); still >= stillIfDirty || clean && still >= 2*time.Second {
 			return metrics, nil
 		}
 	}
