@@ -44,6 +44,8 @@ func (r *replica) apply(accepted int64, fragment uint64) {
 	r.sums.Add(accepted, fragment)
 }
 
+func (r *replica) restart() { r.sums, r.epoch = Sums{}, r.epoch+1 }
+
 func (r *replica) read(cut int64) Reading {
 	return Reading{Epoch: r.epoch, Sum: r.sums.Through(cut), Latest: r.sums.Latest(), Mark: 1}
 }
@@ -100,9 +102,14 @@ func writeWithFaults(rng *rand.Rand, both [2]*replica, now int64) {
 	case 4: // from a clock that is ahead, and lost
 		one.apply(accepted+20, fragment)
 		return
-	case 5: // lost just before the other side restarts
+	case 5: // lost on one side, just before the other restarts
 		one.apply(accepted, fragment)
-		one.sums, one.epoch = Sums{}, one.epoch+1
+		one.restart()
+		return
+	case 6: // the same, but both restart, so that their sums are equal
+		one.apply(accepted, fragment)
+		both[0].restart()
+		both[1].restart()
 		return
 	}
 	both[0].apply(accepted, fragment)
