@@ -47,7 +47,8 @@ type Engine struct {
 	health            io.Closer   // of the watch over slow disk operations; nil in the simulator
 	pace              *scheduler  // of the row store's compactions
 	runs              *runs.Store // all reads and writes of rows go through it
-	format            uint64      // of the directory, at the start
+	barrier           runs.Barrier
+	format            uint64 // of the directory, at the start
 	facts             *Meta
 	identity          Identity
 	tentative         bool // the boot number is left to CountBoot

@@ -37,7 +37,10 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		e.bulkKeys.flushEnded()
 	}
 	o.EventListener.CompactionBegin = e.bulkKeys.compactionBegan
-	o.EventListener.CompactionEnd = e.bulkKeys.compactionEnded
+	o.EventListener.CompactionEnd = func(info pebble.CompactionInfo) {
+		e.bulkKeys.compactionEnded(info)
+		e.barrier.CompactionEnded(info)
+	}
 	o.MemTableSize = e.memory.memtable
 	o.MemTableStopWritesThreshold = memtableStop
 	o.L0CompactionThreshold = l0CompactionThreshold

@@ -35,7 +35,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	options = options.Clone()
 	options.EnsureDefaults()
 	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
-		FS: e.env.FS, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger,
+		FS: e.env.FS, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
 		Table:    options.MakeWriterOptions(len(options.Levels)-1, e.rows.TableFormat()),
 		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
 		Stopped:  e.stopped,

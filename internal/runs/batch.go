@@ -104,6 +104,9 @@ func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []Span, err erro
 	s := b.store
 	if b.added.rows > 0 {
 		s.note(b.target, &b.added)
+		if err := s.env.Barrier.restore(b.batch); err != nil {
+			return nil, err
+		}
 	}
 	if len(b.removed) == 0 {
 		return nil, apply(b.batch)

@@ -72,7 +72,7 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 	s := &testStore{t: t, marks: marks, writing: func() {}}
 	s.Store, err = Open(db, testConfig(), Env{
 		FS: fs, Dir: testDir, Table: options.MakeWriterOptions(6, db.TableFormat()), Logger: slog.New(slog.DiscardHandler),
-		Arrival: marks.Load, Stopped: func() error { return nil }, DiskFull: func() error { return s.full },
+		Barrier: new(Barrier), Arrival: marks.Load, Stopped: func() error { return nil }, DiskFull: func() error { return s.full },
 		Wrote: func(int) { s.writing() },
 	})
 	must(t, err)

@@ -12,6 +12,7 @@ import (
 
 // Sources lie above all ordinary keys, which begin with the id of a table:
 //
+//	ff 00                             see Barrier
 //	ff 01 id | key of the last row    a pack of a run
 //	ff 01 id | ff 00 | window | token a filter of its partitions
 //	ff 01 id | ff 01                  its summary

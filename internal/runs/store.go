@@ -17,10 +17,11 @@ import (
 
 // Env is what a Store uses of the engine around it. One that only reads needs none of it.
 type Env struct {
-	FS     vfs.FS
-	Dir    string                // of the database; files wait there to be ingested
-	Table  sstable.WriterOptions // that the database can ingest
-	Logger *slog.Logger
+	FS      vfs.FS
+	Dir     string                // of the database; files wait there to be ingested
+	Table   sstable.WriterOptions // that the database can ingest
+	Logger  *slog.Logger
+	Barrier *Barrier // that hears of the compactions of the database
 	// Arrival returns a mark at or after the arrival of all committed rows.
 	Arrival func() uint64
 	// Stopped returns the fatal error after which nothing may be written.
