@@ -101,7 +101,7 @@ func benchIngest(b *testing.B, e *Engine, logs eventgen.Logs) (sample [][]byte) 
 }
 
 func benchReads(b *testing.B, e *Engine, sample [][]byte) {
-	const reads = 2000
+	const reads = 10_000
 	for _, rows := range []int{1, 100} {
 		var out Slice
 		began := processCPU(b)
