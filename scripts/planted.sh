@@ -412,3 +412,30 @@ plant 'console: an open cluster serves data to other machines' internal/console/
 scenario=TestCQLChecksOriginAndLogin
 plant 'console: CQL skips the origin check' internal/console/cql.go '' \
   's/if !c.guard(w, r) {/if false {/'
+
+scenario=TestModel package=./internal/runs
+plant 'runs: a piece is installed after rows were removed from it' internal/runs/job.go '' \
+  's/if j.edited != nil \&\& /if false \&\& /'
+
+plant 'runs: a piece is installed before the log is synced' internal/runs/job.go '' \
+  's/s.db.LogData(nil, pebble.Sync)/s.db.LogData(nil, pebble.NoSync)/'
+
+plant 'runs: a job that ends early drops its inputs' internal/runs/job.go '' \
+  's/^\tif !j.complete() {$/\tif false {/'
+
+plant 'runs: a bound leaves out the last rows' internal/runs/source.go '' \
+  's/partition...), greatest+1)/partition...), greatest)/'
+
+plant 'runs: a range deletion spares the pack at its end' internal/runs/edit.go '' \
+  's/edges := \[\]\[\]byte{span.Lower, span.Upper}/edges := [][]byte{span.Lower}/'
+
+plant 'runs: a merge forgets when its rows arrived' internal/runs/worker.go '' \
+  's/max(j.output.arrival.Load(), in.arrival.Load())/j.inputs[0].arrival.Load()/'
+
+scenario=TestReadsSkipRuns
+plant 'runs: a filter speaks for the first partition of the next' internal/runs/filter.go '' \
+  's/w.flush(binary.BigEndian.Uint32(w.last\[windowSize:\]))/w.flush(binary.BigEndian.Uint32(at[windowSize:]))/'
+
+scenario=TestWipeOfSealedRows package=./storage
+plant 'runs: erasure misses the pack that ends after the stream' internal/runs/inspect.go '' \
+  's/part.Packed \&\& i < 2/part.Packed \&\& i < 0/'

@@ -80,7 +80,8 @@ func (s *Scrub) Step(context.Context) (idle bool, err error) {
 		// how far the damage reaches, and nobody reads it again.
 		cost = s.cfg.Piece
 	}
-	total := s.env.Bytes()
+	// What is read is uncompressed, and sealed rows are many times their size on disk.
+	total := s.env.Bytes() + s.env.Engine.SealedBytes()
 	rate := max(s.cfg.LeastRate, int64(float64(total)/s.cfg.Pass.Seconds()))
 	s.notBefore = now.Add(time.Duration(float64(cost) / float64(rate) * float64(time.Second)))
 	if end {

@@ -1,5 +1,5 @@
-// Package storage is the storage engine: LSM stores with group commit. It is the only package
-// that uses Pebble.
+// Package storage is the storage engine: LSM stores with group commit. Only it and
+// internal/runs, which only it imports, use Pebble.
 //
 // An Engine has three stores under one directory: rows, hints (whose churn must not
 // sit among the rows), and meta (identity, catalog, Paxos state; always synced).
@@ -12,6 +12,10 @@
 // share one fsync, and whatever must not race with writes of a range (adopting a
 // catalog version, opening a snapshot, removing a window) runs between two batches.
 // While cores are short a committer lingers before its next batch, so that more writes join it.
+//
+// After StartSealing the rows of windowed tables are stored in generations and sealed runs. Callers
+// see the same keys as before, so rows are read and written only through Engine.runs. Code that
+// uses Pebble's keys directly (the reclaimer, Wipe, the search for damage) deals in physical keys.
 //
 // Invariants:
 //   - Rows are written blind, as merge operands; the merger is pure, clock-free and
@@ -37,6 +41,6 @@
 //
 // A Workspace reads the directories of stopped nodes, of older formats too, and never writes to them.
 //
-// Goroutines: the committers, the reclaimer, the keeper of hot keys and the syncer of
-// "periodic", owned by the Engine and ended by Close, and Pebble's own.
+// Goroutines: the committers, the reclaimer, the keeper of hot keys, the workers of runs and the
+// syncer of "periodic", owned by the Engine and ended by Close, and Pebble's own.
 package storage

@@ -26,6 +26,12 @@ func (e *Engine) StartSealing() error {
 	return nil
 }
 
+// SealedBytes estimates the uncompressed size of the rows in sealed runs. It does no I/O.
+func (e *Engine) SealedBytes() uint64 {
+	_, size := e.runs.Packed()
+	return size
+}
+
 // openRuns finds the generations and runs of the row store, which was opened with some options.
 func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	cfg := runs.NewConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0))

@@ -178,6 +178,7 @@ func TestSealedRowsAreCounted(t *testing.T) {
 		about("bytes of a window", sizes[windows[0]], err, sealedRows*170/2)
 		rows, err := e.RowsEstimate()
 		about("rows", rows, err, sealedRows)
+		about("uncompressed bytes", e.SealedBytes(), nil, sealedRows*200)
 		var sum uint64
 		for i := range 20 {
 			stream := fmt.Appendf(nil, "stream-%d", i)

@@ -56,7 +56,8 @@ func (e *Engine) RowsEstimate() (uint64, error) {
 		return 0, corrupted("storage: estimate rows", err)
 	}
 	files := slices.DeleteFunc(slices.Concat(levels...), func(f pebble.SSTableInfo) bool { return runs.InRun(f.Smallest.UserKey) })
-	return e.written.Load() - e.flushed.Load() + estimateEntries(files) + e.runs.PackedRows(), nil
+	packed, _ := e.runs.Packed()
+	return e.written.Load() - e.flushed.Load() + estimateEntries(files) + packed, nil
 }
 
 // estimateEntries adds up the entries of table files without opening any. Pebble loads their

@@ -77,16 +77,18 @@ func sizeOf(sources []*source) (size int64) {
 	return size
 }
 
-// PackedRows estimates the rows in runs.
-func (s *Store) PackedRows() (rows uint64) {
+// Packed estimates the rows in runs, and the uncompressed bytes of their keys and values.
+func (s *Store) Packed() (rows, size uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, src := range s.list() {
 		if v := src.volume; src.kind == run && v.raw > 0 {
-			rows += uint64(float64(v.rows) * float64(src.size) / float64(v.raw))
+			left := float64(src.size) / float64(v.raw)
+			rows += uint64(left * float64(v.rows))
+			size += uint64(left * float64(v.raw-v.rows*rowOverhead))
 		}
 	}
-	return rows
+	return rows, size
 }
 
 // Windows returns the prefix of the keys of each window that a source has, some repeatedly. A

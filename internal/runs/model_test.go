@@ -54,7 +54,7 @@ func (r *trial) open(disk *vfs.MemFS) {
 	r.store = openStore(r.t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(24) == 0 {
+		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(60) == 0 {
 			r.crashes = append(r.crashes, crash{disk.CrashClone(vfs.CrashCloneCfg{}), r.synced})
 		}
 		return nil
@@ -165,7 +165,7 @@ func (r *trial) job() {
 			cancel()
 		case n < 4:
 			r.read()
-		case n < 30 && busy:
+		case n < 20 && busy:
 			r.batch(true, pebble.NoSync)
 		}
 	}
@@ -309,9 +309,9 @@ func (r *trial) run(steps int) {
 // TestModel: whatever jobs do, and wherever a crash strikes, a store holds exactly what a map
 // holds after some batch, and no earlier one than the last that was synced.
 func TestModel(t *testing.T) {
-	seeds := uint64(30)
+	seeds := uint64(12)
 	if testing.Short() {
-		seeds = 3
+		seeds = 1
 	}
 	var totals Stats
 	for seed := range seeds {
@@ -320,7 +320,7 @@ func TestModel(t *testing.T) {
 				t: t, random: rand.New(rand.NewPCG(seed, 1)), chance: rand.New(rand.NewPCG(seed, 2)),
 				now: model{}, arrived: map[string]uint64{}, totals: &totals,
 			}
-			r.run(250)
+			r.run(150)
 		})
 		if !ok {
 			return

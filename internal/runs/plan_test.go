@@ -1,0 +1,89 @@
+package runs
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func TestPlan(t *testing.T) {
+	cfg := Config{Generation: 100, SealFanIn: 2, MergeFanIn: 4, Merges: 2, IdleBytes: 10}
+	gen := func(size int64) candidate { return candidate{kind: generation, size: size} }
+	runs := func(sizes ...int64) (all []candidate) {
+		for _, size := range sizes {
+			all = append(all, candidate{kind: run, size: size})
+		}
+		return all
+	}
+	for name, c := range map[string]struct {
+		sources []candidate
+		idle    bool
+		want    string
+	}{
+		"too few generations":         {[]candidate{gen(100)}, false, "[]"},
+		"whole groups of generations": {[]candidate{gen(100), gen(100), gen(100)}, false, "[[0 1]]"},
+		"idle: the rest too":          {[]candidate{gen(100), gen(100), gen(1)}, true, "[[0 1] [2]]"},
+		"idle, but too little":        {[]candidate{gen(9)}, true, "[]"},
+		"a generation after a start":  {[]candidate{{kind: generation, size: 1, unsummarized: true}}, false, "[[0]]"},
+		"a run without a summary":     {[]candidate{{kind: run, size: 9000, unsummarized: true}}, false, "[[0]]"},
+		"an empty run":                {runs(200, 0), false, "[[1]]"},
+		"the newest run waits":        {runs(200, 200, 200, 200), false, "[]"},
+		"idle: it does not":           {runs(200, 200, 200, 200), true, "[[0 1 2 3]]"},
+		"classes stay apart":          {runs(800, 190, 210, 40, 200, 180, 200), false, "[[1 2 4 5]]"},
+		"the largest runs stay":       {runs(3200, 3200, 3200, 3200, 3200), true, "[]"},
+		"sealing comes first":         {append(runs(200, 200, 200, 200), gen(100), gen(100)), true, "[[4 5] [0 1 2 3]]"},
+	} {
+		if got := fmt.Sprint(cfg.plan(c.sources, c.idle)); got != c.want {
+			t.Errorf("%s: %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+// TestRowsAreMergedTwiceAtMost under steady writes, and few runs wait for a merge.
+func TestRowsAreMergedTwiceAtMost(t *testing.T) {
+	cfg, random := NewConfig(16<<20, 2), rand.New(rand.NewPCG(1, 1))
+	var sources []candidate
+	var written, rewritten int64
+	for range 3000 {
+		size := cfg.Generation + random.Int64N(1<<20)
+		written += size
+		sources = append(sources, candidate{kind: generation, size: size})
+		for jobs := cfg.plan(sources, false); len(jobs) > 0; jobs = cfg.plan(sources, false) {
+			output := candidate{kind: run}
+			for _, i := range slices.Backward(jobs[0]) {
+				output.size += sources[i].size
+				sources = slices.Delete(sources, i, i+1)
+			}
+			rewritten += output.size
+			sources = append(sources, output)
+		}
+	}
+	if most := 3000/256 + 2*cfg.MergeFanIn + cfg.SealFanIn; rewritten > 3*written || len(sources) > most {
+		t.Errorf("rows were packed %.2f times, into %d sources", float64(rewritten)/float64(written), len(sources))
+	}
+}
+
+func TestSummaryEncoding(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		signed, unsigned := rapid.Int64(), rapid.Uint64()
+		want := summary{volume: volume{signed.Draw(t, "rows"), signed.Draw(t, "raw"), signed.Draw(t, "packed")}, arrival: unsigned.Draw(t, "arrival")}
+		for w := range rapid.IntRange(0, 3).Draw(t, "windows") {
+			want.windows = append(want.windows, bounds{
+				[windowSize]byte(windowPrefix(1, w)), unsigned.Draw(t, "least"), unsigned.Draw(t, "greatest"), signed.Draw(t, "newest"),
+			})
+		}
+		b := want.encode()
+		if got, ok := decodeSummary(b); !ok || !reflect.DeepEqual(got, want) {
+			t.Fatalf("got %+v, want %+v", got, want)
+		}
+		for _, bad := range [][]byte{nil, b[:len(b)-1], append([]byte{summaryVersion + 1}, b[1:]...)} {
+			if _, ok := decodeSummary(bad); ok {
+				t.Fatalf("%x is accepted", bad)
+			}
+		}
+	})
+}
