@@ -410,7 +410,8 @@ func TestDamagedNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.stop(t)
-	flip(t, fs, []byte(want[1000][20:28]))
+	entries, _ := names.AllBounds()
+	flip(t, fs, []byte(want[1000][20:28]), bytes.TrimLeft(entries, "\x00")) // not in the rows, which have the name too
 	f = newFixture(t, fs, 1, nil)
 	defer func() { f.stop(t) }()
 	a := f.List(t.Context(), peer, &wire.ListRequest{Version: 1, Table: kit.Days.ID, Ranges: token.AllRanges()})
@@ -449,7 +450,7 @@ func TestNamesOfDamagedRows(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.stop(t)
-	flip(t, fs, value[1000:1010])
+	flip(t, fs, value[1000:1010], nil)
 	f = newFixture(t, fs, 1, nil)
 	defer func() { f.stop(t) }()
 	f.directory.lose()
@@ -486,14 +487,14 @@ func TestNamesOutliveTheDisk(t *testing.T) {
 	}
 }
 
-// flip flips a bit of the first table in which some bytes are, beside them.
-func flip(t *testing.T, fs vfs.FS, near []byte) {
+// flip flips a bit of some bytes in each table that has them, and that has other bytes too.
+func flip(t *testing.T, fs vfs.FS, near, other []byte) {
 	t.Helper()
 	files, err := fs.List("data/rows")
 	if err != nil {
 		t.Fatal(err)
 	}
-	slices.Sort(files)
+	flipped := false
 	for _, name := range files {
 		if !strings.HasSuffix(name, ".sst") {
 			continue
@@ -510,18 +511,17 @@ func flip(t *testing.T, fs vfs.FS, near []byte) {
 		if _, err := file.ReadAt(b, 0); err != nil {
 			t.Fatal(err)
 		}
-		at := bytes.Index(b, near)
-		if at >= 0 {
+		if at := bytes.Index(b, near); at >= 0 && bytes.Contains(b, other) {
+			flipped = true
 			_, err = file.WriteAt([]byte{b[at] ^ 1}, int64(at))
 		}
 		if err := errors.Join(err, file.Close()); err != nil {
 			t.Fatal(err)
 		}
-		if at >= 0 {
-			return
-		}
 	}
-	t.Fatal("the name is in no table")
+	if !flipped {
+		t.Fatal("the name is in no table")
+	}
 }
 
 // hurried is a context whose time is over, though nobody has given up.

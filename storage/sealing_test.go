@@ -207,33 +207,36 @@ func TestWipeOfSealedRows(t *testing.T) {
 		defer e.Close()
 		const stream = 17
 		writeSealed(t, e, stream, stream+1) // a generation has it too
-		erased := func(n int) bool { return n%20 == stream }
-		traces := func() (files []string) {
-			for n := stream; n < sealedRows; n += 20 {
-				files = append(files, filesWith(t, fs, e.cfg.Dir, sealedText(n)[50:70])...)
+		name := []byte("stream-17")
+		traces := func(texts ...[]byte) (files []string) {
+			for _, text := range texts {
+				files = append(files, filesWith(t, fs, e.cfg.Dir, text)...)
 			}
-			files = append(files, filesWith(t, fs, e.cfg.Dir, []byte("stream-17"))...)
 			return slices.DeleteFunc(files, func(name string) bool { return strings.Contains(name, "MANIFEST") })
 		}
-		var spans []Span
-		succeed(t, e.Rewrite(t.Context(), 0, func(b *Batch) error {
-			for n := stream; n < sealedRows; n += 20 {
-				b.Delete(sealedKey(n))
+		// Window by window, so that the compaction of one does not reach the other by chance.
+		for i, w := range slices.Backward(e.Windows(9)) {
+			var texts [][]byte
+			succeed(t, e.Rewrite(t.Context(), 0, func(b *Batch) error {
+				for n := i*sealedRows/2 + stream; n < (i+1)*sealedRows/2; n += 20 {
+					b.Delete(sealedKey(n))
+					texts = append(texts, sealedText(n)[50:70])
+				}
+				return nil
+			}))
+			if len(traces(texts...)) < len(texts) {
+				t.Fatal("the rows are not found in files: the test shows nothing")
 			}
-			return nil
-		}))
-		for _, w := range e.Windows(9) {
-			lower := hourlyShape.AppendPartitionPrefix(nil, w, token.Of([]byte("stream-17")), []byte("stream-17"))
-			spans = append(spans, Span{Lower: lower, Upper: slices.Concat(lower, []byte{partitionEnd})})
+			lower := hourlyShape.AppendPartitionPrefix(nil, w, token.Of(name), name)
+			succeed(t, e.Wipe(t.Context(), []Span{{Lower: lower, Upper: slices.Concat(lower, []byte{partitionEnd})}}))
+			if files := traces(texts...); len(files) > 0 {
+				t.Errorf("rows of window %d are still in %v", i, slices.Compact(files))
+			}
 		}
-		if len(traces()) < sealedRows/20 {
-			t.Fatalf("the rows are in %d places: the test shows nothing", len(traces()))
+		if files := traces(name); len(files) > 0 {
+			t.Errorf("the name is still in %v", files)
 		}
-		succeed(t, e.Wipe(t.Context(), spans))
-		if files := traces(); len(files) > 0 {
-			t.Errorf("the stream is still in %v", slices.Compact(files))
-		}
-		expectSealed(t, RowReader{e}, erased)
+		expectSealed(t, RowReader{e}, func(n int) bool { return n%20 == stream })
 	})
 }
 

@@ -311,7 +311,7 @@ func (r *trial) run(steps int) {
 func TestModel(t *testing.T) {
 	seeds := uint64(12)
 	if testing.Short() {
-		seeds = 1
+		seeds = 2
 	}
 	var totals Stats
 	for seed := range seeds {
@@ -329,5 +329,4 @@ func TestModel(t *testing.T) {
 	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 {
 		t.Errorf("the trials were too tame: %+v", totals)
 	}
-	t.Logf("%+v", totals)
 }

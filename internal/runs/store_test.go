@@ -253,6 +253,24 @@ func TestEditsDoNotStarveAJob(t *testing.T) {
 	}
 }
 
+// TestRemnantsHaveOldPacks: wherever the pack of a removed row ended, and also if it has lost its
+// last rows since, the key of its old version is among the remnants.
+func TestRemnantsHaveOldPacks(t *testing.T) {
+	s, m := newStore(t), model{}
+	s.fill(m, 1, 0, 400)
+	s.drain(true)
+	src, keys := s.list()[0], m.keys(Span{})
+	for _, key := range []string{keys[3], keys[200], keys[390]} {
+		old, err := s.first(src.span(Span{Lower: []byte(key), Upper: []byte(reserved)}))
+		must(t, err)
+		s.write(pebble.NoSync, func(b *Batch) { must(t, errors.Join(b.Delete([]byte(key)), b.Delete(Logical(old)))) })
+		remnants, err := s.Remnants(keySpan([]byte(key)))
+		if err != nil || !slices.ContainsFunc(remnants, func(r Span) bool { return r.has(string(old)) }) {
+			t.Errorf("%x is not in %x (%v)", old, remnants, err)
+		}
+	}
+}
+
 func TestBarrierIsRestored(t *testing.T) {
 	gen := string(sourcePrefix(generation, 1))
 	for _, c := range []struct {
