@@ -11,7 +11,7 @@ func TestSamplerFollowsTheLoad(t *testing.T) {
 	now := s.epoch
 	second := func(requests int) (picked int, estimate float64) {
 		for i := range requests {
-			if weight := s.Pick(now.Add(time.Duration(i) * time.Second / time.Duration(requests)), 0); weight > 0 {
+			if weight := s.Pick(now.Add(time.Duration(i)*time.Second/time.Duration(requests)), 0); weight > 0 {
 				picked++
 				estimate += weight
 			}
