@@ -366,6 +366,10 @@ plant 'staleness: replicas that missed a write are left out' internal/staleness/
 plant 'staleness: the ledger is believed after a start' node/staleness.go '' \
   's/r.NeverVerified = status.Never/r.NeverVerified = 0/'
 
+scenario=TestStalenessUnderSteadyWrites
+plant 'staleness: equal sums vouch for writes that their cut left out' antientropy/tallies.go '' \
+  's/peer, point.Began)/peer, time.Now())/'
+
 scenario=TestStalenessBoundIsTight
 plant 'staleness: a sample ends when its client has a response' coordinator/sample.go '' \
   's/^\tif s.pending > 0 {/\tfor i := range s.Stored {\n\t\tif g.codes[i] == codePending {\n\t\t\ts.Stored[i] = time.Since(s.sent)\n\t\t}\n\t}\n\tif s.pending > 0 \&\& g.tracker.Outcome() != quorum.Reached {/'

@@ -5,7 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -26,6 +29,23 @@ type adviseFlags struct {
 	check  time.Duration
 	hosts  []string
 }
+
+// percentileFlag reads 99.9, 99.9%, and p99.9 as the command prints it.
+type percentileFlag float64
+
+func (f *percentileFlag) Set(text string) error {
+	digits := strings.TrimSuffix(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(text)), "p"), "%")
+	p, err := strconv.ParseFloat(strings.TrimSpace(digits), 64)
+	inRange := p >= 50 && p <= staleness.MaxPercentile // NaN is not
+	if err != nil || !inRange {
+		return fmt.Errorf("give a number from 50 to %v, such as 99.9", staleness.MaxPercentile)
+	}
+	*f = percentileFlag(p)
+	return nil
+}
+
+func (f *percentileFlag) String() string { return strconv.FormatFloat(float64(*f), 'f', -1, 64) }
+func (f *percentileFlag) Type() string   { return "float64" }
 
 // levelAdvice is what "dunlin advise" prints.
 type levelAdvice struct {
@@ -67,7 +87,8 @@ than the bounds allow.`,
 	}
 	flags := cmd.Flags()
 	flags.DurationVar(&f.goal.Stale, "stale", 0, "how long after its acknowledgement a write may be missed by reads (default: never)")
-	flags.Float64Var(&f.goal.Percentile, "percentile", staleness.DefaultPercentile, "the `PERCENT` of writes for which --stale must hold")
+	f.goal.Percentile = staleness.DefaultPercentile
+	flags.Var((*percentileFlag)(&f.goal.Percentile), "percentile", "the `PERCENT` of writes for which --stale must hold")
 	flags.IntVar(&f.goal.Survive, "survive", staleness.DefaultSurvive, "how many `NODES` may be lost for good, without a failed request or a lost write")
 	flags.DurationVar(&f.check, "check", 0, "write and read for this long, such as 30s, and compare the stale reads with the bounds")
 	flags.StringSliceVar(&f.hosts, "host", nil, "with --check: exact `ADDRESSES` of CQL ports, with commas (default: those that the members advertise)")
@@ -77,14 +98,13 @@ than the bounds allow.`,
 }
 
 func (f *adviseFlags) validate(table string) error {
-	percentileInRange := f.goal.Percentile >= 50 && f.goal.Percentile <= staleness.MaxPercentile // NaN is not
 	switch {
 	case !strings.Contains(table, "."):
 		return fmt.Errorf("%q names no keyspace: give KEYSPACE.TABLE, such as dunlin.events", table)
 	case f.goal.Stale < 0 || f.goal.Survive < 0:
 		return errors.New("--stale and --survive cannot be negative")
-	case !percentileInRange:
-		return fmt.Errorf("--percentile: give a number from 50 to %v, such as 99.9", staleness.MaxPercentile)
+	case slices.ContainsFunc(f.hosts, func(host string) bool { return strings.TrimSpace(host) == "" }):
+		return errors.New("--host has an empty address: remove the extra comma") // it would mean this machine
 	case f.check != 0 && (f.check < stalecheck.MinDuration || f.check > stalecheck.MaxDuration):
 		return fmt.Errorf("--check: give a duration from %s to %s", units.FormatDuration(stalecheck.MinDuration), units.FormatDuration(stalecheck.MaxDuration))
 	case f.check == 0 && len(f.hosts) > 0:
@@ -161,13 +181,18 @@ func (f *adviseFlags) runCheck(ctx context.Context, before *staleness.Report, o 
 		return nil, err
 	}
 	for _, host := range hosts {
+		host = strings.TrimSpace(host)
 		node := shell.Nodes{Hosts: []string{host}, Port: defaultCQLPort, Login: login}
 		conn, err := node.Dial(ctx)
+		if _, unreachable := errors.AsType[*net.OpError](err); unreachable {
+			// Not wrapped: the general advice for a refused connection is about --node.
+			return nil, errors.New(err.Error() + " (--host chooses the CQL addresses)")
+		}
 		if err != nil {
-			return nil, fmt.Errorf("%w (--host chooses the CQL addresses)", err)
+			return nil, err
 		}
 		defer conn.Close()
-		o.Nodes = append(o.Nodes, conn)
+		o.Nodes = append(o.Nodes, stalecheck.Node{Address: host, Conn: conn})
 	}
 	if o.Rand, err = newRandom(); err != nil {
 		return nil, err

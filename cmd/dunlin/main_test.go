@@ -34,6 +34,7 @@ func TestWrongCommandLinesExitWithTwo(t *testing.T) {
 		{"dev", "--add", "--remove", "3"}, {"dev", "--add", "--nodes", "4"}, {"dev", "--remove", "3", "--wipe"},
 		{"advise", "events"}, {"advise", "--stale", "-1s"}, {"advise", "--stale", "50"}, {"advise", "--percentile", "NaN"}, {"advise", "--percentile", "0.99"},
 		{"advise", "--survive", "-1"}, {"advise", "--check", "1h"}, {"advise", "--host", "a"},
+		{"advise", "--percentile", "99,9"}, {"advise", "--percentile", "p999"}, {"advise", "--check", "1s", "--host", "127.0.0.1,"},
 		{"cql", "SELECT"}, {"cql", "-e", "HELP", "-f", "file"},
 	} {
 		if code := run(t.Context(), args, io.Discard, io.Discard); code != 2 {

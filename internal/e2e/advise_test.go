@@ -5,6 +5,7 @@ package e2e
 import (
 	"io"
 	"net"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -92,13 +93,17 @@ func TestAdvise(t *testing.T) {
 		staleness.Report
 		Check stalecheck.Result
 	}
-	advise := []string{"advise", "--node", nodes[0].host, "--percentile", "95"}
+	advise := []string{"advise", "--node", nodes[0].host, "--percentile", "p95"}
 	if code := cliJSON(t, &a, append(advise, "--stale", "20ms", "--check", "6s")...); code != 0 || !a.Check.Passed {
 		t.Fatalf("exit code %d: %+v", code, a.Check)
 	}
 	bound, seen := a.Pairs[0].Bound, a.Check.Pairs[0] // one and one
 	t.Logf("bound %+v; seen %+v", bound, seen)
-	if bound.Seconds < delay.Seconds()/2 || seen.Stale == 0 || a.Advice.W != "quorum" || a.Advice.R != "quorum" {
+	// The proxy delays the two thirds of the writes that the other nodes coordinate, so the body of
+	// the curve must show it, and not only the tail, which any pause makes long.
+	late := a.Pairs[0].Curve.At(delay.Seconds() / 2).Bound
+	t.Logf("%.0f%% of the writes lag by half the delay", 100*late)
+	if late < 0.4 || bound.Seconds < delay.Seconds() || seen.Stale == 0 || a.Advice.W != "quorum" || a.Advice.R != "quorum" {
 		t.Errorf("the delay is not seen, or not heeded: %+v", a.Advice)
 	}
 	await(t, time.Minute, "a weaker pair to be advised", func() bool {
@@ -121,5 +126,42 @@ func TestAdvise(t *testing.T) {
 	t.Log(out)
 	if code != 1 || !strings.Contains(out, "("+far.host+":7491) is silent") || !strings.Contains(out, "It is unknown which writes are on all replicas") {
 		t.Errorf("exit code %d", code)
+	}
+}
+
+// TestAdviseCheckPermissions: a user who may not write is denied once, and told what to grant. One
+// who may read and write a check's table that exists needs no permission to create it.
+func TestAdviseCheckPermissions(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it writes for seconds")
+	}
+	audit := filepath.Join(t.TempDir(), "audit")
+	nodes := newNodes(t, 251, 1, "--log-audit-file", audit)
+	n := nodes[0]
+	n.start()
+	n.awaitReady()
+	const create = "CREATE KEYSPACE other WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 2}; CREATE TABLE other.t (k int PRIMARY KEY)"
+	if code, out := cli(t, "cql", "--node", n.host, "-e", create); code != 0 {
+		t.Fatal(out)
+	}
+	check := []string{"advise", "other.t", "--data-dir", n.dir, "--survive", "0", "--check", "1s"}
+	if code, out := cli(t, check...); code != 0 {
+		t.Fatal(out)
+	}
+	secret := addUser(t, n, "prober", "--read", "dunlin/refused")
+	t.Setenv("DUNLIN_CA", protect(t, nodes))
+	t.Setenv("DUNLIN_USER", "prober")
+	t.Setenv("DUNLIN_PASSWORD", secret)
+
+	const table = "table:other." + stalecheck.OwnTable
+	if code, out := cli(t, check...); code != 1 || !strings.Contains(out, "--read "+table+" --write "+table) {
+		t.Errorf("exit code %d: %s", code, out)
+	}
+	if denials := strings.Count(contents(audit), "who=prober"); denials != 1 {
+		t.Errorf("%d denials in the audit log:\n%s", denials, contents(audit))
+	}
+	changeAccess(t, n, "user", "grant", "prober", "--read", table, "--write", table)
+	if code, out := cli(t, check...); code != 0 {
+		t.Errorf("exit code %d: %s", code, out)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/sim/network"
 	"github.com/dunlindb/dunlin/internal/stalecheck"
 	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -319,6 +320,37 @@ func TestStalenessOfAReplicaThatWasAway(t *testing.T) {
 	}
 }
 
+// TestStalenessUnderSteadyWrites: a range that never settles is verified by its sums. A write that
+// only one replica has, and that no sample or hint tells of, must not be older than the age from
+// which writes are on all replicas.
+func TestStalenessUnderSteadyWrites(t *testing.T) {
+	steadyScenario(t, mechanisms{antiEntropy: true}, func(o *outage) {
+		keys, fragments := o.storedEvents(0)
+		for i := range 10 {
+			lacks := func(machine int) bool {
+				ownKeys, ownFragments := o.storedEvents(machine)
+				at := slices.IndexFunc(ownKeys, func(key []byte) bool { return slices.Equal(key, keys[i]) })
+				return at >= 0 && slices.Equal(ownFragments[at], fragments[i])
+			}
+			deletion := record.Row{Deletion: record.Deletion{Timestamp: time.Now().UnixMicro(), Seconds: time.Now().Unix()}}
+			o.applyOn(i%3, keys[i], deletion.Append(nil))
+			written := time.Now()
+			for covered := false; !covered; {
+				time.Sleep(time.Second)
+				w := o.advise(staleness.MaxWindow).WorstCase
+				if time.Since(written) > 2*time.Minute {
+					o.t.Fatalf("write %d is not covered after two minutes: %s", i, w.Summary)
+				}
+				covered = w.ReplicatedSeconds != nil && *w.ReplicatedSeconds < time.Since(written).Seconds()
+			}
+			if slices.ContainsFunc([]int{0, 1, 2}, lacks) {
+				o.t.Fatalf("write %d is said to be on all replicas after %v, and is not", i, time.Since(written))
+			}
+			time.Sleep(time.Duration(30+i) * time.Second) // the sums take over, and the next write meets another part of a round
+		}
+	})
+}
+
 // TestStalenessCheck: the check sees what the bound says, and rejects a bound that is too low.
 func TestStalenessCheck(t *testing.T) {
 	skipIfShort(t)
@@ -343,7 +375,7 @@ func TestStalenessCheck(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer conn.Close()
-			options.Nodes = append(options.Nodes, conn)
+			options.Nodes = append(options.Nodes, stalecheck.Node{Address: m.address.String(), Conn: conn})
 		}
 		for _, scale := range []float64{1, 0.5} {
 			options.Report = func(_ context.Context, window time.Duration) (*staleness.Report, error) {

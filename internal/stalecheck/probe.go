@@ -31,7 +31,9 @@ var consistencies = map[string]wire.Consistency{
 
 // prober sends the probes of one run.
 type prober struct {
-	nodes          []*driver.Conn
+	nodes          []Node
+	table          string
+	create         string // empty for the built-in table
 	insert, lookup string
 	bucket         []byte // no other run has it
 }
@@ -49,33 +51,58 @@ type probe struct {
 	err         error
 }
 
-func newProber(ctx context.Context, nodes []*driver.Conn, keyspace string) (p *prober, table string, err error) {
+func newProber(nodes []Node, keyspace string) *prober {
 	name := "kv"
 	if keyspace != schema.BuiltinKeyspace {
 		name = OwnTable
 	}
 	quoted := `"` + strings.ReplaceAll(keyspace, `"`, `""`) + `".` + name
-	table = keyspace + "." + name
-	if name == OwnTable {
-		create := "CREATE TABLE IF NOT EXISTS " + quoted + " (bucket text, key text, value blob, PRIMARY KEY ((bucket, key)))"
-		for _, node := range nodes { // so that each of them knows it
-			if err := define(ctx, node, create); err != nil {
-				return nil, "", fmt.Errorf("create the table %s: %w", table, err)
-			}
-		}
-	}
-	return &prober{
+	p := &prober{
 		nodes:  nodes,
+		table:  keyspace + "." + name,
 		insert: fmt.Sprintf("INSERT INTO %s (bucket, key, value) VALUES (?, ?, 0x01) USING TTL %d", quoted, keyTTL/time.Second),
 		lookup: "SELECT value FROM " + quoted + " WHERE bucket = ? AND key = ?",
 		bucket: []byte("dunlin-advise-" + rand.Text()),
-	}, table, nil
+	}
+	if name == OwnTable {
+		p.create = "CREATE TABLE IF NOT EXISTS " + quoted + " (bucket text, key text, value blob, PRIMARY KEY ((bucket, key)))"
+	}
+	return p
 }
 
-func define(ctx context.Context, node *driver.Conn, statement string) error {
+// prepare sends one probe through each node, so that a missing permission is one denial in the
+// audit log and not hundreds. It creates the table only where that is unknown: a user who may not
+// change the schema can use one that exists.
+func (p *prober) prepare(ctx context.Context) error {
+	for node := range p.nodes {
+		trial := probe{number: -1, w: "one", r: "one", writer: node, reader: node}
+		err := p.send(ctx, &trial)
+		if p.create != "" && hasCode(err, wire.CodeInvalid) {
+			if err := p.define(ctx, node); err != nil {
+				return fmt.Errorf("create the table %s: %w", p.table, err)
+			}
+			err = p.send(ctx, &trial)
+		}
+		switch {
+		case hasCode(err, wire.CodeUnauthorized):
+			return fmt.Errorf("%w (dunlin user grant NAME --read table:%s --write table:%[2]s)", err, p.table)
+		case hasCode(err, wire.CodeInvalid):
+			return err
+		}
+		// Any other error may pass, as a timeout does. If it does not, the run reports it.
+	}
+	return nil
+}
+
+func hasCode(err error, code wire.Code) bool {
+	refusal, ok := errors.AsType[*wire.Error](err)
+	return ok && refusal.Code == code
+}
+
+func (p *prober) define(ctx context.Context, node int) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	_, err := node.Do(ctx, driver.Query(statement))
+	_, err := p.nodes[node].Conn.Do(ctx, driver.Query(p.create))
 	return err
 }
 
@@ -85,7 +112,7 @@ func (p *prober) send(ctx context.Context, x *probe) error {
 	defer cancel()
 	key := []byte(strconv.Itoa(x.number))
 	if _, err := p.query(ctx, x.writer, p.insert, x.w, key); err != nil {
-		return fmt.Errorf("write at %s: %w", x.w, err)
+		return fmt.Errorf("write at %s through %s: %w", x.w, p.nodes[x.writer].Address, err)
 	}
 	acknowledged := time.Now()
 	select {
@@ -96,7 +123,7 @@ func (p *prober) send(ctx context.Context, x *probe) error {
 	began := time.Now()
 	response, err := p.query(ctx, x.reader, p.lookup, x.r, key)
 	if err != nil {
-		return fmt.Errorf("read at %s: %w", x.r, err)
+		return fmt.Errorf("read at %s through %s: %w", x.r, p.nodes[x.reader].Address, err)
 	}
 	rows, ok := response.Result.(*wire.Rows)
 	if !ok {
@@ -115,5 +142,5 @@ func (p *prober) query(ctx context.Context, node int, statement, level string, k
 	}
 	request := driver.Query(statement, p.bucket, key)
 	request.Consistency = consistency
-	return p.nodes[node].Do(ctx, request)
+	return p.nodes[node].Conn.Do(ctx, request)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/cql/driver"
@@ -23,14 +24,22 @@ const Rate = 500
 
 const (
 	maxInFlight = 1024
+	// maxFailedShare is the share of probes that may end in an error.
+	maxFailedShare = 0.1
 	// Reads are delayed by up to twice the bound, within these limits.
 	minDelayRange = 2 * time.Millisecond
 	maxDelayRange = 2 * time.Second
 )
 
+// Node is a connection to a node's CQL port.
+type Node struct {
+	Address string // for errors
+	Conn    *driver.Conn
+}
+
 // Options say how to run a check.
 type Options struct {
-	Nodes    []*driver.Conn // each to another node
+	Nodes    []Node
 	Duration time.Duration
 	Rate     int // probes a second
 	Rand     *rand.Rand
@@ -45,7 +54,8 @@ func Run(ctx context.Context, before *staleness.Report, o Options) (*Result, err
 	if len(pairs) == 0 || len(o.Nodes) == 0 {
 		return nil, errors.New("too few nodes are up for any pair of levels")
 	}
-	p, table, err := newProber(ctx, o.Nodes, before.Probe.Keyspace)
+	p := newProber(o.Nodes, before.Probe.Keyspace)
+	err := p.prepare(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +73,7 @@ func Run(ctx context.Context, before *staleness.Report, o Options) (*Result, err
 			return nil, err
 		}
 	}
-	return judge(table, pairs, r.probes, report), nil
+	return judge(p.table, pairs, r.probes, report), nil
 }
 
 // worthProbing leaves out the pairs with the level all, unless one is advised. They would only
@@ -82,9 +92,11 @@ type run struct {
 	prober *prober
 	pairs  []staleness.Pair
 	probes []*probe
+	failed atomic.Int64 // probes
 }
 
-// probeFor starts probes at a steady rate, and waits for them.
+// probeFor starts probes at a steady rate, and waits for them. It ends early once too many have
+// failed for the rest to make up for it, as when a node goes down.
 func (r *run) probeFor(ctx context.Context, length time.Duration, report *staleness.Report) {
 	ranges := make([]time.Duration, len(r.pairs))
 	for i, p := range r.pairs {
@@ -93,6 +105,7 @@ func (r *run) probeFor(ctx context.Context, length time.Duration, report *stalen
 	permits := make(chan struct{}, maxInFlight)
 	var inFlight sync.WaitGroup
 	defer inFlight.Wait()
+	mayFail := int64(maxFailedShare * r.Duration.Seconds() * float64(r.Rate))
 	// Not a ticker: that would drop probes whenever this process is late, and samples would be short.
 	due := time.Now()
 	for end := due.Add(length); time.Now().Before(end); due = due.Add(time.Second / time.Duration(r.Rate)) {
@@ -101,10 +114,16 @@ func (r *run) probeFor(ctx context.Context, length time.Duration, report *stalen
 		case <-ctx.Done():
 			return
 		}
+		if r.failed.Load() > mayFail {
+			return
+		}
 		x := r.plan(ranges)
 		permits <- struct{}{}
 		inFlight.Go(func() {
 			x.err = r.prober.send(ctx, x)
+			if x.err != nil {
+				r.failed.Add(1)
+			}
 			<-permits
 		})
 	}
@@ -141,15 +160,13 @@ func (r *run) failure(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	var failed int
 	var last error
 	for _, x := range r.probes {
 		if x.err != nil {
-			failed++
 			last = x.err
 		}
 	}
-	if failed*10 > len(r.probes) {
+	if failed := r.failed.Load(); float64(failed) > maxFailedShare*float64(len(r.probes)) {
 		return fmt.Errorf("%d of %d probes failed: %w", failed, len(r.probes), last)
 	}
 	return nil
