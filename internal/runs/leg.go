@@ -32,8 +32,12 @@ type decodedPack struct {
 	source *source
 }
 
-// decodedMax limits the packs that an Iter keeps besides those of its legs.
-const decodedMax = 32
+// These limit the packs that an Iter keeps besides those of its legs. Reads of one partition are
+// many, and seldom come back.
+const (
+	decodedMax          = 32
+	decodedPartitionMax = 2
+)
 
 var packs = sync.Pool{New: func() any { return new(pack.Pack) }}
 
@@ -92,7 +96,11 @@ func (it *Iter) retire(l *leg) {
 	if l.pack == nil {
 		return
 	}
-	if len(it.decoded) == decodedMax {
+	limit := decodedMax
+	if it.query.partition != nil {
+		limit = decodedPartitionMax
+	}
+	for len(it.decoded) >= limit {
 		packs.Put(it.decoded[0].Pack)
 		it.decoded = slices.Delete(it.decoded, 0, 1)
 	}
