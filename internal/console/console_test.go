@@ -12,6 +12,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -221,13 +222,34 @@ func TestCQLResults(t *testing.T) {
 
 	f.result = &wire.Rows{Columns: []wire.Column{{Type: types.Blob}}, Values: [][]byte{make([]byte, maxResultBytes)}}
 	if w := f.do(local, "POST /v1/cql", query); w.Code != 400 {
-		t.Errorf("a page over the limit: %d", w.Code)
+		t.Errorf("a row over the limit: %d", w.Code)
 	}
 
 	f.failure = wire.Errorf(wire.CodeUnauthorized, "no")
 	var p problem
 	if err := json.NewDecoder(f.do(local, "POST /v1/cql", query).Body).Decode(&p); err != nil || p.Status != 403 || p.Code != "unauthorized" {
 		t.Errorf("%+v, %v", p, err)
+	}
+}
+
+func TestLargeRowsMakeShorterPages(t *testing.T) {
+	f := newFixture(t)
+	value := make([]byte, maxResultBytes/7) // twice as long in hex, so three fit
+	f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+		rows := min(r.PageSize, 7)
+		return &wire.Rows{Columns: []wire.Column{{Type: types.Blob}}, Values: slices.Repeat([][]byte{value}, rows), PagingState: []byte{byte(rows)}}, nil, nil
+	}
+	w := f.do(local, "POST /v1/cql", query)
+	var page cqlResponse
+	if err := json.NewDecoder(w.Body).Decode(&page); err != nil || len(page.Rows) != 3 || !bytes.Equal(page.Next, []byte{3}) {
+		t.Errorf("status %d, %d rows, the cursor after row %v: %v", w.Code, len(page.Rows), page.Next, err)
+	}
+
+	// The fixture's own executor ignores the page size.
+	f = newFixture(t)
+	f.result = &wire.Rows{Columns: []wire.Column{{Type: types.Blob}}, Values: slices.Repeat([][]byte{value}, 7)}
+	if w := f.do(local, "POST /v1/cql", query); w.Code != 400 {
+		t.Errorf("a result that cannot be paged: %d", w.Code)
 	}
 }
 
@@ -269,19 +291,26 @@ func TestThePageOpensFromALinkOnAnotherSite(t *testing.T) {
 	}
 }
 
-func TestTheFilesAreSmall(t *testing.T) {
+func TestTheFilesAreCompressedAndSmall(t *testing.T) {
+	f := newFixture(t)
 	files, _ := fs.ReadDir(static, "static")
-	var compressed bytes.Buffer
+	var total int
 	for _, file := range files {
-		w := newFixture(t).do(local, "GET /console/"+file.Name(), "")
-		if w.Code != 200 || w.Header().Get("Content-Type") == "" {
-			t.Errorf("%s: %d %v", file.Name(), w.Code, w.Header())
+		plain := f.do(local, "GET /console/"+file.Name(), "", "Accept-Encoding: br, gzip; q=0")
+		if plain.Code != 200 || plain.Header().Get("Content-Type") == "" || plain.Header().Get("Content-Encoding") != "" {
+			t.Errorf("%s: %d %v", file.Name(), plain.Code, plain.Header())
 		}
-		z := gzip.NewWriter(&compressed)
-		_, _ = z.Write(w.Body.Bytes())
-		z.Close()
+		w := f.do(local, "GET /console/"+file.Name(), "", "Accept-Encoding: br, gzip")
+		total += w.Body.Len()
+		z, err := gzip.NewReader(w.Body)
+		if err != nil || w.Header().Get("Content-Encoding") != "gzip" || w.Header().Get("ETag") == plain.Header().Get("ETag") {
+			t.Fatalf("%s: %v %v", file.Name(), err, w.Header())
+		}
+		if content, err := io.ReadAll(z); err != nil || !bytes.Equal(content, plain.Body.Bytes()) {
+			t.Errorf("%s differs when it is compressed: %v", file.Name(), err)
+		}
 	}
-	if compressed.Len() > 150_000 {
-		t.Errorf("the console has %d bytes compressed", compressed.Len())
+	if total > 150_000 {
+		t.Errorf("the console has %d bytes compressed", total)
 	}
 }

@@ -3,6 +3,7 @@ package console
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -85,19 +86,38 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 		failLogin(w, r, caller.Refuse("login", "", login.ErrWrong))
 		return
 	}
-	result, warnings, failure := c.env.Execute(r.Context(), caller, request)
+	response, failure := c.execute(r.Context(), caller, request)
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
 	if failure != nil {
 		problem{Status: statusOf(failure.Code), Detail: failure.Message, Code: failure.Code.String()}.write(w)
 		return
 	}
-	response, err := render(result)
-	if err != nil {
-		fail(w, http.StatusBadRequest, err.Error())
-		return
-	}
-	response.Warnings = warnings
 	respond(w, http.StatusOK, "application/json", response)
+}
+
+// execute runs a statement. A page that is too large as text cannot be cut, because only the executor
+// makes cursors, so it is read again with the number of rows that fit. Writes return no rows, and
+// are therefore never repeated.
+func (c *Console) execute(ctx context.Context, caller login.Caller, request *wire.Request) (*cqlResponse, *wire.Error) {
+	for {
+		result, warnings, failure := c.env.Execute(ctx, caller, request)
+		if failure != nil {
+			return nil, failure
+		}
+		response, whole := render(result)
+		if whole {
+			response.Warnings = warnings
+			return response, nil
+		}
+		fitting := len(response.Rows)
+		if fitting == 0 {
+			return nil, wire.Errorf(wire.CodeInvalid, "a row has more than %d MiB as text: select fewer columns, or use the CQL port", maxResultBytes>>20)
+		}
+		if fitting >= request.PageSize { // the statement ignores the page size
+			return nil, wire.Errorf(wire.CodeInvalid, "the result has more than %d MiB as text: ask for less, or use the CQL port", maxResultBytes>>20)
+		}
+		request.PageSize = fitting
+	}
 }
 
 // receiveCQL reads a request, or responds with what is wrong with it.
@@ -183,8 +203,9 @@ func statusOf(code wire.Code) int {
 	return http.StatusBadRequest
 }
 
-func render(result wire.Result) (*cqlResponse, error) {
-	response := &cqlResponse{Columns: []cqlColumn{}, Rows: [][]*string{}}
+// render stops before the row that would exceed maxResultBytes.
+func render(result wire.Result) (response *cqlResponse, whole bool) {
+	response = &cqlResponse{Columns: []cqlColumn{}, Rows: [][]*string{}}
 	switch result := result.(type) {
 	case wire.SetKeyspace:
 		response.Keyspace = string(result)
@@ -194,10 +215,10 @@ func render(result wire.Result) (*cqlResponse, error) {
 	case *wire.Rows:
 		return response, response.addRows(result)
 	}
-	return response, nil
+	return response, true
 }
 
-func (response *cqlResponse) addRows(page *wire.Rows) error {
+func (response *cqlResponse) addRows(page *wire.Rows) (whole bool) {
 	response.Next = page.PagingState
 	for _, column := range page.Columns {
 		response.Columns = append(response.Columns, cqlColumn{Name: column.Name, Type: column.Type.String()})
@@ -217,11 +238,11 @@ func (response *cqlResponse) addRows(page *wire.Rows) error {
 			}
 			total += len(text)
 			if total > maxResultBytes {
-				return fmt.Errorf("the page has more than %d MiB: ask for fewer rows or columns, or use the CQL port", maxResultBytes>>20)
+				return false
 			}
 			row[j] = new(string(text))
 		}
 		response.Rows = append(response.Rows, row)
 	}
-	return nil
+	return true
 }
