@@ -49,6 +49,19 @@ func New(env Env) *Console {
 // dataResources are the data API's path segments after /v1/.
 var dataResources = []string{"events", "ingest", "keys", "kv", "logs", "openapi.yaml", "stream", "streams"}
 
+// route is one of the console's own routes.
+type route struct {
+	method, path string
+	handle       http.HandlerFunc
+}
+
+func (c *Console) routes() []route {
+	return []route{
+		{http.MethodGet, "/v1/session", c.serveSession},
+		{http.MethodPost, "/v1/cql", c.withData(c.serveCQL)},
+	}
+}
+
 // Handler returns nil for a request that belongs to the admin API.
 func (c *Console) Handler(r *http.Request) http.Handler {
 	path := r.URL.Path
@@ -60,14 +73,15 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 		return staticFile("index.html")
 	case reads && strings.HasPrefix(path, staticPrefix):
 		return staticFile(strings.TrimPrefix(path, staticPrefix))
-	case path == "/v1/session":
-		return only(http.MethodGet, c.serveSession)
-	case path == "/v1/cql":
-		return only(http.MethodPost, c.withData(c.serveCQL))
 	case reads && path == "/v1/streams/top": // the data API has only DELETE for a stream named top
 		return nil
 	case versioned && slices.Contains(dataResources, resource):
 		return c.withData(c.env.Data.ServeHTTP)
+	}
+	for _, rt := range c.routes() {
+		if rt.path == path {
+			return only(rt.method, rt.handle)
+		}
 	}
 	return nil
 }

@@ -42,15 +42,18 @@ check_api() {
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside
 # it to see hidden flags and tables of routes, so a release that lacks them borrows this tree's.
-surface_packages=(./cmd/dunlin ./config ./node ./httpapi ./admin)
+surface_packages=(./cmd/dunlin ./config ./node ./httpapi ./admin ./internal/console)
 
 # list_surface DIR prints one line for each thing that the tree in DIR offers.
 list_surface() (
   cd "$1"
+  present=()
   for package in "${surface_packages[@]}"; do
+    [[ -d $package ]] || continue # it is newer than the release
+    present+=("$package")
     [[ -e $package/surface_test.go ]] || cp "$root/$package/surface_test.go" "$package/"
   done
-  if ! listed=$(go test -tags surface -vet=off -count=1 -v -run '^TestListSurface$' "${surface_packages[@]}" 2>&1); then
+  if ! listed=$(go test -tags surface -vet=off -count=1 -v -run '^TestListSurface$' "${present[@]}" 2>&1); then
     echo "$listed" | grep -v '^surface: ' >&2
     exit 1
   fi
