@@ -3,6 +3,7 @@
 #   echo DUNLIN_JOIN_TOKEN=$(openssl rand -hex 16) > .env
 #   docker compose up -d
 #   docker compose exec n1 dunlin init
+#   docker compose exec n1 dunlin user secret admin    # to log in at https://localhost:7483/
 #
 # No image is published: compose builds one from the checkout. All ports are bound to loopback.
 name: dunlin
