@@ -58,6 +58,7 @@ lint: vet ## vet and staticcheck
 
 CONSOLE := internal/console/ui
 $(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
+	.ci/need npm
 	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
 	touch $@
 

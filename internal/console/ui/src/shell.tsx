@@ -1,4 +1,5 @@
 import { useContext, useEffect, useRef } from "preact/hooks";
+import { refocus } from "./components/controls";
 import { Icon } from "./components/icon";
 import { Card } from "./components/layout";
 import { Empty } from "./components/states";
@@ -33,6 +34,14 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
     document.title = `${subject} · ${session.cluster ?? "Dunlin"}`;
     scrollTo(0, 0);
   }, [subject, session.cluster]);
+  // A link to a stream, or back, goes away with its view, and takes the keyboard's focus along.
+  const firstSubject = useRef<string | undefined>(subject);
+  useEffect(() => {
+    if (subject !== firstSubject.current) {
+      firstSubject.current = undefined;
+      refocus(main.current);
+    }
+  }, [subject]);
   useEffect(() => {
     addEventListener("keydown", focusSearchOnSlash);
     return () => removeEventListener("keydown", focusSearchOnSlash);
@@ -68,7 +77,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
           <img src="console/icon.svg" alt="" width={32} height={32} />
           <span>
             <strong>Dunlin</strong>
-            <small title={`Served by ${location.host}`}>{session.cluster ?? "not a member yet"}</small>
+            <small title={`Served by ${location.host}`}>{session.cluster ? `Cluster: ${session.cluster}` : "Not a member yet"}</small>
           </span>
         </a>
         <nav aria-label="Views">

@@ -181,6 +181,8 @@ browserTest("the consistency view times each replica, and shows the advisor", as
 
 browserTest("CQL is run and paged, and the schema is browsed", async (page) => {
   await open(page, "query");
+  await button(page, "Run").click(); // the example
+  await see(page, "Page 1 · 10 rows");
   await runCql(page, "CREATE KEYSPACE port WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};");
   await see(page, "CREATED KEYSPACE port");
   await runCql(page, "USE port");
@@ -190,6 +192,9 @@ browserTest("CQL is run and paged, and the schema is browsed", async (page) => {
   await see(rows(page, "Columns").filter({ hasText: "flag" }), "Partition key");
   await see(page, "on this node");
   await screenshot(page, "schema");
+  await page.getByRole("radio", { name: "Schema" }).press("ArrowLeft");
+  await see(page, "CREATED TABLE");
+  await page.locator(".segments :focus").press("ArrowRight");
   await cluster.cql(`INSERT INTO port."Ships" (flag, imo) VALUES ('DE', 9007199254740993)`);
   await button(page, "Show rows").click();
   await see(rows(page, "Result"), "9007199254740993");
@@ -226,7 +231,8 @@ browserTest("markup in names and data stays text", async (page) => {
   const noElement = async () => assert.equal(await page.locator("main img, main script").count(), 0);
 
   await open(page, "streams?prefix=odd");
-  await rows(page, "Streams").getByRole("link").click();
+  await rows(page, "Streams").getByRole("link").press("Enter");
+  await page.locator("main:focus").waitFor();
   await rows(page, "Events").getByRole("button").click();
   assert.equal(await page.locator("h1 .name").textContent(), oddName);
   assert.deepEqual(JSON.parse(await page.locator("pre").textContent()), { [markup]: markup });

@@ -3,6 +3,13 @@ import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { type Paging, useDraft } from "../router";
 import { Icon } from "./icon";
 
+/** Gives an element the keyboard's focus, if the one that had it was removed. */
+export function refocus(element: HTMLElement | null | undefined) {
+  if (document.activeElement === document.body) {
+    element?.focus({ preventScroll: true });
+  }
+}
+
 export function Form({ onSubmit, children, class: className }: { onSubmit: () => unknown; class: string; children: ComponentChildren }) {
   const submit = (event: Event) => {
     event.preventDefault();

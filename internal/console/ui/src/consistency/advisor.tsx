@@ -25,10 +25,10 @@ export function Advisor({ report, goal, tables, w, r }: Props) {
       <div class="toolbar">
         <Select label="Table" value={goal.table} options={tables} onChange={set("table")} />
         <Select
-          label="Reads may be stale for"
+          label="Allowed staleness"
           value={goal.stale}
           options={["0s", "5ms", "10ms", "50ms", "100ms", "500ms", "1s", "5s"]}
-          describe={(o) => (o === "0s" ? "Never stale" : o)}
+          describe={(o) => (o === "0s" ? "None" : o)}
           onChange={set("stale")}
         />
         <Select label="Percentile" value={goal.percentile} options={["90", "99", "99.9"]} onChange={set("percentile")} />

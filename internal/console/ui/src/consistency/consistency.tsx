@@ -23,7 +23,7 @@ export function Consistency({ params }: { params: Params }) {
     <>
       <span class="hint">Write at</span>
       <Segments label="Write level" value={w} options={levels("w")} onChange={(level) => update({ w: level }, "replace")} />
-      <span class="hint">Read at</span>
+      <span class="hint spaced">Read at</span>
       <Segments label="Read level" value={r} options={levels("r")} onChange={(level) => update({ r: level }, "replace")} />
     </>
   );

@@ -9,6 +9,8 @@ import type { Pair, Staleness } from "../types";
 // Both axes are logarithmic, and have no zero: what is less is drawn at their start.
 const seconds = { min: 1e-4, max: 10 };
 const minShare = 1e-4;
+/** As for the advisor's percentiles, a share is known only if so many samples could lie in it. */
+const tailSamples = 10;
 
 const spec: ChartSpec = {
   series: [
@@ -21,13 +23,13 @@ const spec: ChartSpec = {
   stepped: true,
 };
 
-function columns(curve: Pair["curve"]): uPlot.AlignedData {
+function columns(curve: Pair["curve"], leastBound: number): uPlot.AlignedData {
   const points = [
     { ...curve.findLast((p) => p.seconds <= seconds.min)!, seconds: seconds.min },
     ...curve.filter((p) => p.seconds > seconds.min && p.seconds < seconds.max),
     { ...curve.at(-1)!, seconds: seconds.max },
   ];
-  return [points.map((p) => p.seconds), points.map((p) => Math.max(p.bound, minShare)), points.map((p) => Math.max(p.likely, minShare))];
+  return [points.map((p) => p.seconds), points.map((p) => Math.max(p.bound, leastBound)), points.map((p) => Math.max(p.likely, minShare))];
 }
 
 export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; r: string }) {
@@ -58,7 +60,13 @@ export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; 
         </Empty>
       );
     }
-    return <Chart label="Staleness curve" spec={spec} data={columns(pair.curve)} />;
+    const leastBound = Math.max(Math.min(tailSamples / report.data.samples, 1), minShare);
+    return (
+      <>
+        <Chart label="Staleness curve" spec={spec} data={columns(pair.curve, leastBound)} />
+        {leastBound > minShare && <p class="body hint">More samples are needed to bound the chance below {percent(leastBound)}.</p>}
+      </>
+    );
   }
   return (
     <Card title="Chance of a stale read" note={`By time since the acknowledgement, at ${w} / ${r}`} actions={samples}>

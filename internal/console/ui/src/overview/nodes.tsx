@@ -1,7 +1,7 @@
 import { Search } from "../components/controls";
 import { Badge, Card, Meter, Missing, type Tone } from "../components/layout";
 import { Empty } from "../components/states";
-import { bytes, duration, plural, shortId, since } from "../format";
+import { bytes, duration, percent, plural, shortId, since } from "../format";
 import { update } from "../router";
 import type { Node } from "./condition";
 
@@ -50,7 +50,9 @@ function Row({ node }: { node: Node }) {
   return (
     <tr>
       <td>
-        <strong>{node.admin}</strong>
+        <strong class="clip address" title={node.admin}>
+          {node.admin}
+        </strong>
         <small title={node.id}>
           <code>{shortId(node.id)}</code>
           {node.self && " · this node"}
@@ -94,11 +96,12 @@ function Disk({ disk }: { disk: NonNullable<Node["disk"]> }) {
   }
   const used = 1 - disk.free_bytes / disk.total_bytes;
   return (
-    <div class="disk" title={`The volume has ${bytes(disk.total_bytes)}`}>
-      <span>
-        {bytes(disk.stored_bytes)} <span class="hint">· {bytes(disk.free_bytes)} free</span>
-      </span>
-      <Meter share={used} tone={used > 0.9 ? "critical" : "neutral"} />
-    </div>
+    <>
+      {bytes(disk.stored_bytes)} stored
+      <div class="disk" title={`The volume is ${percent(used)} full, of ${bytes(disk.total_bytes)}`}>
+        <small>{bytes(disk.free_bytes)} free</small>
+        <Meter share={used} tone={used > 0.9 ? "critical" : "neutral"} />
+      </div>
+    </>
   );
 }

@@ -80,6 +80,7 @@ export function TrafficCharts({ traffic }: { traffic: Loaded<History> }) {
     return charts.map(({ fields }): uPlot.AlignedData => [all.map((p) => p.time), ...fields.map((field) => all.map((p) => p[field]))]);
   }, [points]);
   const silent = traffic.data?.reading.silent.length ?? 0;
+  const note = (unit?: string) => [unit, silent > 0 && `without ${plural(silent, "node")}`].filter(Boolean).join(", ");
 
   function placeholder({ fields, idle }: (typeof charts)[number]) {
     if (traffic.error) {
@@ -93,7 +94,7 @@ export function TrafficCharts({ traffic }: { traffic: Loaded<History> }) {
   return (
     <div class="columns three">
       {charts.map((chart, i) => (
-        <Card key={chart.title} title={chart.title} actions={<span class="hint">{silent > 0 ? `without ${plural(silent, "node")}` : chart.unit}</span>}>
+        <Card key={chart.title} title={chart.title} actions={<span class="hint">{note(chart.unit)}</span>}>
           <Chart label={chart.title} spec={chart.spec} data={columns[i]!} restingIndex={points && points.length - 1} placeholder={placeholder(chart)} />
         </Card>
       ))}

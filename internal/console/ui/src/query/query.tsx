@@ -1,6 +1,6 @@
-import { useRef, useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
 import { cql, get, type Statement } from "../api";
-import { Form, Segments, Select } from "../components/controls";
+import { Form, refocus, Segments, Select } from "../components/controls";
 import { Icon } from "../components/icon";
 import { Card, PageHeader } from "../components/layout";
 import { useAction, useLoad } from "../load";
@@ -12,6 +12,9 @@ import { listTables, TableSchema, TableTree } from "./schema";
 
 const levels = ["one", "local_one", "quorum", "local_quorum", "each_quorum", "all"];
 
+/** What an empty editor shows, and runs. */
+const example = "SELECT * FROM dunlin.events LIMIT 10";
+
 /** The URL goes into the browser's history, where no password belongs. */
 const linkable = (text: string) => !/password/i.test(text) && text.length <= 8000;
 
@@ -22,6 +25,9 @@ export function QueryView({ params }: { params: Params }) {
   // Choosing a table shows its schema, until a statement is run.
   const [resultOver, setResultOver] = useState<string>();
   const showsSchema = table !== undefined && table !== resultOver;
+  // The schema and the result each have their own copy of the tabs.
+  const panes = useRef<HTMLDivElement>(null);
+  useEffect(() => refocus(panes.current?.querySelector<HTMLElement>(".segments :checked")), [showsSchema]);
 
   const tables = useLoad([], listTables);
   const status = useLoad(seesCluster(useSession()) ? [] : null, (signal) => get<Status>("v1/status", {}, signal));
@@ -46,11 +52,8 @@ export function QueryView({ params }: { params: Params }) {
       update({ q: statement }, "replace");
     }
   };
-  const run = (statement: string) => {
-    if (statement.trim() === "") {
-      editor.current?.focus();
-      return;
-    }
+  const run = (typed: string) => {
+    const statement = typed.trim() === "" ? example : typed;
     setText(statement);
     keepInUrl(statement);
     setResultOver(table);
@@ -73,13 +76,13 @@ export function QueryView({ params }: { params: Params }) {
       <PageHeader title="Query" />
       <div class="columns browser">
         <TableTree tables={tables} sizes={sizes} params={params} onChoose={() => setResultOver(undefined)} />
-        <div class="stack">
+        <div class="stack" ref={panes}>
           <Card>
             <Form class="editor" onSubmit={() => run(text)}>
               <textarea
                 ref={editor}
                 aria-label="CQL statement"
-                placeholder="SELECT * FROM dunlin.events LIMIT 10"
+                placeholder={example}
                 rows={5}
                 spellcheck={false}
                 autocapitalize="none"

@@ -41,7 +41,7 @@ export function Results({ execution, tabs }: { execution: Execution; tabs: Compo
       {!page && busy && <Loading />}
       {!page && !busy && !error && (
         <Empty icon="query" title="Run a statement">
-          One at a time, with your permissions. Choose a table to see its schema.
+          Write one, or press Run to try the example. Choose a table to see its schema.
         </Empty>
       )}
     </Card>
