@@ -64,7 +64,11 @@ export function Curve({ report, w, r }: { report: Loaded<Staleness>; w: string; 
     return (
       <>
         <Chart label="Staleness curve" spec={spec} data={columns(pair.curve, leastBound)} />
-        {leastBound > minShare && <p class="body hint">More samples are needed to bound the chance below {percent(leastBound)}.</p>}
+        {leastBound > minShare && (
+          <p class="body hint">
+            A bound below {percent(leastBound)} needs more samples: <code>dunlin advise --check 30s</code>
+          </p>
+        )}
       </>
     );
   }
