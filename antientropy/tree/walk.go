@@ -66,6 +66,12 @@ type Limits struct {
 	Purgeable int // 0: purgeable keys are not looked for
 }
 
+// timeAfter is how long a walk may last whose first key took some time to find. That decodes a pack
+// of each sealed run, which short walks would spend all their time on.
+func (l Limits) timeAfter(opening time.Duration) time.Duration {
+	return max(l.Time, min(8*opening, 32*l.Time))
+}
+
 // Walked is how far a walk came.
 type Walked struct {
 	Through []byte // the last key visited; nil: the span's end was reached
@@ -108,10 +114,13 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 		defer func() { err = errors.Join(err, arrived.Err(), arrived.Close()) }()
 		next = w.among(arrived, q.Span.Lower)
 	}
-	until, more := time.Now().Add(l.Time), true
+	began, more := time.Now(), true
+	var until time.Time
 	var last []byte
 	for more && err == nil && next() {
-		at.Rows++
+		if at.Rows++; at.Rows == 1 {
+			until = began.Add(l.timeAfter(time.Since(began)))
+		}
 		last = append(last[:0], w.walk.Key()...)
 		more, err = w.visit(s.Leaf, f.Strip, l.Purgeable > 0, &at, see)
 		late := at.Rows%64 == 0 && !time.Now().Before(until)

@@ -185,7 +185,12 @@ func (it *Iter) SeekGE(key []byte) bool {
 	}
 	// Legs that are beyond the key stay where they are.
 	it.target = append(it.target[:0], key...)
+	suffix, isRow := it.targetSuffix()
 	for it.Valid() && bytes.Compare(it.heap[0].key, it.target) < 0 {
+		if isRow && it.heap[0].waitBeyond(it.target, suffix) {
+			it.sink(0)
+			continue
+		}
 		it.moved(it.seek(it.heap[0], it.target))
 	}
 	return it.settle()
@@ -200,14 +205,26 @@ func (it *Iter) begin(key []byte, reverse, exact bool) bool {
 	it.target = append(it.target[:0], key...)
 	it.rest()
 	it.reverse, it.exact = reverse, exact
+	suffix, isRow := it.targetSuffix()
 	for _, l := range it.legs {
-		l.wait(it.target, it.query.partition, reverse)
+		if !isRow || !l.waitBeyond(it.target, suffix) {
+			l.wait(it.target, it.query.partition, reverse)
+		}
 		it.heap = append(it.heap, l)
 	}
 	for i := len(it.heap)/2 - 1; i >= 0; i-- {
 		it.sink(i)
 	}
 	return it.settle()
+}
+
+// targetSuffix returns the clustering columns of the target, if a forward walk through several
+// partitions seeks a row. In one partition, the bounds of extents have been applied already.
+func (it *Iter) targetSuffix() (suffix []byte, ok bool) {
+	if it.reverse || it.query.partition != nil {
+		return nil, false
+	}
+	return suffixOf(it.target)
 }
 
 // settle opens legs until the first one stands at a row.

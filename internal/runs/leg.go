@@ -87,6 +87,28 @@ func (l *leg) wait(from, partition []byte, reverse bool) {
 	l.key, l.open = l.bound, false
 }
 
+// waitBeyond makes the leg wait after a row's key if its extent excludes the row's time, and reports
+// whether it did. Looking up recent rows one after another then reads nothing of older sources.
+func (l *leg) waitBeyond(key, suffix []byte) bool {
+	e, partition := l.extent, key[:len(key)-len(suffix)]
+	if e == nil || !bytes.HasPrefix(key, e.window.Lower) {
+		return false
+	}
+	switch at := leading(suffix); {
+	case at < e.least.Load():
+		l.bound = e.appendFloor(l.bound[:0], partition)
+	case at > e.greatest.Load():
+		l.bound = bytes.TrimRight(record.After(append(l.bound[:0], partition...)), "\x00")
+	default:
+		return false
+	}
+	if bytes.Compare(l.bound, key) <= 0 { // a write has just widened the extent
+		l.bound = append(append(l.bound[:0], key...), 0)
+	}
+	l.key, l.open = l.bound, false
+	return true
+}
+
 // retire takes back what a leg holds.
 func (it *Iter) retire(l *leg) {
 	if l.iter != nil {

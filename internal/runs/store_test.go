@@ -295,3 +295,23 @@ func TestBarrierIsRestored(t *testing.T) {
 		}
 	}
 }
+
+// TestLookupsSkipRunsOfOtherTimes: anti-entropy looks up recent rows in key order, in any store.
+func TestLookupsSkipRunsOfOtherTimes(t *testing.T) {
+	s := newStore(t)
+	m := twoRuns(s)
+	for _, at := range []int{50, 300} { // tables are clustered in either order
+		recent := model{}
+		s.fill(recent, at, 3900, 4100)
+		it := s.iter(IterOptions{})
+		for _, key := range recent.keys(Span{}) {
+			recent.expect(t, it, it.SeekGE([]byte(key)), nil, []string{key})
+			m.merge([]byte(key), recent[key])
+		}
+		if it.packs != nil {
+			t.Errorf("packs were read for rows at the time %d", at)
+		}
+		must(t, it.Close())
+	}
+	s.check(m)
+}
