@@ -174,7 +174,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
-	a.hashing.rests = rests{}
+	a.hashing.rests = a.loadRests()
 	a.hashing.corrupt = map[record.Leaf]struct{}{}
 	var err error
 	a.purge, err = purge.New(cfg.Purge, purge.Env{

@@ -39,11 +39,14 @@ type hashing struct {
 	corrupt map[record.Leaf]struct{}
 	begun   time.Time // the current leaf was
 	rotate  time.Time // when the next period of settling begins
+	heads   time.Time // when a long pass is next interrupted for leaves of heads
+	ahead   int       // such leaves at the front of todo
 	// hot is when leaves of a range may be read again that do not settle: what may
 	// go of them goes all the same.
 	hot [token.Ranges]time.Time
 
 	rests    rests
+	unsaved  uint64                    // rows of the leaves that were read since rests were saved
 	endRests [token.Ranges]atomic.Bool // any goroutine may set them
 }
 
@@ -64,7 +67,7 @@ func (a *AntiEntropy) tend(ctx context.Context) (idle time.Duration, err error) 
 	case !now.Before(h.rotate):
 		h.rotate = now.Add(a.cfg.Settle)
 		a.refresh(v)
-		return 0, a.env.Marks.RotateLeaves(ctx)
+		return 0, errors.Join(a.env.Marks.RotateLeaves(ctx), a.saveRests(v))
 	}
 	worked, err := a.hash(ctx, v)
 	if worked || err != nil {
@@ -92,8 +95,10 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		}
 	}
 	if h.current == nil {
-		leaf := h.todo[0]
-		h.todo = h.todo[1:]
+		leaf, err := a.nextLeaf(ctx, v)
+		if err != nil {
+			return true, err
+		}
 		if !a.wanted(v, leaf) || a.isCopied(leaf.Range) {
 			return true, nil // not any more, or its hash comes with its rows
 		}
@@ -112,6 +117,52 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		err = a.hashPiece(ctx)
 	}
 	return true, a.unreadable(err)
+}
+
+// nextLeaf takes one from todo, which is not empty. A pass over a large store can take hours, and
+// deleted partitions must not wait for it. So the leaves of heads that are due go first now and then.
+func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf, error) {
+	h := &a.hashing
+	if h.ahead == 0 && time.Now().After(h.heads) {
+		h.heads = time.Now().Add(a.cfg.Purge.Every)
+		due, err := a.dueHeads(ctx, v)
+		if err != nil {
+			return record.Leaf{}, err
+		}
+		h.todo, h.ahead = append(due, h.todo...), len(due)
+	}
+	if h.ahead > 0 {
+		h.ahead--
+		h.heads = time.Now().Add(a.cfg.Purge.Every) // rows get their turn too
+	}
+	leaf := h.todo[0]
+	h.todo = h.todo[1:]
+	return leaf, nil
+}
+
+// dueHeads lists the leaves of heads that have settled or have something to purge, of all ranges.
+func (a *AntiEntropy) dueHeads(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
+	for id := range token.RangeID(token.Ranges) {
+		leaves, err := a.env.Marks.Leaves(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		for i := range leaves {
+			if l := &leaves[i]; l.Space == record.SpaceHeads && a.due(v, l, false) {
+				due = append(due, l.Leaf)
+			}
+		}
+	}
+	return due, nil
+}
+
+// due reports whether a leaf is to be read now. hot says that it need not have settled.
+func (a *AntiEntropy) due(v *schema.View, l *record.LeafState, hot bool) bool {
+	due := hot || !l.Recent
+	if l.Clean {
+		due = a.purgeableLeaf(v, l)
+	}
+	return due && a.wanted(v, l.Leaf) && a.worthReading(v, l)
 }
 
 // unreadable leaves a leaf that cannot be read or purged as it was; it is tried
@@ -180,6 +231,7 @@ func (a *AntiEntropy) hashedPiece() {
 		}
 	}
 	h.rests.begin(time.Now(), h.current)
+	h.unsaved += h.current.Keys
 	h.hashed, h.current = append(h.hashed, *h.current), nil
 	a.metrics.leaves.Inc()
 }
@@ -233,6 +285,7 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			return false, nil
 		}
 		h.left, h.pass = token.Ranges, time.Now().Add(a.cfg.Settle/2)
+		h.heads = time.Now().Add(a.cfg.Purge.Every)
 	}
 	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
 		id := h.id
@@ -259,11 +312,7 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			if rested {
 				delete(h.rests, l.Leaf)
 			}
-			due := hot || !l.Recent
-			if l.Clean {
-				due = a.purgeableLeaf(v, l)
-			}
-			if due && a.wanted(v, l.Leaf) && a.worthReading(v, l) {
+			if a.due(v, l, hot) {
 				h.todo = append(h.todo, l.Leaf)
 			}
 		}

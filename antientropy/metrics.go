@@ -59,10 +59,10 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		divided:    counter("divided_partitions_total", "Partitions repaired in several commits instead of atomically, because the difference was too large, arrived too slowly or was partly unreadable."),
 		oldest:     gauge("oldest_unverified_seconds", "Longest time for which any range has not been verified against one of its other replicas."),
 		never:      gauge("never_verified_ranges", "Ranges never verified against another replica, counted once for each keyspace and peer."),
-		dirty:      gauge("dirty_leaves", "Merkle leaves written since they were last hashed."),
+		dirty:      gauge("dirty_leaves", "Merkle leaves written since they were last hashed. A large one can stay dirty for a day; it is verified all the same."),
 		clean:      gauge("clean_leaves", "Merkle leaves whose hash is current."),
 		waiting: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_purge_waiting_seconds", Help: "Age of the oldest tombstone or expired data that awaits tombstone GC; 0 if there is none.",
+			Name: "dunlin_purge_waiting_seconds", Help: "Age of the oldest tombstone or expired data that awaits tombstone GC, not counting dirty leaves; 0 if there is none.",
 		}),
 		rebuilt: counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
 		lost:    counter("lost_ranges_total", "Damaged ranges with data that no replica can read. That data is lost."),

@@ -1,11 +1,15 @@
 package antientropy
 
 import (
+	"encoding/binary"
+	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // Where sums verify ranges, nothing waits for a hash but tombstone GC and the check of stored state.
@@ -19,6 +23,12 @@ const (
 
 	restRowsMin = 8       // a smaller leaf costs less to read than to remember
 	restsMax    = 1 << 16 // about 5 MiB
+
+	// Rests are saved, or each restart would read all dirty leaves.
+	restsKey     = "antientropy/rests"
+	restsVersion = 1
+	// rowsPerSavedRest makes saving cheap beside reading. It also limits what a restart reads again.
+	rowsPerSavedRest = 32
 )
 
 // rest is the last reading of a leaf.
@@ -54,13 +64,62 @@ func (rs rests) begin(now time.Time, c *record.LeafCut) {
 	rs[c.Leaf] = rest{began: now, rows: uint32(min(c.Keys, 1<<24)), dropped: uint32(c.Dropped)}
 }
 
+// encode writes the rests that are not over, after the budget of reading under which they began.
+func (rs rests) encode(now time.Time, budget int) []byte {
+	b := binary.AppendUvarint([]byte{restsVersion}, uint64(budget))
+	for _, leaf := range slices.SortedFunc(maps.Keys(rs), record.Leaf.Compare) {
+		if r := rs[leaf]; !r.over(now, false) {
+			b = binary.AppendUvarint(leaf.Append(b), uint64(r.began.Unix()))
+			b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.rows)), uint64(r.dropped))
+		}
+	}
+	return b
+}
+
+// decodeRests returns none if they are unreadable, or if the budget has grown: an operator who
+// raises it wants hashing to catch up. A clock that has gone back lets a rest begin again at most.
+func decodeRests(b []byte, now time.Time, budget int) rests {
+	rs, d := rests{}, wire.Decoder{B: b}
+	d.Require(d.Uint8() == restsVersion && d.Uvarint() >= uint64(budget))
+	for !d.Bad && len(d.B) > 0 {
+		leaf, err := record.ParseLeaf(d.Take(record.LeafSize))
+		d.Require(err == nil)
+		began := min(d.Uvarint(), uint64(now.Unix()))
+		rs[leaf] = rest{began: time.Unix(int64(began), 0), rows: uint32(d.Uvarint()), dropped: uint32(d.Uvarint())}
+	}
+	if d.Bad {
+		return rests{}
+	}
+	return rs
+}
+
+// loadRests does without those that cannot be read: their leaves are hashed sooner.
+func (a *AntiEntropy) loadRests() rests {
+	saved, _, _ := a.env.Engine.Meta().Get(restsKey)
+	return decodeRests(saved, time.Now(), a.cfg.CalmBytes)
+}
+
+// saveRests stores them if enough rows were read since the last time.
+func (a *AntiEntropy) saveRests(v *schema.View) error {
+	h := &a.hashing
+	if !a.usesTallies(v) || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
+		return nil
+	}
+	h.unsaved = 0 // also after a failure, which must not hold up hashing
+	if err := a.env.Engine.Meta().Set(restsKey, h.rests.encode(time.Now(), a.cfg.CalmBytes)); err != nil {
+		return fmt.Errorf("save when leaves were hashed: %w", err)
+	}
+	return nil
+}
+
 // worthReading reports whether a leaf that is dirty, or has something to purge, is to be read now.
 func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
 	if !a.usesTallies(v) {
 		return true
 	}
 	last := a.hashing.rests[l.Leaf]
-	garbage := l.Clean || a.env.Tallies.MayHaveGarbage(l.Leaf) || int(last.dropped) != len(droppedColumns(v, l.Leaf))
+	expired := max(a.purge.Expired(), a.purge.Horizon(l.Range))
+	garbage := l.Clean || a.env.Tallies.MayHaveGarbage(l.Leaf, expired) || int(last.dropped) != len(droppedColumns(v, l.Leaf))
 	if l.Recent && !garbage {
 		return false // its hash would not be kept
 	}

@@ -24,8 +24,9 @@ type Tallies interface {
 	AdvanceBaselines(ctx context.Context, peer ring.NodeID, q *tally.Query, all []tally.Advance) error
 	// SaveBaselines makes them outlast a restart.
 	SaveBaselines(ctx context.Context) error
-	// MayHaveGarbage reports whether a leaf may have anything for tombstone GC.
-	MayHaveGarbage(l record.Leaf) bool
+	// MayHaveGarbage reports whether a leaf may have anything for tombstone GC, when data that had
+	// expired by a Unix second counts.
+	MayHaveGarbage(l record.Leaf, expired int64) bool
 }
 
 // saveRounds is after how many rounds baselines are saved. A restart reads what arrived since.

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -24,6 +23,9 @@ const (
 	leafVersion = 3
 	leafDirty   = 0
 	leafClean   = 1
+
+	// expiringRecord is dirty, and has no garbage before the Unix second that follows it.
+	expiringRecord = string(rune(leafVersion)) + string(rune(leafDirty)) + "\x02"
 )
 
 var (
@@ -271,13 +273,13 @@ func (r *Replica) readLeaves() (whole bool, err error) {
 		m.know(s, leaf.Range)
 		lower, _ := leaf.Bounds()
 		r.engine.NoteWindow(lower)
-		if clean && holdsGarbage(&content) || !clean && !bytes.Equal(value, plainRecord) {
-			s.garbage.put(leaf.Range)
+		if clean {
+			s.loaded(leaf.Range, garbageIn(&content))
+			continue
 		}
-		if !clean {
-			s.dirty.put(leaf.Range)
-			r.leaves[leaf.Range].dirty.Add(1)
-		}
+		s.loaded(leaf.Range, garbageInDirty(value))
+		s.dirty.put(leaf.Range)
+		r.leaves[leaf.Range].dirty.Add(1)
 	}
 	return whole, errors.Join(cursor.Err(), cursor.Close())
 }

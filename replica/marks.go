@@ -37,7 +37,7 @@ type marks struct {
 	head    record.Head            // scratch
 	row     record.Row             // scratch
 
-	tellsGarbage bool // the feature level allows plainRecord
+	tellsGarbage bool // the feature level allows plainRecord and expiringRecord
 }
 
 // leafSet is the leaves of all ranges that are otherwise alike: a bit for each range.
@@ -50,6 +50,10 @@ type leafSet struct {
 	hides       leafBits // of heads: deletions have come since the start, by no copy
 	garbage     seenBits // it may have some
 	newGarbage  leafBits // some may have come since the last cut
+	expiring    seenBits // it may have data with a TTL
+	newExpiring leafBits // some has come since the last cut
+
+	firstExpiry atomic.Int64 // nothing in the expiring leaves expires before this Unix second
 }
 
 // leafBits has a bit for each range.
@@ -101,6 +105,7 @@ func (m *marks) set(l record.Leaf) *leafSet {
 	if s == nil {
 		l.Range = 0
 		s = &leafSet{Leaf: l}
+		s.firstExpiry.Store(record.Never)
 		m.sets[l.Space][setKey(l)] = s
 		m.tables[l.Table] = append(m.tables[l.Table], s)
 		m.list = append(m.list, s)
@@ -168,8 +173,8 @@ func (m *marks) write(b *storage.Batch, v *schema.View, key, value []byte, copie
 		s = m.set(leaf)
 		m.at[part] = s
 	}
-	if !s.newGarbage.has(r) && m.hasGarbage(s.Space, value) {
-		m.addGarbage(b, s, r)
+	if !s.newGarbage.has(r) {
+		m.inspect(b, s, r, value)
 	}
 	switch heads := s.Space == record.SpaceHeads; {
 	case copied > 0 && m.cuts[s.leaf(r)] == copied:
@@ -218,8 +223,8 @@ func (m *marks) soil(b *storage.Batch, s *leafSet, r token.RangeID) {
 // recordDirty writes the record of a dirty leaf.
 func (m *marks) recordDirty(b *storage.Batch, s *leafSet, r token.RangeID) {
 	m.key = appendLeafKey(m.key[:0], s.leaf(r))
-	if m.tellsGarbage && !s.garbage.has(r) {
-		b.Set(m.key, plainRecord)
+	if m.tellsGarbage {
+		b.Set(m.key, s.dirtyRecordOf(r))
 	} else {
 		b.Set(m.key, dirtyRecord)
 	}
@@ -292,6 +297,7 @@ func (m *marks) cut(l record.Leaf) uint64 {
 		s.recent.put(l.Range)
 	}
 	s.newGarbage.drop(l.Range)
+	s.newExpiring.drop(l.Range)
 	if len(m.cuts) >= cutsMax {
 		clear(m.cuts)
 	}
@@ -304,28 +310,29 @@ func (m *marks) cut(l record.Leaf) uint64 {
 // leaf without rows goes.
 func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
 	if m.cuts[cut.Leaf] != cut.Ticket {
-		m.scanned(b, cut)
+		if s := m.sets[cut.Space][setKey(cut.Leaf)]; s != nil && s.dirty.has(cut.Range) {
+			m.scanned(b, s, cut)
+		}
 		return false
 	}
 	delete(m.cuts, cut.Leaf)
 	s, r := m.set(cut.Leaf), cut.Range
 	s.newGarbage.drop(r)
-	s.garbage.drop(r)
+	s.newExpiring.drop(r)
 	if s.dirty.has(r) {
 		m.ranges[r].dirty.Add(-1)
 	}
 	s.dirty.drop(r)
+	m.scanned(b, s, cut)
 	m.changed = append(m.changed, r)
 	m.key = appendLeafKey(m.key[:0], cut.Leaf)
 	if cut.Keys == 0 && cut.Bytes == 0 {
 		m.unknow(s, r)
+		s.garbage.drop(r)
 		b.Delete(m.key)
 		return true
 	}
 	m.know(s, r)
-	if holdsGarbage(&cut.LeafContent) {
-		s.garbage.put(r)
-	}
 	b.Set(m.key, appendCleanRecord(nil, &cut.LeafContent))
 	return true
 }

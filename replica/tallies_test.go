@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -121,12 +122,56 @@ func TestGarbageIsKnown(t *testing.T) {
 			f.mustApply(t, group(garbage))
 		}
 		f.mustApply(t, group(entry("p", 3)))
-		before := f.MayHaveGarbage(rowsLeaf("p"))
+		before := f.MayHaveGarbage(rowsLeaf("p"), 6)
 		f.stop(t)
 		f = newFixture(t, fs, 1, nil)
-		if after := f.MayHaveGarbage(rowsLeaf("p")); before != (garbage != nil) || after != before {
+		if after := f.MayHaveGarbage(rowsLeaf("p"), 6); before != (garbage != nil) || after != before {
 			t.Errorf("%s: %v, and after a restart %v", name, before, after)
 		}
 		f.stop(t)
 	}
+}
+
+// TestExpiryIsKnown: data with a TTL is no garbage before it expires, also after a restart and a hash.
+func TestExpiryIsKnown(t *testing.T) {
+	const day = 24 * 3600
+	fs, now, leaf := vfs.NewMem(), time.Now().Unix(), rowsLeaf("p")
+	f := newFixture(t, fs, 1, nil)
+	defer func() { f.stop(t) }()
+	write := func(number int, expiry int64) {
+		row := record.Row{Liveness: record.Live(5, day, expiry)}
+		f.mustApply(t, group(record.AppendEntry(nil, kit.Rows.Key("p", number), row.Append(nil))))
+	}
+	expect := func(expiry int64) {
+		t.Helper()
+		for restarts := range 2 {
+			if f.MayHaveGarbage(leaf, expiry-expiryStep) || !f.MayHaveGarbage(leaf, expiry) {
+				t.Errorf("after %d restarts, garbage does not begin in %d s", restarts, expiry-now)
+			}
+			f.stop(t)
+			f = newFixture(t, fs, 1, nil)
+		}
+	}
+	hash := func(oldest int64, meanwhile func()) {
+		ticket, err := f.CutLeaf(t.Context(), leaf)
+		if err != nil {
+			t.Fatal(err)
+		}
+		meanwhile()
+		content := record.LeafContent{Keys: 1, Oldest: oldest, Expires: record.Never}
+		if _, err := f.KeepLeaves(t.Context(), []record.LeafCut{{Leaf: leaf, LeafContent: content, Ticket: ticket}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	write(1, now+5*day)
+	write(2, now+6*day)
+	expect(now + 5*day)
+	write(3, now+6*day)
+	write(4, now+4*day)
+	expect(now + 4*day)
+	hash(record.Never, func() { write(5, now+3*day) })
+	expect(now + 3*day)
+	hash(now+2*day, func() {})
+	write(6, now+6*day)
+	expect(now + 2*day)
 }

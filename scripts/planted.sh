@@ -407,7 +407,7 @@ plant 'sums: sessions pull writes in flight' antientropy/incremental.go '' \
 
 scenario=TestTombstonesUnderSteadyWrites
 plant 'sums: tombstones in a busy leaf go unnoticed' replica/marks.go '' \
-  's/if !s.newGarbage.has(r) \&\& m.hasGarbage(s.Space, value) {/if false {/'
+  's/if !s.newGarbage.has(r) {/if false {/'
 
 scenario=TestAnOpenClusterServesDataOnlyToItsOwnMachine package=./internal/console
 plant 'console: an open cluster serves data to other machines' internal/console/access.go '' \

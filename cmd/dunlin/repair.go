@@ -93,7 +93,7 @@ func printPurge(out io.Writer, p admin.Purge) {
 		fmt.Fprintf(out, "tombstone GC blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), b.Reason)
 	}
 	if p.Waiting == nil {
-		fmt.Fprint(out, "tombstone GC: nothing pending (recent writes not checked yet); collected data may remain in files until they are compacted\n")
+		fmt.Fprint(out, "tombstone GC: nothing pending (dirty leaves are not checked yet); collected data may remain in files until they are compacted\n")
 		return
 	}
 	horizon := "no GC horizon yet"

@@ -66,8 +66,9 @@ func (d *side) trickle(ctx context.Context) (stop func() (int64, error)) {
 	}
 }
 
-// catchUpHashing makes anti-entropy do now what its throttle would spread over hours. It
-// returns the final metrics, which count from the restart, as d.used does.
+// catchUpHashing makes anti-entropy do now what its throttle would spread over hours. A start
+// with a larger share of CPU also ends the rests of large leaves. It returns the final metrics,
+// which count from the restart, as d.used does.
 func (d *side) catchUpHashing(ctx context.Context) (map[string]float64, error) {
 	if err := d.Restart(ctx, "--antientropy-cpu-percent=100"); err != nil {
 		return nil, err
