@@ -30,10 +30,19 @@ const (
 	otherParts    = 1 // what neither knows of: stacks, the C heap's own
 )
 
+// programBytes is about how much of the executable is resident in a node at work.
+const programBytes = 40 << 20
+
+// dataBudget is what the executable leaves of the memory budget, for the stores and the heap.
+// Both have to work in the smallest budget too, so it is at least three quarters.
+func (c Config) dataBudget() int64 {
+	return c.Storage.MemoryBudget - min(programBytes, c.Storage.MemoryBudget/4)
+}
+
 // HeapLimit is the part of the memory budget that the Go heap may use: what
 // GOMEMLIMIT should be.
 func (c Config) HeapLimit() int64 {
-	return c.Storage.MemoryBudget / budgetParts * (budgetParts - storageParts - otherParts)
+	return c.dataBudget() / budgetParts * (budgetParts - storageParts - otherParts)
 }
 
 func (c Config) storage() storage.Config {
@@ -41,7 +50,7 @@ func (c Config) storage() storage.Config {
 	s.Dir = c.DataDir
 	s.Durability = storage.Durability(c.Storage.Durability)
 	s.SyncInterval = c.Storage.SyncInterval
-	s.Memory = c.Storage.MemoryBudget / budgetParts * storageParts
+	s.Memory = c.dataBudget() / budgetParts * storageParts
 	s.Committers = c.Storage.Committers
 	if c.Storage.DiskReserve > 0 {
 		s.DiskReserve = c.Storage.DiskReserve
