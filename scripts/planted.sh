@@ -440,6 +440,10 @@ scenario=TestReadsSkipRuns
 plant 'runs: a filter speaks for the first partition of the next' internal/runs/filter.go '' \
   's/w.flush(binary.BigEndian.Uint32(w.last\[windowSize:\]))/w.flush(binary.BigEndian.Uint32(at[windowSize:]))/'
 
+scenario=TestRemovingALeafReadsNoPack
+plant 'runs: a pack has rows of two ranges' internal/runs/piece.go '' \
+  's/ || bytes.Compare(key, p.leafEnd) >= 0//'
+
 scenario=TestRemnantsHaveOldPacks
 plant 'runs: erasure misses a pack that has changed its key' internal/runs/inspect.go '' \
   's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'

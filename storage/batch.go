@@ -89,6 +89,9 @@ func (b *Batch) Delete(key []byte) {
 
 // DeleteRange removes all keys from lower up to upper, exclusive, that nobody writes to
 // meanwhile: a fragment that came later would stay without what it was to be merged with.
+//
+// In a batch with other writes the bounds should be those of leaves or tables. Any other takes
+// reading sealed rows, and damage there fails the whole batch.
 func (b *Batch) DeleteRange(lower, upper []byte) {
 	b.sort() // what was merged before goes too
 	span := Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)}

@@ -78,7 +78,8 @@ func (b *Batch) Delete(key []byte) error {
 	return b.remove(keySpan(key))
 }
 
-// DeleteRange removes the keys from lower (inclusive) to upper (exclusive).
+// DeleteRange removes the keys from lower (inclusive) to upper (exclusive). A bound inside a leaf
+// makes Apply read a pack of each run, and fail if it cannot.
 func (b *Batch) DeleteRange(lower, upper []byte) error {
 	span := Span{Lower: bytes.Clone(lower), Upper: bytes.Clone(upper)}.clamp()
 	if err := b.batch.DeleteRange(span.Lower, span.Upper, nil); err != nil || !span.maySeal() {

@@ -17,7 +17,8 @@
 //   - Removal is physical: a Batch removes a key from every source in one atomic write. A job
 //     never installs what it read before such a write.
 //   - A pack's key is that of its last row. The packs of a run do not overlap, and each lies in
-//     one window of one table.
+//     one leaf: one token range of one window of one table. So removing whole leaves reads no
+//     pack, and cannot fail for damage.
 //
 // Goroutines: the workers, from Start until Stop.
 package runs

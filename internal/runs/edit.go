@@ -115,7 +115,7 @@ func (e *edit) rewriteEdges(src *source, spans []Span) error {
 			edges = edges[:1]
 		}
 		for _, edge := range edges {
-			if !splitsWindow(edge) || bytes.Compare(edge, done) <= 0 {
+			if !splitsLeaf(edge) || bytes.Compare(edge, done) <= 0 {
 				continue
 			}
 			iter.SetBounds(src.key(edge), src.key(appendPacksEnd(nil, edge)))

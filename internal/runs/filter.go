@@ -29,7 +29,6 @@ type filterWriter struct {
 
 // add takes the key of a row. Keys that come again, when a piece is redone, are ignored.
 func (w *filterWriter) add(key []byte) error {
-	const tokenSize = 8
 	at := key[:windowSize+tokenSize]
 	if bytes.Compare(at, w.last) <= 0 {
 		return nil

@@ -141,9 +141,18 @@ func windowPrefix(table, window int) []byte {
 	return record.AppendWindowPrefix(nil, uint32(table), uint32(window))
 }
 
+// partitionPrefix puts all partitions into the last four ranges, so that they share packs.
 func partitionPrefix(table, window, partition int) []byte {
+	const high = ^uint64(0) >> (66 - token.RangeBits) << (66 - token.RangeBits)
 	name := fmt.Appendf(nil, "stream-%d", partition)
-	return record.AppendPartition(windowPrefix(table, window), token.Of(name), name)
+	return record.AppendPartition(windowPrefix(table, window), token.FromOrdinal(token.Of(name).Ordinal()|high), name)
+}
+
+// leafSpan is the leaf that has a partition's rows of a window.
+func leafSpan(table, window, partition int) Span {
+	leaf, _ := record.LeafOf(rowKey(table, window, partition, 0))
+	lower, upper := leaf.Bounds()
+	return Span{Lower: lower, Upper: upper}
 }
 
 func partitionSpan(table, window, partition int) Span {

@@ -140,7 +140,7 @@ func (s *Store) Remnants(span Span) (spans []Span, err error) {
 	for _, part := range s.Parts(span) {
 		// An old version of a pack lies under the key of its last row. The present version may be
 		// the first pack after the span, and may have lost that row; the second is beyond it.
-		for i := 0; part.Packed && i < 2 && splitsWindow(span.Upper); i++ {
+		for i := 0; part.Packed && i < 2 && splitsLeaf(span.Upper); i++ {
 			end := appendPacksEnd(bytes.Clone(part.Prefix), span.Upper)
 			key, err := s.first(Span{Lower: part.Upper, Upper: end})
 			if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // Sources lie above all ordinary keys, which begin with the id of a table:
@@ -28,6 +29,7 @@ const (
 
 	// windowSize is the length of what all keys of one window of a table begin with.
 	windowSize = 4 + 1 + 4
+	tokenSize  = 8
 )
 
 type kind byte
@@ -122,24 +124,25 @@ func after(prefix []byte) []byte {
 	return bytes.TrimRight(record.After(bytes.Clone(prefix)), "\x00")
 }
 
-// splitsWindow reports whether a bound may have rows of one window on both sides. Only then
-// can it fall inside a pack.
-func splitsWindow(bound []byte) bool {
-	const tokenSize = 8
+// splitsLeaf reports whether a bound may have rows of one leaf, which is one token range of one
+// window, on both sides. Only then can it fall inside a pack.
+func splitsLeaf(bound []byte) bool {
 	if space, _ := record.KeySpace(bound); space != record.SpaceWindows || len(bound) <= windowSize {
 		return false
 	}
 	rest := bound[windowSize:]
-	return len(rest) > tokenSize || len(bytes.TrimRight(rest, "\x00")) > 0
+	t := token.FromOrdinal(leading(rest))
+	return len(rest) > tokenSize || t != t.Range().First()
 }
 
 // appendPacksEnd appends a bound below which lie the keys of all packs with rows before upper.
 func appendPacksEnd(dst, upper []byte) []byte {
-	if !splitsWindow(upper) {
+	if !splitsLeaf(upper) {
 		return append(dst, upper...)
 	}
-	dst = append(dst, upper[:windowSize]...)
-	record.After(dst[len(dst)-windowSize:])
+	last := token.FromOrdinal(leading(upper[windowSize:])).Range().Last()
+	dst = record.AppendTokenPrefix(append(dst, upper[:windowSize]...), last)
+	record.After(dst[len(dst)-windowSize-tokenSize:])
 	return dst
 }
 

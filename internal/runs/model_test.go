@@ -91,6 +91,8 @@ func (r *trial) span(wide bool) Span {
 	table, window, partition := r.partition()
 	s := partitionSpan(table, window, partition)
 	switch n := r.random.IntN(16); {
+	case n == 0 && wide:
+		return leafSpan(table, window, partition)
 	case n < 6:
 		return s
 	case n < 10:

@@ -23,6 +23,7 @@ type piece struct {
 	end   []byte        // the logical key before which it has all rows
 
 	key, value []byte // of a pack
+	leafEnd    []byte // the logical key at which the open pack must end
 }
 
 // build reads the piece from an iterator, which it closes.
@@ -46,7 +47,7 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 	for ok := it.First(); ok; ok = it.NextPrefix() {
 		key := it.Key()
 		suffix, ok := suffixOf(key)
-		if w.Len() > 0 && (w.Full(p.job.store.cfg.Level) || !bytes.HasPrefix(key, w.LastKey()[:windowSize])) {
+		if w.Len() > 0 && (w.Full(p.job.store.cfg.Level) || bytes.Compare(key, p.leafEnd) >= 0) {
 			if err := cmp.Or(p.endPack(), ctx.Err()); err != nil {
 				return err
 			}
@@ -54,6 +55,9 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 		if p.full() {
 			p.end = bytes.Clone(key)
 			return nil
+		}
+		if w.Len() == 0 {
+			p.leafEnd = appendPacksEnd(p.leafEnd[:0], key)
 		}
 		value, err := it.ValueAndErr()
 		if err != nil {

@@ -231,6 +231,35 @@ func TestUnknownPackIsKept(t *testing.T) {
 	}
 }
 
+// TestRemovingALeafReadsNoPack, so a move neither waits for packs nor fails for damaged ones. The
+// packs of other leaves stay as they are.
+func TestRemovingALeafReadsNoPack(t *testing.T) {
+	s, m := newStore(t), model{}
+	s.fill(m, 1, 0, 900)
+	s.drain(true)
+	stored := model{}
+	rows := s.list()[0].rows()
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: rows.Lower, UpperBound: rows.Upper})
+	must(t, err)
+	for ok := iter.First(); ok; ok = iter.Next() {
+		stored[string(iter.Key())] = bytes.Clone(iter.Value())
+		must(t, s.db.Set(iter.Key(), []byte("unreadable"), pebble.NoSync))
+	}
+	must(t, iter.Close())
+
+	for p := range 2 {
+		leaf := leafSpan(1, 0, p)
+		s.write(pebble.NoSync, func(b *Batch) { must(t, b.DeleteRange(leaf.Lower, leaf.Upper)) })
+		m.remove(leaf)
+	}
+	for key, value := range stored {
+		if first, _ := s.first(keySpan([]byte(key))); first != nil {
+			must(t, s.db.Set(first, value, pebble.NoSync))
+		}
+	}
+	s.check(m)
+}
+
 // TestEditsDoNotStarveAJob, though one spoils each piece that lets it.
 func TestEditsDoNotStarveAJob(t *testing.T) {
 	s, m := newStore(t), model{}
