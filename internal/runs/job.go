@@ -26,7 +26,7 @@ type job struct {
 	pieceSize int64
 	installed bool    // the output may have keys
 	untrimmed int64   // packed bytes that the inputs have too
-	damaged   *source // the input that could not be read
+	culprit   *source // the input that could not be read
 
 	// Store.turn guards the fields below against edits.
 	next   []byte // all rows before this logical key are installed
@@ -187,6 +187,7 @@ func (j *job) trim() error {
 		return nil
 	}
 	s := j.store
+	s.restartReaders() // or one could find the rows neither in the output nor in the inputs
 	err := s.Exclusively(func() error {
 		b := s.db.NewBatch()
 		defer b.Close()

@@ -29,9 +29,7 @@ type piece struct {
 // build reads the piece from an iterator, which it closes.
 func (p *piece) build(ctx context.Context, it *Iter) error {
 	err := p.fill(ctx, it)
-	if isDamage(err) {
-		p.job.damaged = it.culprit
-	}
+	p.job.culprit = it.culprit
 	if err = cmp.Or(err, it.Close()); err != nil {
 		return err
 	}

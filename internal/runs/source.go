@@ -28,7 +28,7 @@ type source struct {
 	edited       bool      // size may be too high
 	writers      int       // batches that are writing to a generation
 	job          *job      // that reads or writes it
-	retryAt      time.Time // a job has met damage in it
+	retryAt      time.Time // a job could not read it
 }
 
 // volume is how much was written to a source.

@@ -117,6 +117,17 @@ func (s *Store) unlist(src *source) {
 	s.sources.Store(&all)
 }
 
+// restartReaders makes each NewIter that is under way begin again.
+//
+// Pebble gives a new iterator its files first, and its sequence number afterwards. One that is
+// held up in between can lack an ingested file, and yet see a deletion that was written later.
+func (s *Store) restartReaders() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	same := s.list()
+	s.sources.Store(&same)
+}
+
 func (s *Store) signal() {
 	select {
 	case s.wake <- struct{}{}:

@@ -169,6 +169,37 @@ func TestJobsOutliveFailingFiles(t *testing.T) {
 	}
 }
 
+// TestUnreadableFileDoesNotStopSealing of other generations. A bad sector gives an I/O error, not
+// a wrong checksum.
+func TestUnreadableFileDoesNotStopSealing(t *testing.T) {
+	var bad atomic.Value
+	s := openStore(t, errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileReadAt && op.Path == bad.Load() {
+			return errorfs.ErrInjected
+		}
+		return nil
+	})), new(atomic.Uint64))
+	defer s.close()
+	s.Seal()
+	m := model{}
+	s.fill(m, 0, 0, 100)
+	must(t, s.db.Flush())
+	levels, err := s.db.SSTables()
+	must(t, err)
+	bad.Store(fmt.Sprintf("%s/%s.sst", testDir, slices.Concat(levels...)[0].BackingSSTNum))
+	for at := 1; at < 4; at++ {
+		s.fill(m, at, 0, 100)
+	}
+	for range 4 {
+		_, _ = s.step(t.Context(), true)
+	}
+	if stats := s.Stats(); stats.Failures != 1 || stats.SealedRows != 300 {
+		t.Errorf("%+v", stats)
+	}
+	bad.Store("")
+	s.check(m)
+}
+
 // TestDamagedSummaryAndFilters hide no row, and are written anew.
 func TestDamagedSummaryAndFilters(t *testing.T) {
 	disk, m := vfs.NewMem(), model{}

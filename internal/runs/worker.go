@@ -16,6 +16,9 @@ const (
 	failurePause = 5 * time.Second
 	// damagePause is how long jobs avoid a damaged source, unless it is cut.
 	damagePause = 10 * time.Minute
+	// readErrorPause is the same after an I/O error, which may pass. If jobs did not avoid the
+	// source, one bad sector would fail the most urgent job again and again, and no other would run.
+	readErrorPause = time.Minute
 )
 
 // Start removes the temporary files of an earlier process, and starts the workers.
@@ -140,7 +143,7 @@ func isDamage(err error) bool {
 
 // ended frees the sources of a job, and reports whether it failed for a reason that may persist.
 func (s *Store) ended(j *job, err error) (failed bool) {
-	damaged := j.damaged != nil
+	damaged := j.culprit != nil && isDamage(err)
 	failed = err != nil && !damaged && !errors.Is(err, context.Canceled)
 	s.mu.Lock()
 	for _, src := range j.inputs {
@@ -151,7 +154,9 @@ func (s *Store) ended(j *job, err error) (failed bool) {
 		s.merges--
 	}
 	if damaged {
-		j.damaged.retryAt = time.Now().Add(damagePause)
+		j.culprit.retryAt = time.Now().Add(damagePause)
+	} else if j.culprit != nil {
+		j.culprit.retryAt = time.Now().Add(readErrorPause)
 	}
 	if damaged || failed {
 		s.stats.Failures++
