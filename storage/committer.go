@@ -380,22 +380,25 @@ func (e *Engine) Between(ctx context.Context, committer int, f func() error) err
 // committer's ranges is what it replaces. The batch is durable with the next write
 // that is synced, and is taken while the disk is full, since it frees space.
 func (e *Engine) Rewrite(ctx context.Context, committer int, f func(b *Batch) error) error {
-	return e.Between(ctx, committer, func() error {
-		b := e.newBatch()
-		defer b.keys.Close()
-		err := f(b)
-		b.sort()
-		if err = cmp.Or(err, b.failed); err != nil || b.b.Empty() {
-			_ = b.b.Close() // closing only returns it to its pool
-			return err
-		}
-		unsynced := func(b *pebble.Batch) error { return e.rows.Apply(b, pebble.NoSync) }
-		if err := e.applyBatch(b, unsynced); err != nil {
-			return fmt.Errorf("storage: rewrite: %w", err)
-		}
-		e.reclaimer.deleted(rowStore, b.deleted...)
-		return b.b.Close()
-	})
+	return e.Between(ctx, committer, func() error { return e.rewrite(f) })
+}
+
+// rewrite is Rewrite for a caller that is inside Between.
+func (e *Engine) rewrite(f func(b *Batch) error) error {
+	b := e.newBatch()
+	defer b.keys.Close()
+	err := f(b)
+	b.sort()
+	if err = cmp.Or(err, b.failed); err != nil || b.b.Empty() {
+		_ = b.b.Close() // closing only returns it to its pool
+		return err
+	}
+	unsynced := func(b *pebble.Batch) error { return e.rows.Apply(b, pebble.NoSync) }
+	if err := e.applyBatch(b, unsynced); err != nil {
+		return fmt.Errorf("storage: rewrite: %w", err)
+	}
+	e.reclaimer.deleted(rowStore, b.deleted...)
+	return b.b.Close()
 }
 
 // Quiesce runs f while all committers stand still between two batches.

@@ -272,16 +272,45 @@ func readSpan(e *Engine, s Span) error {
 	return errors.Join(err, c.Err(), c.Close())
 }
 
+// leastSealedRow is the row with the least key.
+func leastSealedRow() (least int) {
+	for n := range 20 {
+		if bytes.Compare(sealedKey(n), sealedKey(least)) < 0 {
+			least = n
+		}
+	}
+	return least
+}
+
+// TestRetentionBesideDamage removes its windows. A node that could not would not start, and so
+// never repair the damage.
+func TestRetentionBesideDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		succeed(t, fillSealed(t, fs).Close())
+		damaged := sealedRows/2 + leastSealedRow() // the first of the second window
+		rot(t, fs, sealedText(damaged)[50:70])
+		e := mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		floor := e.Windows(9)[1]
+		succeed(t, e.Between(t.Context(), 0, func() error { return e.Excise(9, floor) }))
+
+		kept := Span{Lower: record.AppendWindowPrefix(nil, 9, floor), Upper: tableSpan(9).Upper}
+		corrupt, ok := errors.AsType[*CorruptError](readSpan(e, kept))
+		if !ok {
+			t.Fatal("the damaged rows have gone in silence")
+		}
+		span, _, err := e.DamageAround(corrupt.At)
+		succeed(t, err)
+		succeed(t, e.Quiesce(t.Context(), func() error { return e.Cut(span.Lower, span.Upper) }))
+		expectSealed(t, RowReader{e}, func(n int) bool { return n < sealedRows/2 || Gaps{span}.Has(sealedKey(n)) })
+	})
+}
+
 // TestDamageInSealedRows is reported and bounded in logical keys, leaves all else readable, does
 // not stop sealing, and is gone after a cut.
 func TestDamageInSealedRows(t *testing.T) {
-	first := 0 // the row with the least key
-	for n := range 20 {
-		if bytes.Compare(sealedKey(n), sealedKey(first)) < 0 {
-			first = n
-		}
-	}
-	rows := []int{first, 700, sealedRows - 1}
+	rows := []int{leastSealedRow(), 700, sealedRows - 1}
 	if testing.Short() {
 		rows = rows[:1]
 	}

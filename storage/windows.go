@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -168,7 +169,16 @@ func (e *Engine) Excise(table, below uint32) error {
 	if doomed := e.windows.between(table, 0, below-1, 0); below == 0 || len(doomed) == 0 {
 		return nil
 	}
-	err := e.Cut(record.AppendSpacePrefix(nil, table, record.SpaceWindows), record.AppendWindowPrefix(nil, table, below))
+	lower, upper := record.AppendSpacePrefix(nil, table, record.SpaceWindows), record.AppendWindowPrefix(nil, table, below)
+	err := e.Cut(lower, upper)
+	if errors.Is(err, ErrCorrupt) {
+		// A range deletion frees the space later, but reads nothing. Waiting for the repair is no
+		// choice: a node removes these windows before it starts to serve.
+		err = e.rewrite(func(b *Batch) error {
+			b.DeleteRange(lower, upper)
+			return nil
+		})
+	}
 	if err != nil {
 		return fmt.Errorf("storage: excise windows of table %d below %d: %w", table, below, err)
 	}
