@@ -24,7 +24,7 @@ func (e *DamageError) Error() string { return e.Err.Error() }
 // Unwrap returns the cause.
 func (e *DamageError) Unwrap() error { return e.Err }
 
-// edit removes logical spans from sources, by adding to a batch. Store.turn is held from its
+// edit removes logical spans from sources, by adding to a batch. Store.editLock is held from its
 // beginning until the batch is applied.
 type edit struct {
 	store   *Store

@@ -28,7 +28,7 @@ type job struct {
 	untrimmed int64   // packed bytes that the inputs have too
 	culprit   *source // the input that could not be read
 
-	// Store.turn guards the fields below against edits.
+	// Store.editLock guards the fields below against edits.
 	next   []byte // all rows before this logical key are installed
 	edited []byte // the least key from next on that was removed since the snapshot; nil: none
 }
@@ -41,7 +41,7 @@ var errEdited = errors.New("rows were removed while they were being copied")
 
 func (j *job) merges() bool { return j.inputs[0].kind == run }
 
-// invalidate notes that rows of a span were removed from an input. Store.turn is held.
+// invalidate notes that rows of a span were removed from an input. Store.editLock is held.
 func (j *job) invalidate(span Span) {
 	if bytes.Compare(span.Upper, j.next) > 0 && (j.edited == nil || bytes.Compare(span.Lower, j.edited) < 0) {
 		j.edited = append([]byte{}, span.Lower...)
@@ -134,7 +134,7 @@ func (j *job) copyWith(ctx context.Context, exclusively func(func() error) error
 	return exclusively(func() error { return j.install(&p) })
 }
 
-// install makes a piece part of the output. Store.turn is held.
+// install makes a piece part of the output. Store.editLock is held.
 func (j *job) install(p *piece) error {
 	s := j.store
 	if j.edited != nil && bytes.Compare(j.edited, p.end) < 0 {

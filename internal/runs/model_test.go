@@ -162,7 +162,7 @@ func (r *trial) job() {
 	busy := r.random.IntN(2) == 0
 	r.store.writing = func() {
 		switch n := r.random.IntN(40); {
-		case len(r.store.turn) > 0:
+		case len(r.store.editLock) > 0:
 		case n == 0:
 			cancel()
 		case n < 4:

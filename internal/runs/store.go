@@ -45,10 +45,10 @@ type Store struct {
 	stop    context.CancelFunc
 	workers sync.WaitGroup
 
-	// turn has one slot. It is held while keys of sources are removed or replaced, and while a
+	// editLock has one slot. It is held while keys of sources are removed or replaced, and while a
 	// piece is installed. It is no mutex, since its holder does I/O.
-	turn   chan struct{}
-	editor pack.Writer // belongs to the holder of turn
+	editLock chan struct{}
+	editor   pack.Writer // belongs to the holder of editLock
 
 	mu      sync.Mutex // guards the fields below, and some of each source
 	lastID  uint32
@@ -61,7 +61,7 @@ type Store struct {
 
 // Open finds the sources of a database.
 func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
-	s := &Store{db: db, cfg: cfg, env: env, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1), stop: func() {}}
+	s := &Store{db: db, cfg: cfg, env: env, wake: make(chan struct{}, 1), editLock: make(chan struct{}, 1), stop: func() {}}
 	found, err := s.load()
 	if err != nil {
 		return nil, err
@@ -82,8 +82,8 @@ func (s *Store) Sealing() bool { return s.sealing.Load() }
 // Exclusively runs f while no key of a source is removed or replaced, and no job adds to ordinary
 // keys. Whoever reads a physical key and writes it back must do so inside f.
 func (s *Store) Exclusively(f func() error) error {
-	s.turn <- struct{}{}
-	defer func() { <-s.turn }() // also when a fatal error ends the goroutine inside Pebble
+	s.editLock <- struct{}{}
+	defer func() { <-s.editLock }() // also when a fatal error ends the goroutine inside Pebble
 	return f()
 }
 

@@ -296,7 +296,7 @@ func TestEditsDoNotStarveAJob(t *testing.T) {
 	s, m := newStore(t), model{}
 	s.fill(m, 1, 0, 600)
 	s.writing = func() {
-		if len(s.turn) > 0 || s.Stats().Conflicts > 300 {
+		if len(s.editLock) > 0 || s.Stats().Conflicts > 300 {
 			return
 		}
 		j := s.list()[0].job
