@@ -149,18 +149,23 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	return true, r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(without(gaps, g), parts...) })
 }
 
-// widen takes up that more is damaged, at the bounds of a gap.
+// widen takes up that more is damaged, at the bounds of a gap. It looks at both: in a sealed run
+// the damage that is known may begin right at the lower one, and would hide news at the upper.
 func (r *Replica) widen(ctx context.Context, g storage.Gap) error {
+	all, damaged := g.Span, false
 	for _, bound := range [][]byte{g.Lower, g.Upper} {
 		span, found, err := r.engine.DamageAround(bound)
 		if err != nil {
 			return fmt.Errorf("replica: locate damage: %w", err)
 		}
 		if found {
-			return r.damaged(ctx, g, span)
+			all, damaged = all.With(span), true
 		}
 	}
-	return nil // it is tried again
+	if !damaged {
+		return nil // it is tried again
+	}
+	return r.damaged(ctx, g, all)
 }
 
 // disown records that what is known of the leaves of some parts is not right any more.
