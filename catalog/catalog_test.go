@@ -589,7 +589,7 @@ func TestOpenRefuses(t *testing.T) {
 			want   string
 		}{
 			{"newer format", func(n *node) {
-				n.meta.values[documentKey] = []byte(strings.Replace(string(raw), fmt.Sprint(`"format":`, document.NewestFormat()), `"format":9,"layout2":{}`, 1))
+				n.meta.values[documentKey] = []byte(strings.Replace(string(raw), fmt.Sprint(`"format":`, document.NewestFormat()), fmt.Sprintf(`"format":%d,"layout2":{}`, document.NewestFormat()+1), 1))
 			}, "run a newer release"},
 			{"garbage", func(n *node) { n.meta.values[documentKey] = []byte("{") }, "cannot be read"},
 			{"somebody else's document", func(n *node) {
