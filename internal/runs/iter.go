@@ -36,16 +36,16 @@ type Iter struct {
 	since    uint64
 	query    query
 	bounds   boundsBuffer // of the query
-	legs     []*leg       // one for ordinary keys, and for each source that may have rows in the bounds
+	children []*child     // one for ordinary keys, and for each source that may have rows in the bounds
 	plain    bool         // only root is used
 
 	root    *pebble.Iterator   // the others are its clones
 	clones  []*pebble.Iterator // to be closed
-	unused  []*pebble.Iterator // of root and clones: those that no leg holds
+	unused  []*pebble.Iterator // of root and clones: those that no child holds
 	packs   *pebble.Iterator   // shared by all runs; without filters, which could revive replaced packs
-	decoded []decodedPack      // that no leg holds
+	decoded []decodedPack      // that no child holds
 
-	heap    []*leg // those that may have more rows, the next one first
+	heap    []*child // those that may have more rows, the next one first
 	reverse bool
 	exact   bool // only the key that was sought is wanted
 	err     error
@@ -106,19 +106,19 @@ func (it *Iter) Clone(lower, upper []byte) (*Iter, error) {
 func (it *Iter) SetBounds(lower, upper []byte) {
 	it.rest()
 	span := Span{Lower: lower, Upper: upper}.clamp()
-	it.legs = it.legs[:0]
+	it.children = it.children[:0]
 	if len(it.sources) > 0 && span.maySeal() {
-		it.findLegs(span)
+		it.findChildren(span)
 	}
-	it.plain = len(it.legs) == 0 && it.ordinary
+	it.plain = len(it.children) == 0 && it.ordinary
 	if it.plain {
 		it.root.SetBounds(span.Lower, span.Upper)
 	} else if it.ordinary {
-		it.addLeg(nil, nil)
+		it.addChild(nil, nil)
 	}
 }
 
-func (it *Iter) findLegs(span Span) {
+func (it *Iter) findChildren(span Span) {
 	it.bounds.lower = append(it.bounds.lower[:0], span.Lower...)
 	it.bounds.upper = append(it.bounds.upper[:0], span.Upper...)
 	it.query.Span = Span{Lower: it.bounds.lower, Upper: it.bounds.upper}
@@ -128,25 +128,25 @@ func (it *Iter) findLegs(span Span) {
 			continue
 		}
 		if e, ok := src.find(&it.query); ok {
-			it.addLeg(src, e)
+			it.addChild(src, e)
 		}
 	}
 }
 
-func (it *Iter) addLeg(src *source, e *extent) {
-	n := len(it.legs)
-	if n < cap(it.legs) && it.legs[:n+1][n] != nil {
-		it.legs = it.legs[:n+1]
+func (it *Iter) addChild(src *source, e *extent) {
+	n := len(it.children)
+	if n < cap(it.children) && it.children[:n+1][n] != nil {
+		it.children = it.children[:n+1]
 	} else {
-		it.legs = append(it.legs, new(leg))
+		it.children = append(it.children, new(child))
 	}
-	it.legs[n].source, it.legs[n].extent = src, e
+	it.children[n].source, it.children[n].extent = src, e
 }
 
-// rest takes back what the legs hold.
+// rest takes back what the children hold.
 func (it *Iter) rest() {
-	for _, l := range it.heap {
-		it.retire(l)
+	for _, c := range it.heap {
+		it.retire(c)
 	}
 	it.heap = it.heap[:0]
 }
@@ -183,7 +183,7 @@ func (it *Iter) SeekGE(key []byte) bool {
 	if !it.Valid() || it.reverse || it.exact || bytes.Compare(key, it.Key()) < 0 {
 		return it.begin(key, false, false)
 	}
-	// Legs that are beyond the key stay where they are.
+	// Children that are beyond the key stay where they are.
 	it.target = append(it.target[:0], key...)
 	suffix, isRow := it.targetSuffix()
 	for it.Valid() && bytes.Compare(it.heap[0].key, it.target) < 0 {
@@ -196,7 +196,7 @@ func (it *Iter) SeekGE(key []byte) bool {
 	return it.settle()
 }
 
-// begin starts a walk at a key, or in reverse before it. Each leg waits at the nearest key that
+// begin starts a walk at a key, or in reverse before it. Each child waits at the nearest key that
 // its extent allows, and is opened only if the walk comes that far.
 func (it *Iter) begin(key []byte, reverse, exact bool) bool {
 	if bytes.Compare(key, it.query.Lower) < 0 {
@@ -206,11 +206,11 @@ func (it *Iter) begin(key []byte, reverse, exact bool) bool {
 	it.rest()
 	it.reverse, it.exact = reverse, exact
 	suffix, isRow := it.targetSuffix()
-	for _, l := range it.legs {
-		if !isRow || !l.waitBeyond(it.target, suffix) {
-			l.wait(it.target, it.query.partition, reverse)
+	for _, c := range it.children {
+		if !isRow || !c.waitBeyond(it.target, suffix) {
+			c.wait(it.target, it.query.partition, reverse)
 		}
-		it.heap = append(it.heap, l)
+		it.heap = append(it.heap, c)
 	}
 	for i := len(it.heap)/2 - 1; i >= 0; i-- {
 		it.sink(i)
@@ -227,7 +227,7 @@ func (it *Iter) targetSuffix() (suffix []byte, ok bool) {
 	return suffixOf(it.target)
 }
 
-// settle opens legs until the first one stands at a row.
+// settle opens children until the first one stands at a row.
 func (it *Iter) settle() bool {
 	for it.Valid() && !it.heap[0].open {
 		it.moved(it.seek(it.heap[0], it.heap[0].key))
@@ -255,13 +255,13 @@ func (it *Iter) advance() bool {
 	if !it.Valid() {
 		return false
 	}
-	for legs := it.count(0); legs > 0 && it.err == nil; legs-- {
+	for n := it.count(0); n > 0 && it.err == nil; n-- {
 		it.moved(it.step(it.heap[0]))
 	}
 	return it.settle()
 }
 
-// count returns how many legs stand at the present key, in the heap from an index down.
+// count returns how many children stand at the present key, in the heap from an index down.
 func (it *Iter) count(i int) int {
 	if i >= len(it.heap) || i > 0 && !bytes.Equal(it.heap[i].key, it.heap[0].key) {
 		return 0
@@ -269,15 +269,15 @@ func (it *Iter) count(i int) int {
 	return 1 + it.count(2*i+1) + it.count(2*i+2)
 }
 
-// moved puts the first leg in its place, after it has moved to a row or found none.
+// moved puts the first child in its place, after it has moved to a row or found none.
 func (it *Iter) moved(found bool, err error) {
-	l := it.heap[0]
+	c := it.heap[0]
 	if err != nil {
-		it.err, it.culprit = err, l.source
+		it.err, it.culprit = err, c.source
 		return
 	}
 	if !found {
-		it.retire(l)
+		it.retire(c)
 		last := len(it.heap) - 1
 		it.heap[0] = it.heap[last]
 		it.heap = it.heap[:last]
@@ -287,20 +287,20 @@ func (it *Iter) moved(found bool, err error) {
 
 func (it *Iter) sink(i int) {
 	h := it.heap
-	for child := 2*i + 1; child < len(h); child = 2*i + 1 {
-		if child+1 < len(h) && it.before(h[child+1], h[child]) {
-			child++
+	for next := 2*i + 1; next < len(h); next = 2*i + 1 {
+		if next+1 < len(h) && it.before(h[next+1], h[next]) {
+			next++
 		}
-		if !it.before(h[child], h[i]) {
+		if !it.before(h[next], h[i]) {
 			return
 		}
-		h[i], h[child] = h[child], h[i]
-		i = child
+		h[i], h[next] = h[next], h[i]
+		i = next
 	}
 }
 
-// before orders legs. One that waits at a key comes first, since it may have that key too.
-func (it *Iter) before(a, b *leg) bool {
+// before orders children. One that waits at a key comes first, since it may have that key too.
+func (it *Iter) before(a, b *child) bool {
 	order := bytes.Compare(a.key, b.key)
 	if order == 0 {
 		return !a.open && b.open
@@ -336,11 +336,11 @@ func (it *Iter) ValueAndErr() ([]byte, error) {
 		return it.value(it.heap[0])
 	}
 	it.merger.Reset(record.SpaceWindows)
-	for _, l := range it.heap {
-		if !bytes.Equal(l.key, it.Key()) {
+	for _, c := range it.heap {
+		if !bytes.Equal(c.key, it.Key()) {
 			continue
 		}
-		value, err := it.value(l)
+		value, err := it.value(c)
 		if err != nil {
 			return nil, err
 		}

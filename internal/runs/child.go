@@ -12,8 +12,8 @@ import (
 	"github.com/dunlindb/dunlin/record"
 )
 
-// leg is an Iter's position in one source, or in ordinary keys.
-type leg struct {
+// child is one input of an Iter's merge: its position in one source, or in ordinary keys.
+type child struct {
 	source *source // nil: ordinary keys
 	extent *extent // the first one in the bounds; nil: unknown
 
@@ -32,7 +32,7 @@ type decodedPack struct {
 	source *source
 }
 
-// These limit the packs that an Iter keeps besides those of its legs. Reads of one partition are
+// These limit the packs that an Iter keeps besides those of its children. Reads of one partition are
 // many, and seldom come back.
 const (
 	decodedMax          = 32
@@ -60,62 +60,62 @@ func decodePack(p *pack.Pack, iter *pebble.Iterator) error {
 
 func lastKey(p *pack.Pack) []byte { return p.Key(p.Len() - 1) }
 
-func (l *leg) packed() bool { return l.source != nil && l.source.kind == run }
+func (c *child) packed() bool { return c.source != nil && c.source.kind == run }
 
-func (l *leg) prefix() []byte {
-	if l.source == nil {
+func (c *child) prefix() []byte {
+	if c.source == nil {
 		return nil
 	}
-	return l.source.prefix
+	return c.source.prefix
 }
 
-// wait places the leg at the nearest key at which it can have a row, on a walk from a key.
-func (l *leg) wait(from, partition []byte, reverse bool) {
-	switch e := l.extent; {
+// wait places the child at the nearest key at which it can have a row, on a walk from a key.
+func (c *child) wait(from, partition []byte, reverse bool) {
+	switch e := c.extent; {
 	case e == nil || reverse && partition == nil:
-		l.bound = append(l.bound[:0], from...)
+		c.bound = append(c.bound[:0], from...)
 	case reverse:
-		l.bound = e.appendCeiling(l.bound[:0], partition)
+		c.bound = e.appendCeiling(c.bound[:0], partition)
 	case partition != nil:
-		l.bound = e.appendFloor(l.bound[:0], partition)
+		c.bound = e.appendFloor(c.bound[:0], partition)
 	default:
-		l.bound = append(l.bound[:0], e.window.Lower...)
+		c.bound = append(c.bound[:0], e.window.Lower...)
 	}
-	if bytes.Compare(l.bound, from) < 0 != reverse {
-		l.bound = append(l.bound[:0], from...)
+	if bytes.Compare(c.bound, from) < 0 != reverse {
+		c.bound = append(c.bound[:0], from...)
 	}
-	l.key, l.open = l.bound, false
+	c.key, c.open = c.bound, false
 }
 
-// waitBeyond makes the leg wait after a row's key if its extent excludes the row's time, and reports
+// waitBeyond makes the child wait after a row's key if its extent excludes the row's time, and reports
 // whether it did. Looking up recent rows one after another then reads nothing of older sources.
-func (l *leg) waitBeyond(key, suffix []byte) bool {
-	e, partition := l.extent, key[:len(key)-len(suffix)]
+func (c *child) waitBeyond(key, suffix []byte) bool {
+	e, partition := c.extent, key[:len(key)-len(suffix)]
 	if e == nil || !bytes.HasPrefix(key, e.window.Lower) {
 		return false
 	}
 	switch at := leading(suffix); {
 	case at < e.least.Load():
-		l.bound = e.appendFloor(l.bound[:0], partition)
+		c.bound = e.appendFloor(c.bound[:0], partition)
 	case at > e.greatest.Load():
-		l.bound = bytes.TrimRight(record.After(append(l.bound[:0], partition...)), "\x00")
+		c.bound = bytes.TrimRight(record.After(append(c.bound[:0], partition...)), "\x00")
 	default:
 		return false
 	}
-	if bytes.Compare(l.bound, key) <= 0 { // a write has just widened the extent
-		l.bound = append(append(l.bound[:0], key...), 0)
+	if bytes.Compare(c.bound, key) <= 0 { // a write has just widened the extent
+		c.bound = append(append(c.bound[:0], key...), 0)
 	}
-	l.key, l.open = l.bound, false
+	c.key, c.open = c.bound, false
 	return true
 }
 
-// retire takes back what a leg holds.
-func (it *Iter) retire(l *leg) {
-	if l.iter != nil {
-		it.unused = append(it.unused, l.iter)
-		l.iter = nil
+// retire takes back what a child holds.
+func (it *Iter) retire(c *child) {
+	if c.iter != nil {
+		it.unused = append(it.unused, c.iter)
+		c.iter = nil
 	}
-	if l.pack == nil {
+	if c.pack == nil {
 		return
 	}
 	limit := decodedMax
@@ -126,83 +126,83 @@ func (it *Iter) retire(l *leg) {
 		packs.Put(it.decoded[0].Pack)
 		it.decoded = slices.Delete(it.decoded, 0, 1)
 	}
-	it.decoded = append(it.decoded, decodedPack{l.pack, l.source})
-	l.pack = nil
+	it.decoded = append(it.decoded, decodedPack{c.pack, c.source})
+	c.pack = nil
 }
 
-// seek moves a leg to its first row at or after a key, or in reverse to its last one before it.
-func (it *Iter) seek(l *leg, key []byte) (found bool, err error) {
-	waited := !l.open
-	l.open = true
+// seek moves a child to its first row at or after a key, or in reverse to its last one before it.
+func (it *Iter) seek(c *child, key []byte) (found bool, err error) {
+	waited := !c.open
+	c.open = true
 	switch {
 	case !it.reverse && bytes.Compare(key, it.query.Upper) >= 0:
 		return false, nil
 	case it.reverse && bytes.Compare(key, it.query.Lower) <= 0:
 		return false, nil
-	case !l.packed():
-		return it.seekRows(l, key)
-	case waited && it.ruledOut(l.source):
+	case !c.packed():
+		return it.seekRows(c, key)
+	case waited && it.ruledOut(c.source):
 		return false, nil
 	}
-	return it.seekPacks(l, key)
+	return it.seekPacks(c, key)
 }
 
-// step moves a leg to its next row.
-func (it *Iter) step(l *leg) (found bool, err error) {
+// step moves a child to its next row.
+func (it *Iter) step(c *child) (found bool, err error) {
 	switch {
 	case it.exact:
 		return false, nil
-	case l.packed() && it.reverse:
-		return it.standAt(l, l.row-1)
-	case l.packed():
-		return it.standAt(l, l.row+1)
+	case c.packed() && it.reverse:
+		return it.standAt(c, c.row-1)
+	case c.packed():
+		return it.standAt(c, c.row+1)
 	case it.reverse:
-		return l.arrived(l.iter.Prev())
+		return c.arrived(c.iter.Prev())
 	}
-	return l.arrived(l.iter.NextPrefix()) // Next would step through the versions below a collapsed key
+	return c.arrived(c.iter.NextPrefix()) // Next would step through the versions below a collapsed key
 }
 
-func (it *Iter) value(l *leg) (value []byte, err error) {
-	if !l.packed() {
-		value, err = l.iter.ValueAndErr()
-	} else if value, err = l.pack.Value(l.row); err != nil {
+func (it *Iter) value(c *child) (value []byte, err error) {
+	if !c.packed() {
+		value, err = c.iter.ValueAndErr()
+	} else if value, err = c.pack.Value(c.row); err != nil {
 		err = undecodable(err)
 	}
 	if err != nil {
-		it.culprit = l.source
+		it.culprit = c.source
 	}
 	return value, err
 }
 
-func (it *Iter) seekRows(l *leg, key []byte) (found bool, err error) {
+func (it *Iter) seekRows(c *child, key []byte) (found bool, err error) {
 	b := &it.scratch
-	if l.iter == nil {
-		if l.iter, err = it.borrow(); err != nil {
+	if c.iter == nil {
+		if c.iter, err = it.borrow(); err != nil {
 			return false, err
 		}
-		b.lower = append(append(b.lower[:0], l.prefix()...), it.query.Lower...)
-		b.upper = append(append(b.upper[:0], l.prefix()...), it.query.Upper...)
-		l.iter.SetBounds(b.lower, b.upper)
+		b.lower = append(append(b.lower[:0], c.prefix()...), it.query.Lower...)
+		b.upper = append(append(b.upper[:0], c.prefix()...), it.query.Upper...)
+		c.iter.SetBounds(b.lower, b.upper)
 	}
-	b.lower = append(append(b.lower[:0], l.prefix()...), key...)
+	b.lower = append(append(b.lower[:0], c.prefix()...), key...)
 	switch {
 	case it.exact:
-		return l.arrived(l.iter.SeekPrefixGE(b.lower))
+		return c.arrived(c.iter.SeekPrefixGE(b.lower))
 	case it.reverse:
-		return l.arrived(l.iter.SeekLT(b.lower))
+		return c.arrived(c.iter.SeekLT(b.lower))
 	}
-	return l.arrived(l.iter.SeekGE(b.lower))
+	return c.arrived(c.iter.SeekGE(b.lower))
 }
 
-func (l *leg) arrived(found bool) (bool, error) {
+func (c *child) arrived(found bool) (bool, error) {
 	if !found {
-		return false, l.iter.Error()
+		return false, c.iter.Error()
 	}
-	l.key = l.iter.Key()[len(l.prefix()):]
+	c.key = c.iter.Key()[len(c.prefix()):]
 	return true, nil
 }
 
-// borrow returns an iterator of Pebble that no leg holds. Most legs of a short read find
+// borrow returns an iterator of Pebble that no child holds. Most children of a short read find
 // nothing, and give theirs back at once.
 func (it *Iter) borrow() (*pebble.Iterator, error) {
 	if n := len(it.unused); n > 0 {
@@ -244,71 +244,71 @@ func (it *Iter) ruledOut(src *source) bool {
 	return lacks
 }
 
-func (it *Iter) seekPacks(l *leg, key []byte) (found bool, err error) {
-	if !it.reusePack(l, key) {
-		found, err = it.loadPack(l, key, false)
+func (it *Iter) seekPacks(c *child, key []byte) (found bool, err error) {
+	if !it.reusePack(c, key) {
+		found, err = it.loadPack(c, key, false)
 		if err == nil && !found && it.reverse {
-			found, err = it.loadPack(l, key, true)
+			found, err = it.loadPack(c, key, true)
 		}
 		if !found {
 			return false, err
 		}
 	}
-	row := l.pack.Search(key)
+	row := c.pack.Search(key)
 	if it.reverse {
 		row--
 	}
-	return it.standAt(l, row)
+	return it.standAt(c, row)
 }
 
-// reusePack gives a leg a decoded pack that has rows on both sides of a key, if there is one.
-func (it *Iter) reusePack(l *leg, key []byte) bool {
+// reusePack gives a child a decoded pack that has rows on both sides of a key, if there is one.
+func (it *Iter) reusePack(c *child, key []byte) bool {
 	around := func(p *pack.Pack) bool {
 		return p.Len() > 0 && bytes.Compare(p.Key(0), key) <= 0 && bytes.Compare(key, lastKey(p)) <= 0
 	}
-	if l.pack != nil {
-		return around(l.pack)
+	if c.pack != nil {
+		return around(c.pack)
 	}
-	i := slices.IndexFunc(it.decoded, func(d decodedPack) bool { return d.source == l.source && around(d.Pack) })
+	i := slices.IndexFunc(it.decoded, func(d decodedPack) bool { return d.source == c.source && around(d.Pack) })
 	if i < 0 {
 		return false
 	}
-	l.pack = it.decoded[i].Pack
+	c.pack = it.decoded[i].Pack
 	it.decoded = slices.Delete(it.decoded, i, i+1)
 	return true
 }
 
-// standAt moves a leg to a row of its pack. One step beyond either end leads into the next pack.
-func (it *Iter) standAt(l *leg, row int) (found bool, err error) {
+// standAt moves a child to a row of its pack. One step beyond either end leads into the next pack.
+func (it *Iter) standAt(c *child, row int) (found bool, err error) {
 	switch {
 	case row < 0:
-		if found, err = it.loadPack(l, l.pack.Key(0), true); !found {
+		if found, err = it.loadPack(c, c.pack.Key(0), true); !found {
 			return false, err
 		}
-		row = l.pack.Len() - 1
-	case row == l.pack.Len():
-		l.bound = append(append(l.bound[:0], lastKey(l.pack)...), 0)
-		if found, err = it.loadPack(l, l.bound, false); !found {
+		row = c.pack.Len() - 1
+	case row == c.pack.Len():
+		c.bound = append(append(c.bound[:0], lastKey(c.pack)...), 0)
+		if found, err = it.loadPack(c, c.bound, false); !found {
 			return false, err
 		}
 		row = 0
 	}
-	l.row, l.key = row, l.pack.Key(row)
+	c.row, c.key = row, c.pack.Key(row)
 	if it.reverse {
-		return bytes.Compare(l.key, it.query.Lower) >= 0, nil
+		return bytes.Compare(c.key, it.query.Lower) >= 0, nil
 	}
-	return bytes.Compare(l.key, it.query.Upper) < 0, nil
+	return bytes.Compare(c.key, it.query.Upper) < 0, nil
 }
 
 // loadPack decodes the first pack that ends at or after a key, or the last that ends before it.
 // found is false if that has no rows in the bounds.
-func (it *Iter) loadPack(l *leg, key []byte, back bool) (found bool, err error) {
+func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error) {
 	iter, err := it.packIter()
 	if err != nil {
 		return false, err
 	}
 	b := &it.scratch
-	b.lower, b.upper = append(b.lower[:0], l.prefix()...), append(b.upper[:0], l.prefix()...)
+	b.lower, b.upper = append(b.lower[:0], c.prefix()...), append(b.upper[:0], c.prefix()...)
 	if back {
 		b.lower, b.upper = append(b.lower, it.query.Lower...), append(b.upper, key...)
 	} else {
@@ -326,10 +326,10 @@ func (it *Iter) loadPack(l *leg, key []byte, back bool) (found bool, err error) 
 	if !found {
 		return false, iter.Error()
 	}
-	if l.pack == nil {
-		l.pack = packs.Get().(*pack.Pack)
+	if c.pack == nil {
+		c.pack = packs.Get().(*pack.Pack)
 	}
-	err = decodePack(l.pack, iter)
+	err = decodePack(c.pack, iter)
 	return err == nil, err
 }
 
