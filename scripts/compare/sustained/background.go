@@ -26,15 +26,26 @@ const backgroundLimit = 15 * time.Minute
 func (d *side) awaitCompactions(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, backgroundLimit, fmt.Errorf("compactions and merges did not end in %s", backgroundLimit))
 	defer cancel()
-	for {
-		if err := d.AwaitQuiet(ctx, time.Minute); err != nil {
+	// It asks the nodes, and does not wait for their CPU to fall: throttled work may never end, and
+	// would be charged for the whole wait. One look could fall between two compactions.
+	const interval, looks = 150 * time.Millisecond, 2
+	for quiet := 0; quiet < looks; {
+		if err := servers.Sleep(ctx, interval); err != nil {
 			return err
 		}
 		metrics, err := d.Metrics(ctx)
-		if err != nil || metrics[metricCompactions]+metrics[metricSealPending] == 0 {
+		if err != nil {
 			return err
 		}
+		quiet++
+		if metrics[metricCompactions]+metrics[metricSealPending] > 0 {
+			quiet = 0
+			if err := servers.Sleep(ctx, 3*interval); err != nil { // a scrape costs CPU too
+				return err
+			}
+		}
 	}
+	return d.Check()
 }
 
 // awaitMerges also waits for the last merges, which a node begins after ten seconds without writes.
