@@ -142,3 +142,31 @@ func TestDeletedPartitionDoesNotWaitForHashing(t *testing.T) {
 		}
 	})
 }
+
+// TestRoundDoesNotWaitForARest: a range has neither a baseline nor a root, since its leaf was written
+// after it was hashed. Tombstone GC must not wait until the range has been deferred for five minutes.
+func TestRoundDoesNotWaitForARest(t *testing.T) {
+	bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+		s := &steady{cluster: c, t: t, stop: c.start(t)}
+		defer func() { s.stop() }()
+		var rows [][]byte
+		for s.next < 200 {
+			s.next++
+			rows = append(rows, rowOfOneDay(t, s.next))
+		}
+		for _, n := range c.nodes {
+			n.apply(t, rows[1:]...)
+		}
+		time.Sleep(45 * time.Second) // the leaf is hashed, and no baseline is saved
+		for _, n := range c.nodes {
+			n.apply(t, rows[0])
+		}
+		s.restart(a, a.fs)
+		time.Sleep(time.Minute)
+		for _, n := range c.nodes {
+			if age := n.ae.Status().Tables[0].OldestUnverified; age > 25*time.Second {
+				t.Errorf("node %d has a range that was last verified %s ago", n.number, age)
+			}
+		}
+	})
+}

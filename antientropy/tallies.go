@@ -3,6 +3,7 @@ package antientropy
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"slices"
 	"sync"
 	"time"
@@ -40,6 +41,7 @@ type link struct {
 	sums      tally.Pair
 	verified  bool // by the last sample
 	idle      bool // the roots were equal after the last sample: no other is needed until one changes
+	waited    uint // samples in a row for which only equal roots could have spared a full session
 	purged    purgedSpans
 }
 
@@ -200,7 +202,12 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 		}
 		s := &samples[next]
 		var point tally.Point
-		a.links.with(v, r, peer, func(l *link) { alike[i], point = l.judge(s, alike[i]) })
+		a.links.with(v, r, peer, func(l *link) {
+			alike[i], point = l.judge(s, alike[i])
+			if l.wantsHashes() {
+				a.hashing.endRests[r.id].Store(true)
+			}
+		})
 		if point.Mark != 0 {
 			a.creditSums(v, r, peer, point, alike[i])
 			advances = append(advances, tally.Advance{Range: q.Ranges[next], Epoch: s.Own.Epoch, Mark: point.Mark})
@@ -238,7 +245,8 @@ func (a *AntiEntropy) creditSums(v *schema.View, r shared, peer ring.NodeID, poi
 // make of the range, and the point up to which it is verified, if any. Hashes of what is stored
 // overrule sums of what was applied.
 func (l *link) judge(s *tally.Sample, roots message.Likeness) (message.Likeness, tally.Point) {
-	l.verified, l.idle = false, false
+	waited := l.waited
+	l.verified, l.idle, l.waited = false, false, 0
 	switch {
 	case !s.Valid():
 	case roots == message.Alike:
@@ -248,13 +256,21 @@ func (l *link) judge(s *tally.Sample, roots message.Likeness) (message.Likeness,
 	case roots == message.Unsettled:
 		verdict, point := l.sums.Observe(s)
 		l.verified = verdict == tally.Verified
-		if verdict == tally.Diverged && s.HasBaselines() { // else a session would read all: the range may yet settle
+		if verdict != tally.Diverged {
+			return roots, point
+		}
+		if s.HasBaselines() {
 			return message.Different, point
 		}
-		return roots, point
+		l.waited = waited + 1 // a session would read all, and the range may yet settle
 	}
 	return roots, tally.Point{}
 }
+
+// wantsHashes reports whether the rests of the range's leaves are to end. A range that waits for
+// its roots cannot settle while a leaf rests, and tombstone GC on all nodes waits with it. The
+// intervals double, so that a leaf that is written again and again is read only a few times.
+func (l *link) wantsHashes() bool { return bits.OnesCount(l.waited) == 1 }
 
 // saveBaselines is a job of Run.
 func (a *AntiEntropy) saveBaselines(ctx context.Context) (idle time.Duration, err error) {
