@@ -156,6 +156,7 @@ func (b *backups) prove(ctx context.Context, w *workload) (*livebackup.Result, e
 		read.Return = w.cluster.Elapsed()
 		reads = append(reads, read)
 	}
+	w.history.awaitInFlight()
 	writes := slices.DeleteFunc(slices.Clone(w.history.Ops()), func(o Op) bool { return o.Kind == Get || o.Kind == List })
 	for i, v := range Check(append(writes, reads...)) {
 		if i < 5 {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 )
@@ -91,8 +92,37 @@ func (o Op) String() string {
 
 // History is the record of a run. It is safe for concurrent use.
 type History struct {
-	mu  sync.Mutex // guards the fields below
-	ops []Op
+	mu       sync.Mutex // guards the fields below
+	ops      []Op
+	inFlight map[chan struct{}]struct{} // each is closed when its operation has ended
+}
+
+// begin notes that an operation is in flight. Call end after Add, or in its place.
+func (h *History) begin() (end func()) {
+	ended := make(chan struct{})
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.inFlight == nil {
+		h.inFlight = map[chan struct{}]struct{}{}
+	}
+	h.inFlight[ended] = struct{}{}
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.inFlight, ended)
+		close(ended)
+	}
+}
+
+// awaitInFlight waits for the operations that have begun so far. A write can be read long before
+// its client has a response, so a history that is judged while clients work needs them too.
+func (h *History) awaitInFlight() {
+	h.mu.Lock()
+	inFlight := maps.Clone(h.inFlight)
+	h.mu.Unlock()
+	for ended := range inFlight {
+		<-ended
+	}
 }
 
 // Add records an operation.

@@ -228,6 +228,7 @@ func stamp(register int, session int64) (timestamp int64, byServer bool) {
 
 // perform runs an operation and records it.
 func (w *workload) perform(ctx context.Context, c *client, o *Op) {
+	defer w.history.begin()()
 	astray := &w.cluster.machines[o.Node].astray
 	o.Call, o.Astray, o.Datacenter = w.cluster.Elapsed(), astray.Load() > 0, w.cluster.machines[o.Node].datacenter
 	if o.Kind == Get || o.Kind == List {
