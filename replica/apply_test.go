@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -155,11 +156,24 @@ func TestNoApplyStraddlesAVersion(t *testing.T) {
 	}
 }
 
+// counts counts the rows of the first partitions, which may have outgrown one page.
 func (f *fixture) counts(t *testing.T, partitions int) int {
 	t.Helper()
 	n := 0
 	for i := range partitions {
-		n += f.count(t, kit.Rows.ID, fmt.Sprint("w", i))
+		read := wire.ReadRequest{Version: f.View().Version.Number, Table: kit.Rows.ID, Partition: fmt.Append(nil, "w", i)}
+		for more := true; more; {
+			page := f.Read(t.Context(), peer, &read)
+			if page.Verdict.Code != wire.OK {
+				t.Fatalf("read: %v", page.Verdict.Err())
+			}
+			var last []byte
+			for rest := page.Rows; len(rest) > 0; {
+				last, _, rest, _ = record.NextEntry(rest)
+			}
+			n += page.Live
+			more, read.Start = page.More, append(bytes.Clone(last), 0)
+		}
 	}
 	return n
 }
