@@ -154,6 +154,7 @@ func (b *backups) prove(ctx context.Context, w *workload) (*livebackup.Result, e
 		read.Level = "each_quorum"
 		read.Call = began
 		read.Return = w.cluster.Elapsed()
+		w.noteWritten(&read)
 		reads = append(reads, read)
 	}
 	w.history.awaitInFlight()

@@ -207,7 +207,7 @@ func checkRead(key string, r, floor *Op, byValue map[string]*Op, writes []*Op) *
 	case r.Timestamp != 0 && w.Timestamp != 0 && r.Timestamp != w.Timestamp:
 		return &Violation{NothingMadeUp, key, fmt.Sprintf("%v has another timestamp than %v", r, w)}
 	}
-	if w.TTL > 0 && !w.Astray && !r.Astray && w.Return+w.TTL+expirySkew < r.Call {
+	if w.TTL > 0 && !w.Astray && !r.Astray && latestStart(w, r)+w.TTL+expirySkew < r.Call {
 		return &Violation{NothingBack, key, fmt.Sprintf("%v has expired: %v", r, w)}
 	}
 	if w.Timestamp == 0 { // stamped by a server that did not answer: the read tells
@@ -222,6 +222,15 @@ func checkRead(key string, r, floor *Op, byValue map[string]*Op, writes []*Op) *
 		return &Violation{NothingLost, key, fmt.Sprintf("%v shows %v, which is older than %v", r, w, floor)}
 	}
 	return nil
+}
+
+// latestStart is when the TTL of a write that a read shows has begun at the latest. A node may get
+// to a request long after its client has given up, such as after a pause: the timestamp tells when.
+func latestStart(w, r *Op) time.Duration {
+	if w.Result == Unknown {
+		return max(w.Return, r.Written)
+	}
+	return w.Return
 }
 
 // hidden reports whether a delete that may have happened, or a value that may have

@@ -40,6 +40,12 @@ func brief(o Op) Op {
 	return o
 }
 
+// writtenLate is a read of a value that was stamped after 45 seconds.
+func writtenLate(o Op) Op {
+	o.Written = 45 * time.Second
+	return o
+}
+
 func astray(o Op) Op {
 	o.Astray = true
 	return o
@@ -118,6 +124,9 @@ func TestCheckersOnPlantedHistories(t *testing.T) {
 		{"expired too early", []Op{brief(op(Put, "a", 1, 0, 1, OK)), op(Get, "", 0, 10_000, 10_001, OK)}, NothingLost},
 		{"not expired", []Op{brief(op(Put, "a", 1, 0, 1, OK)), op(Get, "a", 1, 90_000, 90_001, OK)}, NothingBack},
 		{"an older value comes back after an expiry", []Op{op(Put, "a", 1, 0, 1, OK), brief(op(Put, "b", 2, 2, 3, OK)), op(Get, "a", 1, 90_000, 90_001, OK)}, NothingBack},
+		{"an unknown write that arrived late lives longer", []Op{brief(op(Put, "a", 0, 0, 1, Unknown)), writtenLate(op(Get, "a", 1, 90_000, 90_001, OK))}, ""},
+		{"but it expires too", []Op{brief(op(Put, "a", 0, 0, 1, Unknown)), writtenLate(op(Get, "a", 1, 120_000, 120_001, OK))}, NothingBack},
+		{"an acknowledged write cannot arrive late", []Op{brief(op(Put, "a", 1, 0, 1, OK)), writtenLate(op(Get, "a", 1, 90_000, 90_001, OK))}, NothingBack},
 		{"an unknown write has expired", []Op{op(Put, "a", 1, 0, 1, OK), brief(op(Put, "b", 2, 2, 3, Unknown)), op(Get, "", 0, 90_000, 90_001, OK)}, ""},
 		{"cleared", []Op{op(Append, "a", 1, 0, 1, OK), op(Clear, "", 2, 2, 3, OK), op(Append, "b", 3, 4, 5, OK), list(6, 7, "b")}, ""},
 		{"cleared event comes back", []Op{op(Append, "a", 1, 0, 1, OK), op(Clear, "", 2, 2, 3, OK), list(6, 7, "a")}, NothingBack},

@@ -49,6 +49,7 @@ type Op struct {
 	Clock        int64         // of the answer to a write: Dunlin-Clock; 0 when unknown
 	Stamped      bool          // the server chose the write's timestamp
 	Ahead        time.Duration // of a write that a server has stamped: of the true time
+	Written      time.Duration // of a value read: its timestamp, since the run began
 	Level        string
 	Datacenter   string        // the node's, where there are two
 	Sloppy       bool          // of a write: other nodes may hold it

@@ -237,11 +237,19 @@ func (w *workload) perform(ctx context.Context, c *client, o *Op) {
 		c.write(ctx, o)
 	}
 	o.Return, o.Astray = w.cluster.Elapsed(), o.Astray || astray.Load() > 0
+	w.noteWritten(o)
 	if o.Stamped && o.Timestamp != 0 {
 		o.Ahead = time.Until(time.UnixMicro(o.Timestamp))
 	}
 	if ctx.Err() == nil || o.Result == OK || (o.Kind != Get && o.Kind != List) {
 		w.history.Add(*o)
+	}
+}
+
+// noteWritten sets Op.Written.
+func (w *workload) noteWritten(o *Op) {
+	if o.Kind == Get && o.Timestamp != 0 {
+		o.Written = time.UnixMicro(o.Timestamp).Sub(w.cluster.begin)
 	}
 }
 
