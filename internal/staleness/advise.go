@@ -181,7 +181,7 @@ func (r *Report) whyRejected(p *Pair) string {
 	case r.StaleSeconds == 0:
 		return "Reads can be stale."
 	case !r.WorstCase.caughtUp():
-		return "A replica is behind or silent, so reads can be staler than any sample shows."
+		return "A replica is behind, silent or not yet compared, so reads can be staler than any sample shows."
 	case p.Bound.State == BoundUnbounded:
 		return "Too many writes missed a replica."
 	case p.Bound.State == BoundUnknown:
@@ -219,7 +219,7 @@ func (r *Report) explain(sloppy bool) string {
 	case r.StaleSeconds == 0:
 		return reason
 	case !r.WorstCase.caughtUp():
-		return reason + " Only pairs that overlap qualify while a replica is behind or silent."
+		return reason + " Only pairs that overlap qualify while a replica is behind, silent or not yet compared."
 	case slices.ContainsFunc(r.Pairs, func(p Pair) bool { return p.Bound.State == BoundUnknown }):
 		return reason + fmt.Sprintf(" Other pairs may qualify once there are %d samples, or at a lower percentile.", r.SamplesNeeded)
 	}
