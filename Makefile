@@ -79,7 +79,7 @@ compat: ## hold this tree against each release in scripts/compat/releases: Go AP
 
 .PHONY: race
 race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./admin ./internal/console ./internal/backup ./internal/backupread ./internal/livebackup ./internal/tablemetrics ./internal/admission ./internal/conformance ./internal/workers
+	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./admin ./internal/console ./internal/backup ./internal/backupread ./internal/livebackup ./internal/tablemetrics ./internal/admission ./internal/conformance ./internal/workers ./internal/runs/... ./internal/sampling ./internal/stalecheck
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults
