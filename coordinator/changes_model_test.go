@@ -50,6 +50,28 @@ func TestMarksAreTrue(t *testing.T) {
 	}
 }
 
+// TestReadAmongReplicas: the read that settles a disputed row must not turn to another replica.
+func TestReadAmongReplicas(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &schedule{t: t, view: kit.Cluster(t, kit.Members(3), 3).View()}
+		for i := range 3 {
+			m := &machine{schedule: s, id: kit.Node(i + 1), fs: vfs.NewCrashableMem()}
+			s.machine = append(s.machine, m)
+			m.start()
+			defer m.running().stop()
+		}
+		req := ReadRequest{Table: s.view.Table(schema.EventsTable), Partition: []byte("s"), among: []ring.NodeID{kit.Node(2), kit.Node(3)}}
+		r, err := s.machine[0].running().coordinator.newReader(t.Context(), time.Now().Add(time.Second), s.view, &req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.stop()
+		if len(r.candidates) != 2 || r.candidates[0].id == kit.Node(1) || r.candidates[1].id == kit.Node(1) {
+			t.Errorf("a read among nodes 2 and 3 may ask %+v", r.candidates)
+		}
+	})
+}
+
 // schedule is three machines, and what their clients know.
 type schedule struct {
 	t       *testing.T

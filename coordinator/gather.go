@@ -32,7 +32,8 @@ type distance struct{ rank, step int }
 
 // candidates returns the replicas that a level's sets count and that can be reached, nearest
 // first, and the sets by their places there.
-func (c *Coordinator) candidates(l quorum.Level, at *quorum.Place) ([]candidate, quorum.Sets, error) {
+// If among names replicas, no others count.
+func (c *Coordinator) candidates(l quorum.Level, at *quorum.Place, among ...ring.NodeID) ([]candidate, quorum.Sets, error) {
 	sets, err := l.Reads(make(quorum.Sets, 0, 2), at)
 	if err != nil {
 		return nil, nil, err
@@ -45,7 +46,11 @@ func (c *Coordinator) candidates(l quorum.Level, at *quorum.Place) ([]candidate,
 	now, counted, writers := time.Now(), sets.Members(), at.Ring.Writers(at.Placement, at.Range)
 	near := make([]candidate, 0, counted.Len())
 	for i := range counted.All() {
-		if m := at.Ring.Member(writers[i]); m.ID == c.env.Self || c.env.Liveness.Reachable(m.ID) {
+		m := at.Ring.Member(writers[i])
+		if len(among) > 0 && !slices.Contains(among, m.ID) {
+			continue
+		}
+		if m.ID == c.env.Self || c.env.Liveness.Reachable(m.ID) {
 			reachable.Add(i)
 			near = append(near, candidate{id: m.ID, place: i, distance: c.distance(&self, m, now)})
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -41,6 +42,8 @@ type ReadRequest struct {
 	// which also are the most.
 	MaxRows, MaxBytes int
 	Options           ReadOptions
+
+	among []ring.NodeID // the only replicas that may be asked; nil: all
 }
 
 // Row is one visible row of an answer.

@@ -44,7 +44,7 @@ func (c *Coordinator) newReader(ctx context.Context, deadline time.Time, view *s
 	tok := token.Of(req.Partition)
 	candidates, sets, err := c.candidates(req.Options.Level, &quorum.Place{
 		Ring: view.Ring, Placement: req.Table.Placement, Range: tok.Range(), Self: c.env.Self,
-	})
+	}, req.among...)
 	if err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ type share struct {
 	last    []byte // the key at which a limit has ended it, with more
 	more    bool
 	missing []ring.NodeID // why it stands
+	closed  []ring.NodeID // that answered last, and so count no more appends up to mark
 	err     error
 }
 
@@ -83,6 +84,7 @@ func (x *share) ask(ctx context.Context, q wire.ChangesRequest, digests bool) (a
 		})
 	}
 	var heard, data quorum.Replicas
+	x.closed = nil
 	for i := range g.choose(0).All() {
 		ask(i, digests && g.asked != 0)
 	}
@@ -102,6 +104,7 @@ func (x *share) ask(ctx context.Context, q wire.ChangesRequest, digests bool) (a
 			continue
 		}
 		a := &reply.answer
+		x.closed = append(x.closed, candidates[reply.candidate].id)
 		now := s.c.env.Clock.Last()
 		s.c.delays.Note(now, hlc.Timestamp(a.Delay))
 		if heard.Add(reply.candidate); !reply.digest {
@@ -233,6 +236,9 @@ func (x *share) take(rest []byte, without disputes) error {
 
 // settle reads the first disputed rows, as many as are of one partition, and returns how many
 // they were.
+//
+// Any quorum may show a row, which lets the read hedge. But only the replicas that have closed the
+// slice can show that it lacks one. Another may still get the row, and complete its quorum.
 func (x *share) settle(ctx context.Context, open disputes) (n int, err error) {
 	first, err := record.ParseKey(open[0])
 	if err != nil {
@@ -250,21 +256,32 @@ func (x *share) settle(ctx context.Context, open disputes) (n int, err error) {
 		Table: x.slice.table, Partition: first.Partition, Start: first.Suffix, End: append(slices.Clone(last.Suffix), 0),
 		Options: ReadOptions{Level: x.slice.q.Level},
 	}
+	rows, err := x.readDisputed(ctx, q, open)
+	if err == nil && len(rows) < n {
+		q.among = x.closed
+		rows, err = x.readDisputed(ctx, q, open)
+	}
+	x.rows = append(x.rows, rows...)
+	return n, err
+}
+
+// readDisputed returns the disputed rows that a read finds with an ingest time in the slice.
+func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) (rows []placedRow, err error) {
 	for more := true; more; {
 		result, err := x.slice.c.Read(ctx, &q)
 		if err != nil {
-			return n, err
+			return nil, err
 		}
-		for i := range result.Rows {
-			key, err := x.slice.table.Shape.AppendRowKey(nil, token.Of(q.Partition), q.Partition, result.Rows[i].Suffix)
+		for _, row := range result.Rows {
+			key, err := x.slice.table.Shape.AppendRowKey(nil, token.Of(q.Partition), q.Partition, row.Suffix)
 			if err != nil {
-				return n, errors.Join(errors.New("coordinator: a row that was read has no key"), err)
+				return nil, errors.Join(errors.New("coordinator: a row that was read has no key"), err)
 			}
-			if open.has(key) {
-				x.rows = append(x.rows, placedRow{Changed: Changed{Partition: q.Partition, Row: result.Rows[i]}, key: key})
+			if open.has(key) && row.Row.LastPlace(int64(x.mark)) > int64(x.slice.q.After) {
+				rows = append(rows, placedRow{Changed: Changed{Partition: q.Partition, Row: row}, key: key})
 			}
 		}
 		more, q.Start = result.More, append(slices.Clone(result.End), 0)
 	}
-	return n, nil
+	return rows, nil
 }
