@@ -26,8 +26,14 @@ const (
 	// FeatureSustainedIngest allows sealed runs on disk, and anti-entropy that compares only
 	// what has arrived since the last comparison.
 	FeatureSustainedIngest FeatureLevel = 4
+	// FeatureConditionalWrites allows Paxos state among a table's rows, and the requests that use it.
+	FeatureConditionalWrites FeatureLevel = 5
+	// FeatureCounters allows counter columns. It is the same level.
+	FeatureCounters = FeatureConditionalWrites
+	// FeatureIndexes allows secondary indexes. It is the same level.
+	FeatureIndexes = FeatureConditionalWrites
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureSustainedIngest }
+func NewestFeatureLevel() FeatureLevel { return FeatureConditionalWrites }
