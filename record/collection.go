@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"sort"
 
+	"github.com/dunlindb/dunlin/internal/shard"
 	"github.com/dunlindb/dunlin/types"
 )
 
@@ -14,6 +15,8 @@ import (
 //	map     the key                   the value
 //	list    when it was put in        the element
 //	UDT     the number of the field   the field
+//
+// A counter has a cell for each shard: see package shard.
 
 // AppendPath appends the path of a set's element or a map's key. It is never empty.
 func AppendPath(dst []byte, keyType *types.Type, key []byte) []byte {
@@ -46,6 +49,12 @@ func (r *Row) Value(column uint16, t *types.Type) []byte {
 	switch {
 	case len(cells) == 0:
 		return nil
+	case t.Kind == types.KindCounter:
+		var sum int64
+		for i := range cells {
+			sum += shard.Decode(cells[i].Value).Total
+		}
+		return types.FromInt64(t, sum)
 	case !t.MultiCell():
 		return notNull(cells[0].Value)
 	case t.IsCollection():

@@ -187,7 +187,7 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline} {
+	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateCounters} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

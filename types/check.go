@@ -62,6 +62,7 @@ var wrongSize = map[Kind]string{
 	KindDouble: "Expected 8 or 0 byte value for a double", KindTimestamp: "Expected 8 or 0 byte long for date",
 	KindDate: "Expected 4 byte long for date", KindTime: "Expected 8 byte long for time",
 	KindUUID: "UUID should be 16 or 0 bytes", KindTimeUUID: "TimeUUID should be 16 or 0 bytes",
+	KindCounter: "Expected 8 or 0 byte long",
 }
 
 func (t *Type) checkScalar(v []byte) error {

@@ -10,7 +10,7 @@ import (
 
 func (t *Type) appendScalarKey(dst, v []byte) []byte {
 	switch t.Kind {
-	case KindTinyint, KindSmallint, KindInt, KindBigint, KindTimestamp:
+	case KindTinyint, KindSmallint, KindInt, KindBigint, KindCounter, KindTimestamp:
 		return append(append(dst, v[0]^0x80), v[1:]...)
 	case KindDate, KindTime:
 		return append(dst, v...)
@@ -47,7 +47,7 @@ func (t *Type) takeScalarKey(dst, key []byte, flip byte) (value, rest []byte, ok
 	v := dst[len(dst)-size:]
 	xor(v, flip)
 	switch t.Kind {
-	case KindTinyint, KindSmallint, KindInt, KindBigint, KindTimestamp:
+	case KindTinyint, KindSmallint, KindInt, KindBigint, KindCounter, KindTimestamp:
 		v[0] ^= 0x80
 	case KindFloat, KindDouble:
 		flipFloat(v, v[0] < 0x80)

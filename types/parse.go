@@ -55,7 +55,7 @@ func (t *Type) Parse(text string) ([]byte, error) {
 // javaNames are what Cassandra's messages call the types.
 var javaNames = map[Kind]string{
 	KindBoolean: "boolean", KindTinyint: "byte", KindSmallint: "short", KindInt: "int", KindBigint: "long", KindVarint: "int",
-	KindFloat: "float", KindDouble: "double", KindUUID: "UUID", KindTimeUUID: "UUID", KindInet: "inet address",
+	KindFloat: "float", KindDouble: "double", KindUUID: "UUID", KindTimeUUID: "UUID", KindInet: "inet address", KindCounter: "long",
 }
 
 // parsePlain returns nil if the text is no literal of the type.

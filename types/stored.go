@@ -22,7 +22,7 @@ func (t *Type) Validate() error {
 func (t *Type) validate(depth int, left *int) error {
 	*left--
 	switch {
-	case t == nil || t.Kind < KindText || t.Kind > KindUDT:
+	case t == nil || t.Kind < KindText || t.Kind > KindCounter:
 		return errors.New("unknown type")
 	case depth == 0 || *left < 0:
 		return fmt.Errorf("a type is nested at most %d deep and has at most %d parts", DepthMax, PartsMax)
@@ -32,6 +32,9 @@ func (t *Type) validate(depth int, left *int) error {
 	for _, p := range t.Of {
 		if err := p.validate(depth-1, left); err != nil {
 			return err
+		}
+		if p.Kind == KindCounter {
+			return fmt.Errorf("a %s cannot contain counters", t.Kind)
 		}
 	}
 	return nil
@@ -83,7 +86,7 @@ func (t *Type) UnmarshalJSON(raw []byte) error {
 	if err := json.Unmarshal(raw, into); err != nil {
 		return err
 	}
-	for kind := KindText; kind <= KindUDT; kind++ {
+	for kind := KindText; kind <= KindCounter; kind++ {
 		if kind.String() == s.Kind {
 			*t = Type{kind, s.Frozen, s.Of, s.Keyspace, s.Name, s.Fields}
 			return t.Validate()

@@ -34,6 +34,7 @@ const (
 	KindMap
 	KindTuple
 	KindUDT
+	KindCounter // a bigint that is changed by increments; only a whole column can be one
 )
 
 var kinds = [...]struct {
@@ -46,6 +47,7 @@ var kinds = [...]struct {
 	KindTime: {"time", 8}, KindUUID: {"uuid", 16}, KindTimeUUID: {"timeuuid", 16}, KindInet: {"inet", 0},
 	KindVarint: {"varint", 0}, KindDecimal: {"decimal", 0}, KindDuration: {"duration", 0},
 	KindList: {"list", 0}, KindSet: {"set", 0}, KindMap: {"map", 0}, KindTuple: {"tuple", 0}, KindUDT: {"udt", 0},
+	KindCounter: {"counter", 8},
 }
 
 // String returns the kind's name in CQL.
@@ -86,9 +88,10 @@ var (
 	Varint    = &Type{Kind: KindVarint}
 	Decimal   = &Type{Kind: KindDecimal}
 	Duration  = &Type{Kind: KindDuration}
+	Counter   = &Type{Kind: KindCounter}
 )
 
-// Scalars returns all types that have no parts.
+// Scalars returns all types that have no parts and can be parts of others: all but Counter.
 func Scalars() []*Type {
 	return []*Type{Text, ASCII, Blob, Boolean, Tinyint, Smallint, Int, Bigint, Float, Double,
 		Timestamp, Date, Time, UUID, TimeUUID, Inet, Varint, Decimal, Duration}
@@ -96,8 +99,11 @@ func Scalars() []*Type {
 
 // Named returns the scalar type of a name in lower case, or nil.
 func Named(name string) *Type {
-	if name == "varchar" {
+	switch name {
+	case "varchar":
 		return Text
+	case "counter":
+		return Counter
 	}
 	for _, t := range Scalars() {
 		if t.Kind.String() == name {
@@ -150,14 +156,14 @@ func (t *Type) MultiCell() bool { return !t.Frozen && (t.IsCollection() || t.Kin
 func (t *Type) IsCollection() bool { return t.Kind >= KindList && t.Kind <= KindMap }
 
 // IsScalar reports whether its values have no parts.
-func (t *Type) IsScalar() bool { return t.Kind < KindList }
+func (t *Type) IsScalar() bool { return t.Kind < KindList || t.Kind == KindCounter }
 
 // IsText reports whether it is text or ascii.
 func (t *Type) IsText() bool { return t.Kind == KindText || t.Kind == KindASCII }
 
 // IsInteger reports whether its values are whole numbers.
 func (t *Type) IsInteger() bool {
-	return t.Kind >= KindTinyint && t.Kind <= KindBigint || t.Kind == KindVarint
+	return t.Kind >= KindTinyint && t.Kind <= KindBigint || t.Kind == KindVarint || t.Kind == KindCounter
 }
 
 // IsFloat reports whether it is float or double.

@@ -34,6 +34,9 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.FeatureLevel() < schema.FeatureOfflineTables && d.Schema.HasOffline() {
 		return d, Conflictf(`restoring a table needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}
+	if d.FeatureLevel() < schema.FeatureCounters && slices.ContainsFunc(d.Schema.Tables, (*schema.Table).HasCounters) {
+		return d, Conflictf(`counters need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
+	}
 	d.followGrants(&before)
 	moves := false
 	for _, k := range d.Schema.Keyspaces {

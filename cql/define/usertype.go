@@ -19,7 +19,7 @@ func (p *planner) createType(stmt *parse.CreateType) schema.Change {
 			return s, noKeyspace(n.Keyspace)
 		case s.Type(n.Keyspace, n.Name) != nil:
 			return s, unless(stmt.IfNotExists, wire.Invalidf("A user type with name '%s' already exists", n.Name))
-		case types.Named(n.Name) != nil || n.Name == "counter":
+		case types.Named(n.Name) != nil:
 			// Drivers could not tell the two apart in system_schema.
 			return s, wire.Invalidf("A user type cannot have the name of the native type %s", n.Name)
 		}

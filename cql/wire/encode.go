@@ -107,7 +107,7 @@ var typeIDs = [...]uint16{
 	types.KindDecimal: 0x06, types.KindDouble: 0x07, types.KindFloat: 0x08, types.KindInt: 0x09,
 	types.KindTimestamp: 0x0B, types.KindUUID: 0x0C, types.KindText: 0x0D, types.KindVarint: 0x0E,
 	types.KindTimeUUID: 0x0F, types.KindInet: 0x10, types.KindDate: 0x11, types.KindTime: 0x12,
-	types.KindSmallint: 0x13, types.KindTinyint: 0x14, types.KindDuration: 0x15,
+	types.KindSmallint: 0x13, types.KindTinyint: 0x14, types.KindDuration: 0x15, types.KindCounter: 0x05,
 	types.KindList: 0x20, types.KindMap: 0x21, types.KindSet: 0x22, types.KindUDT: 0x30, types.KindTuple: 0x31,
 }
 

@@ -52,6 +52,7 @@ const (
 	WriteBatch         WriteType = "BATCH"
 	WriteUnloggedBatch WriteType = "UNLOGGED_BATCH"
 	WriteBatchLog      WriteType = "BATCH_LOG"
+	WriteCounter       WriteType = "COUNTER"
 )
 
 // Error is an error as a client is told it. Its code says which of the other fields are sent.
