@@ -284,7 +284,7 @@ func (a *AntiEntropy) account(v *schema.View, parts []message.Part, rows []byte)
 // with another payload.
 func (a *AntiEntropy) reportConflicts(v *schema.View, l record.Leaf, rows []byte) error {
 	t := v.Table(l.Table)
-	if t == nil || !t.AppendOnly || l.Space == record.SpaceHeads {
+	if t == nil || !t.AppendOnly || l.Space != t.Shape.Space() {
 		return nil
 	}
 	n, example, err := tree.Conflicts(a.env.Engine, l, rows)

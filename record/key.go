@@ -17,6 +17,7 @@ const (
 	SpaceHeads   Space = 0 // partition heads: partition and range deletions, static row
 	SpaceRows    Space = 1 // rows of a table without windows
 	SpaceWindows Space = 2 // rows of a windowed table; the key has a window
+	SpacePaxos   Space = 3 // the state of conditional writes: a row for each partition, which no head hides
 )
 
 // Shape is what keys need to know of a table.
@@ -142,7 +143,7 @@ func ParseKey(b []byte) (Key, error) {
 	k := Key{Table: binary.BigEndian.Uint32(b), Space: Space(b[4])}
 	b = b[prefixSize:]
 	switch k.Space {
-	case SpaceHeads, SpaceRows:
+	case SpaceHeads, SpaceRows, SpacePaxos:
 	case SpaceWindows:
 		if len(b) < windowSize {
 			return Key{}, fmt.Errorf("record: key ends in its window: %w", ErrCorrupt)
@@ -158,7 +159,7 @@ func ParseKey(b []byte) (Key, error) {
 	k.Token = token.FromOrdinal(binary.BigEndian.Uint64(b))
 	n := int(binary.BigEndian.Uint16(b[tokenSize:]))
 	b = b[tokenSize+pkLenSize:]
-	if len(b) < n || (k.Space == SpaceHeads && len(b) > n) {
+	if len(b) < n || ((k.Space == SpaceHeads || k.Space == SpacePaxos) && len(b) > n) {
 		return Key{}, fmt.Errorf("record: key's partition key has a wrong length: %w", ErrCorrupt)
 	}
 	k.Partition, k.Suffix = b[:n:n], b[n:]
@@ -175,7 +176,7 @@ func KeyTable(key []byte) (uint32, bool) {
 
 // KeySpace returns the space of a key, without looking at the rest.
 func KeySpace(key []byte) (Space, bool) {
-	if len(key) < prefixSize || key[4] > byte(SpaceWindows) {
+	if len(key) < prefixSize || key[4] > byte(SpacePaxos) {
 		return 0, false
 	}
 	return Space(key[4]), true

@@ -72,7 +72,7 @@ func ParseLeaf(b []byte) (Leaf, error) {
 	}
 	l := Leaf{Range: token.RangeID(binary.BigEndian.Uint16(b)), Table: binary.BigEndian.Uint32(b[2:]), Space: Space(b[6])}
 	last := binary.BigEndian.Uint32(b[7:])
-	if l.Range >= token.Ranges || l.Space > SpaceWindows || l.Space != SpaceWindows && last >= Parts {
+	if l.Range >= token.Ranges || l.Space > SpacePaxos || l.Space != SpaceWindows && last >= Parts {
 		return Leaf{}, fmt.Errorf("record: leaf %x: %w", b, ErrCorrupt)
 	}
 	if l.Space == SpaceWindows {

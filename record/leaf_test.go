@@ -106,7 +106,7 @@ func TestLeafEncoding(t *testing.T) {
 			t.Errorf("%+v against %+v: %d, the encodings %d", a, b, got, want)
 		}
 	})
-	for _, bad := range [][]byte{nil, make([]byte, LeafSize-1), {4, 0, 0, 0, 0, 1, 1, 0, 0, 0, 0}, {0, 0, 0, 0, 0, 1, 3, 0, 0, 0, 0}, {0, 0, 0, 0, 0, 1, 1, 0, 0, 0, Parts}} {
+	for _, bad := range [][]byte{nil, make([]byte, LeafSize-1), {4, 0, 0, 0, 0, 1, 1, 0, 0, 0, 0}, {0, 0, 0, 0, 0, 1, 4, 0, 0, 0, 0}, {0, 0, 0, 0, 0, 1, 1, 0, 0, 0, Parts}} {
 		if l, err := ParseLeaf(bad); err == nil {
 			t.Errorf("%x is read as %+v", bad, l)
 		}

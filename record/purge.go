@@ -171,6 +171,9 @@ func Frees(space Space, fragment []byte) bool {
 		var h Head
 		return DecodeHead(fragment, &h) == nil && h.Static.deletes() && !h.IsZero()
 	}
+	if space == SpacePaxos {
+		return false // a promise is a tombstone, but deletes nothing
+	}
 	if len(fragment) > 1 && fragment[1]&rowLive != 0 {
 		return false // most rows
 	}

@@ -19,11 +19,11 @@ import (
 // written after a hash, so no crash can leave a clean record of other rows. Rows
 // after that one find a bit in memory and cost a look at it.
 type marks struct {
-	ranges *rangeMarks                                  // of the whole replica
-	sets   [record.SpaceWindows + 1]map[uint64]*leafSet // by setKey
-	tables map[uint32][]*leafSet                        // the same, by table
-	list   []*leafSet                                   // the same, in the order in which they came up
-	shown  sync.Map                                     // the same, for any goroutine
+	ranges *rangeMarks                                // of the whole replica
+	sets   [record.SpacePaxos + 1]map[uint64]*leafSet // by setKey
+	tables map[uint32][]*leafSet                      // the same, by table
+	list   []*leafSet                                 // the same, in the order in which they came up
+	shown  sync.Map                                   // the same, for any goroutine
 
 	prefix []byte                 // what the keys at hand begin with
 	parts  uint8                  // of a part's bits those that tell their leaves apart

@@ -26,6 +26,9 @@ type Batch struct {
 	hot     []hotKey      // what the counter has found
 	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
 	removed []Span        // by DeleteRange
+
+	reads map[string]batchRead // by Get
+	sync  bool                 // whatever the durability
 }
 
 func (e *Engine) newBatch() *Batch {
@@ -65,6 +68,7 @@ func (b *Batch) sort() {
 		b.engine.countUnflushed(b.rows)
 	}
 	clear(b.rows)
+	clear(b.reads)
 	b.rows, b.size = b.rows[:0], 0
 }
 

@@ -63,6 +63,7 @@ type committed struct {
 	// applied says that the batch needs its SyncWait. The batch cannot tell: Pebble empties
 	// one that is larger than half a memtable when it applies it.
 	applied bool
+	synced  bool // it is answered only once it is on disk
 }
 
 // exclusive is an item that runs alone, between two batches.
@@ -217,7 +218,8 @@ func (c *committer) commitAll() {
 		if batch.failed == nil {
 			it.Stage(batch)
 		}
-		if batch.b.Len()+batch.size >= batchBytesMax {
+		// Batch.Get does not see removals, so the next item gets a batch of its own.
+		if batch.b.Len()+batch.size >= batchBytesMax || len(batch.removed) > 0 {
 			c.commit(batch, i+1)
 			batch = c.newBatch()
 		}
@@ -273,12 +275,20 @@ func (c *committer) commit(b *Batch, end int) {
 	}
 	c.noteNewest(b)
 	done := committed{batch: b.b, items: c.items[c.handed:end], begun: time.Now(), err: b.failed}
+	apply := c.engine.apply
+	done.synced = c.engine.cfg.Durability != Periodic
+	if b.sync && !done.synced {
+		apply, done.synced = c.engine.applySynced, true
+		if b.b.Empty() {
+			_ = b.b.LogData(nil, nil) // something to sync; it fails only for a batch that is too large
+		}
+	}
 	if done.err == nil && !b.b.Empty() {
 		c.engine.metrics.batchBytes.Observe(float64(b.b.Len()))
 		c.engine.written.Add(uint64(b.b.Count()))
 		c.engine.disk.wrote(b.b.Len())
 		c.engine.pressure.look(done.begun)
-		if err := c.engine.applyBatch(b, c.engine.apply); err != nil {
+		if err := c.engine.applyBatch(b, apply); err != nil {
 			done.err = fmt.Errorf("storage: commit: %w", err)
 		} else {
 			done.applied = true
@@ -295,7 +305,7 @@ func (c *committer) answer() {
 		err := done.err
 		if done.batch != nil {
 			if done.applied {
-				err = c.engine.settle(done.batch)
+				err = c.engine.settle(done.batch, done.synced)
 				c.engine.metrics.commitSeconds.Observe(time.Since(done.begun).Seconds())
 			}
 			_ = done.batch.Close() // after SyncWait; closing only returns it to its pool
@@ -324,20 +334,25 @@ func (c *committer) answer() {
 // marked experimental; Apply(batch, Sync) would be the other way). With periodic
 // durability the syncer follows within its interval.
 func (e *Engine) apply(b *pebble.Batch) error {
-	e.bulkKeys.noteBatch(b)
-	if e.cfg.Durability == Periodic {
-		err := e.rows.Apply(b, pebble.NoSync)
-		e.syncer.dirty()
-		return err
+	if e.cfg.Durability != Periodic {
+		return e.applySynced(b)
 	}
+	e.bulkKeys.noteBatch(b)
+	err := e.rows.Apply(b, pebble.NoSync)
+	e.syncer.dirty()
+	return err
+}
+
+func (e *Engine) applySynced(b *pebble.Batch) error {
+	e.bulkKeys.noteBatch(b)
 	return e.rows.ApplyNoSyncWait(b, pebble.Sync)
 }
 
 // settle waits until an applied batch is as durable as it has to be. After a
 // failed sync nobody knows what the log holds, and Pebble, which ends the process
 // in Apply, only returns the error here.
-func (e *Engine) settle(b *pebble.Batch) error {
-	if e.cfg.Durability == Periodic {
+func (e *Engine) settle(b *pebble.Batch, synced bool) error {
+	if !synced {
 		return nil
 	}
 	err := b.SyncWait()

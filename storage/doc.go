@@ -20,6 +20,7 @@
 // Invariants:
 //   - Rows are written blind, as merge operands; the merger is pure, clock-free and
 //     total, and never drops a key.
+//   - An item may read before it writes (Batch.Get): it sees all items before it.
 //   - A key that is written often is replaced by its merge, and a head with many range
 //     tombstones is cached: see hotKeys. So whatever replaces or removes keys goes through a
 //     Batch or through Cut.

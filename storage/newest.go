@@ -122,7 +122,7 @@ func (writtenAfter) SyntheticSuffixIntersects([]byte, []byte) (bool, error) { re
 
 // latest is a row's part in newest.
 func latest(key, fragment []byte) int64 {
-	if space, _ := record.KeySpace(key); space == record.SpaceHeads {
+	if space, _ := record.KeySpace(key); space == record.SpaceHeads || space == record.SpacePaxos {
 		return 0
 	}
 	return record.Latest(fragment)

@@ -124,7 +124,7 @@ func (e *Engine) Sample(table uint32) (bytes map[string]uint64, err error) {
 	bytes = map[string]uint64{}
 	for _, level := range levels {
 		for _, t := range level {
-			if k, err := record.ParseKey(runs.Logical(t.Smallest.UserKey)); err == nil && k.Table == table && k.Space != record.SpaceHeads {
+			if k, err := record.ParseKey(runs.Logical(t.Smallest.UserKey)); err == nil && k.Table == table && k.Space != record.SpaceHeads && k.Space != record.SpacePaxos {
 				bytes[string(k.Partition)] += t.Size
 			}
 		}

@@ -48,6 +48,9 @@ func NewWalker(e *Engine) *Walker { return &Walker{engine: e} }
 func (w *Walker) Begin(q WalkRequest) (err error) {
 	w.q, w.rows, w.heads, w.began, w.err, w.partition = q, nil, headFinder{}, false, nil, w.partition[:0]
 	w.canon.Horizon, w.canon.Expired, w.canon.Now, w.canon.Dropped = q.Horizon, q.Expired, q.Now, q.Dropped
+	if q.Leaf.Space == record.SpacePaxos {
+		w.canon.Dropped = nil // its columns are not the table's
+	}
 	w.canon.Oldest, w.canon.Expires = record.Never, record.Never
 	if q.Span.Lower == nil && q.Span.Upper == nil {
 		w.q.Span.Lower, w.q.Span.Upper = q.Leaf.Bounds()
@@ -57,6 +60,9 @@ func (w *Walker) Begin(q WalkRequest) (err error) {
 	}
 	if w.rows, err = w.engine.Cursor(w.q.Span.Lower, w.q.Span.Upper); err != nil || q.Leaf.Space == record.SpaceHeads {
 		return err
+	}
+	if q.Leaf.Space == record.SpacePaxos {
+		return w.canon.SetHead(nil) // which cannot fail
 	}
 	lower, upper := q.Leaf.HeadBounds()
 	if w.heads, err = headsBehind(w.rows, q.Leaf.Table, lower, upper, q.Gaps); err != nil {
@@ -99,7 +105,7 @@ func (w *Walker) moved(ok bool) bool {
 	if w.fragment, w.err = w.rows.Value(); w.err != nil {
 		return false
 	}
-	if w.suffix = nil; w.q.Leaf.Space != record.SpaceHeads {
+	if w.suffix = nil; w.q.Leaf.Space != record.SpaceHeads && w.q.Leaf.Space != record.SpacePaxos {
 		w.err = w.enter()
 	}
 	return w.err == nil

@@ -49,6 +49,6 @@ func Covers(v *schema.View, t Range, l record.Leaf) bool {
 	if table == nil || table.Placement != t.Placement || l.Range != t.ID {
 		return false
 	}
-	return l.Space == record.SpaceHeads ||
+	return l.Space == record.SpaceHeads || l.Space == record.SpacePaxos ||
 		l.Space == table.Shape.Space() && (l.Space != record.SpaceWindows || l.Window >= table.Floor)
 }
