@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -9,11 +10,12 @@ import (
 	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
-// admissionLimits bound the work in flight.
+// admissionLimits limit the work in flight.
 type admissionLimits struct {
-	InFlightBytes, StragglerBytes int64         // of writes that are not answered, and that are but not by all replicas
-	Patience                      time.Duration // how long the latter may wait
-	Reads                         int           // reads
+	InFlightBytes  int64         // of writes whose clients wait for a response
+	StragglerBytes int64         // of writes that have their response, but lack acknowledgements
+	Patience       time.Duration // how long a straggler may wait for those
+	Reads          int
 }
 
 // openWrites are admitted writes that are delivered together; the delivery keeps them.
@@ -34,8 +36,13 @@ type waiter interface {
 	GiveUp()
 }
 
-// admission bounds the work in flight and knows when all of it has ended. Admitting a request
-// takes no lock; a delivery of writes takes one to enter the list of stragglers, and to leave it.
+// admission limits the work in flight and knows when all of it has ended. A write passes these stages:
+//
+//  1. Queued, only if it does not fit or others are queued already (AwaitWrite).
+//  2. In flight, from BeginWrite on. CancelWrite ends it here.
+//  3. Straggling, from AnswerWrites to EndWrites: its client has a response, slow replicas have not acknowledged.
+//
+// Admitting a request that fits takes no lock. A delivery takes one to enter the list of stragglers, and to leave it.
 type admission struct {
 	limits admissionLimits
 	epoch  time.Time // before any write is answered
@@ -49,6 +56,8 @@ type admission struct {
 	open    atomic.Int64
 	drained chan struct{} // closed when stopping and nothing is open
 
+	smallQueue, bulkQueue writeQueue
+
 	mu         sync.Mutex   // guards stragglers, and changes of oldest
 	stragglers openWrites   // the ring of them: newer is the oldest, older the newest
 	oldest     atomic.Int64 // when the oldest was answered, since epoch; 0: there is none
@@ -60,7 +69,79 @@ const stoppingBit = 1 << 62
 func newAdmission(limits admissionLimits) *admission {
 	a := &admission{limits: limits, epoch: time.Now().Add(-time.Second), drained: make(chan struct{})}
 	a.stragglers.older, a.stragglers.newer = &a.stragglers, &a.stragglers
+	for _, q := range []*writeQueue{&a.smallQueue, &a.bulkQueue} {
+		q.head = make(chan struct{}, 1)
+		q.freed = make(chan struct{}, 1)
+	}
 	return a
+}
+
+// writeQueue orders the writes that wait for admission. Only the one at its head tries to get in, so
+// small writes cannot starve a large one. It needs no limit of its own: the frontends have
+// accounted for the memory of each write in it.
+type writeQueue struct {
+	length atomic.Int32
+	head   chan struct{} // full while a write is at the head; a channel serves blocked senders in order
+	freed  chan struct{} // one token: there may be room now
+}
+
+// AwaitWrite is BeginWrite that waits for room, first come, first served. It leaves the write half
+// of the time until its deadline.
+func (a *admission) AwaitWrite(ctx context.Context, bytes int64, now, deadline time.Time) (queued bool, err error) {
+	q := &a.smallQueue
+	if bytes > bulk.Threshold {
+		q = &a.bulkQueue
+	}
+	if q.length.Load() == 0 {
+		err = a.BeginWrite(bytes, now)
+		if err == nil || err == ErrStopping {
+			return false, err
+		}
+	}
+	// The length rises before the next try, and wakeQueues reads it after bytes are freed: no wake-up is lost.
+	q.length.Add(1)
+	defer q.length.Add(-1)
+	ctx, cancel := context.WithTimeout(ctx, time.Until(deadline)/2)
+	defer cancel()
+	select {
+	case q.head <- struct{}{}:
+		defer func() { <-q.head }()
+	case <-ctx.Done():
+		return true, overloadedHere("too many bytes of writes in flight")
+	}
+	for {
+		err = a.BeginWrite(bytes, time.Now())
+		if err == nil || err == ErrStopping {
+			return true, err
+		}
+		select {
+		case <-q.freed:
+		case <-time.After(a.untilOverdue()): // only BeginWrite gives up stragglers
+		case <-ctx.Done():
+			return true, err
+		}
+	}
+}
+
+// wakeQueues follows each change that may let a queued write in.
+func (a *admission) wakeQueues() {
+	for _, q := range [...]*writeQueue{&a.smallQueue, &a.bulkQueue} {
+		if q.length.Load() > 0 {
+			select {
+			case q.freed <- struct{}{}:
+			default:
+			}
+		}
+	}
+}
+
+// untilOverdue is the least time after which a straggler can be too old.
+func (a *admission) untilOverdue() time.Duration {
+	oldest := time.Duration(a.oldest.Load())
+	if oldest == 0 {
+		return a.limits.Patience
+	}
+	return oldest + a.limits.Patience + 1 - time.Since(a.epoch)
 }
 
 // BeginWrite admits a write of so many bytes, or says why not. A write larger
@@ -78,14 +159,14 @@ func (a *admission) BeginWrite(bytes int64, now time.Time) error {
 	if !a.enter() {
 		return ErrStopping
 	}
+	// A delivery that was answered since the loop above can still be given up, by the next write.
+	if a.straggling.Load() >= a.limits.StragglerBytes && a.oldest.Load() == 0 {
+		a.close(1)
+		return overloadedHere("too many acknowledged writes are waiting for slow replicas")
+	}
 	if !reserve(a.counter(bytes, &a.inFlight), bytes, a.limits.InFlightBytes) {
 		a.close(1)
 		return overloadedHere("too many bytes of writes in flight")
-	}
-	// A delivery that was answered since the loop above can still be given up, by the next write.
-	if a.straggling.Load() >= a.limits.StragglerBytes && a.oldest.Load() == 0 {
-		a.CancelWrite(bytes)
-		return overloadedHere("too many acknowledged writes are waiting for slow replicas")
 	}
 	return nil
 }
@@ -150,7 +231,15 @@ func (a *admission) counter(bytes int64, small *atomic.Int64) *atomic.Int64 {
 // CancelWrite forgets an admitted write that is not sent.
 func (a *admission) CancelWrite(bytes int64) {
 	a.counter(bytes, &a.inFlight).Add(-bytes)
+	a.wakeQueues()
 	a.close(1)
+}
+
+// ResizeWrite accounts for an admitted write that has grown a little.
+func (a *admission) ResizeWrite(from, to int64) {
+	a.counter(to, &a.inFlight).Add(to)
+	a.counter(from, &a.inFlight).Add(-from)
+	a.wakeQueues() // it may have become a bulk write
 }
 
 // AnswerWrites moves admitted writes from in flight to straggling.
@@ -165,6 +254,7 @@ func (a *admission) AnswerWrites(w *openWrites, now time.Time) {
 		a.straggling.Add(w.bytes)
 		a.inFlight.Add(-w.bytes)
 	}
+	a.wakeQueues()
 }
 
 // EndWrites forgets answered writes: all replicas have been heard.
@@ -174,6 +264,7 @@ func (a *admission) EndWrites(w *openWrites) {
 	w.leave()
 	a.noteOldest()
 	a.mu.Unlock()
+	a.wakeQueues()
 	a.close(w.writes)
 }
 
@@ -217,6 +308,7 @@ func (a *admission) Stop() {
 	if before := a.open.Or(stoppingBit); before == 0 {
 		close(a.drained)
 	}
+	a.wakeQueues()
 }
 
 // Drained is closed when Stop was called and nothing is open any more.

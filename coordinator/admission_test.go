@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -184,4 +185,73 @@ func TestAdmissionUnderContention(t *testing.T) {
 	if inFlight, straggling, reads := a.Load(); inFlight != 0 || straggling != 0 || reads != 0 {
 		t.Errorf("load %d, %d, %d", inFlight, straggling, reads)
 	}
+}
+
+// queueWrite starts a write that waits for up to half a minute, and returns where its outcome arrives.
+func queueWrite(t *testing.T, a *admission, bytes int64) chan error {
+	outcome := make(chan error, 1)
+	go func() {
+		_, err := a.AwaitWrite(t.Context(), bytes, time.Now(), time.Now().Add(time.Minute))
+		outcome <- err
+	}()
+	synctest.Wait()
+	return outcome
+}
+
+func TestQueuedWritesAreAdmittedInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a := newAdmission(admissionLimits{InFlightBytes: 100, StragglerBytes: 1000, Patience: time.Hour})
+		writes := []chan error{queueWrite(t, a, 60), queueWrite(t, a, 100), queueWrite(t, a, 10), queueWrite(t, a, 10)}
+		admitted := func(when string, want int) {
+			t.Helper()
+			synctest.Wait()
+			for i, outcome := range writes {
+				if got := len(outcome) == 1; got != (i < want) {
+					t.Fatalf("%s: write %d admitted: %v", when, i, got)
+				}
+			}
+		}
+		admitted("the small ones would fit, but came later", 1)
+		a.CancelWrite(60)
+		admitted("after a cancellation", 2)
+		a.AnswerWrites(&openWrites{writes: 1, bytes: 100}, time.Now())
+		admitted("after a response", 4)
+		for _, outcome := range writes {
+			if err := <-outcome; err != nil {
+				t.Error(err)
+			}
+		}
+	})
+}
+
+func TestQueuedWritesDoNotWaitForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const size = 16 << 20
+		a := newAdmission(admissionLimits{InFlightBytes: size, StragglerBytes: size, Patience: 3 * time.Second})
+		ends := func(what string, outcome chan error, want time.Duration) error {
+			t.Helper()
+			start := time.Now()
+			err := <-outcome
+			if took := time.Since(start).Round(time.Millisecond); took != want {
+				t.Errorf("%s: %v after %s, want %s", what, err, took, want)
+			}
+			return err
+		}
+		straggler := newSlowWrite(t, a, size, time.Now())
+		time.Sleep(time.Second)
+		if err := ends("behind a straggler", queueWrite(t, a, size), 2*time.Second); err != nil || straggler.givenUp != 1 {
+			t.Errorf("%v, the straggler was given up %d times", err, straggler.givenUp)
+		}
+		err := ends("behind a write in flight", queueWrite(t, a, size), 30*time.Second)
+		if over, ok := errors.AsType[*quorum.OverloadedError](err); !ok || !over.Local {
+			t.Errorf("%v, want overload of this node", err)
+		}
+		first, second := queueWrite(t, a, size), queueWrite(t, a, size)
+		a.Stop()
+		for _, outcome := range []chan error{first, second} {
+			if err := ends("at a stop", outcome, 0); !errors.Is(err, ErrStopping) {
+				t.Error(err)
+			}
+		}
+	})
 }

@@ -49,6 +49,7 @@ type Write struct {
 	timestamp, born hlc.Timestamp
 	place           hlc.Timestamp // of what it appends
 	tries           int           // that have failed before, for whatever reason
+	queued          bool          // it waited for admission
 	start, deadline time.Time
 
 	rows   []row
@@ -177,6 +178,7 @@ func (c *Coordinator) takeWrite() *Write {
 		w = &Write{c: c, sent: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	}
 	w.users.Store(1)
+	w.queued = false
 	return w
 }
 
@@ -269,7 +271,8 @@ func uvarintLen(n int) int {
 }
 
 // Commit sends the rows to their replicas and waits until each group is decided,
-// the deadline has passed, or ctx has ended. The error is for the whole write,
+// the deadline has passed, or ctx has ended. While too many bytes are in flight it
+// waits for its turn, for half of its remaining time. The error is for the whole write,
 // when nothing was sent: ErrStopping or *OverloadedError with Local, after which it
 // may be called again. What became of each row is in the result.
 func (c *Coordinator) Commit(ctx context.Context, w *Write) (*Result, error) {
@@ -282,19 +285,23 @@ func (c *Coordinator) Commit(ctx context.Context, w *Write) (*Result, error) {
 	return w.answer(), nil
 }
 
-// admit counts the write as in flight, if there is room.
-func (w *Write) admit(ctx context.Context) error {
-	if w.c.env.Clock.Last()-w.place > placeAfter {
-		if err := w.placeAnew(ctx); err != nil {
-			return err
-		}
+// admit waits until the write counts as in flight.
+func (w *Write) admit(ctx context.Context) (err error) {
+	admitted := int64(len(w.added))
+	w.queued, err = w.c.admission.AwaitWrite(ctx, admitted, w.start, w.deadline)
+	if err != nil || w.c.env.Clock.Last()-w.place <= placeAfter {
+		return err
 	}
-	now := w.start
-	if len(w.added) > bulk.Threshold { // it may be trying again and again, behind a straggler
-		now = time.Now()
+	if err := w.placeAnew(ctx); err != nil {
+		w.c.admission.CancelWrite(admitted)
+		return err
 	}
-	return w.c.admission.BeginWrite(int64(len(w.added)), now)
+	w.c.admission.ResizeWrite(admitted, int64(len(w.added)))
+	return nil
 }
+
+// Queued reports whether the last Commit had to wait because too many bytes were in flight.
+func (w *Write) Queued() bool { return w.queued }
 
 // send delivers an admitted write, and finds out what becomes of its rows.
 func (w *Write) send(ctx context.Context) {

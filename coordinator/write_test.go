@@ -188,7 +188,7 @@ func TestAdmissionRefusesWrites(t *testing.T) {
 			first <- errors.Join(err, resErr(res))
 		}()
 		synctest.Wait()
-		_, err := n.write(t, WriteOptions{}, func(w *Write) { put(t, w, "p", 2, string(make([]byte, 900))) })
+		_, err := n.write(t, WriteOptions{Timeout: time.Second}, func(w *Write) { put(t, w, "p", 2, string(make([]byte, 900))) })
 		var overloaded *quorum.OverloadedError
 		if !errors.As(err, &overloaded) || !overloaded.Local {
 			t.Errorf("error %v, want overload of this node", err)

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"cmp"
 	"context"
 	"net/http"
 
@@ -87,7 +86,7 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 	// this timestamp changes nothing that came later.
 	w.clock = timestamp
 	w.Header().Set(headerTimestamp, clockText(timestamp))
-	result, err := rows.Commit(ctx, a.env.Coordinator, wr, cmp.Or(opts.Timeout, a.cfg.WriteTimeout), a.metrics.pauses.Inc)
+	result, err := rows.Commit(ctx, a.env.Coordinator, wr, opts.Timeout, a.metrics.pauses.Inc)
 	if err != nil {
 		return nil, err
 	}

@@ -188,14 +188,7 @@ func TestBulkAnswersAtOnce(t *testing.T) {
 
 func TestBulkWaitsWhileOverloaded(t *testing.T) {
 	store := newFakeStore(t)
-	var busy atomic.Bool
-	busy.Store(true)
-	store.commit = func(int) error {
-		if busy.Load() {
-			return &quorum.OverloadedError{Local: true}
-		}
-		return nil
-	}
+	release := store.congest(t)
 	f := start(t, store, nil)
 	sent := &countingReader{r: strings.NewReader(strings.Repeat(`{"data":"`+strings.Repeat("x", 1000)+`"}`+"\n", 20_000)), calm: make(chan struct{})}
 	done := make(chan *http.Response, 1)
@@ -210,7 +203,7 @@ func TestBulkWaitsWhileOverloaded(t *testing.T) {
 	if n := sent.n.Load(); n > 12<<20 {
 		t.Errorf("%d bytes were taken while nothing could be stored", n)
 	}
-	busy.Store(false)
+	release()
 	resp := <-done
 	defer resp.Body.Close()
 	var v summary

@@ -17,7 +17,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 )
 
@@ -262,18 +261,16 @@ func TestManyReadsOfLargeValuesTakeTurns(t *testing.T) {
 // TestManyLargeValuesAreWritten: one after the other, where there is no room for all.
 func TestManyLargeValuesAreWritten(t *testing.T) {
 	inCrowd(t, func(c *Config) { c.MemoryBytes = 4 << 20 }, func(t *testing.T, f *front, l *pipeListener) {
-		f.store.commit = func(n int) error {
-			if n%3 != 0 {
-				return &quorum.OverloadedError{Local: true}
-			}
-			return nil
-		}
+		time.AfterFunc(100*time.Millisecond, f.store.congest(t))
 		value := strings.Repeat("v", 1<<20)
 		var writers sync.WaitGroup
 		for i := range 16 {
 			writers.Go(func() { f.want(f.do(fmt.Sprintf("PUT /v1/kv/b/%d", i), value), 200) })
 		}
 		writers.Wait()
+		if f.metric("dunlin_httpapi_pauses_total") == 0 {
+			t.Error("no pause was counted")
+		}
 	})
 }
 

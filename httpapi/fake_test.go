@@ -59,11 +59,15 @@ func newFakeStore(t testing.TB) *fakeStore {
 }
 
 // newCoordinator makes the coordinator of the first node.
-func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Peers, now func() time.Time) *coordinator.Coordinator {
+func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Peers, now func() time.Time, tune ...func(*coordinator.Config)) *coordinator.Coordinator {
 	t.Helper()
 	clock := hlc.New(now, 0, 5*time.Second)
 	clock.Raise(1 << 62)
-	c, err := coordinator.New(coordinator.DefaultConfig(), coordinator.Env{
+	cfg := coordinator.DefaultConfig()
+	for _, f := range tune {
+		f(&cfg)
+	}
+	c, err := coordinator.New(cfg, coordinator.Env{
 		Self: kit.Node(1), View: view, Peers: peers, Liveness: allAlive{}, Clock: clock,
 		CatchUp: func(context.Context, ring.NodeID, uint64) error { return nil },
 		Rand:    rand.New(rand.NewPCG(1, 2)), Logger: kit.Logger(), Registerer: prometheus.NewRegistry(),
@@ -72,6 +76,23 @@ func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Pe
 		t.Fatal(err)
 	}
 	return c
+}
+
+// congest leaves room for one write in flight, and holds writes back on their way to the replicas until release is called.
+func (f *fakeStore) congest(t testing.TB) (release func()) {
+	peers := heldPeers{&f.peers, make(chan struct{})}
+	f.Coordinator = newCoordinator(t, func() *schema.View { return f.view }, peers, f.now, func(c *coordinator.Config) { c.InFlightBytes = 1 })
+	return func() { close(peers.released) }
+}
+
+type heldPeers struct {
+	*onePeer
+	released chan struct{}
+}
+
+func (p heldPeers) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) uint32 {
+	<-p.released
+	return p.onePeer.Apply(to, g, deadline, sink, tag)
 }
 
 func (f *fakeStore) now() time.Time { return time.Now().Add(time.Duration(f.ahead.Load())) }

@@ -2,7 +2,6 @@ package rows
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
@@ -22,33 +21,14 @@ type Coordinator interface {
 	Clock() hlc.Timestamp
 }
 
-// The pauses between tries while this node has no room.
-const (
-	pauseMin = 10 * time.Millisecond
-	pauseMax = 160 * time.Millisecond
-)
-
-// Commit commits a write. While this node has no room for it, it waits and tries again, for
-// half of the write's time. paused hears that it does.
-func Commit(ctx context.Context, c Coordinator, w *coordinator.Write, timeout time.Duration, paused func()) (*coordinator.Result, error) {
-	patience := time.Now().Add(timeout / 2)
-	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
-		out, err := c.Commit(ctx, w)
-		var busy *quorum.OverloadedError
-		if !errors.As(err, &busy) || !busy.Local || time.Now().Add(pause).After(patience) {
-			return out, err
-		}
-		if pause == pauseMin {
-			paused()
-		}
-		timer := time.NewTimer(pause)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return out, err
-		}
+// Commit commits a write, and calls paused if that had to wait for admission. The duration is not
+// used: the coordinator waits by the write's own timeout.
+func Commit(ctx context.Context, c Coordinator, w *coordinator.Write, _ time.Duration, paused func()) (*coordinator.Result, error) {
+	result, err := c.Commit(ctx, w)
+	if w.Queued() {
+		paused()
 	}
+	return result, err
 }
 
 // Deletion is what a delete of this write says.

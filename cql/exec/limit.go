@@ -1,7 +1,6 @@
 package exec
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -74,12 +73,4 @@ func statementBytes(s *wire.Statement) int {
 		bytes += len(v.Bytes)
 	}
 	return bytes
-}
-
-// logging is a Coordinator whose writes go through the batch log.
-type logging struct{ Coordinator }
-
-// Commit is CommitLogged.
-func (l logging) Commit(ctx context.Context, w *coordinator.Write) (*coordinator.Result, error) {
-	return l.CommitLogged(ctx, w)
 }

@@ -117,7 +117,7 @@ func (w *writer) take(shares []share) []share {
 
 func (w *writer) commitShares(ctx context.Context, shares []share) {
 	defer w.release()
-	result, err := w.commit(ctx)
+	result, err := w.env.Coordinator.Commit(ctx, w.write)
 	for i := range shares {
 		if s := &shares[i]; s.err == nil {
 			if s.err = err; err == nil {

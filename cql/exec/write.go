@@ -78,10 +78,10 @@ func (c *call) write(all []bound, logged bool) error {
 	var result *coordinator.Result
 	if logged && several {
 		c.writing = wire.WriteBatch
-		result, err = w.commitLogged(c.ctx)
+		result, err = c.env.Coordinator.CommitLogged(c.ctx, w.write)
 		c.sent = err == nil
 	} else {
-		result, err = w.commit(c.ctx)
+		result, err = c.env.Coordinator.Commit(c.ctx, w.write)
 	}
 	if err != nil {
 		return w.explainSize(err, nil)
@@ -156,17 +156,6 @@ func (w *writer) allow(bytes int) error {
 		w.call.writing = wire.WriteSimple
 	}
 	return err
-}
-
-func (w *writer) commit(ctx context.Context) (*coordinator.Result, error) {
-	return rows.Commit(ctx, w.env.Coordinator, w.write, w.timeout, func() {})
-}
-
-func (w *writer) commitLogged(ctx context.Context) (*coordinator.Result, error) {
-	if w.bytes > bulk.Threshold { // it has to wait for its turn even on a healthy node
-		return rows.Commit(ctx, logging{w.env.Coordinator}, w.write, w.timeout, func() {})
-	}
-	return w.env.Coordinator.CommitLogged(ctx, w.write)
 }
 
 func (w *writer) release() {
