@@ -245,7 +245,7 @@ func (b *Bound) reserved(h *Holder, n int64) bool {
 		return false
 	}
 	has := b.parties[h.party]
-	return has > 0 && has+n > b.size-b.size/8
+	return has > 0 && has+n > b.size-max(b.size/8, 1)
 }
 
 // barred reports whether a party would have more than half while others wait.

@@ -2,6 +2,7 @@ package bounds
 
 import (
 	"cmp"
+	"context"
 	"net"
 	"time"
 )
@@ -33,6 +34,27 @@ func (b *Bound) Try(h *Holder, n int64) bool {
 	}
 	return fits
 }
+
+// TakeBy is Take that waits until a deadline at most; zero is none. What is free is taken even after
+// the deadline. The error is always a *FullError.
+func (b *Bound) TakeBy(ctx context.Context, h *Holder, n int64, deadline time.Time) error {
+	if b.Try(h, n) {
+		return nil
+	}
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	if b.Take(ctx, h, n) != nil {
+		return b.full()
+	}
+	return nil
+}
+
+// NewLease makes a holder for work that never waits for a client, and so is never evicted. The empty
+// tenant stands for many anonymous clients, and may have all of a strict bound.
+func NewLease(tenant string) *Holder { return &Holder{party: tenant, work: 1} }
 
 // Admit is for a connection of Listen that has logged in once for all its requests; user is empty
 // if none was needed. place has its place, and waits for the client. traffic is for what its

@@ -150,14 +150,5 @@ func (c *conn) client() system.Client {
 
 // take takes n of a bound, and waits for it until a deadline. Without one it waits while the connection lasts.
 func (c *conn) take(b *bounds.Bound, n int64, deadline time.Time) bool {
-	if b.Try(c.traffic, n) {
-		return true
-	}
-	ctx := c.ctx
-	if !deadline.IsZero() {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithDeadline(ctx, deadline)
-		defer cancel()
-	}
-	return b.Take(ctx, c.traffic, n) == nil
+	return b.TakeBy(c.ctx, c.traffic, n, deadline) == nil
 }

@@ -8,10 +8,10 @@ import (
 	"net"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/workers"
@@ -26,7 +26,7 @@ type Server struct {
 	connections, statements     *bounds.Bound
 	segments, requests, answers memory
 	bulkRequests                memory
-	waiting                     atomic.Int64 // bytes of large rows that wait for the memory of answers
+	waiting                     memory       // large rows that wait for the memory of answers
 	calls                       sync.Pool    // of *call
 	buffers                     sync.Pool    // of *buffer
 	workers                     workers.Pool // for jobs; open during Run
@@ -60,10 +60,14 @@ func New(cfg Config, env Env) (_ *Server, err error) {
 		requests:     newMemory("bytes of requests", cfg.MemoryBytes/5*2),
 		bulkRequests: newMemory("bytes of large requests", cfg.MemoryBytes/5*4),
 		answers:      newMemory("bytes of answers", cfg.MemoryBytes/5*2),
+		waiting:      newMemory("bytes of waiting answers", int64(cfg.Statements)*waitingBytes),
 		calls:        sync.Pool{New: func() any { return new(call) }},
 		buffers:      sync.Pool{New: func() any { return new(buffer) }},
 	}
-	limiters := []*bounds.Bound{s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.bulkRequests.Bound, s.answers.Bound}
+	limiters := []*bounds.Bound{s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.bulkRequests.Bound, s.answers.Bound, s.waiting.Bound}
+	if e, ok := env.Executor.(*exec.Executor); ok {
+		limiters = append(limiters, e.Limiters()...)
+	}
 	if s.metrics, err = newMetrics(env.Registerer, limiters...); err != nil {
 		return nil, fmt.Errorf("cql: register metrics: %w", err)
 	}

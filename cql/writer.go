@@ -86,9 +86,11 @@ const waitingBytes = 512 << 10
 // send hands answers to the writer, if there is memory for them by the deadline.
 func (c *conn) send(b *buffer, deadline time.Time) bool {
 	b.held = c.server.answers.cost(cap(b.bytes) + bufferBytes)
-	if n := int64(len(b.bytes)); n > waitingBytes && !deadline.IsZero() {
-		defer c.server.waiting.Add(-n)
-		if c.server.waiting.Add(n)-n > int64(c.server.cfg.Statements)*waitingBytes {
+	if waiting := c.server.waiting; len(b.bytes) > waitingBytes && !deadline.IsZero() {
+		n := waiting.cost(len(b.bytes))
+		if waiting.Try(c.traffic, n) {
+			defer waiting.Give(c.traffic, n)
+		} else {
 			deadline = time.Now()
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/cql/define"
@@ -107,12 +108,11 @@ type Executor struct {
 	env       Env
 	functions function.Env
 	prepared  cache
-	places    [huge + 1]*places // of requests that need much memory, by size
-	rowSizes  sync.Map          // of *rowSizes, by the table's identity
-	writers   sync.Pool         // of *writer
+	limiters  limiters
+	rowSizes  sync.Map  // of *rowSizes, by the table's identity
+	writers   sync.Pool // of *writer
 	metrics   *metrics
 	spare     *semaphore.Weighted // reads, for INs
-	bulkReads *semaphore.Weighted // bytes of bulk rows that replicas are being asked for
 
 	mu     sync.Mutex // guards random
 	random *rand.ChaCha8
@@ -123,9 +123,8 @@ func New(env Env) (_ *Executor, err error) {
 	if env.Timeout <= 0 {
 		return nil, fmt.Errorf("cql: the timeout is %s: give more than 0", env.Timeout)
 	}
-	e := &Executor{env: env, places: newPlaces(env.Budget), random: rand.NewChaCha8(env.Seed)}
+	e := &Executor{env: env, limiters: newLimiters(env.Budget), random: rand.NewChaCha8(env.Seed)}
 	e.spare = semaphore.NewWeighted(spareReads)
-	e.bulkReads = semaphore.NewWeighted(e.bulkReadBytes())
 	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
 	e.metrics, err = newMetrics(env.Registerer, &e.prepared)
 	return e, err
@@ -152,8 +151,8 @@ type call struct {
 	bulk         bool           // it writes bulk data, or expects to read some
 	unrepeatable bool           // running it again may store something twice
 	warnings     []string
-	size         size          // of the place that it has
-	counted      chan struct{} // in which part of its user's allowance
+	size         size           // of the permit that it has
+	lease        *bounds.Holder // holds its permits; nil while it is small
 }
 
 // Do runs a request. The answer may alias it.

@@ -3,18 +3,21 @@ package exec
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/bulk"
 )
 
-// size is how much memory a request may take. The greater it is, the fewer places there are.
-// A request only waits for a greater one than it has, so none waits for another in a circle.
+// size is how much memory a request may take. Each size has a limiter, with fewer permits the greater it is.
+//
+// One limiter of bytes would not do. A page learns its size while it is filled, so many half-filled
+// pages could hold all the bytes, and each wait for more. Here a request only waits for a greater size
+// than it has, and the greatest waits for none.
 type size uint8
 
 const (
-	small  size = iota // needs no place
+	small  size = iota // needs no permit
 	medium             // a page of some thousand rows
 	large              // a full page, a long text, many mutations
 	huge               // a result without pages, or values that multiply
@@ -40,86 +43,38 @@ func sizeOf(bytes int) size {
 	return small
 }
 
-// places are those of one size.
-type places struct {
-	what   string
-	all    chan struct{}
-	byUser sync.Map // its *allowance
+// limiters share the memory of running statements among tenants.
+type limiters struct {
+	bySize        [huge + 1]*bounds.Bound // nil for small
+	bulkReads     *bounds.Bound           // bytes of bulk rows that replicas are being asked for
+	bulkReadBytes int64                   // the size of bulkReads
 }
 
-func newPlaces(budget int64) [huge + 1]*places {
+func newLimiters(budget int64) limiters {
 	times := max(budget/(256<<20), 1)
-	return [...]*places{
-		medium: {what: "statements with large pages", all: make(chan struct{}, 48*times)},
-		large:  {what: "large statements", all: make(chan struct{}, 8*times)},
-		huge:   {what: "very large statements", all: make(chan struct{}, 2*times)},
-	}
+	l := limiters{bulkReadBytes: max(budget/10, bulk.Threshold)}
+	l.bySize[medium] = bounds.NewStrict("statements with large pages", 48*times)
+	l.bySize[large] = bounds.NewStrict("large statements", 8*times)
+	l.bySize[huge] = bounds.NewStrict("very large statements", 2*times)
+	l.bulkReads = bounds.NewStrict("bytes of large rows being read", l.bulkReadBytes)
+	return l
 }
 
-// user is who shares places. An open cluster has two: its patient callers, and the zero value for the rest.
-type user struct {
-	name    string
-	patient bool
+// Limiters returns the executor's limiters, for the frontend's metrics.
+func (e *Executor) Limiters() []*bounds.Bound {
+	return append([]*bounds.Bound{e.limiters.bulkReads}, e.limiters.bySize[medium:]...)
 }
 
-func (s *Session) user() user { return user{s.Caller.Name, s.Patient && s.Caller.Name == ""} }
-
-// allowance counts the places of a user. It may wait for half of all, and have a quarter more if nobody
-// waits for them. The rest is left to others, since places may be kept for long.
-type allowance struct{ own, spare chan struct{} }
-
-func (p *places) of(u user) *allowance {
-	own, spare := cap(p.all)/2, cap(p.all)/4
-	if u == (user{}) { // it may be many
-		own, spare = cap(p.all), 0
+// tenant is whose share of the limiters a session uses. An open cluster has two: the clients with a
+// long timeout, who may keep their permits for minutes, and the rest.
+func (s *Session) tenant() string {
+	if s.Caller.Name == "" && s.Patient {
+		return "patient clients" // no user has a space in its name
 	}
-	a, _ := p.byUser.LoadOrStore(u, &allowance{make(chan struct{}, own), make(chan struct{}, spare)})
-	return a.(*allowance)
+	return s.Caller.Name
 }
 
-// take takes a place, and returns the part of the user's allowance in which it counts.
-func (p *places) take(ctx context.Context, u user) (counted chan struct{}, err error) {
-	a := p.of(u)
-	if len(a.own) == cap(a.own) && try(a.spare) {
-		if try(p.all) {
-			return a.spare, nil
-		}
-		<-a.spare
-	}
-	if !enter(ctx, a.own) {
-		return nil, &bounds.FullError{What: p.what + " per user", Size: int64(cap(a.own) + len(a.spare))}
-	}
-	if !enter(ctx, p.all) {
-		<-a.own
-		return nil, &bounds.FullError{What: p.what, Size: int64(cap(p.all))}
-	}
-	return a.own, nil
-}
-
-// try takes a place that is free.
-func try(places chan<- struct{}) bool {
-	select {
-	case places <- struct{}{}:
-		return true
-	default:
-		return false
-	}
-}
-
-// enter waits for a place. One that is free is taken also if ctx has ended.
-func enter(ctx context.Context, places chan<- struct{}) bool {
-	if try(places) {
-		return true
-	}
-	select {
-	case places <- struct{}{}:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// grow takes a place of a size, unless the call has one as great. It leaves time to use the place.
+// grow takes a permit of a size, unless the call has one as great. It leaves time to use the permit.
 func (c *call) grow(to size) error {
 	wait := time.Until(c.session.Deadline()) / 4 * 3
 	if c.kind != kindSelect { // a write's own time may be running
@@ -132,21 +87,21 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 	if to <= c.size {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.ctx, wait)
-	defer cancel()
-	counted, err := c.places[to].take(ctx, c.session.user())
-	if err != nil {
+	if c.lease == nil {
+		c.lease = bounds.NewLease(c.session.tenant())
+	}
+	if err := c.limiters.bySize[to].TakeBy(c.ctx, c.lease, 1, time.Now().Add(wait)); err != nil {
 		return err
 	}
 	c.shrink()
-	c.size, c.counted = to, counted
+	c.size = to
 	return nil
 }
 
+// shrink releases the call's permit.
 func (c *call) shrink() {
-	if p := c.places[c.size]; p != nil {
-		<-p.all
-		<-c.counted
+	if c.size > small {
+		c.limiters.bySize[c.size].Give(c.lease, 1)
 	}
 }
 

@@ -14,11 +14,11 @@ import (
 
 func TestOneUserLeavesLargePlacesToOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		e := &Executor{env: Env{Timeout: time.Second}, places: newPlaces(0)}
+		e := &Executor{env: Env{Timeout: time.Second}, limiters: newLimiters(0)}
 		of := func(user string) *call {
 			return &call{Executor: e, ctx: t.Context(), session: &Session{Caller: login.Caller{Name: user}}}
 		}
-		for bytes, own := range map[int]int{2 * largeValues: 6, 2 * hugeValues: 1} {
+		for bytes, own := range map[int]int{2 * largeValues: 7, 2 * hugeValues: 1} {
 			for i := range own + 1 {
 				if err := of("hog").compute(bytes, time.Now()); (err == nil) != (i < own) {
 					t.Fatalf("place %d for %d bytes: %v", i, bytes, err)
@@ -40,15 +40,16 @@ func TestOneUserLeavesLargePlacesToOthers(t *testing.T) {
 
 func TestNoUserGetsMoreThanHalfWhileOthersWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := newPlaces(0)[large]
+		e := &Executor{limiters: newLimiters(0)}
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()
-		got := map[string]chan chan struct{}{"hog": make(chan chan struct{}, 9), "other": make(chan chan struct{}, 9)}
-		ask := func(name string, places int) {
-			for range places {
+		got := map[string]chan *call{"hog": make(chan *call, 9), "other": make(chan *call, 9)}
+		ask := func(name string, permits int) {
+			for range permits {
 				go func() {
-					if counted, err := p.take(ctx, user{name: name}); err == nil {
-						got[name] <- counted
+					c := &call{Executor: e, ctx: ctx, session: &Session{Caller: login.Caller{Name: name}}}
+					if c.growWithin(large, time.Minute) == nil {
+						got[name] <- c
 					}
 				}()
 				synctest.Wait()
@@ -57,8 +58,7 @@ func TestNoUserGetsMoreThanHalfWhileOthersWait(t *testing.T) {
 		ask("hog", 6)
 		ask("other", 2)
 		for range 12 { // the hog asks again for each place that it gives back, just before the other does
-			<-p.all
-			<-<-got["hog"]
+			(<-got["hog"]).shrink()
 			ask("hog", 1)
 			ask("other", 1)
 		}

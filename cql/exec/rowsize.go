@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
@@ -62,16 +63,16 @@ func (s *rowSizes) needs() size {
 	return small
 }
 
-func (e *Executor) bulkReadBytes() int64 { return max(e.env.Budget/10, bulk.Threshold) }
-
 // askReplicas runs one read of the coordinator. Where bulk rows are expected it waits for its turn.
 // The turn is for this read alone, so that a long statement or a slow client does not keep it.
 func askReplicas[Request, Result any](r *reading, read func(context.Context, Request) (*Result, error), request Request) (*Result, error) {
-	if expected := min(r.sizes.largest.Load(), r.bulkReadBytes()); r.bulk && expected > bulk.Threshold {
-		if err := r.bulkReads.Acquire(r.ctx, expected); err != nil {
+	expected := min(r.sizes.largest.Load(), r.limiters.bulkReadBytes)
+	if r.bulk && expected > bulk.Threshold {
+		lease := bounds.NewLease(r.session.tenant())
+		defer lease.Close()
+		if err := r.limiters.bulkReads.Take(r.ctx, lease, expected); err != nil {
 			return nil, fmt.Errorf("timed out waiting for other reads of large rows: a higher memory.budget allows more at once: %w", err)
 		}
-		defer r.bulkReads.Release(expected)
 	}
 	return read(r.ctx, request)
 }
