@@ -170,6 +170,9 @@ func (w *writer) add(c *call, all []bound) error {
 	w.call, w.partitions = c, w.partitions[:0]
 	var clock stamps
 	for i := range all {
+		if all[i].Conditional {
+			return wire.Invalidf("Conditional writes are not supported by Dunlin yet")
+		}
 		c.unrepeatable = c.unrepeatable || all[i].Unrepeatable
 		w.run.Values = all[i].values
 		w.run.InputBytes = max(c.input, all[i].textSize)

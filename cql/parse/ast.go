@@ -88,6 +88,7 @@ type Insert struct {
 	Values       []Expr
 	JSON         Expr // a string *Literal or a *Marker
 	DefaultUnset bool
+	IfNotExists  bool
 	Using        Using
 }
 
@@ -98,6 +99,14 @@ type Update struct {
 	Using Using
 	Set   []Assignment
 	Where []Relation
+	If    Conditions
+}
+
+// Conditions is the IF clause of an UPDATE or a DELETE. The zero value is none.
+type Conditions struct {
+	Exists bool
+	// Columns compare a *Column, or an *Element or *Field of one.
+	Columns []Relation
 }
 
 // Assignment is a part of SET.
@@ -114,6 +123,7 @@ type Delete struct {
 	Targets []Expr // as those of assignments; nil is the whole row
 	Using   Using  // without TTL
 	Where   []Relation
+	If      Conditions
 }
 
 // Batch is BEGIN BATCH. Its markers are numbered through.

@@ -6,8 +6,7 @@ import "github.com/dunlindb/dunlin/cql/wire"
 type feature int
 
 const (
-	conditions feature = iota
-	counters
+	counters feature = iota
 	indexes
 	likes
 	views
@@ -30,7 +29,6 @@ var features = [...]struct {
 	later   bool   // else it is not planned
 	instead string
 }{
-	conditions:       {"Conditional writes", true, "nothing was written; without IF the last write wins"},
 	counters:         {"Counters", true, "write a row for each increment, and read their sum()"},
 	indexes:          {"Secondary indexes", true, "write a second table with that key, or use ALLOW FILTERING"},
 	likes:            {"LIKE and custom index expressions", false, "use a range for a prefix, as in c >= 'ab' AND c < 'ac'"},

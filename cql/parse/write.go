@@ -12,7 +12,6 @@ func (p *parser) write(expected string) (s Statement) {
 	default:
 		p.noneOf(expected)
 	}
-	p.lacks(conditions, "IF")
 	return s
 }
 
@@ -28,6 +27,7 @@ func (p *parser) insert() *Insert {
 		p.expect("VALUES")
 		s.Values = enclosed(p, p.term)
 	}
+	s.IfNotExists = p.accept("IF", "NOT", "EXISTS")
 	s.Using = p.using()
 	return s
 }
@@ -51,6 +51,7 @@ func (p *parser) update() *Update {
 	p.expect("SET")
 	s.Set = separated(p, ",", p.assignment)
 	s.Where = p.where()
+	s.If = p.conditions()
 	return s
 }
 
@@ -94,7 +95,37 @@ func (p *parser) delete() *Delete {
 		s.Using.Timestamp = p.markerOr(Integer)
 	}
 	s.Where = p.where()
+	s.If = p.conditions()
 	return s
+}
+
+func (p *parser) conditions() Conditions {
+	switch {
+	case !p.accept("IF"):
+		return Conditions{}
+	case p.tok.is("EXISTS") && endsWrite(p.after(p.tok)): // else it names a column
+		p.next()
+		return Conditions{Exists: true}
+	}
+	return Conditions{Columns: separated(p, "AND", p.condition)}
+}
+
+// endsWrite reports whether a token may follow an INSERT, UPDATE or DELETE.
+func endsWrite(t token) bool {
+	return t.kind == tokenEnd || t.is(";") || t.is("INSERT") || t.is("UPDATE") || t.is("DELETE") || t.is("APPLY")
+}
+
+func (p *parser) condition() Relation {
+	left := p.target()
+	switch {
+	case p.accept("IN"):
+		return Relation{left, In, p.choices(p.term)}
+	case !p.accept("CONTAINS"):
+		return Relation{left, p.comparison(), p.term()}
+	case p.accept("KEY"):
+		return Relation{left, ContainsKey, p.term()}
+	}
+	return Relation{left, Contains, p.term()}
 }
 
 func (p *parser) batch() *Batch {

@@ -3,7 +3,8 @@
 //
 // A Plan is made once and never changes. With the values of one request, a Run, a Write gives
 // the fragments to store, and a Select gives a Page, which says what to read and makes the
-// result of it. Expressions become closures, so a request walks no tree and looks up no name.
+// result of it. Conditional writes are bound into a Transaction, which says what to read, and
+// decides by those rows. Expressions become closures, so a request walks no tree and looks up no name.
 //
 // There are over a hundred reasons to refuse, deep in recursion. Inside the package a refusal
 // is a panic of a private type; every exported function returns it as an error.

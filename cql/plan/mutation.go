@@ -63,17 +63,7 @@ func (w *Write) timeToLive(r *Run) uint32 {
 // Mutate hands the statement's fragments to a store. After an error, none of them may be written.
 func (w *Write) Mutate(r *Run, timestamp int64, to Store) (err error) {
 	defer catch(&err)
-	r.made = 0
-	e := &r.edit
-	*e = edit{Run: r, write: w, store: to, timestamp: timestamp, ttl: w.timeToLive(r), cells: e.cells}
-	if e.ttl > 0 {
-		e.expiry = r.Now + int64(e.ttl)
-	}
-	if w.json.eval != nil {
-		text := w.json.eval(r)
-		r.work(len(text))
-		r.fields = fieldsOfJSON(text, w.Table)
-	}
+	e := w.newEdit(r, timestamp, to)
 	if !w.single {
 		e.mutateAll()
 		return nil
@@ -84,6 +74,26 @@ func (w *Write) Mutate(r *Run, timestamp int64, to Store) (err error) {
 		e.mutateRow(r.partition, r.suffix)
 	}
 	return nil
+}
+
+func (w *Write) newEdit(r *Run, timestamp int64, to Store) *edit {
+	w.readJSON(r)
+	e := &r.edit
+	*e = edit{Run: r, write: w, store: to, timestamp: timestamp, ttl: w.timeToLive(r), cells: e.cells}
+	if e.ttl > 0 {
+		e.expiry = r.Now + int64(e.ttl)
+	}
+	return e
+}
+
+// readJSON begins a statement: the terms of an INSERT JSON take their values from its fields.
+func (w *Write) readJSON(r *Run) {
+	r.made = 0
+	if w.json.eval != nil {
+		text := w.json.eval(r)
+		r.work(len(text))
+		r.fields = fieldsOfJSON(text, w.Table)
+	}
 }
 
 // only is product for relations that leave no choice, without its allocations.

@@ -20,6 +20,8 @@ type Plan struct {
 	Writes []*Write
 	Batch  bool
 	Logged bool
+	// Conditional says that one of the Writes has an IF clause: they run as a Transaction.
+	Conditional bool
 	// Unrepeatable says that running it twice may store more than running it once: it changes a
 	// list by position, or calls a function such as now() or uuid().
 	Unrepeatable bool

@@ -74,6 +74,9 @@ func (o *oneRow) Put(_ *Write, m *Fragment) (err error) {
 
 // run returns an error that is no *wire.Error if a result has what its type does not allow.
 func (o *oneRow) run(p *Plan, r *Run, timestamp int64) error {
+	if p.Conditional {
+		return o.transact(p, r, timestamp)
+	}
 	for _, w := range p.Writes {
 		_, _, err := w.Timestamp(r)
 		if err := cmp.Or(err, w.Mutate(r, timestamp, o)); err != nil {
@@ -99,6 +102,22 @@ func (o *oneRow) run(p *Plan, r *Run, timestamp int64) error {
 	return err
 }
 
+// transact writes whether or not the conditions hold.
+func (o *oneRow) transact(p *Plan, r *Run, timestamp int64) error {
+	t := Transaction{Batch: p.Batch}
+	for _, w := range p.Writes {
+		if err := t.Bind(r, w); err != nil {
+			return err
+		}
+	}
+	t.Narrow(new(coordinator.ReadRequest))
+	found := []coordinator.Row{o.row}
+	if _, _, err := t.Check(r, &o.static, found); err != nil {
+		return err
+	}
+	return t.Mutate(r, timestamp, &o.static, found, o)
+}
+
 // FuzzStatement: whatever the text and its values, it runs or is refused, and what it wrote can be read.
 func FuzzStatement(f *testing.F) {
 	v := viewOf(f, `CREATE TYPE p (x int, y text)`, `CREATE TABLE t (k int, j text, a int, b timestamp, z text STATIC, v int, d decimal, w duration,
@@ -112,6 +131,8 @@ func FuzzStatement(f *testing.F) {
 		`SELECT JSON m[1], s['a'..], u.x, ttl(l), writetime(m[1]), cast(d AS text), -v * 2 + d / 3, b + w, [v, 1], {k: j}, (v, (int)?) FROM t WHERE token(k, j) > token(1, 'j')`,
 		`SELECT count(*), avg(d), max(l), sum(v), blob_as_int(text_as_blob(j)), collection_max(s) FROM t WHERE k = ? AND j IN ('j', 'i') GROUP BY k, j, a, floor(b, 1h) ORDER BY a LIMIT 1`,
 		`SELECT * FROM t WHERE a IN ? AND b <= to_timestamp(now()) - 1d AND s CONTAINS 'a' AND m[1] = 'x' AND f > from_json('[]') PER PARTITION LIMIT ? ALLOW FILTERING`,
+		`UPDATE t SET l += [1] WHERE k = 1 AND j = 'j' AND a = 2 AND b = 3 IF v IN (?, 4) AND l[?] != 1 AND m CONTAINS KEY 1 AND u.x <= 1 AND z != null`,
+		`BEGIN BATCH INSERT INTO t (k, j, z) VALUES (1, 'j', ?) IF NOT EXISTS DELETE FROM t WHERE k = 1 AND j = 'j' AND a > 1 APPLY BATCH`,
 		`SELECT DISTINCT k, j, z FROM t`, `SELECT count(key), tokens FROM system.local`,
 		`CREATE TABLE n (k frozen<p> PRIMARY KEY, v map<int, frozen<set<text>>>) WITH comment = 'c' AND compaction = {'class': 'LeveledCompactionStrategy'}`,
 		`ALTER TYPE p RENAME x TO q`, `ALTER TABLE t DROP (v, l)`, `CREATE KEYSPACE n WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`,

@@ -30,6 +30,7 @@ type Write struct {
 	StampedHere bool
 
 	where                *where
+	ifClause             ifClause
 	static, regular      []operation
 	timestamp, ttl, json term
 	rows                 bool // it names whole primary keys
@@ -44,6 +45,9 @@ func (a *analysis) batch(b *parse.Batch) {
 	a.table = &schema.TableView{Table: &schema.Table{}} // a batch may be empty, and have a marker
 	for _, s := range b.Statements {
 		a.plan.Writes = append(a.plan.Writes, a.write(s))
+	}
+	if a.plan.Conditional {
+		a.checkConditionalBatch(b)
 	}
 	if b.Using.Timestamp == nil {
 		return
@@ -61,13 +65,16 @@ func (a *analysis) write(s parse.Statement) (w *Write) {
 	switch s := s.(type) {
 	case *parse.Insert:
 		w = a.begin(Insert, s.Table, s.Using)
+		w.ifClause.notExists = s.IfNotExists
 		a.insert(w, s)
 	case *parse.Update:
 		w = a.begin(Update, s.Table, s.Using)
+		a.conditions(w, s.If)
 		a.assignments(w, s.Set)
 		w.where = a.where(s.Where)
 	case *parse.Delete:
 		w = a.begin(Delete, s.Table, s.Using)
+		a.conditions(w, s.If)
 		for _, target := range s.Targets {
 			a.removal(w, target)
 		}
@@ -75,6 +82,9 @@ func (a *analysis) write(s parse.Statement) (w *Write) {
 	}
 	a.checkKeys(w)
 	a.checkRows(w)
+	if w.ifClause.given() {
+		a.checkConditional(w)
+	}
 	w.single = !slices.ContainsFunc(w.where.all, func(r *relation) bool { return r.op == schema.In || r.tuple != nil })
 	return w
 }
@@ -150,7 +160,7 @@ func (a *analysis) checkKeys(w *Write) {
 
 // checkRows refuses clustering columns that do not go with what is written.
 func (a *analysis) checkRows(w *Write) {
-	onlyStatic := w.static != nil && w.regular == nil
+	onlyStatic := w.static != nil && w.regular == nil && w.ifClause.regular == nil
 	switch missing := w.where.free(a.clustering); {
 	case onlyStatic && !w.where.restricts(schema.Clustering):
 	case onlyStatic && w.Verb != Insert:
