@@ -29,7 +29,7 @@ var cqlVersions = []string{
 }
 
 func supported(version int) map[string][]string {
-	return map[string][]string{"CQL_VERSION": cqlVersions, "COMPRESSION": compressions(version), "PROTOCOL_VERSIONS": {"4/v4", "5/v5"}}
+	return map[string][]string{"CQL_VERSION": cqlVersions, "COMPRESSION": compressions(version), "PROTOCOL_VERSIONS": {"3/v3", "4/v4", "5/v5"}}
 }
 
 func compressions(version int) []string {

@@ -43,7 +43,7 @@ func TestEachRequestGetsItsOwnAnswer(t *testing.T) {
 func TestOtherVersionsAreRefusedInTheWordsThatDriversKnow(t *testing.T) {
 	withDoor(t, nil, func(t *testing.T, d *door) {
 		frames := [][]byte{{2, 0, 7, 5, 0, 0, 0, 0}}
-		for _, version := range []int{3, 6, 65, 66} {
+		for _, version := range []int{6, 65, 66} {
 			frames = append(frames, wire.AppendMessage(nil, version, 7, wire.Options{}))
 		}
 		for _, frame := range frames {
@@ -59,7 +59,7 @@ func TestOtherVersionsAreRefusedInTheWordsThatDriversKnow(t *testing.T) {
 
 func TestStartupTakesAllThatIsSupported(t *testing.T) {
 	withDoor(t, nil, func(t *testing.T, d *door) {
-		for version := wire.V4; version <= wire.V5; version++ {
+		for version := wire.V3; version <= wire.V5; version++ {
 			r, err := d.connect(driver.Options{Version: version}).Do(t.Context(), wire.Options{})
 			d.check(err)
 			for _, key := range []string{"CQL_VERSION", "COMPRESSION"} {

@@ -27,13 +27,14 @@ const valuesMax = 1 << 18
 
 // decoder reads a body. After its first error it reads zeros.
 type decoder struct {
-	rest []byte
-	err  error
+	rest    []byte
+	err     error
+	version int
 }
 
 // newDecoder begins after the custom payload, which is for plug-ins of other servers.
 func newDecoder(h Header, body []byte) decoder {
-	d := decoder{rest: body}
+	d := decoder{rest: body, version: h.Version}
 	if h.Flags&FlagPayload != 0 {
 		for range d.count(6) {
 			d.shortBytes()
@@ -116,6 +117,9 @@ func (d *decoder) value() Value {
 	n := d.int()
 	if n >= 0 {
 		return Value{Bytes: d.take(n)}
+	}
+	if d.version == V3 { // it has no unset values: every negative length is null
+		return Value{}
 	}
 	if n < -2 {
 		d.fail("Invalid ByteBuf length %d", n)

@@ -1,4 +1,4 @@
-// Package wire is the codec for Cassandra's native protocol, versions 4 and 5: the message types
+// Package wire is the codec for Cassandra's native protocol, versions 3 to 5: the message types
 // and their encoding.
 //
 // A frame is one message: a header of nine bytes and a body. (The specification

@@ -74,9 +74,12 @@ func (p *Prepared) appendTo(b []byte, version int) []byte {
 		b = appendShortBytes(b, p.MetadataID)
 	}
 	flags := tableFlag(p.Markers)
-	b = appendInt(appendInt(appendInt(b, flags), len(p.Markers)), len(p.PartitionKey))
-	for _, marker := range p.PartitionKey {
-		b = appendShort(b, int(marker))
+	b = appendInt(appendInt(b, flags), len(p.Markers))
+	if version >= V4 {
+		b = appendInt(b, len(p.PartitionKey))
+		for _, marker := range p.PartitionKey {
+			b = appendShort(b, int(marker))
+		}
 	}
 	result := Rows{Columns: p.Columns, NoMetadata: len(p.Columns) == 0}
 	return result.appendMetadata(appendColumns(b, p.Markers, flags, version), version)
@@ -111,15 +114,24 @@ var typeIDs = [...]uint16{
 	types.KindList: 0x20, types.KindMap: 0x21, types.KindSet: 0x22, types.KindUDT: 0x30, types.KindTuple: 0x31,
 }
 
-// Version 4 has no number for durations, and names Cassandra's class.
-const (
-	customType    = 0
-	durationClass = "org.apache.cassandra.db.marshal.DurationType"
-)
+// customType is the number of a type that is named by Cassandra's class.
+const customType = 0
+
+// laterTypes got their numbers in some version of the protocol. Before that they are custom types.
+var laterTypes = [len(typeIDs)]struct {
+	since int
+	class string
+}{
+	types.KindDate:     {V4, "org.apache.cassandra.db.marshal.SimpleDateType"},
+	types.KindTime:     {V4, "org.apache.cassandra.db.marshal.TimeType"},
+	types.KindSmallint: {V4, "org.apache.cassandra.db.marshal.ShortType"},
+	types.KindTinyint:  {V4, "org.apache.cassandra.db.marshal.ByteType"},
+	types.KindDuration: {V5, "org.apache.cassandra.db.marshal.DurationType"},
+}
 
 func appendType(b []byte, t *types.Type, version int) []byte {
-	if t.Kind == types.KindDuration && version < V5 {
-		return appendString(appendShort(b, customType), durationClass)
+	if later := &laterTypes[t.Kind]; version < later.since {
+		return appendString(appendShort(b, customType), later.class)
 	}
 	b = appendShort(b, int(typeIDs[t.Kind]))
 	switch t.Kind {

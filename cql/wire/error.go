@@ -43,6 +43,17 @@ func (c Code) String() string {
 	return fmt.Sprintf("%#04x", int32(c))
 }
 
+// in is the code that stands for c in a version of the protocol. Version 3 has none for failures.
+func (c Code) in(version int) Code {
+	switch {
+	case version == V3 && c == CodeWriteFailure:
+		return CodeWriteTimeout
+	case version == V3 && c == CodeFunctionFailure:
+		return CodeInvalid
+	}
+	return c
+}
+
 // WriteType says which kind of write has run out of time.
 type WriteType string
 

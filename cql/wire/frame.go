@@ -7,13 +7,14 @@ import (
 
 // The versions that are spoken.
 const (
+	V3 = 3
 	V4 = 4
 	V5 = 5
 )
 
 // Flags of a frame.
 const (
-	FlagCompressed = 0x01 // version 4
+	FlagCompressed = 0x01 // before version 5
 	FlagTracing    = 0x02
 	FlagPayload    = 0x04
 	FlagWarnings   = 0x08

@@ -36,7 +36,7 @@ func (r *Reader) Next() (Header, error) {
 	if err := r.Body(b[:headerBytes-1]); err != nil {
 		return Header{}, err
 	}
-	if version := int(b[0] &^ responseBit); version < 3 {
+	if version := int(b[0] &^ responseBit); version < V3 {
 		return Header{Stream: int16(b[2])}, unsupported(version)
 	}
 	if err := r.Body(b[headerBytes-1:]); err != nil {
@@ -44,7 +44,7 @@ func (r *Reader) Next() (Header, error) {
 	}
 	h := parseHeader(b)
 	switch {
-	case h.Version < V4 || h.Version > V5:
+	case h.Version > V5:
 		return Header{Stream: h.Stream}, unsupported(h.Version)
 	case h.Length < 0:
 		return h, Protocolf("Invalid length of a frame: %d", h.Length)
@@ -54,7 +54,7 @@ func (r *Reader) Next() (Header, error) {
 
 // unsupported has the words by which drivers know to try a lower version.
 func unsupported(version int) error {
-	return Protocolf("Invalid or unsupported protocol version (%d); supported versions are (4/v4, 5/v5); the lowest supported version is 4 and the greatest is 5", version)
+	return Protocolf("Invalid or unsupported protocol version (%d); supported versions are (3/v3, 4/v4, 5/v5); the lowest supported version is 3 and the greatest is 5", version)
 }
 
 // Compressed reports whether the body of a frame has to be expanded.

@@ -14,7 +14,7 @@ type Reply struct {
 
 func (r Reply) begin(b []byte, op Opcode) []byte {
 	h := Header{Version: r.Version, Response: true, Stream: r.Stream, Op: op}
-	if len(r.Warnings) == 0 {
+	if len(r.Warnings) == 0 || r.Version == V3 { // version 3 has no warnings
 		return h.Append(b)
 	}
 	h.Flags = FlagWarnings
@@ -54,8 +54,9 @@ func (r Reply) AppendResult(b []byte, result Result) []byte {
 
 // AppendError refuses any request.
 func (r Reply) AppendError(b []byte, e *Error) []byte {
-	frame := appendText(appendInt(r.begin(b, OpError), int(e.Code)), e.Message)
-	switch e.Code {
+	code := e.Code.in(r.Version)
+	frame := appendText(appendInt(r.begin(b, OpError), int(code)), e.Message)
+	switch code {
 	case CodeUnavailable:
 		frame = appendInt(appendInt(appendShort(frame, int(e.Consistency)), e.Required), e.Alive)
 	case CodeWriteTimeout:

@@ -143,8 +143,10 @@ func (d *decoder) prepared(version int) *Prepared {
 		p.MetadataID = d.shortBytes()
 	}
 	flags, markers := d.int(), d.upTo(math.MaxUint16)
-	for range d.upTo(markers) {
-		p.PartitionKey = append(p.PartitionKey, uint16(d.short()))
+	if version >= V4 {
+		for range d.upTo(markers) {
+			p.PartitionKey = append(p.PartitionKey, uint16(d.short()))
+		}
 	}
 	p.Markers = d.columns(markers, flags)
 	p.Columns = d.metadata().Columns
@@ -183,8 +185,13 @@ const depthMax = 256
 // typeOf reads a type. The protocol does not say whether it is frozen.
 func (d *decoder) typeOf(depth int) *types.Type {
 	id := d.short()
-	if id == customType && d.string() == durationClass {
-		return types.Duration
+	if id == customType {
+		class := d.string()
+		for kind, later := range laterTypes {
+			if later.since > 0 && later.class == class {
+				id = int(typeIDs[kind])
+			}
+		}
 	}
 	kind := slices.Index(typeIDs[:], uint16(id))
 	if kind <= 0 || depth > depthMax {

@@ -68,6 +68,8 @@ func answers() []struct {
 		{V4, &Error{Code: CodeFunctionFailure, Message: "m", Keyspace: "k", Function: "f", Arguments: []string{"int"}}, "00001400 'm' 'k' 'f' 0001 'int'"},
 		{V4, &Error{Code: CodeAlreadyExists, Message: "m", Keyspace: "k"}, "00002400 'm' 'k' ''"},
 		{V4, &Error{Code: CodeUnprepared, Message: "m", ID: []byte{9}}, "00002500 'm' 000109"},
+		{V3, &Prepared{ID: []byte{1}, Markers: one, Columns: one}, "00000004 000101 00000001 00000001 'k' 't' 'a' 0009 00000001 00000001 'k' 't' 'a' 0009"},
+		{V3, &Rows{Columns: []Column{{"k", "t", "l", types.ListOf(types.Smallint)}}}, "00000002 00000001 00000001 'k' 't' 'l' 0020 0000 'org.apache.cassandra.db.marshal.ShortType' 00000000"},
 		{V4, NodeChange{Up, netip.MustParseAddrPort("[::ffff:10.0.0.1]:9042")}, "'STATUS_CHANGE' 'UP' 040a000001 00002352"},
 	}
 }
@@ -349,4 +351,22 @@ func FuzzSegments(f *testing.F) {
 		}
 		check(framings[4], sealed)
 	})
+}
+
+func TestVersion3LacksWhatCameLater(t *testing.T) {
+	reply := Reply{Version: V3, Warnings: []string{"w"}}
+	for e, want := range map[*Error]string{
+		{Code: CodeFunctionFailure, Message: "m", Function: "f"}:                                      "00002200 'm'",
+		{Code: CodeWriteFailure, Message: "m", Consistency: One, Required: 1, WriteType: WriteSimple}: "00001100 'm' 0001 00000000 00000001 'SIMPLE'",
+	} {
+		frame := reply.AppendError(nil, e)
+		if parseHeader(frame).Flags != 0 || !bytes.Equal(frame[headerBytes:], spelled(want)) {
+			t.Errorf("%s is %x, want %s", e.Code, frame, want)
+		}
+	}
+	var r Request
+	err := r.Decode(Header{Version: V3, Op: OpQuery}, spelled("00000000 0001 01 0002 fffffffe fffffffd"))
+	if err != nil || !reflect.DeepEqual(r.Values, []Value{{}, {}}) {
+		t.Errorf("negative lengths are %+v, %v; want nulls", r.Values, err)
+	}
 }

@@ -17,7 +17,7 @@
 //	protect          logins are needed from now on; it goes on as the administrator
 //	login user=NAME password=SECRET, or login alone for the administrator
 //
-// cql and bind take level=ONE, timestamp=N (the driver's default), node=2, v4,
+// cql and bind take level=ONE, timestamp=N (the driver's default), node=2, v3, v4,
 // types (show those of the columns) and once.
 //
 // Unless once is given, each SELECT also runs prepared, and in pages of one and of two rows.

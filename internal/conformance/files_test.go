@@ -77,6 +77,8 @@ func (c *cluster) converse(d *datadriven.TestData) string {
 		switch arg.Key {
 		case "node":
 			arg.Scan(c.t, 0, &at.node)
+		case "v3":
+			at.version = wire.V3
 		case "v4":
 			at.version = wire.V4
 		case "level":
