@@ -195,10 +195,26 @@ func (e *edit) put(c *schema.Column, path, value []byte) {
 	e.cells = append(e.cells, cell)
 }
 
-// elements returns the cells of a list as it is stored.
+// elements returns the cells of a list as the statement's earlier operations have left it. These
+// merge with the stored cells by the usual rules, so one with an older timestamp changes nothing.
 func (e *edit) elements(c *schema.Column) []record.Cell {
 	if f := &e.fragment; e.stored == nil {
 		e.stored = must(e.store.Get(e.write, f.Partition, f.Suffix, f.Head != nil))
 	}
-	return e.stored.CellsOf(c.ID)
+	var list record.Row
+	e.work(len(e.cells))
+	for _, cell := range e.cells {
+		if cell.Column == c.ID {
+			list.Cells = append(list.Cells, cell)
+		}
+	}
+	if list.Cells == nil {
+		return e.stored.CellsOf(c.ID)
+	}
+	list.Cells = append(list.Cells, e.stored.CellsOf(c.ID)...)
+	encoded := list.Append(nil) // sorts and merges them
+	e.work(len(encoded))
+	check(record.DecodeRow(encoded, &list))
+	list.Visible(record.NoShadow, e.Now)
+	return list.Cells
 }

@@ -167,7 +167,7 @@ func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) oper
 		for _, cell := range e.elements(c) {
 			e.spend(1)
 			if _, found := slices.BinarySearchFunc(gone, cell.Value, compare); found {
-				e.put(c, cell.Path, nil)
+				e.put(c, slices.Clone(cell.Path), nil)
 			}
 		}
 	})
@@ -255,5 +255,5 @@ func (e *edit) pathAt(c *schema.Column, index []byte) []byte {
 	case i < 0 || i >= len(list):
 		refuse("List index %d out of bound, list has size %d", i, len(list))
 	}
-	return list[i].Path
+	return slices.Clone(list[i].Path) // or each operation would keep its own copy of the whole list alive
 }

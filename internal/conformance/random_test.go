@@ -26,7 +26,9 @@ var grammar = map[string][]string{
 	},
 	"change": {
 		"v = $value", "v = $n, s = $value", "e = {$n, $n}", "e = e + {$n}", "e = e - {$n}", "e = null", "m = {$n: $n}", "m[$n] = $value", "m = m + {$n: $n, 3: $n}",
-		"m = m - {$n}", "l = l + [$n, $n]", "l = [$n, $n] + l", "l = l - [$n]", "l = []", "u = {x: $n, y: $value}", "u.x = $value", "u.y = $n",
+		"m = m - {$n}", "l = l + [$n, $n]", "l = [$n, $n] + l", "l = l - [$n]", "l = []",
+		"l = l + [$n, $n], l = l - [$n]", "l = l - [$n], l = [$n] + l", "l = [$n] + l, l = l + [$n], l = l - [$n], l = l + [$n]",
+		"u = {x: $n, y: $value}", "u.x = $value", "u.y = $n",
 	},
 	"update": {
 		"UPDATE t $using SET $change WHERE $keys AND $row", "UPDATE t $using SET $change WHERE $keys AND $row",
