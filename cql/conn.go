@@ -48,6 +48,7 @@ func newConn(ctx context.Context, s *Server, socket net.Conn) *conn {
 	c := &conn{server: s, socket: socket, out: outbox{filled: make(chan struct{}, 1)}}
 	c.ctx, c.abort = context.WithCancel(ctx)
 	c.session.Caller = s.env.Logins.Anonymous(socket.RemoteAddr().String())
+	c.session.Warned = new(exec.Warned)
 	c.page.Store(firstPageBytes)
 	socket.SetDeadline(time.Now().Add(s.cfg.LoginTimeout))
 	return c

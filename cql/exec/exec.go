@@ -88,6 +88,7 @@ type Session struct {
 	Patient  bool          // its Timeout is longer than usual
 	Arrived  time.Time     // of the requests at hand
 	Releases bool          // the caller calls Answer.Release
+	Warned   *Warned       // shared by the sessions of a connection; nil repeats all warnings
 }
 
 // Deadline is when the requests at hand are answered at the latest.

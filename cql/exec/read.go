@@ -71,7 +71,9 @@ func (c *call) read(b *bound) (_ wire.Result, err error) {
 		result.PagingState = encodePaging(at, b, c.env.Catalog.View().Features)
 	}
 	if r.from.Partition == nil {
-		c.warnings = append(c.warnings, b.Select.Warnings...)
+		if b.Select.Warnings != nil && c.session.Warned.first(b.id) {
+			c.warnings = append(c.warnings, b.Select.Warnings...)
+		}
 		if more && result.Len() < c.request.PageSize {
 			c.warn("This page ends after %d rows because they are large, and more follow: fetch the next page, or use a smaller page size", result.Len())
 		}
