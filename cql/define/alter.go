@@ -13,6 +13,9 @@ func (p *planner) alterTable(stmt *parse.AlterTable) schema.Change {
 	n := p.about(wire.Updated, wire.TargetTable, stmt.Table)
 	p.warnOfOptions(stmt.Properties)
 	p.warnOfRetention(n, stmt.Properties)
+	if stmt.DropTimestamp != nil { // a column that is added again gets a new id, so no timestamp has to tell its cells apart
+		p.warnf("USING TIMESTAMP has no effect: all values of a dropped column are gone for good, also later ones")
+	}
 	return func(s schema.Schema) (schema.Schema, error) {
 		t := s.TableNamed(n.Keyspace, n.Name)
 		switch {

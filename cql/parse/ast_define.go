@@ -62,6 +62,8 @@ type (
 		Rename     []Rename
 		Properties []Property
 		IfColumn   bool // ADD IF NOT EXISTS, DROP IF EXISTS or RENAME IF EXISTS
+
+		DropTimestamp Expr // nil, or the integer *Literal of DROP … USING TIMESTAMP
 	}
 
 	// DropTable is DROP TABLE.

@@ -194,7 +194,13 @@ func (p *parser) alterTable() *AlterTable {
 			p.lacks(compactStorage, "COMPACT")
 		}
 		s.IfColumn, s.Drop = p.ifExists(), oneOrEnclosed(p, p.name)
-		p.lacks(droppedAt, "USING")
+		if p.accept("USING") {
+			p.expect("TIMESTAMP")
+			if p.tok.isMarker() {
+				p.noneOf("an integer")
+			}
+			s.DropTimestamp = p.markerOr(Integer)
+		}
 	case p.accept("RENAME"):
 		s.IfColumn, s.Rename = p.ifExists(), separated(p, "AND", p.rename)
 	case p.tok.is("WITH"):

@@ -16,7 +16,6 @@ const (
 	masks
 	customTypes
 	compactStorage
-	droppedAt
 	roleOptions
 	networkRights
 	identities
@@ -32,14 +31,13 @@ var features = [...]struct {
 	counters:         {"Counters", true, "write a row for each increment, and read their sum()"},
 	indexes:          {"Secondary indexes", true, "write a second table with that key, or use ALLOW FILTERING"},
 	likes:            {"LIKE and custom index expressions", false, "use a range for a prefix, as in c >= 'ab' AND c < 'ac'"},
-	views:            {"Materialized views", false, "write both tables in a logged batch"},
+	views:            {"Materialized views", false, "use a secondary index, or write both tables in a logged batch"},
 	functions:        {"User-defined functions and aggregates", false, "compute that in the application"},
 	triggers:         {"Triggers", false, "write the derived rows in one logged batch with the change"},
 	vectors:          {"Vectors", false, "frozen<list<float>> stores the same numbers"},
 	masks:            {"Column masks", false, "put such columns into a separate table with its own permissions"},
 	customTypes:      {"Custom types", false, "use a built-in CQL type, such as blob"},
 	compactStorage:   {"COMPACT STORAGE tables", false, "omit that option"},
-	droppedAt:        {"Timestamps of dropped columns", false, "omit USING: the cells of a dropped column never come back"},
 	roleOptions:      {"Custom role options", false, "omit OPTIONS"},
 	networkRights:    {"Roles restricted to datacenters or networks", false, "use a firewall"},
 	identities:       {"Identities", false, "log in with a password"},
