@@ -73,6 +73,7 @@ const (
 	Greater        Op = ">"
 	GreaterOrEqual Op = ">="
 	In             Op = "IN"
+	NotIn          Op = "NOT IN"
 	Contains       Op = "CONTAINS"
 	ContainsKey    Op = "CONTAINS KEY"
 )

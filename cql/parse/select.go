@@ -1,6 +1,10 @@
 package parse
 
-import "github.com/dunlindb/dunlin/cql/wire"
+import (
+	"slices"
+
+	"github.com/dunlindb/dunlin/cql/wire"
+)
 
 func (p *parser) selection() *Select {
 	s := &Select{JSON: p.modifier("JSON"), Distinct: p.modifier("DISTINCT")}
@@ -56,13 +60,14 @@ func (p *parser) ordering() Ordering {
 
 func (p *parser) where() []Relation {
 	p.expect("WHERE")
-	return separated(p, "AND", p.relation)
+	return slices.Concat(separated(p, "AND", p.relation)...)
 }
 
-func (p *parser) relation() Relation {
+// relation reads one relation, which for BETWEEN is two.
+func (p *parser) relation() []Relation {
 	switch at := p.pos(); {
 	case p.accept("TOKEN"):
-		return Relation{&Call{Pos: at, Name: "token", Args: enclosed(p, p.column)}, p.comparison(), p.term()}
+		return p.compared(&Call{Pos: at, Name: "token", Args: enclosed(p, p.column)}, p.term)
 	case p.tok.is("EXPR") && p.after(p.tok).is("("):
 		p.fail(likes.refusal())
 	case !p.tok.is("("):
@@ -79,31 +84,46 @@ func (p *parser) relation() Relation {
 	return r
 }
 
-func (p *parser) columnRelation() Relation {
+func (p *parser) columnRelation() []Relation {
 	left := p.column()
 	p.lacks(likes, "LIKE")
 	switch {
 	case p.tok.is("["):
-		left = p.part(left)
-	case p.accept("IN"):
-		return Relation{left, In, p.choices(p.term)}
+		return p.compared(p.part(left), p.term)
 	case p.accept("CONTAINS"):
 		if p.accept("KEY") {
-			return Relation{left, ContainsKey, p.term()}
+			return []Relation{{left, ContainsKey, p.term()}}
 		}
-		return Relation{left, Contains, p.term()}
+		return []Relation{{left, Contains, p.term()}}
 	case p.accept("IS", "NOT", "NULL"): // only for the definitions of views
 		p.fail(wire.Invalidf("Unsupported restriction: %s IS NOT NULL", left))
 	}
-	return Relation{left, p.comparison(), p.term()}
+	return p.listedOrCompared(left, p.term)
 }
 
-func (p *parser) tupleRelation() Relation {
-	left := &Tuple{p.pos(), enclosed(p, p.column)}
-	if p.accept("IN") {
-		return Relation{left, In, p.choices(p.tuple)}
+func (p *parser) tupleRelation() []Relation {
+	return p.listedOrCompared(&Tuple{p.pos(), enclosed(p, p.column)}, p.tuple)
+}
+
+func (p *parser) listedOrCompared(left Expr, value func() Expr) []Relation {
+	switch {
+	case p.accept("IN"):
+		return []Relation{{left, In, p.choices(value)}}
+	case p.accept("NOT", "IN"):
+		return []Relation{{left, NotIn, p.choices(value)}}
 	}
-	return Relation{left, p.comparison(), p.tuple()}
+	return p.compared(left, value)
+}
+
+// compared reads an operator and its operands. As in SQL, x BETWEEN a AND b is x >= a AND x <= b,
+// so nothing after the parser needs to know it.
+func (p *parser) compared(left Expr, value func() Expr) []Relation {
+	if !p.accept("BETWEEN") {
+		return []Relation{{left, p.comparison(), value()}}
+	}
+	low := value()
+	p.expect("AND")
+	return []Relation{{left, GreaterOrEqual, low}, {left, LessOrEqual, value()}}
 }
 
 func (p *parser) tuple() Expr {

@@ -39,6 +39,7 @@ type Page struct {
 	s                         *Select
 	run                       *Run
 	filter                    []schema.Condition
+	excluded                  []schema.Condition // of NOT IN, as INs that must not hold; replicas never see them
 	size, limit, perPartition int
 
 	at         Position // of the last row that was used
@@ -79,7 +80,11 @@ func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 	}
 	p.done = p.done || p.First > p.Last || p.at.Given >= p.limit
 	for _, rel := range s.where.filter {
-		p.filter = append(p.filter, rel.conditions(r)...)
+		if rel.op == notIn {
+			p.excluded = append(p.excluded, schema.Condition{Column: rel.columns[0].ID, Op: schema.In, Values: rel.choices(r)})
+		} else {
+			p.filter = append(p.filter, rel.conditions(r)...)
+		}
 	}
 	if len(from.Partition) > 0 && (s.total() || p.order != nil) { // part of the rows would give a wrong result
 		refuse("Invalid value for the paging state: this statement's result has only one page: send it without a paging state")
@@ -187,13 +192,17 @@ func (p *Page) Wants() (rows, perPartition int) {
 }
 
 // Filters reports whether some of the rows that are read may not pass.
-func (p *Page) Filters() bool { return p.filter != nil }
+func (p *Page) Filters() bool { return p.filter != nil || p.excluded != nil }
 
 // Narrow has replicas leave out of a scan what the page would.
 func (p *Page) Narrow(scan *coordinator.ScanRequest) {
 	scan.Table, scan.First, scan.Last, scan.Spans, scan.Columns = p.s.Table, p.First, p.Last, p.Spans, p.s.needs
-	if !slices.ContainsFunc(p.filter, func(c schema.Condition) bool { return hasMedia(p.s.Table, c.Column) }) {
-		scan.Filter, scan.Count = p.filter, p.s.counts
+	if slices.ContainsFunc(p.filter, func(c schema.Condition) bool { return hasMedia(p.s.Table, c.Column) }) {
+		return
+	}
+	scan.Filter = p.filter
+	if p.excluded == nil { // else replicas would count rows that do not pass
+		scan.Count = p.s.counts
 		scan.MaxRows, scan.PerPartition = p.Wants()
 	}
 }
@@ -255,19 +264,28 @@ func (p *Page) offer() {
 }
 
 func (p *Page) passes() bool {
-	for i := range p.filter {
-		c := p.s.Table.Column(p.filter[i].Column)
-		value := p.row.value(c)
-		condition := p.filter[i]
-		if len(condition.Values) > 1 { // choices has sorted them
-			condition = condition.Narrow(value, p.run.comparing(c.Type))
+	for _, condition := range p.filter {
+		if holds, _ := p.test(condition); !holds {
+			return false
 		}
-		p.run.work(len(value) + condition.Bytes())
-		if !condition.Holds(c.Type, value) {
+	}
+	for _, condition := range p.excluded {
+		if holds, null := p.test(condition); holds || null {
 			return false
 		}
 	}
 	return true
+}
+
+// test tries a condition on the row at hand. Null meets neither it nor its negation.
+func (p *Page) test(condition schema.Condition) (holds, null bool) {
+	c := p.s.Table.Column(condition.Column)
+	value := p.row.value(c)
+	if len(condition.Values) > 1 { // choices has sorted them
+		condition = condition.Narrow(value, p.run.comparing(c.Type))
+	}
+	p.run.work(len(value) + condition.Bytes())
+	return condition.Holds(c.Type, value), value == nil
 }
 
 // advance moves the position to the row at hand.

@@ -3,6 +3,7 @@ package plan
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"slices"
 
 	"github.com/dunlindb/dunlin/cql/parse"
@@ -15,7 +16,7 @@ type relation struct {
 	columns []*schema.Column
 	op      schema.Op
 	key     term // of a map's entry
-	// values are the choices of IN, or else one. If tuple is set, each has all columns.
+	// values are the choices of IN and NOT IN, or else one. If tuple is set, each has all columns.
 	values []term
 	list   term // IN ?
 	tuple  *types.Type
@@ -23,8 +24,12 @@ type relation struct {
 	ofToken, filters bool
 }
 
+// notIn is the operator of NOT IN. It exists only in plans: on a clustering column it becomes spans, and as
+// a filter the coordinator applies it. So replicas of any release can serve it.
+const notIn schema.Op = math.MaxUint8
+
 var operators = map[parse.Op]schema.Op{
-	parse.Equal: schema.Equal, parse.In: schema.In, parse.Contains: schema.Contains, parse.ContainsKey: schema.ContainsKey,
+	parse.Equal: schema.Equal, parse.In: schema.In, parse.NotIn: notIn, parse.Contains: schema.Contains, parse.ContainsKey: schema.ContainsKey,
 	parse.Less: schema.Less, parse.LessOrEqual: schema.LessOrEqual, parse.Greater: schema.Greater, parse.GreaterOrEqual: schema.GreaterOrEqual,
 }
 
@@ -32,6 +37,7 @@ func (r *relation) exact() bool  { return r.op == schema.Equal || r.op == schema
 func (r *relation) lower() bool  { return r.op == schema.Greater || r.op == schema.GreaterOrEqual }
 func (r *relation) upper() bool  { return r.op == schema.Less || r.op == schema.LessOrEqual }
 func (r *relation) bound() bool  { return r.lower() || r.upper() }
+func (r *relation) slice() bool  { return r.bound() || r.op == notIn }
 func (r *relation) strict() bool { return r.op == schema.Less || r.op == schema.Greater }
 
 func (a *analysis) relation(p parse.Relation) *relation {
@@ -53,11 +59,13 @@ func (a *analysis) relation(p parse.Relation) *relation {
 		to = columnSide(r, p)
 	}
 	choices := []parse.Expr{p.Right}
-	if list, written := p.Right.(*parse.Tuple); op == schema.In && written {
-		if choices = list.Elements; len(choices) == 1 {
+	listed := op == schema.In || op == notIn
+	if list, written := p.Right.(*parse.Tuple); listed && written {
+		choices = list.Elements
+		if op == schema.In && len(choices) == 1 {
 			r.op = schema.Equal
 		}
-	} else if op == schema.In {
+	} else if listed {
 		name, what := "in("+names(r.columns, ",")+")", "column "+to.name
 		if r.tuple != nil {
 			what = name
@@ -138,7 +146,7 @@ func (a *analysis) tupleSide(r *relation, left *parse.Tuple, p parse.Relation) r
 			refuse(`Column "%s" appeared twice in a relation: %s`, c.Name, p)
 		case i > 0 && c.Position != r.columns[i-1].Position+1:
 			refuse("Clustering columns must appear in the PRIMARY KEY order in multi-column relations: %s", p)
-		case !r.exact() && !r.bound():
+		case !r.exact() && !r.slice():
 			refuse("%s cannot be used for multi-column relations", p.Op)
 		}
 		r.columns, of = append(r.columns, c), append(of, c.Type)
@@ -185,15 +193,15 @@ func (r *relation) checkBeside(o *relation) {
 		refuse("%s cannot be restricted by more than one relation if it includes a IN", name)
 	case r.ofToken && !o.bound():
 		refuse(`Columns "%s" cannot be restricted by both an equality and an inequality relation`, name)
-	case r.bound() && !o.bound():
+	case r.slice() && !o.slice():
 		refuse(`Column "%s" cannot be restricted by both an equality and an inequality relation`, name)
-	case r.bound() && r.columns[0] != o.columns[0]:
+	case r.slice() && r.columns[0] != o.columns[0]:
 		refuse(`Column "%s" cannot be restricted by two inequalities not starting with the same column`, name)
 	case r.lower() && o.lower():
 		refuse("More than one restriction was found for the start bound on %s", name)
 	case r.upper() && o.upper():
 		refuse("More than one restriction was found for the end bound on %s", name)
-	case !r.bound() && (o.exact() || o.bound()):
+	case !r.slice() && (o.exact() || o.slice()):
 		refuse("Collection column %s can only be restricted by CONTAINS, CONTAINS KEY, or map-entry equality", name)
 	}
 }

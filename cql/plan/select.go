@@ -136,7 +136,7 @@ func (a *analysis) checkFilter(s *Select, allowed bool) {
 		switch {
 		case r.tuple != nil && r.op == schema.In:
 			refuse("Multicolumn IN filters are not supported")
-		case r.tuple != nil && r.bound():
+		case r.tuple != nil && r.slice():
 			refuse("Multi-column slice restrictions cannot be used for filtering.")
 		}
 	}

@@ -10,20 +10,56 @@ import (
 
 // spans returns the parts of a partition that the clause leaves, in the order of storage.
 func (w *where) spans(r *Run, shape *record.Shape) (all []record.Span) {
-	limits := make([][][]byte, len(w.bounds))
-	for i, b := range w.bounds {
-		limits[i] = b.parts(b.choices(r)[0])
+	var bounds []*relation
+	var limits, excluded [][][]byte
+	for _, b := range w.bounds {
+		if b.op == notIn {
+			excluded = append(excluded, product(r, []*relation{b})...)
+		} else {
+			bounds = append(bounds, b)
+			limits = append(limits, b.parts(b.choices(r)[0]))
+		}
 	}
-	for _, prefix := range product(r, w.prefix) {
+	prefixes := product(r, w.prefix)
+	checkChoices(len(prefixes) * len(excluded))
+	var holes []record.Span
+	for _, prefix := range prefixes {
 		spans := []record.Span{r.spanOf(shape, prefix)}
-		for i, b := range w.bounds {
+		for i, b := range bounds {
 			r.work(sliceSize * len(spans) * len(b.columns))
 			spans = intersect(spans, r.beyond(shape, prefix, b, limits[i]))
 		}
 		all = append(all, spans...)
+		for _, values := range excluded {
+			holes = append(holes, r.spanOf(shape, slices.Concat(prefix, values)))
+		}
 	}
-	slices.SortFunc(all, func(a, b record.Span) int { return bytes.Compare(a.Start, b.Start) })
-	return coalesce(all)
+	byStart := func(a, b record.Span) int { return bytes.Compare(a.Start, b.Start) }
+	slices.SortFunc(all, byStart)
+	slices.SortFunc(holes, byStart)
+	return subtract(coalesce(all), holes)
+}
+
+// subtract cuts holes out of disjoint spans. Both are sorted by their starts. Holes may overlap, and none is open.
+func subtract(spans, holes []record.Span) (rest []record.Span) {
+	if len(holes) == 0 {
+		return spans
+	}
+	var covered record.Span // its start is the end of the holes so far
+	for _, s := range spans {
+		for len(holes) > 0 && (s.End == nil || bytes.Compare(holes[0].Start, s.End) < 0) {
+			before := s.Both(covered).Both(record.Span{End: holes[0].Start})
+			if !before.Empty() {
+				rest = append(rest, before)
+			}
+			covered = covered.Both(record.Span{Start: holes[0].End})
+			holes = holes[1:]
+		}
+		if after := s.Both(covered); !after.Empty() {
+			rest = append(rest, after)
+		}
+	}
+	return rest
 }
 
 // spanOf is the rows whose clustering columns begin with some values.

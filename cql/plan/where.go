@@ -18,7 +18,7 @@ type where struct {
 	tokens    []*relation
 	partition []*relation // = or IN on each column of the partition key; nil: not on all
 	prefix    []*relation // = or IN on the first clustering columns
-	bounds    []*relation // on the clustering column after those
+	bounds    []*relation // inequalities and NOT IN on the clustering column after those
 	filter    []*relation // the rest, which each row is tried against
 }
 
@@ -62,7 +62,7 @@ func (a *analysis) sort(w *where) {
 	for _, r := range w.all {
 		switch {
 		case slices.Contains(w.partition, r), slices.Contains(w.prefix, r):
-		case r.bound() && n < len(a.clustering) && r.columns[0] == a.clustering[n]:
+		case r.slice() && n < len(a.clustering) && r.columns[0] == a.clustering[n]:
 			w.bounds = append(w.bounds, r)
 		default:
 			w.filter = append(w.filter, r.asFilter())
@@ -128,7 +128,7 @@ func (a *analysis) checkPrefix(w *where) {
 	for _, r := range w.filter {
 		switch c := r.columns[0]; {
 		case c.Role != schema.Clustering:
-		case !r.exact() && !r.bound():
+		case !r.exact() && !r.slice():
 			refuse("Clustering columns can only be restricted with CONTAINS with a secondary index or filtering")
 		case w.bounds != nil && slices.Index(w.all, r) < slices.Index(w.all, w.bounds[0]):
 			refuse(`PRIMARY KEY column "%s" cannot be restricted (preceding column "%s" is restricted by a non-EQ relation)`, c.Name, a.clustering[n].Name)

@@ -152,7 +152,7 @@ func (a *analysis) checkKeys(w *Write) {
 			refuse("Cannot use %s with CONTAINS KEY", w.Verb)
 		case r.op == schema.Contains:
 			refuse("Cannot use %s with CONTAINS", w.Verb)
-		case r.bound() && w.Verb == Update && r.columns[0].IsKey():
+		case r.slice() && w.Verb == Update && r.columns[0].IsKey():
 			refuse("Slice restrictions are not supported on the clustering columns in UPDATE statements")
 		}
 	}
