@@ -164,12 +164,13 @@ nat: ## use the four drivers through port forwarders, while nodes restart and jo
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../bin/proxies -drivers ../../bin/drivers
 
-.PHONY: gocql gocql-v4
+.PHONY: gocql gocql-v4 gocql-v3
 gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
 gocql-v4: ## the same with protocol v4, no compression, one node
-gocql gocql-v4:
+gocql-v3: ## the same with protocol v3
+gocql gocql-v4 gocql-v3:
 	bash scripts/drivers/get.sh gocql-tests
-	$(GO) test ./internal/e2e -run TestGocql/$(if $(filter gocql,$@),v5,v4) -count=1 -v -timeout 30m -args -drivers ../../bin/drivers
+	$(GO) test ./internal/e2e -run TestGocql/$(if $(filter gocql,$@),v5,$(@:gocql-%=%)) -count=1 -v -timeout 30m -args -drivers ../../bin/drivers
 
 .PHONY: spark
 spark: ## write and read a table with Spark's connector (needs Java 17)

@@ -43,17 +43,6 @@ func (c Code) String() string {
 	return fmt.Sprintf("%#04x", int32(c))
 }
 
-// in is the code that stands for c in a version of the protocol. Version 3 has none for failures.
-func (c Code) in(version int) Code {
-	switch {
-	case version == V3 && c == CodeWriteFailure:
-		return CodeWriteTimeout
-	case version == V3 && c == CodeFunctionFailure:
-		return CodeInvalid
-	}
-	return c
-}
-
 // WriteType says which kind of write has run out of time.
 type WriteType string
 
@@ -87,6 +76,19 @@ type Error struct {
 }
 
 func (e *Error) Error() string { return e.Message }
+
+// in is the error that stands for e in a version of the protocol. Version 3 has no codes for failures.
+func (e *Error) in(version int) *Error {
+	switch {
+	case version == V3 && e.Code == CodeWriteFailure:
+		timeout := *e
+		timeout.Code = CodeWriteTimeout
+		return &timeout
+	case version == V3 && e.Code == CodeFunctionFailure:
+		return Errorf(CodeInvalid, "ERROR FUNCTION_FAILURE: %s", e.Message)
+	}
+	return e
+}
 
 // ErrNoKeyspace refuses a name without a keyspace, on a connection that has none.
 var ErrNoKeyspace = Invalidf("No keyspace has been specified. USE a keyspace, or explicitly specify keyspace.tablename")

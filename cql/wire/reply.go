@@ -54,9 +54,9 @@ func (r Reply) AppendResult(b []byte, result Result) []byte {
 
 // AppendError refuses any request.
 func (r Reply) AppendError(b []byte, e *Error) []byte {
-	code := e.Code.in(r.Version)
-	frame := appendText(appendInt(r.begin(b, OpError), int(code)), e.Message)
-	switch code {
+	e = e.in(r.Version)
+	frame := appendText(appendInt(r.begin(b, OpError), int(e.Code)), e.Message)
+	switch e.Code {
 	case CodeUnavailable:
 		frame = appendInt(appendInt(appendShort(frame, int(e.Consistency)), e.Required), e.Alive)
 	case CodeWriteTimeout:

@@ -356,7 +356,7 @@ func FuzzSegments(f *testing.F) {
 func TestVersion3LacksWhatCameLater(t *testing.T) {
 	reply := Reply{Version: V3, Warnings: []string{"w"}}
 	for e, want := range map[*Error]string{
-		{Code: CodeFunctionFailure, Message: "m", Function: "f"}:                                      "00002200 'm'",
+		{Code: CodeFunctionFailure, Message: "m", Function: "f"}:                                      "00002200 0019" + hex.EncodeToString([]byte("ERROR FUNCTION_FAILURE: m")),
 		{Code: CodeWriteFailure, Message: "m", Consistency: One, Required: 1, WriteType: WriteSimple}: "00001100 'm' 0001 00000000 00000001 'SIMPLE'",
 	} {
 		frame := reply.AppendError(nil, e)

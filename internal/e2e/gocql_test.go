@@ -13,17 +13,21 @@ import (
 
 // TestGocql runs the tests that gocql runs against Cassandra, as they are.
 func TestGocql(t *testing.T) {
-	t.Run("v5", func(t *testing.T) { runGocql(t, 3, "-proto=5", "-compressor=lz4") })
-	t.Run("v4", func(t *testing.T) { runGocql(t, 1, "-proto=4") })
+	t.Run("v5", func(t *testing.T) { runGocql(t, 3, nil, "-proto=5", "-compressor=lz4") })
+	t.Run("v4", func(t *testing.T) { runGocql(t, 1, nil, "-proto=4") })
+	// With v3 these fail on Cassandra 5 too: one expects the schema tables of Cassandra 2, and the
+	// other a new table in the driver's metadata before that is refreshed.
+	failWithV3 := []string{"^TestGetAllTableMetadata$", "^TestRoutingStatementMetadata$"}
+	t.Run("v3", func(t *testing.T) { runGocql(t, 1, failWithV3, "-proto=3") })
 }
 
-func runGocql(t *testing.T, nodes int, args ...string) {
+func runGocql(t *testing.T, nodes int, skip []string, args ...string) {
 	suites := []string{fetched(t, "go/cassandra.test"), fetched(t, "go/integration.test")}
 	var hosts []string
 	for _, n := range startNodes(t, 221, nodes) {
 		hosts = append(hosts, n.host)
 	}
-	leftOut := leftOutOf(t, suites)
+	leftOut := append(leftOutOf(t, suites), skip...)
 	args = append(args, "-test.v", "-test.timeout=15m", "-test.skip="+strings.Join(leftOut, "|"), "-gocql.cversion=5.0.0", "-gocql.timeout=60s",
 		"-cluster="+strings.Join(hosts, ","), fmt.Sprint("-clusterSize=", nodes), fmt.Sprint("-rf=", nodes))
 	var out string
