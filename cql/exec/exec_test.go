@@ -66,3 +66,13 @@ func TestErrorsSayWhetherAWriteMayBeStored(t *testing.T) {
 		t.Errorf("the log should say what to raise:\n%s", &log)
 	}
 }
+
+func TestAConnectionIsWarnedOfALimitedNumberOfStatements(t *testing.T) {
+	var w Warned
+	for n := range 2 * warnedMax {
+		first, again := w.first(id{byte(n)}), w.first(id{byte(n)})
+		if first != (n < warnedMax) || again {
+			t.Errorf("statement %d: warned at first %v, again %v", n, first, again)
+		}
+	}
+}
