@@ -32,26 +32,19 @@ type toHold struct {
 
 // Done holds the group, unless the catalog could not be had.
 func (h *toHold) Done(tag uint32, v wire.Verdict) {
-	switch {
+	switch action := h.group.Action(); {
 	case v.Code != wire.OK:
 		h.sink.Done(tag, v)
-	case h.group.Batch.ID != 0:
-		h.node.holdBatch(h.group, h.deadline, h.sink, tag)
-	default:
+	case action == wire.HoldHint:
 		h.node.hold(h.group, h.sink, tag)
-	}
-}
-
-// holdBatch keeps a logged batch, and acknowledges it once it is on disk; or forgets it.
-func (n *Node) holdBatch(g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
-	switch {
-	case g.Count == 0:
-		n.batches.Forget(&g)
-		sink.Done(tag, wire.Verdict{})
-	case !n.mayHold():
-		sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: errHolding.Error()})
+	case action == wire.ForgetBatch:
+		h.node.batches.Forget(&h.group)
+		h.sink.Done(tag, wire.Verdict{})
+	case !h.node.mayHold():
+		h.sink.Done(tag, wire.Verdict{Code: wire.Failed, Detail: errHolding.Error()})
 	default:
-		n.batches.Hold(&g, deadline, sink, tag)
+		g := h.group
+		h.node.batches.Hold(&g, h.deadline, h.sink, tag)
 	}
 }
 

@@ -262,12 +262,13 @@ type server struct {
 
 // Apply stores a group here, or holds it: for another replica that is not alive, or as a logged batch.
 func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
-	if g.Batch.ID == 0 && g.Target == (ring.NodeID{}) {
+	switch g.Action() {
+	case wire.StoreRows, wire.AwaitCatalog:
 		s.Replica.Apply(from, g, deadline, sink, tag)
-		return
+	case wire.HoldHint, wire.LogBatch, wire.ForgetBatch:
+		awaitCatalog := wire.Group{Version: g.Version}
+		s.Replica.Apply(from, awaitCatalog, deadline, &toHold{s.node, g, deadline, sink}, tag)
 	}
-	// A group without rows is done as soon as the replica has its version of the catalog.
-	s.Replica.Apply(from, wire.Group{Version: g.Version}, deadline, &toHold{s.node, g, deadline, sink}, tag)
 }
 
 // Control answers rare calls: anti-entropy's and the catalog's.

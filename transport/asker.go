@@ -17,13 +17,11 @@ import (
 // asker is a peer that asks this node: the answering end of one of its lines, and the Sink
 // of the groups that arrive on it.
 type asker struct {
-	t       *Transport
-	conn    *conn
-	from    wire.Hello
-	limits  wire.Limits
-	accepts func(wire.Kind) bool
-	workers *readers      // for what is answered with more than a verdict
-	wake    chan struct{} // the queue has become non-empty
+	t      *Transport
+	conn   *conn
+	from   wire.Hello
+	limits wire.Limits
+	wake   chan struct{} // the queue has become non-empty
 
 	pinned atomic.Int64 // bytes of frames that hold unanswered groups
 
@@ -51,27 +49,26 @@ var (
 	verdictBytes    = wire.Verdict{Code: wire.Overloaded, Detail: "too many bytes of requests are in flight"}
 	verdictCalls    = wire.Verdict{Code: wire.Overloaded, Detail: "too many concurrent control requests"}
 	verdictReads    = wire.Verdict{Code: wire.Overloaded, Detail: "too many reads are waiting"}
+	verdictWrites   = wire.Verdict{Code: wire.Overloaded, Detail: "too many writes that read are waiting"}
 	verdictUnread   = wire.Verdict{Code: wire.Overloaded, Detail: "too many responses are waiting to be read"}
 	verdictStopping = wire.Verdict{Code: wire.Overloaded, Detail: "the node is stopping"}
 )
 
 func (t *Transport) newAsker(c *conn, from wire.Hello) *asker {
-	s := &asker{
-		t: t, conn: c, from: from, limits: t.cfg.limits(from.Purpose), workers: t.readers, accepts: isQuick,
+	return &asker{
+		t: t, conn: c, from: from, limits: t.cfg.limits(from.Purpose),
 		wake:  make(chan struct{}, 1),
 		queue: wire.Queue{Pool: t.pool, Target: t.cfg.FrameBytes},
 	}
-	if from.Purpose == wire.Calls {
-		s.workers, s.accepts = t.callers, isCall
-	}
-	return s
 }
 
-// isQuick and isCall tell what may be asked on the two lines of a peer.
-func isQuick(k wire.Kind) bool {
-	return k == wire.KindApply || k == wire.KindRead || k == wire.KindList || k == wire.KindScan
+// accepts reports whether a kind of request may arrive on this connection.
+func (s *asker) accepts(k wire.Kind) bool {
+	if s.from.Purpose == wire.Calls {
+		return k == wire.KindCall || k == wire.KindGiveUp
+	}
+	return k == wire.KindApply || k != wire.KindCall && s.t.endpoint(k) != nil
 }
-func isCall(k wire.Kind) bool { return k == wire.KindCall || k == wire.KindGiveUp }
 
 // serve receives on a goroutine of its own, and sends on this one, until the connection
 // ends.
@@ -154,11 +151,14 @@ func (s *asker) dispatch(f *wire.Received, h wire.Header, items []wire.Item) err
 			}
 			s.t.env.Handler.Apply(s.from.Node, g, now.Add(left), s, it.ID)
 		default:
-			q, err := wire.DecodeQuery(it.Kind, it.Payload)
+			e := s.t.endpoint(it.Kind)
+			request, err := e.decode(it.Payload)
 			if err != nil {
 				return err
 			}
-			s.query(query{asker: s, id: it.ID, request: q, version: h.Version, deadline: now.Add(left)})
+			if !e.pool.submit(query{asker: s, id: it.ID, kind: it.Kind, request: request, version: h.Version, deadline: now.Add(left)}) {
+				s.shed(it.ID, e.pool.bound, e.pool.full)
+			}
 		}
 	}
 	return nil
@@ -223,13 +223,6 @@ func (s *asker) owed(id uint32) *work {
 		return &s.work[index]
 	}
 	return nil
-}
-
-// query passes a read, listing or call to its workers unless a bound is reached.
-func (s *asker) query(q query) {
-	if !s.workers.submit(q) {
-		s.shed(q.id, s.workers.bound, s.workers.full)
-	}
 }
 
 // unread reports whether the peer has to fetch answers before there are more.

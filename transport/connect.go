@@ -241,7 +241,7 @@ type answerDecoder struct {
 // handle concludes the requests that a frame answers. What was decoded before
 // an error is concluded all the same.
 func (d *answerDecoder) handle(frame []byte) error {
-	h, items, err := wire.Decode(frame, wire.Kind.IsAnswer, d.items)
+	h, items, err := wire.Decode(frame, d.accepts, d.items)
 	d.items = items
 	if err != nil {
 		return err
@@ -255,6 +255,10 @@ func (d *answerDecoder) handle(frame []byte) error {
 	d.line.conclude(d.outcomes)
 	d.outcomes = d.outcomes[:0]
 	return err
+}
+
+func (d *answerDecoder) accepts(k wire.Kind) bool {
+	return k.IsAnswer() || d.line.t.endpoint(k-responseOffset) != nil
 }
 
 // item adds the outcomes of one item.
@@ -273,14 +277,13 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 		}
 	case wire.KindEnd:
 		return endedError(it.Payload)
-	case wire.KindReadAnswer, wire.KindListAnswer, wire.KindCallAnswer, wire.KindScanAnswer:
-		want := wire.KindRead + it.Kind - wire.KindReadAnswer
+	default:
 		// The caller owns its answer, while the frame goes back to the pool. That drops large ones.
 		own := it.Payload
 		if len(own) <= bulk.Threshold {
 			own = append(make([]byte, 0, len(own)), own...)
 		}
-		d.outcomes, err = d.line.answered(d.ids, want, wire.Verdict{}, own, d.outcomes)
+		d.outcomes, err = d.line.answered(d.ids, it.Kind-responseOffset, wire.Verdict{}, own, d.outcomes)
 	}
 	return err
 }

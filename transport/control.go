@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -38,15 +39,43 @@ func (t *Transport) ControlTo(ctx context.Context, to ring.NodeID, kind string, 
 	return answer, nil
 }
 
-func (l *line) control(ctx context.Context, call *wire.Call) ([]byte, error) {
+func (l *line) control(ctx context.Context, request *wire.Call) ([]byte, error) {
 	if err := l.connect(ctx); err != nil {
 		return nil, err
 	}
-	_, payload, err := l.ask(ctx, wire.KindCall, wire.CallSize(call), func(b []byte) []byte { return wire.AppendCall(b, call) })
+	deadline, _ := ctx.Deadline()
+	c := &call{done: make(chan struct{})}
+	encode := func(b []byte) []byte { return wire.AppendCall(b, request) }
+	id, refused := l.enter(wire.KindCall, wire.CallSize(request), deadline, caller{call: c}, encode)
+	if refused.Code != wire.OK {
+		return nil, refused.Err()
+	}
+	payload, err := l.await(ctx, id, c)
 	if err != nil {
 		return nil, err
 	}
 	return callAnswer(payload)
+}
+
+// registerControl serves control calls. An error of the handler travels in the payload.
+func (t *Transport) registerControl() {
+	t.endpoints[wire.KindCall] = &endpoint{
+		decode: decoder(wire.DecodeCall),
+		serve: func(ctx context.Context, from wire.Hello, request any) ([]byte, error) {
+			c := request.(*wire.Call)
+			return t.encodeAnswer(t.env.Handler.Control(ctx, from, c.Kind, bytes.Clone(c.Body))), nil
+		},
+		pool:    t.newReaders(t.cfg.ControlCalls, 0, "control", verdictCalls),
+		latency: t.metrics.answerSeconds.WithLabelValues("control"),
+	}
+}
+
+// encodeAnswer is the payload of the answer to a control call.
+func (t *Transport) encodeAnswer(body []byte, err error) []byte {
+	if err == nil && len(body) > t.cfg.ControlBytes {
+		err = fmt.Errorf("the response has %d bytes, but the limit is %d", len(body), t.cfg.ControlBytes)
+	}
+	return wire.AppendCallAnswer(make([]byte, 0, 1+len(body)), body, asControlError(err))
 }
 
 // callAnswer returns the body of an answer, or the handler's error.

@@ -107,6 +107,7 @@ type node struct {
 	cancel   context.CancelFunc
 	ended    chan error
 	stopped  bool
+	register func(*Transport) // called before Run, if set
 }
 
 // fixture is a set of nodes on one network.
@@ -197,6 +198,9 @@ func (x *fixture) run(m *node) {
 	t, err := New(x.cfg, m.env)
 	if err != nil {
 		x.Fatal(err)
+	}
+	if m.register != nil {
+		m.register(t)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.Transport, m.cancel = t, cancel

@@ -216,7 +216,7 @@ func (l *line) conclude(outcomes []outcome) {
 	for i := range outcomes {
 		o := &outcomes[i]
 		l.to.noteLatency(o.kind, o.latency)
-		l.t.metrics.answerSeconds(o.kind).Observe(float64(o.latency) / 1e9)
+		l.t.latencyOf(o.kind).Observe(float64(o.latency) / 1e9)
 		o.tell(o.verdict, o.payload)
 		*o = outcome{}
 	}

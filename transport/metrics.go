@@ -11,9 +11,9 @@ import (
 // metrics are the package's counters. What has a value per peer is collected
 // from the peers when it is asked for.
 type metrics struct {
-	// Time to the answer, by operation.
-	applySeconds, readSeconds, listSeconds, scanSeconds, callSeconds prometheus.Observer
-	requestItems, answerItems                                        prometheus.Observer
+	answerSeconds             *prometheus.HistogramVec // by operation
+	applySeconds              prometheus.Observer
+	requestItems, answerItems prometheus.Observer
 
 	sentBytes, receivedBytes prometheus.Counter
 	timeouts, overloads      prometheus.Counter
@@ -29,19 +29,12 @@ type metrics struct {
 	sweeps                   prometheus.Counter
 }
 
-// answerSeconds is the histogram of a kind of request.
-func (m *metrics) answerSeconds(kind wire.Kind) prometheus.Observer {
-	switch kind {
-	case wire.KindRead:
-		return m.readSeconds
-	case wire.KindList:
-		return m.listSeconds
-	case wire.KindScan:
-		return m.scanSeconds
-	case wire.KindCall:
-		return m.callSeconds
+// latencyOf is the histogram of a kind of request.
+func (t *Transport) latencyOf(kind wire.Kind) prometheus.Observer {
+	if kind == wire.KindApply {
+		return t.metrics.applySeconds
 	}
-	return m.applySeconds
+	return t.endpoints[kind].latency
 }
 
 // newMetrics makes the metrics and registers them.
@@ -71,10 +64,7 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		prometheus.ExponentialBuckets(1, 2, 12))
 	m := &metrics{
 		applySeconds:       answers.WithLabelValues("apply"),
-		readSeconds:        answers.WithLabelValues("read"),
-		scanSeconds:        answers.WithLabelValues("scan"),
-		listSeconds:        answers.WithLabelValues("list"),
-		callSeconds:        answers.WithLabelValues("control"),
+		answerSeconds:      answers,
 		requestItems:       items.WithLabelValues("request"),
 		answerItems:        items.WithLabelValues("answer"),
 		sentBytes:          counter("sent_bytes_total", "Bytes sent to peers, before encryption."),

@@ -1,20 +1,18 @@
 package transport
 
 import (
-	"bytes"
-	"context"
-	"fmt"
 	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// query is a read, list or control call of a peer that waits for a reader.
+// query is a peer's request to an endpoint.
 type query struct {
 	asker    *asker
 	id       uint32
-	request  wire.Query
+	kind     wire.Kind
+	request  any
 	version  uint64 // of the catalog, there
 	deadline time.Time
 }
@@ -85,49 +83,19 @@ func (q *query) execute() {
 	}
 	ctx := &lazyContext{parent: s.conn.ctx, deadline: q.deadline}
 	defer ctx.cancel()
-	if q.request.Call != nil {
+	if q.kind == wire.KindCall {
 		s.begin(q.id, ctx.cancel)
 	}
-	kind, verdict, payload := q.ask(ctx)
+	from := s.from
+	from.Version = q.version
+	e := s.t.endpoint(q.kind)
+	payload, err := e.serve(ctx, from, q.request)
 	switch {
-	case !q.deadline.After(time.Now()):
+	case !e.writes && !q.deadline.After(time.Now()):
 		s.answer(q.id, verdictExpired)
-	case verdict.Code != wire.OK:
-		s.answer(q.id, verdict)
+	case err != nil:
+		s.answer(q.id, verdictOf(err))
 	default:
-		s.answerWith(q.id, kind, payload)
+		s.answerWith(q.id, q.kind+responseOffset, payload)
 	}
-}
-
-// ask calls the handler and encodes its answer.
-func (q *query) ask(ctx context.Context) (wire.Kind, wire.Verdict, []byte) {
-	h, from := q.asker.t.env.Handler, q.asker.from
-	switch r := q.request; {
-	case r.Call != nil:
-		from.Version = q.version
-		body, err := h.Control(ctx, from, r.Call.Kind, bytes.Clone(r.Call.Body)) // which the handler may keep
-		return wire.KindCallAnswer, wire.Verdict{}, q.asker.t.encodeAnswer(body, err)
-	case r.Scan != nil:
-		a := h.Scan(ctx, from.Node, r.Scan)
-		return wire.KindScanAnswer, a.Verdict, wire.AppendScanAnswer(make([]byte, 0, wire.ScanAnswerRoom(&a)), &a)
-	case r.List != nil:
-		a := h.List(ctx, from.Node, r.List)
-		if a.Verdict.Code != wire.OK {
-			return wire.KindListAnswer, a.Verdict, nil
-		}
-		return wire.KindListAnswer, wire.Verdict{}, wire.AppendListAnswer(make([]byte, 0, 256+len(a.Names)+len(a.Through)), &a)
-	}
-	a := h.Read(ctx, from.Node, q.request.Read)
-	if a.Verdict.Code != wire.OK {
-		return wire.KindReadAnswer, a.Verdict, nil
-	}
-	return wire.KindReadAnswer, wire.Verdict{}, wire.AppendReadAnswer(make([]byte, 0, 64+len(a.Head)+len(a.Rows)), &a)
-}
-
-// encodeAnswer is the payload of the answer to a control call.
-func (t *Transport) encodeAnswer(body []byte, err error) []byte {
-	if err == nil && len(body) > t.cfg.ControlBytes {
-		err = fmt.Errorf("the response has %d bytes, but the limit is %d", len(body), t.cfg.ControlBytes)
-	}
-	return wire.AppendCallAnswer(make([]byte, 0, 1+len(body)), body, asControlError(err))
 }

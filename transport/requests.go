@@ -48,134 +48,19 @@ func (t *Transport) GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32
 	}
 }
 
-// Read asks a node for a slice of one partition. The error is nil exactly if
-// the answer's verdict is OK, and an *Error otherwise, unless ctx was cancelled.
-// ctx should have a deadline; without one Config.CallTimeout is used. The
-// answer's slices belong to the caller.
-func (t *Transport) Read(ctx context.Context, to ring.NodeID, r *wire.ReadRequest) (wire.ReadAnswer, error) {
-	p := t.peer(to)
-	if p == nil {
-		v := notPeer(to)
-		return wire.ReadAnswer{Verdict: v}, v.Err()
-	}
-	ctx, cancel := t.withDeadline(ctx)
-	defer cancel()
-	if p.local {
-		permit, ok := t.own.acquire(ctx)
-		if !ok {
-			return wire.ReadAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
-		}
-		defer permit.release()
-		a := t.env.Handler.Read(ctx, t.env.Self, r)
-		return a, a.Verdict.Err()
-	}
-	size := wire.ReadRequestSize(r)
-	verdict, payload, err := p.ask(ctx, wire.KindRead, size, func(b []byte) []byte { return wire.AppendReadRequest(b, r) })
-	if err != nil {
-		return wire.ReadAnswer{Verdict: verdict}, err
-	}
-	var a wire.ReadAnswer
-	if err := wire.DecodeReadAnswer(payload, &a); err != nil {
-		v := wire.Verdict{Code: wire.Failed, Detail: err.Error()}
-		return wire.ReadAnswer{Verdict: v}, v.Err()
-	}
-	return a, nil
-}
-
-// List asks a node for names of partitions, under the rules of Read.
-func (t *Transport) List(ctx context.Context, to ring.NodeID, r *wire.ListRequest) (wire.ListAnswer, error) {
-	p := t.peer(to)
-	if p == nil {
-		v := notPeer(to)
-		return wire.ListAnswer{Verdict: v}, v.Err()
-	}
-	ctx, cancel := t.withDeadline(ctx)
-	defer cancel()
-	if p.local {
-		a := t.env.Handler.List(ctx, t.env.Self, r)
-		return a, a.Verdict.Err()
-	}
-	size := wire.ListRequestSize(r)
-	verdict, payload, err := p.ask(ctx, wire.KindList, size, func(b []byte) []byte { return wire.AppendListRequest(b, r) })
-	if err != nil {
-		return wire.ListAnswer{Verdict: verdict}, err
-	}
-	var a wire.ListAnswer
-	if err := wire.DecodeListAnswer(payload, &a); err != nil {
-		v := wire.Verdict{Code: wire.Failed, Detail: err.Error()}
-		return wire.ListAnswer{Verdict: v}, v.Err()
-	}
-	return a, nil
-}
-
-// Scan asks a node for rows of many partitions, under the rules of Read.
-func (t *Transport) Scan(ctx context.Context, to ring.NodeID, r *wire.ScanRequest) (wire.ScanAnswer, error) {
-	p := t.peer(to)
-	if p == nil {
-		v := notPeer(to)
-		return wire.ScanAnswer{Verdict: v}, v.Err()
-	}
-	ctx, cancel := t.withDeadline(ctx)
-	defer cancel()
-	if p.local {
-		permit, ok := t.own.acquire(ctx)
-		if !ok {
-			return wire.ScanAnswer{Verdict: verdictNoReader}, verdictNoReader.Err()
-		}
-		defer permit.release()
-		a := t.env.Handler.Scan(ctx, t.env.Self, r)
-		return a, a.Verdict.Err()
-	}
-	request := wire.AppendScanRequest(make([]byte, 0, 512), r)
-	verdict, payload, err := p.ask(ctx, wire.KindScan, len(request), func(b []byte) []byte { return append(b, request...) })
-	if err != nil {
-		return wire.ScanAnswer{Verdict: verdict}, err
-	}
-	var a wire.ScanAnswer
-	if err := wire.DecodeScanAnswer(payload, &a); err != nil {
-		v := wire.Verdict{Code: wire.Failed, Detail: err.Error()}
-		return wire.ScanAnswer{Verdict: v}, v.Err()
-	}
-	return a, nil
-}
-
-var verdictNoReader = wire.Verdict{Code: wire.Expired, Detail: "the deadline passed while the read was queued"}
-
-// ask sends a read, listing or scan and waits for its answer, at most until ctx ends.
-func (p *peer) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {
-	deadline, _ := ctx.Deadline()
-	c := &call{done: make(chan struct{})}
-	l, id, refused := p.enter(p.readLane(), kind, size, deadline, caller{call: c}, encode, nil)
-	if refused.Code != wire.OK {
-		return refused, nil, refused.Err()
-	}
-	return l.await(ctx, id, c)
-}
-
-// ask is peer.ask on one line.
-func (l *line) ask(ctx context.Context, kind wire.Kind, size int, encode func([]byte) []byte) (wire.Verdict, []byte, error) {
-	deadline, _ := ctx.Deadline()
-	c := &call{done: make(chan struct{})}
-	id, refused := l.enter(kind, size, deadline, caller{call: c}, encode)
-	if refused.Code != wire.OK {
-		return refused, nil, refused.Err()
-	}
-	return l.await(ctx, id, c)
-}
-
-// await waits for the answer to a query, and gives it up when ctx ends.
-func (l *line) await(ctx context.Context, id uint32, c *call) (wire.Verdict, []byte, error) {
+// await waits for the response to a call, and abandons the call when ctx ends.
+func (l *line) await(ctx context.Context, id uint32, c *call) ([]byte, error) {
 	select {
 	case <-c.done:
 	case <-ctx.Done():
 		if l.abandon(id, c) {
 			if ctx.Err() == context.DeadlineExceeded {
-				return wire.Verdict{Code: wire.Timeout}, nil, wire.Verdict{Code: wire.Timeout}.Err()
+				return nil, wire.Verdict{Code: wire.Timeout}.Err()
 			}
-			return wire.Verdict{Code: wire.Failed, Detail: "cancelled"}, nil, ctx.Err()
+			return nil, ctx.Err()
 		}
 	}
-	return c.verdict, c.payload, c.verdict.Err()
+	return c.payload, c.verdict.Err()
 }
 
 // applyHere gives a group to this node's own handler, with a private copy of

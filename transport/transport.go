@@ -30,13 +30,14 @@ type Transport struct {
 	env                       Env
 	metrics                   *metrics
 	pool                      *wire.BufferPool
-	base                      time.Time      // where ns count from
-	readers                   *readers       // of reads and listings
-	own                       *permits       // for the reads and scans that this node asks of itself
-	callers                   *readers       // of control calls
-	workers                   workers.Pool   // on which readers and callers run
-	running                   sync.WaitGroup // every goroutine of Run
-	accepted                  sync.WaitGroup // of them, those that accept and serve connections
+	base                      time.Time           // where ns count from
+	endpoints                 [kindsMax]*endpoint // by the kind of request; constant from Run on
+	readers                   *readers            // execute peers' reads, listings and scans
+	writers                   *readers            // execute peers' requests to methods that write
+	own                       *permits            // for the reads that this node asks of itself
+	workers                   workers.Pool        // on which peers' requests run
+	running                   sync.WaitGroup      // every goroutine of Run
+	accepted                  sync.WaitGroup      // of them, those that accept and serve connections
 	conns                     conns
 	arriving, strangers       *bounds.Lobby
 	requestsRoom, answersRoom *room
@@ -48,6 +49,10 @@ type Transport struct {
 	stopping                  chan struct{} // closed when draining begins
 	peers                     atomic.Pointer[peerSet]
 	askers                    askers
+
+	read func(context.Context, ring.NodeID, *wire.ReadRequest) (wire.ReadAnswer, error)
+	list func(context.Context, ring.NodeID, *wire.ListRequest) (wire.ListAnswer, error)
+	scan func(context.Context, ring.NodeID, *wire.ScanRequest) (wire.ScanAnswer, error)
 
 	randMu sync.Mutex // guards env.Rand
 
@@ -104,7 +109,10 @@ func New(cfg Config, env Env) (*Transport, error) {
 	}
 	t.readers = t.newReaders(cfg.Readers, cfg.ReadQueue, "reads", verdictReads)
 	t.own = newPermits(cfg.Readers)
-	t.callers = t.newReaders(cfg.ControlCalls, 0, "control", verdictCalls)
+	// They wait for a group commit and use little else, so all run at once: that makes the groups.
+	t.writers = t.newReaders(cfg.Readers+cfg.ReadQueue, 0, "writes", verdictWrites)
+	t.registerReads()
+	t.registerControl()
 	lostPlace := func(a net.Addr) { t.refusedConnection(a, refusedFull, nil) }
 	t.arriving = bounds.NewLobby(cfg.Arriving, lostPlace)
 	t.strangers = bounds.NewLobby(cfg.Strangers, lostPlace)

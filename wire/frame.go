@@ -29,7 +29,8 @@ const (
 // Kind says what an item's payload is.
 type Kind uint8
 
-// Requests carry their budget in µs as the argument.
+// Requests carry their budget in µs as the argument. Kinds 6 to 14 are for transport.Register. The
+// kind of a response with a payload is that of its request plus 16.
 const (
 	KindApply Kind = 1 // Group
 	KindRead  Kind = 2 // ReadRequest

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/dunlindb/dunlin/hlc"
@@ -39,6 +40,33 @@ type Group struct {
 	// BulkPart marks one of several groups of a bulk write, for the queues of the coordinator's own
 	// node. It is not encoded.
 	BulkPart bool
+}
+
+// Action is what the receiver of a Group is to do with it.
+type Action uint8
+
+// The actions. They are not encoded: each follows from which fields of a group are set.
+const (
+	StoreRows    Action = iota // store the entries, as their replica
+	HoldHint                   // keep the entries for Target
+	LogBatch                   // keep the entries in the batch log
+	ForgetBatch                // remove Batch from the batch log
+	AwaitCatalog               // respond once the catalog has reached Version
+)
+
+// Action says what the group asks for.
+func (g *Group) Action() Action {
+	switch {
+	case g.Batch.ID != 0 && g.Count == 0:
+		return ForgetBatch
+	case g.Batch.ID != 0:
+		return LogBatch
+	case g.Target != ring.NodeID{}:
+		return HoldHint
+	case g.Count == 0:
+		return AwaitCatalog
+	}
+	return StoreRows
 }
 
 // Batch is what the holders of a logged batch know besides its rows.
@@ -128,6 +156,9 @@ type Verdicts chan Verdict
 
 // Done passes a verdict on.
 func (c Verdicts) Done(_ uint32, v Verdict) { c <- v }
+
+// ErrNotSent marks the failure of a request that never left this node, and so had no effect.
+var ErrNotSent = errors.New("transport: the request was not sent")
 
 // Error is a verdict other than OK as an error.
 type Error struct{ Verdict Verdict }

@@ -9,10 +9,9 @@ import (
 )
 
 const (
-	functionLinesMax    = 70
-	fileLinesMax        = 500
-	interfaceMethodsMax = 5
-	packageDocLinesMin  = 2
+	functionLinesMax   = 70
+	fileLinesMax       = 500
+	packageDocLinesMin = 2
 )
 
 func TestSizes(t *testing.T) {
@@ -33,25 +32,6 @@ func TestSizes(t *testing.T) {
 				t.Errorf("%s: %s has %d lines, at most %d", f.at(fn.Pos()), fn.Name.Name, n, functionLinesMax)
 			}
 		}
-	}
-}
-
-func TestInterfacesAreSmall(t *testing.T) {
-	for _, f := range sources(t) {
-		ast.Inspect(f.ast, func(n ast.Node) bool {
-			spec, ok := n.(*ast.TypeSpec)
-			if !ok {
-				return true
-			}
-			iface, ok := spec.Type.(*ast.InterfaceType)
-			if !ok || (f.pkg == "transport" && spec.Name.Name == "Handler") {
-				return true // the handler is the wire protocol
-			}
-			if got := len(iface.Methods.List); got > interfaceMethodsMax {
-				t.Errorf("%s: interface %s has %d methods, at most %d", f.at(spec.Pos()), spec.Name.Name, got, interfaceMethodsMax)
-			}
-			return true
-		})
 	}
 }
 

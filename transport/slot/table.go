@@ -10,7 +10,7 @@ const (
 
 	none = -1 // end of a list of slots
 
-	// Kinds is how many kinds of requests there are; a kind is below it.
+	// Kinds is how many kinds of requests have a list of their own. Higher ones share that of kind 0.
 	Kinds = 6
 )
 
@@ -30,7 +30,7 @@ const (
 // Slot is one unanswered request.
 type Slot[Caller any] struct {
 	Caller   Caller // zero unless Open
-	Kind     uint8  // the table's user's, below Kinds
+	Kind     uint8  // the table's user's
 	State    State
 	Start    int64 // ns
 	deadline int64 // ns
@@ -100,7 +100,7 @@ func (t *Table[Caller]) Add(now, deadline int64, bytes int, kind uint8, o Caller
 	e.id += 1 << IndexBits
 	e.Caller, e.Kind = o, kind
 	e.Start, e.deadline, e.bytes, e.State = now, deadline, bytes, Open
-	l := &t.lists[kind]
+	l := t.listOf(kind)
 	e.prev, e.next = l.newest, none
 	if l.newest == none {
 		l.oldest = i
@@ -128,7 +128,7 @@ func (t *Table[Caller]) Get(id uint32) (*Slot[Caller], bool) {
 func (t *Table[Caller]) Release(id uint32) {
 	i := int32(id & indexMask)
 	e := &t.slots[i]
-	l := &t.lists[e.Kind]
+	l := t.listOf(e.Kind)
 	if e.prev == none {
 		l.oldest = e.next
 	} else {
@@ -198,9 +198,16 @@ func (t *Table[Caller]) Clear(dst []Caller) []Caller {
 	return dst
 }
 
+func (t *Table[Caller]) listOf(kind uint8) *list {
+	if kind >= Kinds {
+		kind = 0
+	}
+	return &t.lists[kind]
+}
+
 // OldestStart is when the oldest unanswered request of a kind began, 0 if there is none.
 func (t *Table[Caller]) OldestStart(kind uint8) int64 {
-	if i := t.lists[kind].oldest; i != none {
+	if i := t.listOf(kind).oldest; i != none {
 		return t.slots[i].Start
 	}
 	return 0
