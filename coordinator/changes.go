@@ -89,81 +89,42 @@ const changesPatience = 2 * time.Second
 // Errors: *LevelError, *CursorError, *UnknownTableError, *OverloadedError, ErrNoCatalog,
 // ErrStopping. That replicas are missing is said by ChangesPage.Standing.
 func (c *Coordinator) Changes(ctx context.Context, q *ChangesRequest) (*ChangesPage, error) {
-	start := time.Now()
-	page, err := c.changes(ctx, q, start)
-	if err != nil {
-		c.observeRead(opChanges, q.Level, q.Table.ID, start, 0, err)
-		return nil, err
-	}
-	c.observeRead(opChanges, q.Level, q.Table.ID, start, len(page.Rows), nil)
-	return page, nil
-}
-
-func (c *Coordinator) changes(ctx context.Context, q *ChangesRequest, start time.Time) (*ChangesPage, error) {
-	view := c.env.View()
-	if view == nil {
-		return nil, ErrNoCatalog
-	}
-	if err := c.admission.BeginRead(); err != nil {
-		return nil, err
-	}
-	defer c.admission.EndRead()
-	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(ReadOptions{Timeout: q.Timeout})))
-	defer cancel()
 	now := c.env.Clock.Last()
 	to := now - min(max(2*c.delays.Longest(now), changesLagMin), changesLagMax)
-	if to -= to % changesStep; q.To > 0 {
+	to -= to % changesStep
+	if q.To > 0 {
 		to = min(to, q.To)
 	}
-	for retried := false; ; retried = true {
-		s := slice{c: c, q: q, view: view, to: to, page: &ChangesPage{Mark: q.After, Standing: map[token.RangeID][]ring.NodeID{}}}
-		if s.table = view.Current(q.Table); s.table == nil {
-			return nil, &quorum.UnknownTableError{Table: q.Table.ID}
+	var page *ChangesPage
+	options := ReadOptions{Level: q.Level, Timeout: q.Timeout}
+	err := c.serveRead(ctx, opChanges, q.Table, options, func(ctx context.Context, e execution) (int, error) {
+		s := slice{execution: e, q: q, to: to, page: &ChangesPage{Mark: q.After, Standing: map[token.RangeID][]ring.NodeID{}}}
+		if to > q.After {
+			if err := s.run(ctx); err != nil {
+				return 0, err
+			}
 		}
-		if to <= q.After {
-			return s.page, nil
-		}
-		err := s.run(ctx)
-		var stale *staleError
-		if !errors.As(err, &stale) {
-			return s.page, err
-		}
-		newer, ok := c.newer(ctx, view, stale.from, stale.version)
-		if !ok || retried {
-			return nil, stale.err
-		}
-		c.metrics.retries.WithLabelValues(opNames[opChanges]).Inc()
-		view = newer
-	}
+		page = s.page
+		return len(page.Rows), nil
+	})
+	return page, err
 }
 
-// staleError: a replica knows of a later change of what was asked for.
-type staleError struct {
-	version uint64
-	from    ring.NodeID
-	err     error
-}
-
-// Error is the level's, which was not reached.
-func (e *staleError) Error() string { return e.err.Error() }
-
-// slice is one page on its way. Ranges with the same replicas are one share of it.
+// slice is one attempt of a page of changes. It is split into shares, one for each replica set, which
+// succeed or fail by themselves.
 type slice struct {
-	c     *Coordinator
-	q     *ChangesRequest
-	view  *schema.View
-	table *schema.TableView
-	to    hlc.Timestamp
-	from  []byte // the key after which the page begins
-	page  *ChangesPage
+	execution
+	q    *ChangesRequest
+	to   hlc.Timestamp
+	from []byte // the key after which the page begins
+	page *ChangesPage
 }
 
 // shares groups the wanted ranges by their replicas.
 func (s *slice) shares() (all []*share) {
 	ranges := s.q.Ranges
 	if len(s.q.Partition) > 0 {
-		ranges = token.Set{}
-		ranges.Add(token.Of(s.q.Partition).Range())
+		ranges = rangeOf(token.Of(s.q.Partition))
 	}
 	by := map[uint16]*share{}
 	for id := range ranges.All() {
@@ -201,12 +162,12 @@ func (s *slice) run(ctx context.Context) error {
 	rows := max(1, wire.AtMost(s.q.MaxRows, s.c.cfg.PageRows)/len(shares))
 	bytes := max(1, wire.AtMost(s.q.MaxBytes, s.c.cfg.PageBytes)/len(shares))
 	var running sync.WaitGroup
-	places := make(chan struct{}, sharesAtOnce)
+	permits := make(chan struct{}, sharesAtOnce)
 	for _, x := range shares {
-		places <- struct{}{}
+		permits <- struct{}{}
 		running.Go(func() {
 			x.err = x.run(ctx, rows, bytes)
-			<-places
+			<-permits
 		})
 	}
 	running.Wait()
@@ -237,7 +198,8 @@ func (s *slice) join(shares []*share) error {
 			return x.err
 		}
 	}
-	if s.page.Mark = max(s.q.After, mark); end != nil {
+	s.page.Mark = max(s.q.After, mark)
+	if end != nil {
 		s.page.Next = &Bookmark{Key: end}
 	}
 	for _, x := range shares {

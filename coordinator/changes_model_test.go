@@ -61,13 +61,14 @@ func TestReadAmongReplicas(t *testing.T) {
 			defer m.running().stop()
 		}
 		req := ReadRequest{Table: s.view.Table(schema.EventsTable), Partition: []byte("s"), among: []ring.NodeID{kit.Node(2), kit.Node(3)}}
-		r, err := s.machine[0].running().coordinator.newReader(t.Context(), time.Now().Add(time.Second), s.view, &req)
+		r, err := newReader(t.Context(), execution{c: s.machine[0].running().coordinator, view: s.view, table: req.Table}, &req)
 		if err != nil {
 			t.Fatal(err)
 		}
 		defer r.stop()
-		if len(r.candidates) != 2 || r.candidates[0].id == kit.Node(1) || r.candidates[1].id == kit.Node(1) {
-			t.Errorf("a read among nodes 2 and 3 may ask %+v", r.candidates)
+		replicas := r.machine.Sets()[0].Replicas
+		if len(replicas) != 2 || r.nodeID(replicas[0].Node) == kit.Node(1) || r.nodeID(replicas[1].Node) == kit.Node(1) {
+			t.Errorf("a read among nodes 2 and 3 may ask %+v", replicas)
 		}
 	})
 }
@@ -258,8 +259,8 @@ func (s *schedule) placedFirst(entries []byte) []byte {
 // GiveUp implements Peers: here nobody does.
 func (n *started) GiveUp(ring.NodeID, uint32, wire.Sink, uint32) {}
 
-// call asks a replica and waits for its answer.
-func call[A any](ctx context.Context, n *started, to ring.NodeID, ask func(*replica.Replica) A) (a A, err error) {
+// callReplica asks a replica and waits for its answer.
+func callReplica[A any](ctx context.Context, n *started, to ring.NodeID, ask func(*replica.Replica) A) (a A, err error) {
 	answer := make(chan A, 1)
 	go func() {
 		if there := n.travel(n.machine.schedule.machine[to[0]-1]); there != nil {
@@ -278,7 +279,7 @@ func call[A any](ctx context.Context, n *started, to ring.NodeID, ask func(*repl
 
 // Read implements Peers.
 func (n *started) Read(ctx context.Context, to ring.NodeID, q *wire.ReadRequest) (wire.ReadAnswer, error) {
-	a, err := call(ctx, n, to, func(r *replica.Replica) wire.ReadAnswer { return r.Read(ctx, kit.Node(9), q) })
+	a, err := callReplica(ctx, n, to, func(r *replica.Replica) wire.ReadAnswer { return r.Read(ctx, kit.Node(9), q) })
 	return a, errors.Join(err, a.Verdict.Err())
 }
 
@@ -293,7 +294,7 @@ func (n *started) List(context.Context, ring.NodeID, *wire.ListRequest) (wire.Li
 
 // Changes implements Peers.
 func (n *started) Changes(ctx context.Context, to ring.NodeID, q *wire.ChangesRequest) (wire.ChangesAnswer, error) {
-	a, err := call(ctx, n, to, func(r *replica.Replica) wire.ChangesAnswer { return r.Changes(ctx, n.id, q) })
+	a, err := callReplica(ctx, n, to, func(r *replica.Replica) wire.ChangesAnswer { return r.Changes(ctx, n.id, q) })
 	a.Delay = 0 // who does not know how slow appends are follows them closely
 	return a, errors.Join(err, a.Verdict.Err())
 }

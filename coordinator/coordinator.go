@@ -96,22 +96,22 @@ func (e *Env) validate() error {
 // Coordinator carries out clients' requests. It serves before Run too; Run owns
 // the end of what is still open.
 type Coordinator struct {
-	cfg        Config
-	env        Env
-	metrics    *metrics
-	admission  *admission
-	latencies  *latencies
-	pacer      *pace.Pacer
-	departures departures
-	densities  densities
-	legTimes   legTimes
-	samplers   samplers
-	delays     hlc.Longest   // of appends, from their stamp to replicas
-	writes     sync.Pool     // of *Write
-	deliveries sync.Pool     // of *delivery
-	pages      sync.Pool     // of *page.Memory
-	workers    workers.Pool  // for requests to replicas; open during Run
-	shuffles   atomic.Uint64 // the seed of the last shuffle
+	cfg           Config
+	env           Env
+	metrics       *metrics
+	admission     *admission
+	latencies     *latencies
+	pacer         *pace.Pacer
+	departures    departures
+	densities     densities
+	scanLatencies scanLatencies
+	samplers      samplers
+	delays        hlc.Longest   // of appends, from their stamp to replicas
+	writes        sync.Pool     // of *Write
+	deliveries    sync.Pool     // of *delivery
+	pages         sync.Pool     // of *page.Memory
+	workers       workers.Pool  // for requests to replicas; open during Run
+	shuffles      atomic.Uint64 // the seed of the last shuffle
 
 	mu sync.Mutex // guards env.Rand
 }
@@ -176,17 +176,7 @@ func (c *Coordinator) Clock() hlc.Timestamp {
 // alive reports whether a member may be asked to write.
 func (c *Coordinator) alive(id ring.NodeID) bool { return id == c.env.Self || c.env.Liveness.Alive(id) }
 
-// newer waits for a view of at least version, of which a replica told; false
-// means that there is none within ctx.
-func (c *Coordinator) newer(ctx context.Context, than *schema.View, from ring.NodeID, version uint64) (*schema.View, bool) {
-	if v := c.env.View(); v.Newer(than) && v.Version.Number >= version {
-		return v, true
-	}
-	if err := c.env.CatchUp(ctx, from, version); err != nil {
-		c.env.Logger.Warn("cannot fetch a newer catalog version from a replica",
-			"replica", from, "catalog_version", version, "error", err)
-		return nil, false
-	}
-	v := c.env.View()
-	return v, v.Newer(than)
+// reachable reports whether a member may be asked to read.
+func (c *Coordinator) reachable(id ring.NodeID) bool {
+	return id == c.env.Self || c.env.Liveness.Reachable(id)
 }

@@ -134,10 +134,6 @@ const (
 	histogramRefresh = 16 // durations after which recentP99 is computed again
 )
 
-// stepOf numbers durations in steps of about a quarter: durations of one step are
-// equal for the choice of a replica.
-func stepOf(d time.Duration) int { return bucketOf(d) }
-
 // bucketOf returns the bucket of a duration, bucketEnd its upper bound.
 func bucketOf(d time.Duration) int {
 	us := uint64(max(d.Microseconds(), 1))

@@ -8,8 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/token"
@@ -82,43 +80,6 @@ func TestListPages(t *testing.T) {
 			other.behave(func(n *node) { n.unread = token.AllRanges() })
 		}
 		check("none can read")
-	})
-}
-
-// TestCover: every range that a node has is asked about once, of a node that has it; those that
-// are far only for what no other one has; and a node that has all is alone.
-func TestCover(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		nodes := make([]source, rapid.IntRange(1, 6).Draw(t, "nodes"))
-		var near, all, none token.Set
-		for i := range nodes {
-			nodes[i].rank = rapid.IntRange(0, 4).Draw(t, "rank")
-			for _, id := range rapid.SliceOfN(rapid.IntRange(0, 20), 0, 20).Draw(t, "ranges") {
-				nodes[i].ranges.Add(token.RangeID(id))
-			}
-			if all = all.Or(nodes[i].ranges); !nodes[i].far() {
-				near = near.Or(nodes[i].ranges)
-			}
-		}
-		wanted := token.Set{rapid.Uint64Range(0, 1<<21-1).Draw(t, "wanted")}
-		left, questions := wanted, 0
-		for i, part := range cover(wanted, nodes) {
-			if part == none || part.Without(left) != none || part.Without(nodes[i].ranges) != none {
-				t.Fatalf("node %d is asked about %v", i, part)
-			}
-			if nodes[i].far() && part.And(near) != none {
-				t.Fatalf("a far node is asked about what a near one has")
-			}
-			left = left.Without(part)
-			questions++
-		}
-		if left != wanted.Without(all) {
-			t.Fatalf("nobody is asked about %v", left)
-		}
-		alone := slices.ContainsFunc(nodes, func(s source) bool { return !s.far() && wanted.Without(s.ranges) == none })
-		if alone && questions > 1 {
-			t.Fatalf("%d questions, though one node has all", questions)
-		}
 	})
 }
 

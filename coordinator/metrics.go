@@ -46,8 +46,8 @@ type metrics struct {
 	rowsRead    prometheus.Counter
 	mismatches  prometheus.Counter
 	shortReads  prometheus.Counter
-	scanLegs    prometheus.Counter
-	rawLegs     prometheus.Counter
+	scanRounds  prometheus.Counter
+	rawRounds   prometheus.Counter
 	conflicts   prometheus.Counter
 
 	repairs        *prometheus.CounterVec
@@ -81,15 +81,15 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.rowsRead = counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
 	m.mismatches = counter("digest_mismatches_total", "Reads for which replicas returned different data.")
 	m.shortReads = counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
-	m.scanLegs = counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
-	m.rawLegs = counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
+	m.scanRounds = counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
+	m.rawRounds = counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
 	m.conflicts = counter("conflicts_total", "Rows read from append-only tables that have two different payloads under one id.")
 	m.repairs = counters("read_repairs_total", "Reads that found stale replicas and repaired them, by mode.", "mode")
 	m.repairFailures = counters("read_repair_failures_total", "Read repair batches that a replica did not acknowledge, by reason.", "reason")
 	m.repairedRows = counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
 	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs skipped because too many were in progress. Anti-entropy repairs those rows.")
 	for _, c := range []prometheus.Collector{
-		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanLegs, m.rawLegs,
+		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanRounds, m.rawRounds,
 		duration, m.errors, m.retries, m.hedges, missed, m.deliveries, m.lateGroups, m.rowsWritten, m.rowsRead, m.mismatches, m.shortReads,
 		gauge("writes_in_flight_bytes", "Bytes of writes whose clients are waiting for a response.", func() float64 {
 			n, _, _ := a.Load()

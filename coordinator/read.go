@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/page"
@@ -11,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // ReadOptions are a client's wishes for a read.
@@ -75,9 +73,9 @@ func (r *ReadResult) Release() {
 		return
 	}
 	r.reader.c.pages.Put(r.reader.page.Free())
-	for _, a := range r.reader.first {
-		if a != nil && a.Free != nil {
-			a.Free()
+	for c := range r.reader.responses() {
+		if c.response.Free != nil {
+			c.response.Free()
 		}
 	}
 	*r = ReadResult{}
@@ -87,105 +85,33 @@ func (r *ReadResult) Release() {
 // *OverloadedError, *LevelError, *SkewedError, *UnknownTableError, ErrNoCatalog,
 // ErrStopping.
 func (c *Coordinator) Read(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
-	start := time.Now()
-	result, err := c.read(ctx, req, start)
-	if err != nil {
-		c.observeRead(opRead, req.Options.Level, req.Table.ID, start, 0, err)
-		return nil, err
-	}
-	c.observeRead(opRead, req.Options.Level, req.Table.ID, start, len(result.Rows), nil)
-	return result, nil
-}
-
-func (c *Coordinator) read(ctx context.Context, req *ReadRequest, start time.Time) (*ReadResult, error) {
-	if err := c.env.Clock.CheckClient(req.Options.Session); err != nil {
-		return nil, &SkewedError{Client: true, Field: "session", Err: err}
-	}
-	if err := c.admission.BeginRead(); err != nil {
-		return nil, err
-	}
-	defer c.admission.EndRead()
-	extension := c.newExtension(ctx, start, req.Options)
-	deadline := start.Add(c.readTimeout(req.Options))
-	bounded := *req
-	bounded.MaxRows = wire.AtMost(req.MaxRows, c.cfg.PageRows)
-	bounded.MaxBytes = wire.AtMost(req.MaxBytes, c.cfg.PageBytes)
-	view := c.env.View()
-	if view == nil {
-		return nil, ErrNoCatalog
-	}
-	// Another catalog version may have come since the caller looked the table up: placements have
-	// other numbers then.
-	if bounded.Table = view.Current(req.Table); bounded.Table == nil {
-		return nil, &quorum.UnknownTableError{Table: req.Table.ID}
-	}
-	for first := true; ; first = false {
-		r, err := c.newReader(ctx, deadline, view, &bounded)
+	var result *ReadResult
+	err := c.serveRead(ctx, opRead, req.Table, req.Options, func(ctx context.Context, e execution) (int, error) {
+		r, err := newReader(ctx, e, req)
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
-		r.extension = extension
-		err = r.run(bounded.Table)
-		if err == nil {
-			return r.result(req, start), nil
+		if err := r.run(); err != nil {
+			return 0, err
 		}
-		retry, cancel := context.WithDeadline(ctx, deadline)
-		newer, err := c.nextTry(retry, view, err, first)
-		cancel()
-		if err != nil {
-			return nil, err
-		}
-		table := newer.Current(req.Table)
-		if table == nil {
-			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
-		}
-		c.metrics.retries.WithLabelValues(opNames[opRead]).Inc()
-		view, bounded.Table = newer, table
-	}
+		result = r.result(req.Options.Receipt)
+		return len(result.Rows), nil
+	})
+	return result, err
 }
 
-// nextTry returns the view by which a read or a scan is tried again, or the error for its
-// client. Each try has a newer view, but for one without a replica that was lost.
-func (c *Coordinator) nextTry(ctx context.Context, view *schema.View, err error, first bool) (*schema.View, error) {
-	if stale, ok := errors.AsType[*staleError](err); ok {
-		if newer, ok := c.newer(ctx, view, stale.from, stale.version); ok {
-			return newer, nil
-		}
-		return nil, stale.err
-	}
-	if lost, ok := errors.AsType[lostError](err); ok {
-		if first && ctx.Err() == nil {
-			return view, nil
-		}
-		return nil, lost.error
-	}
-	return nil, err
-}
-
-// result is the answer of a reader whose page is done.
-func (r *reader) result(req *ReadRequest, start time.Time) *ReadResult {
-	result := &ReadResult{Clock: r.c.Clock(), reader: r}
-	// Clients' timestamps do not move the clock, and who overwrites what was read
-	// must be above it. What is skewed would be refused when the client sends it back.
+// result returns the page of a reader that has run.
+func (r *reader) result(withReceipt bool) *ReadResult {
+	result := &ReadResult{Clock: r.c.Clock(), End: r.page.End(), Deleted: r.page.Deleted(), Static: r.page.Static(), reader: r}
+	result.Rows, result.More = r.page.Rows()
+	// Clients' timestamps do not move the clock, but a write that follows this read must be above
+	// them. One that is too far ahead is left out: it would be refused when the client sends it back.
 	if newest := hlc.Timestamp(r.page.Newest()); r.c.env.Clock.CheckClient(newest) == nil {
 		result.Clock = max(result.Clock, newest)
 	}
-	result.Rows, result.More = r.page.Rows()
-	result.End, result.Deleted, result.Static = r.page.End(), r.page.Deleted(), r.page.Static()
-	if req.Options.Receipt {
-		result.Receipt = r.receipt(r.view.Version.Number, start)
+	if withReceipt {
+		result.Receipt = r.receipt()
 		result.Receipt.Repaired = r.repaired
 	}
 	return result
-}
-
-// halfway is when a page that is not full ends where it is: from there its client goes
-// on, but not from a timeout.
-func halfway(start, deadline time.Time) time.Time { return start.Add(deadline.Sub(start) / 2) }
-
-func (c *Coordinator) readTimeout(o ReadOptions) time.Duration {
-	if o.Timeout > 0 {
-		return o.Timeout
-	}
-	return c.cfg.ReadTimeout
 }

@@ -2,70 +2,59 @@ package coordinator
 
 import (
 	"context"
-	"errors"
+	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
 	"github.com/dunlindb/dunlin/coordinator/page"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// reader is one read under one catalog view: first data of the nearest replica
-// and digests of others, then, if they differ, the rows of all.
+// reader is one attempt of a read of one partition. It asks the nearest replica for data, and others
+// for digests. If they differ, it merges the rows of all, and repairs the stale ones.
 type reader struct {
-	*gather[wire.ReadAnswer]
-	view *schema.View
-	most int              // rows in one answer
-	wire wire.ReadRequest // what all questions of this read share
-	page *page.Page
+	*driver[wire.ReadRequest, wire.ReadAnswer]
+	request wire.ReadRequest // of the first round
+	page    *page.Page       // its sources are the positions in the replica set
+	quorum  quorum.Sets
+	token   token.Token
+	born    hlc.Timestamp // when it began
 
-	token  token.Token
-	born   hlc.Timestamp // when it began
-	enough time.Time     // from when on the page ends wherever it is
-
-	first  []*wire.ReadAnswer // by candidate: its answer in the first round
-	heard  quorum.Replicas    // those that have one
-	data   quorum.Replicas    // those whose answer is data, not a digest
-	active quorum.Replicas    // they take part in the merge
-	asking quorum.Replicas    // they have a question of the merge open
-
-	agreed    bool // the first round was equal and filled the page, as usual: nothing needs repair
-	extension extension
-	repaired  bool
+	merging  bool // the first round has not settled the page
+	repaired bool
 }
 
-// newReader finds the replicas; the error is that the level cannot be reached.
-func (c *Coordinator) newReader(ctx context.Context, deadline time.Time, view *schema.View, req *ReadRequest) (*reader, error) {
-	tok := token.Of(req.Partition)
-	candidates, sets, err := c.candidates(req.Options.Level, &quorum.Place{
-		Ring: view.Ring, Placement: req.Table.Placement, Range: tok.Range(), Self: c.env.Self,
-	}, req.among...)
+type readCall = call[wire.ReadRequest, wire.ReadAnswer]
+
+// newReader chooses the replicas. The error says that the level cannot be reached.
+func newReader(ctx context.Context, e execution, req *ReadRequest) (_ *reader, err error) {
+	c := e.c
+	r := &reader{token: token.Of(req.Partition), born: c.env.Clock.Begun()}
+	r.driver, err = newDriver(ctx, e, target{level: req.Options.Level, ranges: rangeOf(r.token), among: req.among},
+		fanoutSpec[wire.ReadRequest, wire.ReadAnswer]{Config: fanout.Config{Digests: true}, build: r.buildRequest, send: c.env.Peers.Read})
 	if err != nil {
 		return nil, err
 	}
-	now := c.env.Clock.Physical().Unix()
-	g := newGather[wire.ReadAnswer](ctx, deadline, c, operation{Table: req.Table.ID, Op: opRead}, candidates, sets)
-	deadline, _ = g.ctx.Deadline() // the caller's may be earlier
+	set := &r.machine.Sets()[0]
+	r.quorum = set.Quorum
+	r.request = wire.ReadRequest{
+		Version: e.view.ChangedAt(e.table, r.token.Range()), Table: e.table.ID, Partition: req.Partition,
+		Start: req.Start, End: req.End, Spans: req.Spans, Reverse: req.Reverse,
+		MaxRows: wire.AtMost(req.MaxRows, c.cfg.PageRows), MaxBytes: wire.AtMost(req.MaxBytes, c.cfg.PageBytes),
+		Now: c.env.Clock.Physical().Unix(), Tombstones: tombstoneScope(e.view, req, set.Quorum),
+	}
 	memory, _ := c.pages.Get().(*page.Memory)
-	return &reader{
-		gather: g,
-		view:   view, most: c.cfg.PageRows, token: tok, born: c.env.Clock.Begun(), enough: halfway(time.Now(), deadline),
-		wire: wire.ReadRequest{
-			Version: view.ChangedAt(view.Table(req.Table.ID), tok.Range()), Table: req.Table.ID, Partition: req.Partition, Start: req.Start, End: req.End,
-			Spans: req.Spans, Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes, Now: now,
-			Tombstones: tombstoneScope(view, req, sets),
-		},
-		page: page.New(page.Config{
-			Sets: sets, Sources: len(candidates), Reverse: req.Reverse, MaxRows: req.MaxRows, MaxBytes: req.MaxBytes,
-			Now: now, Hidden: retiredIn(req.Table), AppendOnly: req.Table.AppendOnly, Memory: memory,
-		}),
-		first: make([]*wire.ReadAnswer, len(candidates)),
-	}, nil
+	r.page = page.New(page.Config{
+		Sets: set.Quorum, Sources: len(set.Replicas),
+		Reverse: req.Reverse, MaxRows: r.request.MaxRows, MaxBytes: r.request.MaxBytes, Now: r.request.Now,
+		Hidden: retiredIn(e.table), AppendOnly: e.table.AppendOnly, Memory: memory,
+	})
+	return r, nil
 }
 
 // tombstoneScope says which range tombstones a read needs of the replicas.
@@ -92,183 +81,150 @@ func retiredIn(t *schema.TableView) func(suffix []byte) bool {
 	}
 }
 
-// run fills the page, and repairs the replicas that were found behind.
-func (r *reader) run(t *schema.TableView) error {
+// run fills the page, and repairs the replicas that were found stale.
+func (r *reader) run() (err error) {
 	defer r.stop()
-	if err := r.fill(); err != nil {
-		if r.failures.Retry() {
-			return &staleError{version: r.newest, from: r.from, err: err}
-		}
+	if err := r.wait(nil); err != nil {
+		return err
+	}
+	if r.takeFirstRound() && r.page.Done() {
+		return nil
+	}
+	if err := r.merge(); err != nil {
 		return err
 	}
 	if n := r.page.Conflicts(); n > 0 {
-		r.c.reportConflicts(t, r.wire.Partition, n)
+		r.c.metrics.conflicts.Add(float64(n))
+		r.c.env.Logger.Warn("rows with the same id have different payloads; the later write wins",
+			"table", r.table.FullName(), "partition", string(r.request.Partition), "rows", n)
 	}
-	var err error
-	r.repaired, err = r.repair(t)
+	if r.quorum.Single() || r.table.ReadRepair == schema.RepairOff {
+		return nil
+	}
+	r.repaired, err = r.planRepair().run(r.ctx)
 	return err
 }
 
-// fill merges until the page is done.
-func (r *reader) fill() error {
-	if err := r.firstRound(); err != nil {
-		return err
+// buildRequest asks for the whole slice in the first round, and later for what the page has not merged.
+func (r *reader) buildRequest(to fanout.Request) wire.ReadRequest {
+	request := r.request
+	request.Digest = to.Digest
+	if !r.merging {
+		return request
 	}
-	r.agreed = r.agreed && r.page.Done()
-	if r.agreed {
-		return nil
+	r.c.metrics.shortReads.Inc()
+	after, rows, _ := r.page.Ask(to.Position, r.c.cfg.PageRows)
+	request.MaxRows = rows
+	switch {
+	case after == nil:
+	case request.Reverse:
+		request.End = after
+	default:
+		request.Start = successor(after)
 	}
-	r.timer.Reset(r.delay)
-	for {
-		r.page.Merge()
-		if r.page.Done() || !time.Now().Before(r.enough) && r.page.Cut() {
-			return nil
-		}
-		if err := r.nextRound(); err != nil {
-			return err
-		}
-	}
+	return request
 }
 
-// firstRound asks until enough candidates have answered, at least one of them with
-// data. Spares are asked for data while there is none, so those that are asked for digests
-// alone are never enough: when all others fail, the level is lost anyway.
-func (r *reader) firstRound() error {
-	for i := range r.choose(0).All() {
-		r.askFirst(i, r.asked == 0)
-	}
-	for {
-		if r.sets.Reached(r.heard) && r.data != 0 {
-			return r.compare()
+// successor returns the first key after the given one.
+func successor(key []byte) []byte { return append(slices.Clip(key), 0) }
+
+// takeFirstRound gives the data of the first round to the page, and reports whether all responses are
+// equal. Then one replica's rows stand for all.
+func (r *reader) takeFirstRound() (equal bool) {
+	var data *readCall
+	for c := range r.responses() {
+		if !c.Digest {
+			data = c
 		}
-		reply, what, err := r.wait(r.heard)
+	}
+	if !r.quorum.Single() && !r.allEqual(data) {
+		r.c.metrics.mismatches.Inc()
+		for c := range r.responses() {
+			if !c.Digest {
+				r.take(c)
+			}
+		}
+		return false
+	}
+	r.take(data)
+	r.page.MergeAgreed()
+	for c := range r.responses() {
+		r.page.Agrees(c.Position)
+	}
+	return true
+}
+
+// allEqual compares all responses with one that has data. Whether a limit has ended a response is
+// part of it: a replica that has no more rows does not speak for one that has.
+func (r *reader) allEqual(data *readCall) bool {
+	want := r.page.Digest(data.Position, &data.response)
+	for c := range r.responses() {
+		digest := c.response.Digest
+		if c == data {
+			continue
+		}
+		if !c.Digest {
+			digest = r.page.Digest(c.Position, &c.response)
+		}
+		if digest != want || c.response.More != data.response.More {
+			return false
+		}
+	}
+	return true
+}
+
+// merge fills the page from the rows of a quorum. Rows that one replica sends may be deleted on
+// another, so each is asked for more whenever the merge has used up what it sent.
+func (r *reader) merge() error {
+	r.merging = true
+	halfway := r.halfway(r.ctx)
+	for {
+		r.page.Merge()
+		if r.page.Done() || !time.Now().Before(halfway) && r.page.Cut() {
+			return nil
+		}
+		r.machine.Reopen(r.page.Ahead())
+		c, err := r.next()
 		if err != nil {
 			return err
 		}
-		if what != answered {
-			if i, ok := r.spare(what, r.heard); ok {
-				r.askFirst(i, r.data == 0)
+		r.take(c)
+	}
+}
+
+// take gives a replica's rows to the page. If they cannot be decoded, the replica has failed.
+func (r *reader) take(c *readCall) {
+	if err := r.page.Take(c.Position, &c.response); err != nil {
+		r.c.env.Logger.Error("cannot decode a replica's response", "replica", c.to, "table", r.table.ID, "error", err)
+		r.reject(c, verdictOf(err))
+	}
+}
+
+// planRepair collects what each replica lacks of the merged page.
+func (r *reader) planRepair() *repair {
+	replicas := r.machine.Sets()[0].Replicas
+	p := newRepair(r.execution, r.request.Version, r.born, quorum.NewEquals(r.quorum, len(replicas)))
+	shape, partition := &r.table.Shape, r.request.Partition
+	for i, replica := range replicas {
+		to := repairTarget{node: r.nodeID(replica.Node), position: i}
+		before := len(p.groups)
+		rows, head := r.page.Lacks(i)
+		if head != nil {
+			p.add(to, shape.AppendHeadKey(nil, r.token, partition), head)
+		}
+		for _, row := range rows {
+			key, err := shape.AppendRowKey(nil, r.token, partition, row.Suffix)
+			if err != nil { // a replica has sent a row that the table cannot have
+				r.c.env.Logger.Error("read repair skipped an invalid row", "table", r.table.FullName(), "replica", to.node, "error", err)
+				continue
 			}
-		} else if i := reply.candidate; !r.data.Has(i) {
-			r.first[i] = &reply.answer
-			r.heard.Add(i)
-			if !reply.digest {
-				r.data.Add(i)
-			}
+			p.add(to, key, row.Fragment)
+		}
+		if groups := len(p.groups) - before; groups > 0 {
+			p.equals.Lacks(i, groups, r.page.Complete(i))
+		} else if r.page.Complete(i) {
+			p.equals.Has(i)
 		}
 	}
-}
-
-// askFirst asks a candidate for data or a digest from the beginning.
-func (r *reader) askFirst(i int, data bool) {
-	question := r.wire
-	question.Digest = !data
-	r.ask(i, !data, func(ctx context.Context, id ring.NodeID) (wire.ReadAnswer, error) {
-		return r.c.env.Peers.Read(ctx, id, &question)
-	})
-}
-
-// compare gives the first round's data to the page: one replica's for all if the
-// digests are equal, else each as its own.
-func (r *reader) compare() error {
-	equal, speaker := r.agree()
-	if !equal {
-		r.c.metrics.mismatches.Inc()
-	}
-	r.active, r.agreed = r.heard, equal
-	for i := range r.data.All() {
-		if !equal || i == speaker {
-			if err := r.take(i, r.first[i]); err != nil {
-				return err
-			}
-		}
-	}
-	if equal {
-		r.page.MergeAgreed()
-		for i := range r.heard.All() {
-			r.page.Agrees(i)
-		}
-	}
-	return nil
-}
-
-// agree reports whether the answers of the first round are equal, and which of the
-// candidates has data that speaks for all. Where a limit ended an answer is part of
-// it: a replica that has no more rows does not speak for one that has.
-func (r *reader) agree() (equal bool, speaker int) {
-	var first *wire.ReadAnswer
-	equal = true
-	alone := r.sets.Single()
-	for i := range r.heard.All() {
-		a := r.first[i]
-		if r.data.Has(i) {
-			speaker = i
-			if !alone {
-				a.Digest = r.page.Digest(i, a)
-			}
-		}
-		if first == nil {
-			first = a
-		}
-		equal = equal && (alone || a.Digest == first.Digest && a.More == first.More)
-	}
-	return equal, speaker
-}
-
-// nextRound asks the active candidates that the page needs more rows of, and
-// waits for one thing to happen.
-func (r *reader) nextRound() error {
-	r.active = r.choose(r.active)
-	r.asked |= r.active
-	for i := range (r.active &^ r.asking).All() {
-		if after, rows, yes := r.page.Ask(i, r.most); yes {
-			r.askNext(i, after, rows)
-		}
-	}
-	reply, what, err := r.wait(r.page.Ahead())
-	switch {
-	case err != nil:
-		return err
-	case what == slow:
-		if i, ok := (r.sets.Lacking(r.page.Ahead()) &^ r.active &^ r.failures.Failed).Next(); ok {
-			r.active.Add(i)
-			r.hedged(slow)
-		}
-	case what == failed:
-		r.active.Remove(reply.candidate)
-		r.hedged(failed)
-	case !reply.digest: // a digest is a late answer of the first round
-		r.asking.Remove(reply.candidate)
-		return r.take(reply.candidate, &reply.answer)
-	}
-	return nil
-}
-
-// take gives a replica's rows to the page. If they make no sense, the replica has failed.
-func (r *reader) take(i int, a *wire.ReadAnswer) error {
-	if err := r.page.Take(i, a); err != nil {
-		r.c.env.Logger.Error("cannot decode a replica's response", "replica", r.candidates[i].id, "table", r.of.Table, "error", err)
-		r.active.Remove(i)
-		return r.fail(i, errors.Join(err), r.page.Ahead())
-	}
-	r.active.Add(i)
-	return nil
-}
-
-// askNext asks a candidate for rows after a suffix; nil is from the beginning.
-func (r *reader) askNext(i int, after []byte, rows int) {
-	r.asking.Add(i)
-	r.c.metrics.shortReads.Inc()
-	question := r.wire
-	question.MaxRows = rows
-	switch {
-	case after == nil:
-	case question.Reverse:
-		question.End = after
-	default:
-		question.Start = append(append(make([]byte, 0, len(after)+1), after...), 0)
-	}
-	r.ask(i, false, func(ctx context.Context, id ring.NodeID) (wire.ReadAnswer, error) {
-		return r.c.env.Peers.Read(ctx, id, &question)
-	})
+	return p
 }

@@ -358,14 +358,18 @@ func TestBlockingRepairThatFailsIsATimeout(t *testing.T) {
 // one that is behind was asked because another was slow.
 func TestRepairBeyondTheLevelIsNotWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		p := &repair{equals: quorum.NewEquals(quorum.Sets{{Members: quorum.First(3), Need: 2}}, 3), wake: make(chan struct{}, 1)}
+		cl := newCluster(t, 3, 3, nil)
+		cl.nodes[2].behave(func(n *node) { n.hangs = true })
+		e := execution{c: cl.nodes[0].coordinator, view: cl.current(), table: cl.current().Table(kit.Rows.ID)}
+		p := newRepair(e, 1, 1, quorum.NewEquals(quorum.Sets{{Members: quorum.First(3), Need: 2}}, 3))
+		p.add(repairTarget{node: cl.nodes[2].id, position: 2}, kit.Rows.Key("p", 1), valueRow(1, "v").Append(nil))
 		p.equals.Has(0)
 		p.equals.Has(1)
 		p.equals.Lacks(2, 1, false)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		start := time.Now()
-		if err := p.wait(ctx); err != nil || time.Since(start) != 0 {
+		if _, err := p.run(ctx); err != nil || time.Since(start) != 0 {
 			t.Errorf("%v after %s", err, time.Since(start))
 		}
 	})

@@ -56,7 +56,7 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	view := w.terms.view
 	if stale.version > 0 {
 		var ok bool
-		if view, ok = w.c.newer(ctx, view, stale.from, stale.version); !ok {
+		if view, ok = w.c.newer(ctx, view, staleCatalog{version: stale.version, from: stale.from}); !ok {
 			return
 		}
 		w.c.metrics.retries.WithLabelValues(opNames[opWrite]).Inc()

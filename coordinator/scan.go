@@ -2,9 +2,7 @@ package coordinator
 
 import (
 	"context"
-	"time"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -63,53 +61,16 @@ type ScanResult struct {
 
 // Scan returns a page of a table. Errors: those of Read, and *CursorError.
 func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
-	start := time.Now()
-	result, err := c.scan(ctx, req, start)
-	rows := 0
-	if err == nil && !req.Count {
-		rows = int(result.Count)
-	}
-	c.observeRead(opScan, req.Options.Level, req.Table.ID, start, rows, err)
-	if err != nil {
-		return nil, err
-	}
-	return result, nil
-}
-
-func (c *Coordinator) scan(ctx context.Context, req *ScanRequest, start time.Time) (*ScanResult, error) {
-	if err := c.env.Clock.CheckClient(req.Options.Session); err != nil {
-		return nil, &SkewedError{Client: true, Field: "session", Err: err}
-	}
-	if record.CheckPartition(req.After.Partition) != nil {
-		return nil, &CursorError{Reason: "its position is not a row of the table"}
-	}
-	view := c.env.View()
-	if view == nil {
-		return nil, ErrNoCatalog
-	}
-	if err := c.admission.BeginRead(); err != nil {
-		return nil, err
-	}
-	defer c.admission.EndRead()
-	extension := c.newExtension(ctx, start, req.Options)
-	ctx, cancel := context.WithDeadline(ctx, start.Add(c.readTimeout(req.Options)))
-	defer cancel()
-	deadline, _ := ctx.Deadline()
-	// A page may take long enough for several steps of a change.
-	for first := true; ; first = false {
-		t := view.Current(req.Table)
-		if t == nil {
-			return nil, &quorum.UnknownTableError{Table: req.Table.ID}
+	var result *ScanResult
+	err := c.serveRead(ctx, opScan, req.Table, req.Options, func(ctx context.Context, e execution) (rows int, err error) {
+		if record.CheckPartition(req.After.Partition) != nil {
+			return 0, &CursorError{Reason: "its position is not a row of the table"}
 		}
-		s := c.newScanner(view, t, req)
-		s.extension = extension
-		result, err := s.run(ctx, halfway(start, deadline))
-		if err == nil {
-			return result, nil
+		result, err = newScanner(e, req).run(ctx)
+		if err != nil || req.Count {
+			return 0, err
 		}
-		if view, err = c.nextTry(ctx, view, err, first); err != nil {
-			return nil, err
-		}
-		c.metrics.retries.WithLabelValues(opNames[opScan]).Inc()
-	}
+		return int(result.Count), nil
+	})
+	return result, err
 }

@@ -290,14 +290,14 @@ func upTo(all []shown, page *ScanResult, perPartition int) (wanted, rest []shown
 
 // checkScan pages through any nodes. Pages in a hurry end as soon as they may.
 func (m *modelled) checkScan(q ScanRequest, hurry bool) {
-	rest, enough := m.expect(&q), time.Now().Add(time.Hour)
+	rest, start := m.expect(&q), time.Now()
 	if hurry {
-		enough = time.Time{}
+		start = start.Add(-time.Hour)
 	}
 	for range 1000 {
 		c := m.nodes[m.random.IntN(len(m.nodes))].coordinator
 		ctx, cancel := context.WithTimeout(m.t.Context(), time.Minute)
-		page, err := c.newScanner(m.current(), m.table, &q).run(ctx, enough)
+		page, err := newScanner(execution{c: c, op: opScan, view: m.current(), table: m.table, start: start}, &q).run(ctx)
 		if cancel(); err != nil {
 			m.t.Fatal(err)
 		}

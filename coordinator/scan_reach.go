@@ -9,20 +9,20 @@ import (
 )
 
 // A page ends where the first node's answer does, and what others have read beyond is read in
-// vain. So a leg asks about no more ranges than are likely to fill the page, and the nodes
-// share its limit. A wrong guess costs a leg, never a row.
+// vain. So a round asks about no more ranges than are likely to fill the page, and the nodes
+// share its limit. A wrong guess costs a round, never a row.
 
-// density is what a leg has found in a stretch of tokens.
+// density is what a round has found in a stretch of tokens.
 type density struct {
 	table  uint32
 	tokens float64 // 0: nothing is known
 	cost   wire.ScanCost
 }
 
-// growth is how many times as far as the last one a leg goes at most.
+// growth is how many times as far as the last one a round goes at most.
 const growth = 16
 
-// reach returns up to which range a leg asks that begins at a token and has a limit.
+// reach returns up to which range a round asks that begins at a token and has a limit.
 func (d *density) reach(first token.Token, limit wire.ScanCost) token.RangeID {
 	const perRange = 1 << (64 - token.RangeBits)
 	if d.tokens == 0 {
@@ -31,14 +31,14 @@ func (d *density) reach(first token.Token, limit wire.ScanCost) token.RangeID {
 	tokens := growth * max(d.tokens, perRange)
 	for _, of := range [...][2]int{{limit.Rows, d.cost.Rows}, {limit.Bytes, d.cost.Bytes}, {limit.Looks, d.cost.Looks}} {
 		if wanted, found := float64(of[0]), float64(of[1]); found > 0 {
-			tokens = min(tokens, d.tokens*(1.1*wanted+2)/found) // a little more saves a leg for the last rows
+			tokens = min(tokens, d.tokens*(1.1*wanted+2)/found) // a little more saves a round for the last rows
 		}
 	}
 	whole := min((float64(first.Ordinal())+tokens)/perRange, token.Ranges)
 	return max(first.Range()+1, token.RangeID(whole)) - 1
 }
 
-// portion is the limit of a node that is asked about some of a leg's ranges. It has room for
+// portion is the limit of a node that is asked about some of a round's ranges. It has room for
 // chance, and for a small table that is all on one node.
 func portion(limit wire.ScanCost, ranges, of int) wire.ScanCost {
 	part := func(whole, least int) int {
@@ -59,14 +59,14 @@ func (all *densities) of(table uint32) density {
 	return density{}
 }
 
-// legTimes are how long the longest answers to scans took lately, by table; some tables share one.
+// scanLatencies are how long the longest answers to scans took lately, by table; some tables share one.
 // A percentile as that of reads would not do: one scan is a thousand times another's work.
-type legTimes [64]atomic.Int64
+type scanLatencies [64]atomic.Int64
 
-func (all *legTimes) keep(table uint32, took time.Duration) {
+func (all *scanLatencies) note(table uint32, took time.Duration) {
 	all[int(table)%len(all)].Store(int64(max(took, all.of(table)/16*15)))
 }
 
-func (all *legTimes) of(table uint32) time.Duration {
+func (all *scanLatencies) of(table uint32) time.Duration {
 	return time.Duration(all[int(table)%len(all)].Load())
 }

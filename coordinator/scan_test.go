@@ -359,7 +359,11 @@ func TestAPartitionIsRepairedInOneGroup(t *testing.T) {
 	if _, err := cl.nodes[0].read(t, quorum.All, "p"); err != nil || cl.nodes[1].applies != 1 {
 		t.Errorf("a read: %d groups, %v", cl.nodes[1].applies, err)
 	}
-	if n := groupLen([]owed{{key: kit.Rows.HeadKey("p")}, {key: kit.Rows.Key("p", 1)}, {key: kit.Rows.Key("q", 1)}}, 1, pieceBytes); n != 2 {
-		t.Errorf("a scan: %d entries in the first group", n)
+	p := newRepair(execution{c: cl.nodes[0].coordinator, view: cl.current()}, 1, 1, quorum.Equals{})
+	for _, key := range [][]byte{kit.Rows.HeadKey("p"), kit.Rows.Key("p", 1), kit.Rows.Key("q", 1)} {
+		p.add(repairTarget{}, key, nil)
+	}
+	if len(p.groups) != 2 || len(p.groups[0].entries) != 2 {
+		t.Errorf("a scan: %+v", p.groups)
 	}
 }

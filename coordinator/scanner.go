@@ -15,20 +15,17 @@ import (
 )
 
 const (
-	// scanLooks bounds the work of a leg.
+	// scanLooks bounds the work of a round.
 	scanLooks = 20_000
-	// rawBytes bounds what a leg merges: its repairs must fit into the queues to the replicas.
+	// rawBytes bounds what a round merges: its repairs must fit into the queues to the replicas.
 	rawBytes = 1 << 20
 )
 
-// scanner is one page of a scan under one catalog view, leg after leg. While replicas agree
-// they sift. Where they do not, legs are raw: what they have stored is merged and sifted here.
+// scanner is one page of a scan under one catalog view, round after round. While replicas agree
+// they filter. Where they do not, rounds are raw: what they have stored is merged and filtered here.
 type scanner struct {
-	c     *Coordinator
-	view  *schema.View
-	table *schema.TableView
-	level quorum.Level
-
+	execution
+	level      quorum.Level
 	skipRepair bool
 
 	next    wire.ScanRequest // First and After are how far the page has come
@@ -36,14 +33,13 @@ type scanner struct {
 	done    bool // nothing is left
 	density density
 
-	disputed wire.ScanPosition // legs are raw up to here, and as long as they find differences
-	rawLooks int               // doubled each time, so that many deleted rows take few legs
-
-	extension extension
+	disputed wire.ScanPosition // rounds are raw up to here, and as long as they find differences
+	rawLooks int               // doubled each time, so that many deleted rows take few rounds
 }
 
-func (c *Coordinator) newScanner(view *schema.View, t *schema.TableView, req *ScanRequest) *scanner {
-	s := &scanner{c: c, view: view, table: t, level: req.Options.Level, skipRepair: req.SkipRepair}
+func newScanner(e execution, req *ScanRequest) *scanner {
+	c, view, t := e.c, e.view, e.table
+	s := &scanner{execution: e, level: req.Options.Level, skipRepair: req.SkipRepair || t.ReadRepair == schema.RepairOff}
 	s.page = scanPage{counts: req.Count, rows: wire.AtMost(req.MaxRows, c.cfg.PageRows), bytes: wire.AtMost(req.MaxBytes, c.cfg.PageBytes)}
 	s.next = wire.ScanRequest{
 		Version: max(t.ChangedAt, view.Ring.MaxChangedAt()), Table: t.ID, First: req.First, Last: req.Last, Now: c.env.Clock.Physical().Unix(),
@@ -62,24 +58,27 @@ func (c *Coordinator) newScanner(view *schema.View, t *schema.TableView, req *Sc
 }
 
 func (s *scanner) moveTo(p wire.ScanPosition) {
-	s.next.After, s.next.First = p, max(s.next.First, token.Of(p.Partition))
+	s.next.After = p
+	s.next.First = max(s.next.First, token.Of(p.Partition))
 }
 
-// run fills the page. Once the time enough has passed, the page ends with the next leg that makes progress.
-func (s *scanner) run(ctx context.Context, enough time.Time) (*ScanResult, error) {
+// run fills the page. Once half of its time has passed, the page ends with the next round that makes progress.
+func (s *scanner) run(ctx context.Context) (*ScanResult, error) {
+	halfway := s.halfway(ctx)
 	for !s.done {
 		before, at := s.next.After, &s.next.After
-		if err := s.leg(ctx); err != nil {
+		if err := s.round(ctx); err != nil {
 			return nil, err
 		}
 		if s.done {
 			break
 		}
-		if s.page.full() || sieve.Compare(at, &before) > 0 && !time.Now().Before(enough) {
-			s.page.More, s.page.End = true, Position{Partition: at.Partition, Suffix: at.Suffix, Bare: at.Bare && at.Suffix != nil}
+		if s.page.full() || sieve.Compare(at, &before) > 0 && !time.Now().Before(halfway) {
+			s.page.More = true
+			s.page.End = Position{Partition: at.Partition, Suffix: at.Suffix, Bare: at.Bare && at.Suffix != nil}
 			break
 		}
-		// A partition is read at one moment if one leg can hold it. So the one that a leg
+		// A partition is read at one moment if one round can hold it. So the one that a round
 		// has ended in is read again, with all of the limit.
 		if at.Suffix != nil && !bytes.Equal(at.Partition, before.Partition) {
 			s.page.takeBack(at)
@@ -89,17 +88,19 @@ func (s *scanner) run(ctx context.Context, enough time.Time) (*ScanResult, error
 	return &s.page.ScanResult, nil
 }
 
-// room is the limit of what is sifted next.
+// room is the limit of what is filtered next.
 func (s *scanner) room() wire.ScanCost {
 	return wire.ScanCost{Rows: s.page.rows, Bytes: s.page.bytes, Looks: scanLooks}
 }
 
-// request is that of the next leg.
+// request is that of the next round.
 func (s *scanner) request() wire.ScanRequest {
 	q := s.next
-	if q.Limit = s.room(); q.Raw {
+	q.Limit = s.room()
+	if q.Raw {
 		s.rawLooks = min(2*max(s.rawLooks, s.page.rows), scanLooks)
-		q.Limit.Bytes, q.Limit.Looks, q.Columns, q.Filter = rawBytes, s.rawLooks, nil, nil
+		q.Limit = wire.ScanCost{Rows: q.Limit.Rows, Bytes: rawBytes, Looks: s.rawLooks}
+		q.Columns, q.Filter = nil, nil
 	}
 	switch {
 	case s.view.Ring.Sets(s.table.Placement) == 1: // the same nodes have all: nothing is read in vain
@@ -112,30 +113,54 @@ func (s *scanner) request() wire.ScanRequest {
 	return q
 }
 
-// leg asks the replicas, takes what they have answered as far as it is certain, and repairs them.
-func (s *scanner) leg(ctx context.Context) error {
-	l, born := &leg{c: s.c, wire: s.request()}, s.c.env.Clock.Begun()
-	if s.c.metrics.scanLegs.Inc(); l.wire.Raw {
-		s.c.metrics.rawLegs.Inc()
+// round asks the replicas, takes what they have found as far as it is certain, and repairs them.
+func (s *scanner) round(ctx context.Context) error {
+	raw := s.next.Raw
+	born := s.c.env.Clock.Begun()
+	s.c.metrics.scanRounds.Inc()
+	if raw {
+		s.c.metrics.rawRounds.Inc()
 	}
-	if err := l.run(ctx, s.level, quorum.Place{Ring: s.view.Ring, Placement: s.table.Placement, Self: s.c.env.Self}); err != nil {
+	r, err := s.ask(ctx, s.request())
+	if err != nil {
 		return err
 	}
-	var lacking arrears
-	cost, err := s.take(ctx, l, &lacking)
+	set := &r.machine.Sets()[0]
+	responders, standIn := set.Responders()
+	var p *repair
+	if raw {
+		p = newRepair(s.execution, r.request.Version, born, quorum.NewEquals(set.Quorum, len(set.Replicas)))
+	}
+	cost, err := s.take(ctx, r, func(f *findings, i int, key, fragment []byte) {
+		p.add(repairTarget{node: f.from[i], set: f.set, position: standIn}, key, fragment)
+	})
+	if err != nil && ctx.Err() != nil {
+		return set.Quorum.Timeout(responders, false)
+	}
 	if err != nil {
-		if ctx.Err() != nil {
-			return l.panels[0].sets.Timeout(l.panels[0].tracker.Acks, false)
-		}
 		return fmt.Errorf("coordinator: scan %s: cannot decode a replica's response: %w", s.table.FullName(), err)
 	}
-	if disputed := s.next.Raw && !l.wire.Raw; !disputed && !s.done {
-		s.learn(l.wire.First, cost)
+	if disputed := s.next.Raw && !raw; !disputed && !s.done {
+		s.learn(r.request.First, cost)
 	}
-	if l.wire.Raw && len(lacking) == 0 && (sieve.Compare(&s.next.After, &s.disputed) >= 0 || s.next.First > token.Of(s.disputed.Partition)) {
-		s.next.Raw = false
+	if !raw {
+		return nil
 	}
-	return s.settle(ctx, lacking, wire.Group{Version: l.wire.Version, Born: born})
+	if len(p.groups) == 0 {
+		s.next.Raw = sieve.Compare(&s.next.After, &s.disputed) < 0 && s.next.First <= token.Of(s.disputed.Partition)
+	}
+	if s.skipRepair {
+		return nil
+	}
+	// Only as many replicas were merged as the level needs, so a blocking repair needs every group. They
+	// all count for one responder, without which there is no quorum.
+	responders.Remove(standIn)
+	for i := range responders.All() {
+		p.equals.Has(i)
+	}
+	p.equals.Lacks(standIn, len(p.groups), true)
+	_, err = p.run(ctx)
+	return err
 }
 
 // learn notes what it has cost to come here from a token.
@@ -147,28 +172,30 @@ func (s *scanner) learn(from token.Token, cost wire.ScanCost) {
 	s.c.densities.keep(s.density)
 }
 
-// take adds the ranges of a leg to the page, up to the first that it cannot finish.
-func (s *scanner) take(ctx context.Context, l *leg, lacking *arrears) (cost wire.ScanCost, err error) {
+// take adds the ranges of a round to the page, up to the first that it cannot finish. In a raw round it
+// calls lacks for each merged row that the i-th replica of some findings does not have.
+func (s *scanner) take(ctx context.Context, r *scanRound, lacks func(f *findings, i int, key, fragment []byte)) (cost wire.ScanCost, err error) {
 	var f findings
-	for id := range l.busy().All() {
-		if s.next.First = max(s.next.First, id.First()); s.page.full() {
+	for id := range r.nonEmpty().All() {
+		s.next.First = max(s.next.First, id.First())
+		if s.page.full() {
 			return cost, nil
 		}
-		l.look(id, &f)
+		r.look(id, &f)
 		cost.Add(f.cost())
 		found, whole := f.data, true
 		switch {
-		case l.wire.Raw:
+		case r.request.Raw:
 			s.next.Limit = s.room()
-			found, err = sieve.Merge(ctx, s.table, s.next, f.found, func(i int, key, fragment []byte) {
-				inPieces(key, fragment, func(key, piece []byte) { lacking.add(f.panel, f.from[i], owed{key, piece}) })
-			})
+			found, err = sieve.Merge(ctx, s.table, s.next, f.found, func(i int, key, fragment []byte) { lacks(&f, i, key, fragment) })
 		case f.agree():
-		case f.open() && id != l.wire.First.Range():
+		case f.open() && id != r.request.First.Range():
 			return cost, nil // they came to the range with more or less left of their limits
 		default:
 			s.c.metrics.mismatches.Inc()
-			s.next.Raw, s.disputed, s.rawLooks = true, f.farthest(), max(s.rawLooks, f.cost().Looks)
+			s.next.Raw = true
+			s.disputed = f.farthest()
+			s.rawLooks = max(s.rawLooks, f.cost().Looks)
 			return cost, nil
 		}
 		if err == nil && found.ScanPart != nil {
@@ -180,8 +207,9 @@ func (s *scanner) take(ctx context.Context, l *leg, lacking *arrears) (cost wire
 			return cost, err
 		}
 	}
-	if s.done = l.wire.Last == s.next.Last; !s.done {
-		s.next.First = l.wire.Last + 1
+	s.done = r.request.Last == s.next.Last
+	if !s.done {
+		s.next.First = r.request.Last + 1
 	}
 	return cost, nil
 }

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -64,67 +64,45 @@ func (x *share) run(ctx context.Context, rows, bytes int) error {
 	return x.merge(ctx, answers)
 }
 
-// ask puts a question to enough replicas. With digests, only the first answer has rows.
-func (x *share) ask(ctx context.Context, q wire.ChangesRequest, digests bool) (answers []*wire.ChangesAnswer, err error) {
+// ask sends a request to a quorum. The first of the responses has rows. With digests, others may not.
+func (x *share) ask(ctx context.Context, request wire.ChangesRequest, digests bool) (responses []*wire.ChangesAnswer, err error) {
 	s := x.slice
-	at := quorum.Place{Ring: s.view.Ring, Placement: s.table.Placement, Range: x.first, Self: s.c.env.Self}
-	candidates, sets, err := s.c.candidates(s.q.Level, &at)
+	d, err := newDriver(ctx, s.execution, target{level: s.q.Level, ranges: x.ranges}, fanoutSpec[wire.ChangesRequest, wire.ChangesAnswer]{
+		Config: fanout.Config{Digests: digests},
+		build: func(r fanout.Request) wire.ChangesRequest {
+			request.Digest = r.Digest
+			return request
+		},
+		send: s.c.env.Peers.Changes,
+	})
 	if err != nil {
-		x.missing = x.unheard(nil)
+		x.missing = x.silent(nil)
 		return nil, err
 	}
-	deadline, _ := ctx.Deadline() // run has set it
-	g := newGather[wire.ChangesAnswer](ctx, deadline, s.c, operation{Table: s.table.ID, Op: opChanges}, candidates, sets)
-	defer g.stop()
-	ask := func(i int, digest bool) {
-		question := q
-		question.Digest = digest
-		g.ask(i, digest, func(ctx context.Context, id ring.NodeID) (wire.ChangesAnswer, error) {
-			return s.c.env.Peers.Changes(ctx, id, &question)
-		})
-	}
-	var heard, data quorum.Replicas
+	defer d.stop()
 	x.closed = nil
-	for i := range g.choose(0).All() {
-		ask(i, digests && g.asked != 0)
-	}
-	for !sets.Reached(heard) || data == 0 {
-		reply, what, err := g.wait(heard)
-		if err != nil {
-			x.missing = x.unheard(g.candidates)
-			if g.failures.Retry() {
-				err = &staleError{version: g.newest, from: g.from, err: err}
-			}
-			return nil, err
-		}
-		if what != answered {
-			if i, ok := g.spare(what, heard); ok {
-				ask(i, digests && data != 0)
-			}
-			continue
-		}
-		a := &reply.answer
-		x.closed = append(x.closed, candidates[reply.candidate].id)
-		now := s.c.env.Clock.Last()
-		s.c.delays.Note(now, hlc.Timestamp(a.Delay))
-		if heard.Add(reply.candidate); !reply.digest {
-			data.Add(reply.candidate)
-			answers = slices.Insert(answers, 0, a)
+	err = d.wait(func(c *call[wire.ChangesRequest, wire.ChangesAnswer]) {
+		x.closed = append(x.closed, c.to)
+		s.c.delays.Note(s.c.env.Clock.Last(), hlc.Timestamp(c.response.Delay))
+		if c.Digest {
+			responses = append(responses, &c.response)
 		} else {
-			answers = append(answers, a)
+			responses = slices.Insert(responses, 0, &c.response)
 		}
+	})
+	if err != nil {
+		x.missing = x.silent(d.machine.Sets()[0].Replicas)
 	}
-	return answers, nil
+	return responses, err
 }
 
-// unheard are the replicas that have not answered as they should.
-func (x *share) unheard(asked []candidate) (missing []ring.NodeID) {
-	r := x.slice.view.Ring
-	for _, m := range r.Writers(x.slice.table.Placement, x.first) {
-		id := r.Member(m).ID
-		at := slices.IndexFunc(asked, func(c candidate) bool { return c.id == id })
-		well := at >= 0 && asked[at].heard && asked[at].code == wire.OK
-		if !well && (at >= 0 || id != x.slice.c.env.Self && !x.slice.c.env.Liveness.Reachable(id)) {
+// silent returns the replicas that cannot be reached, and the candidates that have not responded.
+func (x *share) silent(candidates []fanout.Replica) (missing []ring.NodeID) {
+	s := x.slice
+	for _, node := range s.view.Ring.Writers(s.table.Placement, x.first) {
+		id := s.view.Ring.Member(node).ID
+		isCandidate := slices.ContainsFunc(candidates, func(r fanout.Replica) bool { return r.Node == node })
+		if isCandidate && !slices.Contains(x.closed, id) || !isCandidate && !s.c.reachable(id) {
 			missing = append(missing, id)
 		}
 	}
@@ -253,7 +231,7 @@ func (x *share) settle(ctx context.Context, open disputes) (n int, err error) {
 		last = k
 	}
 	q := ReadRequest{
-		Table: x.slice.table, Partition: first.Partition, Start: first.Suffix, End: append(slices.Clone(last.Suffix), 0),
+		Table: x.slice.table, Partition: first.Partition, Start: first.Suffix, End: successor(last.Suffix),
 		Options: ReadOptions{Level: x.slice.q.Level},
 	}
 	rows, err := x.readDisputed(ctx, q, open)
@@ -281,7 +259,8 @@ func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) 
 				rows = append(rows, placedRow{Changed: Changed{Partition: q.Partition, Row: row}, key: key})
 			}
 		}
-		more, q.Start = result.More, append(slices.Clone(result.End), 0)
+		more = result.More
+		q.Start = successor(result.End)
 	}
 	return rows, nil
 }

@@ -70,7 +70,7 @@ plant 'deletions go at once, rows stay' record/purge.go "$back|replicas become e
 followed='what followers are told to be complete is'
 
 plant 'followers: one replica is enough' coordinator/share.go "$followed" \
-  's/candidates(s.q.Level, /candidates(quorum.One, /'
+  's/target{level: s.q.Level, /target{level: 1, /'
 
 layout=-planted-layout
 

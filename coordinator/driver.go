@@ -1,0 +1,251 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// driver does the I/O of a fanout.Machine, with requests of type Q and responses of type A. It owns
+// the goroutines, the hedge timer, and what is learned about the replicas' latencies.
+//
+// A driver belongs to one goroutine. Each request runs on another until it returns or ctx ends,
+// even one to this node itself, so that a read can hedge when the local disk hangs.
+type driver[Q, A any] struct {
+	execution
+	fanoutSpec[Q, A]
+	ctx     context.Context
+	machine fanout.Machine
+
+	calls    []*call[Q, A] // by the ID of their request
+	finished chan *call[Q, A]
+	timer    *time.Timer // runs from the last request; nil before the first, and in a broadcast
+	delay    time.Duration
+	stale    staleCatalog
+}
+
+// fanoutSpec says how a driver asks.
+type fanoutSpec[Q, A any] struct {
+	fanout.Config
+	// build makes a request, on the driver's goroutine. send calls a node with it, on another.
+	build func(fanout.Request) Q
+	send  func(ctx context.Context, to ring.NodeID, request *Q) (A, error)
+	// hedgeDelay is for requests whose work varies so much that their latencies say nothing about
+	// replicas. 0: the delay is the recent p99 of the operation on the table.
+	hedgeDelay time.Duration
+}
+
+// call is one request and its outcome.
+type call[Q, A any] struct {
+	fanout.Request
+	to      ring.NodeID
+	request Q
+	sent    time.Time
+	done    bool // the driver has received it, and may read the fields below
+
+	response A
+	err      error
+	latency  time.Duration
+}
+
+// newDriver chooses the replicas, and sends nothing yet. The caller must call stop. ctx must have a
+// deadline; requests that are in flight at stop go on until it ends.
+func newDriver[Q, A any](ctx context.Context, e execution, t target, spec fanoutSpec[Q, A]) (*driver[Q, A], error) {
+	sets, err := e.replicaSets(&t)
+	if err != nil {
+		return nil, err
+	}
+	d := &driver[Q, A]{execution: e, fanoutSpec: spec, ctx: ctx, machine: fanout.New(spec.Config, sets), delay: spec.hedgeDelay}
+	if d.delay == 0 {
+		d.delay = e.c.latencies.Hedge(d.operation())
+	}
+	return d, nil
+}
+
+func (d *driver[Q, A]) operation() operation { return operation{Table: d.table.ID, Op: d.op} }
+
+// wait returns when every replica set has its quorum, or the error of next. If inspect is not nil it
+// sees each response, and may reject it.
+func (d *driver[Q, A]) wait(inspect func(*call[Q, A])) error {
+	for !d.machine.Done() {
+		c, err := d.next()
+		if err != nil {
+			return err
+		}
+		if inspect != nil {
+			inspect(c)
+		}
+	}
+	return nil
+}
+
+// next sends what is needed, and returns the next response. The error says why the quorum
+// cannot be reached, or not in time.
+func (d *driver[Q, A]) next() (*call[Q, A], error) {
+	for timedOut := false; ; {
+		if err := d.machine.Err(timedOut, d.op == opWrite, d.table.ID); err != nil {
+			return nil, d.stale.wrap(err)
+		}
+		d.dispatch(d.machine.Plan())
+		var hedge <-chan time.Time
+		if d.timer != nil {
+			hedge = d.timer.C
+		}
+		select {
+		case c := <-d.finished:
+			if d.receive(c) {
+				return c, nil
+			}
+			timedOut = d.ctx.Err() != nil
+		case <-hedge:
+			d.machine.Hedge()
+		case <-d.ctx.Done():
+			timedOut = true
+		}
+	}
+}
+
+// dispatch sends requests, and gives them the hedge delay.
+func (d *driver[Q, A]) dispatch(requests []fanout.Request) {
+	if len(requests) == 0 {
+		return
+	}
+	switch {
+	case d.Broadcast: // there is nobody else to ask
+	case d.timer == nil:
+		d.timer = time.NewTimer(d.delay)
+	default:
+		d.timer.Reset(d.delay)
+	}
+	if d.finished == nil {
+		d.finished = make(chan *call[Q, A], len(requests))
+		d.calls = make([]*call[Q, A], 0, len(requests))
+	}
+	now := time.Now()
+	for _, r := range requests {
+		if r.Reason != fanout.Needed {
+			d.c.metrics.hedges.WithLabelValues(opNames[d.op], string(r.Reason)).Inc()
+		}
+		c := &call[Q, A]{Request: r, to: d.nodeID(r.Node), request: d.build(r), sent: now}
+		d.calls = append(d.calls, c)
+		d.c.admission.BeginTask()
+		d.c.workers.Go(func() { d.run(c) })
+	}
+}
+
+func (d *driver[Q, A]) nodeID(member uint16) ring.NodeID { return d.view.Ring.Member(member).ID }
+
+// run makes a call, on a goroutine of its own.
+func (d *driver[Q, A]) run(c *call[Q, A]) {
+	defer d.c.admission.EndTask()
+	c.response, c.err = d.send(d.ctx, c.to, &c.request)
+	c.latency = time.Since(c.sent)
+	select {
+	case d.finished <- c:
+	case <-d.ctx.Done():
+	}
+}
+
+// receive tells the machine how a call has ended, and reports whether it has a response that counts.
+func (d *driver[Q, A]) receive(c *call[Q, A]) bool {
+	if c.err != nil && d.ctx.Err() != nil {
+		return false // the deadline is no fault of the replica, which counts as still in flight
+	}
+	c.done = true
+	now := c.sent.Add(c.latency)
+	if c.err != nil {
+		d.c.latencies.Refused(c.to, now)
+		d.reject(c, verdictOf(c.err))
+		return false
+	}
+	if d.hedgeDelay == 0 && !d.Broadcast {
+		d.c.latencies.Observe(c.to, d.operation(), c.latency, now)
+	}
+	return d.machine.Ack(c.ID)
+}
+
+// reject counts a call as failed, even if it has a response: one that is a refusal, or makes no sense.
+func (d *driver[Q, A]) reject(c *call[Q, A], v wire.Verdict) {
+	c.err = v.Err()
+	d.stale.note(c.to, v)
+	d.machine.Fail(c.ID, token.AllRanges(), v)
+}
+
+// rejectUnreadable counts a response as failed for the ranges that its replica could not read.
+func (d *driver[Q, A]) rejectUnreadable(c *call[Q, A], ranges token.Set, detail string) {
+	if !ranges.Empty() {
+		d.machine.Fail(c.ID, ranges, wire.Verdict{Code: wire.Quarantined, Detail: detail})
+	}
+}
+
+// responses are the calls that have succeeded so far, in the order in which they were sent.
+func (d *driver[Q, A]) responses() iter.Seq[*call[Q, A]] {
+	return func(yield func(*call[Q, A]) bool) {
+		for _, c := range d.calls {
+			if c.done && c.err == nil && !yield(c) {
+				return
+			}
+		}
+	}
+}
+
+// stop lets later requests prefer other replicas to those that this one has waited for in vain.
+func (d *driver[Q, A]) stop() {
+	if d.timer == nil {
+		return
+	}
+	d.timer.Stop()
+	for _, c := range d.calls {
+		if c.done {
+			continue
+		}
+		now := time.Now()
+		if waited := now.Sub(c.sent); d.hedgeDelay == 0 {
+			d.c.latencies.Lost(c.to, d.operation(), waited, d.delay, now)
+		} else if waited >= d.delay {
+			d.c.latencies.Refused(c.to, now)
+		}
+	}
+}
+
+// receipt says what each replica of the first set has last responded.
+func (d *driver[Q, A]) receipt() *Receipt {
+	receipt := &Receipt{Version: d.view.Version.Number, Latency: time.Since(d.start)}
+	for _, replica := range d.machine.Sets()[0].Replicas {
+		r := ReplicaReceipt{Node: d.nodeID(replica.Node), Outcome: "not asked"}
+		responded := false
+		for _, c := range d.calls {
+			switch {
+			case c.Node != replica.Node:
+			case c.done:
+				responded = true
+				r.Outcome = verdictOf(c.err).Code.String()
+				r.Latency = c.sent.Add(c.latency).Sub(d.start)
+			case !responded:
+				r.Outcome = "pending"
+			}
+		}
+		receipt.Replicas = append(receipt.Replicas, r)
+	}
+	return receipt
+}
+
+// verdictOf returns the verdict behind an error of Peers, which may be nil.
+func verdictOf(err error) wire.Verdict {
+	e, isVerdict := errors.AsType[*wire.Error](err)
+	switch {
+	case err == nil:
+		return wire.Verdict{}
+	case isVerdict:
+		return e.Verdict
+	case errors.Is(err, context.DeadlineExceeded):
+		return wire.Verdict{Code: wire.Timeout}
+	}
+	return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+}

@@ -1,0 +1,136 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// execution is one attempt of a client's request, under one catalog view.
+type execution struct {
+	c     *Coordinator
+	op    op
+	view  *schema.View
+	table *schema.TableView // as view has it
+
+	start     time.Time // of the first attempt
+	extension extension
+}
+
+// serveRead is the frame of all reads, scans, listings and changes. It admits the request, runs try
+// under withView, and records the outcome with the number of rows that try returns.
+func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableView, options ReadOptions,
+	try func(context.Context, execution) (rows int, err error),
+) (err error) {
+	e := execution{c: c, op: o, table: table, start: time.Now()}
+	rows := 0
+	defer func() { c.observeRead(o, options.Level, table.ID, e.start, rows, err) }()
+	if err := c.env.Clock.CheckClient(options.Session); err != nil {
+		return &SkewedError{Client: true, Field: "session", Err: err}
+	}
+	if err := c.admission.BeginRead(); err != nil {
+		return err
+	}
+	defer c.admission.EndRead()
+
+	timeout := options.Timeout
+	if timeout <= 0 {
+		timeout = c.cfg.ReadTimeout
+	}
+	if options.BulkTimeout > timeout {
+		e.extension = extension{ctx: ctx, deadline: e.start.Add(options.BulkTimeout)}
+	}
+	return c.withView(ctx, e, timeout, func(ctx context.Context, e execution) (err error) {
+		rows, err = try(ctx, e)
+		return err
+	})
+}
+
+// withView calls try with the current view, and again with each newer one that replicas ask for:
+// a page may take long enough for several steps of a topology change. The caller sets e.op, e.table
+// and e.start. The context of try ends when withView returns, and with it the requests to replicas.
+func (c *Coordinator) withView(ctx context.Context, e execution, timeout time.Duration, try func(context.Context, execution) error) error {
+	e.c = c
+	e.view = c.env.View()
+	if e.view == nil {
+		return ErrNoCatalog
+	}
+	ctx, cancel := context.WithDeadline(ctx, e.start.Add(timeout))
+	defer cancel()
+	table := e.table
+	for first := true; ; first = false {
+		// The caller may have found the table in another view, whose placements have other numbers.
+		e.table = e.view.Current(table)
+		if e.table == nil {
+			return &quorum.UnknownTableError{Table: table.ID}
+		}
+		err := try(ctx, e)
+		retry, ok := errors.AsType[*retryError](err)
+		switch {
+		case !ok:
+			return err
+		case retry.stale.version > 0:
+			e.view, ok = c.newer(ctx, e.view, retry.stale)
+		default:
+			ok = first && ctx.Err() == nil
+		}
+		if !ok {
+			return retry.error
+		}
+		c.metrics.retries.WithLabelValues(opNames[e.op]).Inc()
+	}
+}
+
+// halfway is when a page ends even if it is not full: its client can go on from there, but not from
+// a timeout.
+func (e *execution) halfway(ctx context.Context) time.Time {
+	deadline, _ := ctx.Deadline()
+	return e.start.Add(deadline.Sub(e.start) / 2)
+}
+
+// retryError is the failure of an attempt that another may not have. If no catalog version is
+// named, a replica was lost after it had responded, and one more attempt is made without it.
+type retryError struct {
+	error // for the client, if there is no further attempt
+	stale staleCatalog
+}
+
+// staleCatalog is the newest catalog version for which a replica has refused a request.
+type staleCatalog struct {
+	version uint64 // 0: none has
+	from    ring.NodeID
+}
+
+func (s *staleCatalog) note(from ring.NodeID, v wire.Verdict) {
+	if v.Code == wire.StaleCatalog && v.Version > s.version {
+		*s = staleCatalog{version: v.Version, from: from}
+	}
+}
+
+// wrap makes a failure one that withView retries, if a replica has found the catalog stale.
+func (s staleCatalog) wrap(err error) error {
+	if err == nil || s.version == 0 {
+		return err
+	}
+	return &retryError{error: err, stale: s}
+}
+
+// newer returns a view that has the version which a replica asked for, and is newer than the given
+// one. It reports false if there is none before ctx ends.
+func (c *Coordinator) newer(ctx context.Context, than *schema.View, stale staleCatalog) (*schema.View, bool) {
+	if v := c.env.View(); v.Newer(than) && v.Version.Number >= stale.version {
+		return v, true
+	}
+	if err := c.env.CatchUp(ctx, stale.from, stale.version); err != nil {
+		c.env.Logger.Warn("cannot fetch a newer catalog version from a replica",
+			"replica", stale.from, "catalog_version", stale.version, "error", err)
+		return nil, false
+	}
+	v := c.env.View()
+	return v, v.Newer(than)
+}
