@@ -24,8 +24,8 @@ import (
 
 // Peers carries requests to replicas, this node included: *transport.Transport.
 type Peers interface {
-	// Apply never blocks; sink hears exactly once. GiveUp, with the id that Apply
-	// returned, lets it hear of a timeout now.
+	// Apply never blocks, and calls sink exactly once. GiveUp, with the id that Apply
+	// returned, makes that call a timeout now.
 	Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) (id uint32)
 	GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32)
 	Readers

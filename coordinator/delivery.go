@@ -11,13 +11,23 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 )
 
-// delivery takes the rows of one or more writes to their replicas, and hears of them
-// until the last has answered, which may be long after the writes were.
+// delivery is a write batch: the rows of one or more writes, cut into groups by table and replica
+// set. It counts acknowledgements until the last has come, which may be long after the clients have
+// their responses. It is pooled, and three counters take it through its stages:
+//
+//  1. In flight, while unanswered > 0. That counts the writes that still read their groups, and send
+//     until it returns. The bytes count against Config.InFlightBytes.
+//  2. Straggling, while pending > 0. That counts the missing verdicts, and stage 1 until it ends. The
+//     bytes count against Config.StragglerBytes, and the admission may give up on the slow replicas.
+//  3. Recycled, when users is 0. That counts stages 1 and 2 together, and a GiveUp in progress.
+//
+// Each counter holds one unit of the next, so they reach zero in this order, on whichever goroutine
+// comes last. Once that has decremented its counter, it must not touch the delivery or its groups.
 type delivery struct {
 	c               *Coordinator
 	terms           terms
-	start, deadline time.Time     // the first write's, and the last one's
-	born            hlc.Timestamp // the first write's
+	start, deadline time.Time     // the earliest and the latest of the writes
+	born            hlc.Timestamp // the earliest
 
 	writes  []*Write // until they are sent
 	order   []rowRef // the rows as the groups have them
@@ -30,9 +40,9 @@ type delivery struct {
 	windows []window // by member; nil unless the write needs flow control
 
 	open       openWrites
-	unanswered atomic.Int32 // writes, and 1 while sending
-	pending    atomic.Int32 // acknowledgements missing, and 1 until all writes are answered
-	users      atomic.Int32 // 1 until no acknowledgement is missing, and who is about to give it up
+	unanswered atomic.Int32
+	pending    atomic.Int32
+	users      atomic.Int32
 }
 
 // rowRef is a row of a write.
@@ -64,7 +74,8 @@ func (c *Coordinator) takeDelivery(t terms) *delivery {
 		d.open.waiter = (*straggler)(d)
 	}
 	members := t.view.Ring.Members()
-	d.terms, d.members = t, slices.Grow(d.members, members)[:members]
+	d.terms = t
+	d.members = slices.Grow(d.members, members)[:members]
 	clear(d.members)
 	d.users.Store(1)
 	return d
@@ -77,15 +88,18 @@ func (d *delivery) release() {
 	clear(d.groups)
 	clear(d.of)
 	d.terms = terms{}
-	d.entries, d.groups, d.of = d.entries[:0], d.groups[:0], d.of[:0]
-	d.codes, d.ids, d.members = d.codes[:0], d.ids[:0], d.members[:0]
+	d.entries = d.entries[:0]
+	d.groups, d.of = d.groups[:0], d.of[:0]
+	d.codes, d.ids = d.codes[:0], d.ids[:0]
+	d.members = d.members[:0]
 	d.c.deliveries.Put(d)
 }
 
 // load sorts the writes' rows by home and key, and cuts them into groups.
 func (d *delivery) load() {
 	first := d.writes[0]
-	d.start, d.deadline, d.born = first.start, first.deadline, first.born
+	d.start, d.deadline = first.start, first.deadline
+	d.born = first.born
 	d.open.bytes, d.open.writes = 0, len(d.writes)
 	sorted := true
 	for _, w := range d.writes {
@@ -130,10 +144,10 @@ func (d *delivery) load() {
 		first, at = next, at+size
 	}
 	d.openWindows()
-	d.share()
+	d.link()
 }
 
-// cut returns where the group that begins at a place of the order ends, and its
+// cut returns where the group that begins at an index of the order ends, and its
 // bytes: rows of one home up to Config.GroupBytes, but at least one row.
 func (d *delivery) cut(first int) (next, size int) {
 	home := d.order[first].at().home
@@ -148,9 +162,9 @@ func (d *delivery) cut(first int) (next, size int) {
 	return next, size
 }
 
-// share tells each write which groups have rows of it, and each group which writes it has
+// link tells each write which groups have rows of it, and each group which writes it has
 // rows of.
-func (d *delivery) share() {
+func (d *delivery) link() {
 	for i := range d.groups {
 		g := &d.groups[i]
 		start := len(d.of)
@@ -183,7 +197,7 @@ func (d *delivery) send() {
 		asked, g.err = d.prepare(g)
 		d.pending.Add(int32(asked))
 	}
-	d.part()
+	d.signalSent()
 	for i := range d.groups {
 		g := &d.groups[i]
 		if g.err != nil {
@@ -207,8 +221,8 @@ func (d *delivery) send() {
 	d.Answered()
 }
 
-// part lets the writes give up from now on: their groups know what they wait for, and say so.
-func (d *delivery) part() {
+// signalSent lets the writes time out from now on: their groups have trackers to report from.
+func (d *delivery) signalSent() {
 	for _, w := range d.writes {
 		w.sent <- struct{}{}
 	}
@@ -281,17 +295,16 @@ func (d *delivery) alive(member uint16) bool {
 	return d.members[member] > 0
 }
 
-// Answered notes that a write has its answer, and looks at its groups no more; or that all
-// is sent.
+// Answered notes that a write has its result and no longer reads its groups, or that send is done.
 func (d *delivery) Answered() {
 	if d.unanswered.Add(-1) == 0 {
 		d.c.admission.AnswerWrites(&d.open, time.Now())
-		d.forget()
+		d.finishOne()
 	}
 }
 
-// forget ends the wait for one acknowledgement.
-func (d *delivery) forget() {
+// finishOne ends the wait for one verdict, or for the end of stage 1.
+func (d *delivery) finishOne() {
 	if d.pending.Add(-1) == 0 {
 		d.c.admission.EndWrites(&d.open)
 		d.release()

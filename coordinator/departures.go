@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// departures gathers writes that come at the same moment, so that they leave together. It is a
+// departures coalesces concurrent writes into one delivery. It is a
 // lock-free stack, from which the first write's goroutine takes all at once.
 type departures struct {
 	last atomic.Pointer[Write] // the others follow by Write.earlier
@@ -35,9 +35,9 @@ func (d *departures) take(all []*Write) []*Write {
 	return all
 }
 
-// deliver sends a write to its replicas, in one delivery with those that come at the same
-// moment: whoever is first lets all goroutines go on that are ready to, and then takes along
-// who has come. So nobody waits for anything but a processor, and an idle node sends at once.
+// deliver sends a write to its replicas, coalesced with concurrent ones. The first to arrive yields
+// the processor once, and then sends all that have joined it. So a write waits for nothing but a
+// processor, and an idle node sends at once.
 func (c *Coordinator) deliver(w *Write) {
 	if len(w.added) >= c.cfg.GroupBytes { // others would not fit in
 		c.depart([]*Write{w})

@@ -1,40 +1,47 @@
-// Package coordinator is the request coordinator of the Dynamo paper. It sends a client's write,
-// read, scan or listing to the replicas, waits for the requested consistency level, and merges
-// the responses. It also starts hinted handoff and read repair, and reports exactly why a level
-// was not reached.
+// Package coordinator is the request coordinator of the Dynamo paper. It sends a client's request
+// to the replicas, waits for the requested consistency level, and merges the responses. It also
+// starts hinted handoff and read repair, and reports exactly why a level was not reached.
 //
-// A write is stamped by the hybrid logical clock. Writes that come at the same moment
-// leave in one delivery: its rows are grouped by table and replica set, and each group
-// goes to all live replicas at once. Commit answers when every group that has rows of
-// the write is decided. The rest of the answers are gathered later. What a replica
-// misses is counted and becomes a hint; sloppy writes, and level any, count hints
-// that other nodes hold for replicas (handoff). A read asks the nearest replica for
-// data and enough others for digests; when they differ, the rows of all are merged,
-// asked on for until the merged page is exact, and what a replica lacks of it is
-// sent to it (repair). A scan does the same for many partitions, leg after leg: each
-// asks a node once about all ranges that it wants of it (ADR 41).
+// # Writes
 //
-// Invariants:
-//   - An answered write was acknowledged by as many replicas as its level needs
-//     of the configured replication factor, counted per group.
-//   - A mutation is in one group (whole). No row of a logged batch is sent before its
-//     holders have all of it on disk (logged).
-//   - Answers are merged answers, whether the replicas agree or not.
-//   - A write hears what it would hear if it were alone, and as soon.
-//   - A level that cannot be reached is refused at once, with need and alive; one
-//     that is missed in time says need and got. Client faults are never counted
-//     as failures of replicas.
-//   - What a read at quorum has answered, no later one answers less of, where read
-//     repair is blocking.
-//   - A request refused for its catalog version is tried again with a newer one. So is a
-//     read whose repair was refused for that.
-//   - Bytes of writes and numbers of reads in flight are bounded; over the bound
-//     requests are refused as overloaded here.
+// A Write is stamped by the hybrid logical clock, and waits for admission. Concurrent writes are
+// coalesced (departures.go) into one delivery, whose rows are cut into groups by table and replica
+// set. Each group goes to all its live replicas at once. Commit returns when each group of the write
+// has reached its level or cannot; the remaining acknowledgements are counted later. What a replica
+// misses becomes a hint, and for a sloppy write or at level ANY a hint counts toward the level
+// (handoff.go). The comments on Write and delivery show their life cycles.
 //
-// Counting (quorum) and the merging of pages (page) are pure, in packages of their own;
-// the I/O is in delivery, handoff, gather, repair, leg and list.
+// # Reads
 //
-// Goroutines: writes have none of their own (acknowledgements arrive on the
-// transport's), reads and scans one for each replica asked, which reads take from a pool. All are counted
-// as open work, end by their deadline, and Run waits for them when it is stopped.
+// Reads, scans, listings and changes share four parts:
+//
+//	frame.go         admits a request, sets its deadline, and retries it with each newer catalog
+//	ranking.go       groups the ranges into replica sets, with the nearest replicas first
+//	internal/fanout  decides whom to ask for data or a digest, and when to hedge or give up
+//	driver.go        sends that machine's requests, runs its timer, and measures latencies
+//
+// What differs is how they merge. A read of a partition merges rows until its page is exact
+// (reader.go, package page). A scan goes in rounds, and lets replicas filter while they agree
+// (scanner.go). Both send stale replicas what they lack (repair.go). A listing is the union of names
+// (list.go). Changes are the rows on which a quorum agrees, and a read of the others (share.go).
+//
+// # Invariants
+//
+//   - A successful write was acknowledged by as many replicas as its level needs of the configured
+//     replication factor, in each of its groups.
+//   - A mutation is in one group (whole.go). No row of a logged batch is sent before its batchlog
+//     replicas have synced all of it (logged.go).
+//   - A coalesced write has the result that it would have had alone, and as soon.
+//   - A result is that of merging the responses, whether the replicas agree or not.
+//   - Where read repair is blocking, no read at quorum returns less than an earlier one.
+//   - A level that cannot be reached fails at once, and says how many replicas it needs and how many
+//     are alive. A timeout says how many have responded. A client's mistake is no replica's failure.
+//   - A request or read repair that is refused for its catalog version is retried with a newer one.
+//   - The bytes of writes and the number of reads in flight are limited (admission.go).
+//
+// # Goroutines
+//
+// A write has none of its own: acknowledgements arrive on the transport's. Each request of a driver
+// takes one from a pool. All count as open work, and end by their deadline. Run waits for them when
+// it is stopped. The packages quorum, page, pace and internal/fanout do no I/O.
 package coordinator

@@ -12,8 +12,8 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// group is one group on its way: it counts its replicas' verdicts, and is the sink that they
-// come to.
+// group is a mutation batch in flight: rows of one table and replica set. It is the callback for its
+// replicas' verdicts, and lives in the memory of its delivery.
 type group struct {
 	d           *delivery
 	first, next int      // its rows in the delivery's order
@@ -35,9 +35,8 @@ type group struct {
 	codes   []int16  // by replica: its verdict's code, or one of the below
 	ids     []uint32 // by replica: of the group that it was sent, for GiveUp
 	detail  string
-	full    bool   // detail is that of a full disk, and stays
-	newer   uint64 // the newest catalog version that a replica told of
-	from    ring.NodeID
+	full    bool // detail is that of a full disk, and stays
+	stale   staleCatalog
 
 	responded []time.Time  // by replica; nil unless a write wants a receipt
 	sample    *writeSample // nil unless the group is sampled
@@ -53,9 +52,13 @@ const (
 
 // locate finds the replicas of a group by its first row.
 func (g *group) locate(d *delivery, r *row) {
-	g.d, g.table, g.token, g.placement = d, r.table, r.token, r.placement
+	g.d = d
+	g.table, g.placement = r.table, r.placement
+	g.token = r.token
 	g.members = d.terms.view.Ring.Writers(r.placement, r.token.Range())
 }
+
+func (g *group) replica(tag uint32) ring.NodeID { return g.d.terms.view.Ring.Member(g.members[tag]).ID }
 
 // fill makes a group of its rows, encoded in entries.
 func (g *group) fill(d *delivery, entries []byte) {
@@ -79,11 +82,11 @@ func (g *group) fill(d *delivery, entries []byte) {
 	g.codes, g.ids = d.codes[start:len(d.codes):len(d.codes)], d.ids[start:len(d.ids):len(d.ids)]
 }
 
-// Done hears the verdict of a replica, or of the node that holds the group for it.
+// Done handles the verdict of a replica, or of the node that stores a hint for it.
 func (g *group) Done(tag uint32, v wire.Verdict) {
 	d := g.d
 	if v.Code != wire.OK && g.handOff(tag, v.Code) {
-		return // and hears of it again
+		return // Done is called again, for the hint
 	}
 	g.mu.Lock()
 	if g.responded != nil {
@@ -96,8 +99,8 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	} else {
 		g.codes[tag] = int16(v.Code)
 	}
-	if v.Code == wire.StaleCatalog && v.Version > g.newer {
-		g.newer, g.from = v.Version, d.terms.view.Ring.Member(g.members[tag]).ID
+	if v.Code == wire.StaleCatalog {
+		g.stale.note(g.replica(tag), v)
 	}
 	sample := g.timeResponse(tag)
 	g.mu.Unlock()
@@ -107,7 +110,7 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	if sample != nil {
 		d.c.recordWrite(sample)
 	}
-	d.forget()
+	d.finishOne() // last: the group may be recycled from here on
 }
 
 // count adds a verdict to the quorum. g.mu is held.
@@ -121,7 +124,7 @@ func (g *group) count(tag uint32, v wire.Verdict) quorum.Outcome {
 	if !g.full {
 		g.full = true
 		if g.codes[tag] == codePending { // else it is the disk of the node that was to keep a hint
-			g.detail = fmt.Sprintf("node %s: %s", g.d.terms.view.Ring.Member(g.members[tag]).ID, v.Detail)
+			g.detail = fmt.Sprintf("node %s: %s", g.replica(tag), v.Detail)
 		}
 	}
 	return g.tracker.AddDiskFull(int(tag))

@@ -75,7 +75,7 @@ func (g *group) heldBy(m uint16, can quorum.Replicas) quorum.Replicas {
 // hintFor is the request to hold the group for one of its replicas.
 func (g *group) hintFor(tag uint32) wire.Group {
 	held := g.wire
-	held.Target = g.d.terms.view.Ring.Member(g.members[tag]).ID
+	held.Target = g.replica(tag)
 	return held
 }
 
@@ -113,7 +113,7 @@ func (g *group) handOff(tag uint32, code wire.Code) (again bool) {
 	case again:
 		g.hold(tag, d.c.env.Self)
 	case hintable(code):
-		d.c.keep(d.terms.view.Ring.Member(g.members[tag]).ID, &g.wire)
+		d.c.keep(g.replica(tag), &g.wire)
 	}
 	return again
 }

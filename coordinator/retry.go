@@ -9,20 +9,18 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // staleGroups are groups of a write that another try may store: a newer catalog may decide
-// otherwise, or they came too late to their places.
+// otherwise, or they arrived behind the tail watermark.
 type staleGroups struct {
 	groups  map[int32]bool // by number in the result
-	version uint64         // the newest that a replica told of
-	from    ring.NodeID    // who did
+	catalog staleCatalog
 }
 
-// The most tries that follow the first one. Readers go on closing the past, so a place may be
-// lost more than once.
+// The most tries that follow the first one. The watermark keeps moving, so a group may be late
+// more than once.
 const (
 	triesStale = 1
 	triesLate  = 4
@@ -40,8 +38,8 @@ func (s *staleGroups) note(i int32, g *group, tries int) {
 		s.groups = map[int32]bool{}
 	}
 	s.groups[i] = true
-	if stale && g.newer > s.version {
-		s.version, s.from = g.newer, g.from
+	if stale && g.stale.version > s.catalog.version {
+		s.catalog = g.stale
 	}
 }
 
@@ -54,9 +52,9 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)
 	defer cancel()
 	view := w.terms.view
-	if stale.version > 0 {
+	if stale.catalog.version > 0 {
 		var ok bool
-		if view, ok = w.c.newer(ctx, view, staleCatalog{version: stale.version, from: stale.from}); !ok {
+		if view, ok = w.c.newer(ctx, view, stale.catalog); !ok {
 			return
 		}
 		w.c.metrics.retries.WithLabelValues(opNames[opWrite]).Inc()
@@ -67,8 +65,10 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	defer again.Release()
 	again.terms = w.terms
 	again.terms.view, again.terms.retried = view, true
-	again.receipt, again.timestamp, again.born = w.receipt, w.timestamp, w.born
-	again.start, again.deadline, again.tries = w.start, w.deadline, w.tries+1
+	again.receipt = w.receipt
+	again.timestamp, again.born = w.timestamp, w.born
+	again.start, again.deadline = w.start, w.deadline
+	again.tries = w.tries + 1
 	numbers := w.copyTo(again, view, stale)
 	if again.placeAnew(ctx) != nil {
 		return
@@ -147,7 +147,8 @@ func (w *Write) placeAnew(ctx context.Context) error {
 		}
 		at := len(added) - r.start
 		added = append(added, entry...)
-		r.start, r.end, r.key = r.start+at, len(added), [2]int{r.key[0] + at, r.key[1] + at}
+		r.start, r.end = r.start+at, len(added)
+		r.key = [2]int{r.key[0] + at, r.key[1] + at}
 	}
 	w.place, w.added = place, added
 	return nil

@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// scanPage puts sifted parts together, in order, until it is full.
+// scanPage puts filtered parts together, in order, until it is full.
 type scanPage struct {
 	ScanResult
 	counts      bool // it has no rows, only their number
@@ -66,7 +66,8 @@ func (p *scanPage) addPartition(key, fragment []byte) error {
 		return nil
 	}
 	static, err := p.decode(key, fragment)
-	p.Partitions, p.block = append(slices.Grow(p.Partitions, 4), Partition{Key: key, Static: static}), p.block[len(p.block):]
+	p.Partitions = append(slices.Grow(p.Partitions, 4), Partition{Key: key, Static: static})
+	p.block = p.block[len(p.block):]
 	return err
 }
 

@@ -16,7 +16,7 @@ import (
 
 // share is the part of a slice whose ranges have the same replicas: one of them is asked for
 // rows, the others for digests. If these differ all are asked for rows; and what they do not
-// agree on is read as clients read it, with the deletions that may be missing on some.
+// agree on is read as clients read it, with the tombstones that may be missing on some.
 type share struct {
 	slice  *slice
 	first  token.RangeID
@@ -26,8 +26,8 @@ type share struct {
 	mark    hlc.Timestamp
 	last    []byte // the key at which a limit has ended it, with more
 	more    bool
-	missing []ring.NodeID // why it stands
-	closed  []ring.NodeID // that answered last, and so count no more appends up to mark
+	missing []ring.NodeID // the replicas for lack of which it has failed
+	closed  []ring.NodeID // that responded last, and so count no more appends up to mark
 	err     error
 }
 
@@ -41,31 +41,33 @@ func (x *share) run(ctx context.Context, rows, bytes int) error {
 	ctx, cancel := context.WithTimeout(ctx, changesPatience)
 	defer cancel()
 	s := x.slice
-	question := wire.ChangesRequest{
+	request := wire.ChangesRequest{
 		Table: s.table.ID, Ranges: x.ranges, Partition: s.q.Partition, Prefix: s.q.Prefix, After: s.q.After, To: s.to,
 		From: s.from, MaxRows: rows, MaxBytes: bytes, Now: s.c.env.Clock.Physical().Unix(),
 	}
 	for id := range x.ranges.All() {
-		question.Version = max(question.Version, s.view.ChangedAt(s.table, id))
+		request.Version = max(request.Version, s.view.ChangedAt(s.table, id))
 	}
-	answers, err := x.ask(ctx, question, true)
+	responses, err := x.ask(ctx, request, true)
 	if err != nil {
 		return err
 	}
-	if !alike(answers) {
+	if !alike(responses) {
 		s.c.metrics.mismatches.Inc()
-		for _, a := range answers {
-			question.To = min(question.To, a.Mark)
+		for _, a := range responses {
+			request.To = min(request.To, a.Mark)
 		}
-		if answers, err = x.ask(ctx, question, false); err != nil {
+		if responses, err = x.ask(ctx, request, false); err != nil {
 			return err
 		}
 	}
-	return x.merge(ctx, answers)
+	return x.merge(ctx, responses)
 }
 
 // ask sends a request to a quorum. The first of the responses has rows. With digests, others may not.
 func (x *share) ask(ctx context.Context, request wire.ChangesRequest, digests bool) (responses []*wire.ChangesAnswer, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	s := x.slice
 	d, err := newDriver(ctx, s.execution, target{level: s.q.Level, ranges: x.ranges}, fanoutSpec[wire.ChangesRequest, wire.ChangesAnswer]{
 		Config: fanout.Config{Digests: digests},
@@ -109,20 +111,20 @@ func (x *share) silent(candidates []fanout.Replica) (missing []ring.NodeID) {
 	return missing
 }
 
-// alike reports whether answers are of the same rows.
-func alike(answers []*wire.ChangesAnswer) bool {
-	first := answers[0]
-	return !slices.ContainsFunc(answers[1:], func(a *wire.ChangesAnswer) bool {
+// alike reports whether responses are of the same rows.
+func alike(responses []*wire.ChangesAnswer) bool {
+	first := responses[0]
+	return !slices.ContainsFunc(responses[1:], func(a *wire.ChangesAnswer) bool {
 		return a.Digest != first.Digest || a.Mark != first.Mark || a.More != first.More || a.More && !bytes.Equal(a.Last, first.Last)
 	})
 }
 
-// merge takes the rows on which all answers agree, and reads the others.
-func (x *share) merge(ctx context.Context, answers []*wire.ChangesAnswer) error {
-	first := answers[0]
+// merge takes the rows on which all responses agree, and reads the others.
+func (x *share) merge(ctx context.Context, responses []*wire.ChangesAnswer) error {
+	first := responses[0]
 	x.mark = first.Mark
-	whole := alike(answers)
-	for _, a := range answers {
+	whole := alike(responses)
+	for _, a := range responses {
 		x.mark = min(x.mark, a.Mark)
 		if a.More && (!x.more || bytes.Compare(a.Last, x.last) < 0) {
 			x.last, x.more = a.Last, true
@@ -131,7 +133,7 @@ func (x *share) merge(ctx context.Context, answers []*wire.ChangesAnswer) error 
 	if whole {
 		return x.take(first.Rows, nil)
 	}
-	open, err := x.dispute(answers)
+	open, err := x.dispute(responses)
 	if err != nil {
 		return err
 	}
@@ -157,15 +159,15 @@ func (d disputes) has(key []byte) bool {
 	return ok
 }
 
-// dispute finds the rows that not all answers have with the same place.
-func (x *share) dispute(answers []*wire.ChangesAnswer) (open disputes, err error) {
+// dispute finds the rows that not all responses have with the same ingest time.
+func (x *share) dispute(responses []*wire.ChangesAnswer) (open disputes, err error) {
 	type version struct {
 		key   string
 		place int64
 	}
 	have := map[version]int{}
 	var row record.Row
-	for _, a := range answers {
+	for _, a := range responses {
 		for rest := a.Rows; len(rest) > 0; {
 			var key, fragment []byte
 			if key, fragment, rest, err = record.NextEntry(rest); err == nil {
@@ -178,7 +180,7 @@ func (x *share) dispute(answers []*wire.ChangesAnswer) (open disputes, err error
 		}
 	}
 	for v, n := range have {
-		if n < len(answers) && (!x.more || v.key <= string(x.last)) {
+		if n < len(responses) && (!x.more || v.key <= string(x.last)) {
 			open = append(open, []byte(v.key))
 		}
 	}
@@ -186,7 +188,7 @@ func (x *share) dispute(answers []*wire.ChangesAnswer) (open disputes, err error
 	return slices.CompactFunc(open, bytes.Equal), nil
 }
 
-// take decodes an answer's rows, but for some.
+// take decodes a response's rows, but for some.
 func (x *share) take(rest []byte, without disputes) error {
 	for len(rest) > 0 {
 		key, fragment, next, err := record.NextEntry(rest)

@@ -38,16 +38,28 @@ type WriteOptions struct {
 	MaxBytes int
 }
 
-// Write is one client write of any number of rows: NewWrite, Add for each row,
-// Commit, and Release when the result is not needed any more. It belongs to one
-// goroutine.
+// Write is one client write of any number of rows: NewWrite, Add for each row, Commit, and Release
+// when the result is not needed any more. It belongs to one goroutine.
+//
+// A Write is pooled, and shared with the goroutines that send it and that receive acknowledgements.
+// Its stages:
+//
+//  1. Building. users is 1, for the caller. Nobody else knows the write.
+//  2. Departing. Commit adds a user for the delivery, and hands the write to whichever goroutine
+//     coalesces it with others. That one sets delivery, groups and undecided, and then signals
+//     sent. Until then Commit cannot return, not even at its deadline.
+//  3. Waiting. Each group decrements undecided when its quorum is reached or lost. The last one
+//     signals wake, and drops the delivery's user.
+//  4. Answered. On wake, or earlier at the deadline, Commit copies the groups' state into the result,
+//     and tells the delivery that it will not look at them again.
+//  5. Recycled, when users is 0. After a timeout that is later than Release: groups still point here.
 type Write struct {
 	c               *Coordinator
 	terms           terms
 	receipt         bool
 	maxBytes        int // WriteOptions.MaxBytes
 	timestamp, born hlc.Timestamp
-	place           hlc.Timestamp // of what it appends
+	place           hlc.Timestamp // the ingest time of what it appends
 	tries           int           // that have failed before, for whatever reason
 	queued          bool          // it waited for admission
 	start, deadline time.Time
@@ -62,8 +74,8 @@ type Write struct {
 	earlier   *Write        // in Coordinator.departures
 	delivery  *delivery     // what takes the rows to their replicas
 	groups    []*group      // of the delivery, that have rows of this write
-	sent      chan struct{} // one token: the groups are about to be sent, and can tell how they are
-	wake      chan struct{} // one token: every group is decided
+	sent      chan struct{} // signaled once, at the end of stage 2
+	wake      chan struct{} // signaled once, at the end of stage 3
 	timer     *time.Timer
 	undecided atomic.Int32 // groups
 	users     atomic.Int32 // the caller until Release, and the delivery until every group is decided
@@ -75,17 +87,17 @@ type terms struct {
 	level   quorum.Level
 	timeout time.Duration
 	sloppy  bool
-	strict  bool // nobody holds them for a replica, whatever the table says
+	strict  bool // hints never count toward the level, even if the table is sloppy
 	whole   bool
 	retried bool   // they were sent before: by an older catalog, or to the batch log
-	batch   uint64 // the id of a batch that its holder finishes: it shares no group, or a fence could refuse it with an older one
+	batch   uint64 // the id of a batch that a batchlog replica replays: it shares no group, or a fence could refuse it with an older one
 }
 
-// row is one row's place in Write.added and among the groups.
+// row locates one row in Write.added and among the groups.
 type row struct {
 	home       home
 	group      int32 // index into Write.groups and Result.groups
-	appends    bool  // followers of its table get it, so it has a place
+	appends    bool  // tails of its table return it, so it has an ingest time
 	start, end int   // its entry
 	key        [2]int
 	table      uint32
@@ -129,7 +141,9 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	}
 	w := c.takeWrite()
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
-	w.receipt, w.timestamp, w.place, w.born = opts.Receipt, timestamp, place, min(place, c.env.Clock.Begun())
+	w.receipt = opts.Receipt
+	w.timestamp, w.place = timestamp, place
+	w.born = min(place, c.env.Clock.Begun())
 	w.start, w.deadline = start, start.Add(timeout)
 	w.maxBytes = min(opts.MaxBytes, bulk.MutationMax)
 	return w, nil
@@ -139,7 +153,7 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 // for before Commit.
 func (w *Write) Strict() { w.terms.strict = true }
 
-// stamp gives a write its timestamp, and what it appends its place, which no client decides.
+// stamp returns the timestamp of a write, and its ingest time, which a client cannot choose.
 // It waits for the clock's ceiling to rise only if it must.
 func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline time.Time) (timestamp, place hlc.Timestamp, err error) {
 	if c.env.Unfit != nil {
@@ -322,7 +336,8 @@ func (w *Write) send(ctx context.Context) {
 
 // answer completes the result.
 func (w *Write) answer() *Result {
-	w.result.rows, w.result.Clock = w.rows, max(w.c.Clock(), w.timestamp)
+	w.result.rows = w.rows
+	w.result.Clock = max(w.c.Clock(), w.timestamp)
 	return &w.result
 }
 
@@ -402,7 +417,10 @@ func (w *Write) recycle() {
 		}
 	}
 	clear(w.result.groups)
-	w.rows, w.added, w.result = w.rows[:0], w.added[:0], Result{groups: w.result.groups[:0]}
-	w.terms, w.tries, w.sizes = terms{}, 0, nil
+	w.result = Result{groups: w.result.groups[:0]}
+	w.rows, w.added = w.rows[:0], w.added[:0]
+	w.terms = terms{}
+	w.tries = 0
+	w.sizes = nil
 	w.c.writes.Put(w)
 }

@@ -30,6 +30,8 @@
 //     SetPeers gave.
 //   - No request is retried here; writes are idempotent and the coordinator decides.
 //
+// A new kind of request is a Method and one call of Register (method.go).
+//
 // Messages and frames are in package wire, the table of unanswered requests in
 // package slot.
 //
