@@ -23,7 +23,8 @@ type driver[Q, A any] struct {
 	ctx     context.Context
 	machine fanout.Machine
 
-	calls    []*call[Q, A] // by the ID of their request
+	calls    []*call[Q, A]  // by the ID of their request
+	inline   [3]*call[Q, A] // the memory of the first calls
 	finished chan *call[Q, A]
 	timer    *time.Timer // runs from the last request; nil before the first, and in a broadcast
 	delay    time.Duration
@@ -61,7 +62,9 @@ func newDriver[Q, A any](ctx context.Context, e execution, t target, spec fanout
 	if err != nil {
 		return nil, err
 	}
-	d := &driver[Q, A]{execution: e, fanoutSpec: spec, ctx: ctx, machine: fanout.New(spec.Config, sets), delay: spec.hedgeDelay}
+	d := &driver[Q, A]{execution: e, fanoutSpec: spec, ctx: ctx, delay: spec.hedgeDelay}
+	d.machine.Init(spec.Config, sets)
+	d.calls = d.inline[:0]
 	if d.delay == 0 {
 		d.delay = e.c.latencies.Hedge(d.operation())
 	}
@@ -125,7 +128,6 @@ func (d *driver[Q, A]) dispatch(requests []fanout.Request) {
 	}
 	if d.finished == nil {
 		d.finished = make(chan *call[Q, A], len(requests))
-		d.calls = make([]*call[Q, A], 0, len(requests))
 	}
 	now := time.Now()
 	for _, r := range requests {
@@ -148,7 +150,7 @@ func (d *driver[Q, A]) run(c *call[Q, A]) {
 	c.latency = time.Since(c.sent)
 	select {
 	case d.finished <- c:
-	case <-d.ctx.Done():
+	case <-d.ctx.Done(): // the driver has stopped, with more calls in flight than it first sent
 	}
 }
 

@@ -79,11 +79,6 @@ func (m *latencies) Refused(id ring.NodeID, now time.Time) {
 	entry[average](&m.replicas, id).refused.Store(int64(now.Sub(m.epoch)))
 }
 
-// Refuses reports whether a replica has refused lately.
-func (m *latencies) Refuses(id ring.NodeID, now time.Time) bool {
-	return m.age(&entry[average](&m.replicas, id).refused, now) < refusalCounts
-}
-
 func (m *latencies) age(at *atomic.Int64, now time.Time) time.Duration {
 	return now.Sub(m.epoch) - time.Duration(at.Load())
 }
@@ -99,13 +94,14 @@ func (m *latencies) average(id ring.NodeID, d time.Duration, now time.Time) {
 	a.at.Store(int64(now.Sub(m.epoch)))
 }
 
-// Replica returns a replica's moving average, or 0 if there is no recent one.
-func (m *latencies) Replica(id ring.NodeID, now time.Time) time.Duration {
+// Replica returns a replica's moving average, or 0 if there is no recent one, and whether it has
+// refused lately.
+func (m *latencies) Replica(id ring.NodeID, now time.Time) (latency time.Duration, refuses bool) {
 	a := entry[average](&m.replicas, id)
-	if m.age(&a.at, now) > averageStale {
-		return 0
+	if m.age(&a.at, now) <= averageStale {
+		latency = time.Duration(a.value.Load())
 	}
-	return time.Duration(a.value.Load())
+	return latency, m.age(&a.refused, now) < refusalCounts
 }
 
 // Hedge returns how long to wait before a spare replica is asked: about the 99th

@@ -60,10 +60,11 @@ func TestMemory(t *testing.T) {
 	if got := l.Hedge(of); got < 10*time.Millisecond || got > 13*time.Millisecond {
 		t.Fatalf("hedge delay %s, p99 is 10 ms", got)
 	}
-	if l.Replica(near, now) >= l.Replica(far, now) {
+	nearLatency, _ := l.Replica(near, now)
+	if farLatency, _ := l.Replica(far, now); nearLatency >= farLatency {
 		t.Fatal("the near replica is not nearer")
 	}
-	if got := l.Replica(far, now.Add(averageStale+time.Second)); got != 0 {
+	if got, _ := l.Replica(far, now.Add(averageStale+time.Second)); got != 0 {
 		t.Fatalf("an old average of %s still counts", got)
 	}
 	for range 100 * histogramEnough {

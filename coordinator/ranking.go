@@ -50,11 +50,13 @@ type ranking struct {
 
 func (r *ranking) distance(m *ring.Member) distance {
 	c := r.c
+	if !c.reachable(m.ID) {
+		return unreachable
+	}
+	latency, refuses := c.latencies.Replica(m.ID, r.now)
 	var tier distance
 	switch {
-	case !c.reachable(m.ID):
-		return unreachable
-	case c.latencies.Refuses(m.ID, r.now) || !c.alive(m.ID):
+	case refuses || !c.alive(m.ID):
 		tier = avoided
 	case m.ID == c.env.Self:
 		return sameNode
@@ -65,8 +67,7 @@ func (r *ranking) distance(m *ring.Member) distance {
 	default:
 		tier = sameZone
 	}
-	latency := bucketOf(c.latencies.Replica(m.ID, r.now))
-	return tier | distance(latency)<<8 | distance(uint8(r.random.Uint64()))
+	return tier | distance(bucketOf(latency))<<8 | distance(uint8(r.random.Uint64()))
 }
 
 // replicaSets groups a target's ranges by their replicas, and lists those that count toward the level

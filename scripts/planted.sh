@@ -198,6 +198,10 @@ scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'
 
+scenario=TestInvariants package=./coordinator/internal/fanout
+plant 'fan-out: a spare sends a digest before the data has come' coordinator/internal/fanout/fanout.go '' \
+  's/if s.tracker.Acks&^s.digest != 0 {/if s.tracker.Acks != 0 {/'
+
 scenario=TestScansAndReadsAgainstModel package=./coordinator
 plant 'scans: digests leave out rows that may not pass' sieve/sieve.go '' \
   's/s.digester.AddDecoded(.*/if s.row.LiveAt(shadow, s.q.Now) \&\& !s.filter.ofRows() { & }/'

@@ -70,21 +70,22 @@ const (
 	Failed Reason = "failed" // in place of a replica that has failed
 )
 
-// Machine follows the requests to some replica sets. Its zero value is not valid.
+// Machine follows the requests to some replica sets. It must not be copied after Init.
 type Machine struct {
 	cfg      Config
 	sets     []Set
 	requests []Request
-	reason   Reason // of what is planned next
+	reason   Reason     // of what is planned next
+	inline   [2]Request // spares a quorum read of three replicas an allocation
 }
 
-// New takes over sets, each of which has enough replicas for its quorum.
-func New(cfg Config, sets []Set) Machine {
+// Init takes over sets, each of which has enough replicas for its quorum.
+func (m *Machine) Init(cfg Config, sets []Set) {
+	*m = Machine{cfg: cfg, sets: sets, requests: m.inline[:0], reason: Needed}
 	for i := range sets {
 		s := &sets[i]
 		s.tracker = quorum.NewTracker(s.Quorum, quorum.First(len(s.Replicas)))
 	}
-	return Machine{cfg: cfg, sets: sets, requests: make([]Request, 0, 2), reason: Needed}
 }
 
 // Plan returns the requests to send now.
