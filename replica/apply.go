@@ -23,6 +23,7 @@ type apply struct {
 	deadline time.Time
 	sink     wire.Sink
 	tag      uint32
+	guard    func(*storage.Batch) bool // see applyIf; nil: the group is stored blind
 
 	view    *schema.View // that it was planned by
 	parts   []part       // one for each committer concerned
@@ -44,11 +45,19 @@ type part struct {
 // Apply stores a group and tells sink, after the sync that makes it durable. It
 // never blocks. g.Entries must stay unchanged until sink has heard.
 func (r *Replica) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
+	r.applyIf(nil, from, g, deadline, sink, tag)
+}
+
+// applyIf is Apply for a group of one range that is stored only if guard, which may read the batch,
+// agrees. It runs on the committer's goroutine, unless the group is refused. If it does not agree,
+// sink hears OK once all that it may have read is committed.
+func (r *Replica) applyIf(guard func(*storage.Batch) bool, from ring.NodeID, g wire.Group, deadline time.Time, sink wire.Sink, tag uint32) {
 	a, ok := r.applies.Get().(*apply)
 	if !ok {
 		a = &apply{r: r, parts: make([]part, 0, len(r.committers))}
 	}
 	a.from, a.group, a.deadline, a.sink, a.tag = from, g, deadline, sink, tag
+	a.guard = guard
 	if v := r.adopted.Load(); v == nil || g.Version > v.Version.Number {
 		r.startLater(a)
 	} else {
@@ -128,6 +137,9 @@ func (p *part) Stage(b *storage.Batch) {
 			return
 		}
 	}
+	if a.guard != nil && !a.guard(b) {
+		return
+	}
 	if c.marks.broken.Swap(false) {
 		c.marks.repeat(b)
 	}
@@ -149,6 +161,10 @@ func (p *part) Stage(b *storage.Batch) {
 		if name := c.names.Need(key); name != nil {
 			b.Set(name, nil)
 			a.r.metrics.entries.Inc()
+		}
+		if space, _ := record.KeySpace(key); space == record.SpacePaxos {
+			a.r.pending.note(key, value)
+			b.Sync()
 		}
 		c.hot.Row(key, len(key)+len(value))
 		b.Merge(key, value)

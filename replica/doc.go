@@ -21,6 +21,8 @@
 //     the range's baselines too (ADR 61).
 //   - Each partition with rows in a window has an entry in the directory (package names), from
 //     the batch of its first row there on. Entries may outlive the rows.
+//   - A vote on a conditional write is on disk before anybody hears of it. A range that has lost
+//     data to damage does not vote until all other replicas have verified it.
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read

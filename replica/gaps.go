@@ -133,6 +133,9 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	}
 	parts, err := r.Parts(ctx, g)
 	if err == nil {
+		err = r.abstain(parts)
+	}
+	if err == nil {
 		err = r.disown(ctx, parts)
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/cas"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
@@ -34,6 +35,8 @@ func (r *Replica) Left(ctx context.Context, table uint32, partition []byte, unti
 		lower := t.Shape.AppendPartitionPrefix(nil, w, tok, partition)
 		spans = append(spans, storage.Span{Lower: lower, Upper: beyondPartition(lower, nil)})
 	}
+	votes := cas.Key(table, tok, partition)
+	spans = append(spans, storage.Span{Lower: votes, Upper: append(slices.Clip(votes), 0)})
 	for i := 0; i < len(spans) && !left && err == nil; i++ {
 		left, err = r.leftIn(ctx, spans[i], int64(until))
 	}
@@ -79,6 +82,14 @@ func writtenUntil(space record.Space, fragment []byte, until int64) (bool, error
 		var h record.Head
 		err := record.DecodeHead(fragment, &h)
 		return !h.Deletion.IsZero() && h.Deletion.Timestamp <= until, err
+	}
+	if space == record.SpacePaxos {
+		// A later proposal may have inherited what was written before.
+		proposals, err := cas.Proposals(fragment)
+		inherited := func(p cas.Proposal) bool { return p.Pending() && int64(p.Born) <= until }
+		if err != nil || slices.ContainsFunc(proposals, inherited) {
+			return true, err
+		}
 	}
 	var row record.Row
 	if err := record.DecodeRow(fragment, &row); err != nil {

@@ -19,6 +19,7 @@ type metrics struct {
 	purgedBytes   prometheus.Counter
 	fence         prometheus.Gauge
 	quarantined   prometheus.Gauge
+	abstaining    prometheus.Gauge
 	refusedGroups [wire.Unreachable + 1]prometheus.Counter // by code
 	refusedReads  *prometheus.CounterVec
 	catchUps      prometheus.Counter
@@ -35,7 +36,7 @@ type metrics struct {
 	lookedRows    prometheus.Counter
 }
 
-func newMetrics(r prometheus.Registerer) (*metrics, error) {
+func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics, error) {
 	counter := func(name, help string) prometheus.Counter {
 		return prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_replica_" + name, Help: help})
 	}
@@ -69,6 +70,12 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	m.quarantined = prometheus.NewGauge(prometheus.GaugeOpts{
 		Name: "dunlin_replica_quarantined_ranges", Help: "Ranges with damaged data on this replica. Reads of the damaged keys use other replicas; other reads and all writes continue.",
 	})
+	m.abstaining = prometheus.NewGauge(prometheus.GaugeOpts{
+		Name: "dunlin_replica_nonvoting_ranges", Help: "Ranges in which this replica has dropped damaged data, and takes no part in conditional writes until all other replicas have verified them.",
+	})
+	pending := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "dunlin_replica_oldest_pending_proposal_seconds", Help: "Age of the oldest conditional write that this replica has accepted and not seen finished. It holds back tombstone GC.",
+	}, oldestPending)
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_replica_request_duration_seconds",
 		Help:                            "Time that this replica took to serve read requests, including any wait for the catalog, by operation.",
@@ -79,6 +86,7 @@ func newMetrics(r prometheus.Registerer) (*metrics, error) {
 	}, []string{"op"})
 	for _, c := range []prometheus.Collector{
 		m.appliedRows, m.appliedBytes, m.retiredRows, m.lateRows, m.droppedTables, m.purgedKeys, m.purgedBytes, m.fence, m.quarantined, m.catchUps, m.corrupt, m.readRows, m.lookedRows, m.entries, m.staleEntries, refused, m.refusedReads, m.version, duration,
+		m.abstaining, pending,
 	} {
 		if err := r.Register(c); err != nil {
 			return nil, err

@@ -89,7 +89,9 @@ type Replica struct {
 	mu     sync.Mutex // guards closed, and waiting's Add against its Wait
 	closed bool
 
-	quarantine *quarantine
+	quarantine  *quarantine
+	abstentions abstentions
+	pending     pendingSet
 }
 
 // committer is the state of one of storage's committers.
@@ -119,9 +121,10 @@ func New(cfg Config, env Env) (*Replica, error) {
 		leaves:     &rangeMarks{},
 		removed:    map[uint32]uint32{},
 	}
+	r.pending.entries = map[pendingKey]pendingEntry{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
-	if r.metrics, err = newMetrics(env.Registerer); err != nil {
+	if r.metrics, err = newMetrics(env.Registerer, r.pending.oldest); err != nil {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {
@@ -133,7 +136,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	if err := r.loadLeaves(r.ctx); err != nil {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
-	if err := errors.Join(r.loadFence(), r.loadQuarantine(), r.loadNames()); err != nil {
+	if err := errors.Join(r.loadFence(), r.loadQuarantine(), r.loadAbstentions(), r.loadNames()); err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
 	if env.Clock != nil {

@@ -36,6 +36,8 @@ var layerOf = map[string]int{
 
 	"internal/runs": 2,
 
+	"internal/cas": 3,
+
 	"internal/shard": 0,
 
 	"internal/sampling": 2, "internal/staleness": 4, "internal/stalecheck": 6,
