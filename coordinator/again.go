@@ -67,7 +67,7 @@ func (w *Write) addAppends(g *wire.Group) error {
 		if err != nil {
 			return err
 		}
-		if t := w.terms.view.Table(k.Table); t != nil && t.AppendOnly && !record.Frees(k.Space, fragment) {
+		if t := w.terms.view.Table(k.Table); t != nil && t.AppendOnly && k.Space != record.SpacePaxos && !record.Frees(k.Space, fragment) {
 			_, _ = w.Add(t, k.Token, key, fragment) // it fitted before; what is retired by now comes to nobody
 		}
 		rest = next

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/cas"
 	"github.com/dunlindb/dunlin/internal/sampling"
 	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/workers"
@@ -66,6 +67,10 @@ type Env struct {
 	// Unfit says why this node may coordinate no writes: its clock is off, or its
 	// peers refuse it. Nil: it always may.
 	Unfit func() error
+	// Vote carries a request of a conditional write to a replica's Vote. Nil: there are none.
+	Vote func(ctx context.Context, to ring.NodeID, q *cas.Request) (cas.Response, error)
+	// MaxSkew is that of Clock: how far the clocks of two nodes may differ.
+	MaxSkew time.Duration
 	// Hints keeps what replicas missed. Nil: nothing does.
 	Hints Hints
 	// Rand spreads reads over equally near replicas; nobody else may use it.
@@ -103,6 +108,7 @@ type Coordinator struct {
 	latencies     *latencies
 	pacer         *pace.Pacer
 	departures    departures
+	proposers     proposers
 	densities     densities
 	scanLatencies scanLatencies
 	samplers      samplers
@@ -129,6 +135,7 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 		pacer:     pace.New(cfg.Pace),
 		samplers:  samplers{writes: sampling.NewSampler(), reads: sampling.NewSampler()},
 	}
+	c.proposers.by = map[partitionName]*proposer{}
 	c.shuffles.Store(env.Rand.Uint64())
 	var err error
 	c.metrics, err = newMetrics(env.Registerer, c.admission, c.pacer)

@@ -34,6 +34,7 @@ type metrics struct {
 	duration    [ops][quorum.Levels]prometheus.Observer
 	pacer       *pace.Pacer
 	outcomes    *outcomeCounters
+	paxos       *paxosMetrics
 	errors      *prometheus.CounterVec
 	retries     *prometheus.CounterVec
 	hedges      *prometheus.CounterVec
@@ -62,6 +63,9 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 		return nil, err
 	}
 	m := &metrics{pacer: p, outcomes: outcomes}
+	if m.paxos, err = newPaxosMetrics(r); err != nil {
+		return nil, err
+	}
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_coordinator_request_duration_seconds",
 		Help:                            "Latency of the requests that this node coordinates, by operation and consistency level.",

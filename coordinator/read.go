@@ -23,6 +23,9 @@ type ReadOptions struct {
 	Session hlc.Timestamp
 	// Receipt asks for a receipt.
 	Receipt bool
+	// Serial makes a Read at Quorum or LocalQuorum linearizable with the conditional writes of its
+	// partition, page by page. It has no receipt, and may also fail as Update does.
+	Serial bool
 }
 
 // ReadRequest asks for a slice of one partition.
@@ -62,6 +65,8 @@ type ReadResult struct {
 	Deleted []record.RangeTombstone
 	Clock   hlc.Timestamp // for the client's session token
 	Receipt *Receipt
+	// Now is the Unix second at which a serial read or an update has judged what is expired; else 0.
+	Now int64
 
 	reader *reader
 }
@@ -85,6 +90,9 @@ func (r *ReadResult) Release() {
 // *OverloadedError, *LevelError, *SkewedError, *UnknownTableError, ErrNoCatalog,
 // ErrStopping.
 func (c *Coordinator) Read(ctx context.Context, req *ReadRequest) (*ReadResult, error) {
+	if req.Options.Serial {
+		return c.readSerial(ctx, req)
+	}
 	var result *ReadResult
 	err := c.serveRead(ctx, opRead, req.Table, req.Options, func(ctx context.Context, e execution) (int, error) {
 		r, err := newReader(ctx, e, req)

@@ -259,7 +259,7 @@ func (w *Write) addRow(t *schema.TableView, tok token.Token, key, value []byte) 
 		start: start, end: len(w.added),
 		key:   [2]int{keyStart, keyStart + len(key)},
 		table: t.ID, placement: t.Placement, token: tok,
-		appends: t.AppendOnly && !frees && space != record.SpaceHeads && !t.Restoring(), // restored rows keep their ingest times
+		appends: t.AppendOnly && !frees && space == t.Shape.Space() && !t.Restoring(), // restored rows keep their ingest times
 	})
 }
 

@@ -61,12 +61,13 @@ func (n *Node) mayHold() bool {
 	return ok && v.Ring.Member(me).State == ring.Normal
 }
 
-// holdings is all that this node keeps for others, and that fences must not refuse: hints and
-// logged batches.
+// holdings is all that this node keeps for others, and that fences must not refuse: hints, logged
+// batches, and pending proposals of conditional writes.
 type holdings struct{ n *Node }
 
-// Promise is what both promise.
+// Promise is what all of them promise.
 func (h holdings) Promise(limit hlc.Timestamp) (hlc.Timestamp, error) {
+	limit = h.n.replica.BeforePending(limit)
 	batches, err := h.n.batches.Promise(limit)
 	if err != nil || h.n.hints == nil {
 		return batches, err

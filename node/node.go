@@ -166,6 +166,7 @@ func (n *Node) openCoordinator() (err error) {
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness,
 	}
+	env.Vote, env.MaxSkew = transport.Register(n.transport, voteMethod, n.replica.Vote), n.cfg.Clock.MaxSkew
 	if n.hints != nil {
 		env.Hints = n.hints
 	}

@@ -99,8 +99,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
 	g.start("history", n.job(job{name: "history", every: historyEvery, step: n.sampleHistory}))
-	g.start("coordinator", n.coordinator.Run)
-	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
+	n.startCoordinator(g)
 	g.start("http", n.doors.runHTTP)
 	g.start("console", n.doors.console.Open())
 	n.cql.start(g)
@@ -108,6 +107,13 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	v := n.View()
 	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
 	return nil
+}
+
+// startCoordinator starts it, and the jobs that complete what other coordinators have left.
+func (n *Node) startCoordinator(g *group) {
+	g.start("coordinator", n.coordinator.Run)
+	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
+	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }
 
 func (n *Node) job(j job) func(context.Context) error {

@@ -46,6 +46,15 @@ type pendingEntry struct {
 	since        time.Time
 }
 
+// openPending follows loadLeaves. A store without acceptor state needs no walk.
+func (r *Replica) openPending() {
+	hasState := func(c committer) bool { return len(c.marks.sets[record.SpacePaxos]) > 0 }
+	r.pending.mu.Lock()
+	defer r.pending.mu.Unlock()
+	r.pending.entries = map[pendingKey]pendingEntry{}
+	r.pending.complete = !slices.ContainsFunc(r.committers, hasState)
+}
+
 // note takes up a fragment of an acceptor's row that is being stored.
 func (s *pendingSet) note(key, fragment []byte) {
 	proposals, err := cas.Proposals(fragment)

@@ -121,7 +121,6 @@ func New(cfg Config, env Env) (*Replica, error) {
 		leaves:     &rangeMarks{},
 		removed:    map[uint32]uint32{},
 	}
-	r.pending.entries = map[pendingKey]pendingEntry{}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
 	if r.metrics, err = newMetrics(env.Registerer, r.pending.oldest); err != nil {
@@ -136,6 +135,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	if err := r.loadLeaves(r.ctx); err != nil {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)
 	}
+	r.openPending()
 	if err := errors.Join(r.loadFence(), r.loadQuarantine(), r.loadAbstentions(), r.loadNames()); err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
