@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -58,8 +59,18 @@ func (t *tableWriter) create() error {
 	options.BlockSize = blockSize
 	options.Compression = sstable.NoCompression
 	options.FilterPolicy = nil
+	options.Comparer = withExactIndex(options.Comparer)
 	t.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)
 	return nil
+}
+
+// withExactIndex makes a block's key in the index its last key. Pebble would choose a shorter one,
+// up to the first key of the next block. But that is the last row of the next pack, so a seek for
+// one of its earlier rows would first read this block in vain.
+func withExactIndex(c *pebble.Comparer) *pebble.Comparer {
+	exact := *c
+	exact.Separator = func(dst, last, _ []byte) []byte { return append(dst, last...) }
+	return &exact
 }
 
 // close completes the file and syncs it.
