@@ -69,7 +69,7 @@ type Limits struct {
 // timeAfter is how long a walk may last whose first key took some time to find. That decodes a pack
 // of each sealed run, which short walks would spend all their time on.
 func (l Limits) timeAfter(opening time.Duration) time.Duration {
-	return max(l.Time, min(8*opening, 32*l.Time))
+	return max(l.Time, min(24*opening, 32*l.Time))
 }
 
 // Walked is how far a walk came.
