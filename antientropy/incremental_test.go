@@ -130,6 +130,28 @@ func TestSteadyWritesAreNotRead(t *testing.T) {
 	})
 }
 
+// TestWritesFromTheFirstMoment: replicas that began empty need no equal roots to trust their sums.
+func TestWritesFromTheFirstMoment(t *testing.T) {
+	bubble(t, func(*Config) {}, func(t *testing.T, c *cluster, _, _ *node) {
+		s := &steady{cluster: c, t: t}
+		s.write(time.Second)
+		defer c.start(t)()
+		s.write(40 * time.Second)
+		s.expectNoReads(time.Minute)
+	})
+}
+
+// TestUncountedRowsAreFound: sums say nothing of rows from before a restart, though they are equal.
+func TestUncountedRowsAreFound(t *testing.T) {
+	bubble(t, func(cfg *Config) { cfg.Deferrals = 3 }, func(t *testing.T, c *cluster, a, _ *node) {
+		s := &steady{cluster: c, t: t, stop: func() {}}
+		a.apply(t, s.row())
+		s.restart(a, a.fs)
+		defer s.stop()
+		s.expectRepair()
+	})
+}
+
 // TestFaultsUnderSteadyWrites: each is repaired before the range counts as verified, and then the
 // sums take over again.
 func TestFaultsUnderSteadyWrites(t *testing.T) {

@@ -54,6 +54,7 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		c := &r.committers[i]
 		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
 			c.tallies.adopt(b, c.view, v)
+			c.tallies.noteEmpty(c.marks)
 			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
 			c.view, c.floors = v, floors
 			return nil

@@ -23,6 +23,7 @@ type tallies struct {
 	committer int
 	sums      map[string]*[token.Ranges]tally.Sums // by placement
 	epochs    [token.Ranges]uint64
+	complete  leafBits // all that is stored of the range was counted in its epoch
 	baselines map[token.RangeID][]baseline
 
 	table uint32                    // of the last fragment; 0: there is none in this view
@@ -38,6 +39,7 @@ func newTallies(engine *storage.Engine, committer int) *tallies {
 // restart begins a new epoch of all ranges. Arrival marks serve as epochs, since none repeats.
 func (t *tallies) restart() {
 	t.sums, t.table = map[string]*[token.Ranges]tally.Sums{}, 0
+	t.complete = leafBits{}
 	epoch := uint64(t.engine.MarkArrival())
 	for id := range t.epochs {
 		t.epochs[id] = epoch
@@ -64,6 +66,7 @@ func (t *tallies) forget(b *storage.Batch, id token.RangeID) {
 		sums[id] = tally.Sums{}
 	}
 	t.epochs[id] = uint64(t.engine.MarkArrival())
+	t.complete.drop(id)
 	delete(t.baselines, id)
 	b.Delete(baselineKey(id))
 }
@@ -86,6 +89,17 @@ func (t *tallies) adopt(b *storage.Batch, before, v *schema.View) {
 	}
 }
 
+// noteEmpty marks the ranges without a leaf as complete: whatever they get will be counted.
+func (t *tallies) noteEmpty(m *marks) {
+	for word := range t.complete {
+		var known uint64
+		for _, set := range m.list {
+			known |= set.known[word]
+		}
+		t.complete[word] |= ^known
+	}
+}
+
 func (t *tallies) owns(id token.RangeID) bool { return t.engine.CommitterOf(id) == t.committer }
 
 // changesPlacement reports whether any table is placed differently in two views.
@@ -98,7 +112,7 @@ func changesPlacement(before, v *schema.View) bool {
 
 // read is the reading of one range of a query, but for its mark.
 func (t *tallies) read(peer ring.NodeID, q *tally.Query, r tally.Range) tally.Reading {
-	reading := tally.Reading{Epoch: t.epochs[r.ID]}
+	reading := tally.Reading{Epoch: t.epochs[r.ID], Complete: t.complete.has(r.ID)}
 	if sums := t.sums[q.Placement]; sums != nil {
 		reading.Sum, reading.Latest = sums[r.ID].Through(q.Cut), sums[r.ID].Latest()
 	}

@@ -384,7 +384,7 @@ plant 'sums: any two are equal' internal/tally/pair.go '' \
 
 scenario=TestVerifiedIsTrue package=./internal/tally
 plant 'sums: an offset outlasts a restart' internal/tally/pair.go '' \
-  's/if p.epochs != \[2\]uint64{s.Own.Epoch, s.Peer.Epoch} {/if false {/'
+  's/if p.epochs != epochs {/if false {/'
 
 plant 'sums: they verify what the cut has left out' internal/tally/pair.go '' \
   's/case earlier.latest <= s.Cut:/case true:/'
@@ -392,6 +392,10 @@ plant 'sums: they verify what the cut has left out' internal/tally/pair.go '' \
 scenario=TestFaultsUnderSteadyWrites package=./antientropy
 plant 'sums: a session reads only from its own beginning' antientropy/incremental.go '' \
   's/= sample.Own.Baseline, sample.Peer.Baseline$/= sample.Peer.Mark, sample.Own.Mark/'
+
+scenario=TestUncountedRowsAreFound
+plant 'sums: a replica with rows counts as having begun empty' replica/tallies.go '' \
+  's/t.complete\[word\] |= ^known/t.complete[word] |= known | ^known/'
 
 scenario=TestDroppedRowsEndTheBaseline
 plant 'sums: they outlast dropped rows' replica/tenure.go '' \

@@ -38,6 +38,7 @@ func EncodeReadings(all []tally.Reading) []byte {
 		for _, v := range [...]uint64{one.Epoch, one.Mark, uint64(max(one.Latest, 0)), one.Baseline} {
 			b = binary.AppendUvarint(b, v)
 		}
+		b = appendFlag(b, one.Complete)
 	}
 	return b
 }
@@ -45,9 +46,10 @@ func EncodeReadings(all []tally.Reading) []byte {
 // DecodeReadings reads the response; the error is ErrMessage.
 func DecodeReadings(b []byte) (all []tally.Reading, err error) {
 	r := newReader(b)
-	for range r.Count(8 + 4) {
+	for range r.Count(8 + 5) {
 		all = append(all, tally.Reading{
 			Sum: r.Uint64(), Epoch: r.Uvarint(), Mark: r.Uvarint(), Latest: int64(r.UpTo(math.MaxInt64)), Baseline: r.Uvarint(),
+			Complete: r.flag(),
 		})
 	}
 	return all, r.end()

@@ -33,6 +33,8 @@ type Reading struct {
 	// Baseline is an arrival mark of the peer's store: the replica has all that arrived there
 	// before it. Zero means that none is known.
 	Baseline uint64
+	// Complete says that the replica has nothing of the range that it has not counted in this epoch.
+	Complete bool
 }
 
 // Advance moves a replica's baseline of a range to a mark of the peer, unless an epoch has ended.
@@ -100,7 +102,12 @@ func (p *Pair) Observe(s *Sample) (Verdict, Point) {
 	if !s.Valid() {
 		return Unknown, Point{}
 	}
-	if p.epochs != [2]uint64{s.Own.Epoch, s.Peer.Epoch} {
+	epochs := [2]uint64{s.Own.Epoch, s.Peer.Epoch}
+	if p.epochs != epochs && s.Own.Complete && s.Peer.Complete {
+		// Both began empty, and so equal. A new cluster may never be quiet enough for equal roots.
+		*p = Pair{epochs: epochs, waiting: s.Point()}
+	}
+	if p.epochs != epochs {
 		return Diverged, Point{}
 	}
 	if s.Own.Sum-s.Peer.Sum != p.offset {

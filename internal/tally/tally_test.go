@@ -47,7 +47,7 @@ func (r *replica) apply(accepted int64, fragment uint64) {
 func (r *replica) restart() { r.sums, r.epoch = Sums{}, r.epoch+1 }
 
 func (r *replica) read(cut int64) Reading {
-	return Reading{Epoch: r.epoch, Sum: r.sums.Through(cut), Latest: r.sums.Latest(), Mark: 1}
+	return Reading{Epoch: r.epoch, Sum: r.sums.Through(cut), Latest: r.sums.Latest(), Mark: 1, Complete: r.epoch == 1}
 }
 
 // TestVerifiedIsTrue: under lost, late and repeated writes, wrong clocks and restarts, a point is
