@@ -131,7 +131,7 @@ func (n *Node) build() error {
 		return err
 	}
 	caller.Transport = n.transport
-	n.replica, err = replica.New(replica.DefaultConfig(), replica.Env{
+	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
 		Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
 	})

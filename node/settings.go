@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
+	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/scrub"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/transport"
@@ -33,6 +34,10 @@ const (
 // programBytes is about how much of the executable is resident in a node at work.
 const programBytes = 40 << 20
 
+// overshootBytes is about how far a small heap passes its limit under full load, when the collector
+// raises the limit so as not to run all the time. The stores leave room for that.
+const overshootBytes = 12 << 20
+
 // dataBudget is what the executable leaves of the memory budget, for the stores and the heap.
 // Both have to work in the smallest budget too, so it is at least three quarters.
 func (c Config) dataBudget() int64 {
@@ -50,7 +55,7 @@ func (c Config) storage() storage.Config {
 	s.Dir = c.DataDir
 	s.Durability = storage.Durability(c.Storage.Durability)
 	s.SyncInterval = c.Storage.SyncInterval
-	s.Memory = c.dataBudget() / budgetParts * storageParts
+	s.Memory = c.dataBudget()/budgetParts*storageParts - min(overshootBytes, c.dataBudget()/10)
 	s.Committers = c.Storage.Committers
 	if c.Storage.DiskReserve > 0 {
 		s.DiskReserve = c.Storage.DiskReserve
@@ -69,6 +74,14 @@ func (c Config) inFlightBytes() int64 {
 		return min(c.Limits.InFlightBytes, inFlightMax)
 	}
 	return min(c.Storage.MemoryBudget/budgetParts*inFlightParts, inFlightMax)
+}
+
+func (c Config) replica() replica.Config {
+	// A slot takes 8 bytes. The default budget has enough for a quarter of a million active streams.
+	const budgetPerSlot, slotsMax = 512, 16 << 20
+	s := replica.DefaultConfig()
+	s.NameSlots = int(min(c.Storage.MemoryBudget/budgetPerSlot, slotsMax))
+	return s
 }
 
 func (c Config) coordinator() coordinator.Config {

@@ -34,7 +34,7 @@ func TestMemtablesFollowMemoryAndDisk(t *testing.T) {
 		memtable uint64
 		reserve  int64
 	}{
-		{"the default budget", grows, 60 * mib, 1000 * gib, 10 * mib, 256 * mib},
+		{"the default budget", grows, 48 * mib, 1000 * gib, 8 * mib, 256 * mib},
 		{"the largest unscaled store", grows, 128 * mib, 1000 * gib, 16 * mib, 256 * mib},
 		{"a budget of 2 GiB", grows, gib, 1000 * gib, 128 * mib, 2 * gib},
 		{"a budget of 16 GiB", grows, 8 * gib, 1000 * gib, 256 * mib, 4 * gib},

@@ -29,7 +29,7 @@ func NewConfig(memtable int64, cores int) Config {
 	return Config{
 		// Its files then lie at most three deep in level 0, which Pebble compacts from four.
 		Generation: memtable * 7 / 4,
-		SealFanIn:  5, MergeFanIn: 8, Merges: 2,
+		SealFanIn:  6, MergeFanIn: 8, Merges: 2,
 		Piece: min(2*memtable, 256<<20), Trim: 4 * memtable,
 		Level:     pack.Small,
 		Workers:   int(max(3, min(int64(cores/4), memtable/workerMemory))),
