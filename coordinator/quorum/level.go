@@ -49,7 +49,7 @@ func ParseLevel(s string) (Level, error) {
 	case s == "":
 		return Quorum, nil
 	case s == "serial", s == "local_serial":
-		return 0, &LevelError{Level: s, Reason: "is for conditional writes, which Dunlin does not support yet"}
+		return 0, &LevelError{Level: s, Reason: "is only for reads of one value or stream: use quorum or local_quorum, also for a write with a condition"}
 	case err != nil || n < 1 || n > MaxCount || s[0] == '+' || s[0] == '0':
 		return 0, &LevelError{Level: s, Reason: fmt.Sprintf(
 			"is not a consistency level: use any, one, two, three, quorum, all, local_one, local_quorum, each_quorum or a number from 1 to %d", MaxCount)}

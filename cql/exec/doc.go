@@ -7,6 +7,8 @@
 //   - A statement runs by the present catalog, whenever it was prepared. Before it is refused for
 //     not fitting the schema, the other nodes are asked for a newer one.
 //   - A request that is refused as invalid has written nothing.
+//   - A conditional write is decided inside the coordinator's attempt, perhaps several times, and
+//     waits for nothing there.
 //   - No page is empty unless it is the last.
 //
 // Goroutines end with the call that started them.

@@ -151,6 +151,7 @@ type call struct {
 	input        int            // bytes of the request's texts and values
 	bulk         bool           // it writes bulk data, or expects to read some
 	unrepeatable bool           // running it again may store something twice
+	noWait       bool           // it must not wait for a larger permit
 	warnings     []string
 	size         size           // of the permit that it has
 	lease        *bounds.Holder // holds its permits; nil while it is small
@@ -203,7 +204,7 @@ func (c *call) do() (wire.Result, error) {
 	case wire.OpPrepare:
 		return c.prepare()
 	case wire.OpBatch:
-		return nil, c.batch()
+		return c.batch()
 	}
 	b, err := c.bind(&c.request.Statement)
 	switch {
@@ -212,7 +213,7 @@ func (c *call) do() (wire.Result, error) {
 	case b.Select != nil:
 		return c.read(&b)
 	case b.Batch || b.Writes != nil:
-		return nil, c.write([]bound{b}, b.Logged)
+		return c.mutate([]bound{b}, b.Logged)
 	}
 	return c.other(b.statement)
 }
@@ -314,7 +315,7 @@ var levels = map[wire.Consistency]quorum.Level{
 func levelOf(c wire.Consistency) (quorum.Level, error) {
 	level, ok := levels[c]
 	if !ok {
-		return 0, wire.Invalidf("You must use conditional updates for serializable writes. Dunlin does not yet support them, or reads at level %s", c)
+		return 0, wire.Invalidf("You must use conditional updates for serializable writes: add IF to the statement, or use another level than %s", c)
 	}
 	return level, nil
 }

@@ -87,6 +87,9 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 	if to <= c.size {
 		return nil
 	}
+	if c.noWait {
+		return permitError(to)
+	}
 	if c.lease == nil {
 		c.lease = bounds.NewLease(c.session.tenant())
 	}
@@ -97,6 +100,11 @@ func (c *call) growWithin(to size, wait time.Duration) error {
 	c.size = to
 	return nil
 }
+
+// permitError is the size that a call needs, but must not wait for now.
+type permitError size
+
+func (permitError) Error() string { return "cql: the statement needs a larger permit" }
 
 // shrink releases the call's permit.
 func (c *call) shrink() {

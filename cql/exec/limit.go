@@ -37,6 +37,9 @@ func (w *writer) explainSize(err error, t *schema.TableView) error {
 		return err
 	}
 	advice := w.sizeAdvice(e.Bytes)
+	if w.call.writing == wire.WriteCAS && e.Max < w.env.MutationBytes {
+		advice = "A conditional write has a lower limit than a plain one: store large values first, and refer to them"
+	}
 	if t != nil && t.Keyspace == schema.BuiltinKeyspace && e.What == "row" {
 		advice = fmt.Sprintf("Rows of %s are limited by limits.value_bytes and limits.event_bytes", t.FullName())
 	}

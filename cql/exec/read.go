@@ -99,11 +99,22 @@ func (r *reading) allow(bytes int) error {
 }
 
 func (c *call) readOptions() (coordinator.ReadOptions, error) {
-	level, err := levelOf(c.request.Consistency)
-	if level == quorum.Any {
+	options := coordinator.ReadOptions{Timeout: c.timeout(), BulkTimeout: bulk.Timeouts * c.env.Timeout}
+	var err error
+	switch level := c.request.Consistency; level {
+	case wire.Any:
 		err = wire.Invalidf("ANY ConsistencyLevel is only supported for writes")
+	case wire.Serial:
+		options.Serial, options.Level = true, quorum.Quorum
+	case wire.LocalSerial:
+		options.Serial, options.Level = true, quorum.LocalQuorum
+	default:
+		options.Level, err = levelOf(level)
 	}
-	return coordinator.ReadOptions{Level: level, Timeout: c.timeout(), BulkTimeout: bulk.Timeouts * c.env.Timeout}, err
+	if options.Serial { // it may have to finish a conditional write
+		options.Timeout *= conditionalRounds
+	}
+	return options, err
 }
 
 func (r *reading) fill(b *bound) (err error) {
@@ -117,6 +128,7 @@ func (r *reading) fill(b *bound) (err error) {
 	r.awaitProbe()
 	defer r.endRead()
 	if b.Select.Scans() {
+		r.dropSerial(b)
 		return r.scan()
 	}
 	for _, key := range r.page.Partitions {

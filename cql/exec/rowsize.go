@@ -93,10 +93,7 @@ func (r *reading) awaitProbe() {
 
 // noteRows looks at the sizes in a replica's response.
 func (r *reading) noteRows(static *record.Row, rows []coordinator.Row) {
-	largest := cellBytes(static)
-	for i := range rows {
-		largest = max(largest, cellBytes(&rows[i].Row))
-	}
+	largest := largestRow(static, rows)
 	r.sawBulk = r.sawBulk || largest > bulk.Threshold
 	r.sizes.note(largest)
 }
@@ -107,6 +104,14 @@ func (r *reading) endRead() {
 	if !r.sawBulk {
 		r.sizes.decay()
 	}
+}
+
+func largestRow(static *record.Row, rows []coordinator.Row) int {
+	largest := cellBytes(static)
+	for i := range rows {
+		largest = max(largest, cellBytes(&rows[i].Row))
+	}
+	return largest
 }
 
 func cellBytes(row *record.Row) (bytes int) {

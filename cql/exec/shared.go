@@ -27,7 +27,7 @@ func (e *Executor) blind(r *wire.Request, v *schema.View) (b bound, ok bool) {
 		return b, false
 	}
 	b.planned, b.values = b.last.Load(), r.Values
-	return b, b.version == v.Version && !b.Batch && len(b.Writes) == 1 && !b.Writes[0].Reads && len(b.values) == b.markers
+	return b, b.version == v.Version && !b.Batch && !b.Conditional && len(b.Writes) == 1 && !b.Writes[0].Reads && len(b.values) == b.markers
 }
 
 // errAlone says that a request needs a write of its own.

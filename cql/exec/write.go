@@ -23,30 +23,38 @@ import (
 
 const manyPartitions = 10 // a batch over more is warned of
 
-func (c *call) batch() error {
+func (c *call) batch() (wire.Result, error) {
 	if c.kind = kindBatch; c.request.BatchKind == wire.BatchCounter {
-		return wire.Invalidf("Counter batches are not supported yet")
+		return nil, wire.Invalidf("Counter batches are not supported yet")
 	}
 	all, weight := make([]bound, len(c.request.Batch)), 0
 	for i := range all {
 		var err error
 		if all[i], err = c.bind(&c.request.Batch[i]); err != nil {
-			return err
+			return nil, err
 		}
 		if all[i].Batch || all[i].Writes == nil {
-			return wire.Invalidf("Invalid statement in batch: only UPDATE, INSERT and DELETE statements are allowed.")
+			return nil, wire.Invalidf("Invalid statement in batch: only UPDATE, INSERT and DELETE statements are allowed.")
 		}
 		if c.request.Batch[i].ID == nil {
 			weight += weigh(all[i].statement)
 		}
 		if limit := cacheBytes + textCopies*c.input; weight > limit {
-			return wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", limit>>20)
+			return nil, wire.Invalidf("Batch too large: the request takes more than %d MiB; split it", limit>>20)
 		}
 		if err := c.hold(weight); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return c.write(all, c.request.BatchKind == wire.BatchLogged)
+	return c.mutate(all, c.request.BatchKind == wire.BatchLogged)
+}
+
+// mutate runs the statements of a request that writes. Only conditional ones have a result.
+func (c *call) mutate(all []bound, logged bool) (wire.Result, error) {
+	if slices.ContainsFunc(all, func(b bound) bool { return b.Conditional }) {
+		return c.writeIf(all)
+	}
+	return nil, c.write(all, logged)
 }
 
 // hold lets a write have so many bytes.
@@ -132,6 +140,13 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency, 
 	if err != nil {
 		return nil, err
 	}
+	w := e.takeWriter(timeout)
+	w.write, w.run.Now = write, write.Born().Seconds()
+	return w, nil
+}
+
+// takeWriter returns a writer that has no write yet.
+func (e *Executor) takeWriter(timeout time.Duration) *writer {
 	w, ok := e.writers.Get().(*writer)
 	if !ok {
 		w = &writer{Executor: e, run: plan.Run{Functions: &e.functions}}
@@ -139,8 +154,8 @@ func (e *Executor) newWriter(ctx context.Context, consistency wire.Consistency, 
 	}
 	w.deadline = time.Time{}
 	w.timeout = timeout
-	w.write, w.run.Now, w.bytes, w.shared = write, write.Born().Seconds(), 0, false
-	return w, nil
+	w.bytes, w.shared = 0, false
+	return w
 }
 
 // allow is plan.Run.Allow.
@@ -153,13 +168,17 @@ func (w *writer) allow(bytes int) error {
 	}
 	err := w.call.compute(bytes, w.deadline)
 	if err != nil {
-		w.call.writing = wire.WriteSimple
+		w.call.writing = cmp.Or(w.call.writing, wire.WriteSimple)
 	}
 	return err
 }
 
 func (w *writer) release() {
 	w.write.Release()
+	w.recycle()
+}
+
+func (w *writer) recycle() {
 	if w.write, w.call, w.run.Values = nil, nil, nil; w.bytes <= largeBytes {
 		w.writers.Put(w)
 	}
@@ -170,9 +189,6 @@ func (w *writer) add(c *call, all []bound) error {
 	w.call, w.partitions = c, w.partitions[:0]
 	var clock stamps
 	for i := range all {
-		if all[i].Conditional {
-			return wire.Invalidf("Conditional writes are not supported by Dunlin yet")
-		}
 		c.unrepeatable = c.unrepeatable || all[i].Unrepeatable
 		w.run.Values = all[i].values
 		w.run.InputBytes = max(c.input, all[i].textSize)

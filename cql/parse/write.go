@@ -1,5 +1,7 @@
 package parse
 
+import "slices"
+
 // write reads INSERT, UPDATE or DELETE. expected is for the error if none comes.
 func (p *parser) write(expected string) (s Statement) {
 	switch {
@@ -107,7 +109,7 @@ func (p *parser) conditions() Conditions {
 		p.next()
 		return Conditions{Exists: true}
 	}
-	return Conditions{Columns: separated(p, "AND", p.condition)}
+	return Conditions{Columns: slices.Concat(separated(p, "AND", p.condition)...)}
 }
 
 // endsWrite reports whether a token may follow an INSERT, UPDATE or DELETE.
@@ -115,17 +117,15 @@ func endsWrite(t token) bool {
 	return t.kind == tokenEnd || t.is(";") || t.is("INSERT") || t.is("UPDATE") || t.is("DELETE") || t.is("APPLY")
 }
 
-func (p *parser) condition() Relation {
+func (p *parser) condition() []Relation {
 	left := p.target()
 	switch {
-	case p.accept("IN"):
-		return Relation{left, In, p.choices(p.term)}
 	case !p.accept("CONTAINS"):
-		return Relation{left, p.comparison(), p.term()}
+		return p.listedOrCompared(left, p.term)
 	case p.accept("KEY"):
-		return Relation{left, ContainsKey, p.term()}
+		return []Relation{{left, ContainsKey, p.term()}}
 	}
-	return Relation{left, Contains, p.term()}
+	return []Relation{{left, Contains, p.term()}}
 }
 
 func (p *parser) batch() *Batch {

@@ -55,6 +55,9 @@ func (a *analysis) conditions(w *Write, p parse.Conditions) {
 
 func (a *analysis) condition(p parse.Relation) *condition {
 	c := &condition{column: a.base(p.Left), field: wholeValue, op: p.Op}
+	if c.column.Type.Kind == types.KindCounter {
+		refuse("Conditions on counters are not supported")
+	}
 	left := into(c.column)
 	switch part := p.Left.(type) {
 	case *parse.Element:
@@ -66,7 +69,7 @@ func (a *analysis) condition(p parse.Relation) *condition {
 	to := operandOf(left, p.Op)
 
 	operands := []parse.Expr{p.Right}
-	if p.Op == parse.In {
+	if p.Op == parse.In || p.Op == parse.NotIn {
 		choices, written := p.Right.(*parse.Tuple)
 		if !written {
 			c.list = a.term(p.Right, receiver{"in(" + to.name + ")", types.ListOf(to.typ)}).needed(unsetOperand)
@@ -126,13 +129,15 @@ func operandOf(left receiver, op parse.Op) receiver {
 }
 
 func testsEquality(op parse.Op) bool {
-	return op == parse.Equal || op == parse.NotEqual || op == parse.In
+	return op == parse.Equal || op == parse.NotEqual || op == parse.In || op == parse.NotIn
 }
 
 // checkConditional refuses what does not go with an IF clause.
 func (a *analysis) checkConditional(w *Write) {
 	a.plan.Conditional = true
 	switch {
+	case w.Table.HasCounters():
+		refuse("Conditional updates are not supported on counter tables")
 	case w.timestamp.eval != nil:
 		refuse(customTimestamp)
 	case w.rows || w.Verb != Delete:
@@ -222,7 +227,7 @@ func (c *comparison) holds(r *Run, row *source) bool {
 	switch c.op {
 	case parse.Equal, parse.In:
 		return slices.ContainsFunc(c.operands, equals)
-	case parse.NotEqual:
+	case parse.NotEqual, parse.NotIn:
 		return !slices.ContainsFunc(c.operands, equals)
 	}
 	r.work(len(stored))

@@ -113,7 +113,8 @@ type edit struct {
 	timestamp, expiry int64
 	ttl               uint32
 	cells             []record.Cell
-	stored            *record.Row // of the fragment at hand, once it was asked for
+	stored            *record.Row    // of the fragment at hand, once it was asked for
+	snapshot          *snapshotStore // the store, if the write is part of a Transaction
 }
 
 func (e *edit) mutateAll() {
@@ -136,6 +137,17 @@ func (e *edit) deletion() record.Deletion {
 	return record.Deletion{Timestamp: e.timestamp, Seconds: e.Now}
 }
 
+// rangeDeletion is that of a range or a partition. As in Cassandra, it spares what the same
+// conditional batch writes, so that one can replace a partition. It still covers all that was
+// stored: the timestamp is above those, and a deletion wins a tie.
+func (e *edit) rangeDeletion() record.Deletion {
+	d := e.deletion()
+	if e.snapshot != nil {
+		d.Timestamp--
+	}
+	return d
+}
+
 func (e *edit) mutateHead(partition []byte) {
 	w := e.write
 	if w.static == nil && w.rows {
@@ -148,10 +160,10 @@ func (e *edit) mutateHead(partition []byte) {
 		head.Static.Cells = e.apply(w.static)
 	case w.where.restricts(schema.Clustering):
 		for _, s := range w.where.spans(e.Run, &w.Table.Shape) {
-			head.Ranges = append(head.Ranges, record.RangeTombstone{Start: s.Start, End: s.End, Deletion: e.deletion()})
+			head.Ranges = append(head.Ranges, record.RangeTombstone{Start: s.Start, End: s.End, Deletion: e.rangeDeletion()})
 		}
 	default:
-		head.Deletion = e.deletion()
+		head.Deletion = e.rangeDeletion()
 	}
 	if !head.IsZero() {
 		check(e.store.Put(w, &e.fragment))
@@ -164,7 +176,7 @@ func (e *edit) mutateRow(partition, suffix []byte) {
 	switch f.Row.Cells = e.apply(w.regular); {
 	case w.Verb == Insert:
 		f.Row.Liveness = record.Live(e.timestamp, e.ttl, e.expiry)
-	case w.regular == nil:
+	case w.regular == nil && w.static == nil: // else the row is named only for a condition
 		f.Row.Deletion = e.deletion()
 	}
 	if !f.Row.IsZero() {

@@ -133,17 +133,27 @@ func (e *edit) putParts(c *schema.Column, value []byte, where section) {
 
 // listPath is what the paths of a list's new elements begin with: their section, a time, and what
 // tells two writes of that time apart. Those of an assignment follow from the request alone,
-// so a driver that sends it again doubles nothing.
+// so a driver that sends it again doubles nothing. A conditional write has a new timestamp anyway.
 func (e *edit) listPath(value []byte, where section) []byte {
 	at, unique := e.timestamp, crc32.ChecksumIEEE(value)
-	if where != assigned {
-		random := e.Functions.UUID()
-		at, unique = must(e.store.Tick()), binary.BigEndian.Uint32(random[:])
+	if where != assigned || e.snapshot != nil {
+		at, unique = e.nextListPosition()
 	}
 	if where == prepended {
-		at = ^at
+		at, unique = ^at, ^unique
 	}
 	return binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64([]byte{byte(where)}, uint64(at)), unique)
+}
+
+// nextListPosition is after those of earlier writes. Conditional ones are ordered by their
+// timestamps, not by their coordinators' clocks, and within one by a count.
+func (e *edit) nextListPosition() (at int64, unique uint32) {
+	if e.snapshot != nil {
+		e.snapshot.listChanges++
+		return e.timestamp, e.snapshot.listChanges
+	}
+	random := e.Functions.UUID()
+	return must(e.store.Tick()), binary.BigEndian.Uint32(random[:])
 }
 
 func (a *analysis) subtraction(w *Write, c *schema.Column, what parse.Expr) operation {

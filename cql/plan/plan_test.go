@@ -252,3 +252,29 @@ func BenchmarkInsert(b *testing.B) {
 		}
 	})
 }
+
+// discard is a store that keeps nothing.
+type discard struct{ oneRow }
+
+func (*discard) Put(*Write, *Fragment) error { return nil }
+
+// BenchmarkCompareAndSet is all that a prepared conditional UPDATE costs outside the coordinator.
+func BenchmarkCompareAndSet(b *testing.B) {
+	v := viewOf(b, `CREATE TABLE t (k int, c int, v int, PRIMARY KEY (k, c))`)
+	var stored oneRow
+	check(stored.run(must(planOf(v, `INSERT INTO t (k, c, v) VALUES (1, 1, 1)`)), newRun(), 1))
+	found := []coordinator.Row{stored.row}
+	w := must(planOf(v, `UPDATE t SET v = ? WHERE k = ? AND c = ? IF v = ?`)).Writes[0]
+	r, store := newRun(slices.Repeat([]wire.Value{{Bytes: number(1)}}, 4)...), new(discard)
+	b.ReportAllocs()
+	for b.Loop() {
+		var t Transaction
+		var read coordinator.ReadRequest
+		check(t.Bind(r, w))
+		t.Narrow(&read)
+		if applies, _, err := t.Check(r, &stored.static, found); !applies {
+			b.Fatal("the condition does not hold:", err)
+		}
+		check(t.Mutate(r, 2, &stored.static, found, store))
+	}
+}

@@ -63,7 +63,7 @@ func (t *Transaction) Bind(r *Run, w *Write) (err error) {
 	}
 	t.statements = append(t.statements, bound)
 	t.namesRows = t.namesRows || w.rows || w.where.restricts(schema.Clustering)
-	t.writesStatics = t.writesStatics || w.static != nil
+	t.writesStatics = t.writesStatics || w.static != nil && w.ifClause.given()
 
 	if w.ifClause.exists || w.ifClause.notExists {
 		row.addExistence(w.ifClause.exists)
@@ -272,7 +272,8 @@ func (t *Transaction) shownColumns() []*schema.Column {
 }
 
 // shownRows leaves out the cells that Cassandra would not have read, and shows as null: static
-// columns that are not compared, unless some are written, and regular ones unless a row is named.
+// columns that are not compared, unless a statement with a condition writes some, and regular
+// ones unless a row is named.
 func (t *Transaction) shownRows(static *record.Row, found []coordinator.Row) (shown []source) {
 	if !t.writesStatics {
 		static = &record.Row{Cells: slices.DeleteFunc(slices.Clone(static.Cells), func(cell record.Cell) bool {
@@ -306,10 +307,11 @@ func (t *Transaction) shownRows(static *record.Row, found []coordinator.Row) (sh
 // read, not from the store. After an error, none of the fragments may be written.
 func (t *Transaction) Mutate(r *Run, timestamp int64, static *record.Row, found []coordinator.Row, to Store) (err error) {
 	defer catch(&err)
-	to = &snapshotStore{Store: to, static: static, found: found}
+	snapshot := &snapshotStore{Store: to, static: static, found: found}
 	for _, w := range t.statements {
 		r.Values = w.values
-		e := w.newEdit(r, timestamp, to)
+		e := w.newEdit(r, timestamp, snapshot)
+		e.snapshot = snapshot
 		e.mutateHead(t.partition)
 		if w.rows {
 			e.mutateRow(t.partition, w.suffix)
@@ -323,6 +325,8 @@ type snapshotStore struct {
 	Store
 	static *record.Row
 	found  []coordinator.Row
+
+	listChanges uint32 // see nextListPosition
 }
 
 // Get implements Store.

@@ -173,7 +173,7 @@ func (a *analysis) checkRows(w *Write) {
 		refuse("Non PRIMARY KEY columns found in where clause: %s", names(other, ", "))
 	}
 	_, n := w.where.leading(a.clustering)
-	if w.rows = n == len(a.clustering); !w.rows && w.regular != nil {
+	if w.rows = n == len(a.clustering); !w.rows && w.regular != nil && !w.ifClause.given() {
 		refuse("Range deletions are not supported for specific columns")
 	}
 }

@@ -52,6 +52,7 @@ const (
 	WriteBatch         WriteType = "BATCH"
 	WriteUnloggedBatch WriteType = "UNLOGGED_BATCH"
 	WriteBatchLog      WriteType = "BATCH_LOG"
+	WriteCAS           WriteType = "CAS" // a conditional write whose outcome is unknown
 	WriteCounter       WriteType = "COUNTER"
 )
 

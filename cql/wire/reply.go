@@ -61,6 +61,9 @@ func (r Reply) AppendError(b []byte, e *Error) []byte {
 		frame = appendInt(appendInt(appendShort(frame, int(e.Consistency)), e.Required), e.Alive)
 	case CodeWriteTimeout:
 		frame = appendString(e.appendReplicas(frame), string(e.WriteType))
+		if e.WriteType == WriteCAS && r.Version >= V5 {
+			frame = appendShort(frame, 0) // contentions, which are not counted for each statement
+		}
 	case CodeWriteFailure:
 		failures := 1
 		if r.Version >= 5 {

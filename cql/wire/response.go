@@ -91,6 +91,9 @@ func (d *decoder) error(version int) *Error {
 	case CodeWriteTimeout:
 		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
 		e.WriteType = WriteType(d.string())
+		if e.WriteType == WriteCAS && version >= V5 {
+			d.short() // contentions
+		}
 	case CodeWriteFailure:
 		e.Consistency, e.Received, e.Required = d.consistency(), d.int(), d.int()
 		if version < 5 {

@@ -45,6 +45,9 @@ func TestCassandra(t *testing.T) {
 		t.Run(fmt.Sprint("random", seed), func(t *testing.T) {
 			random.compare(t, []datadriven.TestData{{Cmd: "cql", Input: randomStatements(seed)}})
 		})
+		t.Run(fmt.Sprint("conditions", seed), func(t *testing.T) {
+			random.compare(t, []datadriven.TestData{{Cmd: "cql", Input: randomConditions(seed)}})
+		})
 	}
 	t.Log("files:", written)
 	t.Log("random:", random)

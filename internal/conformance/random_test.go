@@ -54,6 +54,24 @@ var grammar = map[string][]string{
 		"$totals FROM t $where $group $limits", "$totals FROM t $named $group $order $limits",
 		"DISTINCT k, s, z FROM t LIMIT $some", "DISTINCT k FROM t WHERE s $op $n", "k, s FROM t $where $limits",
 	},
+
+	"key":   {"k = 0 AND a = $n"},
+	"equal": {"=", "!="},
+	"holds": {
+		"v $equal $value", "v $op $n", "v IN ($value, $n)", "e CONTAINS $n", "e $equal {$n}", "e $op {$n, $n}", "e $equal {}", "m[$n] $equal $value", "m[$n] $op $n",
+		"m CONTAINS KEY $n", "m CONTAINS $n", "m $op {$n: $n}", "l[$n] $equal $value", "l $op [$n, $n]", "l IN ([], [$n])", "u.x $equal $value", "u $op {x: $n}", "$static",
+	},
+	"static": {"s $equal $value", "s $op $n", "z CONTAINS $n", "z $equal null"},
+	"if":     {"IF EXISTS", "IF v != null AND $holds", "IF v != null AND $holds AND $holds"},
+	"single": {
+		"INSERT INTO t (k, a, v) VALUES (0, $n, $n) IF NOT EXISTS", "INSERT INTO t (k, a, v, s, l) VALUES (0, $n, $n, $value, [$n]) IF NOT EXISTS",
+		"UPDATE t SET $change WHERE $key $if", "UPDATE t SET $change WHERE $key $if", "UPDATE t SET $change WHERE $key $if",
+		"DELETE $part FROM t WHERE $key IF $holds", "DELETE FROM t WHERE $key IF $holds AND $holds", "DELETE FROM t WHERE $key IF EXISTS",
+		"UPDATE t SET s = $value, z = z + {$n} WHERE k = 0 IF $static", "DELETE s, z FROM t WHERE k = 0 IF EXISTS",
+		"UPDATE t SET s = $n WHERE $key IF v = $n", "INSERT INTO t (k, s) VALUES (0, $n) IF NOT EXISTS",
+	},
+	"plain":       {"", "$single", "INSERT INTO t (k, a, v) VALUES (0, $n, $n)", "DELETE FROM t WHERE k = 0 AND a $above 2", "UPDATE t SET s = $n WHERE k = 0"},
+	"conditional": {"$single", "$single", "BEGIN BATCH $single $plain APPLY BATCH"},
 }
 
 var symbol = regexp.MustCompile(`\$[a-z]+|@`)
@@ -79,4 +97,16 @@ func randomStatements(seed int) string {
 		all = append(all, expand(r, "$write; SELECT $read ALLOW FILTERING", i/10))
 	}
 	return strings.Join(all, ";\n")
+}
+
+// randomConditions write a table with conditions, whose results show its rows. Rows are made only
+// by INSERT: for the first row of a partition, Cassandra overlooks the others in some results.
+func randomConditions(seed int) string {
+	r := rand.New(rand.NewPCG(3, uint64(seed)))
+	all := []string{"CREATE TYPE pair (x int, y int)", fmt.Sprintf(`CREATE TABLE t (k int, a int, s int STATIC, z set<int> STATIC,
+		v int, e set<int>, m map<int, int>, l list<int>, u pair, PRIMARY KEY (k, a)) WITH CLUSTERING ORDER BY (a %s)`, []string{"ASC", "DESC"}[seed&1])}
+	for range 300 {
+		all = append(all, expand(r, "$conditional", 0))
+	}
+	return strings.Join(append(all, "SELECT * FROM t"), ";\n")
 }

@@ -22,7 +22,8 @@ Ctrl-C drops what is typed, or stops waiting for an answer.`
 
 // FullHelp is Help and what it lacks. It is a function because the value of an exported constant is part of the API.
 func FullHelp() string {
-	return Help + "\nAs in cqlsh, the shell's commands need no semicolon at the end of a line, except USE."
+	return Help + "\nSERIAL CONSISTENCY [SERIAL | LOCAL_SERIAL] sets the level of conditions, SERIAL at first." +
+		"\nAs in cqlsh, the shell's commands need no semicolon at the end of a line, except USE."
 }
 
 var errExit = errors.New("exit")
@@ -30,6 +31,7 @@ var errExit = errors.New("exit")
 // commands are what the shell answers by itself. Each is given what follows its name, in capitals.
 var commands = map[string]func(s *Shell, argument string) error{
 	"CONSISTENCY": (*Shell).consistency,
+	"SERIAL":      (*Shell).serialConsistency,
 	"PAGING":      (*Shell).paging,
 	"HELP":        func(s *Shell, _ string) error { return s.say(FullHelp()) },
 	"EXIT":        func(*Shell, string) error { return errExit },
@@ -38,7 +40,6 @@ var commands = map[string]func(s *Shell, argument string) error{
 	// Commands of cqlsh. A script goes on after those that would change no data.
 	"EXPAND":  ignored("EXPAND", "SELECT JSON shows wide rows"),
 	"TRACING": ignored("TRACING", "nodes keep no traces"),
-	"SERIAL":  ignored("SERIAL CONSISTENCY", "there are no lightweight transactions"),
 	"SHOW":    ignored("SHOW", "see system.local"),
 	"CLEAR":   ignored("CLEAR", "this shell only appends to its output"),
 	"SOURCE":  unsupported("SOURCE", "run that file with --file, or run this one with cqlsh"),
@@ -87,6 +88,20 @@ func (s *Shell) consistency(name string) error {
 		names = append(names, level.String())
 	}
 	return fmt.Errorf("CONSISTENCY takes one of %s", strings.Join(names, ", "))
+}
+
+func (s *Shell) serialConsistency(argument string) error {
+	switch strings.Join(strings.Fields(argument), " ") {
+	case "CONSISTENCY":
+		return s.say(s.serial)
+	case "CONSISTENCY SERIAL":
+		s.serial = wire.Serial
+	case "CONSISTENCY LOCAL_SERIAL":
+		s.serial = wire.LocalSerial
+	default:
+		return errors.New("SERIAL CONSISTENCY takes SERIAL or LOCAL_SERIAL")
+	}
+	return nil
 }
 
 func (s *Shell) paging(how string) error {

@@ -28,12 +28,13 @@ type Shell struct {
 	conn     *driver.Conn
 	keyspace string
 	level    wire.Consistency
-	page     int // 0: PAGING OFF
+	serial   wire.Consistency // of conditions
+	page     int              // 0: PAGING OFF
 }
 
 // New makes a Shell that is not connected yet.
 func New(dial func(context.Context) (*driver.Conn, error), keyspace string, out, loud io.Writer) *Shell {
-	return &Shell{dial: dial, out: out, loud: loud, more: func() bool { return true }, keyspace: keyspace, level: wire.Quorum}
+	return &Shell{dial: dial, out: out, loud: loud, more: func() bool { return true }, keyspace: keyspace, level: wire.Quorum, serial: wire.Serial}
 }
 
 // Close ends the connection, if there is one.
@@ -107,7 +108,7 @@ func (s *Shell) run(ctx context.Context, statement string) error {
 		return err
 	}
 	request := driver.Query(statement)
-	request.Consistency, request.PageSize = s.level, scriptPage
+	request.Consistency, request.Serial, request.PageSize = s.level, s.serial, scriptPage
 	if s.page > 0 {
 		request.PageSize = s.page
 	}
@@ -116,7 +117,7 @@ func (s *Shell) run(ctx context.Context, statement string) error {
 		if rows == nil {
 			return err
 		}
-		if err := show(s.out, rows, verb != "SELECT"); err != nil {
+		if err := show(s.out, rows, verb == "DESCRIBE" || verb == "DESC" || verb == "LIST"); err != nil {
 			return err
 		}
 		count, request.PagingState = count+rows.Len(), rows.PagingState

@@ -1,0 +1,164 @@
+package exec
+
+import (
+	"errors"
+	"runtime/debug"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/cql/plan"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// conditionalRounds is how often a conditional write waits for replicas: prepare, accept, commit.
+const conditionalRounds = 3
+
+// conditionalWrite is a request with an IF clause on its way.
+type conditionalWrite struct {
+	*writer
+	transaction plan.Transaction
+	rowBytes    int // of the largest row that was read
+}
+
+// writeIf runs the statements of a request, some of them conditional, as one update of a partition.
+func (c *call) writeIf(all []bound) (wire.Result, error) {
+	request, err := c.updateRequest()
+	if err != nil {
+		return nil, err
+	}
+	c.writing = wire.WriteCAS
+	w := &conditionalWrite{writer: c.takeWriter(c.timeout())}
+	defer w.recycle()
+	w.call = c
+	if err := w.bind(all, &request.Read); err != nil {
+		return nil, err
+	}
+	table := request.Read.Table
+	c.routed(&all[0], c.env.Catalog.View(), table.ID, token.Of(request.Read.Partition))
+
+	sizes := c.rowSizesOf(table)
+	c.bulk = c.bulk || sizes.needs() > small
+	request.Decide = w.decide
+	result, err := w.update(request, max(sizes.needs(), sizeOf(c.input)))
+	sizes.note(w.rowBytes)
+	if err != nil {
+		return nil, err
+	}
+	// The columns depend on the outcome. So a prepared statement names none, and each result has
+	// its own, without a new metadata id that a driver would keep.
+	return result.Answer.(*wire.Rows), nil
+}
+
+func (c *call) updateRequest() (*coordinator.UpdateRequest, error) {
+	commit, serial := c.request.Consistency, c.request.Serial
+	if !isSerial(serial) {
+		return nil, wire.Invalidf("Invalid consistency for conditional update. Must be one of SERIAL or LOCAL_SERIAL")
+	}
+	if isSerial(commit) {
+		return nil, wire.Invalidf(`%s is not supported as conditional update commit consistency. `+
+			`Use ANY if you mean "make sure it is accepted but I don't care how many replicas commit it for non-SERIAL reads"`, commit)
+	}
+	level, err := levelOf(commit)
+	options := coordinator.WriteOptions{Level: level, MaxBytes: c.env.MutationBytes}
+	return &coordinator.UpdateRequest{Local: serial == wire.LocalSerial, Write: options}, err
+}
+
+func isSerial(c wire.Consistency) bool { return c == wire.Serial || c == wire.LocalSerial }
+
+// bind evaluates keys and conditions, and checks permissions before anything is read: a failed
+// condition shows rows, and even a verdict tells what they hold.
+func (w *conditionalWrite) bind(all []bound, read *coordinator.ReadRequest) error {
+	c := w.call
+	w.transaction.Batch = c.kind == kindBatch
+	w.run.InputBytes = c.input
+	needs := access.Append
+	for i := range all {
+		w.run.Values = all[i].values
+		w.run.InputBytes = max(w.run.InputBytes, all[i].textSize)
+		for _, write := range all[i].Writes {
+			if err := w.transaction.Bind(&w.run, write); err != nil {
+				return err
+			}
+			if !isEvents(write.Table) || write.Verb != plan.Insert {
+				needs = access.Write
+			}
+		}
+	}
+	w.transaction.Narrow(read)
+	if err := c.may(needs, read.Table, read.Partition); err != nil {
+		return err
+	}
+	return c.may(access.Read, read.Table, read.Partition)
+}
+
+// update takes a permit of the expected size, and runs the update.
+//
+// decide runs inside an attempt that other clients' statements share, so it must not wait for a
+// larger permit. It fails instead, which writes nothing, and the update is repeated with that permit.
+func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit size) (*coordinator.UpdateResult, error) {
+	c := w.call
+	for {
+		if err := c.grow(permit); err != nil {
+			return nil, err
+		}
+		request.Write.Timeout = conditionalRounds * c.timeout()
+		c.noWait = true
+		result, err := rows.Update(c.ctx, c.env.Coordinator, request)
+		c.noWait = false
+		needed, ok := errors.AsType[permitError](err)
+		if !ok {
+			return result, err
+		}
+		permit = size(needed)
+	}
+}
+
+// decide is coordinator.UpdateRequest.Decide. Its answer is the *wire.Rows for the client.
+func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordinator.Write) (_ any, err error) {
+	defer func() { // this is not the goroutine of Do
+		if bug := recover(); bug != nil {
+			w.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
+			err = ErrBug
+		}
+	}()
+	w.write, w.bytes, w.deadline, w.partitions = write, 0, time.Time{}, w.partitions[:0]
+	w.run.Now = write.Born().Seconds()
+	w.rowBytes = largestRow(&current.Static, current.Rows)
+
+	applies, result, err := w.transaction.Check(&w.run, &current.Static, current.Rows)
+	if applies {
+		err = w.transaction.Mutate(&w.run, int64(write.Timestamp()), &current.Static, current.Rows, w.writer)
+	}
+	return result, err
+}
+
+// describeSerial tells which step of a conditional write has failed. After a timeout of type CAS the
+// write may or may not be applied. After one of type SIMPLE it is, but too few replicas have it yet.
+func (c *call) describeSerial(told *wire.Error, err error) {
+	e, ok := errors.AsType[*coordinator.SerialError](err)
+	switch {
+	case c.writing != wire.WriteCAS:
+	case ok && e.Decided:
+		told.WriteType = wire.WriteSimple
+	case ok, !is[*quorum.UnavailableError](err) && !is[*quorum.LevelError](err):
+		told.Consistency = c.request.Serial
+	}
+}
+
+// dropSerial lets a query over many partitions run at a quorum, as Cassandra does silently.
+// Applications such as ScalarDB send all their reads at SERIAL.
+func (r *reading) dropSerial(b *bound) {
+	if !r.options.Serial {
+		return
+	}
+	r.options.Serial = false
+	warning := b.id
+	warning[0]++ // apart from the warnings of the statement's plan
+	if r.session.Warned.first(warning) {
+		r.warn("This query names no partition, so it is read at a quorum and is not linearizable: %s applies to single partitions", r.request.Consistency)
+	}
+}
