@@ -124,14 +124,7 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 		if err := checkData(events[i].Data); err != nil {
 			return 0, err
 		}
-		from := len(body)
-		body = encodeEvent(body, &events[i])
-		for j := from; j < len(body); j++ {
-			if body[j] == '\n' || body[j] == '\r' { // between the tokens of data; strings have none
-				body[j] = ' '
-			}
-		}
-		body = append(body, '\n')
+		body = appendLine(body, &events[i])
 	}
 	query := url.Values{}
 	setLevel(query, "w", level)
@@ -183,6 +176,18 @@ func encodeEvent(dst []byte, ev *Event) []byte {
 		dst = append(strconv.AppendUint(append(dst, `"seq":`...), *ev.Seq, 10), ',')
 	}
 	return append(append(append(dst, `"data":`...), ev.Data...), '}')
+}
+
+// appendLine is encodeEvent for a line of NDJSON.
+func appendLine(dst []byte, ev *Event) []byte {
+	from := len(dst)
+	dst = encodeEvent(dst, ev)
+	for i := from; i < len(dst); i++ {
+		if dst[i] == '\n' || dst[i] == '\r' { // between the tokens of data; strings have none
+			dst[i] = ' '
+		}
+	}
+	return append(dst, '\n')
 }
 
 // ReadOptions say which events to read, and from how many replicas.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -13,7 +14,13 @@ import (
 type Value struct {
 	Data        []byte
 	ContentType string
-	Timestamp   int64 // of the write, microseconds
+	Timestamp   int64  // of the write, microseconds
+	Version     string // its ETag without the quotes, for Condition.Match
+}
+
+func (v *Value) readHeader(h http.Header) {
+	v.Timestamp, _ = strconv.ParseInt(h.Get("Dunlin-Timestamp"), 10, 64)   // 0: the node told none
+	v.Version = strings.Trim(strings.TrimPrefix(h.Get("ETag"), "W/"), `"`) // a proxy that compresses adds W/
 }
 
 // valuePath makes the path of a value; the names go into the query, where no proxy
@@ -25,9 +32,16 @@ func valuePath(bucket, key string) (path string, query url.Values) {
 // Put stores a value; ttl 0 keeps it for ever. One below 0 is refused: what is over
 // already must not stay for ever.
 func (c *Client) Put(ctx context.Context, bucket, key string, v Value, ttl time.Duration, level string) error {
+	r := putRequest(bucket, key, v, ttl)
+	r.stamped = true
+	setLevel(r.query, "w", level)
+	_, err := c.do(ctx, r)
+	return err
+}
+
+func putRequest(bucket, key string, v Value, ttl time.Duration) *request {
 	path, query := valuePath(bucket, key)
 	header := map[string]string{}
-	setLevel(query, "w", level)
 	if ttl != 0 {
 		query.Set("ttl", ttl.String())
 	}
@@ -35,11 +49,11 @@ func (c *Client) Put(ctx context.Context, bucket, key string, v Value, ttl time.
 	if v.ContentType != "" {
 		header["Content-Type"] = v.ContentType
 	}
-	_, err := c.do(ctx, &request{method: http.MethodPut, path: path, query: query, header: header, body: v.Data, stamped: true})
-	return err
+	return &request{method: http.MethodPut, path: path, query: query, header: header, body: v.Data}
 }
 
-// Get reads a value; a missing one is a *Problem with status 404.
+// Get reads a value; a missing one is a *Problem with status 404. Level may also be serial or
+// local_serial, which makes the read linearizable with conditional writes.
 func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, error) {
 	path, query := valuePath(bucket, key)
 	setLevel(query, "r", level)
@@ -48,7 +62,7 @@ func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, err
 		return Value{}, err
 	}
 	v := Value{Data: a.body, ContentType: a.header.Get("Content-Type")}
-	v.Timestamp, _ = strconv.ParseInt(a.header.Get("Dunlin-Timestamp"), 10, 64) // 0: the node told none
+	v.readHeader(a.header)
 	return v, nil
 }
 

@@ -26,6 +26,7 @@ type Problem struct {
 	MayHaveApplied bool   `json:"may_have_applied,omitempty"` // the write may be stored, or yet be
 	DiskFull       bool   `json:"disk_full,omitempty"`        // a replica has refused it because its disk is full
 	RetryAfter     int    `json:"retry_after,omitempty"`      // seconds
+	Version        string `json:"version,omitempty"`          // the current one, if a condition has failed; empty: nothing is stored
 
 	body []byte // the answer, when it is no problem in JSON
 }
@@ -36,6 +37,11 @@ func (p *Problem) Error() string {
 		return fmt.Sprintf("%d %s", p.Status, p.Title)
 	}
 	return fmt.Sprintf("%s (%d)", p.Detail, p.Status)
+}
+
+// Is reports whether the problem is ErrConditionFailed.
+func (p *Problem) Is(target error) bool {
+	return target == ErrConditionFailed && p.Status == http.StatusPreconditionFailed
 }
 
 // Retryable reports whether another attempt may succeed.

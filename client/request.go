@@ -59,6 +59,8 @@ type request struct {
 	first *node
 	// failed is the error of a first attempt that was made as part of a batch.
 	failed error
+	// mayRetry, if set, hears of each failed attempt, and can forbid another.
+	mayRetry func(error) bool
 }
 
 // resume makes r the retry of an attempt that a batch has made with a timestamp, or without one.
@@ -103,6 +105,9 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 			return a, nil
 		}
 		last = err
+		if r.mayRetry != nil && !r.mayRetry(err) {
+			break
+		}
 		if asks := retryAfter(err); asks > 0 && (asked == 0 || asks < asked) {
 			asked = asks // the first node that is ready again will do
 		}

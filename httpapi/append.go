@@ -21,6 +21,9 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+	if isConditional(r) {
+		return a.appendIf(w, r, media)
+	}
 	if media == ingest.MediaType {
 		return a.ingest(w, r)
 	}

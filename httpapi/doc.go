@@ -14,6 +14,8 @@
 //     of the node, foreign origins and Content-Types that need no preflight are refused.
 //   - Nothing that is not understood is ignored: unknown parameters, fields and
 //     conditions are refused by name.
+//   - A write with If-Match or If-None-Match is one Update of the coordinator, and needs
+//     the permission to read too. Its Decide may run several times, and keeps all in its answer.
 //   - Bulk ingest takes constant memory however long its body is: a few chunks of
 //     it, and a bounded number of batches on their way. What cannot be stored fast
 //     enough is not read.

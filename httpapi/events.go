@@ -73,7 +73,7 @@ func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*c
 
 // slice reads the parameters of getEvents.
 func (a *API) slice(q *request) (*slice, error) {
-	opts, err := q.readOptions()
+	opts, err := q.serialReadOptions()
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +236,7 @@ func (a *API) getEvent(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	opts, err := q.readOptions()
+	opts, err := q.serialReadOptions()
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"encoding/binary"
+	"cmp"
 	"fmt"
 	"hash/fnv"
 	"mime"
@@ -38,100 +38,105 @@ func (a *API) valueKey(q *request, r *http.Request) ([]byte, error) {
 	return record.AppendCompositeKey(nil, bucket, key), nil
 }
 
-// refuseConditions: a condition that is not honoured must not be ignored.
-func refuseConditions(h http.Header) error {
-	for _, name := range []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "If-Modified-Since"} {
-		if h.Get(name) != "" {
-			return &problem.NotImplementedError{Detail: name + " is not supported on writes: Dunlin has no conditional writes yet"}
-		}
-	}
-	return nil
-}
+// valueRow makes the row that a write stores.
+type valueRow func(*coordinator.Write) record.Row
 
 // putValue stores a value with its Content-Type.
 func (a *API) putValue(w *answer, r *http.Request) error {
+	if isConditional(r) {
+		return a.putValueIf(w, r)
+	}
 	q, err := a.request(r, "w", "sloppy", "ttl", "receipt")
 	if err != nil {
 		return err
 	}
 	opts, err := w.writeOptions(&q, r.Header)
+	if err := cmp.Or(err, refuseDates(r.Header)); err != nil {
+		return err
+	}
+	partition, row, err := a.readValue(w, r, &q)
 	if err != nil {
 		return err
 	}
-	if err := refuseConditions(r.Header); err != nil {
-		return err
-	}
+	return a.writeValue(w, r, opts, partition, row)
+}
+
+// readValue reads the key and the body of a PUT.
+func (a *API) readValue(w *answer, r *http.Request, q *request) (partition []byte, _ valueRow, _ error) {
 	ttl, err := q.duration("ttl", ttlMax)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	media := r.Header.Get("Content-Type")
 	if len(media) > contentTypeMax {
-		return &rows.TooLargeError{Field: "Content-Type", Limit: contentTypeMax}
+		return nil, nil, &rows.TooLargeError{Field: "Content-Type", Limit: contentTypeMax}
 	}
 	if _, _, err := mime.ParseMediaType(media); media != "" && err != nil {
-		return problem.BadInput("Content-Type", "is "+problem.Quoted(media)+": "+err.Error())
+		return nil, nil, problem.BadInput("Content-Type", "is "+problem.Quoted(media)+": "+err.Error())
 	}
-	partition, err := a.valueKey(&q, r)
-	if err != nil {
-		return err
+	if partition, err = a.valueKey(q, r); err != nil {
+		return nil, nil, err
 	}
 	body, err := a.readBody(w, r, "value", a.cfg.ValueBytes)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	value := rows.EncodeValue(media, body)
-	return a.writeValue(w, r, opts, partition, func(wr *coordinator.Write) record.Row {
+	return partition, func(wr *coordinator.Write) record.Row {
 		ttl, at := rows.Expiry(wr, ttl)
 		ts := int64(wr.Timestamp())
 		return record.Row{Liveness: record.Liveness{Timestamp: ts, TTL: ttl, Expiry: at}, Cells: []record.Cell{
 			{Column: schema.KVValue, Timestamp: ts, TTL: ttl, Expiry: at, Value: value},
 		}}
-	})
+	}, nil
 }
 
 // deleteValue deletes a key.
 func (a *API) deleteValue(w *answer, r *http.Request) error {
+	if isConditional(r) {
+		return a.deleteValueIf(w, r)
+	}
 	q, err := a.request(r, "w", "sloppy", "receipt")
 	if err != nil {
 		return err
 	}
 	opts, err := w.writeOptions(&q, r.Header)
-	if err != nil {
-		return err
-	}
-	if err := refuseConditions(r.Header); err != nil {
+	if err := cmp.Or(err, refuseDates(r.Header)); err != nil {
 		return err
 	}
 	partition, err := a.valueKey(&q, r)
 	if err != nil {
 		return err
 	}
-	return a.writeValue(w, r, opts, partition, func(wr *coordinator.Write) record.Row {
-		return record.Row{Deletion: rows.Deletion(wr)}
-	})
+	return a.writeValue(w, r, opts, partition, deletedValue)
 }
 
+func deletedValue(wr *coordinator.Write) record.Row { return record.Row{Deletion: rows.Deletion(wr)} }
+
 // writeValue writes one row of dunlin.kv and answers.
-func (a *API) writeValue(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row func(*coordinator.Write) record.Row) error {
+func (a *API) writeValue(w *answer, r *http.Request, opts coordinator.WriteOptions, partition []byte, row valueRow) error {
 	out, err := a.write(r.Context(), w, opts, func(wr *coordinator.Write, _ *rows.Maker) error {
-		t, err := rows.Table(wr.View(), schema.KVTable)
-		if err != nil {
-			return err
-		}
-		tok := token.Of(partition)
-		key, err := t.Shape.AppendRowKey(nil, tok, partition, nil)
-		if err != nil {
-			return fmt.Errorf("httpapi: key of a value: %w", err)
-		}
 		fragment := row(wr)
-		_, err = wr.Add(t, tok, key, fragment.Append(nil))
-		return err
+		return addValue(wr, partition, &fragment)
 	})
 	if err != nil {
 		return err
 	}
 	return w.written(http.StatusOK, out)
+}
+
+func addValue(wr *coordinator.Write, partition []byte, fragment *record.Row) error {
+	t, err := rows.Table(wr.View(), schema.KVTable)
+	if err != nil {
+		return err
+	}
+	tok := token.Of(partition)
+	key, err := t.Shape.AppendRowKey(nil, tok, partition, nil)
+	if err != nil {
+		return fmt.Errorf("httpapi: key of a value: %w", err)
+	}
+	_, err = wr.Add(t, tok, key, fragment.Append(nil))
+	return err
 }
 
 // getValue reads a value.
@@ -140,7 +145,7 @@ func (a *API) getValue(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	opts, err := q.readOptions()
+	opts, err := q.serialReadOptions()
 	if err != nil {
 		return err
 	}
@@ -176,14 +181,9 @@ func (w *answer) value(r *http.Request, row *record.Row) error {
 	if err != nil {
 		return err
 	}
-	if media == "" {
-		media = typeBytes
-	}
-	timestamp := row.Liveness.Timestamp
-	if c := row.Cell(schema.KVValue); c != nil {
-		timestamp = c.Timestamp
-	}
-	tag := etag(timestamp, value, media)
+	media = cmp.Or(media, typeBytes)
+	timestamp := row.Cell(schema.KVValue).Timestamp
+	tag := entityTag(versionOf(timestamp, value, media))
 	h := w.Header()
 	h.Set("ETag", tag)
 	h.Set(headerTimestamp, strconv.FormatInt(timestamp, 10))
@@ -204,12 +204,21 @@ func (w *answer) value(r *http.Request, row *record.Row) error {
 	return err
 }
 
-// etag names a version of a value: its timestamp, and a hash because two writes
+// versionOf is a value's entity tag: its timestamp, and a hash because two writes
 // may have the same one.
-func etag(timestamp int64, value []byte, media string) string {
+func versionOf(timestamp int64, value []byte, media string) string {
 	hash := fnv.New64a()
 	hash.Write(value)
 	hash.Write([]byte(media))
-	b := binary.BigEndian.AppendUint64(nil, uint64(timestamp))
-	return fmt.Sprintf(`"%x-%x"`, b, hash.Sum(nil))
+	return fmt.Sprintf("%016x-%016x", uint64(timestamp), hash.Sum64())
+}
+
+// valueVersion is the version of a row; empty if it has no value.
+func valueVersion(row *record.Row) (string, error) {
+	cell := row.Cell(schema.KVValue)
+	if cell == nil {
+		return "", nil
+	}
+	media, value, err := rows.Value(row)
+	return versionOf(cell.Timestamp, value, cmp.Or(media, typeBytes)), err
 }

@@ -12,6 +12,11 @@ info:
     A `local_quorum` read sees the `local_quorum` writes of the same datacenter. `each_quorum` needs a majority in every datacenter.
     If a keyspace has no replicas in the local datacenter, `local_quorum` means `quorum` and `local_one` means `one`.
 
+    **Conditions.** A `PUT` or `DELETE` of a value, and an append to one stream, take `If-Match` or `If-None-Match`. The conditional writes of
+    a key or stream are linearizable, together with reads at `r=serial`. They need a majority of the replicas, and `w` must be `quorum`,
+    `each_quorum` or `all`; with `w=local_quorum` and `r=local_serial`, the majority and the guarantee are those of one datacenter.
+    A condition that does not hold gives 412 with the current version. Other writes refuse these headers.
+
     **Times.** Requests may use any unambiguous spelling: RFC 3339, common log formats, a plain date, or Unix time. The size of a Unix time
     gives its unit: seconds below 10^11, milliseconds below 10^14, microseconds below 10^17, otherwise nanoseconds. Fractions are allowed.
     A time without a zone is UTC, unless `tz` is set. An ambiguous time, such as `20260314` or `01/02/2026`, is refused unless `time_format`
@@ -68,7 +73,14 @@ paths:
         that is delivered twice is stored once. On `/v1/events`, `source` names the stream. Success is 204; errors are as for `/v1/ingest`.
         In binary mode, the body goes into `data` if it is one JSON value or UTF-8 text and `Content-Type` says so or is missing.
         Otherwise it goes into `data_base64`.
-      parameters: &write
+
+        **With a condition**, the stream's version is the id of its last event. JSON or NDJSON, up to 1,000 events and 2 MiB, is then stored whole
+        or not at all; 201 names the last event. Events without `id` and `time` get ids above the last one. Other ids must rise from it (else 400).
+        A request that is repeated, and whose events all have their own ids, gets 200 if they are stored. It takes no `ack`, `key` or `receipt`.
+      parameters: &append
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
+        - {$ref: "#/components/parameters/conditional"}
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
         - {$ref: "#/components/parameters/timeout"}
@@ -90,7 +102,8 @@ paths:
       responses: &appended
         "201": {$ref: "#/components/responses/Appended"}
         "204": {$ref: "#/components/responses/CloudEvents"}
-        "200": {$ref: "#/components/responses/Bulk"}
+        "200": {$ref: "#/components/responses/Bulk", description: "The outcome of the lines; or, for a conditional append that was stored before, the body of 201."}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
         default: {$ref: "#/components/responses/Problem"}
     options: &webhook
       summary: CloudEvents webhook validation. Requires the append permission.
@@ -139,7 +152,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
   /v1/stream/events:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
-    post: {summary: "Append events, with the stream name in the query.", parameters: *write, requestBody: *eventBody, responses: *appended}
+    post: {summary: "Append events, with the stream name in the query.", parameters: *append, requestBody: *eventBody, responses: *appended}
     options: *webhook
     get: {summary: "Read a page of events, with the stream name in the query.", parameters: *readEvents, responses: *events}
   /v1/streams/{stream}/events/{id}:
@@ -286,7 +299,18 @@ paths:
 
         With the last three forms, the client must read the response while it sends; it is disconnected if it does not read for 10 s.
         When the node is at its request limit, it may end an idle request with 429. The lines read until then are stored.
-      parameters: *write
+      parameters:
+        - {$ref: "#/components/parameters/w"}
+        - {$ref: "#/components/parameters/sloppy"}
+        - {$ref: "#/components/parameters/timeout"}
+        - {$ref: "#/components/parameters/receipt"}
+        - {$ref: "#/components/parameters/ack"}
+        - {$ref: "#/components/parameters/key"}
+        - {$ref: "#/components/parameters/sender"}
+        - {$ref: "#/components/parameters/time_format"}
+        - {$ref: "#/components/parameters/tz"}
+        - {$ref: "#/components/parameters/clock"}
+        - {$ref: "#/components/parameters/timestamp"}
       requestBody:
         required: true
         content:
@@ -451,8 +475,11 @@ paths:
       - {name: key, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
     put: &putValue
       summary: Store a value with its Content-Type.
-      description: The last write wins. `If-Match` and `If-None-Match` return 501, because conditional writes are not supported yet.
+      description: Without a condition, the last write wins. With one, the response has the new `ETag`.
       parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
+        - {$ref: "#/components/parameters/conditional"}
         - {name: ttl, in: query, description: "time to live, rounded up to seconds, such as 90s or 24h", schema: {type: string}}
         - {$ref: "#/components/parameters/w"}
         - {$ref: "#/components/parameters/sloppy"}
@@ -463,7 +490,10 @@ paths:
       requestBody:
         required: true
         content: {"*/*": {schema: {description: any bytes}}}
-      responses: *written
+      responses: &writtenIf
+        "200": {$ref: "#/components/responses/Written"}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
+        default: {$ref: "#/components/responses/Problem"}
     get: &getValue
       summary: Read a value.
       parameters:
@@ -484,8 +514,17 @@ paths:
     delete: &deleteValue
       summary: Delete a key.
       description: *notErased
-      parameters: *delete
-      responses: *written
+      parameters:
+        - {$ref: "#/components/parameters/ifMatch"}
+        - {$ref: "#/components/parameters/ifNoneMatch"}
+        - {$ref: "#/components/parameters/conditional"}
+        - {$ref: "#/components/parameters/w"}
+        - {$ref: "#/components/parameters/sloppy"}
+        - {$ref: "#/components/parameters/timeout"}
+        - {$ref: "#/components/parameters/receipt"}
+        - {$ref: "#/components/parameters/clock"}
+        - {$ref: "#/components/parameters/timestamp"}
+      responses: *writtenIf
   /v1/kv:
     parameters:
       - {name: bucket, in: query, required: true, schema: {$ref: "#/components/schemas/Name"}}
@@ -534,7 +573,7 @@ components:
       scheme: basic
       description: |
         In a protected cluster, every read and write needs TLS (otherwise 403 `no-tls`), credentials (401 `no-login`) and a permission (403 `no-right`).
-        GET needs `read`. POST needs `append`, or `write` if it sets `Dunlin-Timestamp`. PUT, DELETE and `…/erased` need `write`.
+        GET needs `read`. POST needs `append`, or `write` if it sets `Dunlin-Timestamp`. PUT, DELETE and `…/erased` need `write`. A condition also needs `read`.
         A bulk request ends before the first line that is not permitted. The endpoints for log shippers return 503 for all three errors.
   headers:
     behind:
@@ -548,7 +587,7 @@ components:
     id: {name: id, in: path, required: true, schema: {type: string, format: uuid}}
     w: {name: w, in: query, description: "write consistency level: how many replicas must acknowledge. `any` needs one replica, or one hint on disk", schema: {$ref: "#/components/schemas/Level"}}
     sloppy: {name: sloppy, in: query, description: "sloppy quorum: other nodes may store hints for replicas that are down, and count toward `w`. Reads do not see hints", schema: {enum: ["true", "false"]}}
-    r: {name: r, in: query, description: "read consistency level: how many replicas must respond", schema: {$ref: "#/components/schemas/Level"}}
+    r: {name: r, in: query, description: "read consistency level: how many replicas must respond. A read of one value or stream also takes `serial` and `local_serial`, which make each page linearizable", schema: {$ref: "#/components/schemas/Level"}}
     timeout: {name: timeout, in: query, description: "deadline, such as 500ms or 5s (default: 5s for writes, 10s for reads); in a bulk request it applies to each batch of lines", schema: {type: string}}
     receipt: {name: receipt, in: query, description: "report which replicas responded, in the body or, if that has no field for it, in the Dunlin-Receipt header", schema: {enum: [0, 1]}}
     ack: {name: ack, in: query, description: "bulk only: instead of a summary, stream errors and progress, or the result of each line", schema: {enum: [errors, each]}}
@@ -580,6 +619,21 @@ components:
     cursor: {name: cursor, in: query, description: "`next` from the previous page", schema: {type: string}}
     clock: {name: Dunlin-Clock, in: header, description: the last Dunlin-Clock that this client received, schema: {type: integer}}
     timestamp: {name: Dunlin-Timestamp, in: header, description: "write timestamp in microseconds since 1970; a retry may reuse the timestamp of the first response", schema: {type: integer}}
+    ifMatch:
+      name: If-Match
+      in: header
+      description: "write only if the current version is one of these, each in double quotes: a value's ETag, or the id of a stream's last event. `*` is any"
+      schema: {type: string}
+    ifNoneMatch:
+      name: If-None-Match
+      in: header
+      description: "with `*`, write only if the key does not exist, or the stream has no events. With versions, only if the current one is none of them"
+      schema: {type: string}
+    conditional:
+      name: conditional
+      in: query
+      description: with 1, the request is refused if no condition arrives, or the node would ignore it. A proxy may remove the header, and release 0.2 ignores it on appends
+      schema: {enum: [1]}
   schemas:
     Name: {type: string, minLength: 1, maxLength: 1024, description: UTF-8 of 1 to 1024 bytes}
     Level: {type: string, examples: [one, quorum, all, local_quorum, each_quorum, "2"], default: quorum}
@@ -658,6 +712,7 @@ components:
             - urn:dunlin:problem:bad-input
             - urn:dunlin:problem:not-found
             - urn:dunlin:problem:conflict
+            - urn:dunlin:problem:condition-failed
             - urn:dunlin:problem:method-not-allowed
             - urn:dunlin:problem:too-large
             - urn:dunlin:problem:media-type
@@ -686,6 +741,7 @@ components:
         may_have_applied: {type: boolean, description: the write may have been applied or may still be applied}
         disk_full: {type: boolean, description: "with `unavailable`: a replica has refused the write because its disk is full"}
         retry_after: {type: integer, description: seconds}
+        version: {type: string, description: "with `condition-failed`: the current version, without quotes; absent if nothing is stored"}
     Summary:
       type: object
       required: [accepted, failed, errors]
@@ -738,6 +794,11 @@ components:
               acks: {type: integer}
               replicas: {type: integer}
               receipt: {$ref: "#/components/schemas/Receipt"}
+    ConditionFailed:
+      description: The condition does not hold, and nothing was written.
+      headers: {ETag: {description: "the current version, if something is stored", schema: {type: string}}}
+      content:
+        application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}
     CloudEvents:
       description: Every CloudEvent was stored or refused. The headers carry the non-zero counts of a Summary.
       headers:

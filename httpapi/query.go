@@ -195,8 +195,11 @@ func clockHeader(h http.Header, name string) (hlc.Timestamp, error) {
 // its client is told: newer writes hide such a one, though it is acknowledged.
 const farBehind = 5 * time.Second
 
-// writeOptions reads what a write may ask for.
+// writeOptions reads what a plain write may ask for.
 func (w *answer) writeOptions(q *request, h http.Header) (coordinator.WriteOptions, error) {
+	if err := refuseConditions(h); err != nil {
+		return coordinator.WriteOptions{}, err
+	}
 	opts, err := q.writeOptions(h)
 	if opts.Timestamp == 0 {
 		return opts, err

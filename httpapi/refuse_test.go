@@ -117,9 +117,7 @@ func TestRefusals(t *testing.T) {
 		{"DELETE /v1/streams/s?before=", ``, nil, 400, "before"}, // not all of it
 		{"GET /v1/streams/s/events/" + now, ``, nil, 404, "not-found"},
 		// values
-		{"PUT /v1/kv/b/k", `v`, []string{"If-Match: \"x\""}, 501, "not-implemented"},
-		{"PUT /v1/kv/b/k", `v`, []string{"If-None-Match: *"}, 501, "not-implemented"},
-		{"DELETE /v1/kv/b/k", ``, []string{"If-Match: \"x\""}, 501, "not-implemented"},
+		{"PUT /v1/kv/b/k", `v`, []string{"If-Unmodified-Since: Sat, 26 Dec 2026 10:00:00 GMT"}, 501, "not-implemented"},
 		{"PUT /v1/kv/b/k", big + "x", nil, 413, "value"},
 		{"PUT /v1/kv/b/" + name, `v`, nil, 413, "key"},
 		{"PUT /v1/kv/" + name + "/k", `v`, nil, 413, "bucket"},

@@ -28,6 +28,15 @@ type ConflictError struct{ Field, Reason string }
 
 func (e *ConflictError) Error() string { return e.Field + " " + e.Reason }
 
+// PreconditionError is a conditional write that was not applied.
+type PreconditionError struct {
+	Header  string // If-Match or If-None-Match
+	Version string // the current one; empty if nothing is stored
+	Detail  string
+}
+
+func (e *PreconditionError) Error() string { return e.Header + " does not hold: " + e.Detail }
+
 // NotFoundError is about something that is not there.
 type NotFoundError struct{ Detail string }
 

@@ -26,6 +26,9 @@ func Of(err error) client.Problem {
 	if p, ok := callerProblem(err); ok {
 		return p
 	}
+	if p, ok := conditionProblem(err); ok {
+		return p
+	}
 	if p, ok := clusterProblem(err); ok {
 		return p
 	}
@@ -117,6 +120,19 @@ func callerProblem(err error) (client.Problem, bool) {
 	return client.Problem{}, false
 }
 
+// conditionProblem maps what only conditional writes and serial reads meet.
+func conditionProblem(err error) (client.Problem, bool) {
+	if failed, ok := errors.AsType[*PreconditionError](err); ok {
+		p := New("condition-failed", http.StatusPreconditionFailed, err.Error())
+		p.Field, p.Version = failed.Header, failed.Version
+		return p, true
+	}
+	if errors.Is(err, coordinator.ErrSerialNeedsUpgrade) {
+		return New("not-implemented", http.StatusNotImplemented, err.Error()), true
+	}
+	return client.Problem{}, false
+}
+
 // retrySoon is the pause before another try that overloaded nodes ask for when
 // they name none.
 const retrySoon = time.Second
@@ -177,10 +193,13 @@ func OfWrite(err error) client.Problem {
 	var (
 		unavailable *quorum.UnavailableError
 		overloaded  *quorum.OverloadedError
+		serial      *coordinator.SerialError
 	)
 	switch {
 	case errors.As(err, new(*quorum.LevelError)):
 		p.Field = "w"
+	case errors.As(err, &serial):
+		p.MayHaveApplied = serial.Proposed
 	case errors.As(err, &unavailable):
 		p.MayHaveApplied = unavailable.Sent
 	case errors.As(err, &overloaded):

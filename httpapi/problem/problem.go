@@ -18,6 +18,7 @@ var kinds = map[string]string{
 	"bad-input":          "The request is not valid",
 	"not-found":          "Not found",
 	"conflict":           "The request conflicts with the stored state",
+	"condition-failed":   "The condition does not hold",
 	"method-not-allowed": "The method is not allowed here",
 	"too-large":          "The request is too large",
 	"media-type":         "The media type is not supported",

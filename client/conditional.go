@@ -1,0 +1,157 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+)
+
+// Condition makes a write depend on the current version of a value or a stream. Set either Match
+// or NoneMatch. A conditional write needs a majority of the replicas.
+type Condition struct {
+	// Match is the expected version: Value.Version, or the id of a stream's last event. "*" is any.
+	Match string
+	// NoneMatch expects that the key does not exist, or that the stream has no events.
+	NoneMatch bool
+	// Level is quorum (the default), local_quorum, each_quorum or all. With local_quorum, only writes
+	// through nodes of one datacenter exclude each other.
+	Level string
+}
+
+// Errors of conditional writes, for errors.Is. After any other error nothing was written.
+var (
+	// ErrConditionFailed says that the version was another. The error is also a *Problem with the current one.
+	ErrConditionFailed = errors.New("the condition does not hold")
+	// ErrOutcomeUnknown says that the write may have been applied. A read at level "serial" settles it.
+	ErrOutcomeUnknown = errors.New("the write may have been applied")
+)
+
+// PutIf is Put with a condition. It returns v with its new Version and Timestamp.
+//
+// It is sent again only while it surely was not applied: a second attempt could not tell the
+// first one's value from another writer's.
+func (c *Client) PutIf(ctx context.Context, bucket, key string, v Value, ttl time.Duration, cond Condition) (Value, error) {
+	a, err := c.doIf(ctx, putRequest(bucket, key, v, ttl), cond, false)
+	if err != nil {
+		return Value{}, err
+	}
+	v.readHeader(a.header)
+	return v, nil
+}
+
+// DeleteIf is Delete with a condition. It is retried as PutIf is.
+func (c *Client) DeleteIf(ctx context.Context, bucket, key string, cond Condition) error {
+	path, query := valuePath(bucket, key)
+	_, err := c.doIf(ctx, &request{method: http.MethodDelete, path: path, query: query, header: map[string]string{}}, cond, false)
+	return err
+}
+
+// AppendIf adds events to the end of a stream, all or none, if a condition holds. The result's ID is
+// that of the last one, and so the stream's new version. It shares no request with other calls.
+//
+// Leave ID, Time and Key of the events empty, unless they rise from the stream's last event on. The
+// client then makes such ids, by which nodes recognise a retry: the events are stored once. With
+// Match "*" it does not know the last id, so the node makes them, and the call is retried as PutIf is.
+func (c *Client) AppendIf(ctx context.Context, stream string, events []Event, cond Condition) (Appended, error) {
+	body, repeatable, err := c.encodeAfter(strings.Trim(cond.Match, `"`), events)
+	if err != nil {
+		return Appended{}, err
+	}
+	path, query := streamPath("/events", stream)
+	r := &request{method: http.MethodPost, path: path, query: query, body: body, header: contentType("application/x-ndjson")}
+	response, err := c.doIf(ctx, r, cond, repeatable)
+	if err != nil {
+		return Appended{}, err
+	}
+	var a Appended
+	if err := response.decode(&a); err != nil {
+		return Appended{}, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
+	}
+	return a, nil
+}
+
+// encodeAfter makes the lines of events that follow a version. It reports whether they all have ids.
+func (c *Client) encodeAfter(version string, events []Event) (body []byte, identified bool, err error) {
+	var last event.ID
+	identified = version != "*"
+	if identified && version != "" {
+		if last, err = event.ParseID(version); err != nil {
+			return nil, false, fmt.Errorf("client: the expected version of a stream is the id of its last event, but %q %w", version, err)
+		}
+	}
+	for _, ev := range events {
+		if err := checkData(ev.Data); err != nil {
+			return nil, false, err
+		}
+		if identified {
+			if last, err = c.identifyAfter(last, &ev); err != nil {
+				return nil, false, err
+			}
+		}
+		body = appendLine(body, &ev)
+	}
+	return body, identified, nil
+}
+
+// identifyAfter returns an event's id. If it has to choose the time, that is above the previous id's.
+func (c *Client) identifyAfter(previous event.ID, ev *Event) (event.ID, error) {
+	if ev.ID == "" && ev.Key == "" && ev.Time == "" {
+		const tick = 100 * time.Nanosecond // of an id's time
+		at := c.cfg.Now()
+		if earliest := previous.Time().Add(tick); at.Before(earliest) {
+			at = earliest
+		}
+		ev.ID = c.NewID(at).String()
+	}
+	if err := c.identify(ev); err != nil {
+		return event.ID{}, err
+	}
+	id, err := idOf(ev)
+	if err != nil {
+		return id, fmt.Errorf("client: the event's id or time %w", err)
+	}
+	return id, nil
+}
+
+// doIf sends a write with a condition. repeatable says that a node recognises it if it comes again.
+func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatable bool) (*answer, error) {
+	switch {
+	case cond.NoneMatch == (cond.Match != ""):
+		return nil, errors.New("client: a Condition needs either Match or NoneMatch")
+	case cond.NoneMatch:
+		r.header["If-None-Match"] = "*"
+	case cond.Match == "*":
+		r.header["If-Match"] = "*"
+	default:
+		r.header["If-Match"] = `"` + strings.Trim(cond.Match, `"`) + `"`
+	}
+	r.query.Set("conditional", "1") // a node that would ignore the header refuses this
+	setLevel(r.query, "w", cond.Level)
+
+	doubt := false
+	r.mayRetry = func(err error) bool {
+		doubt = doubt || mayHaveApplied(err)
+		return repeatable || !doubt
+	}
+	a, err := c.do(ctx, r)
+	if err != nil && doubt && !errors.Is(err, ErrConditionFailed) {
+		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
+	}
+	return a, err
+}
+
+// mayHaveApplied reports whether an attempt that has failed may have written all the same.
+func mayHaveApplied(err error) bool {
+	if p, ok := errors.AsType[*Problem](err); ok {
+		unexplained := p.Type == "" || p.Status == http.StatusInternalServerError // a proxy's, or a bug
+		return p.MayHaveApplied || unexplained && p.Status >= http.StatusInternalServerError
+	}
+	op, ok := errors.AsType[*net.OpError](err)
+	return !ok || op.Op != "dial"
+}

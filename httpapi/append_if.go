@@ -1,0 +1,245 @@
+package httpapi
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// A conditional append is one mutation, so its body is limited, unlike that of a bulk request.
+const (
+	conditionalBytes  = 2 << 20 // or one event of the largest size
+	conditionalEvents = 1000
+)
+
+// idTick is the resolution of an id's time.
+const idTick = 100 * time.Nanosecond
+
+// conditionalAppend adds events to the end of a stream, all or none.
+//
+// The version of a stream is the id of its last event. That works because each append takes ids above
+// it: ids rise in the order of the decisions, whatever the clocks say.
+type conditionalAppend struct {
+	api *API
+	conditionalRequest
+	table  *schema.TableView
+	events []newEvent
+}
+
+type newEvent struct {
+	id        event.ID // zero: it is made when the last id is known
+	typ, data []byte
+}
+
+// appendIf appends JSON or NDJSON with a precondition.
+func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
+	c := &conditionalAppend{api: a}
+	if c.conditionalRequest, err = a.conditionalRequest(w, r, "time_format", "tz"); err != nil {
+		return err
+	}
+	if err := c.parseVersions(); err != nil {
+		return err
+	}
+	if err := c.readEvents(w, r, media); err != nil {
+		return err
+	}
+	if c.table, err = rows.Table(a.env.View(), schema.EventsTable); err != nil {
+		return err
+	}
+	c.update.Read = coordinator.ReadRequest{Table: c.table, Partition: rows.StreamPartition(c.stream), Reverse: true, MaxRows: 1}
+	c.update.Decide = c.decide
+	o, out, err := a.update(w, r, &c.update)
+	if err != nil {
+		return err
+	}
+
+	status := http.StatusCreated
+	if !o.applied {
+		if out.Timestamp, err = c.storedBefore(w, r); err != nil {
+			return err
+		}
+		if out.Timestamp == 0 {
+			return c.refusal(w, o.version)
+		}
+		status, o.version = http.StatusOK, c.events[len(c.events)-1].id.String()
+		w.Header().Set("ETag", entityTag(o.version))
+	}
+	last, err := event.ParseID(o.version)
+	if err != nil {
+		return err
+	}
+	out.ID, out.Time = o.version, string(event.AppendTime(nil, last.Time()))
+	return w.written(status, out)
+}
+
+// parseVersions refuses what is no id, and gives the others the spelling of responses.
+func (c *conditionalAppend) parseVersions() error {
+	for i, version := range c.precondition.versions {
+		if version == anyVersion {
+			continue
+		}
+		id, err := event.ParseID(version)
+		if err != nil {
+			return problem.BadInput(c.precondition.header, "must be the id of the stream's last event, but "+problem.Quoted(version)+" "+err.Error())
+		}
+		c.precondition.versions[i] = id.String()
+	}
+	return nil
+}
+
+func (c *conditionalAppend) readEvents(w *answer, r *http.Request, media string) error {
+	if media != ingest.MediaType {
+		body, err := c.api.readText(w, r, "event", c.api.cfg.EventBytes)
+		if err != nil {
+			return err
+		}
+		return c.addEvent(body)
+	}
+	body, err := c.api.readText(w, r, "body", max(conditionalBytes, c.api.cfg.EventBytes+len("\r\n")))
+	if err != nil {
+		return err
+	}
+	number := 0
+	for line := range bytes.Lines(body) {
+		number++
+		line = bytes.TrimSpace(line)
+		if len(line) == 0 {
+			continue
+		}
+		if len(c.events) == conditionalEvents {
+			return problem.BadInput("body", fmt.Sprintf("has more than %d events, the limit of a conditional append: split it", conditionalEvents))
+		}
+		if err := c.addEvent(line); err != nil {
+			return problem.BadInput("body", fmt.Sprintf("line %d: %s; no event was stored", number, problem.Of(err).Detail))
+		}
+	}
+	if len(c.events) == 0 {
+		return problem.BadInput("body", "has no events")
+	}
+	return nil
+}
+
+func (c *conditionalAppend) addEvent(text []byte) error {
+	var ev event.Event
+	limits := &c.api.limits
+	if err := limits.ScanWith(text, &ev, &c.times); err != nil {
+		return err
+	}
+	if ev.HasStream && !bytes.Equal(ev.Stream, c.stream) {
+		return &event.FieldError{Field: "stream", Reason: "does not match the stream in the URL"}
+	}
+	id, err := limits.Identify(&ev, c.api.env.Physical(), c.api.env.IDs)
+	if err != nil {
+		return err
+	}
+	if !ev.HasID && !ev.HasTime {
+		id = event.ID{}
+	}
+	c.events = append(c.events, newEvent{id: id, typ: ev.Type, data: ev.Data})
+	return nil
+}
+
+// decide is coordinator.UpdateRequest.Decide. It writes nothing if the precondition fails, or an id
+// of the client would not be the last. Both happen to a request that is repeated, so neither is an error yet.
+func (c *conditionalAppend) decide(current *coordinator.ReadResult, wr *coordinator.Write) (_ any, err error) {
+	var last event.ID // zero is before all ids
+	var version string
+	if len(current.Rows) > 0 {
+		if last, err = rows.EventID(c.table, current.Rows[0].Suffix); err != nil {
+			return nil, err
+		}
+		version = last.String()
+	}
+	if !c.precondition.holds(version) {
+		return decision{version: version}, nil
+	}
+	ids := make([]event.ID, len(c.events))
+	for i, ev := range c.events {
+		if ev.id == (event.ID{}) {
+			ev.id = c.idAfter(last)
+		}
+		if ev.id.Compare(last) <= 0 {
+			return decision{version: version}, nil
+		}
+		ids[i], last = ev.id, ev.id
+	}
+	var m rows.Maker
+	for i, ev := range c.events {
+		if _, err := m.Append(wr, c.stream, ids[i], ev.typ, ev.data); err != nil {
+			return nil, err
+		}
+	}
+	return decision{applied: true, version: last.String()}, nil
+}
+
+func (c *conditionalAppend) idAfter(last event.ID) event.ID {
+	at := c.api.env.Physical()
+	if earliest := last.Time().Add(idTick); at.Before(earliest) {
+		at = earliest
+	}
+	return c.api.env.IDs.Next(at)
+}
+
+// refusal says why decide has written nothing.
+func (c *conditionalAppend) refusal(w *answer, version string) error {
+	if !c.precondition.holds(version) {
+		return w.failed(&c.precondition, version, "the stream has no events")
+	}
+	return problem.BadInput("id", "or time of an event is not later than that of the event before it, in the stream or the request: "+
+		"a conditional append only adds to the end. Omit both, and keep the time of your own in data")
+}
+
+// storedBefore recognises a request that is repeated after a lost response: all its events are stored,
+// with their ids and contents. It returns their timestamp, or 0.
+//
+// A plain read is enough. The round that has just written nothing has settled all earlier proposals,
+// and has waited until a quorum has them.
+func (c *conditionalAppend) storedBefore(w *answer, r *http.Request) (timestamp int64, err error) {
+	spans := make([]record.Span, len(c.events))
+	var previous event.ID
+	for i, ev := range c.events {
+		if ev.id.Compare(previous) <= 0 { // also if it has none
+			return 0, nil
+		}
+		suffix := rows.EventSuffix(c.table, ev.id)
+		spans[i], previous = record.Span{Start: suffix, End: rows.Beyond(suffix)}, ev.id
+	}
+	read := coordinator.ReadRequest{
+		Table: c.table, Partition: rows.StreamPartition(c.stream), Spans: spans, Start: spans[0].Start, End: spans[len(spans)-1].End,
+		MaxBytes: pageBytes, Options: coordinator.ReadOptions{Level: c.update.Write.Level, Timeout: c.timeout},
+	}
+	for missing := c.events; ; {
+		result, err := c.api.env.Coordinator.Read(r.Context(), &read)
+		if err != nil {
+			return 0, err
+		}
+		w.seen(result.Clock)
+		for i := range result.Rows {
+			row := &result.Rows[i].Row
+			if !missing[0].equals(row) {
+				return 0, nil
+			}
+			missing, timestamp = missing[1:], row.Liveness.Timestamp
+		}
+		switch {
+		case len(missing) == 0:
+			return timestamp, nil
+		case !result.More:
+			return 0, nil
+		}
+		read.Start = rows.Beyond(result.End)
+	}
+}
+
+func (e *newEvent) equals(row *record.Row) bool {
+	return bytes.Equal(e.typ, rows.Cell(row, schema.EventsType)) && bytes.Equal(e.data, rows.Cell(row, schema.EventsData))
+}

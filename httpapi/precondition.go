@@ -1,0 +1,191 @@
+package httpapi
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/rows"
+)
+
+const (
+	headerIfMatch     = "If-Match"
+	headerIfNoneMatch = "If-None-Match"
+	anyVersion        = "*"
+)
+
+// precondition is what a write asks of the current version of a value or a stream (RFC 9110, 13.1).
+// A version is an entity tag without its quotes; the empty one says that nothing is stored.
+type precondition struct {
+	header   string   // headerIfMatch or headerIfNoneMatch
+	versions []string // or anyVersion alone
+}
+
+// conditionHeader names a header that makes a write conditional; it is empty if there is none.
+// An empty header counts: it may come from a variable that was not set.
+func conditionHeader(h http.Header) string {
+	switch {
+	case h[headerIfMatch] != nil:
+		return headerIfMatch
+	case h[headerIfNoneMatch] != nil:
+		return headerIfNoneMatch
+	}
+	return ""
+}
+
+// isConditional reports whether a write takes the conditional path. Its parameter is for clients
+// that must not be mistaken: a proxy may strip the header, and release 0.2 ignores it on appends.
+func isConditional(r *http.Request) bool {
+	return conditionHeader(r.Header) != "" || parameter(r.URL.RawQuery, "conditional") == "1"
+}
+
+func parsePrecondition(h http.Header) (precondition, error) {
+	p := precondition{header: conditionHeader(h)}
+	switch {
+	case p.header == "":
+		return p, problem.BadInput("conditional", "is set, but the request has no If-Match or If-None-Match header: check whether a proxy removes them")
+	case h[headerIfMatch] != nil && h[headerIfNoneMatch] != nil:
+		return p, problem.BadInput(headerIfNoneMatch, "cannot be combined with If-Match: send only one of them")
+	}
+	text := strings.Join(h[p.header], ",")
+	if text == anyVersion {
+		p.versions = []string{anyVersion}
+		return p, nil
+	}
+	for tag := range strings.SplitSeq(text, ",") {
+		tag = strings.TrimSpace(tag)
+		version := strings.Trim(tag, `"`)
+		if version == "" || version == anyVersion || tag != entityTag(version) {
+			return p, problem.BadInput(p.header, "is "+problem.Quoted(text)+`: use * or a version in double quotes, without W/`)
+		}
+		p.versions = append(p.versions, version)
+	}
+	return p, nil
+}
+
+func entityTag(version string) string { return `"` + version + `"` }
+
+func (p *precondition) holds(current string) bool {
+	matches := current != "" && (p.versions[0] == anyVersion || slices.Contains(p.versions, current))
+	return matches == (p.header == headerIfMatch)
+}
+
+// failed is the error of a precondition that does not hold. missing describes the empty version.
+func (w *answer) failed(p *precondition, current, missing string) error {
+	detail := missing
+	if current != "" {
+		w.Header().Set("ETag", entityTag(current))
+		detail = "the current version is " + current
+	}
+	return &problem.PreconditionError{Header: p.header, Version: current, Detail: detail}
+}
+
+// refuseConditions is for plain writes: a condition that is not honoured must not be ignored.
+func refuseConditions(h http.Header) error {
+	if name := conditionHeader(h); name != "" {
+		return problem.BadInput(name, "is not supported by this request: conditions apply to one value, or to JSON and NDJSON appends to one stream")
+	}
+	return nil
+}
+
+// refuseDates refuses conditions by time, whose resolution of a second cannot tell versions apart.
+func refuseDates(h http.Header) error {
+	for _, name := range []string{"If-Unmodified-Since", "If-Modified-Since"} {
+		if h.Get(name) != "" {
+			return &problem.NotImplementedError{Detail: name + " is not supported on writes: use If-Match with the ETag"}
+		}
+	}
+	return nil
+}
+
+// conditionalRequest is a write with a precondition.
+type conditionalRequest struct {
+	request
+	precondition precondition
+	update       coordinator.UpdateRequest // without Read and Decide
+}
+
+// conditionalRequest reads what all conditional writes have, and a route's own parameters.
+func (a *API) conditionalRequest(w *answer, r *http.Request, known ...string) (q conditionalRequest, err error) {
+	if q.request, err = a.request(r, append(known, "w", "sloppy", "conditional")...); err != nil {
+		return q, err
+	}
+	if q.precondition, err = parsePrecondition(r.Header); err != nil {
+		return q, err
+	}
+	_, err = q.flag("conditional")
+	if err := cmp.Or(err, refuseDates(r.Header)); err != nil {
+		return q, err
+	}
+	opts, err := q.writeOptions(r.Header)
+	switch {
+	case err != nil:
+		return q, err
+	case opts.Sloppy:
+		return q, problem.BadInput("sloppy", "cannot be combined with a condition, which only replicas can decide")
+	case opts.Timestamp != 0:
+		return q, problem.BadInput(headerTimestamp, "cannot be combined with a condition: the write gets a timestamp above the version that it replaces")
+	case !slices.Contains([]quorum.Level{quorum.Quorum, quorum.LocalQuorum, quorum.EachQuorum, quorum.All}, opts.Level):
+		return q, problem.BadInput("w", "is "+opts.Level.String()+", but a condition needs a majority: use quorum, local_quorum, each_quorum or all")
+	}
+	opts.Timeout = cmp.Or(opts.Timeout, a.cfg.WriteTimeout)
+	q.update = coordinator.UpdateRequest{Local: opts.Level == quorum.LocalQuorum, Write: opts}
+	return q, w.allowedToCompare()
+}
+
+// allowedToCompare checks the permission to read as well: the outcome tells what is stored.
+func (w *answer) allowedToCompare() error {
+	if err := w.allowed(); err != nil {
+		return err
+	}
+	return w.caller.Check(&access.Grant{Right: access.Read, On: w.grant.On})
+}
+
+// decision is what a run of Decide has found and done.
+type decision struct {
+	applied bool
+	version string // the new one if applied, and else the current one
+}
+
+// update runs a conditional write. The summary is for a write that was applied.
+func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest) (decision, *client.Appended, error) {
+	if err := w.allowedToCompare(); err != nil { // again, since the body may have taken long
+		return decision{}, nil, err
+	}
+	result, err := rows.Update(r.Context(), a.env.Coordinator, req)
+	if err != nil {
+		return decision{}, nil, err
+	}
+	w.seen(result.Clock)
+	o := result.Answer.(decision)
+	if o.applied {
+		w.Header().Set(headerTimestamp, clockText(result.Timestamp))
+	}
+	if o.applied && o.version != "" {
+		w.Header().Set("ETag", entityTag(o.version))
+	}
+	return o, &client.Appended{Timestamp: int64(result.Timestamp), Acks: result.Acks, Replicas: result.Replicas}, nil
+}
+
+// serialReadOptions is readOptions for a read of one partition, which may also be linearizable.
+func (q *request) serialReadOptions() (coordinator.ReadOptions, error) {
+	opts := coordinator.ReadOptions{Serial: true, Timeout: q.timeout, Session: q.session}
+	switch q.query["r"] {
+	case "serial":
+		opts.Level = quorum.Quorum
+	case "local_serial":
+		opts.Level = quorum.LocalQuorum
+	default:
+		return q.readOptions()
+	}
+	if q.receipt {
+		return opts, problem.BadInput("receipt", "is not available for serial reads")
+	}
+	return opts, nil
+}
