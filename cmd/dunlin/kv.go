@@ -23,15 +23,28 @@ func newKVPut() *cobra.Command {
 	var nodes httpFlag
 	var level, contentType string
 	var ttl time.Duration
+	var conditions conditionFlags
 	cmd := &cobra.Command{
-		Use:     "put BUCKET KEY VALUE|-",
-		Short:   "Store a value, from the command line or (-) from standard input",
-		Example: "  dunlin kv put settings colour blue\n  dunlin kv put pages index - --content-type text/html < index.html\n  dunlin kv put cache token x --ttl 1h",
-		Args:    cobra.ExactArgs(3), // a value that was forgotten must not become an empty one
+		Use:   "put BUCKET KEY VALUE|-",
+		Short: "Store a value, from the command line or (-) from standard input",
+		Long: `Store a value, from the command line or (-) from standard input.
+
+With --if-match or --if-none-match it prints the new version. "dunlin kv get -o json"
+shows the current one.
+` + conditionHelp,
+		Example: `  dunlin kv put settings colour blue
+  dunlin kv put pages index - --content-type text/html < index.html
+  dunlin kv put cache token x --ttl 1h
+  dunlin kv put leases backup host-1 --ttl 30s --if-none-match`,
+		Args: cobra.ExactArgs(3), // a value that was forgotten must not become an empty one
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := nodes.client()
 			if err != nil {
 				return &usageError{err}
+			}
+			condition, err := conditions.condition(cmd, level)
+			if err != nil {
+				return err
 			}
 			v := client.Value{ContentType: contentType}
 			if args[2] != "-" {
@@ -39,11 +52,20 @@ func newKVPut() *cobra.Command {
 			} else if v.Data, err = io.ReadAll(cmd.InOrStdin()); err != nil {
 				return fmt.Errorf("kv put: %w", err)
 			}
-			return wrap("kv put", c.Put(cmd.Context(), args[0], args[1], v, ttl, level))
+			if condition == nil {
+				return wrap("kv put", c.Put(cmd.Context(), args[0], args[1], v, ttl, level))
+			}
+			if v, err = c.PutIf(cmd.Context(), args[0], args[1], v, ttl, *condition); err != nil {
+				return fmt.Errorf("kv put: %w", err)
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), v.Version)
+			return err
 		},
 	}
 	nodes.add(cmd)
 	levelFlag(cmd, "w", &level)
+	conditions.addMatch(cmd, "store only if the current value has this `VERSION`; * is any")
+	conditions.addNoneMatch(cmd, "store only if the key does not exist")
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the value after this time, such as 1h; 0 keeps it")
 	cmd.Flags().StringVar(&contentType, "content-type", "", "media type, stored and returned with the value")
 	return cmd
@@ -56,7 +78,7 @@ func newKVGet() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "get BUCKET KEY",
 		Short:   "Print a value as it was stored",
-		Example: "  dunlin kv get settings colour\n  dunlin kv get pages index --r all > index.html",
+		Example: "  dunlin kv get settings colour\n  dunlin kv get pages index --r all > index.html\n  dunlin kv get leases backup --r serial -o json",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := nodes.client()
@@ -73,7 +95,8 @@ func newKVGet() *cobra.Command {
 					Value       []byte `json:"value"` // base64
 					ContentType string `json:"content_type"`
 					Timestamp   int64  `json:"timestamp"`
-				}{v.Data, v.ContentType, v.Timestamp})
+					Version     string `json:"version"`
+				}{v.Data, v.ContentType, v.Timestamp, v.Version})
 			}
 			if _, err := out.Write(v.Data); err != nil {
 				return err
@@ -93,12 +116,15 @@ func newKVGet() *cobra.Command {
 func newKVDelete() *cobra.Command {
 	var nodes httpFlag
 	var level string
+	var conditions conditionFlags
 	cmd := &cobra.Command{
 		Use:   "delete BUCKET KEY",
 		Short: "Delete a value",
 		Long: `Delete a value. A tombstone hides it at once, and the nodes free its space later.
 This is not an erasure: the bytes may remain in data files and logs. Only streams
-can be erased with a confirmation, by "dunlin stream erase --wait".`,
+can be erased with a confirmation, by "dunlin stream erase --wait".
+
+` + conditionHelp,
 		Example: "  dunlin kv delete settings colour",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -106,9 +132,17 @@ can be erased with a confirmation, by "dunlin stream erase --wait".`,
 			if err != nil {
 				return &usageError{err}
 			}
-			return wrap("kv delete", c.Delete(cmd.Context(), args[0], args[1], level))
+			condition, err := conditions.condition(cmd, level)
+			if err != nil {
+				return err
+			}
+			if condition == nil {
+				return wrap("kv delete", c.Delete(cmd.Context(), args[0], args[1], level))
+			}
+			return wrap("kv delete", c.DeleteIf(cmd.Context(), args[0], args[1], *condition))
 		},
 	}
+	conditions.addMatch(cmd, "delete only if the current value has this `VERSION`; * is any")
 	nodes.add(cmd)
 	levelFlag(cmd, "w", &level)
 	return cmd

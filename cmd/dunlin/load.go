@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 
 	"github.com/schollz/progressbar/v3"
@@ -25,6 +26,8 @@ type loadFlags struct {
 	output   outputFlag
 	encoding encodingFlag
 	times    timeFlags
+
+	conditions conditionFlags // only of "event append"
 }
 
 func (f *loadFlags) add(cmd *cobra.Command) {
@@ -49,10 +52,15 @@ arrives. --format describes the input:
   json     the same, but data is stored without whitespace
   lines    plain text: each line becomes the data of an event
 
-` + inputHelp,
+` + inputHelp + `
+
+With --if-match or --if-none-match the input is read to its end, and appended whole or
+not at all. The output has the stream's new version, which is the id of its last event.
+` + conditionHelp,
 		Example: `  echo '{"type":"login","data":{"user":"ada"}}' | dunlin event append sessions
   tail -f /var/log/syslog | dunlin event append syslog - --format lines --type line
-  dunlin event append orders orders.ndjson --w all`,
+  dunlin event append orders orders.ndjson --w all
+  echo '{"type":"opened","data":{}}' | dunlin event append account/7 --if-none-match`,
 		Args: cobra.RangeArgs(1, 2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			o.Stream = args[0]
@@ -60,6 +68,8 @@ arrives. --format describes the input:
 		},
 	}
 	flags.add(cmd)
+	flags.conditions.addMatch(cmd, "append only if the stream's last event has this `ID`; * is any")
+	flags.conditions.addNoneMatch(cmd, "append only if the stream has no events")
 	cmd.Flags().StringVar(&o.Format, "format", eventfile.NDJSON, "input format: ndjson, json or lines")
 	cmd.Flags().StringVar(&o.Type, "type", "", "type for events that have none")
 	return cmd
@@ -112,10 +122,19 @@ func (f *loadFlags) load(cmd *cobra.Command, args []string, o eventfile.Options)
 		return err
 	}
 	o.Encoding = f.encoding.value
-	o.NewID = c.NewID
+	condition, err := f.conditions.condition(cmd, f.level)
+	if err != nil {
+		return err
+	}
+	if condition == nil { // else the ids must follow the stream's last one
+		o.NewID = c.NewID
+	}
 	source, err := eventfile.New(in, o)
 	if err != nil {
 		return &usageError{err}
+	}
+	if condition != nil {
+		return wrap("event append", f.appendIf(cmd, c, o.Stream, source, *condition))
 	}
 
 	result, err := send(cmd, c, source, client.LoadOptions{Stream: o.Stream, Level: f.level, Line: source.Line})
@@ -170,10 +189,7 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 	if more := report.Refused - len(report.Errors); more > 0 {
 		fmt.Fprintf(loud, "and %d more\n", more)
 	}
-	if counts.Repaired > 0 {
-		fmt.Fprintf(loud, "warning: %s invalid bytes or values replaced, first line %d. If the input is not UTF-8, "+
-			"name its encoding, such as --encoding windows-1252\n", text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
-	}
+	warnOfRepairs(loud, counts)
 	if counts.Repeated > 0 {
 		fmt.Fprintf(loud, "note: %s an earlier one in id and content, and added no event\n", text.Count(counts.Repeated, "line repeats", "lines repeat"))
 	}
@@ -183,4 +199,11 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%d stored, %d refused\n", report.Stored, report.Refused)
 	return err
+}
+
+func warnOfRepairs(loud io.Writer, counts eventfile.Counts) {
+	if counts.Repaired > 0 {
+		fmt.Fprintf(loud, "warning: %s invalid bytes or values replaced, first line %d. If the input is not UTF-8, "+
+			"name its encoding, such as --encoding windows-1252\n", text.Count(counts.Repaired, "line had", "lines had"), counts.FirstRepaired)
+	}
 }

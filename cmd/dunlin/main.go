@@ -6,8 +6,8 @@
 // reads a file and the environment (package config). A login comes from the environment. Results go to standard
 // output, as a table or as JSON (-o json); everything else, progress bars
 // included, goes to standard error, so that commands can be piped. The exit
-// code is 0 on success, 1 on failure, and 2 for a wrong command line. With -o json a
-// failure is a JSON object as well, on a line of its own: the last one.
+// code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 for a condition that
+// does not hold. With -o json a failure is a JSON object as well, on a line of its own: the last one.
 package main
 
 import (
@@ -77,6 +77,9 @@ func run(ctx context.Context, args []string, out, loud io.Writer) int {
 		code = 2
 		fmt.Fprintln(loud, "Run the command with --help for its flags and examples.")
 	}
+	if errors.Is(err, client.ErrConditionFailed) {
+		code = exitConditionFailed
+	}
 	if text := advice(cmd, err); text != "" {
 		fmt.Fprintln(loud, text)
 	}
@@ -119,7 +122,8 @@ ports, use --http, --admin and --host.
 With authentication on, set DUNLIN_USER, DUNLIN_PASSWORD, and DUNLIN_CA to a file
 with the output of "dunlin ca". An address without a scheme then uses TLS.
 
-The exit code is 0 on success, 1 on failure, and 2 for a wrong command line.`,
+The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 if
+--if-match or --if-none-match does not hold.`,
 		SilenceErrors: true,
 		SilenceUsage:  true,
 		Version:       version,

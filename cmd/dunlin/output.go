@@ -52,12 +52,13 @@ func printFailure(out io.Writer, err error, code int) {
 	failure := struct {
 		Error    string `json:"error"`
 		ExitCode int    `json:"exit_code"`
-		Status   int    `json:"status,omitempty"` // that the node answered with
-		Field    string `json:"field,omitempty"`  // what of the request is wrong
+		Status   int    `json:"status,omitempty"`  // that the node answered with
+		Field    string `json:"field,omitempty"`   // what of the request is wrong
+		Version  string `json:"version,omitempty"` // the current one, if a condition has failed
 	}{Error: err.Error(), ExitCode: code}
 	var p *client.Problem
 	if errors.As(err, &p) {
-		failure.Status, failure.Field = p.Status, p.Field
+		failure.Status, failure.Field, failure.Version = p.Status, p.Field, p.Version
 	}
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)

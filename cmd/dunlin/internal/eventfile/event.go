@@ -26,7 +26,11 @@ func (s *Source) plainEvent(text []byte) ([]byte, error) {
 	if repaired || s.replacedByDecoder(text) {
 		s.countRepair()
 	}
-	return s.encode(&event.Event{HasID: true, ID: s.o.NewID(time.Now()), Data: event.AppendString(nil, text)}), nil
+	ev := event.Event{HasID: s.o.NewID != nil, Data: event.AppendString(nil, text)}
+	if ev.HasID {
+		ev.ID = s.o.NewID(time.Now())
+	}
+	return s.encode(&ev), nil
 }
 
 func (s *Source) replacedByDecoder(text []byte) bool {
@@ -100,6 +104,8 @@ func (s *Source) identify(ev *event.Event, text []byte) error {
 	switch {
 	case ev.HasID || ev.HasKey:
 		return s.claimID(ev)
+	case s.o.NewID == nil:
+		return nil
 	case s.o.Key == "" && ev.HasTime:
 		ev.ID = s.o.NewID(ev.Time)
 	case s.o.Key == "":
