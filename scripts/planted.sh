@@ -198,7 +198,7 @@ scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'
 
-scenario=TestInvariants package=./coordinator/internal/fanout
+scenario=TestScripts package=./coordinator/internal/fanout
 plant 'fan-out: a spare sends a digest before the data has come' coordinator/internal/fanout/fanout.go '' \
   's/if s.tracker.Acks&^s.digest != 0 {/if s.tracker.Acks != 0 {/'
 

@@ -164,6 +164,11 @@ func TestInvariants(t *testing.T) {
 				asked[r.Node] = asked[r.Node].Or(ranges)
 				inFlight = append(inFlight, r.ID)
 			}
+			for _, s := range m.Sets() {
+				if s.tracker.Acks&^s.digest == 0 && s.Quorum.Reached(s.digest&^s.tracker.Failed) {
+					t.Fatalf("digests alone could be a quorum: %+v", s)
+				}
+			}
 			if len(inFlight) == 0 {
 				t.Fatal("the machine waits for nothing")
 			}
