@@ -81,6 +81,8 @@ type Env struct {
 	TableMetrics *tablemetrics.Set
 	// Samples receives the timing of some requests. Nil: none are sampled.
 	Samples sampling.Recorder
+	// Increment calls replica.Replica.Increment on a node, this one included. Nil: counters cannot be written.
+	Increment func(ctx context.Context, to ring.NodeID, g *wire.Group) (entries []byte, err error)
 }
 
 // validate names the first missing field.

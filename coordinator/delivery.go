@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // delivery is a write batch: the rows of one or more writes, cut into groups by table and replica
@@ -207,6 +208,8 @@ func (d *delivery) send() {
 		for tag, member := range g.members {
 			id := r.Member(member).ID
 			switch {
+			case d.members[member] > 0 && id == d.terms.storedOn:
+				g.Done(uint32(tag), wire.Verdict{})
 			case d.members[member] > 0 && d.windows != nil:
 				d.windows[member].add(&transfer{group: g, tag: uint32(tag), request: g.wire, deadline: d.replicaDeadline()})
 			case d.members[member] > 0:

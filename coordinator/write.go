@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/bulk"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -62,6 +63,7 @@ type Write struct {
 	place           hlc.Timestamp // the ingest time of what it appends
 	tries           int           // that have failed before, for whatever reason
 	queued          bool          // it waited for admission
+	internal        bool          // it is part of another write, which counts in the metrics
 	start, deadline time.Time
 
 	rows   []row
@@ -91,6 +93,8 @@ type terms struct {
 	whole   bool
 	retried bool   // they were sent before: by an older catalog, or to the batch log
 	batch   uint64 // the id of a batch that a batchlog replica replays: it shares no group, or a fence could refuse it with an older one
+
+	storedOn ring.NodeID // a replica that has the rows already, and counts as having acknowledged them
 }
 
 // row locates one row in Write.added and among the groups.
@@ -192,7 +196,7 @@ func (c *Coordinator) takeWrite() *Write {
 		w = &Write{c: c, sent: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 	}
 	w.users.Store(1)
-	w.queued = false
+	w.queued, w.internal = false, false
 	return w
 }
 
@@ -329,7 +333,7 @@ func (w *Write) send(ctx context.Context) {
 	w.delivery.Answered()
 	w.delivery, w.groups = nil, w.groups[:0]
 	w.retry(ctx, &stale)
-	if w.tries == 0 {
+	if w.tries == 0 && !w.internal {
 		w.observe()
 	}
 }

@@ -58,6 +58,12 @@ func (r *Replica) applyIf(guard func(*storage.Batch) bool, from ring.NodeID, g w
 	}
 	a.from, a.group, a.deadline, a.sink, a.tag = from, g, deadline, sink, tag
 	a.guard = guard
+	a.submit()
+}
+
+// submit starts the group now, or once this node has its version of the catalog.
+func (a *apply) submit() {
+	r, g := a.r, &a.group
 	if v := r.adopted.Load(); v == nil || g.Version > v.Version.Number {
 		r.startLater(a)
 	} else {

@@ -23,6 +23,8 @@
 //     the batch of its first row there on. Entries may outlive the rows.
 //   - A vote on a conditional write is on disk before anybody hears of it. A range that has lost
 //     data to damage does not vote until all other replicas have verified it.
+//   - A shard of a counter is changed by one replica alone, and only while that has its last
+//     total: see shardIDs.
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read

@@ -34,6 +34,7 @@ type metrics struct {
 	changes       prometheus.Observer
 	readRows      prometheus.Counter
 	lookedRows    prometheus.Counter
+	increments    prometheus.Counter
 }
 
 func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics, error) {
@@ -52,6 +53,7 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics
 		corrupt:       counter("corrupt_reads_total", "Reads and listings that this replica refused because they found corrupt data."),
 		readRows:      counter("read_rows_total", "Live rows that reads found on this replica."),
 		lookedRows:    counter("looked_rows_total", "Rows, tombstones and time windows that reads and listings examined on this replica."),
+		increments:    counter("counter_updates_total", "Counter updates that this replica has led, one for each partition of a statement or batch."),
 		entries:       counter("name_entries_total", "Entries written to the partition directory, which serves listings of streams, including duplicates."),
 		staleEntries:  counter("stale_name_entries_total", "Entries removed from the partition directory because the partition has no data left in that time window."),
 	}
@@ -86,7 +88,7 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics
 	}, []string{"op"})
 	for _, c := range []prometheus.Collector{
 		m.appliedRows, m.appliedBytes, m.retiredRows, m.lateRows, m.droppedTables, m.purgedKeys, m.purgedBytes, m.fence, m.quarantined, m.catchUps, m.corrupt, m.readRows, m.lookedRows, m.entries, m.staleEntries, refused, m.refusedReads, m.version, duration,
-		m.abstaining, pending,
+		m.abstaining, pending, m.increments,
 	} {
 		if err := r.Register(c); err != nil {
 			return nil, err

@@ -92,6 +92,9 @@ const purgeAtOnce = 64
 // each is read again where nothing else can write it. The error may be
 // storage.ErrCorrupt.
 func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte, form record.PurgeForm) (all record.Purged, err error) {
+	if form.Deleted > 0 { // the rows are in a gap, and not known to be deleted
+		r.shardIDs.forget(id)
+	}
 	for len(keys) > 0 {
 		some := keys[:together(keys)]
 		keys = keys[len(some):]

@@ -92,6 +92,7 @@ type Replica struct {
 	quarantine  *quarantine
 	abstentions abstentions
 	pending     pendingSet
+	shardIDs    shardIDs
 }
 
 // committer is the state of one of storage's committers.
@@ -139,6 +140,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 	if err := errors.Join(r.loadFence(), r.loadQuarantine(), r.loadAbstentions(), r.loadNames()); err != nil {
 		return nil, fmt.Errorf("replica: load the fence, the quarantine and the directory: %w", err)
 	}
+	if err := r.loadShardIDs(); err != nil {
+		return nil, fmt.Errorf("replica: load the ids of counter shards: %w", err)
+	}
 	if env.Clock != nil {
 		if err := r.closeTo(r.ctx, env.Clock.Ceiling()); err != nil {
 			return nil, err
@@ -169,4 +173,7 @@ func (r *Replica) Close() {
 	r.mu.Unlock()
 	r.cancel()
 	r.waiting.Wait()
+	if err := r.saveShardIDs(); err != nil {
+		r.env.Logger.Info("counters will get new shards after the next start", "error", err)
+	}
 }

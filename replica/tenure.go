@@ -262,6 +262,7 @@ func (r *Replica) disownLeaves(ctx context.Context, id token.RangeID, leaves []r
 	c := r.engine.CommitterOf(id)
 	err = r.stage(ctx, c, func(b *storage.Batch, m *marks) {
 		r.committers[c].tallies.forget(b, id)
+		r.shardIDs.forget(id)
 		for i, l := range leaves {
 			m.addGarbage(b, m.set(l), l.Range)
 			m.touch(b, m.set(l), l.Range)

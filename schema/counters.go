@@ -14,7 +14,7 @@ func (t *Table) HasCounters() bool {
 }
 
 func (t *Table) validateCounters() error {
-	if !t.HasCounters() {
+	if !slices.ContainsFunc(t.Columns, func(c Column) bool { return c.Type.Has(types.KindCounter) }) {
 		return nil
 	}
 	for _, c := range t.Columns {

@@ -455,3 +455,29 @@ plant 'runs: a pack has rows of two ranges' internal/runs/piece.go '' \
 scenario=TestRemnantsHaveOldPacks
 plant 'runs: erasure misses a pack that has changed its key' internal/runs/inspect.go '' \
   's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'
+
+scenario=TestIncrementIsRepeatedOnlyIfNothingWasDone package=./coordinator
+plant 'counters: an increment without a response goes to the next replica' coordinator/leader.go '' \
+  's/^\treturn v.DiskFull()/\treturn true/'
+
+scenario=TestIncrementFailsAsATimeoutOnceItIsLed
+plant 'counters: a counted increment is reported as refused' coordinator/counters.go '' \
+  's/^\tif isTimeout(cause) {/\tif true {/'
+
+scenario=TestShardsEndWithTheirRows package=./replica
+plant 'counters: a shard id outlives its rows' replica/tenure.go '' \
+  '/r.shardIDs.forget(id)/d'
+
+plant 'counters: a replica leads in a damaged span' replica/increment.go '' \
+  's/^\tif inc.inGap(key) {/\tif false {/'
+
+scenario=TestShardsOutliveOnlyCleanStops
+plant 'counters: a shard id outlives a crash' replica/shardids.go '' \
+  's/meta.Set(shardIDsKey, nil)/meta.Set(shardIDsKey, stored)/'
+
+plant 'counters: shard ids are saved before their totals' replica/shardids.go '' \
+  's/{ b.Sync() }/{}/'
+
+scenario=TestShardsCountOnce
+plant 'counters: each increment stamps its shard' replica/increment.go '' \
+  's/Timestamp: began, Value/Timestamp: max(began, amount.Timestamp), Value/'

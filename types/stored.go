@@ -33,9 +33,6 @@ func (t *Type) validate(depth int, left *int) error {
 		if err := p.validate(depth-1, left); err != nil {
 			return err
 		}
-		if p.Kind == KindCounter {
-			return fmt.Errorf("a %s cannot contain counters", t.Kind)
-		}
 	}
 	return nil
 }

@@ -44,6 +44,9 @@ func alterOptions(s schema.Schema, t schema.Table, all []parse.Property) (schema
 	if err := setOptions(&t, all); err != nil {
 		return s, err
 	}
+	if err := checkCounters(&t); err != nil {
+		return s, err
+	}
 	return schema.SetTable(t.Keyspace, t.Name, schema.Settings{
 		Retention: new(t.Retention.Duration()), Sloppy: &t.Sloppy, ReadRepair: &t.ReadRepair, DefaultTTL: &t.DefaultTTL, Options: t.Options,
 	})(s)
@@ -57,12 +60,15 @@ func added(t schema.Table, stmt *parse.AlterTable, known UserTypes) ([]schema.Co
 		case err != nil:
 			return nil, err
 		case t.ColumnNamed(c.Name) == nil:
+			if err := checkAddedCounter(&t, c); err != nil {
+				return nil, err
+			}
 			t.Columns = append(t.Columns, c)
 		case !stmt.IfColumn:
 			return nil, wire.Invalidf("Column with name '%s' already exists", c.Name)
 		}
 	}
-	return t.Columns[old:], checkColumns(&t)
+	return t.Columns[old:], cmp.Or(checkColumns(&t), checkCounters(&t))
 }
 
 func dropped(t *schema.Table, stmt *parse.AlterTable) (names []string, err error) {

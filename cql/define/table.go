@@ -63,8 +63,10 @@ func Table(stmt *parse.CreateTable, keyspace string, known UserTypes) (t schema.
 	if err := checkColumns(&t); err != nil {
 		return t, err
 	}
-	err = setOptions(&t, stmt.Properties)
-	return t, err
+	if err := setOptions(&t, stmt.Properties); err != nil {
+		return t, err
+	}
+	return t, checkCounters(&t)
 }
 
 func column(def parse.ColumnDef, keyspace string, known UserTypes) (c schema.Column, err error) {
@@ -132,6 +134,8 @@ func checkColumns(t *schema.Table) error {
 			return wire.Invalidf("Invalid non-frozen collection type %s for PRIMARY KEY column '%s'", c.Type, c.Name)
 		case c.IsKey() && cells:
 			return wire.Invalidf(`Invalid non-frozen user-defined type "%s.%s" for PRIMARY KEY column '%s'`, c.Type.Keyspace, c.Type.Name, c.Name)
+		case c.IsKey() && isCounter(c.Type):
+			return wire.Invalidf("counter type is not supported for PRIMARY KEY column '%s'", c.Name)
 		case c.IsKey() && c.Type.Has(types.KindDuration):
 			return wire.Invalidf("duration type is not supported for PRIMARY KEY column '%s'", c.Name)
 		case c.Role == schema.Static && !clustered:

@@ -40,6 +40,10 @@ func (r resolver) resolve(w *parse.Type, frozen bool) (*types.Type, error) {
 		switch {
 		case err != nil:
 			return nil, err
+		case isCounter(t) && w.Name == "tuple":
+			return nil, wire.Invalidf("Counters are not allowed inside tuples")
+		case isCounter(t) && w.Name != "frozen":
+			return nil, wire.Invalidf("Counters are not allowed inside collections: %s", w)
 		case !frozen && t.MultiCell() && t.IsCollection():
 			return nil, wire.Invalidf("Non-frozen collections are not allowed inside collections: %s", w)
 		case !frozen && t.MultiCell():

@@ -46,6 +46,9 @@ func fieldType(written *parse.Type, keyspace string, known UserTypes) (*types.Ty
 	if written.User {
 		return nil, wire.Invalidf("A user type cannot contain non-frozen UDTs")
 	}
+	if written.Name == "counter" {
+		return nil, wire.Invalidf("A user type cannot contain counters")
+	}
 	return Type(written, keyspace, known)
 }
 

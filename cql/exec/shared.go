@@ -27,7 +27,10 @@ func (e *Executor) blind(r *wire.Request, v *schema.View) (b bound, ok bool) {
 		return b, false
 	}
 	b.planned, b.values = b.last.Load(), r.Values
-	return b, b.version == v.Version && !b.Batch && !b.Conditional && len(b.Writes) == 1 && !b.Writes[0].Reads && len(b.values) == b.markers
+	if b.version != v.Version || b.Batch || b.Conditional || len(b.Writes) != 1 {
+		return b, false
+	}
+	return b, !b.Writes[0].Reads && !b.Writes[0].Counters && len(b.values) == b.markers
 }
 
 // errAlone says that a request needs a write of its own.

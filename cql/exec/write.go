@@ -24,9 +24,7 @@ import (
 const manyPartitions = 10 // a batch over more is warned of
 
 func (c *call) batch() (wire.Result, error) {
-	if c.kind = kindBatch; c.request.BatchKind == wire.BatchCounter {
-		return nil, wire.Invalidf("Counter batches are not supported yet")
-	}
+	c.kind = kindBatch
 	all, weight := make([]bound, len(c.request.Batch)), 0
 	for i := range all {
 		var err error
@@ -46,6 +44,9 @@ func (c *call) batch() (wire.Result, error) {
 			return nil, err
 		}
 	}
+	if err := checkCounterBatch(c.request.BatchKind, all); err != nil {
+		return nil, err
+	}
 	return c.mutate(all, c.request.BatchKind == wire.BatchLogged)
 }
 
@@ -53,6 +54,9 @@ func (c *call) batch() (wire.Result, error) {
 func (c *call) mutate(all []bound, logged bool) (wire.Result, error) {
 	if slices.ContainsFunc(all, func(b bound) bool { return b.Conditional }) {
 		return c.writeIf(all)
+	}
+	if first := firstWrite(all); first != nil && first.Counters {
+		return nil, c.writeCounters(all, first)
 	}
 	return nil, c.write(all, logged)
 }

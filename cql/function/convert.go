@@ -14,6 +14,7 @@ func (r registry) addConversions() {
 		}
 	}
 	r.addBlobs("varchar", types.Text)
+	r.addBlobs("counter", types.Counter)
 	r.addGeneric("to_json", "any", func(t *types.Type) *Function {
 		return &Function{Args: []*types.Type{t}, Returns: types.Text, Call: func(_ *Env, v [][]byte) ([]byte, error) {
 			if text := t.AppendJSON(nil, v[0]); len(text) <= types.TextMax {
@@ -47,6 +48,8 @@ func Cast(from, to *types.Type) *Function {
 	switch {
 	case from.Equal(to):
 		call = func(v []byte) ([]byte, error) { return v, nil }
+	case to.Kind == types.KindCounter:
+		return nil
 	case from.Kind == types.KindTimestamp && (to.Kind == types.KindBigint || to.Kind == types.KindVarint):
 		call = func(v []byte) ([]byte, error) { return convert(types.Bigint, to, v) }
 	case from.IsNumber() && to.IsNumber():
@@ -89,7 +92,7 @@ func convert(from, to *types.Type, v []byte) ([]byte, error) {
 // fromFloat makes a number of a fixed size.
 func fromFloat(to *types.Type, f float64) []byte {
 	most := int64(math.MaxInt32) // smaller integers are cut from an int
-	if to.Kind == types.KindBigint {
+	if to.Kind == types.KindBigint || to.Kind == types.KindCounter {
 		most = math.MaxInt64
 	}
 	switch {

@@ -6,7 +6,7 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-var numbers = []*types.Type{types.Tinyint, types.Smallint, types.Int, types.Bigint, types.Float, types.Double, types.Varint, types.Decimal}
+var numbers = []*types.Type{types.Tinyint, types.Smallint, types.Int, types.Bigint, types.Float, types.Double, types.Varint, types.Decimal, types.Counter}
 
 func (r registry) addMath() {
 	for _, t := range numbers {

@@ -73,6 +73,9 @@ func wider(a, b *types.Type) *types.Type {
 	if isBig(b) || !isBig(a) && b.Size() > a.Size() {
 		t = b
 	}
+	if t.Kind == types.KindCounter {
+		t = types.Bigint
+	}
 	switch {
 	case a.IsInteger() && b.IsInteger():
 		return t

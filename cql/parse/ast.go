@@ -131,6 +131,7 @@ type Delete struct {
 type Batch struct {
 	isStatement
 	Unlogged   bool
+	Counter    bool
 	Using      Using
 	Statements []Statement // *Insert, *Update, *Delete
 }

@@ -229,7 +229,7 @@ func (p *parser) createType() *CreateType {
 		s.Type.Keyspace = p.name()
 		p.next()
 	}
-	if p.tok.isNativeType() || p.tok.is("COUNTER") {
+	if p.tok.isNativeType() {
 		p.noneOf("a name that is not a built-in CQL type")
 	}
 	s.Type.Name = p.name()

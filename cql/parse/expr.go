@@ -260,7 +260,7 @@ func (p *parser) call() Expr {
 		p.expect("CAST", "(")
 		c := &Cast{Pos: at, Expr: p.expr()}
 		p.expect("AS")
-		if p.lacks(counters, "COUNTER"); !p.tok.isNativeType() {
+		if !p.tok.isNativeType() {
 			p.noneOf("a native type")
 		}
 		c.Type = p.typ()
@@ -300,7 +300,7 @@ func (p *parser) typ() *Type {
 	case next.is("<"):
 		return p.composedType()
 	case !next.is("."):
-		if p.lacks(counters, "COUNTER"); p.tok.isNativeType() {
+		if p.tok.isNativeType() {
 			return &Type{Name: p.next().value()}
 		}
 	}

@@ -6,8 +6,7 @@ import "github.com/dunlindb/dunlin/cql/wire"
 type feature int
 
 const (
-	counters feature = iota
-	indexes
+	indexes feature = iota
 	likes
 	views
 	functions
@@ -28,7 +27,6 @@ var features = [...]struct {
 	later   bool   // else it is not planned
 	instead string
 }{
-	counters:         {"Counters", true, "write a row for each increment, and read their sum()"},
 	indexes:          {"Secondary indexes", true, "write a second table with that key, or use ALLOW FILTERING"},
 	likes:            {"LIKE and custom index expressions", false, "use a range for a prefix, as in c >= 'ab' AND c < 'ac'"},
 	views:            {"Materialized views", false, "use a secondary index, or write both tables in a logged batch"},

@@ -129,8 +129,8 @@ func (p *parser) condition() []Relation {
 }
 
 func (p *parser) batch() *Batch {
-	p.lacks(counters, "COUNTER")
 	s := &Batch{Unlogged: p.accept("UNLOGGED")}
+	s.Counter = !s.Unlogged && p.accept("COUNTER")
 	p.expect("BATCH")
 	s.Using = p.using()
 	for !p.accept("APPLY", "BATCH") {

@@ -136,7 +136,7 @@ func testsEquality(op parse.Op) bool {
 func (a *analysis) checkConditional(w *Write) {
 	a.plan.Conditional = true
 	switch {
-	case w.Table.HasCounters():
+	case w.Counters:
 		refuse("Conditional updates are not supported on counter tables")
 	case w.timestamp.eval != nil:
 		refuse(customTimestamp)

@@ -126,7 +126,10 @@ func (e *edit) mutateAll() {
 	}
 	for _, partition := range partitions {
 		if e.mutateHead(partition); w.rows {
-			for _, values := range clusterings {
+			for i, values := range clusterings {
+				if i > 0 && w.Counters { // as in Cassandra, a static counter is incremented with each row
+					e.mutateHead(partition)
+				}
 				e.mutateRow(partition, e.appendSuffix(nil, &w.Table.Shape, values))
 			}
 		}

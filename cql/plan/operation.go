@@ -58,6 +58,8 @@ func (a *analysis) assignment(w *Write, c *schema.Column, s parse.Assignment) (_
 	}
 	b, _ := s.Value.(*parse.Binary)
 	switch {
+	case w.Counters && (b == nil || !isColumn(b.Right)):
+		return a.increment(c, s), false
 	case b == nil || !isColumn(b.Left) && !isColumn(b.Right):
 		return set(c, a.term(s.Value, into(c))), true
 	case isColumn(b.Right) && c.Type.Kind != types.KindList:

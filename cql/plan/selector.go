@@ -159,8 +159,11 @@ func (a *analysis) ofCells(c *parse.Call) term {
 	}
 	cells, many := a.cells(c.Args[0], c.Name)
 	t, of := types.Bigint, func(_ *Run, c *record.Cell) []byte { return types.FromInt64(types.Bigint, c.Timestamp) }
-	if c.Name == "ttl" {
+	switch {
+	case c.Name == "ttl":
 		t, of = types.Int, timeToLive
+	case a.base(c.Args[0]).Type.Kind == types.KindCounter:
+		of = lastIncrement
 	}
 	if many = many && c.Name != "maxwritetime"; many {
 		t = types.ListOf(t)

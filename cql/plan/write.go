@@ -28,6 +28,8 @@ type Write struct {
 	Reads bool
 	// StampedHere says that no client decides its timestamp.
 	StampedHere bool
+	// Counters says that its table has counters. The cells of an UPDATE are then amounts to add.
+	Counters bool
 
 	where                *where
 	ifClause             ifClause
@@ -38,7 +40,7 @@ type Write struct {
 }
 
 func (a *analysis) batch(b *parse.Batch) {
-	a.plan.Batch, a.plan.Logged = true, !b.Unlogged
+	a.plan.Batch, a.plan.Logged = true, !b.Unlogged && !b.Counter
 	if b.Using.TTL != nil {
 		refuse("Global TTL on the BATCH statement is not supported.")
 	}
@@ -49,6 +51,7 @@ func (a *analysis) batch(b *parse.Batch) {
 	if a.plan.Conditional {
 		a.checkConditionalBatch(b)
 	}
+	checkCounterBatch(b, a.plan.Writes)
 	if b.Using.Timestamp == nil {
 		return
 	}
@@ -93,8 +96,12 @@ func (a *analysis) begin(verb Verb, table parse.Name, using parse.Using) *Write 
 	if a.open(table); system.IsKeyspace(a.table.Keyspace) {
 		check(wire.Unauthorizedf("%s keyspace is not user-modifiable.", a.table.Keyspace))
 	}
+	counters := a.table.HasCounters()
+	if counters {
+		checkCounterWrite(verb, using)
+	}
 	return &Write{
-		Verb: verb, Table: a.table, StampedHere: a.table.AppendOnly || a.view.Keyspace(a.table.Keyspace).StampHere,
+		Verb: verb, Table: a.table, Counters: counters, StampedHere: counters || a.table.AppendOnly || a.view.Keyspace(a.table.Keyspace).StampHere,
 		timestamp: a.term(using.Timestamp, receiver{"[timestamp]", types.Bigint}), ttl: a.term(using.TTL, receiver{"[ttl]", types.Int}),
 	}
 }

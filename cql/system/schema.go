@@ -50,7 +50,7 @@ func (q *query) tables(context.Context) error {
 	for _, t := range tablesOf(q.view, q.lists) {
 		row := []any{t.Keyspace, t.Name}
 		if !virtual(t.Keyspace) {
-			row = append(row, q.view.TableUUID(t.Table), []string{"compound"}, "0", "0")
+			row = append(row, q.view.TableUUID(t.Table), flags(t), "0", "0")
 		}
 		options := define.Options(t.Table)
 		for _, c := range q.table.Columns[len(row):] {
@@ -59,6 +59,13 @@ func (q *query) tables(context.Context) error {
 		q.add(row...)
 	}
 	return nil
+}
+
+func flags(t *schema.TableView) []string {
+	if t.HasCounters() {
+		return []string{"compound", "counter"}
+	}
+	return []string{"compound"}
 }
 
 func (q *query) columns(context.Context) error {

@@ -52,6 +52,12 @@ func (c *Converter) ToRecord(row *Row) (*Record, error) {
 		if column == nil && from.Column != record.PlaceColumn {
 			continue
 		}
+		if isCounter(column) {
+			if i == 0 || row.Cells[i-1].Column != from.Column {
+				r.Cells = append(r.Cells, exportCounter(row.CellsOf(from.Column)))
+			}
+			continue
+		}
 		cell, err := c.exportCell(column, from)
 		if err != nil {
 			return nil, err
@@ -170,6 +176,8 @@ func (c *Converter) joinKey(row *Row, r *Record) (err error) {
 func (c *Converter) importCell(column *schema.Column, from *Cell) record.Cell {
 	start := len(c.paths)
 	switch {
+	case isCounter(column):
+		return importCounter(from)
 	case column == nil:
 		c.paths = binary.BigEndian.AppendUint64(c.paths, uint64(from.Ingested))
 	case from.Element != nil && hasKeys(column.Type):
@@ -191,6 +199,8 @@ func checkCell(column *schema.Column, cell *Cell, static bool) error {
 		return errors.New("the cell is in the wrong kind of row")
 	case t.MultiCell() != (cell.Element != nil):
 		return fmt.Errorf("the cell does not fit the type %s", t)
+	case isCounter(column) && (len(cell.Value) != t.Size() || cell.TTL > 0 || cell.Timestamp < 0):
+		return errors.New("a counter has eight bytes, no TTL and no negative timestamp")
 	case !t.MultiCell():
 		return t.Check(cell.Value)
 	case t.Kind == types.KindSet:

@@ -20,6 +20,7 @@ const (
 	NothingBack   = "nothing deleted or expired comes back"
 	HintsDrained  = "hints are replayed by themselves"
 	AllOrNothing  = "all of a logged batch is applied in the end, or nothing"
+	CountedOnce   = "no increment is counted twice"
 	Listed        = "every stream with events is listed, and no other"
 	Followed      = "what followers are told to be complete is"
 	LayoutsAgree  = "versions of the catalog form one chain, and no range has too few replicas"

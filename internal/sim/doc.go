@@ -22,6 +22,8 @@
 //     told, also those that are acknowledged later;
 //   - all of a logged batch of CQL is there or nothing, and its event was followed, whatever
 //     timestamp its driver gave it;
+//   - an increment is counted once if it was acknowledged, at most once if it timed out, and
+//     never if it was refused or deleted;
 //   - with two datacenters, what a majority in one has acknowledged or shown, each later
 //     majority in it shows; so does every one after each_quorum;
 //   - replicas become equal by themselves, at the larger of their horizons, and

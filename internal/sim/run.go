@@ -82,6 +82,7 @@ type Report struct {
 	Plan       []Fault
 	Ops        [6][3]int // by OpKind and Result
 	Batches    [3]int    // by Result
+	Increments [3]int    // by Result
 	Boots      int
 	Fatals     int
 	Lossy      int           // crashes that lost something that was written to a log
@@ -116,6 +117,7 @@ func (r Report) String() string {
 	for k, n := range r.Ops {
 		s += fmt.Sprintf("  %-6s %6d ok %6d refused %6d unknown\n", OpKind(k), n[OK], n[Refused], n[Unknown])
 	}
+	s += fmt.Sprintf("  count  %6d ok %6d refused %6d unknown\n", r.Increments[OK], r.Increments[Refused], r.Increments[Unknown])
 	return s + fmt.Sprintf("  batch  %6d ok %6d refused %6d unknown\n", r.Batches[OK], r.Batches[Refused], r.Batches[Unknown])
 }
 
@@ -151,7 +153,7 @@ func Run(o Options) Report {
 	operator := &mover{c: c, rand: rand.New(rand.NewPCG(o.Seed, 0x0b5e55ed)), losses: o.Losses, apart: o.Apart}
 	clients := c.newClients(&o, rots)
 	own := clients[o.Clients]
-	tail, batches := newFollower(c, &o), newBatcher(c, &o, w.losses)
+	tail, batches, counters := newFollower(c, &o), newBatcher(c, &o, w.losses), newIncrementer(c, &o, w.losses)
 	beating := c.heartbeat(o.Beat)
 
 	c.each(c.Start)
@@ -163,9 +165,11 @@ func Run(o Options) Report {
 			w.retain = c.keepEvents(o.Length / 2)
 		}
 		batches.prepare()
+		counters.prepare()
 		c.load(w, clients[:o.Clients], r.Plan, func(ctx context.Context) {
 			defer tail.start(ctx)()
 			defer batches.start(ctx)()
+			defer counters.start(ctx)()
 			defer o.startBeside(ctx, w)()
 			if o.Spare > 0 {
 				operator.run(ctx)
@@ -181,6 +185,7 @@ func Run(o Options) Report {
 			}
 			w.finish(context.Background(), o.Clients, own)
 			batches.finish(&r, tail)
+			counters.finish(&r)
 			o.runFinally(w)
 		}
 	}
@@ -199,12 +204,16 @@ func Run(o Options) Report {
 	if n := c.counts[conflicts]; n > 0 {
 		r.Violations = append(r.Violations, Violation{LayoutsAgree, "catalog", fmt.Sprint(n, " documents contradicted others")})
 	}
-	ops := w.history.Ops()
+	r.judge(w.history.Ops(), tail)
+	return r
+}
+
+// judge counts and checks the operations of a run.
+func (r *Report) judge(ops []Op, tail *follower) {
 	for _, op := range ops {
 		r.Ops[op.Kind][op.Result]++
 	}
 	r.Violations = append(append(r.Violations, Check(ops)...), tail.check(ops)...)
-	return r
 }
 
 // count adds what has happened to machines.

@@ -1,0 +1,217 @@
+package coordinator
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+const (
+	// incrementBytesMax limits the increments of one partition in one write, about 5,000 rows.
+	// The leader's committer reads each of them while its other writes wait.
+	incrementBytesMax = 256 << 10
+	// partitionsAtOnce is how many partitions of a write are incremented side by side.
+	partitionsAtOnce = 16
+	// deletionWaitMax is how long a deletion of counters waits for more replicas than its level needs.
+	deletionWaitMax = time.Second
+)
+
+// CommitCounters is Commit for a write to tables with counters (ADR 69). Each of its rows either
+// only deletes, or has cells whose values are amounts to add, as eight big-endian bytes.
+//
+// The increments of one partition are applied together, and at most once. Deletions follow the
+// increments, and so delete them too.
+//
+// After a *quorum.TimeoutError any part of the write may be applied, and to repeat it may count
+// twice. After any other error nothing is: those of Commit and of its result, and *TooLargeError.
+func (c *Coordinator) CommitCounters(ctx context.Context, w *Write) error {
+	if len(w.rows) == 0 {
+		return nil
+	}
+	updates, deletions, err := w.splitCounters()
+	if err == nil {
+		err = w.available()
+	}
+	if err != nil {
+		return w.refuse(err)
+	}
+	err = w.incrementAll(ctx, updates)
+	if err == nil && len(deletions) > 0 {
+		err = w.deleteCounters(ctx, deletions)
+		if err != nil && len(updates) > 0 {
+			err = mayBeApplied(err)
+		}
+	}
+	w.result.groups = append(w.result.groups, GroupResult{Err: err}) // all rows are in group 0
+	w.observe()
+	return err
+}
+
+// counterUpdate is the increments of one partition.
+type counterUpdate struct {
+	first   *row
+	request wire.Group
+}
+
+// splitCounters divides a write into the increments of each partition, and the entries that delete.
+func (w *Write) splitCounters() (updates []counterUpdate, deletions []byte, err error) {
+	numbers := map[string]int{} // of the updates, by the key of their partition's header
+	for i := range w.rows {
+		r := &w.rows[i]
+		entry := w.added[r.start:r.end]
+		if r.home.frees() {
+			deletions = append(deletions, entry...)
+			continue
+		}
+		k, err := record.ParseKey(w.added[r.key[0]:r.key[1]])
+		if err != nil {
+			return nil, nil, fmt.Errorf("coordinator: increment: %w", err)
+		}
+		header := string((&record.Shape{Table: k.Table}).AppendHeadKey(nil, k.Token, k.Partition))
+		n, known := numbers[header]
+		if !known {
+			n = len(updates)
+			numbers[header] = n
+			updates = append(updates, counterUpdate{first: r, request: wire.Group{Born: w.born}})
+		}
+		request := &updates[n].request
+		request.Entries = append(request.Entries, entry...)
+		request.Count++
+		if len(request.Entries) > incrementBytesMax {
+			return nil, nil, &TooLargeError{What: "counter update", Bytes: len(request.Entries), Max: incrementBytesMax}
+		}
+	}
+	return updates, deletions, nil
+}
+
+// incrementAll applies the updates of some partitions, each by itself.
+func (w *Write) incrementAll(ctx context.Context, updates []counterUpdate) error {
+	if len(updates) == 1 {
+		return w.increment(ctx, &updates[0])
+	}
+	errs := make([]error, len(updates))
+	var running errgroup.Group
+	running.SetLimit(partitionsAtOnce)
+	for i := range updates {
+		running.Go(func() error {
+			errs[i] = w.increment(ctx, &updates[i])
+			return errs[i]
+		})
+	}
+	err := running.Wait()
+	applied := func(err error) bool { return err == nil || isTimeout(err) }
+	if err != nil && slices.ContainsFunc(errs, applied) {
+		return mayBeApplied(err)
+	}
+	return err
+}
+
+// increment applies the update of one partition in two steps:
+//
+//  1. One replica, the leader, adds the amounts to its own shards. This must not be repeated.
+//  2. The new shards go to the other replicas as an ordinary write. This may be, by hints and repair.
+//
+// The write is admitted before the first step, because a refusal says that nothing was done. It
+// keeps the accept time from before the leader's read, so the write fence stops a total that is
+// delayed until the tombstone which hides it is gone (ADR 27).
+func (w *Write) increment(ctx context.Context, u *counterUpdate) error {
+	admission, admitted := w.c.admission, int64(len(u.request.Entries))
+	if _, err := admission.AwaitWrite(ctx, admitted, w.start, w.deadline); err != nil {
+		return err
+	}
+	shards, err := w.lead(ctx, u)
+	if err != nil {
+		admission.CancelWrite(admitted)
+		return err
+	}
+	defer shards.Release()
+	admission.ResizeWrite(admitted, int64(len(shards.added)))
+	shards.send(ctx)
+	if err := shards.result.Err(); err != nil {
+		return mayBeApplied(err)
+	}
+	return nil
+}
+
+// deleteCounters writes deletions, and waits for all replicas if all are alive. A replica that has
+// not heard of a deletion adds later increments to a deleted shard, where they are lost.
+func (w *Write) deleteCounters(ctx context.Context, entries []byte) error {
+	attempt := func(level quorum.Level, deadline time.Time) error {
+		p, err := w.part(w.terms.view, entries)
+		if err != nil {
+			return err
+		}
+		defer p.Release()
+		p.terms.level, p.terms.strict, p.deadline = level, level == quorum.All, deadline
+		if err := p.available(); err != nil {
+			return err
+		}
+		if err := p.admit(ctx); err != nil {
+			return err
+		}
+		p.send(ctx)
+		if err := p.result.Err(); err != nil {
+			return mayBeApplied(err)
+		}
+		return nil
+	}
+	if w.terms.level == quorum.All {
+		return attempt(quorum.All, w.deadline)
+	}
+	first := attempt(quorum.All, time.Now().Add(min(time.Until(w.deadline)/2, deletionWaitMax)))
+	if first == nil {
+		return nil
+	}
+	err := attempt(w.terms.level, w.deadline)
+	if err != nil && isTimeout(first) {
+		return mayBeApplied(err)
+	}
+	return err
+}
+
+// part returns a write of some entries, at least one, with the terms and times of w. It is w that
+// counts in the metrics.
+func (w *Write) part(view *schema.View, entries []byte) (*Write, error) {
+	p := w.c.takeWrite()
+	p.terms, p.internal = w.terms, true
+	p.terms.view = view
+	p.receipt, p.timestamp, p.born, p.place = false, w.timestamp, w.born, w.place
+	p.start, p.deadline = w.start, w.deadline
+	err := p.addHeld(&wire.Group{Entries: entries})
+	if err == nil && len(p.rows) == 0 {
+		err = errors.New("it has no rows")
+	}
+	if err != nil {
+		p.Release()
+		return nil, fmt.Errorf("coordinator: write counters: %w", err)
+	}
+	return p, nil
+}
+
+func isTimeout(err error) bool {
+	_, ok := errors.AsType[*quorum.TimeoutError](err)
+	return ok
+}
+
+// mayBeApplied turns any failure into a timeout. The cause is only quoted: its type may promise
+// that nothing was done, and invite a retry.
+func mayBeApplied(cause error) error {
+	if isTimeout(cause) {
+		return cause
+	}
+	timeout := &quorum.TimeoutError{Need: 1, Write: true}
+	if few, ok := errors.AsType[*quorum.UnavailableError](cause); ok {
+		timeout.Need = cmp.Or(few.Need, 1)
+	}
+	return fmt.Errorf("%w (%v)", timeout, cause)
+}

@@ -1,0 +1,78 @@
+package coordinator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// lead has one replica apply an update, and returns the write of the shards that result.
+//
+// Replicas are asked one at a time, nearest first. There is no driver, which would hedge: the next
+// replica is asked only if the last has surely done nothing.
+func (w *Write) lead(ctx context.Context, u *counterUpdate) (shards *Write, err error) {
+	c := w.c
+	if c.env.Increment == nil {
+		return nil, errors.New("coordinator: Env.Increment is not set")
+	}
+	first := execution{op: opWrite, table: w.terms.view.Table(u.first.table), start: w.start}
+	err = c.withView(ctx, first, w.deadline.Sub(w.start), func(ctx context.Context, e execution) error {
+		sets, err := e.replicaSets(&target{level: quorum.One, ranges: rangeOf(u.first.token)})
+		if err != nil {
+			return err
+		}
+		u.request.Version = e.view.ChangedAt(e.table, u.first.token.Range())
+		var refusal wire.Verdict
+		var stale staleCatalog
+		for _, replica := range sets[0].Replicas {
+			leader := e.view.Ring.Member(replica.Node).ID
+			entries, err := c.env.Increment(ctx, leader, &u.request)
+			if err == nil {
+				shards, err = w.shardsOf(leader, e.view, entries)
+				return err
+			}
+			refusal = verdictOf(err)
+			if !didNothing(refusal) && !errors.Is(err, wire.ErrNotSent) {
+				return mayBeApplied(fmt.Errorf("replica %s: %w", leader, err))
+			}
+			stale.note(leader, refusal)
+		}
+		return stale.wrap(refusedByAll(refusal, e.table.ID))
+	})
+	return shards, err
+}
+
+// shardsOf makes a write of a leader's response.
+func (w *Write) shardsOf(leader ring.NodeID, view *schema.View, entries []byte) (*Write, error) {
+	shards, err := w.part(view, entries)
+	if err != nil {
+		return nil, mayBeApplied(err)
+	}
+	shards.terms.storedOn, shards.terms.retried = leader, true
+	return shards, nil
+}
+
+// didNothing reports whether a replica's verdict on an increment proves that nothing was added.
+func didNothing(v wire.Verdict) bool {
+	switch v.Code {
+	case wire.StaleCatalog, wire.UnknownTable, wire.Overloaded, wire.Fenced, wire.Quarantined, wire.Expired:
+		return true
+	}
+	return v.DiskFull()
+}
+
+// refusedByAll is the error of an increment that no replica has led, by the last one's verdict.
+func refusedByAll(last wire.Verdict, table uint32) error {
+	switch last.Code {
+	case wire.UnknownTable:
+		return &quorum.UnknownTableError{Table: table}
+	case wire.Overloaded:
+		return &quorum.OverloadedError{Detail: last.Detail, RetryAfter: quorum.RetryAfter}
+	}
+	return &quorum.UnavailableError{Need: 1, Detail: last.Detail, DiskFull: last.DiskFull()}
+}
