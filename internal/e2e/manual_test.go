@@ -70,7 +70,7 @@ func TestTranscriptsAreCompared(t *testing.T) {
 	}
 }
 
-// TestManual runs the commands of the README, the tutorial and the backup page as they are printed,
+// TestManual runs the commands of the README and of some pages of the manual as they are printed,
 // beside the cluster of "make run". A network namespace keeps the default addresses free.
 func TestManual(t *testing.T) {
 	if testing.Short() {
@@ -79,7 +79,7 @@ func TestManual(t *testing.T) {
 	if recipe := "\n\t$(BIN) dev --sample\n"; !strings.Contains(contents("../../Makefile"), recipe) {
 		t.Fatalf("make run is not %q any more", recipe)
 	}
-	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/backup.md"} {
+	for _, page := range []string{"README.md", "docs/tutorial.md", "docs/backup.md", "docs/conditional-writes.md"} {
 		t.Run(page, func(t *testing.T) {
 			steps := slices.DeleteFunc(transcript(page), func(s transcriptStep) bool {
 				return s.command == "make run\n" || s.command == "make test\n"
