@@ -481,3 +481,11 @@ plant 'counters: shard ids are saved before their totals' replica/shardids.go ''
 scenario=TestShardsCountOnce
 plant 'counters: each increment stamps its shard' replica/increment.go '' \
   's/Timestamp: began, Value/Timestamp: max(began, amount.Timestamp), Value/'
+
+scenario=TestConditionalAppendsUnderFaults package=./internal/sim
+plant 'conditional append: a repeated request is told that it has failed' httpapi/append_if.go '' \
+  's/if out.Timestamp == 0 {/if true {/'
+
+scenario=TestConditionalAppends package=./httpapi
+plant 'conditional append: new ids follow the clock alone' httpapi/append_if.go '' \
+  's/; at.Before(earliest) {/; false {/'

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,12 @@ type chainOp struct {
 	err          error
 }
 
-func (op *chainOp) definite() bool {
+func (op chainOp) String() string {
+	const clock = "15:04:05.000"
+	return fmt.Sprintf("[%s to %s: %s after %q, then %q, %v]", op.began.Format(clock), op.ended.Format(clock), cmp.Or(op.name, "read"), op.expected, op.seen, op.err)
+}
+
+func (op chainOp) definite() bool {
 	return op.err == nil || errors.Is(op.err, goclient.ErrConditionFailed)
 }
 
@@ -109,18 +115,18 @@ func checkChain(t *testing.T, history []chainOp, stream []goclient.Event) {
 		seen, exists := position[op.seen]
 		switch {
 		case isStored && at != position[op.expected]+1:
-			t.Errorf("%+v is stored at %d, not after the version that it expected", op, at)
+			t.Errorf("%s is stored at %d, not after the version that it expected", op, at)
 		case isStored && op.err != nil && !errors.Is(op.err, goclient.ErrOutcomeUnknown):
-			t.Errorf("%+v was refused, but is stored", op)
+			t.Errorf("%s was refused, but is stored", op)
 		case !op.definite():
 		case !exists, op.name != "" && op.err == nil && at != seen:
-			t.Errorf("%+v has seen a version that is not stored", op)
+			t.Errorf("%s has seen a version that is not stored", op)
 		case op.err != nil && op.seen == op.expected:
-			t.Errorf("%+v has failed at the version that it expected", op)
+			t.Errorf("%s has failed at the version that it expected", op)
 		}
 		for _, before := range history {
 			if op.definite() && before.definite() && before.ended.Before(op.began) && seen < position[before.seen] {
-				t.Fatalf("%+v has seen less than %+v", op, before)
+				t.Fatalf("%s has seen less than %s", op, before)
 			}
 		}
 	}
