@@ -14,7 +14,8 @@ import (
 
 // cassandraConfig has the memtables, table format and compaction that Cassandra 5 recommends
 // in cassandra_latest.yaml. A commit log in batch mode syncs before it acknowledges, as Dunlin
-// does; with 128 concurrent writes, that many can share a sync.
+// does; with 128 concurrent writes, that many can share a sync. Paxos v2 needs half the round
+// trips of the default.
 const cassandraConfig = `listen_address: %[1]s
 rpc_address: %[1]s
 seed_provider: [{class_name: org.apache.cassandra.locator.SimpleSeedProvider, parameters: [{seeds: "%[2]s"}]}]
@@ -26,6 +27,8 @@ auto_bootstrap: false
 auto_snapshot: false
 commitlog_sync: batch
 concurrent_writes: 128
+concurrent_counter_writes: 128
+paxos_variant: v2
 memtable: {configurations: {default: {class_name: TrieMemtable}}}
 memtable_allocation_type: offheap_objects
 sstable: {selected_format: bti}
@@ -36,6 +39,8 @@ request_timeout: 30s
 read_request_timeout: 30s
 range_request_timeout: 30s
 write_request_timeout: 30s
+counter_write_request_timeout: 30s
+cas_contention_timeout: 30s
 `
 
 const cassandraLogging = `<configuration>

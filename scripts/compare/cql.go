@@ -32,22 +32,33 @@ func connectCQL(ctx context.Context, s *system, hosts []string) error {
 			return err
 		}
 		defer session.Close()
-		for _, statement := range cqlSchema {
-			if err := session.Query(statement).Consistency(gocql.All).ExecContext(ctx); err != nil {
-				fmt.Printf("%s is not ready: %v\n", s.name, err)
-				return err
-			}
+		err = define(ctx, session, cqlSchema)
+		if err != nil {
+			fmt.Printf("%s is not ready: %v\n", s.name, err)
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	cluster.Keyspace = "bench"
+	cluster.Keyspace, cluster.Consistency = "bench", gocql.Quorum
 	cluster.PoolConfig.HostSelectionPolicy = gocql.TokenAwareHostPolicy(gocql.RoundRobinHostPolicy(), gocql.ShuffleReplicas())
 	session, err := cluster.CreateSession()
+	s.session = session
 	s.one, s.quorum = &cqlTarget{session, gocql.One}, &cqlTarget{session, gocql.Quorum}
 	return err
+}
+
+// schemaLimit is how long a load's tables and indexes may take to become ready.
+const schemaLimit = 2 * time.Minute
+
+func define(ctx context.Context, session *gocql.Session, schema []string) error {
+	for _, statement := range schema {
+		if err := session.Query(statement).Consistency(gocql.All).ExecContext(ctx); err != nil {
+			return fmt.Errorf("%s: %w", statement, err)
+		}
+	}
+	return nil
 }
 
 type cqlTarget struct {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,9 @@ type load struct {
 	mode           bench.Mode
 	clients, batch int
 	quorum         bool // of reads
+	// statements replace the reads and writes of events. They take turns, as systems do, so that
+	// their costs can be compared.
+	statements []statement
 }
 
 // Reads come first, while all systems hold the same number of events.
@@ -48,31 +52,67 @@ func (l load) config(d time.Duration) bench.Config {
 	return c
 }
 
-// target returns nil if the system cannot take the load.
-func (l load) target(s *system) bench.Target {
-	if l.quorum {
-		return s.quorum
-	}
-	return s.one
+// contender is what has a turn in each round of a load: a system, or one statement on a system.
+type contender struct {
+	name    string
+	system  *system
+	target  bench.Target
+	prepare func(context.Context) error
 }
 
-// run warms up each system, and then gives them turns. It saves each result at once.
+// contenders leaves out the systems that cannot take the load.
+func (l load) contenders(o *options, systems []*system) (all []contender) {
+	for _, s := range systems {
+		if !s.takes(l) {
+			continue
+		}
+		for _, st := range l.statements {
+			target := &statementTarget{cqlTarget{session: s.session}, st}
+			all = append(all, contender{
+				name:    strings.TrimSuffix(s.name+", "+st.variant, ", "),
+				system:  s,
+				target:  &fairTarget{Target: target},
+				prepare: func(ctx context.Context) error { return st.prepare(ctx, s) },
+			})
+		}
+		target := s.one
+		if l.quorum {
+			target = s.quorum
+		}
+		if l.statements == nil && target != nil {
+			all = append(all, contender{s.name, s, target, func(ctx context.Context) error { return l.prepare(ctx, o, s) }})
+		}
+	}
+	return all
+}
+
+// prepare gives a system the events that the load reads.
+func (l load) prepare(ctx context.Context, o *options, s *system) error {
+	if l.mode == bench.Write || s.filled {
+		return nil
+	}
+	if err := fill(ctx, s.one, o.stored); err != nil {
+		return fmt.Errorf("fill: %w", err)
+	}
+	s.filled = true
+	return nil
+}
+
+// run warms up each contender, and then gives them turns. It saves each result at once.
 func (l load) run(ctx context.Context, o *options, systems []*system, all *report.Compared) error {
-	for round := range o.rounds + 1 {
-		fmt.Printf("== %s: %s\n", l.name, roundName(round))
-		for _, s := range systems {
-			if l.target(s) == nil {
-				continue
-			}
-			if round == 0 {
-				if err := l.warmUp(ctx, o, s); err != nil {
-					return fmt.Errorf("%s: %w", s.name, err)
-				}
-				continue
-			}
-			result, err := l.measure(ctx, s, o.each)
+	contenders := l.contenders(o, systems)
+	fmt.Printf("== %s: warming up\n", l.name)
+	for _, c := range contenders {
+		if err := l.warmUp(ctx, o, c); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
+	}
+	for round := 1; round <= o.rounds; round++ {
+		fmt.Printf("== %s: round %d\n", l.name, round)
+		for _, c := range contenders {
+			result, err := l.measure(ctx, c, o.each)
 			if err != nil {
-				return fmt.Errorf("%s: %w", s.name, err)
+				return fmt.Errorf("%s: %w", c.name, err)
 			}
 			result.Round = round
 			fmt.Println(result)
@@ -85,37 +125,27 @@ func (l load) run(ctx context.Context, o *options, systems []*system, all *repor
 	return nil
 }
 
-func roundName(round int) string {
-	if round == 0 {
-		return "warming up"
-	}
-	return fmt.Sprint("round ", round)
-}
-
-func (l load) warmUp(ctx context.Context, o *options, s *system) error {
-	if l.mode != bench.Write && !s.filled {
-		if err := fill(ctx, s.one, o.stored); err != nil {
-			return fmt.Errorf("fill: %w", err)
-		}
-		s.filled = true
+func (l load) warmUp(ctx context.Context, o *options, c contender) error {
+	if err := c.prepare(ctx); err != nil {
+		return err
 	}
 	d := min(o.each, time.Second)
-	if s.jvm {
+	if c.system.jvm {
 		d = o.warmup
 	}
-	result, err := l.measure(ctx, s, d)
-	if err == nil && s.jvm {
+	result, err := l.measure(ctx, c, d)
+	if err == nil && c.system.jvm {
 		fmt.Println(result)
 	}
 	return err
 }
 
 // measure puts the load on a system for one turn.
-func (l load) measure(ctx context.Context, s *system, d time.Duration) (report.Result, error) {
-	config := l.config(d)
+func (l load) measure(ctx context.Context, c contender, d time.Duration) (report.Result, error) {
+	s, config := c.system, l.config(d)
 	began := sync.OnceValue(s.nodes.Usage) // when the load begins, which may look for ids first
 	config.CPU = func(context.Context) (time.Duration, error) { return began().CPU, nil }
-	got, err := bench.Run(ctx, config, l.target(s), nil)
+	got, err := bench.Run(ctx, config, c.target, nil)
 	if err := cmp.Or(err, ctx.Err()); err != nil {
 		return report.Result{}, err
 	}
@@ -123,13 +153,13 @@ func (l load) measure(ctx context.Context, s *system, d time.Duration) (report.R
 		return report.Result{}, cmp.Or(s.nodes.Check(), fmt.Errorf("no request succeeded in %s: %v", d, got.Errors))
 	}
 	for kind, n := range got.Errors {
-		fmt.Printf("%s: %d requests failed: %s\n", s.name, n, kind)
+		fmt.Printf("%s: %d requests failed: %s\n", c.name, n, kind)
 	}
 	if err := s.nodes.AwaitQuiet(ctx, 30*time.Second); err != nil {
 		return report.Result{}, err
 	}
 	result := newResult(&got, s.nodes.Usage().Since(began()))
-	result.System, result.Load = s.name, l.name
+	result.System, result.Load = c.name, l.name
 	return result, nil
 }
 

@@ -45,7 +45,7 @@ func main() {
 	flag.IntVar(&o.rounds, "rounds", 3, "turns that each system has under each load")
 	flag.DurationVar(&o.each, "each", 10*time.Second, "duration of a turn")
 	flag.DurationVar(&o.warmup, "warmup", time.Minute, "how long Cassandra gets each load before it is measured")
-	flag.Int64Var(&o.stored, "stored", 600_000, "events that each system holds when it is read")
+	flag.Int64Var(&o.stored, "stored", 600_000, "events that each system holds when it is read, and rows of the larger indexed table")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx, &o)
@@ -60,6 +60,10 @@ func run(ctx context.Context, o *options) error {
 	if o.rounds < 1 || o.each <= 0 || o.warmup <= 0 || o.stored < 1 {
 		return errors.New("-rounds, -each, -warmup and -stored must be above 0")
 	}
+	chosen := slices.DeleteFunc(slices.Concat(loads, cqlLoads(int(o.stored))), func(l load) bool { return !o.loads.MatchString(l.name) })
+	if len(chosen) == 0 {
+		return fmt.Errorf("no load matches -loads %s", o.loads)
+	}
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return err
 	}
@@ -71,7 +75,7 @@ func run(ctx context.Context, o *options) error {
 	defer func() { _ = os.RemoveAll(dir) }()
 	var running []*system
 	for _, s := range systems() {
-		if !o.only.MatchString(s.name) {
+		if !o.only.MatchString(s.name) || !slices.ContainsFunc(chosen, s.takes) {
 			continue
 		}
 		defer s.stop()
@@ -81,14 +85,14 @@ func run(ctx context.Context, o *options) error {
 		running = append(running, s)
 	}
 	if len(running) == 0 {
-		return fmt.Errorf("no system matches -only %s", o.only)
+		return fmt.Errorf("no system that matches -only %s takes these loads", o.only)
 	}
 	all := &report.Compared{Machine: report.Machine(), Versions: versions(o), Each: o.each.String()}
 	if slices.ContainsFunc(running, func(s *system) bool { return s.jvm }) {
 		all.Warmup = o.warmup.String()
 	}
-	for _, l := range loads {
-		if o.loads.MatchString(l.name) && err == nil {
+	for _, l := range chosen {
+		if err == nil {
 			err = l.run(ctx, o, running, all)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
+
 	"github.com/dunlindb/dunlin/bench"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -19,11 +21,13 @@ type system struct {
 	// as it runs, so that stop finds it after a failure.
 	start func(ctx context.Context, s *system, o *options, dir string) error
 	jvm   bool
+	cql   bool // it sets session, and takes the loads that are statements
 
 	nodes servers.Group
 	// Both targets wait for two replicas when they write. They read from one, or from a
 	// majority; quorum is nil if the system cannot.
 	one, quorum bench.Target
+	session     *gocql.Session
 	filled      bool
 }
 
@@ -32,8 +36,8 @@ func systems() []*system {
 	return []*system{
 		{name: "Dunlin, HTTP", start: startDunlin(61, connectHTTP)},
 		{name: "Dunlin, Go client", start: startDunlin(62, connectClient)},
-		{name: "Dunlin, CQL", start: startDunlin(63, connectDunlinCQL)},
-		{name: "Cassandra", start: startCassandra, jvm: true},
+		{name: "Dunlin, CQL", start: startDunlin(63, connectDunlinCQL), cql: true},
+		{name: "Cassandra", start: startCassandra, jvm: true, cql: true},
 		{name: "JetStream, sync", start: startJetStream(true)},
 		{name: "JetStream, no sync", start: startJetStream(false)},
 		{name: "etcd", start: startEtcd},
@@ -64,6 +68,8 @@ func (s *system) launch(ctx context.Context, o *options, parent string) error {
 	}
 	return nil
 }
+
+func (s *system) takes(l load) bool { return s.cql || l.statements == nil }
 
 func (s *system) stop() { s.nodes.Kill() }
 

@@ -55,15 +55,21 @@ func title(text string) charts.TitleOption {
 // Render writes the table and the charts into a directory.
 func (c *Compared) Render(dir string) error {
 	err := os.WriteFile(filepath.Join(dir, "results.md"), []byte(c.Table()), 0o644)
-	for _, col := range columns {
-		if col.file == "" {
-			continue
+	panels := map[string][]panel{} // by file
+	for _, load := range c.loads() {
+		for _, col := range columns {
+			file := col.file
+			if file == "" {
+				continue
+			}
+			if strings.HasPrefix(load, CQLPrefix) {
+				file = "cql-" + file
+			}
+			panels[file] = append(panels[file], c.bars(load, col))
 		}
-		var panels []panel
-		for _, load := range c.loads() {
-			panels = append(panels, c.bars(load, col))
-		}
-		err = errors.Join(err, draw(filepath.Join(dir, col.file), 2, panels))
+	}
+	for file := range panels {
+		err = errors.Join(err, draw(filepath.Join(dir, file), 2, panels[file]))
 	}
 	return err
 }

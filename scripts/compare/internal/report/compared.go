@@ -15,13 +15,16 @@ type Compared struct {
 	Results  []Result `json:"results"`
 }
 
+// CQLPrefix begins the names of the loads that only CQL has. They get charts of their own.
+const CQLPrefix = "CQL: "
+
 // Result is what one load did to one system in one round.
 type Result struct {
 	System string `json:"system"`
 	Load   string `json:"load"`
 	Round  int    `json:"round"`
 
-	Count     int64   `json:"count"` // events that were written, or read requests
+	Count     int64   `json:"count"` // events that were written, or other requests
 	Failed    int64   `json:"failed"`
 	PerSecond float64 `json:"per_second"`
 	P50       float64 `json:"p50_ms"`
@@ -35,7 +38,7 @@ type Result struct {
 
 // String describes the result in one line.
 func (r Result) String() string {
-	return fmt.Sprintf("%-24s %8.0f/s, each %7.1f µs CPU (JIT %.1f) and %5.0f bytes written; p50 %.2f, p99 %.2f ms; %4.0f MiB, %d failed",
+	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.1f) and %5.0f bytes written; p50 %.2f, p99 %.2f ms; %4.0f MiB, %d failed",
 		r.System, r.PerSecond, r.CPU, r.JIT, r.Written, r.P50, r.P99, r.Memory, r.Failed)
 }
 
@@ -46,7 +49,7 @@ type column struct {
 }
 
 var columns = []column{
-	{"events or reads a second", "throughput.svg", "a second", func(r Result) float64 { return r.PerSecond }},
+	{"events or requests a second", "throughput.svg", "a second", func(r Result) float64 { return r.PerSecond }},
 	{"CPU of all nodes for each, µs", "cpu.svg", "CPU each, µs", func(r Result) float64 { return r.CPU }},
 	{"p50, ms", "", "", func(r Result) float64 { return r.P50 }},
 	{"p99, ms", "p99.svg", "p99, ms", func(r Result) float64 { return r.P99 }},

@@ -64,3 +64,21 @@ func TestReportComesFromTheSavedFile(t *testing.T) {
 		t.Error("there is no chart of cost against size")
 	}
 }
+
+func TestLoadsOfCQLHaveTheirOwnCharts(t *testing.T) {
+	dir := t.TempDir()
+	compared := Compared{Results: []Result{
+		{System: "etcd", Load: "Write", CPU: 1},
+		{System: "Cassandra", Load: CQLPrefix + "increment", CPU: 2},
+	}}
+	if err := compared.Render(dir); err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string][2]bool{"cpu.svg": {true, false}, "cql-cpu.svg": {false, true}, "results.md": {true, true}} {
+		text, _ := os.ReadFile(filepath.Join(dir, file))
+		got := [2]bool{strings.Contains(string(text), "etcd"), strings.Contains(string(text), "Cassandra")}
+		if got != want {
+			t.Errorf("%s shows etcd and Cassandra: %v, want %v", file, got, want)
+		}
+	}
+}
