@@ -53,6 +53,7 @@ func BringOnline(id uint32, to Naming) Change {
 		if holder != nil {
 			to.Undo.retire(&next, holder, ReasonReplace)
 		}
+		next.adoptIndexes(t)
 		if err := next.adoptTypes(t); err != nil {
 			return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

@@ -21,6 +21,7 @@ const (
 	offlineBytes  = 140
 	restoredBytes = 80
 	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
+	indexBytes    = 80
 	typeBytes     = 64 // of one that has parts
 )
 
@@ -73,6 +74,12 @@ func (s *Schema) bytes() (n size) {
 		}
 		for name, value := range t.Options {
 			n.add(0, name, value)
+		}
+		for _, x := range t.Indexes {
+			n.add(indexBytes, x.Name, x.Class)
+			for name, value := range x.Options {
+				n.add(0, name, value)
+			}
 		}
 		for i := range t.Columns {
 			c := &t.Columns[i]

@@ -56,6 +56,7 @@ type Table struct {
 	FirstID    uint32            `json:"first_id,omitempty"`    // its id before it was ever truncated; 0: it was not
 	DefaultTTL uint32            `json:"default_ttl,omitempty"` // seconds, of writes that name none; 0: for ever
 	Options    map[string]string `json:"options,omitempty"`     // of CQL, that are stored and shown and change nothing
+	Indexes    []Index           `json:"indexes,omitempty"`     // the oldest first
 
 	Offline       *Offline `json:"offline,omitempty"`        // nil: clients find it by its name
 	FirstKeyspace string   `json:"first_keyspace,omitempty"` // where its id was created; empty: it was never in another keyspace
@@ -187,7 +188,7 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateCounters} {
+	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateIndexes, t.validateCounters} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}
