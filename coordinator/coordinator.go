@@ -73,6 +73,9 @@ type Env struct {
 	MaxSkew time.Duration
 	// Hints keeps what replicas missed. Nil: nothing does.
 	Hints Hints
+	// IndexEntries counts this node's entries for the conditions of one secondary index, up to some
+	// limit. Nil: of several indexes a scan uses the first.
+	IndexEntries func(ctx context.Context, t *schema.TableView, conditions []wire.Condition) int
 	// Rand spreads reads over equally near replicas; nobody else may use it.
 	Rand       *rand.Rand
 	Logger     *slog.Logger

@@ -202,11 +202,12 @@ func (m *modelled) drawScan() ScanRequest {
 			*bound = token.Of(m.partitions[n(len(m.partitions))].key) + token.Token(n(3)-1)
 		}
 	}
-	for range n(4) - 1 {
+	for range n(4) - 1 + min(len(m.table.Indexes), 1) {
 		c := schema.Condition{Column: []uint16{colLetter, colA, colA, colTime, colStatic}[n(5)], Op: schema.GreaterOrEqual, Values: [][]byte{m.letter()}}
 		if c.Column == colTime {
 			c.Values[0] = dayValue(n(7))
 		}
+		c.Op = []schema.Op{schema.GreaterOrEqual, schema.Equal}[n(2)]
 		q.Filter = append(q.Filter, c)
 	}
 	return q
@@ -245,7 +246,9 @@ func (m *modelled) expect(q *ScanRequest) (all []shown) {
 				clustering, _ := m.table.Shape.DecodeSuffix(suffix)
 				values[colTime] = string(clustering[0])
 			}
-			fails := func(c schema.Condition) bool { return values[c.Column] < string(c.Values[0]) }
+			fails := func(c schema.Condition) bool {
+				return values[c.Column] < string(c.Values[0]) || c.Op == schema.Equal && values[c.Column] != string(c.Values[0])
+			}
 			if t := token.Of(p.key); t < q.First || t > q.Last || slices.ContainsFunc(q.Filter, fails) {
 				return
 			}
@@ -353,8 +356,37 @@ func (m *modelled) serve(c *kit.Catalog, table schema.Table) {
 	m.table = m.current().Table(table.ID)
 }
 
+// index gives a table indexes on some of the columns that scans filter by.
+func (m *modelled) index(table *schema.Table) {
+	table.Indexes = nil
+	for _, id := range []uint16{colLetter, colA, colTime, colStatic} {
+		if table.Column(id) != nil && m.random.IntN(3) > 0 {
+			table.Indexes = append(table.Indexes, schema.Index{Name: fmt.Sprint("i", id), Column: id})
+		}
+	}
+}
+
+// buildIndexes has most replicas build theirs. The others find their candidates in the table.
+func (m *modelled) buildIndexes() {
+	if len(m.table.Indexes) == 0 {
+		return
+	}
+	for _, n := range m.nodes {
+		r := m.by[n.id]
+		if err := r.Adopt(m.t.Context(), m.current()); err != nil {
+			m.t.Fatal(err)
+		}
+		unbuilt := func(x schema.Index) bool { return r.IndexProgress(m.table, x) < 1 }
+		for build := m.random.IntN(4) > 0; build && slices.ContainsFunc(m.table.Indexes, unbuilt); {
+			if _, err := r.TendIndexes(m.t.Context()); err != nil {
+				m.t.Fatal(err)
+			}
+		}
+	}
+}
+
 // TestScansAndReadsAgainstModel: replicas that have missed writes, and end their answers early,
-// give exactly what one table would that has had all writes.
+// give exactly what one table would that has had all writes, with and without indexes.
 func TestScansAndReadsAgainstModel(t *testing.T) {
 	keys := modelKeys()
 	for _, c := range []struct{ nodes, looks int }{{3, 2}, {5, 5}, {5, 1000}} {
@@ -365,11 +397,19 @@ func TestScansAndReadsAgainstModel(t *testing.T) {
 				m := &modelled{replicas: r, t: t, random: rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0))}
 				m.level = rapid.SampledFrom([]quorum.Level{quorum.Quorum, quorum.All, quorum.LocalQuorum, quorum.One}).Draw(t, "level")
 				table := drawTable(t, catalog.Schema.NextTable)
+				indexed := rapid.Bool().Draw(t, "indexed")
+				if indexed { // those that stay have stale entries
+					m.index(table)
+				}
 				m.serve(&catalog, *table)
 				m.begin(keys)
 				m.spread(10*rapid.IntRange(1, 15).Draw(t, "tens of writes"), rapid.SampledFrom([]int{5, 30, 100}).Draw(t, "missed"))
 				table.Columns = slices.Delete(slices.Clone(table.Columns), int(colDropped-1), int(colDropped))
+				if indexed {
+					m.index(table)
+				}
 				m.serve(&catalog, *table)
+				m.buildIndexes()
 				for i := range 4 {
 					m.checkScan(m.drawScan(), i%2 == 0)
 					m.checkRead(m.partitions[m.random.IntN(len(m.partitions))])

@@ -35,6 +35,7 @@ type scanner struct {
 
 	disputed wire.ScanPosition // rounds are raw up to here, and as long as they find differences
 	rawLooks int               // doubled each time, so that many deleted rows take few rounds
+	union    sieve.Union       // of an indexed scan: the keys that the last raw round has read
 }
 
 func newScanner(e execution, req *ScanRequest) *scanner {
@@ -65,6 +66,7 @@ func (s *scanner) moveTo(p wire.ScanPosition) {
 // run fills the page. Once half of its time has passed, the page ends with the next round that makes progress.
 func (s *scanner) run(ctx context.Context) (*ScanResult, error) {
 	halfway := s.halfway(ctx)
+	s.useIndex(ctx)
 	for !s.done {
 		before, at := s.next.After, &s.next.After
 		if err := s.round(ctx); err != nil {
@@ -121,7 +123,13 @@ func (s *scanner) round(ctx context.Context) error {
 	if raw {
 		s.c.metrics.rawRounds.Inc()
 	}
-	r, err := s.ask(ctx, s.request())
+	q := s.request()
+	if raw && q.Indexed > 0 {
+		if err := s.listCandidates(ctx, &q); err != nil {
+			return err
+		}
+	}
+	r, err := s.ask(ctx, q)
 	if err != nil {
 		return err
 	}
@@ -187,6 +195,7 @@ func (s *scanner) take(ctx context.Context, r *scanRound, lacks func(f *findings
 		switch {
 		case r.request.Raw:
 			s.next.Limit = s.room()
+			s.union.Clip(id, f.found)
 			found, err = sieve.Merge(ctx, s.table, s.next, f.found, func(i int, key, fragment []byte) { lacks(&f, i, key, fragment) })
 		case f.agree():
 		case f.open() && id != r.request.First.Range():

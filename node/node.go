@@ -165,7 +165,8 @@ func (n *Node) openCoordinator() (err error) {
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness,
-		Increment: n.registerIncrement(),
+		Increment:    n.registerIncrement(),
+		IndexEntries: n.replica.IndexEntries,
 	}
 	env.Vote, env.MaxSkew = transport.Register(n.transport, voteMethod, n.replica.Vote), n.cfg.Clock.MaxSkew
 	if n.hints != nil {

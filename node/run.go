@@ -98,6 +98,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.scrub.Pause, step: n.scrub.Step}))
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
+	g.start("indexes", n.job(n.indexJob()))
 	g.start("history", n.job(job{name: "history", every: historyEvery, step: n.sampleHistory}))
 	n.startCoordinator(g)
 	g.start("http", n.doors.runHTTP)

@@ -55,6 +55,7 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		err := r.engine.Rewrite(ctx, i, func(b *storage.Batch) error {
 			c.tallies.adopt(b, c.view, v)
 			c.tallies.noteEmpty(c.marks)
+			c.indexes.Adopt(r.engine, b, v)
 			c.marks.tellsGarbage = v.Features >= schema.FeatureSustainedIngest
 			c.view, c.floors = v, floors
 			return nil
@@ -64,6 +65,7 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 		}
 	}
 	r.adopted.Store(v)
+	r.indexes.Wake()
 	r.metrics.version.Set(float64(v.Version.Number))
 	return nil
 }

@@ -37,6 +37,7 @@ type part struct {
 	committer int
 	rows      int             // staged
 	bytes     int             // staged
+	entries   int             // staged, of secondary indexes
 	retired   int             // rows below a retention floor, which are dropped
 	tooLate   bool            // its place was closed when it came
 	changed   []token.RangeID // whose leaves' records it has changed
@@ -172,6 +173,7 @@ func (p *part) Stage(b *storage.Batch) {
 			a.r.pending.note(key, value)
 			b.Sync()
 		}
+		p.entries += c.indexes.Add(b, key, value)
 		c.hot.Row(key, len(key)+len(value))
 		b.Merge(key, value)
 		p.rows++
@@ -222,6 +224,7 @@ func (p *part) Done(err error) {
 	case err == nil:
 		m.appliedRows.Add(float64(p.rows))
 		m.appliedBytes.Add(float64(p.bytes))
+		a.r.indexes.Wrote(p.entries)
 		if p.retired > 0 {
 			m.retiredRows.Add(float64(p.retired))
 		}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -173,6 +174,9 @@ func (r *Replica) findNames(ctx context.Context) error {
 	for ; ok && n < tidyAtOnce; ok = cursor.Seek(at) {
 		k, err := record.ParseKey(cursor.Key())
 		switch {
+		case index.IsKey(cursor.Key()):
+			table, _ := record.KeyTable(cursor.Key())
+			at = record.AppendSpacePrefix(nil, table+1, 0)
 		case err != nil:
 			at = append(append([]byte{}, cursor.Key()...), 0)
 		case k.Space != record.SpaceWindows:

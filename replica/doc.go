@@ -25,6 +25,7 @@
 //     data to damage does not vote until all other replicas have verified it.
 //   - A shard of a counter is changed by one replica alone, and only while that has its last
 //     total: see shardIDs.
+//   - The entries of secondary indexes are in the batches of their rows (package internal/index).
 //   - Every Apply ends in exactly one call of its sink, also after Close.
 //
 // Goroutines: Apply runs on its caller's goroutine and the committers', Read

@@ -138,6 +138,9 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	if err == nil {
 		err = r.disown(ctx, parts)
 	}
+	if err == nil {
+		err = r.invalidateIndexes(ctx, g.Span)
+	}
 	if err != nil {
 		return false, err
 	}

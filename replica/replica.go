@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/replica/hot"
+	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -78,6 +79,7 @@ type Replica struct {
 	committers []committer
 	leaves     *rangeMarks
 	directory  directory
+	indexes    *index.Store
 	removed    map[uint32]uint32 // by table: windows below are gone; belongs to Adopt
 	renewed    *schema.View      // whose tenures are stored; nil: unknown. It belongs to Adopt
 
@@ -104,6 +106,7 @@ type committer struct {
 	marks   *marks
 	tallies *tallies
 	names   *names.Writer
+	indexes index.Writer
 	hot     *hot.Sampler
 }
 
@@ -125,6 +128,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	var err error
 	if r.metrics, err = newMetrics(env.Registerer, r.pending.oldest); err != nil {
+		return nil, fmt.Errorf("replica: register metrics: %w", err)
+	}
+	if err := r.openIndexes(); err != nil {
 		return nil, fmt.Errorf("replica: register metrics: %w", err)
 	}
 	for i := range r.committers {

@@ -72,7 +72,7 @@ func (r *Replica) sift(ctx context.Context, t *schema.TableView, q *wire.ScanReq
 		if walk.First == token.Of(q.After.Partition) {
 			walk.From = q.After.Partition
 		}
-		scanner, err := r.engine.Scan(ctx, walk)
+		scanner, err := r.openSource(ctx, t, q, walk)
 		if err != nil {
 			return err
 		}

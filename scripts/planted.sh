@@ -212,6 +212,23 @@ plant 'scans: a merge goes beyond the shortest answer' sieve/merge.go '' \
 plant 'scans: the next page forgets that no row has come' coordinator/scanner.go '' \
   's/Bare: after.Bare/Bare: false/'
 
+plant 'indexes: only the candidates of one replica are read' sieve/union.go '' \
+  's/m.sources\[i\].Entries = Read(f.ScanPart)/if i == 0 { & }/'
+
+plant 'indexes: replicas intersect the conditions' sieve/sieve.go '' \
+  's/newFilter(t, q.Filter\[:q.Indexed\])/newFilter(t, q.Filter)/'
+
+plant 'indexes: the union goes beyond the shortest list' sieve/union.go '' \
+  's/Compare(&f.End, u.until) < 0/Compare(\&f.End, u.until) > 0/'
+
+scenario=TestEntryOfARewrittenValueStays package=./replica
+plant 'indexes: the committer removes an entry unchecked' replica/internal/index/clean.go '' \
+  's/if checker.isStale(s.env.Engine, e, b.Insert) {/if checker.isStale(s.env.Engine, e, b.Insert) || true {/'
+
+scenario=TestDamagedIndexIsBuiltAgain
+plant 'indexes: one that has lost entries stays built' replica/gaps.go '' \
+  's/r.invalidateIndexes(ctx, g.Span)/nil/'
+
 scenario=TestWhatWasClosedStaysClosed package=./replica
 plant 'followers: a start forgets what was closed' replica/replica.go '' \
   's/r.closeTo(r.ctx, env.Clock.Ceiling())/r.closeTo(r.ctx, 0)/'

@@ -175,6 +175,13 @@ func (s *Scrub) damaged(last []byte, cause error) error {
 	s.mu.Lock()
 	s.status.Damaged++
 	s.mu.Unlock()
+	table, inTable := record.KeyTable(last)
+	if _, ofRows := record.KeySpace(last); inTable && !ofRows {
+		// The entries of secondary indexes are last in their table, and belong to no range.
+		s.env.Report(0, cause)
+		s.next = record.AppendSpacePrefix(nil, table+1, record.SpaceHeads)
+		return nil
+	}
 	leaf, ok := record.LeafOf(last)
 	for !ok && len(last) < leafPrefixMax { // the beginning of a table is no whole key
 		last = append(last, 0)

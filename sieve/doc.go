@@ -9,6 +9,7 @@
 //     where replicas agree on digest and end, the part is what their merge would give.
 //   - Replicas that have stored the same, begin at the same position and have the same limit end
 //     at the same position.
+//   - An indexed scan covers only candidates, and stale entries may end it earlier: see candidates.go.
 //   - A walk that a limit has ended has moved on.
 //
 // The package is pure, and has no goroutines.

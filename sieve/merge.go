@@ -55,6 +55,7 @@ func Merge(ctx context.Context, t *schema.TableView, q wire.ScanRequest, raw []F
 		}
 	}
 	q.Raw, q.Digest, q.Ranges, q.Data, q.Limit.Looks = false, false, token.AllRanges(), token.AllRanges(), math.MaxInt
+	q.Indexed = 0
 	s := New(t, &q, q.Limit)
 	s.until = m.until
 	m.fail(s.Sift(ctx, m))

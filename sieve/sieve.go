@@ -23,10 +23,11 @@ type Sieve struct {
 	Answer wire.ScanAnswer
 	Cost   wire.ScanCost // of all parts
 
-	q      *wire.ScanRequest
-	limit  wire.ScanCost
-	filter filter
-	until  *wire.ScanPosition // where the source ends though its rows do not; nil: nowhere
+	q        *wire.ScanRequest
+	limit    wire.ScanCost
+	filter   filter
+	selector *selector          // nil unless the scan is indexed, and is to find its candidates
+	until    *wire.ScanPosition // where the source ends though its rows do not; nil: nowhere
 
 	part     *wire.ScanPart // at hand; nil: it is closed
 	data     bool           // its entries are wanted
@@ -48,7 +49,10 @@ const lookBytes, lookOperands = 1024, 32
 // New begins an answer of nothing. The limit counts in the place of the request's.
 func New(t *schema.TableView, q *wire.ScanRequest, limit wire.ScanCost) *Sieve {
 	s := &Sieve{q: q, limit: limit, digester: record.Digester{Now: q.Now}, suffix: []byte{}}
-	if !q.Raw {
+	if q.Indexed > 0 && q.Keys == nil {
+		s.selector = &selector{filter: newFilter(t, q.Filter[:q.Indexed])}
+	}
+	if !q.Raw || s.selector != nil {
 		s.filter = newFilter(t, q.Filter)
 	}
 	return s
@@ -65,6 +69,9 @@ func (s *Sieve) Reached() token.Token { return max(s.q.First, token.Of(s.at.Part
 // record.ErrCorrupt and ErrPoison.
 func (s *Sieve) Sift(ctx context.Context, src Source) error {
 	defer s.closePart()
+	if s.selector != nil {
+		s.selector.listen(src)
+	}
 	for !s.Stopped() && src.NextPartition() {
 		t, key, head, windows := src.Partition()
 		after := &s.q.After
@@ -73,7 +80,7 @@ func (s *Sieve) Sift(ctx context.Context, src Source) error {
 		} else if after.Suffix == nil {
 			continue
 		}
-		if len(s.Answer.Parts) > 0 && s.full() {
+		if s.Cost.Looks > 0 && s.full() {
 			s.stop(t.Range())
 			break
 		}
@@ -133,6 +140,9 @@ func (s *Sieve) closePart() {
 	s.part.End.Partition = append([]byte{}, s.at.Partition...)
 	s.part.Entries, s.entries = slices.Clip(s.entries), s.entries[len(s.entries):]
 	s.Cost.Bytes += len(s.at.Partition)
+	if s.selector != nil {
+		s.settlePart()
+	}
 	s.part = nil
 }
 
@@ -143,6 +153,9 @@ func (s *Sieve) enter(ctx context.Context, head []byte) (wanted bool, err error)
 		if err := record.DecodeHead(head, &s.head); err != nil {
 			return false, err
 		}
+	}
+	if s.selector != nil {
+		return s.selectPartition(ctx, head)
 	}
 	if s.q.Raw {
 		s.addRaw(Partition, s.at.Partition, head)
@@ -207,17 +220,27 @@ func (s *Sieve) leave() {
 
 // sift adds a row if it passes.
 func (s *Sieve) sift(ctx context.Context, suffix, fragment []byte) error {
+	if len(fragment) == 0 && s.q.Indexed > 0 { // an entry or a key names a row that is not stored
+		if s.selector != nil {
+			s.selector.miss()
+		}
+		return nil
+	}
 	if err := record.DecodeRow(fragment, &s.row); err != nil {
 		return err
 	}
 	shadow := s.head.ShadowAt(suffix)
-	if s.q.Raw {
+	switch {
+	case s.selector != nil:
+		if wanted, err := s.selectRow(ctx, suffix, fragment); !wanted || err != nil {
+			return err
+		}
+	case s.q.Raw:
 		if !s.row.HiddenBy(shadow) {
 			s.addRaw(Row, suffix, fragment)
 		}
 		return nil
-	}
-	if s.q.Digest {
+	case s.q.Digest:
 		s.digester.AddDecoded(suffix, fragment, &s.row)
 	}
 	if !s.row.Visible(shadow, s.q.Now) {

@@ -84,6 +84,9 @@ func (b *Batch) Set(key, value []byte) {
 	b.keep(b.keys.Set(key, value, newest))
 }
 
+// Insert stores a key without a value that is not a row, such as an entry of a secondary index.
+func (b *Batch) Insert(key []byte) { b.keep(b.b.Set(key, nil, nil)) }
+
 // Delete removes a key, of those that Set may replace.
 func (b *Batch) Delete(key []byte) {
 	b.deletes(key)

@@ -47,6 +47,18 @@ func (c *Cursor) Seek(key []byte) bool {
 	return c.iter.SeekGE(key)
 }
 
+// SetBounds turns to other keys, of the same moment. A Seek must follow.
+func (c *Cursor) SetBounds(lower, upper []byte) { c.iter.SetBounds(lower, upper) }
+
+// Find moves to one key, with the help of Bloom filters; false means that it is not there, or Err.
+// It leaves the bounds around that key.
+func (c *Cursor) Find(key []byte) bool {
+	c.at = append(append(c.at[:0], key...), 0)
+	c.iter.SetBounds(key, c.at)
+	c.at = c.at[:len(key)]
+	return c.iter.SeekPrefixGE(key)
+}
+
 // Next moves to the next key; false means the end, or Err.
 func (c *Cursor) Next() bool {
 	c.at = append(append(c.at[:0], c.iter.Key()...), 0)

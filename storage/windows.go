@@ -63,8 +63,11 @@ func (w *Windows) find(db *pebble.DB, from []byte) (at []byte, err error) {
 			from = afterWindow(table, window)
 			continue
 		}
-		space, _ := record.KeySpace(key)
+		space, ofRows := record.KeySpace(key)
 		from = record.AppendSpacePrefix(nil, table, space+1)
+		if !ofRows { // the entries of secondary indexes, which are last in their table
+			from = record.AppendSpacePrefix(nil, table+1, 0)
+		}
 	}
 	return from, iter.Close()
 }

@@ -22,6 +22,14 @@ type ScanRequest struct {
 	Filter       []Condition
 	PerPartition int // 0: no limit
 
+	// Indexed is how many of the first conditions of Filter, all on one column, choose the
+	// candidates; 0: every row is one. Digests cover candidates only, so that they do not depend on
+	// whether a replica has used an index. A raw request gets their keys, without values.
+	Indexed int
+	// Keys, if not nil, are the only candidates that a raw request gets, with their values. They
+	// have the form of ScanPart.Entries.
+	Keys []byte
+
 	Count  bool // rows are counted, not sent, and their number has no limit
 	Digest bool // each part has one
 	// Raw asks for the spans as they are stored, deletions too, to be merged with those of other
@@ -78,10 +86,11 @@ const (
 	flagCount   = 1 << 0
 	flagRaw     = 1 << 2
 	flagColumns = 1 << 3 // Columns is not nil
+	flagIndexed = 1 << 5 // Indexed and Keys follow
 )
 
 // AppendScanRequest appends version u64 | table u32 | ranges | data | first i64 | last i64 | now i64 |
-// after | limit | per partition | flags u8 | spans? | columns? | filter.
+// after | limit | per partition | flags u8 | spans? | columns? | (indexed | keys)? | filter.
 func AppendScanRequest(dst []byte, q *ScanRequest) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, q.Version)
 	dst = binary.BigEndian.AppendUint32(dst, q.Table)
@@ -91,13 +100,16 @@ func AppendScanRequest(dst []byte, q *ScanRequest) []byte {
 	}
 	dst = appendNumber(q.Limit.append(q.After.append(dst)), q.PerPartition)
 	dst = append(dst, flag(q.Count, flagCount)|flag(q.Digest, flagDigest)|flag(q.Raw, flagRaw)|
-		flag(q.Columns != nil, flagColumns)|flag(q.Spans != nil, flagSpans))
+		flag(q.Columns != nil, flagColumns)|flag(q.Spans != nil, flagSpans)|flag(q.Indexed > 0, flagIndexed))
 	dst = appendSpans(dst, q.Spans)
 	if q.Columns != nil {
 		dst = appendNumber(dst, len(q.Columns))
 	}
 	for _, id := range q.Columns {
 		dst = binary.BigEndian.AppendUint16(dst, id)
+	}
+	if q.Indexed > 0 {
+		dst = appendOptional(appendNumber(dst, q.Indexed), q.Keys)
 	}
 	for _, c := range q.Filter {
 		dst = append(binary.BigEndian.AppendUint16(dst, c.Column), c.Op)
@@ -115,7 +127,7 @@ func DecodeScanRequest(b []byte, q *ScanRequest) error {
 	q.Version, q.Table, q.Ranges, q.Data = d.Uint64(), d.Uint32(), d.set(), d.set()
 	q.First, q.Last, q.Now = token.Token(d.Uint64()), token.Token(d.Uint64()), int64(d.Uint64())
 	q.After, q.Limit, q.PerPartition = d.position(), d.cost(), d.number()
-	f := d.Flags(flagCount | flagDigest | flagRaw | flagColumns | flagSpans)
+	f := d.Flags(flagCount | flagDigest | flagRaw | flagColumns | flagSpans | flagIndexed)
 	q.Count, q.Digest, q.Raw = f&flagCount != 0, f&flagDigest != 0, f&flagRaw != 0
 	if f&flagSpans != 0 {
 		q.Spans = d.spans()
@@ -126,6 +138,10 @@ func DecodeScanRequest(b []byte, q *ScanRequest) error {
 	for i := range q.Columns {
 		q.Columns[i] = d.Uint16()
 	}
+	if f&flagIndexed != 0 {
+		q.Indexed, q.Keys = d.number(), d.optional()
+		d.Require(q.Indexed > 0)
+	}
 	for len(d.B) > 0 && !d.Bad {
 		c := Condition{Column: d.Uint16(), Op: d.Uint8(), Key: d.optional(), Values: make([][]byte, d.Count(1))}
 		for i := range c.Values {
@@ -133,6 +149,7 @@ func DecodeScanRequest(b []byte, q *ScanRequest) error {
 		}
 		q.Filter = append(q.Filter, c)
 	}
+	d.Require(q.Indexed <= len(q.Filter))
 	return d.end()
 }
 
