@@ -24,6 +24,7 @@ func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		},
 		Size: estimator{n.engine, n.Self()}.rangeSize, Clients: clients, Hints: n.hintQueues, Repair: n.tableRepairs,
+		IndexProgress: n.replica.IndexProgress,
 	})
 }
 

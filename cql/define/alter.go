@@ -79,6 +79,8 @@ func dropped(t *schema.Table, stmt *parse.AlterTable) (names []string, err error
 			return nil, wire.Invalidf("Column %s was not found in table '%s'", name, t.FullName())
 		case c.IsKey():
 			return nil, wire.Invalidf("Cannot drop PRIMARY KEY column %s", name)
+		case indexesOn(t, c) != "":
+			return nil, wire.Invalidf("Cannot drop column %s because it has dependent secondary indexes (%s)", name, indexesOn(t, c))
 		default:
 			names = append(names, name)
 		}
@@ -99,6 +101,8 @@ func renamed(t *schema.Table, stmt *parse.AlterTable) (map[string]string, error)
 			return nil, wire.Invalidf("Cannot rename column %s twice", r.From)
 		case t.ColumnNamed(r.To) != nil || taken[r.To]:
 			return nil, wire.Invalidf("Cannot rename column %s to %s in table '%s'; another column with that name already exists", r.From, r.To, t.FullName())
+		case indexesOn(t, c) != "":
+			return nil, wire.Invalidf("Can't rename column %s because it has dependent secondary indexes (%s)", r.From, indexesOn(t, c))
 		default:
 			names[r.From], taken[r.To] = r.To, true
 		}

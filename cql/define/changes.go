@@ -52,5 +52,6 @@ func news(before, after *schema.View) (all []wire.SchemaChange) {
 // lookAlike reports whether clients see no difference, as after TRUNCATE or when windows retire.
 func lookAlike(a, b *schema.Table) bool {
 	sameColumn := func(a, b schema.Column) bool { return a.ID == b.ID && a.Name == b.Name && a.Type.Equal(b.Type) }
-	return a == b || slices.EqualFunc(a.Columns, b.Columns, sameColumn) && maps.EqualFunc(Options(a), Options(b), sameOption)
+	return a == b || slices.EqualFunc(a.Columns, b.Columns, sameColumn) && slices.EqualFunc(a.Indexes, b.Indexes, schema.Index.Equal) &&
+		maps.EqualFunc(Options(a), Options(b), sameOption)
 }

@@ -54,6 +54,10 @@ func Plan(stmt parse.Statement, keyspace string, v *schema.View) (*Definition, e
 		change = p.alterType(s)
 	case *parse.DropType:
 		change = p.dropType(s)
+	case *parse.CreateIndex:
+		change = p.createIndex(s)
+	case *parse.DropIndex:
+		change = p.dropIndex(s)
 	default:
 		return nil, fmt.Errorf("define: %T is not a DDL statement", stmt)
 	}

@@ -127,7 +127,7 @@ func (r *reading) fill(b *bound) (err error) {
 	r.sizes = r.rowSizesOf(r.table)
 	r.awaitProbe()
 	defer r.endRead()
-	if b.Select.Scans() {
+	if b.Select.Scans() || r.page.ByIndex() && !r.options.Serial {
 		r.dropSerial(b)
 		return r.scan()
 	}

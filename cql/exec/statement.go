@@ -94,6 +94,10 @@ func qualified(ast parse.Statement) bool {
 		name = s.Table
 	case *parse.DropTable:
 		name = s.Table
+	case *parse.CreateIndex:
+		name = s.Table
+	case *parse.DropIndex:
+		name = s.Index
 	case *parse.CreateType:
 		name = s.Type
 	case *parse.AlterType:

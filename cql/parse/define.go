@@ -15,6 +15,8 @@ func (p *parser) create() Statement {
 		return p.createTable()
 	case p.accept("TYPE"):
 		return p.createType()
+	case p.tok.is("INDEX"), p.tok.is("CUSTOM"):
+		return p.createIndex()
 	case p.accept("ROLE"):
 		return &CreateRole{IfNotExists: p.ifNotExists(), Role: p.roleName(), RoleOptions: p.roleOptions()}
 	case p.accept("USER"):
@@ -50,6 +52,8 @@ func (p *parser) drop() Statement {
 		return &DropTable{IfExists: p.ifExists(), Table: p.qualified()}
 	case p.accept("TYPE"):
 		return &DropType{IfExists: p.ifExists(), Type: p.qualified()}
+	case p.accept("INDEX"):
+		return &DropIndex{IfExists: p.ifExists(), Index: p.qualified()}
 	case p.accept("ROLE"):
 		return &DropRole{IfExists: p.ifExists(), Role: p.roleName()}
 	case p.accept("USER"):
@@ -61,7 +65,6 @@ func (p *parser) drop() Statement {
 
 // otherObject refuses whatever else follows CREATE, ALTER or DROP.
 func (p *parser) otherObject() Statement {
-	p.lacks(indexes, "INDEX", "CUSTOM")
 	p.lacks(views, "MATERIALIZED")
 	p.lacks(functions, "FUNCTION", "AGGREGATE")
 	p.lacks(triggers, "TRIGGER")

@@ -132,7 +132,7 @@ func read(tb testing.TB, paths ...string) (all string) {
 }
 
 func TestTheReferenceSaysWhatTheParserDoes(t *testing.T) {
-	refusals := map[string]string{"Supported": "", "Differs": "", "Comes later": " are not supported by Dunlin yet:", "Never": " are not supported by Dunlin:"}
+	refusals := map[string]string{"Supported": "", "Differs": "", "Never": " are not supported by Dunlin:"}
 	listed := map[string]bool{}
 	for section := range strings.SplitSeq(read(t, "../../docs/cql.md"), "\n## ") {
 		title, _, _ := strings.Cut(section, "\n")

@@ -79,6 +79,9 @@ func (s *Select) Page(r *Run, size int, from Position) (_ *Page, err error) {
 		p.done = p.Spans == nil
 	}
 	p.done = p.done || p.First > p.Last || p.at.Given >= p.limit
+	for _, rel := range s.indexedKeys() {
+		p.filter = append(p.filter, rel.conditions(r)...)
+	}
 	for _, rel := range s.where.filter {
 		if rel.op == notIn {
 			p.excluded = append(p.excluded, schema.Condition{Column: rel.columns[0].ID, Op: schema.In, Values: rel.choices(r)})
@@ -107,7 +110,7 @@ func (p *Page) asks() (bytes int) {
 	for _, span := range p.Spans {
 		bytes += len(span.Start) + len(span.End) + 2*length
 	}
-	if p.s.Scans() {
+	if p.s.Scans() || p.ByIndex() {
 		for _, c := range p.filter {
 			bytes += c.Bytes() + length*(len(c.Values)+2)
 		}
@@ -204,6 +207,9 @@ func (p *Page) Narrow(scan *coordinator.ScanRequest) {
 	if p.excluded == nil { // else replicas would count rows that do not pass
 		scan.Count = p.s.counts
 		scan.MaxRows, scan.PerPartition = p.Wants()
+	}
+	if !p.s.Scans() {
+		p.narrowToPartition(scan)
 	}
 }
 

@@ -82,6 +82,7 @@ func (s *Select) total() bool { return s.aggregates != nil && !s.grouped }
 func (s *Select) warn() {
 	switch {
 	case s.where.tokens != nil: // who splits the ring knows
+	case s.indexesServe(s.where.filter), s.indexedKeys() != nil:
 	case s.where.all != nil:
 		s.Warnings = []string{fmt.Sprintf("This query filters all of %s, and gets slower as the table grows: restrict the partition key", s.Table.FullName())}
 	case s.aggregates != nil:
@@ -125,8 +126,10 @@ func (a *analysis) selectors(s *Select, p *parse.Select) {
 
 func (a *analysis) checkFilter(s *Select, allowed bool) {
 	w := s.where
-	if !allowed {
-		a.checkPrefix(w)
+	if !allowed && !s.indexesSuffice() {
+		if !s.hasIndex() {
+			a.checkPrefix(w)
+		}
 		if w.filter != nil || s.Scans() && w.all != nil {
 			refuse("Cannot execute this query as it might involve data filtering and thus may have unpredictable performance. " +
 				"If you want to execute this query despite the performance unpredictability, use ALLOW FILTERING")

@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-// element is a keyspace, a type or a table.
+// element is a keyspace, a type, a table or an index.
 type element struct {
 	keyspace string
 	kind     parse.Subject
@@ -74,15 +74,28 @@ func named(all []element, stmt parse.Describe, current string, v *schema.View) (
 	case stmt.What == parse.DescribeKeyspace:
 		return all, nil
 	}
-	for _, e := range slices.Backward(all[1:]) {
-		if e.name == stmt.Name.Name && (e.kind == stmt.What || stmt.What == parse.DescribeAny) {
-			return []element{e}, nil
+	kinds := []parse.Subject{stmt.What}
+	if stmt.What == parse.DescribeAny {
+		kinds = []parse.Subject{parse.DescribeTable, parse.DescribeIndex, parse.DescribeType}
+	}
+	for _, kind := range kinds {
+		if i := slices.IndexFunc(all, func(e element) bool { return e.kind == kind && e.name == stmt.Name.Name }); i >= 0 {
+			return withIndexes(all[i:]), nil
 		}
 	}
 	if stmt.What != parse.DescribeAny && stmt.What != parse.DescribeTable {
 		return nil, wire.Invalidf("%s'%s' not found in '%s'", subjectNames[stmt.What], stmt.Name.Name, keyspace)
 	}
 	return nil, wire.Invalidf("%s'%s' not found in keyspace '%s'", subjectNames[stmt.What], stmt.Name.Name, keyspace)
+}
+
+// withIndexes returns the first of some elements and, if that is a table, its indexes.
+func withIndexes(all []element) []element {
+	n := 1
+	for all[0].kind == parse.DescribeTable && n < len(all) && all[n].kind == parse.DescribeIndex {
+		n++
+	}
+	return all[:n]
 }
 
 // elements lists all there is, each after what it needs.
@@ -94,6 +107,9 @@ func elements(v *schema.View, internals bool) (all []element) {
 		}
 		for _, t := range tablesOf(v, func(keyspace string) bool { return keyspace == k.Name }) {
 			all = append(all, element{k.Name, parse.DescribeTable, t.Name, func() string { return createTable(v, t.Table, internals) }})
+			for _, x := range indexesOf(t.Table) {
+				all = append(all, element{k.Name, parse.DescribeIndex, x.Name, func() string { return createIndex(t.Table, x) }})
+			}
 		}
 	}
 	return all

@@ -34,6 +34,8 @@ type Env struct {
 	Clients func() []Client
 	Hints   func() []Hints
 	Repair  func() []Repair
+	// IndexProgress is how far this node has built an index, from 0 to 1. Nil: no index is listed as built.
+	IndexProgress func(*schema.TableView, schema.Index) float64
 }
 
 // Size is what a range holds of a table, on average.

@@ -44,6 +44,8 @@ func testEnv(t *testing.T) Env {
 		},
 		Hints:  func() []Hints { return []Hints{{Target: kit.Node(2), Oldest: kit.Day(1)}} },
 		Repair: func() []Repair { return []Repair{{Keyspace: "dunlin", Table: "kv"}} },
+
+		IndexProgress: func(*schema.TableView, schema.Index) float64 { return 1 },
 	}
 }
 
@@ -75,7 +77,8 @@ func same(t *testing.T, got []string, want ...string) {
 }
 
 func TestRowsFitTheirTables(t *testing.T) {
-	c := kit.Cluster(t, members(3), 2)
+	c := kit.Cluster(t, members(3), 2, kit.Rows)
+	c = c.WithSchema(schema.CreateIndex("dunlin", kit.Rows.Name, schema.Index{Name: "i", Column: kit.Column})(c.Schema))
 	v := c.WithSchema(schema.CreateType(types.UserType("dunlin", "u", []string{"a"}, []*types.Type{types.Int}))(c.Schema)).View()
 	tables := New(testEnv(t))
 	for _, table := range declared() {
@@ -91,7 +94,7 @@ func TestRowsFitTheirTables(t *testing.T) {
 			}
 			keys[key], partitions[string(row[0])] = true, append(partitions[string(row[0])], row)
 			for i, c := range table.Columns {
-				if row[i] == nil && (!Public(table) || c.Name == "truncated_at") {
+				if row[i] == nil && (!Public(table) || c.Name == "truncated_at" || table.Name == "IndexInfo" && c.Name == "value") {
 					continue
 				}
 				if normal, err := c.Type.Normalize(row[i]); row[i] == nil || err != nil || !bytes.Equal(normal, row[i]) {
@@ -284,7 +287,7 @@ func TestWhatIsLarge(t *testing.T) {
 		return names
 	}
 	same(t, large(withTables(t, 100)), "size_estimates", "table_estimates")
-	same(t, large(withTables(t, 200)), "size_estimates", "table_estimates", "keyspaces", "tables", "columns", "types")
+	same(t, large(withTables(t, 200)), "size_estimates", "table_estimates", "keyspaces", "tables", "columns", "types", "indexes")
 }
 
 // BenchmarkLargeSchema makes what a driver reads when it connects.

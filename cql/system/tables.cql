@@ -78,7 +78,7 @@ CREATE TABLE system_schema.views (
 CREATE TABLE system_schema.indexes (
     keyspace_name text, table_name text, index_name text, kind text, options frozen<map<text, text>>,
     PRIMARY KEY (keyspace_name, table_name, index_name)
-) WITH comment = 'empty: there are no secondary indexes';
+) WITH comment = 'secondary index definitions';
 
 CREATE TABLE system_schema.triggers (
     keyspace_name text, table_name text, trigger_name text, options frozen<map<text, text>>,
@@ -159,3 +159,13 @@ CREATE TABLE system_views.ranges (
     replicas frozen<list<uuid>>, next_replicas frozen<list<uuid>>,
     PRIMARY KEY (keyspace_name, range)
 ) WITH comment = 'the host ids that each range is read from, and those that it is moving to';
+
+CREATE TABLE system."IndexInfo" (
+    table_name text, index_name text, value blob,
+    PRIMARY KEY (table_name, index_name)
+) WITH comment = 'built column indexes';
+
+CREATE TABLE system_views.index_builds (
+    keyspace_name text, index_name text, table_name text, built boolean, percent int,
+    PRIMARY KEY (keyspace_name, index_name)
+) WITH comment = 'how far this node has built each secondary index';

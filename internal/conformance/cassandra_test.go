@@ -49,6 +49,15 @@ func TestCassandra(t *testing.T) {
 			random.compare(t, []datadriven.TestData{{Cmd: "cql", Input: randomConditions(seed)}})
 		})
 	}
+	for seed := range 2 {
+		t.Run(fmt.Sprint("indexed", seed), func(t *testing.T) {
+			random.compare(t, []datadriven.TestData{
+				{Cmd: "cql", Input: indexedTable("t", seed) + ";\n" + indexesOf("t", seed)},
+				{Cmd: "sleep", CmdArgs: []datadriven.CmdArg{{Key: "3s"}}}, // Cassandra refuses queries until it has built them
+				{Cmd: "cql", Input: strings.Join(indexedStatements(seed, 150), ";\n")},
+			})
+		})
+	}
 	t.Log("files:", written)
 	t.Log("random:", random)
 }

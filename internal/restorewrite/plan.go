@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -224,6 +225,13 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 	}
 	if holder := s.Table(st.holder); holder != nil && st.unnamed() && holder.Retention > 0 && holder.Retention != wanted.Retention {
 		notes = append(notes, fmt.Sprintf("%s takes its settings from the backup, and loses its retention of %s", wanted.FullName(), units.FormatDuration(holder.Retention.Duration())))
+	}
+	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
+		for _, x := range holder.Indexes {
+			if !slices.ContainsFunc(wanted.Indexes, func(o schema.Index) bool { return o.Name == x.Name }) {
+				notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), x.Name))
+			}
+		}
 	}
 	return notes
 }
