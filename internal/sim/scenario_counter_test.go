@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +62,34 @@ func TestCountersAcrossAPartition(t *testing.T) {
 		s.sumIs("deleted", "10")
 		s.ask(2, wire.All, increment("deleted", 1000))
 		s.sumIs("deleted", "1010")
+	})
+}
+
+// TestCounterBatchRequests: drivers send batches as a request of their own, not as a statement.
+func TestCounterBatchRequests(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newCounterStory(t, 3, 2)
+		defer s.end()
+		var increments []*wire.Request
+		for i := range 60 {
+			increments = append(increments, driver.Query(increment(fmt.Sprint(i%30), 1)))
+		}
+		mixed := []*wire.Request{increments[0], part{"a", "p"}.insert()}
+		for want, batches := range map[string][]*wire.Request{
+			"<nil>":                   {driver.Batch(wire.BatchCounter, increments...), driver.Batch(wire.BatchUnlogged, increments...), driver.Batch(wire.BatchCounter)},
+			"in a logged batch":       {driver.Batch(wire.BatchLogged, increments...)},
+			"in a counter batch":      {driver.Batch(wire.BatchCounter, mixed...)},
+			"exist in the same batch": {driver.Batch(wire.BatchUnlogged, mixed...)},
+		} {
+			for _, batch := range batches {
+				if _, err := s.cql.do(t.Context(), 0, wire.All, batch); !strings.Contains(fmt.Sprint(err), want) {
+					t.Errorf("%v, want %s", err, want)
+				}
+			}
+		}
+		if got := s.ask(1, wire.One, "SELECT count(*), min(n), max(n) FROM ks.counts"); got != "30 4 4" {
+			t.Errorf("counters, least and greatest: %s", got)
+		}
 	})
 }
 
