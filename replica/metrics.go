@@ -53,7 +53,7 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics
 		corrupt:       counter("corrupt_reads_total", "Reads and listings that this replica refused because they found corrupt data."),
 		readRows:      counter("read_rows_total", "Live rows that reads found on this replica."),
 		lookedRows:    counter("looked_rows_total", "Rows, tombstones and time windows that reads and listings examined on this replica."),
-		increments:    counter("counter_updates_total", "Counter updates that this replica has led, one for each partition of a statement or batch."),
+		increments:    counter("increments_total", "Counter updates that this replica has led, one for each partition of a statement or batch."),
 		entries:       counter("name_entries_total", "Entries written to the partition directory, which serves listings of streams, including duplicates."),
 		staleEntries:  counter("stale_name_entries_total", "Entries removed from the partition directory because the partition has no data left in that time window."),
 	}
