@@ -183,7 +183,7 @@ type visibleRows struct {
 	*ReadResult
 	short   bool  // the snapshot ends before the slice or its limits do
 	newest  int64 // timestamp of what was read, deletions too
-	expires bool  // something of it expires within the clock skew of now, so nodes may disagree on it
+	expires bool  // something of it expires so near to now that nodes may disagree on it
 }
 
 // visible returns the live rows of a slice, which the snapshot's read covers.
@@ -237,9 +237,10 @@ func (s *snapshot) visible(q *ReadRequest) (visibleRows, error) {
 }
 
 // expiresSoon reports whether something of a row expires so near to now that the clock of
-// another coordinator may be on the other side of it.
+// another coordinator may be on the other side of it. A replica's clock may have followed one that is
+// ahead by the maximum skew, and accepts times that are as far ahead again.
 func (s *snapshot) expiresSoon(row *record.Row) bool {
-	margin := int64(s.c.env.MaxSkew/time.Second) + 1
+	margin := int64(2*s.c.env.MaxSkew/time.Second) + 1
 	near := func(ttl uint32, expiry int64) bool { return ttl > 0 && max(expiry-s.now, s.now-expiry) <= margin }
 	return near(row.Liveness.TTL, row.Liveness.Expiry) ||
 		slices.ContainsFunc(row.Cells, func(c record.Cell) bool { return near(c.TTL, c.Expiry) })
@@ -257,7 +258,8 @@ func (c *Coordinator) readSettled(ctx context.Context, u *update, v *voters) *Re
 	if err != nil {
 		return nil // the attempt meets it again, and knows what to do about it
 	}
-	_, unanimous := highestProposal(votes)
+	highest, unanimous := highestProposal(votes)
+	s.now = max(s.now, highest.Ballot.Seconds()) // what an attempt has found expired stays so
 	unsettled := slices.ContainsFunc(votes, func(v vote) bool { return v.Changed || !v.state.Settled() })
 	if unsettled || !unanimous || s.add(votes) != nil || s.differs {
 		return nil

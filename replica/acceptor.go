@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/cas"
@@ -70,9 +71,10 @@ type vote struct {
 func (v *vote) cast(ctx context.Context, from ring.NodeID, q *cas.Request) error {
 	r := v.r
 	if r.env.Clock != nil {
-		// A ballot from the future would lock the partition until then.
-		if err := r.env.Clock.CheckClient(q.Ballot); err != nil {
-			return wire.Verdict{Code: wire.Failed, Detail: "the ballot is refused: " + err.Error()}.Err()
+		// A ballot from the future would lock the partition until then, and a read from
+		// there would show a lease as expired that others still see held.
+		if err := r.env.Clock.CheckClient(max(q.Ballot, hlc.FromTime(time.Unix(q.Read.Now, 0)))); err != nil {
+			return wire.Verdict{Code: wire.Failed, Detail: "the coordinator's clock is ahead: " + err.Error()}.Err()
 		}
 	}
 	// Born at its ballot, it is refused by the fence before any higher promise can be collected.
