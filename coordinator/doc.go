@@ -25,6 +25,13 @@
 // (scanner.go). Both send stale replicas what they lack (repair.go). A listing is the union of names
 // (list.go). Changes are the rows on which a quorum agrees, and a read of the others (share.go).
 //
+// # Conditional writes
+//
+// An Update, or a serial read that cannot be answered in one round, joins the queue of its
+// partition's proposer (proposer.go). That decides all that wait in one Paxos attempt (attempt.go),
+// on the rows of one read (snapshot.go). A proposer has a goroutine while it has updates. ADR 68 has
+// the protocol.
+//
 // # Invariants
 //
 //   - A successful write was acknowledged by as many replicas as its level needs of the configured

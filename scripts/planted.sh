@@ -506,3 +506,80 @@ plant 'conditional append: a repeated request is told that it has failed' httpap
 scenario=TestConditionalAppends package=./httpapi
 plant 'conditional append: new ids follow the clock alone' httpapi/append_if.go '' \
   's/; at.Before(earliest) {/; false {/'
+
+package=./coordinator scenario=TestPaxosInheritsWhatIsNotCommitted
+plant 'paxos: a pending proposal is not inherited' coordinator/evaluate.go '' \
+  's/a.apply(&d, highest.Entries)/a.apply(\&d, nil)/'
+
+plant 'paxos: finished before the commit' coordinator/attempt.go '' \
+  's/^\tif proposal.Pending() {$/&\n\t\ta.finish(proposal.Finished())/'
+
+scenario=TestPaxosReadsAgainIfProposalsDiffer
+plant 'paxos: no second read' coordinator/attempt.go '' \
+  's/^\tif !unanimous {$/\tif !unanimous \&\& false {/'
+
+scenario=TestPaxosRetryAppliesOnce
+plant 'paxos: a retry does not look for its earlier attempt' coordinator/evaluate.go '' \
+  's/u.proposedAt(included); ok {/u.proposedAt(included); ok \&\& false {/'
+
+scenario=TestPaxosGivesUpWhenItCannotTell
+plant 'paxos: a retry relies on inclusions that are forgotten' coordinator/evaluate.go '' \
+  's/if len(u.proposals) > 0 \&\& /if false \&\& /'
+
+scenario=TestPaxosWhatWasMissedNeverAppears
+plant 'paxos: an empty proposal is not accepted' coordinator/attempt.go '' \
+  's/^\tif _, err := a.ask(ctx, accept); err != nil {$/\tif !proposal.Pending() {\n\t} else if _, err := a.ask(ctx, accept); err != nil {/'
+
+plant 'paxos: a direct read despite a higher promise' coordinator/snapshot.go '' \
+  's/!v.state.Settled()/v.state.Proposal.Pending()/'
+
+scenario=TestPaxosSerialReadCompletesAPendingProposal
+plant 'paxos: a direct read despite a pending proposal' coordinator/snapshot.go '' \
+  's/!v.state.Settled()/v.state.Promised > v.state.Proposal.Ballot/'
+
+scenario=TestPaxosSerialReadNeedsOneBallot
+plant 'paxos: a direct read despite different proposals' coordinator/snapshot.go '' \
+  's/ || !unanimous || / || !unanimous \&\& false || /'
+
+scenario=TestPaxosExpiredStaysExpired
+plant 'paxos: a direct read near an expiry' coordinator/snapshot.go '' \
+  's/ || rows.expires || / || /'
+
+scenario=TestPaxosCountsCurrentAndNextReplicas
+plant 'paxos: next replicas do not vote' coordinator/voters.go '' \
+  's/rangeOf(v.token), write: true}/rangeOf(v.token)}/'
+
+scenario=TestPaxosWritesAboveWhatItHasRead
+plant 'paxos: the ballot is the timestamp' coordinator/evaluate.go '' \
+  's/max(a.ballot, newest+1)/a.ballot/'
+
+package=./replica scenario=TestAcceptorKeepsItsPromises
+plant 'paxos: a ballot is promised twice' internal/cas/state.go '' \
+  's/return ballot > s.Promised/return ballot >= s.Promised/'
+
+scenario=TestVotesAreSyncedWithPeriodicDurability
+plant 'paxos: votes are not synced' replica/apply.go '' \
+  '/^\t*b.Sync()$/d'
+
+scenario=TestCollectedVotesAreReplacedByTheFence
+plant 'paxos: votes pass the fence' replica/acceptor.go '' \
+  's/Born: q.Ballot, /Born: math.MaxInt64, /'
+
+plant 'paxos: a pending proposal expires' internal/cas/state.go '' \
+  's/^\tif !p.Pending() {$/\tif true {/; s/ || p.Pending() != (cell.TTL == 0)//'
+
+scenario=TestDamagedRangeAbstainsUntilItIsVerified
+plant 'paxos: a range votes right after damage' replica/acceptor.go '' \
+  's/ \&\& !r.abstentions.has(id)//'
+
+package=./internal/sim scenario=TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt
+plant 'paxos sim: a damaged range does not wait for replicas that are down' antientropy/ledger.go '' \
+  's/peer.State == ring.Dead {/!a.env.Alive(peer.ID) {/'
+
+scenario=TestPaxosStateMovesWithItsRange
+plant 'paxos sim: the state does not move' antientropy/overlap/overlap.go '' \
+  's/ l.Space == record.SpacePaxos ||//'
+
+scenario=TestContendedSeeds/seed=1
+plant 'paxos sim: an acceptor breaks its promise' replica/acceptor.go '' \
+  's/!state.Accepts(v.ballot)/false/'

@@ -298,6 +298,18 @@ groups:
           description: "A batch has been in the batchlog of {{ $labels.instance }} for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbatchlogstuck
 
+      - alert: DunlinProposalPending
+        expr: |
+          (dunlin_replica_oldest_pending_proposal_seconds > 5 * 60)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A conditional write cannot be completed.
+          description: "A conditional write has been pending on {{ $labels.instance }} for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinproposalpending
+
       - alert: DunlinBatchAbandoned
         expr: |
           (increase(dunlin_batchlog_batches_total{outcome="given_up"}[1h]) > 0)

@@ -454,6 +454,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinbatchlogstuck
       - {alertname: DunlinBatchlogStuck, eval_time: 16m}
 
+  - name: DunlinProposalPending
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_replica_oldest_pending_proposal_seconds{namespace="a",instance="n1"}', values: 2x4 1200x9 0x9}
+      - {series: 'dunlin_replica_oldest_pending_proposal_seconds{namespace="b",instance="n1"}', values: 200x25}
+    alert_rule_test:
+      - {alertname: DunlinProposalPending, eval_time: 9m}
+      - alertname: DunlinProposalPending
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A conditional write cannot be completed.
+              description: "A conditional write has been pending on n1 for 20m 0s."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinproposalpending
+      - {alertname: DunlinProposalPending, eval_time: 16m}
+
   - name: DunlinBatchAbandoned
     interval: 1m
     input_series:

@@ -24,6 +24,8 @@
 //     timestamp its driver gave it;
 //   - an increment is counted once if it was acknowledged, at most once if it timed out, and
 //     never if it was refused or deleted;
+//   - conditional writes and serial reads of CQL are linearizable, and the next one that
+//     succeeds settles a timeout;
 //   - with two datacenters, what a majority in one has acknowledged or shown, each later
 //     majority in it shows; so does every one after each_quorum;
 //   - replicas become equal by themselves, at the larger of their horizons, and

@@ -45,6 +45,8 @@ type Options struct {
 	// Beat, if set, is the virtual time so far, for a watchdog outside the bubble.
 	Beat *atomic.Int64
 
+	// contention multiplies the rate of conditional writes in runs that have them; 0 is 1.
+	contention int
 	// beside, if set, runs while the faults do, until ctx ends.
 	beside func(ctx context.Context, w *workload)
 	// finally, if set, is called after the final reads.

@@ -133,12 +133,14 @@ func runSeedOf(t *testing.T, seed uint64, verbose bool, change func(*Options)) {
 	if verbose {
 		t.Logf("schedule of seed %d:\n%s", seed, FormatPlan(Plan(seed, o.plan())))
 	}
+	judgeSerial := o.withContenders(2 * o.Think / time.Duration(max(o.contention, 1)))
 	stop := watch(&o)
 	defer stop()
 	before := cpuTime()
 	var r Report
 	synctest.Test(t, func(*testing.T) { r = Run(o) })
 	t.Logf("seed %d, %s of faults, %d nodes: %.1f s of CPU; %v", seed, o.Length, o.Nodes, (cpuTime() - before).Seconds(), r)
+	judgeSerial(t, &r)
 	if o.Spare > 0 {
 		t.Logf("%d commands, %d changes, %d machines burnt, %d before a recovery", len(r.Commands), r.Changes, r.Burnt, r.Recovered)
 	}

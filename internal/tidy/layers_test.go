@@ -85,6 +85,7 @@ var libraryOf = map[string][]string{
 
 // testOnly lists the libraries that only tests and the test layer may use.
 var testOnly = []string{
+	"github.com/anishathalye/porcupine",
 	"github.com/cockroachdb/datadriven",
 	"github.com/johannesboyne/gofakes3",
 	"go.opentelemetry.io/proto",

@@ -1,0 +1,170 @@
+package sim
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/cas"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// TestContendedSeeds is TestSeeds with ten times as many conditional writes, so that more faults
+// strike inside one. In every second run the topology changes, and machines burn.
+func TestContendedSeeds(t *testing.T) {
+	skipIfShort(t)
+	first, last := uint64(1), uint64(max(*seedsFlag, 2))
+	if *seedFlag >= 0 {
+		first, last = uint64(*seedFlag), uint64(*seedFlag)
+	}
+	for seed := first; seed <= last; seed++ {
+		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
+			runSeedOf(t, seed, false, func(o *Options) {
+				o.contention = 10
+				if seed%2 == 0 {
+					o.Spare, o.Losses = 2, true
+				}
+			})
+		})
+	}
+}
+
+// paxosState is what a machine stores as the acceptor of a partition.
+func (o *outage) paxosState(machine int, t *schema.TableView, partition string) []byte {
+	o.t.Helper()
+	stored, err := o.node(machine).Replica().Engine().Get(cas.Key(t.ID, token.Of([]byte(partition)), []byte(partition)))
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	return stored
+}
+
+// vote runs a ballot on a partition that writes nothing.
+func (o *outage) vote(through int, t *schema.TableView, partition string) error {
+	_, err := o.node(through).Coordinator().Update(o.t.Context(), &coordinator.UpdateRequest{
+		Read:   coordinator.ReadRequest{Table: t, Partition: []byte(partition)},
+		Decide: func(*coordinator.ReadResult, *coordinator.Write) (any, error) { return nil, nil },
+	})
+	return err
+}
+
+// A node that joins, and then one that replaces it, has the acceptors' state before it counts alone.
+func TestPaxosStateMovesWithItsRange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const keys = 20
+		o := newGrowingOf(t, 5, 3, alike)
+		defer o.end()
+		table := o.node(0).View().TableNamed("dunlin", "kv")
+		for i := range keys {
+			if err := o.vote(0, table, fmt.Sprint(i)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		enters := func(machine int) {
+			o.c.Enter(machine)
+			time.Sleep(5 * time.Second)
+			o.settled(0, 5*time.Minute)
+			v, held := o.node(0).View(), 0
+			index, member := v.Ring.Index(o.node(machine).Self())
+			for i := range keys {
+				if !member || !v.Ring.Holds(v.Table(table.ID).Placement, token.Of(fmt.Append(nil, i)).Range(), index) {
+					continue
+				}
+				held++
+				if o.paxosState(machine, table, fmt.Sprint(i)) == nil {
+					t.Errorf("machine %d is a replica of partition %d without its Paxos state", machine, i)
+				}
+			}
+			if held == 0 {
+				t.Fatalf("machine %d holds none of the partitions", machine)
+			}
+		}
+		enters(3)
+		dead := o.node(3).Self()
+		o.c.Kill(3, true, 0)
+		o.c.Absent(3)
+		time.Sleep(20 * time.Second)
+		if err := replace(t.Context(), o.node(0), dead); err != nil {
+			t.Fatal(err)
+		}
+		enters(4)
+	})
+}
+
+// A coordinator has died after its accept had reached two replicas. They complete its write, and in time
+// nothing is left of the protocol.
+func TestAbandonedProposalIsCompletedAndCollected(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		o.define(0, schema.CreateKeyspace("ks", simply(3)), notes("notes"))
+		v := o.node(0).View()
+		table, partition := v.TableNamed("ks", "notes"), []byte("p")
+		ballot := hlc.FromTime(time.Now())
+		static := record.Row{Cells: []record.Cell{{Column: table.ColumnNamed("shared").ID, Timestamp: int64(ballot), Value: []byte("text")}}}
+		proposal := cas.Proposal{Ballot: ballot, Born: ballot}
+		proposal.Entries = record.AppendEntry(nil, table.Shape.AppendHeadKey(nil, token.Of(partition), partition), (&record.Head{Static: static}).Append(nil))
+		accept := cas.Request{Phase: cas.Accept, Ballot: ballot, Proposal: proposal.Fragment()}
+		accept.Read = wire.ReadRequest{Version: v.Version.Number, Table: table.ID, Partition: partition}
+		for i := range 2 {
+			if _, err := o.node(i).Replica().Vote(t.Context(), o.node(0).Self(), &accept); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(1500 * time.Millisecond)
+		if age := o.metric(0, "dunlin_replica_oldest_pending_proposal_seconds"); age < 1 {
+			t.Errorf("the oldest pending proposal is %v s old", age)
+		}
+		time.Sleep(10 * time.Second)
+		if keys, _ := o.onDisk(table, 0, 1, 2); keys != 3 || o.metric(0, "dunlin_replica_oldest_pending_proposal_seconds") > 0 {
+			t.Fatalf("%d replicas have the write, or it is still pending", keys)
+		}
+		if testing.Short() {
+			return
+		}
+		time.Sleep(20 * time.Minute)
+		for i := range 3 {
+			if state := o.paxosState(i, table, "p"); state != nil {
+				t.Errorf("machine %d still has Paxos state: %x", i, state)
+			}
+		}
+	})
+}
+
+// A damaged range is filled, and then another replica goes down before it has verified the range.
+func TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		const nonvoting = "dunlin_replica_nonvoting_ranges"
+		o := newOutage(t, 3, everyday)
+		defer o.end()
+		o.rot()
+		o.mended(func() { o.expect(rotVictim, 1, "quorum") })
+		o.c.Stop(1)
+		time.Sleep(time.Minute)
+		table := o.node(0).View().TableNamed("dunlin", "kv")
+		refused := func() (partitions int) {
+			for i := range token.Ranges * 2 {
+				q := cas.Request{Read: wire.ReadRequest{Version: o.node(2).View().Version.Number, Table: table.ID, Partition: fmt.Append(nil, i)}}
+				if _, err := o.node(2).Replica().Vote(t.Context(), o.node(0).Self(), &q); err != nil {
+					partitions++
+				}
+			}
+			return partitions
+		}
+		if ranges, partitions := o.metric(2, nonvoting), refused(); ranges == 0 || partitions == 0 {
+			t.Fatalf("with a replica down, %v ranges do not vote, and %d partitions", ranges, partitions)
+		}
+		o.c.Start(1)
+		time.Sleep(time.Minute)
+		if ranges, partitions := o.metric(2, nonvoting), refused(); ranges > 0 || partitions > 0 {
+			t.Errorf("with all replicas up, %v ranges do not vote, and %d partitions", ranges, partitions)
+		}
+	})
+}

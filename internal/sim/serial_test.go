@@ -1,0 +1,327 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/anishathalye/porcupine"
+
+	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/cql/wire"
+)
+
+const linearizable = "conditional writes and serial reads are linearizable"
+
+// serialOp is a serial read of a register, or a compare-and-set. The empty value is an absent
+// register, and all others are written once.
+type serialOp struct {
+	key          string
+	write        bool
+	expect, next string
+
+	call, answer time.Duration
+	result       Result
+	timedOut     bool // a node has said so
+	applied      bool
+	found        string // by a read, or by a condition that failed
+}
+
+func (o serialOp) String() string {
+	what := fmt.Sprintf("read %q", o.found)
+	if o.write {
+		what = fmt.Sprintf("%q to %q: applied %v, found %q", o.expect, o.next, o.applied, o.found)
+	}
+	return fmt.Sprintf("%s..%s %s, %s", o.call, o.answer, what, o.result)
+}
+
+// isLease reports whether a key's values expire. They are only written where there is none.
+func isLease(key string) bool { return strings.HasPrefix(key, "lease") }
+
+// after returns the values that a register may have after the operation; none if it cannot happen now.
+func (o serialOp) after(value string) []any {
+	switch {
+	case o.result == Unknown && value == o.expect:
+		return []any{value, o.next}
+	case o.result == Unknown:
+		return []any{value}
+	case o.applied && value == o.expect:
+		return []any{o.next}
+	case !o.applied && value == o.found && (!o.write || value != o.expect):
+		return []any{value}
+	}
+	return nil
+}
+
+var registerModel = porcupine.NondeterministicModel{
+	Init: func() []any { return []any{""} },
+	Step: func(value, input, _ any) []any {
+		op := input.(serialOp)
+		if isLease(op.key) && value != "" {
+			return append(op.after(value.(string)), op.after("")...)
+		}
+		return op.after(value.(string))
+	},
+}
+
+// checkLinearizable judges the history of one register.
+func checkLinearizable(ops []serialOp) bool {
+	seen := map[string]bool{"": true}
+	for _, op := range ops {
+		seen[op.found] = true
+		seen[op.expect] = true
+	}
+	var history []porcupine.Operation
+	for _, op := range ops {
+		// A write whose value nobody has seen explains nothing, and each would double the search.
+		if op.result == Refused || op.result == Unknown && (!op.write || !seen[op.next]) {
+			continue
+		}
+		history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(op.settled())})
+	}
+	return porcupine.CheckOperations(registerModel.ToModel(), history)
+}
+
+// settled is the last moment at which the operation can have taken effect. After a timeout every
+// later operation sees its effect, or none does. After a lost connection it may come at any time.
+func (o serialOp) settled() time.Duration {
+	if o.result == OK || o.timedOut {
+		return o.answer
+	}
+	return math.MaxInt64
+}
+
+func TestLinearizabilityChecker(t *testing.T) {
+	set := func(call time.Duration, expect, next string) serialOp {
+		return serialOp{write: true, expect: expect, next: next, call: call, answer: call + 1, applied: true}
+	}
+	unknown := func(timedOut bool) serialOp {
+		return serialOp{write: true, next: "a", answer: 1, result: Unknown, timedOut: timedOut}
+	}
+	read := func(call time.Duration, found string) serialOp {
+		return serialOp{call: call, answer: call + 1, found: found}
+	}
+	lease := func(ops ...serialOp) []serialOp {
+		for i := range ops {
+			ops[i].key = "lease"
+		}
+		return ops
+	}
+	for name, c := range map[string]struct {
+		ops  []serialOp
+		want bool
+	}{
+		"in order":                      {[]serialOp{set(0, "", "a"), set(2, "a", "b"), read(4, "b")}, true},
+		"two winners":                   {[]serialOp{set(0, "", "a"), set(0, "", "b")}, false},
+		"a stale read":                  {[]serialOp{set(0, "", "a"), read(2, "")}, false},
+		"fails by its own write":        {[]serialOp{{write: true, next: "a", answer: 1, found: "a"}}, false},
+		"refused, and applied":          {[]serialOp{{write: true, next: "a", answer: 1, result: Refused}, read(2, "a")}, false},
+		"late after a lost connection":  {[]serialOp{unknown(false), read(2, ""), read(4, "a")}, true},
+		"late after a timeout":          {[]serialOp{unknown(true), read(2, ""), read(4, "a")}, false},
+		"a lease expires":               {lease(set(0, "", "a"), read(2, ""), set(4, "", "b")), true},
+		"an expired lease is held anew": {lease(set(0, "", "a"), read(2, ""), read(4, "a")), false},
+	} {
+		if got := checkLinearizable(c.ops); got != c.want {
+			t.Errorf("%s: linearizable %v, want %v", name, got, c.want)
+		}
+	}
+}
+
+// contenders are CQL clients that race for registers. A register is two rows of a partition, which
+// are written together.
+type contenders struct {
+	cqlClient
+	draw *rand.Rand
+
+	mu    sync.Mutex // guards the fields below
+	ops   map[string][]serialOp
+	known map[string]string // by key: the value that was seen last
+	count [3]int            // by Result
+}
+
+func newContenders(c *Cluster, seed uint64) *contenders {
+	x := &contenders{cqlClient: cqlClient{c, c.client(210)}, draw: rand.New(rand.NewPCG(seed, 0xca5)), ops: map[string][]serialOp{}, known: map[string]string{}}
+	for _, statement := range []string{
+		"CREATE KEYSPACE IF NOT EXISTS voted WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}",
+		"CREATE TABLE IF NOT EXISTS voted.registers (k text, c int, v text, PRIMARY KEY (k, c))",
+	} {
+		if _, err := x.insist(statement); err != nil {
+			c.problem("%v", err)
+		}
+	}
+	return x
+}
+
+func (o serialOp) statement() string {
+	if !o.write {
+		return fmt.Sprintf("SELECT v FROM voted.registers WHERE k = '%s'", o.key)
+	}
+	change, expect := "DELETE FROM voted.registers", "null"
+	switch {
+	case o.next == "":
+	case isLease(o.key):
+		change = fmt.Sprintf("UPDATE voted.registers USING TTL 20 SET v = '%s'", o.next)
+	default:
+		change = fmt.Sprintf("UPDATE voted.registers SET v = '%s'", o.next)
+	}
+	if o.expect != "" {
+		expect = "'" + o.expect + "'"
+	}
+	return fmt.Sprintf("BEGIN BATCH %[1]s WHERE k = '%[2]s' AND c = 0 IF v = %[3]s; %[1]s WHERE k = '%[2]s' AND c = 1; APPLY BATCH", change, o.key, expect)
+}
+
+// perform sends an operation to a node, records it, and returns it with its outcome.
+func (x *contenders) perform(ctx context.Context, node int, op serialOp) serialOp {
+	level := wire.Serial
+	if op.write {
+		level = wire.Quorum
+	}
+	op.call = x.c.Elapsed()
+	rows, err := x.do(ctx, node, level, driver.Query(op.statement()))
+	op.answer = x.c.Elapsed()
+	told, _ := errors.AsType[*wire.Error](err)
+	switch {
+	case err == nil:
+		x.take(&op, rows)
+	case errors.Is(err, errNotSent):
+		op.result = Refused
+	case told == nil:
+		op.result = Unknown
+	case told.Code == wire.CodeWriteTimeout || told.Code == wire.CodeReadTimeout:
+		op.result, op.timedOut = Unknown, true
+	case told.Code == wire.CodeUnavailable || told.Code == wire.CodeBootstrapping || told.Code == wire.CodeOverloaded:
+		op.result = Refused
+	default:
+		op.result = Unknown
+		x.c.problem("%s: %v", op.statement(), told)
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.ops[op.key] = append(x.ops[op.key], op)
+	x.count[op.result]++
+	if op.applied {
+		x.known[op.key] = op.next
+	} else if op.result == OK {
+		x.known[op.key] = op.found
+	}
+	return op
+}
+
+// take reads the rows of an answer. The value is the last column, if there is one.
+func (x *contenders) take(op *serialOp, rows []string) {
+	if !op.write && len(rows) > 0 && (len(rows) != 2 || rows[0] != rows[1]) {
+		x.c.problem("a serial read of %s shows a part of a write: %q", op.key, rows)
+	}
+	if len(rows) == 0 {
+		return
+	}
+	columns := strings.Fields(rows[0])
+	op.applied = columns[0] == "true"
+	if last := columns[len(columns)-1]; strings.HasPrefix(last, "'") {
+		op.found = strings.Trim(last, "'")
+	}
+}
+
+// run sends bursts of operations on one key through any nodes, until ctx ends. The keys take turns, and
+// each rests for long enough that tombstone GC may drop its Paxos state.
+func (x *contenders) run(ctx context.Context, think time.Duration) {
+	var bursts sync.WaitGroup
+	defer bursts.Wait()
+	for values := 0; ctx.Err() == nil; time.Sleep(time.Duration(x.draw.Int64N(int64(2*think) + 1))) {
+		key := fmt.Sprint([]string{"register", "register", "lease"}[x.draw.IntN(3)], int(x.c.Elapsed()/time.Minute)%8)
+		present := x.c.present()
+		for range 1 + x.draw.IntN(4) {
+			values++
+			x.mu.Lock()
+			op := serialOp{key: key, write: true, expect: x.known[key], next: fmt.Sprint("v", values)}
+			x.mu.Unlock()
+			switch kind := x.draw.IntN(8); {
+			case kind < 3:
+				op = serialOp{key: key}
+			case kind == 3 && op.expect != "":
+				op.next = ""
+			case isLease(key):
+				op.expect = ""
+			}
+			node, delay := present[x.draw.IntN(len(present))], time.Duration(x.draw.IntN(3000))*time.Microsecond
+			bursts.Go(func() {
+				time.Sleep(delay)
+				x.perform(context.Background(), node, op)
+			})
+		}
+	}
+}
+
+// readAll reads every register once more, when all has healed.
+func (x *contenders) readAll() {
+	for _, key := range slices.Sorted(maps.Keys(x.ops)) {
+		for try := 0; ; try++ {
+			present := x.c.present()
+			if x.perform(context.Background(), present[try%len(present)], serialOp{key: key}).result == OK {
+				break
+			}
+			if try == 60 {
+				x.c.problem("%s cannot be read at SERIAL in a cluster that has healed", key)
+				return
+			}
+			time.Sleep(time.Second)
+		}
+	}
+}
+
+// check returns, for each register that breaks the promise, the end of the shortest history that does.
+func (x *contenders) check() (found []Violation) {
+	for _, key := range slices.Sorted(maps.Keys(x.ops)) {
+		ops := x.ops[key]
+		if checkLinearizable(ops) {
+			continue
+		}
+		// Operations are in the order of their answers. Those cut off may explain what an earlier one found.
+		end := len(ops)
+		for end > 1 && !checkLinearizable(ops[:end-1]) {
+			end--
+		}
+		found = append(found, Violation{linearizable, key, fmt.Sprint(ops[max(0, end-12):min(len(ops), end+3)])})
+	}
+	return found
+}
+
+// withContenders adds them to a run. judge reports on them once that is over.
+func (o *Options) withContenders(think time.Duration) (judge func(*testing.T, *Report)) {
+	var x *contenders
+	prepare, beside, finally, seed, losesMajority := o.Prepare, o.beside, o.finally, o.Seed, o.Recover
+	o.Prepare = func(c *Cluster) {
+		if prepare != nil {
+			prepare(c)
+		}
+		x = newContenders(c, seed)
+	}
+	o.beside = func(ctx context.Context, w *workload) {
+		defer Options{beside: beside}.startBeside(ctx, w)()
+		x.run(ctx, think)
+	}
+	o.finally = func(w *workload) {
+		Options{finally: finally}.runFinally(w)
+		if !losesMajority {
+			x.readAll()
+		}
+	}
+	return func(t *testing.T, r *Report) {
+		if x == nil {
+			return // the cluster never served, which is a problem already
+		}
+		t.Logf("  serial %6d ok %6d refused %6d unknown", x.count[OK], x.count[Refused], x.count[Unknown])
+		if all := x.count[OK] + x.count[Refused] + x.count[Unknown]; x.count[OK] < all/4 {
+			t.Errorf("only %d of %d conditional writes and serial reads have succeeded", x.count[OK], all)
+		}
+		r.Violations = append(r.Violations, x.check()...)
+	}
+}
