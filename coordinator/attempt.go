@@ -169,7 +169,7 @@ func highestProposal(votes []vote) (highest cas.Proposal, unanimous bool) {
 // noteDecided follows the accept. An update at level Any asks for no more than that.
 func (a *attempt) noteDecided(effects []evaluated) {
 	for _, e := range effects {
-		if len(e.entries) == 0 {
+		if !e.writes() {
 			continue // it waits for the commit, so that plain reads see what it has seen
 		}
 		e.update.mu.Lock()

@@ -60,7 +60,7 @@ func (a *attempt) evaluate(ctx context.Context, highest *cas.Proposal) (cas.Prop
 	}
 	d.Include(a.c.env.Self)
 	for _, e := range effects {
-		if len(e.entries) > 0 { // any other can be evaluated again
+		if e.writes() { // any other can be evaluated again
 			e.update.proposals = append(e.update.proposals, proposed{a.ballot, e.effect})
 		}
 	}
@@ -112,7 +112,7 @@ func (a *attempt) evaluateOne(ctx context.Context, d *draft, u *update) (out eff
 		return effect{}, false, nil
 	}
 	out = a.decide(u, current, d.Last)
-	if len(out.entries) == 0 {
+	if !out.writes() {
 		return out, true, nil
 	}
 	if d.bytes > 0 && d.bytes+len(out.entries) > a.c.cfg.MutationBytes {
@@ -123,6 +123,9 @@ func (a *attempt) evaluateOne(ctx context.Context, d *draft, u *update) (out eff
 		return effect{err: err}, true, nil
 	}
 	u.proposed, d.extended = true, true
+	if !u.recommit {
+		out.entries = nil // an update keeps the effects of all its attempts
+	}
 	// One row that a client has stamped far ahead must not carry the whole partition there.
 	if a.c.env.Clock.CheckClient(out.timestamp) == nil {
 		d.Last = out.timestamp

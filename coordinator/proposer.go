@@ -26,7 +26,8 @@ type update struct {
 	local    bool
 	decide   func(*ReadResult, *Write) (any, error) // nil: it only reads
 	options  WriteOptions
-	need     int // voters, for errors
+	recommit bool // its level is not implied by the voters' quorum
+	need     int  // voters, for errors
 	deadline time.Time
 	done     chan struct{} // closed when it has ended; out and err are set then
 
@@ -45,13 +46,15 @@ type update struct {
 // effect is what one evaluation of an update has yielded.
 type effect struct {
 	answer    any
-	err       error // of decide
-	timestamp hlc.Timestamp
-	entries   []byte
+	err       error         // of decide
+	timestamp hlc.Timestamp // 0: it writes nothing
+	entries   []byte        // once they are in the proposal, only if the update has to commit them again
 
 	born   hlc.Timestamp // of the attempt that was decided
 	commit GroupResult
 }
+
+func (e *effect) writes() bool { return e.timestamp != 0 }
 
 type proposed struct {
 	ballot hlc.Timestamp

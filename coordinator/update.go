@@ -116,6 +116,7 @@ func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 	if err != nil {
 		return nil, err
 	}
+	u.recommit = !covered
 	out, err := c.propose(ctx, u)
 	if err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 	if out.err != nil {
 		return nil, out.err
 	}
-	if len(out.entries) > 0 && !covered {
+	if out.writes() && u.recommit {
 		if err := c.commitAtOwnLevel(ctx, u, &out); err != nil {
 			return nil, err
 		}

@@ -316,6 +316,10 @@ func BenchmarkUpdate(b *testing.B) {
 	}{{"plain write", 1, 1 << 20, true}, {"uncontended", 1, 1 << 20, false}, {"64 clients on one key", 64, 1, false}} {
 		b.Run(c.name, func(b *testing.B) {
 			p := newPaxosCluster(b, kit.Cluster(b, kit.Members(3), 3, kit.Rows).View())
+			for _, n := range p.nodes { // as Run does
+				n.coordinator.workers.Open()
+				defer n.coordinator.workers.Close()
+			}
 			b.ReportAllocs()
 			b.ResetTimer()
 			var clients sync.WaitGroup
