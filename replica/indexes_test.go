@@ -329,16 +329,18 @@ func TestLargeCollectionHasOneEntry(t *testing.T) {
 	})
 }
 
-// BenchmarkIndexedWrite stores batches of 100 rows with values in no order.
-func BenchmarkIndexedWrite(b *testing.B) {
+// BenchmarkGrowthIndexedWrite stores batches of 100 small rows with values in no order. It is the
+// worst case: only the replica's share of a write is measured, and an entry is as large as its row.
+func BenchmarkGrowthIndexedWrite(b *testing.B) {
 	for _, indexes := range []int{0, 1} {
-		b.Run(fmt.Sprint("indexes=", indexes), func(b *testing.B) {
-			x := newIndexed(b, start(b, 1, nil), kit.Rows)
+		growth.Run(b, fmt.Sprint("indexes=", indexes), 20_000, func(b *testing.B, n int) func() {
+			x := newIndexed(b, onDisk(b), kit.Rows)
 			if indexes > 0 {
 				x.create()
 			}
+			x.fill(0, n)
 			entries := make([][]byte, 100)
-			for n := 0; b.Loop(); {
+			return func() {
 				for i := range entries {
 					n++
 					entries[i] = x.row(fmt.Sprint("p", n), 1, fmt.Sprint(uint32(n)*2654435761))
@@ -353,7 +355,7 @@ func BenchmarkIndexedWrite(b *testing.B) {
 func BenchmarkGrowthIndexedQuery(b *testing.B) {
 	for name, op := range map[string]schema.Op{"equality": schema.Equal, "range": schema.LessOrEqual} {
 		growth.Run(b, name, 20_000, func(b *testing.B, n int) func() {
-			x := newIndexed(b, start(b, 1, nil), kit.Rows)
+			x := newIndexed(b, onDisk(b), kit.Rows)
 			x.create()
 			for x.progress() < 1 {
 				x.step()

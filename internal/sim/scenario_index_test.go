@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/node"
 )
 
 // indexStory writes random rows to ks.t, and holds indexed queries against what it has written.
@@ -23,13 +24,14 @@ type indexStory struct {
 
 func newIndexStory(o *outage) *indexStory {
 	s := &indexStory{outage: o, cql: o.c.newCQLClient(), random: rand.New(rand.NewPCG(1, 2)), rows: map[string][2]int{}}
-	o.statements()("CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}",
-		"CREATE TABLE ks.t (k int, c int, a int, b int, PRIMARY KEY (k, c)) WITH read_repair = 'NONE'")
+	s.do(0, wire.Quorum, "CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}")
+	s.do(0, wire.Quorum, "CREATE TABLE ks.t (k int, c int, a int, b int, PRIMARY KEY (k, c)) WITH read_repair = 'NONE'")
 	return s
 }
 
-func (s *indexStory) createIndexes() {
-	s.statements()("CREATE INDEX IF NOT EXISTS ON ks.t (a) USING 'sai'", "CREATE INDEX IF NOT EXISTS ON ks.t (b) USING 'sai'")
+func (s *indexStory) createIndexes(node int) {
+	s.do(node, wire.Quorum, "CREATE INDEX IF NOT EXISTS ON ks.t (a) USING 'sai'")
+	s.do(node, wire.Quorum, "CREATE INDEX IF NOT EXISTS ON ks.t (b) USING 'sai'")
 }
 
 // do repeats a statement until it succeeds, since a node may just have died.
@@ -111,8 +113,7 @@ func TestIndexesWhereReplicasDiffer(t *testing.T) {
 		for away := range 3 {
 			s.c.Kill(away, true, 0)
 			through := (away + 1) % 3
-			s.do(through, wire.Quorum, "CREATE INDEX IF NOT EXISTS ON ks.t (a) USING 'sai'")
-			s.do(through, wire.Quorum, "CREATE INDEX IF NOT EXISTS ON ks.t (b) USING 'sai'")
+			s.createIndexes(through)
 			s.write(through, 40)
 			s.check(through)
 			s.c.Start(away)
@@ -131,7 +132,7 @@ func TestIndexesWhileANodeJoins(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		s := newIndexStory(newGrowingOf(t, 4, 3, everyday))
 		defer s.end()
-		s.createIndexes()
+		s.createIndexes(0)
 		s.write(0, 100)
 		s.c.Enter(3)
 		for began := time.Now(); s.members(0) < 4 || s.node(0).View().Ring.Change() != nil; time.Sleep(time.Second) {
@@ -152,7 +153,7 @@ func TestIndexesWhileANodeJoins(t *testing.T) {
 func TestDamagedIndex(t *testing.T) {
 	skipIfShort(t)
 	inBubble(t, func(t *testing.T) {
-		o := newOutage(t, 1, everyday)
+		o := newOutage(t, 1, everyday.with(func(c *node.Config) { c.ReplicationFactor = 1 }))
 		defer o.end()
 		cql := o.statements()
 		cql("CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}",
@@ -193,7 +194,7 @@ func TestRestoredTableHasItsIndexes(t *testing.T) {
 		defer s.end()
 		b := newBackups(t, s.c, 1)
 		defer b.end()
-		s.createIndexes()
+		s.createIndexes(0)
 		s.write(0, 100)
 		result, err := b.create(t.Context())
 		if err == nil {
