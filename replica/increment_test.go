@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -114,6 +117,41 @@ func TestShardsOutliveOnlyCleanStops(t *testing.T) {
 	defer f.stop(t)
 	other.merge(t, f.add(t, 40, 8))
 	other.expect(t, 15, 2)
+}
+
+// TestShardsEndWithADamagedLog: recovery takes damage near the end of the log for a torn write, and
+// silently drops what follows. The ids of the clean stop are in another store, which is intact.
+func TestShardsEndWithADamagedLog(t *testing.T) {
+	dir := t.TempDir()
+	inDir := func(_ *Config, store *storage.Config) { store.Dir = dir }
+	var other shardSink
+	f := newFixture(t, vfs.Default, 2, inDir)
+	other.merge(t, f.add(t, 10, 1))
+	f.stop(t)
+
+	f = newFixture(t, vfs.Default, 2, inDir)
+	last := f.add(t, 20, 2)
+	other.merge(t, last)
+	other.expect(t, 3, 1)
+	f.stop(t)
+
+	logs, _ := filepath.Glob(filepath.Join(dir, "rows", "*.log")) // the pattern is valid
+	newest := slices.Max(logs)
+	log, err := os.ReadFile(newest)
+	_, fragment, _, _ := record.NextEntry(last)
+	at := bytes.Index(log, fragment)
+	if err != nil || at < 0 {
+		t.Fatalf("the last total is not in %s: %v", newest, err)
+	}
+	log[at] ^= 1
+	if err := os.WriteFile(newest, log, 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	f = newFixture(t, vfs.Default, 2, inDir)
+	defer f.stop(t)
+	other.merge(t, f.add(t, 30, 4))
+	other.expect(t, 7, 2)
 }
 
 func TestShardsEndInARestoredCluster(t *testing.T) {

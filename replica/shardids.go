@@ -23,13 +23,20 @@ import (
 //   - Rows of the range are removed, after a move or after damage: see forget.
 //   - The process does not stop cleanly. It may have lost the end of its log, or the directory may
 //     be a snapshot of a running node. So the ids are on disk only while the node is stopped.
+//   - The log is damaged while the node is stopped. Recovery may take that for a torn write, and
+//     silently drop all that follows: see stopMarkKey.
 //   - The directory is restored into another cluster, whose other replicas may be of a later time.
 //
 // A new id is always safe. It costs each counter that is incremented afterwards one more shard.
 type shardIDs [token.Ranges]atomic.Uint64
 
-// shardIDsKey has, in the meta store, the cluster's id and then eight bytes for each range.
-const shardIDsKey = "replica/shard-ids"
+const (
+	// shardIDsKey has, in the meta store, the cluster's id, the stop's mark, and eight bytes for each range.
+	shardIDsKey = "replica/shard-ids"
+	// stopMarkKey has, in the row store, the random mark of the last clean stop. It follows all totals
+	// in their log, so whatever takes back one of them takes back the mark.
+	stopMarkKey = "\x00\x00\x00\x00stop mark"
+)
 
 // path returns the path of this replica's shards in a range of a table. Tables differ in it
 // because a restore may copy rows from one into another.
@@ -61,8 +68,9 @@ func (r *Replica) loadShardIDs() error {
 	if r.env.View == nil || r.env.View() == nil {
 		return nil
 	}
-	ids, sameCluster := bytes.CutPrefix(stored, r.env.View().Cluster[:])
-	if !sameCluster || len(ids) != 8*len(r.shardIDs) {
+	mark, _ := r.engine.Get([]byte(stopMarkKey)) // one that cannot be read is as good as none
+	ids, intact := bytes.CutPrefix(stored, slices.Concat(r.env.View().Cluster[:], mark))
+	if !intact || len(ids) != 8*len(r.shardIDs) {
 		return nil
 	}
 	for i := range r.shardIDs {
@@ -90,9 +98,17 @@ func (r *Replica) saveShardIDs() error {
 	ctx, cancel := context.WithTimeout(context.Background(), saveTimeout)
 	defer cancel()
 	for c := range r.committers {
-		if err := r.stage(ctx, c, func(b *storage.Batch, _ *marks) { b.Sync() }); err != nil {
-			return fmt.Errorf("sync the totals: %w", err)
+		if err := r.engine.Between(ctx, c, func() error { return nil }); err != nil {
+			return fmt.Errorf("wait for the last increments: %w", err)
 		}
 	}
-	return r.engine.Meta().Set(shardIDsKey, slices.Concat(view.Cluster[:], ids))
+	mark := []byte(rand.Text())
+	err := r.stage(ctx, 0, func(b *storage.Batch, _ *marks) {
+		b.Set([]byte(stopMarkKey), mark)
+		b.Sync()
+	})
+	if err != nil {
+		return fmt.Errorf("sync the totals: %w", err)
+	}
+	return r.engine.Meta().Set(shardIDsKey, slices.Concat(view.Cluster[:], mark, ids))
 }

@@ -492,8 +492,9 @@ scenario=TestShardsOutliveOnlyCleanStops
 plant 'counters: a shard id outlives a crash' replica/shardids.go '' \
   's/meta.Set(shardIDsKey, nil)/meta.Set(shardIDsKey, stored)/'
 
-plant 'counters: shard ids are saved before their totals' replica/shardids.go '' \
-  's/{ b.Sync() }/{}/'
+scenario=TestShardsEndWithADamagedLog
+plant 'counters: a shard id outlives the end of its log' replica/shardids.go '' \
+  's/mark := \[\]byte(rand.Text())/mark := []byte("always the same")/'
 
 scenario=TestShardsCountOnce
 plant 'counters: each increment stamps its shard' replica/increment.go '' \
