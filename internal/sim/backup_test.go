@@ -209,6 +209,16 @@ func TestBackupSeeds(t *testing.T) {
 	}
 }
 
+// countersOf returns the keys and sums of the counters that a run increments.
+func countersOf(t *testing.T, c *Cluster) []string {
+	t.Helper()
+	rows, err := cqlClient{c, c.client(230)}.insist("SELECT k, n FROM batched.counts")
+	if err != nil {
+		t.Error(err)
+	}
+	return rows
+}
+
 func runBackupSeed(t *testing.T, seed uint64) {
 	o := DefaultOptions(seed, LaunchNode)
 	o.Nodes, o.Spare = 4, 2
@@ -242,6 +252,9 @@ func runBackupSeed(t *testing.T, seed uint64) {
 	o.finally = func(w *workload) {
 		b.opts.Rate = 0
 		last := b.mustProve(w).Summary()
+		if want, got := countersOf(t, w.cluster), countersOf(t, b.target.c); len(want) == 0 || !slices.Equal(got, want) {
+			t.Errorf("the restored counters are %q, want %q", got, want)
+		}
 		quiet := b.mustProve(w)
 		b.opts.Full = true
 		full := b.mustProve(w).Summary()
