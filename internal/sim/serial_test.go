@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
 	"testing"
@@ -72,31 +73,39 @@ var registerModel = porcupine.NondeterministicModel{
 	},
 }
 
-// checkLinearizable judges the history of one register.
+// checkLinearizable judges the history of one register. One that takes too long does not pass.
 func checkLinearizable(ops []serialOp) bool {
-	seen := map[string]bool{"": true}
-	for _, op := range ops {
-		seen[op.found] = true
-		seen[op.expect] = true
-	}
 	var history []porcupine.Operation
 	for _, op := range ops {
-		// A write whose value nobody has seen explains nothing, and each would double the search.
-		if op.result == Refused || op.result == Unknown && (!op.write || !seen[op.next]) {
-			continue
+		if end, matters := op.settled(ops); matters {
+			history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(end)})
 		}
-		history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(op.settled())})
 	}
-	return porcupine.CheckOperations(registerModel.ToModel(), history)
+	return porcupine.CheckOperationsTimeout(registerModel.ToModel(), history, 10*time.Second) == porcupine.Ok
 }
 
-// settled is the last moment at which the operation can have taken effect. After a timeout every
-// later operation sees its effect, or none does. After a lost connection it may come at any time.
-func (o serialOp) settled() time.Duration {
-	if o.result == OK || o.timedOut {
-		return o.answer
+// settled returns the last moment at which the operation can have taken effect. After a timeout every
+// later operation sees its effect, or none does. After a lost connection it may come at any time,
+// but each write that stays open doubles the search. So it ends once another has seen its value,
+// and is left out if none ever has. A deletion ends once the value that it expects is gone.
+func (o serialOp) settled(all []serialOp) (end time.Duration, matters bool) {
+	if o.result != Unknown || !o.write {
+		return o.answer, o.result == OK
 	}
-	return math.MaxInt64
+	end, matters = math.MaxInt64, o.next == ""
+	for _, other := range all {
+		saw := other.result == OK && !other.applied && other.found == o.next
+		if o.next == "" {
+			saw = other.result == OK && other.call > o.call && (other.applied || other.found != o.expect)
+		}
+		if saw {
+			end, matters = min(end, max(other.answer, o.call)), true
+		}
+	}
+	if o.timedOut {
+		end = min(end, o.answer)
+	}
+	return end, matters
 }
 
 func TestLinearizabilityChecker(t *testing.T) {
@@ -277,7 +286,7 @@ func (x *contenders) readAll() {
 	}
 }
 
-// check returns, for each register that breaks the promise, the end of the shortest history that does.
+// check returns, for each register that breaks the promise, the end of a part of its history that does.
 func (x *contenders) check() (found []Violation) {
 	for _, key := range slices.Sorted(maps.Keys(x.ops)) {
 		ops := x.ops[key]
@@ -285,10 +294,7 @@ func (x *contenders) check() (found []Violation) {
 			continue
 		}
 		// Operations are in the order of their answers. Those cut off may explain what an earlier one found.
-		end := len(ops)
-		for end > 1 && !checkLinearizable(ops[:end-1]) {
-			end--
-		}
+		end := sort.Search(len(ops), func(n int) bool { return !checkLinearizable(ops[:n]) })
 		found = append(found, Violation{linearizable, key, fmt.Sprint(ops[max(0, end-12):min(len(ops), end+3)])})
 	}
 	return found
