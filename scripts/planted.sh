@@ -212,6 +212,10 @@ plant 'scans: a merge goes beyond the shortest answer' sieve/merge.go '' \
 plant 'scans: the next page forgets that no row has come' coordinator/scanner.go '' \
   's/Bare: after.Bare/Bare: false/'
 
+scenario=TestIndexedScanOfReplicasThatDiffer
+plant 'indexes: a replica is silent about a row that no longer matches' sieve/sieve.go '' \
+  's/if !q.Raw || s.selector != nil {/if true {/; s/if !s.row.HiddenBy(shadow) {/if ok, _ := s.filter.passes(ctx, suffix, \&s.row); ok {/'
+
 plant 'indexes: only the candidates of one replica are read' sieve/union.go '' \
   's/m.sources\[i\].Entries = Read(f.ScanPart)/if i == 0 { & }/'
 

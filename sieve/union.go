@@ -64,7 +64,7 @@ func (u *Union) addKeys(m *merge) {
 			}
 			u.Keys = record.AppendEntry(append(u.Keys, byte(Row)), suffix, nil)
 			if len(u.Keys) > unionBytes && len(suffix) > 0 {
-				u.until = &wire.ScanPosition{Partition: partition, Suffix: suffix}
+				u.lower(at)
 				return
 			}
 		}

@@ -108,9 +108,10 @@ func (s *Store) Step(ctx context.Context, v *schema.View) (pause time.Duration, 
 	if !built && err == nil {
 		factor, err = s.cleanSome(ctx)
 	}
+	_, diskFull := errors.AsType[*storage.DiskFullError](err)
 	switch {
-	case errors.Is(err, storage.ErrOverloaded), errors.Is(err, storage.ErrCorrupt):
-		return blockedPause, nil // both are reported elsewhere
+	case diskFull, errors.Is(err, storage.ErrOverloaded), errors.Is(err, storage.ErrCorrupt):
+		return blockedPause, nil // these are reported elsewhere
 	case err != nil:
 		return 0, err
 	case factor == 0 && len(s.unbuilt) > 0:

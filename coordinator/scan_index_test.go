@@ -1,0 +1,78 @@
+package coordinator
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// TestIndexedScanOfReplicasThatDiffer asks two replicas for the rows with a = "x" and b = "x".
+func TestIndexedScanOfReplicasThatDiffer(t *testing.T) {
+	const a, b = kit.Column, kit.Column + 1
+	table := kit.Rows
+	table.Columns = append(slices.Clone(table.Columns), schema.Column{ID: b, Name: "b", Type: types.Text, Role: schema.Regular})
+	table.NextColumn, table.ReadRepair = b+1, schema.RepairOff
+	table.Indexes = []schema.Index{{Name: "a", Column: a}, {Name: "b", Column: b}}
+	// set writes a value to some columns of the rows from one number up to another.
+	set := func(from, to int, timestamp int64, value string, columns ...uint16) (entries [][]byte) {
+		var row record.Row
+		for _, id := range columns {
+			row.Cells = append(row.Cells, record.Cell{Column: id, Timestamp: timestamp, Value: []byte(value)})
+		}
+		for n := from; n < to; n++ {
+			entries = append(entries, record.AppendEntry(nil, table.Key("p", n), row.Append(nil)))
+		}
+		return entries
+	}
+	// long writes to every other one of some partitions that have long keys.
+	long := func(from, to int) (entries [][]byte) {
+		_, value, _, _ := record.NextEntry(set(0, 1, 1, "x", a, b)[0])
+		for n := from; n < to; n += 2 {
+			entries = append(entries, record.AppendEntry(nil, table.Key(fmt.Sprintf("%01000d", n), 0), value))
+		}
+		return entries
+	}
+	for _, c := range []struct {
+		name   string
+		stored [2][][]byte
+		looks  int // of a replica, for one request
+		want   int64
+	}{
+		{"one has overwritten the value", [2][][]byte{set(0, 1, 1, "x", a, b), set(0, 1, 2, "y", a)}, 20, 0},
+		{"each has one of the cells", [2][][]byte{set(0, 1, 1, "x", a), set(0, 1, 1, "x", b)}, 20, 1},
+		{"their lists end at different rows", [2][][]byte{append(set(0, 100, 1, "x", a), set(99, 100, 1, "x", b)...), set(100, 200, 1, "x", a, b)}, 20, 101},
+		{"the keys exceed a request", [2][][]byte{long(0, 600), long(1, 600)}, 20_000, 600},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			r := newReplicasOf(t, kit.Cluster(t, kit.Members(2), 2, table).View(), func(cfg *replica.Config) { cfg.MaxLooked = c.looks })
+			for i, entries := range c.stored {
+				r.store(t, i, entries...)
+			}
+			q := ScanRequest{Table: r.current().Table(table.ID), First: token.Min, Last: token.Max, Options: ReadOptions{Level: quorum.All, Timeout: time.Minute}}
+			for _, id := range []uint16{a, b} {
+				q.Filter = append(q.Filter, schema.Condition{Column: id, Op: schema.Equal, Values: [][]byte{[]byte("x")}})
+			}
+			var rows int64
+			for more := true; more; {
+				page, err := r.nodes[0].coordinator.Scan(t.Context(), &q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				rows += page.Count
+				q.After, more = page.End, page.More
+			}
+			if rows != c.want {
+				t.Errorf("%d rows, want %d", rows, c.want)
+			}
+		})
+	}
+}
