@@ -50,29 +50,6 @@ func TestMarksAreTrue(t *testing.T) {
 	}
 }
 
-// TestReadAmongReplicas: the read that settles a disputed row must not turn to another replica.
-func TestReadAmongReplicas(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := &schedule{t: t, view: kit.Cluster(t, kit.Members(3), 3).View()}
-		for i := range 3 {
-			m := &machine{schedule: s, id: kit.Node(i + 1), fs: vfs.NewCrashableMem()}
-			s.machine = append(s.machine, m)
-			m.start()
-			defer m.running().stop()
-		}
-		req := ReadRequest{Table: s.view.Table(schema.EventsTable), Partition: []byte("s"), among: []ring.NodeID{kit.Node(2), kit.Node(3)}}
-		r, err := newReader(t.Context(), execution{c: s.machine[0].running().coordinator, view: s.view, table: req.Table}, &req)
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer r.stop()
-		replicas := r.machine.Sets()[0].Replicas
-		if len(replicas) != 2 || r.nodeID(replicas[0].Node) == kit.Node(1) || r.nodeID(replicas[1].Node) == kit.Node(1) {
-			t.Errorf("a read among nodes 2 and 3 may ask %+v", replicas)
-		}
-	})
-}
-
 // schedule is three machines, and what their clients know.
 type schedule struct {
 	t       *testing.T

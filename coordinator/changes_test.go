@@ -1,7 +1,9 @@
 package coordinator
 
 import (
+	"context"
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -11,8 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // appendEvent adds an event to a write. again: it may be sent again, so that it needs its place.
@@ -143,6 +147,59 @@ func TestChangesStand(t *testing.T) {
 		third := r.nodes[0].follow(t, ChangesRequest{After: second.Mark}, map[string]int{})
 		if third.Mark != second.Mark || len(third.Standing) != token.Ranges || len(third.Standing[7]) != 2 {
 			t.Errorf("marks %d and %d, %d ranges stand, of %v", second.Mark, third.Mark, len(third.Standing), third.Standing[7])
+		}
+	})
+}
+
+// detour sends a tail to one replica, and the first read of a row to the other.
+type detour struct {
+	Peers
+	tail, read ring.NodeID
+	detoured   atomic.Bool
+}
+
+func (d *detour) Changes(ctx context.Context, to ring.NodeID, q *wire.ChangesRequest) (wire.ChangesAnswer, error) {
+	if to == d.read {
+		return wire.ChangesAnswer{}, wire.Verdict{Code: wire.Overloaded}.Err()
+	}
+	return d.Peers.Changes(ctx, to, q)
+}
+
+func (d *detour) Read(ctx context.Context, to ring.NodeID, q *wire.ReadRequest) (wire.ReadAnswer, error) {
+	if to == d.read {
+		d.detoured.Store(true)
+	}
+	if to == d.tail && !d.detoured.Load() {
+		return wire.ReadAnswer{}, wire.Verdict{Code: wire.Overloaded}.Err()
+	}
+	return d.Peers.Read(ctx, to, q)
+}
+
+// TestTailConfirmsAMissingRow: a row is on one of the two replicas that close the slice. That the other
+// and the third lack it proves nothing: the third may still get it, and complete its quorum.
+func TestTailConfirmsAMissingRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newReplicas(t, 3, 3, nil)
+		setDead := func(dead bool) {
+			r.nodes[0].behave(func(n *node) { n.dead = dead })
+			r.nodes[2].behave(func(n *node) { n.dead = dead })
+		}
+		setDead(true)
+		res, err := r.nodes[1].write(t, WriteOptions{Level: quorum.One}, func(w *Write) {
+			appendEvent(t, w, "s", events.NewIDs(1).Next(time.Now()), false)
+		})
+		if err != nil || res.Err() != nil {
+			t.Fatal(err, res.Err())
+		}
+		setDead(false)
+		time.Sleep(time.Second)
+		env := &r.nodes[0].coordinator.env
+		peers := &detour{Peers: env.Peers, tail: kit.Node(2), read: kit.Node(3)}
+		env.Peers = peers
+		seen := map[string]int{}
+		page := r.nodes[0].follow(t, ChangesRequest{}, seen)
+		if len(seen) != 1 || !peers.detoured.Load() {
+			t.Errorf("%d rows came up to %d; the third replica was read: %t", len(seen), page.Mark, peers.detoured.Load())
 		}
 	})
 }
