@@ -102,6 +102,8 @@ func BenchmarkSmallTable(b *testing.B) {
 		r := newReplicas(b, nodes, 3, nil)
 		r.fill(b, 3, 1)
 		c, table := r.nodes[0].coordinator, r.current().Table(kit.Rows.ID)
+		c.workers.Open() // as Run does
+		b.Cleanup(c.workers.Close)
 		for _, level := range []quorum.Level{quorum.One, quorum.Quorum} {
 			b.Run(fmt.Sprintf("nodes=%d/level=%s/read", nodes, level), func(b *testing.B) {
 				req := &ReadRequest{Table: table, Partition: []byte("p0"), Options: ReadOptions{Level: level}}

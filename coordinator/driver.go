@@ -149,6 +149,11 @@ func (d *driver[Q, A]) run(c *call[Q, A]) {
 	c.response, c.err = d.send(d.ctx, c.to, &c.request)
 	c.latency = time.Since(c.sent)
 	select {
+	case d.finished <- c: // there is almost always room, and this is much cheaper than the select below
+		return
+	default:
+	}
+	select {
 	case d.finished <- c:
 	case <-d.ctx.Done(): // the driver has stopped, with more calls in flight than it first sent
 	}

@@ -17,7 +17,7 @@ type latencies struct {
 	epoch          time.Time // so long ago that a time of 0 counts as never
 
 	replicas sync.Map // of *average, by ring.NodeID
-	kinds    sync.Map // of *histogram, by operation
+	kinds    sync.Map // of *histogram, by operation.key
 }
 
 // operation is what has a percentile of its own: an operation on a table.
@@ -25,6 +25,9 @@ type operation struct {
 	Table uint32
 	Op    op
 }
+
+// key is much cheaper to hash than the struct, which has padding.
+func (o operation) key() uint64 { return uint64(o.Table)<<8 | uint64(o.Op) }
 
 // newLatencies remembers nothing yet. Hedge returns initial until enough was observed, and
 // never less than least afterwards.
@@ -61,7 +64,7 @@ const averageStale = 10 * time.Second
 // Observe records that a replica answered after d.
 func (m *latencies) Observe(id ring.NodeID, of operation, d time.Duration, now time.Time) {
 	m.average(id, d, now)
-	entry[histogram](&m.kinds, of).add(d)
+	entry[histogram](&m.kinds, of.key()).add(d)
 }
 
 // Lost records that a replica had not answered after d, when a spare, asked after
@@ -70,7 +73,7 @@ func (m *latencies) Observe(id ring.NodeID, of operation, d time.Duration, now t
 // each hedge, and as what it is, one hanging replica would drive it up for ever.
 func (m *latencies) Lost(id ring.NodeID, of operation, d, delay time.Duration, now time.Time) {
 	m.average(id, d, now)
-	entry[histogram](&m.kinds, of).add(min(d, delay-time.Microsecond))
+	entry[histogram](&m.kinds, of.key()).add(min(d, delay-time.Microsecond))
 }
 
 // Refused records that a replica did not do what it was asked. How fast it said so
@@ -107,7 +110,7 @@ func (m *latencies) Replica(id ring.NodeID, now time.Time) (latency time.Duratio
 // Hedge returns how long to wait before a spare replica is asked: about the 99th
 // percentile of what was observed.
 func (m *latencies) Hedge(of operation) time.Duration {
-	p99 := time.Duration(entry[histogram](&m.kinds, of).recentP99.Load())
+	p99 := time.Duration(entry[histogram](&m.kinds, of.key()).recentP99.Load())
 	if p99 == 0 {
 		return m.initial
 	}

@@ -43,10 +43,13 @@ const (
 // ranking measures the distances of members for one request.
 type ranking struct {
 	c      *Coordinator
-	self   ring.Member
+	self   *ring.Member
 	now    time.Time
 	random rand.PCG // its own, so that requests share no lock
 }
+
+// notMember stands for a coordinator that is not in the ring. It has no zone or datacenter.
+var notMember ring.Member
 
 func (r *ranking) distance(m *ring.Member) distance {
 	c := r.c
@@ -74,10 +77,10 @@ func (r *ranking) distance(m *ring.Member) distance {
 // and can be reached, nearest first. The error says that a set has too few of them.
 func (e *execution) replicaSets(t *target) ([]fanout.Set, error) {
 	at := quorum.Place{Ring: e.view.Ring, Placement: e.table.Placement, Self: e.c.env.Self}
-	rank := ranking{c: e.c, now: time.Now()}
+	rank := ranking{c: e.c, self: &notMember, now: time.Now()}
 	rank.random.Seed(0, e.c.shuffles.Add(1))
 	if i, ok := at.Ring.Index(at.Self); ok {
-		rank.self = *at.Ring.Member(i)
+		rank.self = at.Ring.Member(i)
 	}
 	// By member, measured once, so that all sets prefer the same nodes. It is on the stack up to 64.
 	distances := append(make([]distance, 0, 64), make([]distance, at.Ring.Members())...)
@@ -87,8 +90,9 @@ func (e *execution) replicaSets(t *target) ([]fanout.Set, error) {
 	sets := make([]fanout.Set, 0, count)
 	quorums := make(quorum.Sets, 0, count)
 	var replicas []fanout.Replica
-	for left := t.ranges; !left.Empty(); {
-		at.Range, _ = left.From(0)
+	left := t.ranges
+	for more := count > 0; more; {
+		at.Range, _ = left.From(at.Range)
 		needed, err := t.quorum(quorums, &at)
 		if err != nil {
 			return nil, err
@@ -120,11 +124,22 @@ func (e *execution) replicaSets(t *target) ([]fanout.Set, error) {
 			d := distances[writers[i]]
 			replicas = append(replicas, fanout.Replica{Node: writers[i], Local: d == sameNode, Far: d >= otherDatacenter})
 		}
-		ranges := left.And(at.Ring.Alike(at.Placement, at.Range))
-		sets = append(sets, fanout.Set{Ranges: ranges, Replicas: replicas, Quorum: needed})
-		left = left.Without(ranges)
+		sets = append(sets, fanout.Set{Ranges: left, Replicas: replicas, Quorum: needed})
+		more = len(sets) < count && split(&sets[len(sets)-1].Ranges, &left, at.Ring.Alike(at.Placement, at.Range))
 	}
 	return sets, nil
+}
+
+// split divides the ranges in rest: those in keep go to kept, and the others stay. It reports whether
+// any stay. One pass in place is cheaper than the methods of token.Set, which copy.
+func split(kept, rest *token.Set, keep token.Set) bool {
+	var others uint64
+	for word := range rest {
+		kept[word] = rest[word] & keep[word]
+		rest[word] &^= keep[word]
+		others |= rest[word]
+	}
+	return others != 0
 }
 
 func (t *target) quorum(into quorum.Sets, at *quorum.Place) (quorum.Sets, error) {

@@ -202,6 +202,14 @@ scenario=TestScripts package=./coordinator/internal/fanout
 plant 'fan-out: a spare sends a digest before the data has come' coordinator/internal/fanout/fanout.go '' \
   's/if s.tracker.Acks&^s.digest != 0 {/if s.tracker.Acks != 0 {/'
 
+scenario=TestRespondersWhileMoving
+plant 'fan-out: a repair counts on a responder that the quorum can spare' coordinator/internal/fanout/fanout.go '' \
+  's/all = s.Quorum.Fewest(s.tracker.Acks, 0)/all = s.tracker.Acks/'
+
+scenario=TestTailConfirmsAMissingRow package=./coordinator
+plant 'followers: any quorum may show that a row is missing' coordinator/share.go '' \
+  '/q.among = x.closed/d'
+
 scenario=TestScansAndReadsAgainstModel package=./coordinator
 plant 'scans: digests leave out rows that may not pass' sieve/sieve.go '' \
   's/s.digester.AddDecoded(.*/if s.row.LiveAt(shadow, s.q.Now) \&\& !s.filter.ofRows() { & }/'

@@ -44,6 +44,7 @@ type Set struct {
 	Quorum   quorum.Sets
 
 	tracker  quorum.Tracker
+	outcome  quorum.Outcome  // of tracker, which each step would else compute several times
 	asked    quorum.Replicas // have a request that counts: in flight, acknowledged or failed
 	digest   quorum.Replicas // of asked, those that were asked for a digest
 	slow     quorum.Replicas // of asked, those that have let the hedge delay pass
@@ -85,6 +86,7 @@ func (m *Machine) Init(cfg Config, sets []Set) {
 	for i := range sets {
 		s := &sets[i]
 		s.tracker = quorum.NewTracker(s.Quorum, quorum.First(len(s.Replicas)))
+		s.outcome = s.tracker.Outcome()
 	}
 }
 
@@ -93,7 +95,7 @@ func (m *Machine) Plan() []Request {
 	sent := len(m.requests)
 	for i := range m.sets {
 		s := &m.sets[i]
-		if s.tracker.Outcome() != quorum.Open {
+		if s.outcome != quorum.Open {
 			continue
 		}
 		chosen := m.choose(s, m.requests[sent:])
@@ -164,8 +166,8 @@ func indexOf(requests []Request, node uint16) int {
 
 // find returns the position of the replica that a request asks about this set.
 func (s *Set) find(id int) (position int, ok bool) {
-	for i := range s.asked.All() {
-		if s.Replicas[i].request == id {
+	for i := range s.Replicas {
+		if s.Replicas[i].request == id && s.asked.Has(i) {
 			return i, true
 		}
 	}
@@ -178,7 +180,7 @@ func (m *Machine) Ack(id int) (counts bool) {
 		s := &m.sets[i]
 		if position, ok := s.find(id); ok {
 			s.slow.Remove(position)
-			s.tracker.Add(position, wire.OK)
+			s.outcome = s.tracker.Add(position, wire.OK)
 			counts = true
 		}
 	}
@@ -199,7 +201,7 @@ func (m *Machine) Fail(id int, ranges token.Set, v wire.Verdict) {
 		rest.Ranges = s.Ranges.Without(ranges)
 		s.Ranges = s.Ranges.And(ranges)
 		s.tracker.Acks.Remove(position)
-		s.tracker.Add(position, v.Code)
+		s.outcome = s.tracker.Add(position, v.Code)
 		s.detail = v.Detail
 		if !rest.Ranges.Empty() {
 			rest.Replicas = slices.Clone(rest.Replicas)
@@ -225,18 +227,22 @@ func (m *Machine) Reopen(keep quorum.Replicas) {
 	s := &m.sets[0]
 	s.reopened |= s.tracker.Acks &^ keep
 	s.tracker.Acks &= keep
+	s.outcome = s.tracker.Outcome()
 	s.asked &^= s.reopened | s.digest
 	s.slow &= s.asked
 	s.digest = 0
 }
 
 // Done reports whether every set has its quorum.
-func (m *Machine) Done() bool { return m.first(quorum.Open, quorum.Impossible, quorum.Refused) == nil }
+func (m *Machine) Done() bool {
+	failed, open := m.unreached()
+	return failed == nil && open == nil
+}
 
 // Err says why a set cannot reach its quorum, or is nil. With timedOut, no further response is
 // awaited. write and table are for the error.
 func (m *Machine) Err(timedOut, write bool, table uint32) error {
-	failed, open := m.first(quorum.Impossible, quorum.Refused), m.first(quorum.Open)
+	failed, open := m.unreached()
 	switch {
 	case failed != nil && (open == nil || !m.cfg.Exhaustive):
 		return failed.tracker.Err(write, table, failed.detail)
@@ -247,14 +253,16 @@ func (m *Machine) Err(timedOut, write bool, table uint32) error {
 	return s.Quorum.Timeout(s.tracker.Acks, write)
 }
 
-// first returns the first set that has one of some outcomes, or nil.
-func (m *Machine) first(outcomes ...quorum.Outcome) *Set {
-	for i := range m.sets {
-		if slices.Contains(outcomes, m.sets[i].tracker.Outcome()) {
-			return &m.sets[i]
+// unreached returns the first set that cannot reach its quorum, and the first that still may.
+func (m *Machine) unreached() (failed, open *Set) {
+	for i := len(m.sets) - 1; i >= 0; i-- {
+		if s := &m.sets[i]; s.outcome == quorum.Open {
+			open = s
+		} else if s.outcome != quorum.Reached {
+			failed = s
 		}
 	}
-	return nil
+	return failed, open
 }
 
 // Sets returns the replica sets, which are valid until the next Fail. The caller must not change them.
@@ -262,28 +270,36 @@ func (m *Machine) Sets() []Set { return m.sets }
 
 // Ranges returns the ranges that a request is about, and those of them that need data.
 func (m *Machine) Ranges(id int) (all, data token.Set) {
+	var digests token.Set
 	for i := range m.sets {
 		s := &m.sets[i]
 		position, ok := s.find(id)
 		if !ok {
 			continue
 		}
-		all = all.Or(s.Ranges)
-		if !s.digest.Has(position) {
-			data = data.Or(s.Ranges)
+		into := &data
+		if s.digest.Has(position) {
+			into = &digests
+		}
+		for word := range into { // Set.Or would copy each set three times
+			into[word] |= s.Ranges[word]
 		}
 	}
-	return all, data
+	return data.Or(digests), data
 }
 
 // Reached reports whether the set has its quorum.
-func (s *Set) Reached() bool { return s.tracker.Outcome() == quorum.Reached }
+func (s *Set) Reached() bool { return s.outcome == quorum.Reached }
 
-// Responders returns a smallest quorum of the replicas that have responded, and one of them that
-// has sent data. The set must have reached its quorum.
+// Responders returns a quorum of the replicas that have responded, and one of them that has sent data.
+// If all have sent data, the quorum needs each of its members. The set must have reached its quorum.
 func (s *Set) Responders() (all quorum.Replicas, withData int) {
-	withData, _ = (s.tracker.Acks &^ s.digest).Next()
-	return s.Quorum.Fewest(s.tracker.Acks, 1<<withData), withData
+	all = s.Quorum.Fewest(s.tracker.Acks, 0)
+	if all&^s.digest == 0 {
+		all = s.tracker.Acks
+	}
+	withData, _ = (all &^ s.digest).Next()
+	return all, withData
 }
 
 // Asked returns the replicas that have a request.

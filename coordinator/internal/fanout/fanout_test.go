@@ -187,12 +187,41 @@ func TestInvariants(t *testing.T) {
 			if s.Reached() && s.tracker.Acks&^s.digest == 0 {
 				t.Fatalf("a quorum of digests: %+v", s)
 			}
+			if s.Reached() {
+				checkResponders(t, &s)
+			}
 			// Only its own failures make a set fail.
 			if usable := quorum.First(len(s.Replicas)) &^ s.tracker.Failed; !s.Reached() && s.Quorum.Reached(usable) {
 				t.Fatalf("a set was given up: %+v", s)
 			}
 		}
 	})
+}
+
+// checkResponders: a scan's read repair waits only as long as the quorum lacks the responder with data.
+func checkResponders(t *rapid.T, s *Set) {
+	all, withData := s.Responders()
+	if !s.Quorum.Reached(all) || all&^s.tracker.Acks != 0 || !(all &^ s.digest).Has(withData) {
+		t.Fatalf("responders %b with data from %d: %+v", all, withData, s)
+	}
+	all.Remove(withData)
+	if s.digest == 0 && s.Quorum.Reached(all) {
+		t.Fatalf("the quorum does not need responder %d: %+v", withData, s)
+	}
+}
+
+// TestRespondersWhileMoving: the nearest replica has only replaced a slow one, which responds after all.
+func TestRespondersWhileMoving(t *testing.T) {
+	var m Machine
+	m.Init(Config{}, []Set{parseSet(t, "1: 2 of a b c and 2 of b c d", nil)})
+	first := slices.Clone(m.Plan())
+	m.Ack(first[0].ID)
+	m.Hedge()
+	m.Ack(m.Plan()[0].ID)
+	m.Ack(first[1].ID)
+	if all, withData := m.Sets()[0].Responders(); all != 0b110 || withData != 1 {
+		t.Errorf("responders %b with data from %d, want b and c", all, withData)
+	}
 }
 
 // drawSet draws a set with one quorum, or with two as while its ranges move.
