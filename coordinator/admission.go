@@ -145,7 +145,7 @@ func (a *admission) untilOverdue() time.Duration {
 }
 
 // BeginWrite admits a write of so many bytes, or says why not. A write larger
-// than the bound is admitted alone. One replica that hangs must not stop all writes:
+// than the limit is admitted alone. One replica that hangs must not stop all writes:
 // those that have waited for it too long, or are too many, are given up before.
 //
 // Bulk writes have a limit of their own, so that they and small ones never refuse each other.
@@ -257,7 +257,7 @@ func (a *admission) AnswerWrites(w *openWrites, now time.Time) {
 	a.wakeQueues()
 }
 
-// EndWrites forgets answered writes: all replicas have been heard.
+// EndWrites forgets answered writes: all replicas have responded.
 func (a *admission) EndWrites(w *openWrites) {
 	a.mu.Lock()
 	a.counter(w.bytes, &a.straggling).Add(-w.bytes)
@@ -272,7 +272,8 @@ func (a *admission) EndWrites(w *openWrites) {
 func (w *openWrites) leave() {
 	if w.waits {
 		w.older.newer, w.newer.older = w.newer, w.older
-		w.older, w.newer, w.waits = nil, nil, false
+		w.older, w.newer = nil, nil
+		w.waits = false
 	}
 }
 

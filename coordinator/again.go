@@ -10,15 +10,14 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// AppendAgain writes what groups have appended once more, at a place of now. It is for groups
-// that were held as hints: those who follow the table have gone past their first places.
-// Timestamps and births stay, so nothing comes back that was deleted.
+// AppendAgain writes the appends of hinted groups once more, with a new ingest time: tails have passed
+// the first one. Timestamps and accept times stay, so no deleted row is resurrected.
 //
-// Where no quorum is alive one replica has to do. Else the hints behind these would not get to a
-// replica that is back alone.
+// Without a live quorum it falls back to level ONE. Otherwise the hints that queue behind these
+// would not reach a replica that has come back alone.
 func (c *Coordinator) AppendAgain(ctx context.Context, groups []wire.Group) error {
 	for _, level := range []quorum.Level{quorum.Quorum, quorum.One} {
-		if lacking, err := c.appendAgain(ctx, groups, level); !lacking || err != nil {
+		if unavailable, err := c.appendAgain(ctx, groups, level); !unavailable || err != nil {
 			return err
 		}
 	}
@@ -26,7 +25,7 @@ func (c *Coordinator) AppendAgain(ctx context.Context, groups []wire.Group) erro
 }
 
 // appendAgain reports whether some rows were not sent, since too few of their replicas are alive.
-func (c *Coordinator) appendAgain(ctx context.Context, groups []wire.Group, level quorum.Level) (lacking bool, err error) {
+func (c *Coordinator) appendAgain(ctx context.Context, groups []wire.Group, level quorum.Level) (unavailable bool, err error) {
 	w, err := c.NewWrite(ctx, WriteOptions{Level: level})
 	if err != nil {
 		return false, err
@@ -46,31 +45,23 @@ func (c *Coordinator) appendAgain(ctx context.Context, groups []wire.Group, leve
 		return false, err
 	}
 	for _, g := range result.groups {
-		if few, ok := errors.AsType[*quorum.UnavailableError](g.Err); ok && !few.Sent {
-			lacking = true
+		if e, ok := errors.AsType[*quorum.UnavailableError](g.Err); ok && !e.Sent {
+			unavailable = true
 		} else if g.Err != nil {
 			return false, g.Err
 		}
 	}
-	return lacking, nil
+	return unavailable, nil
 }
 
-// addAppends adds the rows of a group that those get who follow its table.
+// addAppends adds those rows of a group that tails return.
 func (w *Write) addAppends(g *wire.Group) error {
 	w.born = min(w.born, g.Born)
-	for rest := g.Entries; len(rest) > 0; {
-		key, fragment, next, err := record.NextEntry(rest)
-		if err != nil {
-			return err
+	return forEachRow(g.Entries, func(k record.Key, key, fragment []byte) error {
+		t := w.terms.view.Table(k.Table)
+		if t != nil && t.AppendOnly && k.Space != record.SpacePaxos && !record.Frees(k.Space, fragment) {
+			_, _ = w.Add(t, k.Token, key, fragment) // it fitted before; no tail needs a row that is past retention
 		}
-		k, err := record.ParseKey(key)
-		if err != nil {
-			return err
-		}
-		if t := w.terms.view.Table(k.Table); t != nil && t.AppendOnly && k.Space != record.SpacePaxos && !record.Frees(k.Space, fragment) {
-			_, _ = w.Add(t, k.Token, key, fragment) // it fitted before; what is retired by now comes to nobody
-		}
-		rest = next
-	}
-	return nil
+		return nil
+	})
 }

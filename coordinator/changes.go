@@ -40,7 +40,7 @@ type ChangesRequest struct {
 	Timeout time.Duration
 }
 
-// Bookmark is a place in the middle of a slice. Any node goes on from it.
+// Bookmark is a position within a slice. Any node can resume from it.
 type Bookmark struct {
 	// Key is what was looked at last. Only this package knows what it means, and checks it.
 	Key []byte
@@ -50,21 +50,21 @@ type Bookmark struct {
 type Changed struct {
 	Partition []byte
 	Row
-	// Place is the last time at which it was written, of those up to the page's Mark.
+	// Place is its latest ingest time, of those up to the page's Mark.
 	Place hlc.Timestamp
 }
 
 // ChangesPage is one page of a slice.
 type ChangesPage struct {
 	Rows []Changed // those of one partition in order
-	// Mark is the end of the slice, once its last page has come: all that was wanted was told
-	// up to then, but for ranges that stand. It can be earlier than To, and on later pages
-	// earlier than on the first: the smallest one counts. After: nothing can be told yet.
+	// Mark is the watermark: with the slice's last page, all rows up to it have been returned, except
+	// those of Standing ranges. It can be earlier than To, and on later pages earlier than on the
+	// first: the smallest one counts. If it equals After, nothing is complete yet.
 	Mark hlc.Timestamp
 	// Next is where the next page begins; nil: the slice is over.
 	Next *Bookmark
-	// Standing are ranges of which too few replicas have answered, with those that have not.
-	// They are still where the request began, so who goes on with the slice leaves them out.
+	// Standing are the stalled ranges, each with the replicas that have not responded. Their watermark
+	// is still the request's After, so the caller must leave them out of the slice's further pages.
 	Standing map[token.RangeID][]ring.NodeID
 }
 
@@ -80,12 +80,12 @@ const (
 // sharesAtOnce is how many of a slice's shares are asked for at a time.
 const sharesAtOnce = 16
 
-// changesPatience is how long a slice waits for replicas. Ranges that have not answered then
-// stand, so that they hold up no others.
-const changesPatience = 2 * time.Second
+// changesTimeout is how long a slice waits for replicas. Ranges without a quorum by then are
+// reported as stalled, so that they hold up no others.
+const changesTimeout = 2 * time.Second
 
-// Changes returns a page of what was written in a slice of time. Once a page's Mark is told, no
-// write of before will be acknowledged any more at a level that overlaps with the request's.
+// Changes returns a page of what was written in a slice of time. Once a page's Mark is returned,
+// no earlier append is acknowledged at a level that overlaps with the request's.
 // Errors: *LevelError, *CursorError, *UnknownTableError, *OverloadedError, ErrNoCatalog,
 // ErrStopping. That replicas are missing is said by ChangesPage.Standing.
 func (c *Coordinator) Changes(ctx context.Context, q *ChangesRequest) (*ChangesPage, error) {
@@ -142,7 +142,7 @@ func (s *slice) shares() (all []*share) {
 func (s *slice) run(ctx context.Context) error {
 	if s.q.From != nil {
 		s.from = s.q.From.Key
-		if table, _ := record.KeyTable(s.from); wasReplaced(s.view, table) { // the same place in what it is now
+		if table, _ := record.KeyTable(s.from); wasReplaced(s.view, table) { // the same position in its successor
 			s.from = bytes.Clone(s.from)
 			copy(s.from, record.AppendSpacePrefix(nil, s.table.ID, s.table.Shape.Space()))
 		}
@@ -179,9 +179,7 @@ func (s *slice) join(shares []*share) error {
 	var end []byte
 	mark := hlc.Timestamp(0)
 	for _, x := range shares {
-		var missing *quorum.UnavailableError
-		var late *quorum.TimeoutError
-		var busy *quorum.OverloadedError
+		overloaded, isOverloaded := errors.AsType[*quorum.OverloadedError](x.err)
 		switch {
 		case x.err == nil:
 			if x.more && (end == nil || bytes.Compare(x.last, end) < 0) {
@@ -190,7 +188,7 @@ func (s *slice) join(shares []*share) error {
 			if mark == 0 || x.mark < mark {
 				mark = x.mark
 			}
-		case errors.As(x.err, &missing), errors.As(x.err, &late), errors.As(x.err, &busy) && !busy.Local:
+		case is[*quorum.UnavailableError](x.err), is[*quorum.TimeoutError](x.err), isOverloaded && !overloaded.Local:
 			for id := range x.ranges.All() {
 				s.page.Standing[id] = x.missing
 			}

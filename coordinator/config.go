@@ -8,15 +8,15 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 )
 
-// Config holds the coordinator's bounds and defaults.
+// Config holds the coordinator's limits and defaults.
 type Config struct {
 	// WriteTimeout and ReadTimeout apply to requests that name no timeout.
 	WriteTimeout, ReadTimeout time.Duration
-	// InFlightBytes bounds the writes that are not answered yet.
+	// InFlightBytes limits the writes whose clients wait for a response.
 	InFlightBytes int64
-	// StragglerBytes bounds the answered writes that still wait for replicas.
+	// StragglerBytes limits the acknowledged writes that still wait for replicas.
 	StragglerBytes int64
-	// Reads bounds the reads and listings in flight.
+	// Reads limits the reads and listings in flight.
 	Reads int
 	// GroupBytes is the largest group of more than one row, or mutation.
 	GroupBytes int
@@ -24,7 +24,7 @@ type Config struct {
 	RowBytes int
 	// MutationBytes is the largest mutation (WriteOptions.Whole), and the largest logged batch.
 	MutationBytes int
-	// PageRows and PageBytes bound the answer to one read or page of names.
+	// PageRows and PageBytes limit the result of one read or page of names.
 	PageRows, PageBytes int
 	// HedgeDelay is how long a read waits before it asks a spare replica, until
 	// enough reads of the table were seen to know their p99; HedgeMin is the
@@ -32,11 +32,11 @@ type Config struct {
 	HedgeDelay, HedgeMin time.Duration
 	// Pace says how far work in the background may slow requests down.
 	Pace pace.Config
-	// DrainTimeout bounds the wait for open work when Run is stopped.
+	// DrainTimeout limits the wait for open work when Run is stopped.
 	DrainTimeout time.Duration
 }
 
-// DefaultConfig returns bounds that fit a node with default memory.
+// DefaultConfig returns limits that fit a node with default memory.
 func DefaultConfig() Config {
 	return Config{
 		WriteTimeout:   5 * time.Second,
@@ -56,9 +56,9 @@ func DefaultConfig() Config {
 	}
 }
 
-// Validate reports every bound that makes no sense.
+// Validate reports every limit that makes no sense.
 func (c Config) Validate() (err error) {
-	for _, bound := range []struct {
+	for _, limit := range []struct {
 		name  string
 		value int64
 	}{
@@ -68,8 +68,8 @@ func (c Config) Validate() (err error) {
 		{"RowBytes", int64(c.RowBytes)}, {"PageRows", int64(c.PageRows)}, {"PageBytes", int64(c.PageBytes)},
 		{"MutationBytes", int64(c.MutationBytes)},
 	} {
-		if bound.value < 1 {
-			err = errors.Join(err, fmt.Errorf("coordinator: %s is %d: give at least 1", bound.name, bound.value))
+		if limit.value < 1 {
+			err = errors.Join(err, fmt.Errorf("coordinator: %s is %d: give at least 1", limit.name, limit.value))
 		}
 	}
 	return errors.Join(err, c.Pace.Validate())

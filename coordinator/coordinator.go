@@ -32,7 +32,7 @@ type Peers interface {
 	Readers
 }
 
-// Readers is the part of Peers that asks, and waits for the answer.
+// Readers is the part of Peers whose calls wait for a response.
 type Readers interface {
 	Read(ctx context.Context, to ring.NodeID, r *wire.ReadRequest) (wire.ReadAnswer, error)
 	List(ctx context.Context, to ring.NodeID, r *wire.ListRequest) (wire.ListAnswer, error)
@@ -40,7 +40,7 @@ type Readers interface {
 	Changes(ctx context.Context, to ring.NodeID, r *wire.ChangesRequest) (wire.ChangesAnswer, error)
 }
 
-// Liveness says which nodes can be expected to answer. It is asked for each
+// Liveness says which nodes can be expected to respond. It is asked for each
 // replica of each request and must not block; this node is not asked about.
 type Liveness interface {
 	// Reachable is all that a read needs: it hedges.
@@ -49,8 +49,8 @@ type Liveness interface {
 	Alive(id ring.NodeID) bool
 }
 
-// Patience is how long a replica may owe answers to writes, and take none, until it counts
-// as not alive. What it owes by then becomes hints, unless a client still waits for it.
+// Patience is how long a replica may respond to none of its writes until it counts as not
+// alive. These writes then become hints, unless a client still waits for them.
 const Patience = 3 * time.Second
 
 // Env is what a Coordinator uses of the node around it. Every field is needed
@@ -71,7 +71,7 @@ type Env struct {
 	Vote func(ctx context.Context, to ring.NodeID, q *cas.Request) (cas.Response, error)
 	// MaxSkew is that of Clock: how far the clocks of two nodes may differ.
 	MaxSkew time.Duration
-	// Hints keeps what replicas missed. Nil: nothing does.
+	// Hints stores what replicas have missed. Nil: nothing does.
 	Hints Hints
 	// IndexEntries counts this node's entries for the conditions of one secondary index, up to some
 	// limit. Nil: of several indexes a scan uses the first.
@@ -112,12 +112,12 @@ type Coordinator struct {
 	admission     *admission
 	latencies     *latencies
 	pacer         *pace.Pacer
-	departures    departures
+	coalescer     coalescer
 	proposers     proposers
 	densities     densities
 	scanLatencies scanLatencies
 	samplers      samplers
-	delays        hlc.Longest   // of appends, from their stamp to replicas
+	delays        hlc.Longest   // of appends, from their ingest time to their arrival at replicas
 	writes        sync.Pool     // of *Write
 	deliveries    sync.Pool     // of *delivery
 	pages         sync.Pool     // of *page.Memory
@@ -169,15 +169,15 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	}
 }
 
-// Pace is which part of its ordinary speed work may have that moves data; 0: it is to rest.
+// Pace is the fraction of full speed at which data may be moved; 0: moves are to pause.
 func (c *Coordinator) Pace() float64 { return c.pacer.Pace() }
 
-// KeepPace is to be called every Config.Pace.Window: whether such work was on its way.
+// KeepPace must be called every Config.Pace.Window. busy says whether data was being moved.
 func (c *Coordinator) KeepPace(busy bool) { c.pacer.Turn(busy) }
 
-// Clock returns the session token for an answer: a client that sends it with its
-// next request has that stamped above everything this node has seen. A node that may
-// stamp no writes tells no time either: 0.
+// Clock returns the session token for a response: a client that sends it with its
+// next request has that stamped above everything this node has seen. It is 0 on a node that
+// may not stamp writes.
 func (c *Coordinator) Clock() hlc.Timestamp {
 	if c.env.View() == nil || c.env.Unfit != nil && c.env.Unfit() != nil {
 		return 0

@@ -59,7 +59,7 @@ func (p rowRef) key() []byte {
 	return p.w.added[r.key[0]:r.key[1]]
 }
 
-// compare orders rows by home and key.
+// compare orders rows by routing key and storage key.
 func (p rowRef) compare(o rowRef) int {
 	if c := cmp.Compare(p.at().home, o.at().home); c != 0 {
 		return c
@@ -96,7 +96,7 @@ func (d *delivery) release() {
 	d.c.deliveries.Put(d)
 }
 
-// load sorts the writes' rows by home and key, and cuts them into groups.
+// load sorts the writes' rows by routing key and storage key, and cuts them into groups.
 func (d *delivery) load() {
 	first := d.writes[0]
 	d.start, d.deadline = first.start, first.deadline
@@ -120,7 +120,7 @@ func (d *delivery) load() {
 	}
 	cut := d.cut
 	switch {
-	case d.terms.whole && d.open.bytes > int64(d.c.cfg.GroupBytes): // else no home is cut
+	case d.terms.whole && d.open.bytes > int64(d.c.cfg.GroupBytes): // else all rows with one routing key fit in a group
 		slices.SortFunc(d.order, rowRef.comparePartitions)
 		cut = d.cutWhole
 	case !sorted:
@@ -149,7 +149,7 @@ func (d *delivery) load() {
 }
 
 // cut returns where the group that begins at an index of the order ends, and its
-// bytes: rows of one home up to Config.GroupBytes, but at least one row.
+// bytes: rows with one routing key up to Config.GroupBytes, but at least one row.
 func (d *delivery) cut(first int) (next, size int) {
 	home := d.order[first].at().home
 	for next = first; next < len(d.order); next++ {
@@ -191,7 +191,6 @@ func (d *delivery) link() {
 // send hands every group whose level can be reached to its live replicas, and
 // what the others miss to hints.
 func (d *delivery) send() {
-	r := d.terms.view.Ring
 	for i := range d.groups {
 		var asked int
 		g := &d.groups[i]
@@ -206,7 +205,7 @@ func (d *delivery) send() {
 			continue
 		}
 		for tag, member := range g.members {
-			id := r.Member(member).ID
+			id := g.replica(uint32(tag))
 			switch {
 			case d.members[member] > 0 && id == d.terms.storedOn:
 				g.Done(uint32(tag), wire.Verdict{})
@@ -214,10 +213,10 @@ func (d *delivery) send() {
 				d.windows[member].add(&transfer{group: g, tag: uint32(tag), request: g.wire, deadline: d.replicaDeadline()})
 			case d.members[member] > 0:
 				g.ids[tag] = d.c.env.Peers.Apply(id, &g.wire, d.replicaDeadline(), g, uint32(tag))
-			case g.holders != nil && g.holders[tag] != nobody:
-				g.sendToHolder(uint32(tag))
+			case g.hintHosts != nil && g.hintHosts[tag] != noHost:
+				g.sendToHintHost(uint32(tag))
 			default:
-				d.c.keep(id, &g.wire)
+				d.c.storeHint(id, &g.wire)
 			}
 		}
 	}
@@ -233,10 +232,10 @@ func (d *delivery) signalSent() {
 	d.writes = d.writes[:0]
 }
 
-// reach finds out which of a group's replicas can be asked, or held for. The error is that
+// reach finds out which of a group's replicas are alive or have a hint host. The error is that
 // its level cannot be reached now.
 func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
-	g.sets, err = d.terms.level.Writes(g.room[:], &quorum.Place{
+	g.sets, err = d.terms.level.Writes(g.inline[:], &quorum.Place{
 		Ring: d.terms.view.Ring, Placement: g.placement, Range: g.token.Range(), Self: d.c.env.Self,
 	})
 	if err != nil {
@@ -248,7 +247,7 @@ func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 		}
 	}
 	if !g.sets.Reached(can) {
-		can = d.findHolders(g, can)
+		can = d.chooseHintHosts(g, can)
 	}
 	if err := g.sets.Unavailable(can); err != nil {
 		err.Sent = d.terms.retried
@@ -271,7 +270,7 @@ func (d *delivery) prepare(g *group) (asked int, err error) {
 		}
 		d.c.metrics.missedDead(g.wire.Count)
 		if can.Has(tag) {
-			g.codes[tag] = codeHolding
+			g.codes[tag] = codeHinting
 		}
 	}
 	g.beginSample(can.Len())
@@ -332,12 +331,12 @@ func (s *straggler) GiveUp() {
 	}
 	for i := range d.groups {
 		g := &d.groups[i]
-		for tag, member := range g.members {
+		for tag := range g.members {
 			g.mu.Lock()
 			waits := g.codes[tag] == codePending
 			g.mu.Unlock()
 			if waits {
-				d.c.env.Peers.GiveUp(d.terms.view.Ring.Member(member).ID, g.ids[tag], g, uint32(tag))
+				d.c.env.Peers.GiveUp(g.replica(uint32(tag)), g.ids[tag], g, uint32(tag))
 			}
 		}
 	}

@@ -5,7 +5,7 @@
 // # Writes
 //
 // A Write is stamped by the hybrid logical clock, and waits for admission. Concurrent writes are
-// coalesced (departures.go) into one delivery, whose rows are cut into groups by table and replica
+// coalesced (coalescer.go) into one delivery, whose rows are cut into groups by table and replica
 // set. Each group goes to all its live replicas at once. Commit returns when each group of the write
 // has reached its level or cannot; the remaining acknowledgements are counted later. What a replica
 // misses becomes a hint, and for a sloppy write or at level ANY a hint counts toward the level

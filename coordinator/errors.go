@@ -55,11 +55,11 @@ func (e *RetiredError) Error() string {
 	return fmt.Sprintf("coordinator: the time is past the retention period: %s keeps nothing from before %s", e.Table, e.Floor.UTC().Format(time.RFC3339))
 }
 
-// LogError: too few holders have said that they have a batch. The coordinator has applied nothing
-// of it; a holder that has it all the same will apply all of it.
+// LogError: too few batchlog replicas have acknowledged a batch. The coordinator has applied none of
+// it, but a batchlog replica that did store it will replay all of it.
 type LogError struct {
 	Err    *quorum.TimeoutError
-	Detail string // why the last holder has failed
+	Detail string // why the last batchlog replica has failed
 }
 
 // Error describes the error for people.

@@ -24,9 +24,9 @@ type group struct {
 	token       token.Token // of its first row
 
 	placement int
-	sets      quorum.Sets // what the level asks for
-	room      [2]quorum.Set
-	holders   []uint16 // by replica: the member that holds the group for it, or nobody; nil: none does
+	sets      quorum.Sets   // what the level asks for
+	inline    [2]quorum.Set // the memory of sets
+	hintHosts []uint16      // by replica: the member that stores its hint, or noHost; nil: none has one
 
 	err error // why it is not sent
 
@@ -46,8 +46,8 @@ type group struct {
 const (
 	codePending int16 = -1
 	codeDead    int16 = -2
-	codeHolding int16 = -3 // a node was asked to hold the group for it
-	codeHinted  int16 = -4 // a node holds the group for it, durably
+	codeHinting int16 = -3 // its hint host has not responded yet
+	codeHinted  int16 = -4 // its hint host has synced the hint
 )
 
 // locate finds the replicas of a group by its first row.
@@ -77,9 +77,11 @@ func (g *group) fill(d *delivery, entries []byte) {
 	}
 	start := len(d.codes)
 	for range g.members {
-		d.codes, d.ids = append(d.codes, codeDead), append(d.ids, 0)
+		d.codes = append(d.codes, codeDead)
+		d.ids = append(d.ids, 0)
 	}
-	g.codes, g.ids = d.codes[start:len(d.codes):len(d.codes)], d.ids[start:len(d.ids):len(d.ids)]
+	g.codes = slices.Clip(d.codes[start:])
+	g.ids = slices.Clip(d.ids[start:])
 }
 
 // Done handles the verdict of a replica, or of the node that stores a hint for it.
@@ -94,7 +96,7 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	}
 	before := g.tracker.Outcome()
 	after := g.count(tag, v)
-	if g.codes[tag] == codeHolding && v.Code == wire.OK {
+	if g.codes[tag] == codeHinting && v.Code == wire.OK {
 		g.codes[tag] = codeHinted
 	} else {
 		g.codes[tag] = int16(v.Code)
@@ -149,11 +151,11 @@ func (g *group) result() GroupResult {
 	return GroupResult{Err: err, Acks: g.tracker.Acks.Len(), Replicas: len(g.members), fenced: fenced}
 }
 
-// outcomes is how each replica has answered by now, and how long after start.
+// outcomes is how each replica has responded by now, and how long after start.
 func (g *group) outcomes(start time.Time) (replicas []ReplicaReceipt, hinted bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	for tag, member := range g.members {
+	for tag := range g.members {
 		outcome := "pending"
 		switch code := g.codes[tag]; {
 		case code == codeDead:
@@ -163,9 +165,9 @@ func (g *group) outcomes(start time.Time) (replicas []ReplicaReceipt, hinted boo
 		case code >= 0:
 			outcome = wire.Code(code).String()
 		}
-		receipt := ReplicaReceipt{Node: g.d.terms.view.Ring.Member(member).ID, Outcome: outcome}
-		if g.responded != nil {
-			receipt.Latency = latencyOf(start, g.responded[tag])
+		receipt := ReplicaReceipt{Node: g.replica(uint32(tag)), Outcome: outcome}
+		if g.responded != nil && !g.responded[tag].IsZero() {
+			receipt.Latency = g.responded[tag].Sub(start)
 		}
 		replicas = append(replicas, receipt)
 	}

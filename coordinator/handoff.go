@@ -11,27 +11,27 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// Hints keeps what replicas missed, and replays it: *hinted.Handoff.
+// Hints stores the writes that replicas have missed, and replays them: *hinted.Handoff.
 type Hints interface {
-	// Keep stores a group for a replica, as far as its bounds allow. It copies the
+	// Keep stores a group for a replica, as far as its limits allow. It copies the
 	// entries and never blocks.
 	Keep(target ring.NodeID, g *wire.Group)
 }
 
-// nobody is no member.
-const nobody = math.MaxUint16
+// noHost marks a replica without a hint host, in group.hintHosts.
+const noHost = math.MaxUint16
 
-// keep leaves a group to hints, which help a replica to catch up.
-func (c *Coordinator) keep(target ring.NodeID, g *wire.Group) {
+// storeHint leaves a best-effort hint on this node. It does not count toward any level.
+func (c *Coordinator) storeHint(target ring.NodeID, g *wire.Group) {
 	if c.env.Hints != nil {
 		c.env.Hints.Keep(target, g)
 	}
 }
 
-// findHolders finds live nodes that will hold the group for replicas that are not alive,
-// and count in their stead: for sloppy writes the next nodes of the walk (Dynamo, section
-// 4.6), for level any this one. It returns whom the group can reach, one way or the other.
-func (d *delivery) findHolders(g *group, can quorum.Replicas) quorum.Replicas {
+// chooseHintHosts finds live nodes that store a hint for a dead replica, and count toward the level in
+// its place. For a sloppy quorum they are the next nodes on the ring (Dynamo, section 4.6), and at level
+// ANY it is this node. It returns the replicas that are alive or have a hint host.
+func (d *delivery) chooseHintHosts(g *group, can quorum.Replicas) quorum.Replicas {
 	if d.c.env.Hints == nil || d.terms.strict {
 		return can
 	}
@@ -40,91 +40,94 @@ func (d *delivery) findHolders(g *group, can quorum.Replicas) quorum.Replicas {
 		first := g.token.Range()
 		for step := token.RangeID(1); step < token.Ranges && !g.sets.Reached(can); step++ {
 			m := r.Owner((first + step) % token.Ranges)
-			if !slices.Contains(g.members, m) && !slices.Contains(g.holders, m) && r.Member(m).State == ring.Normal && d.alive(m) {
-				can = g.heldBy(m, can)
+			used := slices.Contains(g.members, m) || slices.Contains(g.hintHosts, m)
+			if !used && r.Member(m).State == ring.Normal && d.alive(m) {
+				can = g.assignHintHost(m, can)
 			}
 		}
 		return can
 	}
-	if self, ok := r.Index(d.c.env.Self); ok && d.terms.level == quorum.Any && r.Member(self).State == ring.Normal {
-		for range g.sets { // each lacks one at most
-			can = g.heldBy(self, can)
+	self, isMember := r.Index(d.c.env.Self)
+	if isMember && d.terms.level == quorum.Any && r.Member(self).State == ring.Normal {
+		for range g.sets { // at level ANY each set needs one response
+			can = g.assignHintHost(self, can)
 		}
 	}
 	return can
 }
 
-// heldBy lets a member hold the group for the first replica that is lacking and that it can
-// stand for: where a level counts by datacenter, for one of its own.
-func (g *group) heldBy(m uint16, can quorum.Replicas) quorum.Replicas {
+// assignHintHost makes a member the hint host of the first replica that the quorum lacks. If the level
+// counts by datacenter, both must be in the same.
+func (g *group) assignHintHost(m uint16, can quorum.Replicas) quorum.Replicas {
 	r := g.d.terms.view.Ring
 	for tag := range g.sets.Lacking(can).All() {
 		if g.sets.ByDatacenter() && r.Member(m).Datacenter != r.Member(g.members[tag]).Datacenter {
 			continue
 		}
-		if g.holders == nil {
-			g.holders = slices.Repeat([]uint16{nobody}, len(g.members))
+		if g.hintHosts == nil {
+			g.hintHosts = slices.Repeat([]uint16{noHost}, len(g.members))
 		}
-		g.holders[tag] = m
+		g.hintHosts[tag] = m
 		can.Add(tag)
 		break
 	}
 	return can
 }
 
-// hintFor is the request to hold the group for one of its replicas.
+// hintFor is the request to store the group as a hint for one of its replicas.
 func (g *group) hintFor(tag uint32) wire.Group {
-	held := g.wire
-	held.Target = g.replica(tag)
-	return held
+	hint := g.wire
+	hint.Target = g.replica(tag)
+	return hint
 }
 
-// sendToHolder sends the group to the node that findHolders chose for one of its replicas.
-func (g *group) sendToHolder(tag uint32) {
-	d, holder := g.d, g.holders[tag]
+// sendToHintHost sends the group to the hint host of one of its replicas.
+func (g *group) sendToHintHost(tag uint32) {
+	d, host := g.d, g.hintHosts[tag]
 	if d.windows != nil {
-		d.windows[holder].add(&transfer{group: g, tag: tag, request: g.hintFor(tag), deadline: d.deadline})
+		d.windows[host].add(&transfer{group: g, tag: tag, request: g.hintFor(tag), deadline: d.deadline})
 		return
 	}
-	g.hold(tag, d.terms.view.Ring.Member(holder).ID)
+	g.sendHint(tag, d.terms.view.Ring.Member(host).ID)
 }
 
-// hold asks a node to hold the group for one of its replicas.
-func (g *group) hold(tag uint32, holder ring.NodeID) {
-	held := g.hintFor(tag)
-	g.d.c.env.Peers.Apply(holder, &held, g.d.deadline, g, tag)
+// sendHint asks a node for a synced hint. Its response counts as that of the replica.
+func (g *group) sendHint(tag uint32, host ring.NodeID) {
+	hint := g.hintFor(tag)
+	g.d.c.env.Peers.Apply(host, &hint, g.d.deadline, g, tag)
 }
 
-// handOff takes care of what a replica missed: it becomes a hint. It reports
-// that the hint may still reach the level: at level any a synced one counts.
-func (g *group) handOff(tag uint32, code wire.Code) (again bool) {
+// handOff turns a failed request into a hint. At level ANY a synced hint on this node can still reach
+// the level. Then retried is true, and Done will be called again for the same replica.
+func (g *group) handOff(tag uint32, code wire.Code) (retried bool) {
 	d := g.d
+	hintCounts := hintable(code) && d.terms.level == quorum.Any && d.c.env.Hints != nil
 	g.mu.Lock()
-	own := g.codes[tag] == codePending // the replica itself was asked, and not who holds for it
-	again = own && hintable(code) && d.terms.level == quorum.Any && d.c.env.Hints != nil && g.tracker.Outcome() != quorum.Reached
-	if again {
-		g.codes[tag] = codeHolding
+	fromReplica := g.codes[tag] == codePending // and not from its hint host
+	retried = fromReplica && hintCounts && g.tracker.Outcome() != quorum.Reached
+	if retried {
+		g.codes[tag] = codeHinting
 	}
 	g.mu.Unlock()
-	if own {
+	if fromReplica {
 		d.c.metrics.missed(code, g.wire.Count)
 	}
 	switch {
-	case again:
-		g.hold(tag, d.c.env.Self)
+	case retried:
+		g.sendHint(tag, d.c.env.Self)
 	case hintable(code):
-		d.c.keep(g.replica(tag), &g.wire)
+		d.c.storeHint(g.replica(tag), &g.wire)
 	}
-	return again
+	return retried
 }
 
-// hintable reports whether a replica should be given a group later that it did
-// not take now: not if its table is gone, anti-entropy has carried it, or it has it, late.
+// hintable reports whether a replica still needs a group after this response. It does not if the table
+// was dropped, if anti-entropy has taken over (Fenced), or if it stored the rows behind the watermark (Late).
 func hintable(code wire.Code) bool {
 	return code != wire.OK && code != wire.UnknownTable && code != wire.Fenced && code != wire.Late
 }
 
-// replicaDeadline leaves half of the time for a hint where that can save the level.
+// replicaDeadline leaves half of the time for a hint if that can still reach the level.
 func (d *delivery) replicaDeadline() time.Time {
 	if d.terms.level != quorum.Any {
 		return d.deadline

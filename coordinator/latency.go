@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// latencies remembers how fast replicas answered. It is safe for concurrent use, and takes no lock:
+// latencies remembers how fast replicas have responded. It is safe for concurrent use, and takes no lock:
 // of two observations at the same moment it may lose one, which changes no estimate much.
 type latencies struct {
 	initial, least time.Duration
@@ -51,8 +51,8 @@ type average struct {
 	refused atomic.Int64 // when it last refused
 }
 
-// refusalCounts is how long a refusal says that others are to be asked before.
-const refusalCounts = time.Second
+// avoidAfterRefusal is how long other replicas are preferred to one that has refused.
+const avoidAfterRefusal = time.Second
 
 // averageWeight is the weight of one observation: the last eight or so count.
 const averageWeight = 8
@@ -61,16 +61,16 @@ const averageWeight = 8
 // a replica that was slow once is tried again.
 const averageStale = 10 * time.Second
 
-// Observe records that a replica answered after d.
+// Observe records that a replica has responded after d.
 func (m *latencies) Observe(id ring.NodeID, of operation, d time.Duration, now time.Time) {
 	m.average(id, d, now)
 	entry[histogram](&m.kinds, of.key()).add(d)
 }
 
-// Lost records that a replica had not answered after d, when a spare, asked after
-// delay, had. For the replica's average d counts: the slow must not look fast. In
-// the histogram it counts as just below delay: left out, delay would shrink with
-// each hedge, and as what it is, one hanging replica would drive it up for ever.
+// Lost records that a request was abandoned after d, because one that was hedged after delay won.
+// The replica's average takes d, so that a slow replica does not look fast. The histogram takes just
+// under delay. Without the sample each hedge would shrink the delay, and with d one hanging replica
+// would raise it without end.
 func (m *latencies) Lost(id ring.NodeID, of operation, d, delay time.Duration, now time.Time) {
 	m.average(id, d, now)
 	entry[histogram](&m.kinds, of.key()).add(min(d, delay-time.Microsecond))
@@ -104,7 +104,7 @@ func (m *latencies) Replica(id ring.NodeID, now time.Time) (latency time.Duratio
 	if m.age(&a.at, now) <= averageStale {
 		latency = time.Duration(a.value.Load())
 	}
-	return latency, m.age(&a.refused, now) < refusalCounts
+	return latency, m.age(&a.refused, now) < avoidAfterRefusal
 }
 
 // Hedge returns how long to wait before a spare replica is asked: about the 99th

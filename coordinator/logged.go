@@ -13,11 +13,11 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// CommitLogged is Commit for a write of which all is to be applied in the end, or nothing. Holders
-// have it on disk before any replica is sent a row, and finish it unless they hear that every row
-// has reached the level. Its mutations are whole; one alone needs no log.
+// CommitLogged is Commit for a logged batch: eventually all of it is applied, or nothing. Batchlog
+// replicas sync it before any row is sent, and replay it unless they learn that every row has reached
+// the level. Each mutation is atomic, so a batch of one partition needs no log.
 //
-// After a *LogError all of it may be applied yet. After any other error nothing will be: those of
+// After a *LogError the batch may still be applied. After any other error it never is: those of
 // Commit, *TooLargeError, *quorum.UnavailableError and *quorum.LevelError.
 func (c *Coordinator) CommitLogged(ctx context.Context, w *Write) (*Result, error) {
 	w.terms.whole = true
@@ -48,8 +48,8 @@ func (c *Coordinator) CommitLogged(ctx context.Context, w *Write) (*Result, erro
 	return w.answer(), nil
 }
 
-// log admits a write and has it held. Whatever may refuse it comes first: a refusal says that
-// nothing was done.
+// log admits a write and stores it in the batch log. All checks come first, because a refusal
+// promises that nothing was done.
 func (w *Write) log(ctx context.Context) (*batch, error) {
 	if err := w.available(); err != nil {
 		return nil, err
@@ -58,19 +58,19 @@ func (w *Write) log(ctx context.Context) (*batch, error) {
 	c.mu.Lock()
 	id := max(c.env.Rand.Uint64(), 1)
 	c.mu.Unlock()
-	holders, err := quorum.Holders(w.terms.view.Ring, c.env.Self, w.terms.level, c.alive, id)
+	replicas, err := quorum.Holders(w.terms.view.Ring, c.env.Self, w.terms.level, c.alive, id)
 	if err != nil {
 		return nil, err
 	}
 	if err := w.admit(ctx); err != nil {
 		return nil, err
 	}
-	b := &batch{c: c, holders: holders, wire: wire.Group{
+	b := &batch{c: c, replicas: replicas, wire: wire.Group{
 		Version: w.terms.view.Version.Number, Born: w.born, Batch: wire.Batch{ID: id, Level: uint8(w.terms.level)},
 		Count: len(w.rows), Entries: w.added,
 	}}
-	if err := b.hold(ctx, w.deadline); err != nil {
-		// Nobody is told to forget it: who has it may be half through with it when that arrives.
+	if err := b.store(ctx, w.deadline); err != nil {
+		// It stays in the log: a batchlog replica may be halfway through its replay when a removal arrives.
 		c.admission.CancelWrite(int64(len(w.added)))
 		return nil, err
 	}
@@ -96,29 +96,32 @@ func (w *Write) available() error {
 	return nil
 }
 
-// batch is a write in the batch log, as its coordinator knows it.
+// batch is the coordinator's state of a write in the batch log.
 type batch struct {
-	c       *Coordinator
-	wire    wire.Group
-	holders []ring.NodeID // who could be, the best first
-	asked   int           // of them
+	c        *Coordinator
+	wire     wire.Group
+	replicas []ring.NodeID // the candidates for batchlog replicas, best first
+	asked    int           // how many of them were sent the batch
 }
 
-// hold returns when enough holders have the batch on disk. For one that fails the next is asked.
-func (b *batch) hold(ctx context.Context, deadline time.Time) error {
+// store returns when enough batchlog replicas have synced the batch. The next one replaces each that fails.
+func (b *batch) store(ctx context.Context, deadline time.Time) error {
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
-	need := min(quorum.BatchHolders, len(b.holders))
-	verdicts := make(wire.Verdicts, len(b.holders))
+	need := min(quorum.BatchHolders, len(b.replicas))
+	verdicts := make(wire.Verdicts, len(b.replicas))
 	for got, failed := 0, 0; got < need; {
 		for ; b.asked-failed < need; b.asked++ {
-			b.c.env.Peers.Apply(b.holders[b.asked], &b.wire, deadline, verdicts, 0)
+			b.c.env.Peers.Apply(b.replicas[b.asked], &b.wire, deadline, verdicts, 0)
 		}
 		select {
 		case v := <-verdicts:
 			if v.Code == wire.OK {
 				got++
-			} else if failed++; len(b.holders)-failed < need {
+				continue
+			}
+			failed++
+			if len(b.replicas)-failed < need {
 				return logError(need, got, v)
 			}
 		case <-ctx.Done():
@@ -128,31 +131,31 @@ func (b *batch) hold(ctx context.Context, deadline time.Time) error {
 	return nil
 }
 
-// logError calls every failure a timeout, overload too: another holder may have the batch, and will apply it.
+// logError reports every failure as a timeout, even overload: another replica may have the batch, and replay it.
 func logError(need, got int, last wire.Verdict) error {
 	return &LogError{Err: &quorum.TimeoutError{Need: need, Got: got, Write: true}, Detail: last.Err().Error()}
 }
 
-// forget tells the holders that the batch is done. Nobody waits for their answers: one that does
-// not hear it writes the same rows once more.
+// forget removes the batch from the log, and does not wait. A batchlog replica that misses the
+// request only writes the same rows again.
 func (b *batch) forget() {
 	b.wire.Count, b.wire.Entries = 0, nil
 	deadline := time.Now().Add(Patience)
-	for _, id := range b.holders[:b.asked] {
+	for _, id := range b.replicas[:b.asked] {
 		b.c.env.Peers.Apply(id, &b.wire, deadline, unheard{}, 0)
 	}
 }
 
-// unheard is the sink of verdicts that change nothing.
+// unheard is a wire.Sink that discards responses.
 type unheard struct{}
 
 // Done does nothing.
 func (unheard) Done(uint32, wire.Verdict) {}
 
-// Finish writes a batch that this node holds: at a quorum, or where none is alive at the level that
-// its client has asked for. Timestamps and birth stay, so nothing comes back that was deleted; what
-// it appends gets a place of now. Nothing is sent unless all of it can be, or followers would get
-// the same events at each try. A *wire.Error of wire.Fenced says that no further try is of use.
+// Finish replays a batch from this node's batch log: at QUORUM, or without a live quorum at the client's
+// level. Timestamps and accept time stay, so no deleted row is resurrected. Appends get a new ingest
+// time. Nothing is sent unless all rows can be, or tails would return the same events after each
+// attempt. A *wire.Error with wire.Fenced means that no later attempt can succeed.
 func (c *Coordinator) Finish(ctx context.Context, g *wire.Group) error {
 	opts := WriteOptions{Level: quorum.Quorum, Whole: true}
 	if len(g.Entries) > bulk.Threshold {
@@ -163,7 +166,9 @@ func (c *Coordinator) Finish(ctx context.Context, g *wire.Group) error {
 		return err
 	}
 	defer w.Release()
-	w.terms.strict, w.terms.batch, w.born = true, g.Batch.ID, g.Born
+	w.terms.strict = true
+	w.terms.batch = g.Batch.ID
+	w.born = g.Born
 	if err := w.addHeld(g); err != nil {
 		return fmt.Errorf("coordinator: finish a batch: %w", err)
 	}
@@ -180,18 +185,32 @@ func (c *Coordinator) Finish(ctx context.Context, g *wire.Group) error {
 	if err != nil {
 		return err
 	}
-	mayPass := func(g GroupResult) bool { return g.Err != nil && !g.fenced }
-	if err = result.Err(); err != nil && !slices.ContainsFunc(result.groups, mayPass) {
+	err = result.Err()
+	temporary := func(g GroupResult) bool { return g.Err != nil && !g.fenced }
+	if err != nil && !slices.ContainsFunc(result.groups, temporary) {
 		return wire.Verdict{Code: wire.Fenced, Detail: err.Error()}.Err()
 	}
 	return err
 }
 
-// addHeld adds the rows of a group that was held, but for those whose tables are gone.
+// addHeld adds the rows of an encoded group, except those of dropped tables.
 func (w *Write) addHeld(g *wire.Group) error {
 	view := w.terms.view
-	for rest := g.Entries; len(rest) > 0; {
-		key, fragment, next, err := record.NextEntry(rest)
+	return forEachRow(g.Entries, func(k record.Key, key, fragment []byte) error {
+		switch t := view.Table(k.Table); {
+		case t != nil:
+			w.addRow(t, k.Token, key, fragment) // replicas drop the rows that are past retention by now
+		case view.Version.Number < g.Version:
+			return fmt.Errorf("table %d needs catalog version %d, but this node has %d", k.Table, g.Version, view.Version.Number)
+		}
+		return nil
+	})
+}
+
+// forEachRow visits encoded rows, up to the first error.
+func forEachRow(entries []byte, visit func(k record.Key, key, fragment []byte) error) error {
+	for len(entries) > 0 {
+		key, fragment, rest, err := record.NextEntry(entries)
 		if err != nil {
 			return err
 		}
@@ -199,13 +218,10 @@ func (w *Write) addHeld(g *wire.Group) error {
 		if err != nil {
 			return err
 		}
-		switch t := view.Table(k.Table); {
-		case t != nil:
-			w.addRow(t, k.Token, key, fragment) // replicas drop what is retired by now
-		case view.Version.Number < g.Version:
-			return fmt.Errorf("table %d needs catalog version %d, but this node has %d", k.Table, g.Version, view.Version.Number)
+		if err := visit(k, key, fragment); err != nil {
+			return err
 		}
-		rest = next
+		entries = rest
 	}
 	return nil
 }

@@ -58,14 +58,12 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics, error) {
-	outcomes, err := newOutcomeCounters(r)
-	if err != nil {
+	outcomes, outcomesErr := newOutcomeCounters(r)
+	paxos, paxosErr := newPaxosMetrics(r)
+	if err := errors.Join(outcomesErr, paxosErr); err != nil {
 		return nil, err
 	}
-	m := &metrics{pacer: p, outcomes: outcomes}
-	if m.paxos, err = newPaxosMetrics(r); err != nil {
-		return nil, err
-	}
+	m := &metrics{pacer: p, outcomes: outcomes, paxos: paxos}
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_coordinator_request_duration_seconds",
 		Help:                            "Latency of the requests that this node coordinates, by operation and consistency level.",
@@ -186,27 +184,19 @@ func (m *metrics) missedDead(rows int) { m.dead.Add(float64(rows)) }
 
 // kindOf names an error for metrics.
 func kindOf(err error) string {
-	var (
-		unavailable *quorum.UnavailableError
-		timeout     *quorum.TimeoutError
-		overloaded  *quorum.OverloadedError
-		skewed      *SkewedError
-		level       *quorum.LevelError
-		unknown     *quorum.UnknownTableError
-		cursor      *CursorError
-	)
+	overloaded, isOverloaded := errors.AsType[*quorum.OverloadedError](err)
 	switch {
-	case errors.As(err, &unavailable):
+	case is[*quorum.UnavailableError](err):
 		return "unavailable"
-	case errors.As(err, &timeout):
+	case is[*quorum.TimeoutError](err):
 		return "timeout"
-	case errors.As(err, &overloaded) && overloaded.Local:
+	case isOverloaded && overloaded.Local:
 		return "overloaded_here"
-	case errors.As(err, &overloaded):
+	case isOverloaded:
 		return "overloaded"
-	case errors.As(err, &skewed):
+	case is[*SkewedError](err):
 		return "skewed"
-	case errors.As(err, &level), errors.As(err, &unknown), errors.As(err, &cursor):
+	case is[*quorum.LevelError](err), is[*quorum.UnknownTableError](err), is[*CursorError](err):
 		return "client"
 	case errors.Is(err, hlc.ErrCeiling):
 		return "clock_ceiling"
@@ -216,4 +206,10 @@ func kindOf(err error) string {
 		return "canceled"
 	}
 	return "other"
+}
+
+// is reports whether err wraps an error of type E.
+func is[E error](err error) bool {
+	_, ok := errors.AsType[E](err)
+	return ok
 }

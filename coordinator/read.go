@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-// ReadOptions are a client's wishes for a read.
+// ReadOptions are the client's options of a read.
 type ReadOptions struct {
 	Level quorum.Level
 	// Timeout counts from the call; 0 is Config.ReadTimeout.
@@ -47,7 +47,7 @@ type ReadRequest struct {
 	among []ring.NodeID // the only replicas that may be asked; nil: all
 }
 
-// Row is one visible row of an answer.
+// Row is one visible row of a result.
 type Row = page.Row
 
 // ReadResult is one page of a partition: merged over as many replicas as the
@@ -71,8 +71,8 @@ type ReadResult struct {
 	reader *reader
 }
 
-// Release gives back the memory of all that the result refers to, for other reads. Who does
-// not call it leaves it to the garbage collector.
+// Release gives back the memory of all that the result refers to, for other reads. Without
+// it, that is left to the garbage collector.
 func (r *ReadResult) Release() {
 	if r.reader == nil {
 		return

@@ -98,7 +98,8 @@ func (p *repair) groupFor(to repairTarget, tok token.Token, size int) *repairGro
 		if g.to != to {
 			continue
 		}
-		if size += g.bytes; size <= p.c.cfg.GroupBytes || tok == g.last && size <= p.partitionBytes() {
+		size += g.bytes
+		if size <= p.c.cfg.GroupBytes || tok == g.last && size <= p.partitionBytes() {
 			return g
 		}
 		break
@@ -193,7 +194,7 @@ func (p *repair) Done(index uint32, v wire.Verdict) {
 	if v.Code != wire.OK {
 		p.c.metrics.repairFailures.WithLabelValues(v.Code.String()).Inc()
 		if hintable(v.Code) {
-			p.c.keep(g.to.node, &g.wire)
+			p.c.storeHint(g.to.node, &g.wire)
 		}
 	}
 	p.mu.Lock()

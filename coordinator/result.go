@@ -9,30 +9,22 @@ import (
 
 // Receipt says what happened to a request.
 type Receipt struct {
-	Version   uint64        // catalog version that it was placed by
+	Version   uint64        // the catalog version by which it was routed
 	Timestamp hlc.Timestamp // write timestamp; 0 for reads
-	Latency   time.Duration // up to the answer
+	Latency   time.Duration // up to the response
 	Replicas  []ReplicaReceipt
-	Repaired  bool // replicas that were behind have been repaired
+	Repaired  bool // replicas that were stale have been repaired
 	Hinted    bool // a hint was counted as an acknowledgement
 }
 
-// ReplicaReceipt is one replica's part in a request, when it was answered.
+// ReplicaReceipt is one replica's part in a request, at the time of the client's response.
 type ReplicaReceipt struct {
 	Node ring.NodeID
-	// Outcome is a transport code's name, "pending" (no answer yet), or "dead"
+	// Outcome is a transport code's name, "pending" (no response yet), or "dead"
 	// (not asked because it was not alive).
 	Outcome string
 	// Latency is the time from the start of the request to the replica's last response; 0: there was none.
 	Latency time.Duration
-}
-
-// latencyOf is a ReplicaReceipt's Latency. responded is zero if the replica has not.
-func latencyOf(start, responded time.Time) time.Duration {
-	if responded.IsZero() {
-		return 0
-	}
-	return responded.Sub(start)
 }
 
 // GroupResult is what became of the rows of one group.
@@ -40,7 +32,7 @@ type GroupResult struct {
 	// Err is nil when the level was reached; else *UnavailableError, *TimeoutError,
 	// *OverloadedError, *UnknownTableError, *LevelError or ErrStopping.
 	Err error
-	// Acks is how many of Replicas had acknowledged when the write was answered.
+	// Acks is how many of Replicas had acknowledged when Commit returned.
 	Acks, Replicas int
 	// Receipt is there if it was asked for.
 	Receipt *Receipt

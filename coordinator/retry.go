@@ -43,8 +43,8 @@ func (s *staleGroups) note(i int32, g *group, tries int) {
 	}
 }
 
-// retry sends groups once more that were stale or late: placed by a newer catalog, and at a new
-// place, within the same deadline.
+// retry sends stale and late groups again, within the same deadline: routed by a newer catalog, and
+// with a new ingest time.
 func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	if len(stale.groups) == 0 || time.Now().After(w.deadline) {
 		return
@@ -115,12 +115,12 @@ func (w *Write) adopt(stale *staleGroups, result *Result, numbers []int) {
 	}
 }
 
-// placeAfter is how long a write may take to be committed until its appends get another place:
-// those who follow the table have probably closed the first one.
+// placeAfter is the age at which a write's appends get a new ingest time before they are sent: the
+// tail watermark has probably passed the first one.
 const placeAfter = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 
-// placeAnew moves all appends to a place of now. Their timestamps stay: which write wins, and
-// what deletions hide, does not change.
+// placeAnew gives all appends the current time as their ingest time. Their timestamps stay, so
+// neither which write wins changes, nor what tombstones shadow.
 func (w *Write) placeAnew(ctx context.Context) error {
 	if !slices.ContainsFunc(w.rows, func(r row) bool { return r.appends }) {
 		return nil
@@ -131,7 +131,7 @@ func (w *Write) placeAnew(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("coordinator: assign the ingest time: %w", err)
 	}
-	added := make([]byte, 0, len(w.added)+len(w.rows)*placedMore)
+	added := make([]byte, 0, len(w.added)+len(w.rows)*ingestTimeBytes)
 	for i := range w.rows {
 		r := &w.rows[i]
 		entry := w.added[r.start:r.end]
@@ -140,7 +140,8 @@ func (w *Write) placeAnew(ctx context.Context) error {
 			if err != nil {
 				return err
 			}
-			if fragment, err = record.AppendPlaced(nil, fragment, int64(place)); err != nil {
+			fragment, err = record.AppendPlaced(nil, fragment, int64(place))
+			if err != nil {
 				return err
 			}
 			entry = record.AppendEntry(nil, key, fragment)
@@ -154,5 +155,5 @@ func (w *Write) placeAnew(ctx context.Context) error {
 	return nil
 }
 
-// placedMore is how much longer a row gets by a place.
-const placedMore = 14
+// ingestTimeBytes is how much a row grows when it gets an ingest time.
+const ingestTimeBytes = 14

@@ -8,7 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// A page ends where the first node's answer does, and what others have read beyond is read in
+// A page ends where the first node's response does, and what others have read beyond is read in
 // vain. So a round asks about no more ranges than are likely to fill the page, and the nodes
 // share its limit. A wrong guess costs a round, never a row.
 
@@ -59,7 +59,7 @@ func (all *densities) of(table uint32) density {
 	return density{}
 }
 
-// scanLatencies are how long the longest answers to scans took lately, by table; some tables share one.
+// scanLatencies are how long the slowest responses to scans took lately, by table; some tables share one.
 // A percentile as that of reads would not do: one scan is a thousand times another's work.
 type scanLatencies [64]atomic.Int64
 

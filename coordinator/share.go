@@ -22,7 +22,7 @@ type share struct {
 	first  token.RangeID
 	ranges token.Set
 
-	rows    []placedRow
+	rows    []keyedRow
 	mark    hlc.Timestamp
 	last    []byte // the key at which a limit has ended it, with more
 	more    bool
@@ -31,14 +31,14 @@ type share struct {
 	err     error
 }
 
-// placedRow is a row with its storage key.
-type placedRow struct {
+// keyedRow is a row with its storage key.
+type keyedRow struct {
 	Changed
 	key []byte
 }
 
 func (x *share) run(ctx context.Context, rows, bytes int) error {
-	ctx, cancel := context.WithTimeout(ctx, changesPatience)
+	ctx, cancel := context.WithTimeout(ctx, changesTimeout)
 	defer cancel()
 	s := x.slice
 	request := wire.ChangesRequest{
@@ -57,7 +57,8 @@ func (x *share) run(ctx context.Context, rows, bytes int) error {
 		for _, a := range responses {
 			request.To = min(request.To, a.Mark)
 		}
-		if responses, err = x.ask(ctx, request, false); err != nil {
+		responses, err = x.ask(ctx, request, false)
+		if err != nil {
 			return err
 		}
 	}
@@ -123,14 +124,13 @@ func alike(responses []*wire.ChangesAnswer) bool {
 func (x *share) merge(ctx context.Context, responses []*wire.ChangesAnswer) error {
 	first := responses[0]
 	x.mark = first.Mark
-	whole := alike(responses)
 	for _, a := range responses {
 		x.mark = min(x.mark, a.Mark)
 		if a.More && (!x.more || bytes.Compare(a.Last, x.last) < 0) {
 			x.last, x.more = a.Last, true
 		}
 	}
-	if whole {
+	if alike(responses) {
 		return x.take(first.Rows, nil)
 	}
 	open, err := x.dispute(responses)
@@ -147,7 +147,7 @@ func (x *share) merge(ctx context.Context, responses []*wire.ChangesAnswer) erro
 		}
 		open = open[n:]
 	}
-	slices.SortFunc(x.rows, func(a, b placedRow) int { return bytes.Compare(a.key, b.key) })
+	slices.SortFunc(x.rows, func(a, b keyedRow) int { return bytes.Compare(a.key, b.key) })
 	return nil
 }
 
@@ -162,21 +162,19 @@ func (d disputes) has(key []byte) bool {
 // dispute finds the rows that not all responses have with the same ingest time.
 func (x *share) dispute(responses []*wire.ChangesAnswer) (open disputes, err error) {
 	type version struct {
-		key   string
-		place int64
+		key      string
+		ingested int64
 	}
 	have := map[version]int{}
 	var row record.Row
 	for _, a := range responses {
-		for rest := a.Rows; len(rest) > 0; {
-			var key, fragment []byte
-			if key, fragment, rest, err = record.NextEntry(rest); err == nil {
-				err = record.DecodeRow(fragment, &row)
-			}
-			if err != nil {
-				return nil, err
-			}
+		err := forEachRow(a.Rows, func(_ record.Key, key, fragment []byte) error {
+			err := record.DecodeRow(fragment, &row)
 			have[version{string(key), row.LastPlace(int64(x.mark))}]++
+			return err
+		})
+		if err != nil {
+			return nil, err
 		}
 	}
 	for v, n := range have {
@@ -188,34 +186,24 @@ func (x *share) dispute(responses []*wire.ChangesAnswer) (open disputes, err err
 	return slices.CompactFunc(open, bytes.Equal), nil
 }
 
-// take decodes a response's rows, but for some.
-func (x *share) take(rest []byte, without disputes) error {
-	for len(rest) > 0 {
-		key, fragment, next, err := record.NextEntry(rest)
-		if err != nil {
-			return err
-		}
-		rest = next
-		k, err := record.ParseKey(key)
-		if err != nil {
-			return err
-		}
+// take decodes a response's rows, except the disputed ones.
+func (x *share) take(entries []byte, without disputes) error {
+	return forEachRow(entries, func(k record.Key, key, fragment []byte) error {
 		if without.has(key) {
-			continue
+			return nil
 		}
-		r := placedRow{Changed: Changed{Partition: k.Partition, Row: Row{Suffix: k.Suffix}}, key: key}
+		r := keyedRow{Changed: Changed{Partition: k.Partition, Row: Row{Suffix: k.Suffix}}, key: key}
 		if err := record.DecodeRow(fragment, &r.Row.Row); err != nil {
 			return err
 		}
 		if r.Row.Row.Visible(record.NoShadow, x.slice.c.env.Clock.Physical().Unix()) {
 			x.rows = append(x.rows, r)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
-// settle reads the first disputed rows, as many as are of one partition, and returns how many
-// they were.
+// settle reads the disputed rows of the first partition that has some, and returns their number.
 //
 // Any quorum may show a row, which lets the read hedge. But only the replicas that have closed the
 // slice can show that it lacks one. Another may still get the row, and complete its quorum.
@@ -246,7 +234,7 @@ func (x *share) settle(ctx context.Context, open disputes) (n int, err error) {
 }
 
 // readDisputed returns the disputed rows that a read finds with an ingest time in the slice.
-func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) (rows []placedRow, err error) {
+func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) (rows []keyedRow, err error) {
 	for more := true; more; {
 		result, err := x.slice.c.Read(ctx, &q)
 		if err != nil {
@@ -258,7 +246,7 @@ func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) 
 				return nil, errors.Join(errors.New("coordinator: a row that was read has no key"), err)
 			}
 			if open.has(key) && row.Row.LastPlace(int64(x.mark)) > int64(x.slice.q.After) {
-				rows = append(rows, placedRow{Changed: Changed{Partition: q.Partition, Row: row}, key: key})
+				rows = append(rows, keyedRow{Changed: Changed{Partition: q.Partition, Row: row}, key: key})
 			}
 		}
 		more = result.More

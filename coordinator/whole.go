@@ -9,8 +9,8 @@ import (
 )
 
 // A mutation is what a write with WriteOptions.Whole adds to one partition of a table. It is
-// never divided among groups. That is all it takes: a replica's committer stores the rows that a
-// group has of a range at once, and retries and hints are made of whole groups.
+// never divided among groups. That makes it atomic: a replica commits a group's rows of one range
+// in one batch, and retries and hints consist of whole groups.
 
 // partition names a mutation within its write. Partitions with the same token count as one.
 type partition struct {
@@ -20,10 +20,10 @@ type partition struct {
 
 func (r *row) partition() partition { return partition{r.table, r.token} }
 
-// size is the most that a row takes in a group: it may get a place yet.
+// size is the most that a row takes in a group: it may still get an ingest time.
 func (r *row) size() int {
 	if r.appends {
-		return r.end - r.start + placedMore
+		return r.end - r.start + ingestTimeBytes
 	}
 	return r.end - r.start
 }
@@ -48,11 +48,11 @@ func (w *Write) rowLimit(t *schema.TableView) int {
 	return w.limit(w.c.cfg.RowBytes)
 }
 
-// weigh counts the last row to its mutation. The error is that this has become too large.
-func (w *Write) weigh() error {
+// checkMutationSize adds the last row to the size of its mutation, and fails if that is too large.
+func (w *Write) checkMutationSize() error {
 	limit, last := w.limit(w.c.cfg.MutationBytes), len(w.rows)-1
 	if w.sizes == nil {
-		if len(w.added)+len(w.rows)*placedMore <= limit {
+		if len(w.added)+len(w.rows)*ingestTimeBytes <= limit {
 			return nil
 		}
 		w.sizes = map[partition]int{}
@@ -61,14 +61,15 @@ func (w *Write) weigh() error {
 		}
 	}
 	p := w.rows[last].partition()
-	if w.sizes[p] += w.rows[last].size(); w.sizes[p] > limit {
+	w.sizes[p] += w.rows[last].size()
+	if w.sizes[p] > limit {
 		return &TooLargeError{What: "mutation", Bytes: w.sizes[p], Max: limit}
 	}
 	return nil
 }
 
-// unite gives all rows of a mutation one home: its deletions go with what it writes.
-func (w *Write) unite() {
+// uniteMutations gives all rows of a mutation one routing key: its tombstones go with its other rows.
+func (w *Write) uniteMutations() {
 	if !slices.ContainsFunc(w.rows, func(r row) bool { return r.home.frees() }) {
 		return
 	}
@@ -80,12 +81,12 @@ func (w *Write) unite() {
 	}
 	for i := range w.rows {
 		if r := &w.rows[i]; written[r.partition()] {
-			r.home = r.home.taking()
+			r.home = r.home.withData()
 		}
 	}
 }
 
-// comparePartitions orders rows by home and partition. By their keys, a partition's head and its
+// comparePartitions orders rows by routing key and partition. By storage key, a partition's header and its
 // windows lie apart.
 func (p rowRef) comparePartitions(o rowRef) int {
 	return cmp.Or(cmp.Compare(p.at().home, o.at().home), cmp.Compare(p.at().token, o.at().token))

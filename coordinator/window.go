@@ -24,7 +24,7 @@ type window struct {
 
 	mu      sync.Mutex // guards the fields below, and the transfers' ids
 	waiting []*transfer
-	sent    []*transfer // and not answered
+	sent    []*transfer // and without a response
 	bytes   int         // the cost of sent
 	sending bool        // a goroutine is in advance
 }

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"context"
 	"fmt"
+	"math/bits"
 	"sync/atomic"
 	"time"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/token"
 )
 
-// WriteOptions are a client's wishes for a write.
+// WriteOptions are the client's options of a write.
 type WriteOptions struct {
 	Level quorum.Level
 	// Timeout counts from NewWrite; 0 is Config.WriteTimeout.
@@ -24,8 +25,8 @@ type WriteOptions struct {
 	Session hlc.Timestamp
 	// Timestamp is the client's own write timestamp; 0 lets the clock decide.
 	Timestamp hlc.Timestamp
-	// Sloppy lets other nodes hold the write for replicas that are not alive, and
-	// count towards the level; reads do not ask them. So does a table that says so.
+	// Sloppy lets hints on other nodes count toward the level, in place of dead replicas. Reads do
+	// not see hints. A table's option can ask for the same.
 	Sloppy bool
 	// Receipt asks for receipts.
 	Receipt bool
@@ -46,7 +47,7 @@ type WriteOptions struct {
 // Its stages:
 //
 //  1. Building. users is 1, for the caller. Nobody else knows the write.
-//  2. Departing. Commit adds a user for the delivery, and hands the write to whichever goroutine
+//  2. Coalescing. Commit adds a user for the delivery, and hands the write to whichever goroutine
 //     coalesces it with others. That one sets delivery, groups and undecided, and then signals
 //     sent. Until then Commit cannot return, not even at its deadline.
 //  3. Waiting. Each group decrements undecided when its quorum is reached or lost. The last one
@@ -73,7 +74,7 @@ type Write struct {
 
 	tallies []tableTally // scratch space of observeTables
 
-	earlier   *Write        // in Coordinator.departures
+	earlier   *Write        // in Coordinator.coalescer
 	delivery  *delivery     // what takes the rows to their replicas
 	groups    []*group      // of the delivery, that have rows of this write
 	sent      chan struct{} // signaled once, at the end of stage 2
@@ -83,7 +84,7 @@ type Write struct {
 	users     atomic.Int32 // the caller until Release, and the delivery until every group is decided
 }
 
-// terms are what writes must have in common to be delivered together.
+// terms are the batch key: what writes must have in common to be coalesced.
 type terms struct {
 	view    *schema.View
 	level   quorum.Level
@@ -109,8 +110,8 @@ type row struct {
 	token      token.Token
 }
 
-// home is what rows must have in common to be in one group: their replicas, their table,
-// since it may be dropped, and whether they only delete, since full disks take such rows.
+// home is the routing key: what rows must have in common to be in one group. That is their replicas,
+// their table, since it may be dropped, and whether they only delete, since full disks take such rows.
 type home uint64
 
 func homeOf(table uint32, set uint16, frees bool) home {
@@ -123,8 +124,8 @@ func homeOf(table uint32, set uint16, frees bool) home {
 
 func (h home) frees() bool { return h&1 != 0 }
 
-// taking is h for rows that take room: the opposite of frees.
-func (h home) taking() home { return h &^ 1 }
+// withData is h for rows that need disk space: the opposite of frees.
+func (h home) withData() home { return h &^ 1 }
 
 // NewWrite stamps a write. Errors: ErrNoCatalog, ErrStopping, *SkewedError, hlc.ErrCeiling.
 func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, error) {
@@ -165,13 +166,11 @@ func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline tim
 			return 0, 0, &SkewedError{Err: err}
 		}
 	}
-	for _, brought := range [...]struct {
-		field string
-		value hlc.Timestamp
-	}{{"timestamp", opts.Timestamp}, {"session", opts.Session}} {
-		if err := c.env.Clock.CheckClient(brought.value); err != nil {
-			return 0, 0, &SkewedError{Client: true, Field: brought.field, Err: err}
-		}
+	if err := c.env.Clock.CheckClient(opts.Timestamp); err != nil {
+		return 0, 0, &SkewedError{Client: true, Field: "timestamp", Err: err}
+	}
+	if err := c.env.Clock.CheckClient(opts.Session); err != nil {
+		return 0, 0, &SkewedError{Client: true, Field: "session", Err: err}
 	}
 	now, err := c.env.Clock.Now()
 	if err != nil {
@@ -203,15 +202,15 @@ func (c *Coordinator) takeWrite() *Write {
 // Rows returns the number of rows.
 func (w *Write) Rows() int { return len(w.rows) }
 
-// View returns the catalog view that the write is placed by.
+// View returns the catalog view by which the write is routed.
 func (w *Write) View() *schema.View { return w.terms.view }
 
 // Timestamp returns the timestamp for the rows' cells.
 func (w *Write) Timestamp() hlc.Timestamp { return w.timestamp }
 
-// Place returns when the write's appends are written, for those who follow the table. Rows of
-// tables that are only appended to need a cell of it (record.PlaceCell) if they may be written
-// again, or if it is not their timestamp. It may be a later one after Commit.
+// Place returns the ingest time of the write's appends, by which tails order them. A row of an
+// append-only table needs a cell with it (record.PlaceCell) if it may be written again, or if its
+// timestamp differs. Commit may move it forward.
 func (w *Write) Place() hlc.Timestamp { return w.place }
 
 // Born returns when the write was accepted; expiry and deletion seconds derive from it.
@@ -232,7 +231,7 @@ func (w *Write) Add(t *schema.TableView, tok token.Token, key, value []byte) (in
 	number := len(w.rows)
 	w.addRow(t, tok, key, value)
 	if w.terms.whole {
-		if err := w.weigh(); err != nil {
+		if err := w.checkMutationSize(); err != nil {
 			w.TakeBack(number)
 			return 0, err
 		}
@@ -280,13 +279,7 @@ func checkFloor(t *schema.TableView, key []byte) error {
 }
 
 // uvarintLen is the length of n as an unsigned varint.
-func uvarintLen(n int) int {
-	length := 1
-	for ; n >= 0x80; n >>= 7 {
-		length++
-	}
-	return length
-}
+func uvarintLen(n int) int { return (bits.Len(uint(n)|1) + 6) / 7 }
 
 // Commit sends the rows to their replicas and waits until each group is decided,
 // the deadline has passed, or ctx has ended. While too many bytes are in flight it
@@ -324,7 +317,7 @@ func (w *Write) Queued() bool { return w.queued }
 // send delivers an admitted write, and finds out what becomes of its rows.
 func (w *Write) send(ctx context.Context) {
 	if w.terms.whole {
-		w.unite()
+		w.uniteMutations()
 	}
 	w.users.Add(1)
 	w.c.deliver(w)
@@ -338,7 +331,7 @@ func (w *Write) send(ctx context.Context) {
 	}
 }
 
-// answer completes the result.
+// answer completes the result, for the client.
 func (w *Write) answer() *Result {
 	w.result.rows = w.rows
 	w.result.Clock = max(w.c.Clock(), w.timestamp)
@@ -346,7 +339,7 @@ func (w *Write) answer() *Result {
 }
 
 // wait returns when every group is decided, at the deadline, or when ctx ends; but not
-// before the rows are sent, which nobody waits for long.
+// before the rows are sent, which never takes long.
 func (w *Write) wait(ctx context.Context) {
 	select {
 	case <-w.wake:

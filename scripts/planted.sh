@@ -119,7 +119,7 @@ plant 'batches: a mutation is cut like other rows' coordinator/delivery.go '' \
   's/cut = d.cutWhole/cut = d.cut/'
 
 plant "batches: a mutation's deletions go by themselves" coordinator/whole.go '' \
-  's/r.home = r.home.taking()/_ = r/'
+  's/r.home = r.home.withData()/_ = r/'
 
 scenario=TestHoldersFinishABatch
 plant 'batches: the log is not synced' batchlog/store.go '' \

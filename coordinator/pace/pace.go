@@ -111,7 +111,8 @@ func (p *Pacer) Turn(busy bool) {
 	pace, began := p.Pace(), busy && !p.busy
 	p.busy = busy
 	p.known--
-	if p.silent++; enough {
+	p.silent++
+	if enough {
 		p.silent = 0
 	}
 	switch {
@@ -130,7 +131,8 @@ func (p *Pacer) Turn(busy bool) {
 	default:
 		add(&p.moved, slow, movedKept)
 		next := p.next(pace, p.ratio())
-		if p.low++; next > doubtful*p.cfg.Least {
+		p.low++
+		if next > doubtful*p.cfg.Least {
 			p.low = 0
 		} else if p.low >= p.cfg.Doubt {
 			next = 0
@@ -244,7 +246,8 @@ func (h *histogram) take() (n int, p99 time.Duration) {
 		n += counts[i]
 	}
 	for i, over := len(counts)-1, n/100; i >= 0; i-- {
-		if over -= counts[i]; over < 0 {
+		over -= counts[i]
+		if over < 0 {
 			return n, time.Duration(math.Ldexp(1+float64(i%8+1)/8, i/8)) * time.Microsecond
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// decoded is an answer that was decoded.
+// decoded is the header and rows of a response.
 type decoded struct {
 	of   *wire.ReadAnswer
 	head record.Head
@@ -23,7 +23,7 @@ func (d *decoded) last() []byte {
 	return d.rows[len(d.rows)-1].Suffix
 }
 
-// Digest returns what wire.ReadAnswer.DigestAt does, for an answer that Take may get next:
+// Digest returns what wire.ReadAnswer.DigestAt does, for a response that Take may get next:
 // then it is decoded once. One that cannot be decoded equals none.
 func (p *Page) Digest(i int, a *wire.ReadAnswer) record.Digest {
 	d, err := p.decode(a, p.digester)
@@ -40,7 +40,7 @@ func (p *Page) Digest(i int, a *wire.ReadAnswer) record.Digest {
 // rowMin is less than an entry of any visible row has.
 const rowMin = 8
 
-// decode decodes an answer, and adds it to the digest unless that is nil.
+// decode decodes a response, and adds it to the digest unless that is nil.
 func (p *Page) decode(a *wire.ReadAnswer, digest *record.Digester) (d decoded, err error) {
 	d.of = a
 	if len(a.Head) > 0 {

@@ -4,7 +4,7 @@ import "github.com/dunlindb/dunlin/record"
 
 // Memory is what pages are made of, for one after another.
 type Memory struct {
-	taken   []Row // of the first answer that is decoded
+	taken   []Row // of the first response that is decoded
 	merged  []Row
 	cells   []record.Cell
 	sources []source
@@ -22,7 +22,8 @@ const (
 // takeRows returns room for about so many rows.
 func (m *Memory) takeRows(n int) []Row {
 	rows := m.taken
-	if m.taken = nil; cap(rows) < n {
+	m.taken = nil
+	if cap(rows) < n {
 		rows = make([]Row, 0, n)
 	}
 	if cap(rows) > cap(m.lent) {
@@ -34,7 +35,10 @@ func (m *Memory) takeRows(n int) []Row {
 // Free ends the page, and the rows that it has returned. Its memory is for another one.
 func (p *Page) Free() *Memory {
 	m := p.memory
-	m.taken, m.merged, m.cells, m.lent = emptied(m.lent[:cap(m.lent)], rowsMax), emptied(p.rows, rowsMax), emptied(p.cells, blockMax), nil
+	m.taken = emptied(m.lent[:cap(m.lent)], rowsMax)
+	m.merged = emptied(p.rows, rowsMax)
+	m.cells = emptied(p.cells, blockMax)
+	m.lent = nil
 	clear(p.sources)
 	m.sources = p.sources[:0]
 	*p = Page{}

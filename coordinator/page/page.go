@@ -9,7 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// Row is one visible row of an answer.
+// Row is one visible row of a response.
 type Row struct {
 	Suffix []byte     // its clustering suffix (record.Shape.DecodeSuffix)
 	Row    record.Row // without tombstones and what they hide
@@ -34,7 +34,7 @@ type Config struct {
 type Page struct {
 	cfg Config
 
-	head     record.Head // of all answers so far
+	head     record.Head // of all responses so far
 	sources  []source
 	position []byte // merged up to here, inclusive; nil: nothing is merged yet
 	last     []byte // the last suffix that was merged
@@ -47,11 +47,11 @@ type Page struct {
 	cells  []record.Cell // a block that decoded rows share
 	memory *Memory
 
-	digester  *record.Digester // of answers, and of rows that are compared
+	digester  *record.Digester // of responses, and of rows that are compared
 	conflicts int
 }
 
-// source is what one replica has answered beyond the page's position.
+// source is what one replica has sent beyond the page's position.
 type source struct {
 	rows    []Row  // not merged yet
 	end     []byte // covers up to here, inclusive, unless whole
@@ -60,7 +60,7 @@ type source struct {
 	started bool
 	agreed  bool     // before it started, it had the same as was merged, up to end
 	gap     bool     // something was merged that it had not covered then
-	heads   [][]byte // of its answers; each may have only the range tombstones of its own rows
+	heads   [][]byte // of its responses; each may have only the range tombstones of its own rows
 	lacks   []Lack
 	decoded decoded
 }
@@ -111,12 +111,13 @@ func (p *Page) Ahead() (all quorum.Replicas) {
 	return all
 }
 
-// Take accepts the answer of a replica. An answer that cannot be decoded is an
+// Take accepts the response of a replica. A response that cannot be decoded is an
 // error, and changes nothing.
 func (p *Page) Take(i int, a *wire.ReadAnswer) error {
 	s := &p.sources[i]
 	d := s.decoded
-	if s.decoded = (decoded{}); d.of != a {
+	s.decoded = decoded{}
+	if d.of != a {
 		var err error
 		if d, err = p.decode(a, nil); err != nil {
 			return err
@@ -128,7 +129,9 @@ func (p *Page) Take(i int, a *wire.ReadAnswer) error {
 			s.heads = append(s.heads, a.Head)
 		}
 		s.gap = s.gap || p.position != nil && (!s.started && !s.agreed || p.compare(s.end, p.position) < 0)
-		s.rows, s.end, s.whole, s.started = d.rows, d.last(), !a.More, true
+		s.rows, s.end = d.rows, d.last()
+		s.whole = !a.More
+		s.started = true
 		for p.position != nil && len(s.rows) > 0 && p.compare(s.rows[0].Suffix, p.position) <= 0 {
 			s.rows = s.rows[1:]
 		}
@@ -156,10 +159,10 @@ func (p *Page) Ask(i, most int) (after []byte, rows int, yes bool) {
 func (p *Page) Merge() { p.mergeAs(p.cfg.Sets) }
 
 // MergeAgreed moves on as far as any source covers the slice: for the first
-// answers, when all sources are known to have answered the same.
+// responses, when all sources are known to have sent the same.
 func (p *Page) MergeAgreed() { p.mergeAs(nil) }
 
-// Agrees notes that a source has answered the same as was merged so far, though not
+// Agrees notes that a source has sent the same as was merged so far, though not
 // with rows.
 func (p *Page) Agrees(i int) {
 	if s := &p.sources[i]; !s.started {
@@ -319,7 +322,7 @@ func (p *Page) pop(suffix []byte) (Row, bool) {
 	return merged, merged.Row.Visible(p.head.ShadowAt(suffix), p.cfg.Now)
 }
 
-// SizeOf is roughly what a row takes in an answer.
+// SizeOf is roughly what a row takes in a response.
 func SizeOf(r *Row) int {
 	n := len(r.Suffix) + 16
 	for i := range r.Row.Cells {

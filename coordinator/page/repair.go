@@ -14,7 +14,7 @@ type Lack struct {
 const largeRow = 64 << 10
 
 // compares reports whether the sources' rows are compared: more than one has
-// answered with rows of its own.
+// responded with rows of its own.
 func (p *Page) compares() bool {
 	n := 0
 	for i := range p.sources {

@@ -19,7 +19,7 @@ func NewEquals(sets Sets, replicas int) Equals {
 func (e *Equals) Has(i int) { e.equal.Add(i) }
 
 // Lacks says that a replica lacks so many groups, and whether it will be equal when
-// it has acknowledged them: it may have answered less than the page.
+// it has acknowledged them: its response may have covered less than the page.
 func (e *Equals) Lacks(i, groups int, whole bool) {
 	e.lacking.Add(i)
 	e.open[i] = groups
@@ -34,7 +34,8 @@ func (e *Equals) Hear(i int, ok bool) {
 	case !ok:
 		e.open[i] = -1
 	case e.open[i] > 0:
-		if e.open[i]--; e.open[i] == 0 {
+		e.open[i]--
+		if e.open[i] == 0 {
 			e.lacking.Remove(i)
 			e.equal |= e.whole & (1 << i)
 		}
@@ -42,7 +43,7 @@ func (e *Equals) Hear(i int, ok bool) {
 }
 
 // Enough reports whether a later read at the same level sees what this one
-// answers: a quorum has all of it, or each that was merged has.
+// returns: a quorum has all of it, or each that was merged has.
 func (e *Equals) Enough() bool {
 	return e.sets.Reached(e.equal) || e.lacking == 0
 }

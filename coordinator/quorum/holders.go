@@ -7,12 +7,12 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 )
 
-// BatchHolders is how many nodes hold a logged batch, where so many can.
+// BatchHolders is the number of batchlog replicas of a logged batch, if enough are alive.
 const BatchHolders = 2
 
-// Holders lists who may hold a logged batch that self coordinates, the best first: the other live
+// Holders lists the possible batchlog replicas of a batch that self coordinates, best first: the other live
 // members of its datacenter, in other zones than its own, and in different ones. Chance decides among
-// equals. The coordinator holds it itself only if there is no other member, or none is alive and the
+// equals. The coordinator is listed only if there is no other member, or none is alive and the
 // level is Any. The error is an *UnavailableError.
 func Holders(r *ring.Ring, self ring.NodeID, level Level, alive func(ring.NodeID) bool, chance uint64) ([]ring.NodeID, error) {
 	at, ok := r.Index(self)

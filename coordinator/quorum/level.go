@@ -110,8 +110,9 @@ func (l Level) Reads(into Sets, at *Place) (Sets, error) {
 	for _, set := range all[next:] {
 		gone := (set.Members &^ there).Len()
 		set.Members &= there
-		// So many that any quorum before has one of them.
-		if set.Need = min(set.Need-gone, set.Members.Len()-set.Need+1); set.Need > 0 && !all[:next].imply(&set) {
+		// Enough to overlap with every earlier quorum.
+		set.Need = min(set.Need-gone, set.Members.Len()-set.Need+1)
+		if set.Need > 0 && !all[:next].imply(&set) {
 			sets = append(sets, set)
 		}
 	}

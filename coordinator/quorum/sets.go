@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Replicas is some of the replicas that a request may ask, by their places in its list. There
+// Replicas is some of the replicas that a request may ask, by their positions in its list. There
 // are never more than ring.ReplicasMax before a change and as many after it.
 type Replicas uint64
 
@@ -28,7 +28,7 @@ func (r Replicas) Len() int { return bits.OnesCount64(uint64(r)) }
 // Next is the first of them, and whether there is one.
 func (r Replicas) Next() (i int, ok bool) { return bits.TrailingZeros64(uint64(r)), r != 0 }
 
-// All are their places in order.
+// All are their positions in order.
 func (r Replicas) All() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for ; r != 0; r &= r - 1 {
@@ -39,7 +39,7 @@ func (r Replicas) All() iter.Seq[int] {
 	}
 }
 
-// Set is some replicas, of which so many have to answer.
+// Set is some replicas, of which so many must respond.
 type Set struct {
 	Members    Replicas
 	Need       int
@@ -118,13 +118,13 @@ func (s Sets) Fewest(of, keep Replicas) Replicas {
 	return of
 }
 
-// Reorder gives the replicas new places: the i-th is the one that was at places[i]. Those
+// Reorder gives the replicas new positions: the i-th is the one that was at positions[i]. Those
 // that are not listed are in no set any more.
-func (s Sets) Reorder(places []int) {
+func (s Sets) Reorder(positions []int) {
 	for i := range s {
 		before := s[i].Members
 		s[i].Members = 0
-		for to, from := range places {
+		for to, from := range positions {
 			if before.Has(from) {
 				s[i].Members.Add(to)
 			}
@@ -145,7 +145,7 @@ func (s Sets) Unavailable(alive Replicas) *UnavailableError {
 	return err
 }
 
-// Timeout is the error if those that have answered in time are not enough.
+// Timeout is the error if those that have responded in time are not enough.
 func (s Sets) Timeout(got Replicas, write bool) *TimeoutError {
 	set := s.short(got)
 	if set == nil {

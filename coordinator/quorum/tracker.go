@@ -20,7 +20,7 @@ type Tracker struct {
 	overloaded Replicas
 	late       Replicas
 	stale      Replicas
-	missed     Replicas // those that have closed the place of what is appended
+	missed     Replicas // those whose watermark has passed the append
 	full       Replicas // those whose disks are full
 	large      bool     // one has a row that it cannot send
 	dropped    bool     // a replica knows that there is no such table any more
@@ -31,7 +31,7 @@ func NewTracker(sets Sets, asked Replicas) Tracker {
 	return Tracker{sets: sets, Failed: ^asked}
 }
 
-// Add notes the answer of the i-th replica and returns what is known then.
+// Add notes the response of the i-th replica and returns what is known then.
 func (t *Tracker) Add(i int, code wire.Code) Outcome {
 	switch code {
 	case wire.OK:
@@ -80,7 +80,7 @@ func (t *Tracker) Retry() bool {
 	return t.stale != 0 && t.Outcome() != Reached
 }
 
-// Late reports whether a later place could decide otherwise.
+// Late reports whether a later ingest time could decide otherwise.
 func (t *Tracker) Late() bool { return t.missed != 0 && t.Outcome() != Reached }
 
 // Err explains a quorum that was not reached: open at the deadline, or earlier.

@@ -6,26 +6,26 @@ import (
 	"sync/atomic"
 )
 
-// departures coalesces concurrent writes into one delivery. It is a
+// coalescer collects concurrent writes for one delivery. It is a
 // lock-free stack, from which the first write's goroutine takes all at once.
-type departures struct {
+type coalescer struct {
 	last atomic.Pointer[Write] // the others follow by Write.earlier
 }
 
 // join adds a write, and reports whether it is the first.
-func (d *departures) join(w *Write) (first bool) {
+func (c *coalescer) join(w *Write) (first bool) {
 	for {
-		earlier := d.last.Load()
+		earlier := c.last.Load()
 		w.earlier = earlier
-		if d.last.CompareAndSwap(earlier, w) {
+		if c.last.CompareAndSwap(earlier, w) {
 			return earlier == nil
 		}
 	}
 }
 
 // take appends all that wait to an empty slice, in the order in which they came.
-func (d *departures) take(all []*Write) []*Write {
-	for w := d.last.Swap(nil); w != nil; {
+func (c *coalescer) take(all []*Write) []*Write {
+	for w := c.last.Swap(nil); w != nil; {
 		all = append(all, w)
 		earlier := w.earlier
 		w.earlier = nil
@@ -40,23 +40,23 @@ func (d *departures) take(all []*Write) []*Write {
 // processor, and an idle node sends at once.
 func (c *Coordinator) deliver(w *Write) {
 	if len(w.added) >= c.cfg.GroupBytes { // others would not fit in
-		c.depart([]*Write{w})
+		c.sendBatch([]*Write{w})
 		return
 	}
-	if !c.departures.join(w) {
+	if !c.coalescer.join(w) {
 		return
 	}
 	runtime.Gosched()
 	var room [64]*Write // enough for most, without an allocation
-	all := c.departures.take(room[:0])
+	all := c.coalescer.take(room[:0])
 	for rest := all; len(rest) > 0; {
-		rest = c.depart(rest)
+		rest = c.sendBatch(rest)
 	}
 }
 
-// depart sends the first of some writes with those of the same terms, up to
+// sendBatch sends the first of some writes with those of the same terms, up to
 // Config.GroupBytes. It returns the others, in the same array.
-func (c *Coordinator) depart(writes []*Write) (rest []*Write) {
+func (c *Coordinator) sendBatch(writes []*Write) (rest []*Write) {
 	d := c.takeDelivery(writes[0].terms)
 	bytes := 0
 	rest = writes[:0]

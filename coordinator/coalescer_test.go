@@ -63,7 +63,7 @@ func (n *node) run(t *testing.T, j *job) (o outcome) {
 func (n *node) together(t *testing.T, jobs []job) []outcome {
 	t.Helper()
 	c := n.coordinator
-	c.departures.join(&Write{}) // so that none of them is the first
+	c.coalescer.join(&Write{}) // so that none of them is the first
 	out := make([]outcome, len(jobs))
 	ended := make(chan struct{})
 	for i := range jobs {
@@ -73,8 +73,8 @@ func (n *node) together(t *testing.T, jobs []job) []outcome {
 		}()
 	}
 	synctest.Wait()
-	for rest := c.departures.take(nil)[1:]; len(rest) > 0; {
-		rest = c.depart(rest)
+	for rest := c.coalescer.take(nil)[1:]; len(rest) > 0; {
+		rest = c.sendBatch(rest)
 	}
 	for range jobs {
 		<-ended
@@ -253,7 +253,7 @@ func TestWhoGivesUpBeforeItLeaves(t *testing.T) {
 		cl := newCluster(t, 3, 3, nil)
 		all(cl.nodes, func(n *node) { n.delay = time.Second }) // else it may hear that it is stored
 		c := cl.nodes[0].coordinator
-		c.departures.join(&Write{})
+		c.coalescer.join(&Write{})
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		ended := make(chan error)
@@ -268,7 +268,7 @@ func TestWhoGivesUpBeforeItLeaves(t *testing.T) {
 			ended <- errors.Join(err, resErr(result))
 		}()
 		synctest.Wait()
-		c.depart(c.departures.take(nil)[1:])
+		c.sendBatch(c.coalescer.take(nil)[1:])
 		var late *quorum.TimeoutError
 		if err := <-ended; !errors.As(err, &late) || !late.Write {
 			t.Errorf("error %v", err)
