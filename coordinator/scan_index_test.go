@@ -9,7 +9,6 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
@@ -41,23 +40,25 @@ func TestIndexedScanOfReplicasThatDiffer(t *testing.T) {
 		}
 		return entries
 	}
+	// With the first 99 rows deleted, a page is not full at the end of the shorter list.
+	deletion := table.HeadEntry("p", record.Head{Ranges: []record.RangeTombstone{{End: table.Suffix(99), Deletion: record.Deletion{Timestamp: 2, Seconds: 1}}}})
 	for _, c := range []struct {
 		name   string
 		stored [2][][]byte
-		looks  int // of a replica, for one request
+		page   int // rows; 0: as many as fit
 		want   int64
 	}{
-		{"one has overwritten the value", [2][][]byte{set(0, 1, 1, "x", a, b), set(0, 1, 2, "y", a)}, 20, 0},
-		{"each has one of the cells", [2][][]byte{set(0, 1, 1, "x", a), set(0, 1, 1, "x", b)}, 20, 1},
-		{"their lists end at different rows", [2][][]byte{append(set(0, 100, 1, "x", a), set(99, 100, 1, "x", b)...), set(100, 200, 1, "x", a, b)}, 20, 101},
-		{"the keys exceed a request", [2][][]byte{long(0, 600), long(1, 600)}, 20_000, 600},
+		{"one has overwritten the value", [2][][]byte{set(0, 1, 1, "x", a, b), set(0, 1, 2, "y", a)}, 0, 0},
+		{"each has one of the cells", [2][][]byte{set(0, 1, 1, "x", a), set(0, 1, 1, "x", b)}, 0, 1},
+		{"their lists end at different rows", [2][][]byte{set(0, 100, 1, "x", a, b), append(set(100, 200, 1, "x", a, b), deletion)}, 3, 101},
+		{"the keys exceed a request", [2][][]byte{long(0, 600), long(1, 600)}, 0, 600},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			r := newReplicasOf(t, kit.Cluster(t, kit.Members(2), 2, table).View(), func(cfg *replica.Config) { cfg.MaxLooked = c.looks })
+			r := newReplicasOf(t, kit.Cluster(t, kit.Members(2), 2, table).View(), nil)
 			for i, entries := range c.stored {
 				r.store(t, i, entries...)
 			}
-			q := ScanRequest{Table: r.current().Table(table.ID), First: token.Min, Last: token.Max, Options: ReadOptions{Level: quorum.All, Timeout: time.Minute}}
+			q := ScanRequest{Table: r.current().Table(table.ID), First: token.Min, Last: token.Max, MaxRows: c.page, Options: ReadOptions{Level: quorum.All, Timeout: time.Minute}}
 			for _, id := range []uint16{a, b} {
 				q.Filter = append(q.Filter, schema.Condition{Column: id, Op: schema.Equal, Values: [][]byte{[]byte("x")}})
 			}
