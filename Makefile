@@ -177,6 +177,16 @@ spark: ## write and read a table with Spark's connector (needs Java 17)
 	bash scripts/drivers/get.sh spark
 	$(GO) test ./internal/e2e -run TestSpark -count=1 -v -args -drivers ../../bin/drivers
 
+.PHONY: apps
+apps: ## run Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB: ONLY=regexp (needs Java 17)
+	bash scripts/drivers/get.sh apps
+	$(GOTEST) ./internal/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../bin/drivers
+
+.PHONY: temporal
+temporal: ## Temporal's own tests of its Cassandra persistence: ONLY=regexp
+	bash scripts/drivers/get.sh temporal
+	$(GOTEST) ./internal/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
+
 .PHONY: cassandra
 cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
 	bash scripts/drivers/get.sh cassandra

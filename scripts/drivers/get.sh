@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fetches Cassandra's drivers into bin/drivers, and builds the programs that use them.
 # Needs the network, and Go, python3 with venv, npm, or a JDK and Maven.
-#   get.sh [go] [gocql-tests] [python] [node] [java] [spark] [cassandra]
+#   get.sh [go] [gocql-tests] [python] [node] [java] [spark] [cassandra] [apps] [temporal]
 set -euo pipefail
 cd "$(dirname "$0")"
 into=$(realpath -m ../../bin/drivers)
@@ -26,6 +26,24 @@ fetch() {
   cp "$list" "$dir/fetched"
 }
 
+# compile builds the program of an application, if it has changed. Any warning is an error.
+compile() {
+  local dir=$into/$1
+  [[ $dir/classes/apps/Main.class -nt $1/Main.java ]] && return
+  javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-path,-classfile,-serial -Werror -proc:none -parameters -cp "$dir/*" -d "$dir/classes" "$1/Main.java"
+}
+
+# temporal compiles Temporal's persistence tests within its own module, whose go.sum pins all that
+# they import. They read their schema from the source, so that is linked beside them.
+temporal() {
+  local module=go.temporal.io/server@v1.31.2 source
+  go mod download -C go "$module"
+  source=$(go env GOMODCACHE)/$module
+  mkdir -p "$into/temporal"
+  ln -sfn "$source" "$into/temporal/source"
+  go test -C "$source" -c -vet off -o "$into/temporal/persistence.test" ./common/persistence/tests
+}
+
 for what in ${*:-go python node java}; do
   case $what in
     go) go build -C go -o "$into/go/" ./... ;;
@@ -36,6 +54,13 @@ for what in ${*:-go python node java}; do
     python) fetch python/requirements.txt ;;
     node) fetch node/package-lock.json ;;
     java | spark | cassandra) fetch "$what/pom.xml" ;;
-    *) echo "get.sh: $what is none of go, gocql-tests, python, node, java, spark, cassandra" >&2; exit 2 ;;
+    apps)
+      fetch python/requirements.txt
+      for pom in apps/*/pom.xml; do
+        fetch "$pom"
+        compile "$(dirname "$pom")"
+      done ;;
+    temporal) temporal ;;
+    *) echo "get.sh: $what is none of go, gocql-tests, python, node, java, spark, cassandra, apps, temporal" >&2; exit 2 ;;
   esac
 done

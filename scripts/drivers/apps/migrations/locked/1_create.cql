@@ -1,0 +1,2 @@
+CREATE TABLE runs (id uuid PRIMARY KEY, script int);
+INSERT INTO runs (id, script) VALUES (uuid(), 1);
