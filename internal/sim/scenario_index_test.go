@@ -159,7 +159,9 @@ func TestDamagedIndex(t *testing.T) {
 		cql("CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 1}",
 			"CREATE TABLE ks.t (k int PRIMARY KEY, v blob)", "CREATE INDEX ON ks.t (v)")
 		// An entry has 0xff after each zero of its term, and a row does not.
-		value := func(k int) string { return fmt.Sprintf("0x%04x%x00%x", k, rotValue(k, 1)[200:210], rotValue(k, 1)[:230]) }
+		value := func(k int) string {
+			return fmt.Sprintf("0x%04x%x00%x", k, rotValue(k, 1)[200:210], rotValue(k, 1)[:230])
+		}
 		const rows = 300
 		for k := range rows {
 			cql(fmt.Sprintf("INSERT INTO ks.t (k, v) VALUES (%d, %s)", k, value(k)))
