@@ -118,6 +118,54 @@ func TestIndexedQueriesEqualFilteredOnes(t *testing.T) {
 	}
 }
 
+// TestIndexesOfKeysAndSealedRows has a composite partition key, and rows in several windows that are
+// sealed before and after the indexes are created.
+func TestIndexesOfKeysAndSealedRows(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	writes := []string{
+		"INSERT INTO t (k, p, day, v, e) VALUES ($n, $n, $day, $n, {$n, $n})",
+		"INSERT INTO t (k, p, day, v) VALUES ($n, $n, $day, $n) USING TTL 90",
+		"UPDATE t SET v = $n, e = e + {$n} WHERE k = $n AND p = $n AND day = $day",
+		"UPDATE t SET v = null, e = e - {$n} WHERE k = $n AND p = $n AND day = $day",
+		"DELETE FROM t WHERE k = $n AND p = $n AND day = $day",
+		"DELETE FROM t WHERE k = $n AND p = $n AND day > $day",
+	}
+	wheres := []string{"p = $n", "p > $n", "day = $day", "v = $n", "v < $n", "e CONTAINS $n", "p = $n AND day >= $day", "k = $n AND p = $n AND v = $n"}
+	for seed, order := range []string{"ASC", "DESC"} {
+		synctest.Test(t, func(t *testing.T) {
+			r := rand.New(rand.NewPCG(4, uint64(seed)))
+			pick := func(patterns []string) string {
+				text := strings.ReplaceAll(patterns[r.IntN(len(patterns))], "$day", "'1999-12-2$n'")
+				for strings.Contains(text, "$n") {
+					text = strings.Replace(text, "$n", fmt.Sprint(r.IntN(4)), 1)
+				}
+				return text
+			}
+			w := newTwins(t)
+			w.both("CREATE TABLE t (k int, p int, day timestamp, v int, e set<int>, PRIMARY KEY ((k, p), day)) "+
+				"WITH windows = {'width': '1d'} AND CLUSTERING ORDER BY (day "+order+")", 0)
+			for i := range 300 {
+				if i%50 == 0 { // both tables are written in the same second
+					time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(time.Minute)))
+				}
+				if i == 100 {
+					w.must("CREATE INDEX ON t (p); CREATE INDEX ON t (day); CREATE INDEX ON t (v); CREATE INDEX ON t (e)")
+				}
+				w.both(pick(writes), 0)
+				if i >= 100 {
+					w.both("SELECT * FROM t WHERE "+pick(wheres)+" ALLOW FILTERING", i%5)
+				}
+			}
+			sealed := kit.Metric(t, w.machines[0].metrics, "dunlin_storage_sealed_rows_total")
+			if w.metric("scans", "index") < 150 || w.metric("entries", "removed") == 0 || sealed == 0 {
+				t.Errorf("%s: few queries have used an index, no stale entry was removed, or no row was sealed", order)
+			}
+		})
+	}
+}
+
 // TestIndexesOfEveryType has each type as a regular column, as a descending clustering column and
 // in a collection, with values that are equal in other bytes, empty, or alike beyond a term's length.
 func TestIndexesOfEveryType(t *testing.T) {

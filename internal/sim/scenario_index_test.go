@@ -22,10 +22,10 @@ type indexStory struct {
 	writes int
 }
 
-func newIndexStory(o *outage) *indexStory {
+func newIndexStory(o *outage, options string) *indexStory {
 	s := &indexStory{outage: o, cql: o.c.newCQLClient(), random: rand.New(rand.NewPCG(1, 2)), rows: map[string][2]int{}}
 	s.do(0, wire.Quorum, "CREATE KEYSPACE ks WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3}")
-	s.do(0, wire.Quorum, "CREATE TABLE ks.t (k int, c int, a int, b int, PRIMARY KEY (k, c)) WITH read_repair = 'NONE'")
+	s.do(0, wire.Quorum, "CREATE TABLE ks.t (k int, day timestamp, c int, a int, b int, PRIMARY KEY (k, day, c)) WITH read_repair = 'NONE'"+options)
 	return s
 }
 
@@ -56,13 +56,14 @@ func (s *indexStory) write(node, n int) {
 		k, c, column, value := s.random.IntN(12), s.random.IntN(3), s.random.IntN(2), 1+s.random.IntN(3)
 		s.writes++
 		key, using := fmt.Sprint(k, " ", c), fmt.Sprint("USING TIMESTAMP ", s.writes)
+		where := fmt.Sprintf("WHERE k = %d AND day = '1999-12-2%d' AND c = %[2]d", k, c)
 		row := s.rows[key]
 		if s.random.IntN(8) == 0 {
 			row = [2]int{}
-			fmt.Fprintf(&batch, "DELETE FROM ks.t %s WHERE k = %d AND c = %d; ", using, k, c)
+			fmt.Fprintf(&batch, "DELETE FROM ks.t %s %s; ", using, where)
 		} else {
 			row[column] = value
-			fmt.Fprintf(&batch, "UPDATE ks.t %s SET %c = %d WHERE k = %d AND c = %d; ", using, 'a'+column, value, k, c)
+			fmt.Fprintf(&batch, "UPDATE ks.t %s SET %c = %d %s; ", using, 'a'+column, value, where)
 		}
 		s.rows[key] = row
 	}
@@ -107,7 +108,7 @@ func (s *indexStory) check(nodes ...int) {
 func TestIndexesWhereReplicasDiffer(t *testing.T) {
 	skipIfShort(t)
 	inBubble(t, func(t *testing.T) {
-		s := newIndexStory(newOutage(t, 3, mechanisms{readRepair: true}))
+		s := newIndexStory(newOutage(t, 3, mechanisms{readRepair: true}), "")
 		defer s.end()
 		s.write(0, 60)
 		for away := range 3 {
@@ -126,11 +127,57 @@ func TestIndexesWhereReplicasDiffer(t *testing.T) {
 	})
 }
 
+// TestIndexesOfSealedRows drops and creates the indexes of a windowed table while its rows are
+// written and sealed, and while nodes lose power. A node that is away may miss either change, or both.
+func TestIndexesOfSealedRows(t *testing.T) {
+	skipIfShort(t)
+	inBubble(t, func(t *testing.T) {
+		s := newIndexStory(newOutage(t, 3, everyday), " AND windows = {'width': '1d'}")
+		defer s.end()
+		s.write(0, 200)
+		time.Sleep(time.Minute)
+		if s.metric(0, "dunlin_storage_sealed_rows_total") == 0 {
+			t.Fatal("no row is sealed")
+		}
+		for range 8 {
+			away := s.random.IntN(3)
+			through := (away + 1) % 3
+			killAt := s.random.IntN(3)
+			steps := []func(){
+				func() { s.do(through, wire.Quorum, "DROP INDEX IF EXISTS ks.t_a_idx") },
+				func() { s.createIndexes(through) },
+				func() { s.check(through) },
+			}
+			for i, step := range steps {
+				if i == killAt {
+					s.c.Kill(away, true, 0)
+				}
+				step()
+				s.write(through, 20)
+			}
+			s.c.Start(away)
+			s.awaitAlive()
+			s.check(away)
+			time.Sleep(15 * time.Second)
+		}
+		// At a quorum one index could cover for another.
+		time.Sleep(5 * time.Minute)
+		for node := range 3 {
+			if wrong := s.mismatch(node, wire.One); wrong != "" {
+				t.Error(wrong)
+			}
+			if s.metric(node, "dunlin_replica_indexes_building") > 0 {
+				t.Errorf("node %d has not built its indexes", node)
+			}
+		}
+	})
+}
+
 // TestIndexesWhileANodeJoins: moved rows have their entries at the new replica.
 func TestIndexesWhileANodeJoins(t *testing.T) {
 	skipIfShort(t)
 	inBubble(t, func(t *testing.T) {
-		s := newIndexStory(newGrowingOf(t, 4, 3, everyday))
+		s := newIndexStory(newGrowingOf(t, 4, 3, everyday), "")
 		defer s.end()
 		s.createIndexes(0)
 		s.write(0, 100)
@@ -192,7 +239,7 @@ func TestDamagedIndex(t *testing.T) {
 func TestRestoredTableHasItsIndexes(t *testing.T) {
 	skipIfShort(t)
 	inBubble(t, func(t *testing.T) {
-		s := newIndexStory(newOutage(t, 3, everyday))
+		s := newIndexStory(newOutage(t, 3, everyday), "")
 		defer s.end()
 		b := newBackups(t, s.c, 1)
 		defer b.end()
