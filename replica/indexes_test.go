@@ -226,6 +226,38 @@ func TestStaleEntriesAreRemoved(t *testing.T) {
 	})
 }
 
+// TestSweepSurvivesRestarts: they neither put it off nor send it back.
+func TestSweepSurvivesRestarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		x := newIndexed(t, newFixture(t, fs, 2, nil), kit.Rows)
+		defer x.stop(t)
+		x.create()
+		x.fill(0, 400) // two steps of a sweep
+		x.write(x.row("p", 1, "z"))
+		x.write(x.row("p", 1, "a"))
+		x.settle()
+		for _, keys := range []int{403, 403, 402} {
+			time.Sleep(13 * time.Hour)
+			x.restart(fs)
+			x.step()
+			x.wantKeys(keys)
+		}
+	})
+}
+
+// TestIndexGoesWithAnEmptyTable, which has no leaves.
+func TestIndexGoesWithAnEmptyTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newIndexed(t, start(t, 2, nil), kit.Rows)
+		x.create()
+		x.settle()
+		x.wantKeys(1)
+		x.define(schema.DropTable(x.table.Keyspace, x.table.Name))
+		x.wantKeys(0)
+	})
+}
+
 // TestEntryOfARewrittenValueStays: the value is written again after the cleaner has found its
 // entry stale, and before the committer removes that.
 func TestEntryOfARewrittenValueStays(t *testing.T) {

@@ -3,7 +3,6 @@ package index
 import (
 	"bytes"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -21,18 +20,7 @@ const (
 
 	cleanEntries = 256 // in one step
 	cleanAtOnce  = 32  // between two batches of a committer
-
-	// A sweep begins when as many entries were written as the last one has kept, and daily.
-	sweepEvery      = 24 * time.Hour
-	sweepWrittenMin = 100_000
 )
-
-// sweep is a pass through all entries.
-type sweep struct {
-	next  []byte // the first key that it has not seen; nil: it is over
-	began time.Time
-	kept  int64
-}
 
 // suspect queues an entry that may be stale.
 func (s *Store) suspect(entry []byte) {
@@ -78,39 +66,6 @@ func (s *Store) cleanSome(ctx context.Context) (pauseFactor time.Duration, err e
 		return pauseBusy, err
 	}
 	return pauseCalm, err
-}
-
-// sweepSome returns the next entries of the sweep, and begins one if it is due.
-func (s *Store) sweepSome() (keys [][]byte, err error) {
-	w := &s.sweep
-	if w.next == nil && (s.written.Load() >= max(w.kept, sweepWrittenMin) || time.Since(w.began) >= sweepEvery) {
-		*w = sweep{next: []byte{}, began: time.Now()}
-		s.written.Store(0)
-	}
-	i := slices.IndexFunc(s.all, func(x *index) bool { return bytes.Compare(x.span().Upper, w.next) > 0 && !s.damaged(x) })
-	if w.next == nil || i < 0 {
-		w.next = nil
-		return nil, nil
-	}
-	x := s.all[i]
-	span := x.span().Both(storage.Span{Lower: w.next, Upper: x.span().Upper})
-	cursor, err := s.env.Engine.Cursor(span.Lower, span.Upper)
-	if err != nil {
-		return nil, err
-	}
-	w.next = span.Upper
-	for ok := cursor.Seek(span.Lower); ok; ok = cursor.Next() {
-		if len(keys) == cleanEntries {
-			w.next = bytes.Clone(cursor.Key())
-			break
-		}
-		keys = append(keys, bytes.Clone(cursor.Key()))
-	}
-	err = errors.Join(cursor.Err(), cursor.Close())
-	if err != nil {
-		s.env.Quarantine(0, err)
-	}
-	return keys, err
 }
 
 // indexed is an entry with its index.

@@ -45,15 +45,18 @@ type Store struct {
 	view      *schema.View // that the lists are of
 	all       []*index
 	unbuilt   []*index
-	sweep     sweep
 	notBefore time.Time
+
+	sweep      sweep
+	savedSweep []byte // as the meta store has it
+	savedAt    time.Time
 }
 
 // New makes a Store.
 func New(env Env) (*Store, error) {
 	m, err := newMetrics(env.Registerer)
 	s := &Store{env: env, metrics: m, wake: make(chan struct{}, 1), rangeMax: 1_000_000, suspects: map[string]struct{}{}}
-	s.sweep.began = time.Now()
+	s.loadSweep()
 	return s, err
 }
 
@@ -107,6 +110,9 @@ func (s *Store) Step(ctx context.Context, v *schema.View) (pause time.Duration, 
 	factor := time.Duration(pauseBusy)
 	if !built && err == nil {
 		factor, err = s.cleanSome(ctx)
+	}
+	if err == nil {
+		err = s.saveSweep()
 	}
 	_, diskFull := errors.AsType[*storage.DiskFullError](err)
 	switch {

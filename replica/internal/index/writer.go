@@ -2,6 +2,7 @@ package index
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/dunlindb/dunlin/record"
@@ -68,6 +69,12 @@ func (w *Writer) Adopt(engine *storage.Engine, b *storage.Batch, v *schema.View)
 			if !starting && !slices.ContainsFunc(before, x.is) {
 				b.Delete(x.prefix) // an adoption that failed halfway may have left it built
 			}
+		}
+	}
+	// A dropped table is removed by its leaves, and has none if it is empty or its windows have expired.
+	for _, id := range slices.Sorted(maps.Keys(w.tables)) {
+		if v.Table(id) == nil {
+			removeUnused(engine, b, w.tables[id][0].table, nil)
 		}
 	}
 	w.view, w.tables = v, tables
