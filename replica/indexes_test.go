@@ -180,6 +180,32 @@ func TestIndexBuild(t *testing.T) {
 	}
 }
 
+// TestDenseRangeIsLeftToTheTable, where its matches are. In the table a query looks at more rows than match.
+func TestDenseRangeIsLeftToTheTable(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newIndexed(t, start(t, 2, nil), kit.Rows)
+		x.create()
+		x.settle()
+		x.fill(0, 2500)
+		if rows, looks := x.find(schema.Less, "v000220"); rows != 2200 || looks != 2*2500 {
+			t.Errorf("a dense range finds %d rows with %d looks", rows, looks)
+		}
+		// As many matches, but none of them among the first rows.
+		last := "q"
+		for i := 0; token.Of([]byte(last)) < token.Max/2; i++ {
+			last = fmt.Sprint("q", i)
+		}
+		var entries [][]byte
+		for i := range 2200 {
+			entries = append(entries, x.row(last, i, fmt.Sprint("w", i)))
+		}
+		x.write(entries...)
+		if rows, looks := x.find(schema.Greater, "w"); rows != 2200 || looks != 1+2200 {
+			t.Errorf("a range that is sparse at first finds %d rows with %d looks", rows, looks)
+		}
+	})
+}
+
 // TestDroppedIndexIsForgotten: one that is created again has the rows that were written without it,
 // also if the replica has learned of the drop only at a start.
 func TestDroppedIndexIsForgotten(t *testing.T) {

@@ -21,6 +21,12 @@ const (
 // errTooWide says that a range has so many entries that the table is walked in their place.
 var errTooWide = errors.New("index: the range has too many entries")
 
+// errDense says that the table has so many matches that walking it is cheaper.
+var errDense = errors.New("index: much of the table is in the range")
+
+// probeAfter is how many entries of a range cost about as much as a probe of the table.
+const probeAfter = 2048
+
 // lookup finds the entries of some terms in the order of their positions, which is that of a scan.
 //
 // On disk they are in that order only within one window and term. So a lookup works in batches:
@@ -36,9 +42,10 @@ type lookup struct {
 	ranges  token.Set
 	last    token.Token
 
-	size      int // of the next batch
-	visits    int // of entries
-	visitsMax int // 0: no limit
+	size      int         // of the next batch
+	visits    int         // of entries
+	visitsMax int         // 0: no limit
+	dense     func() bool // probes the table; nil: it is no alternative
 
 	batch  []entry // in order once collect has returned
 	bytes  int     // of the batch
@@ -113,6 +120,8 @@ func (l *lookup) count() error {
 	switch {
 	case l.visits == l.visitsMax:
 		return errTooWide
+	case l.visits == probeAfter && l.dense != nil && l.dense():
+		return errDense
 	case l.visits%1024 == 0:
 		return l.ctx.Err()
 	}

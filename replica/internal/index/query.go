@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/fnv"
+	"math"
 	"slices"
 	"time"
 
@@ -51,7 +52,7 @@ func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanReque
 	if q.Keys != nil {
 		err = src.lookup.list(q.Keys)
 	} else {
-		usable, err = s.begin(src, q)
+		usable, err = s.begin(src, q, walk)
 	}
 	if usable && err == nil {
 		err = src.openTable(walk)
@@ -68,7 +69,7 @@ func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanReque
 }
 
 // begin collects the first entries, and reports whether the index is of use.
-func (s *Store) begin(src *Source, q *wire.ScanRequest) (usable bool, err error) {
+func (s *Store) begin(src *Source, q *wire.ScanRequest, walk storage.ScanRequest) (usable bool, err error) {
 	l := &src.lookup
 	if built, err := l.built(); !built {
 		s.metrics.unbuilt.Inc()
@@ -80,6 +81,7 @@ func (s *Store) begin(src *Source, q *wire.ScanRequest) (usable bool, err error)
 	if !l.terms[len(l.terms)-1].single {
 		fingerprint = l.fingerprint(time.Now())
 		l.size, l.visitsMax = batchMax, s.rangeMax
+		l.dense = func() bool { return s.dense(src.ctx, src.table, q, walk) }
 	}
 	// Without this memory each page of a wide range would visit rangeMax entries before it gives up.
 	wide := &s.wide[fingerprint%uint64(len(s.wide))]
@@ -89,13 +91,32 @@ func (s *Store) begin(src *Source, q *wire.ScanRequest) (usable bool, err error)
 	}
 	if errors.Is(err, errTooWide) {
 		wide.Store(fingerprint)
+	}
+	if errors.Is(err, errTooWide) || errors.Is(err, errDense) {
 		s.metrics.wide.Inc()
 		return false, nil
 	}
-	l.visitsMax = 0
+	l.visitsMax, l.dense = 0, nil
 	src.suspect = s.suspect
 	s.metrics.indexed.Inc()
 	return true, err
+}
+
+// A probe takes so many looks, and finds the table dense with so many matching rows.
+const probeLooks, probeMatches = 1024, 32
+
+// dense reports whether many of the next rows of the table meet a request's indexed conditions.
+// The table then fills a page long before all entries of a range are visited. The result is not
+// remembered, so where the rows are not typical, one request walks in vain, within its limits.
+func (s *Store) dense(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) bool {
+	rows, err := s.env.Engine.Scan(ctx, walk)
+	if err != nil {
+		return false
+	}
+	probe := wire.ScanRequest{Ranges: q.Ranges, First: q.First, After: q.After, Now: q.Now, Spans: q.Spans, Filter: q.Filter[:q.Indexed]}
+	found := sieve.New(t, &probe, wire.ScanCost{Rows: probeMatches, Bytes: math.MaxInt, Looks: probeLooks})
+	err = found.Sift(ctx, rows)
+	return errors.Join(err, rows.Close()) == nil && found.Cost.Rows >= probeMatches
 }
 
 // built reads the index's state, as of the moment of its entries.
