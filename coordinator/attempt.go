@@ -26,6 +26,7 @@ type attempt struct {
 	c       *Coordinator
 	p       *proposer
 	updates []*update
+	readers int // how many of them, from the first on, it reads for; the others wait for the next
 	voters  *voters
 
 	ballot hlc.Timestamp
@@ -43,7 +44,13 @@ func (e *preemptedError) Error() string {
 	return fmt.Sprintf("coordinator: a replica has promised ballot %d", e.ballot)
 }
 
-func (p *proposer) newAttempt() *attempt { return &attempt{c: p.c, p: p, updates: p.active} }
+func (p *proposer) newAttempt() *attempt {
+	a := &attempt{c: p.c, p: p, updates: p.active, readers: len(p.active)}
+	if p.overread {
+		a.readers, p.overread = 1, false
+	}
+	return a
+}
 
 // run ends the updates that it decides. After an error those that have not ended are still open.
 func (a *attempt) run() error {
@@ -132,7 +139,7 @@ func (a *attempt) prepare(ctx context.Context) (highest cas.Proposal, err error)
 	}
 	a.ballot = max(now, a.p.refused+1)
 	a.born = min(a.ballot, a.c.env.Clock.Begun())
-	a.slice = a.c.newSnapshot(a.voters, a.updates, a.ballot.Seconds())
+	a.slice = a.c.newSnapshot(a.voters, a.updates[:a.readers], a.ballot.Seconds())
 	votes, err := a.ask(ctx, a.slice.request(cas.Prepare, a.ballot))
 	if err != nil {
 		return highest, err
@@ -198,7 +205,7 @@ func (c *Coordinator) commitEntries(ctx context.Context, of *ReadRequest, level 
 	}
 	defer w.Release()
 	w.Strict()
-	w.born = born
+	w.born, w.internal = born, true
 	table := w.View().Current(of.Table)
 	if table == nil {
 		return GroupResult{}, &quorum.UnknownTableError{Table: of.Table.ID}

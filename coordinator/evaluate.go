@@ -35,7 +35,7 @@ func (a *attempt) evaluate(ctx context.Context, highest *cas.Proposal) (cas.Prop
 	}
 	effects := make([]evaluated, 0, len(a.updates))
 	included := highest.IncludedOf(a.c.env.Self)
-	for _, u := range a.updates {
+	for i, u := range a.updates {
 		if len(u.proposals) > 0 && !highest.Tells(u.proposals[0].ballot, a.ballot) {
 			u.end(effect{}, &quorum.TimeoutError{Need: u.need})
 			continue
@@ -44,7 +44,7 @@ func (a *attempt) evaluate(ctx context.Context, highest *cas.Proposal) (cas.Prop
 			effects = append(effects, evaluated{u, earlier})
 			continue
 		}
-		if d.full {
+		if d.full || i >= a.readers {
 			continue
 		}
 		out, ok, err := a.evaluateOne(ctx, &d, u)
@@ -96,13 +96,16 @@ func (a *attempt) apply(d *draft, entries []byte) error {
 // evaluateOne runs an update on the draft. ok is false if it has ended, or does not fit.
 func (a *attempt) evaluateOne(ctx context.Context, d *draft, u *update) (out effect, ok bool, err error) {
 	current, err := a.current(ctx, u)
-	if _, tooLarge := errors.AsType[*TooLargeError](err); tooLarge {
+	_, tooLarge := errors.AsType[*TooLargeError](err)
+	switch {
+	case tooLarge && a.readers > 1: // that may be because of the others' rows
+		a.p.overread = true
+		return effect{}, false, nil
+	case tooLarge:
 		return effect{err: err}, true, nil
-	}
-	if err != nil {
+	case err != nil:
 		return effect{}, false, err
-	}
-	if u.decide == nil {
+	case u.decide == nil:
 		return effect{answer: current.ReadResult}, true, nil
 	}
 
@@ -174,5 +177,5 @@ func (a *attempt) decide(u *update, current visibleRows, last hlc.Timestamp) eff
 	if err != nil || len(w.added) == 0 {
 		return effect{answer: answer, err: err}
 	}
-	return effect{answer: answer, timestamp: w.timestamp, entries: bytes.Clone(w.added)}
+	return effect{answer: answer, timestamp: w.timestamp, rows: w.Rows(), entries: bytes.Clone(w.added)}
 }

@@ -196,7 +196,8 @@ func kindOf(err error) string {
 		return "overloaded"
 	case is[*SkewedError](err):
 		return "skewed"
-	case is[*quorum.LevelError](err), is[*quorum.UnknownTableError](err), is[*CursorError](err):
+	case is[*quorum.LevelError](err), is[*quorum.UnknownTableError](err), is[*CursorError](err), is[*TooLargeError](err),
+		errors.Is(err, ErrSerialNeedsUpgrade):
 		return "client"
 	case errors.Is(err, hlc.ErrCeiling):
 		return "clock_ceiling"

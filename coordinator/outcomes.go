@@ -84,6 +84,19 @@ func (c *Coordinator) observeRead(o op, level quorum.Level, table uint32, start 
 	c.env.TableMetrics.Table(table).Record(o, elapsed, rows, isFailure(err))
 }
 
+// observeUpdate records a conditional write as one request, however many attempts and commits it took.
+// One whose condition does not hold is ok.
+func (c *Coordinator) observeUpdate(req *UpdateRequest, start time.Time, rows int, err error) {
+	elapsed := time.Since(start)
+	c.metrics.observe(opWrite, req.Write.Level, elapsed)
+	c.metrics.outcomes.count(opWrite, req.Write.Level, err)
+	c.metrics.rowsWritten.Add(float64(rows))
+	if err != nil {
+		c.metrics.countError(opWrite, err)
+	}
+	c.env.TableMetrics.Table(req.Read.Table.ID).Record(opWrite, elapsed, rows, isFailure(err))
+}
+
 func isFailure(err error) bool { return err != nil && outcomeOf(err) == "failed" }
 
 // observe records a write that was sent, and the errors of its mutation batches.
@@ -103,6 +116,9 @@ func (w *Write) observe() {
 
 // refuse records a write that was not sent, and returns err.
 func (w *Write) refuse(err error) error {
+	if w.internal {
+		return err
+	}
 	w.c.metrics.countError(opWrite, err)
 	if w.tries > 0 {
 		return err // the first try accounts for the request

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,10 +10,12 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/cas"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // Each test here is the shortest schedule that needs one rule of the protocol. scripts/planted.sh
@@ -238,4 +241,74 @@ func TestPaxosGivesUpWhenItCannotTell(t *testing.T) {
 		others.Wait()
 		p.shows(2, "ab")
 	})
+}
+
+// A replica whose clock is ahead has purged the inclusions of a finished proposal. Another coordinator
+// builds on what is left, before the first one tries again.
+func TestPaxosPassesOnThatInclusionsAreLost(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		var accepts atomic.Int32
+		overtaken := make(chan struct{})
+		p.follow(func(m paxosMessage) fate {
+			switch {
+			case m.from != 0:
+			case m.step == accepting && accepts.Add(1) <= 3:
+				return unanswered
+			case m.step == preparing && accepts.Load() > 0:
+				<-overtaken
+			}
+			return delivered
+		})
+		var retrying sync.WaitGroup
+		var err error
+		retrying.Go(func() { _, err = p.nodes[0].coordinator.Update(t.Context(), p.appending("a")) })
+		synctest.Wait()
+		p.succeeds(1, p.appending(""), "a")
+		synctest.Wait()
+		tok := token.Of([]byte("p"))
+		keys, form := [][]byte{cas.Key(kit.Rows.ID, tok, []byte("p"))}, record.PurgeForm{Expired: time.Now().Add(time.Hour).Unix()}
+		for _, replica := range p.by {
+			if _, err := replica.PurgeRows(t.Context(), tok.Range(), keys, form); err != nil {
+				t.Fatal(err)
+			}
+		}
+		p.succeeds(1, p.appending("b"), "a")
+		close(overtaken)
+		retrying.Wait()
+		if e, ok := errors.AsType[*SerialError](err); !ok || !e.Proposed {
+			t.Errorf("the retry ends with %v, want a timeout", err)
+		}
+		p.shows(2, "ab")
+	})
+}
+
+// A proposal is pending in the scope of a datacenter, but the keyspace has no other one any more, or not that one.
+func TestPaxosCompletesAProposalOfAFormerScope(t *testing.T) {
+	for _, scope := range []cas.Scope{cas.Scope(kit.Member(1).Datacenter), "removed"} {
+		paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+			ballot := hlc.FromTime(time.Now())
+			proposal := cas.Proposal{Ballot: ballot, Born: ballot, Scope: scope}
+			proposal.Entries = record.AppendEntry(nil, kit.Rows.Key("p", 0), kit.Fragment(int64(ballot), "a"))
+			accept := cas.Request{Phase: cas.Accept, Scope: scope, Ballot: ballot, Proposal: proposal.Fragment()}
+			accept.Read = wire.ReadRequest{Version: p.current().Version.Number, Table: kit.Rows.ID, Partition: []byte("p")}
+			for _, replica := range p.by {
+				if _, err := replica.Vote(t.Context(), p.nodes[0].id, &accept); err != nil {
+					t.Fatal(err)
+				}
+			}
+			holder := p.by[p.nodes[0].id]
+			unfinished, err := holder.Unfinished(t.Context(), 0)
+			if err != nil || len(unfinished) != 1 {
+				t.Fatalf("unfinished are %v, %v", unfinished, err)
+			}
+			if err := p.nodes[0].coordinator.FinishProposal(t.Context(), unfinished[0]); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait()
+			if unfinished, err = holder.Unfinished(t.Context(), 0); err != nil || len(unfinished) > 0 {
+				t.Errorf("scope %q: still unfinished are %v, %v", scope, unfinished, err)
+			}
+			p.shows(2, "a")
+		})
+	}
 }

@@ -48,7 +48,8 @@ type effect struct {
 	answer    any
 	err       error         // of decide
 	timestamp hlc.Timestamp // 0: it writes nothing
-	entries   []byte        // once they are in the proposal, only if the update has to commit them again
+	rows      int
+	entries   []byte // once they are in the proposal, only if the update has to commit them again
 
 	born   hlc.Timestamp // of the attempt that was decided
 	commit GroupResult
@@ -130,6 +131,7 @@ type proposer struct {
 	active   []*update
 	refused  hlc.Timestamp // the highest ballot that an acceptor has named
 	finished hlc.Timestamp // the last ballot whose entries it has seen a quorum store
+	overread bool          // the slices of the active updates were too large together
 }
 
 // propose queues an update, and waits until it has ended.

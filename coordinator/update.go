@@ -87,52 +87,48 @@ func (e *SerialError) Unwrap() error { return e.Err }
 // Errors: that of Decide, *SerialError, ErrSerialNeedsUpgrade, *TooLargeError, and those of Read and
 // NewWrite. Only after a *SerialError with Proposed can anything have been written.
 func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateResult, error) {
-	result, err := c.update(ctx, req)
-	if serial, ok := errors.AsType[*SerialError](err); ok && !serial.Decided { // a commit is counted as the write that it is
-		c.metrics.countError(opWrite, err)
-		c.metrics.outcomes.count(opWrite, req.Write.Level, err)
-	}
-	return result, err
-}
-
-func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (*UpdateResult, error) {
 	if req.Write.Timestamp != 0 || req.Write.Sloppy {
 		return nil, errors.New("coordinator: a conditional write takes no timestamp of the client, and cannot be sloppy")
 	}
-	if err := c.env.Clock.CheckClient(req.Write.Session); err != nil {
-		return nil, &SkewedError{Client: true, Field: "session", Err: err}
-	}
-	if err := c.admission.BeginRead(); err != nil { // its commit is admitted as a write
-		return nil, err
-	}
-	defer c.admission.EndRead()
-	u, voters, err := c.newUpdate(&req.Read, req.Local, time.Now().Add(cmp.Or(req.Write.Timeout, c.cfg.WriteTimeout)))
-	if err != nil {
-		return nil, err
-	}
-	u.decide, u.options = req.Decide, req.Write
-	u.read.MaxBytes = 0
-	covered, err := c.checkCommitLevel(voters, req.Write.Level)
-	if err != nil {
-		return nil, err
-	}
-	u.recommit = !covered
-	out, err := c.propose(ctx, u)
-	if err != nil {
-		return nil, err
-	}
+	start := time.Now()
+	out, err := c.update(ctx, req)
 	if out.err != nil {
-		return nil, out.err
+		return nil, out.err // like a plain write that its caller abandons, this is no request
 	}
-	if out.writes() && u.recommit {
-		if err := c.commitAtOwnLevel(ctx, u, &out); err != nil {
-			return nil, err
-		}
+	c.observeUpdate(req, start, out.rows, err)
+	if err != nil {
+		return nil, err
 	}
 	return &UpdateResult{
 		Answer: out.answer, Timestamp: out.timestamp, Clock: max(c.Clock(), out.timestamp),
 		Acks: out.commit.Acks, Replicas: out.commit.Replicas,
 	}, nil
+}
+
+func (c *Coordinator) update(ctx context.Context, req *UpdateRequest) (effect, error) {
+	if err := c.env.Clock.CheckClient(req.Write.Session); err != nil {
+		return effect{}, &SkewedError{Client: true, Field: "session", Err: err}
+	}
+	if err := c.admission.BeginRead(); err != nil { // its commit is admitted as a write
+		return effect{}, err
+	}
+	defer c.admission.EndRead()
+	u, voters, err := c.newUpdate(&req.Read, req.Local, time.Now().Add(cmp.Or(req.Write.Timeout, c.cfg.WriteTimeout)))
+	if err != nil {
+		return effect{}, err
+	}
+	u.decide, u.options = req.Decide, req.Write
+	u.read.MaxBytes = 0
+	covered, err := c.checkCommitLevel(voters, req.Write.Level)
+	if err != nil {
+		return effect{}, err
+	}
+	u.recommit = !covered
+	out, err := c.propose(ctx, u)
+	if out.writes() && u.recommit {
+		err = c.commitAtOwnLevel(ctx, u, &out)
+	}
+	return out, err
 }
 
 // newUpdate makes an update that only reads, and checks that enough of its voters can be reached.

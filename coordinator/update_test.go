@@ -202,6 +202,58 @@ func TestUpdateLevels(t *testing.T) {
 	})
 }
 
+// A failed condition has no commit, and a commit above the quorum is a second one.
+func TestEachUpdateIsOneRequest(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		p.succeeds(0, p.appending(""), "")
+		p.succeeds(0, p.appending(""), "")
+		atAll := p.appending("a")
+		atAll.Write.Level = quorum.All
+		p.succeeds(0, atAll, "")
+		p.follow(noCommits)
+		p.fails(0, p.appending("b"), true, true)
+		ok, failed, rows := p.metric(0, "requests_total", "write", "ok"), p.metric(0, "requests_total", "write", "failed"), p.metric(0, "rows_written_total")
+		if ok != 3 || failed != 1 || rows != 1 {
+			t.Errorf("%v requests are ok, %v have failed, and %v rows were written; want 3, 1 and 1", ok, failed, rows)
+		}
+	})
+}
+
+// The rows of all updates together are more than an attempt reads, but those of each one are not.
+func TestUpdatesThatReadTooMuchTogetherTakeTurns(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		const updates = 4 * snapshotPages
+		value := strings.Repeat("x", 600)
+		p.nodes[0].coordinator.cfg.PageBytes = 1000
+		p.plain(WriteOptions{Level: quorum.All}, func(w *Write) {
+			for i := range updates {
+				put(t, w, "p", i, value)
+			}
+		})
+		p.follow(func(paxosMessage) fate {
+			time.Sleep(time.Millisecond)
+			return delivered
+		})
+		var all sync.WaitGroup
+		for i := range updates {
+			all.Go(func() {
+				q := &UpdateRequest{Read: p.rows(updates - 1 - i)}
+				q.Decide = func(current *ReadResult, _ *Write) (any, error) { return len(current.Rows), nil }
+				if result, err := p.nodes[0].coordinator.Update(t.Context(), q); err != nil || result.Answer != 1 {
+					t.Errorf("update %d: %+v, %v", i, result, err)
+				}
+			})
+			synctest.Wait()
+		}
+		all.Wait()
+		whole := p.appending("")
+		whole.Read = p.rows()
+		if _, err := p.nodes[0].coordinator.Update(t.Context(), whole); !errors.As(err, new(*TooLargeError)) {
+			t.Errorf("an update that reads them all: %v", err)
+		}
+	})
+}
+
 func TestUpdateRefusals(t *testing.T) {
 	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
 		mine := errors.New("mine")

@@ -539,6 +539,10 @@ scenario=TestPaxosGivesUpWhenItCannotTell
 plant 'paxos: a retry relies on inclusions that are forgotten' coordinator/evaluate.go '' \
   's/if len(u.proposals) > 0 \&\& /if false \&\& /'
 
+scenario=TestPaxosPassesOnThatInclusionsAreLost
+plant 'paxos: a retry relies on inclusions that were purged' internal/cas/state.go '' \
+  's/ || p.IncludedOf(anyCoordinator) >= since//'
+
 scenario=TestPaxosWhatWasMissedNeverAppears
 plant 'paxos: an empty proposal is not accepted' coordinator/attempt.go '' \
   's/^\tif _, err := a.ask(ctx, accept); err != nil {$/\tif !proposal.Pending() {\n\t} else if _, err := a.ask(ctx, accept); err != nil {/'

@@ -18,7 +18,8 @@ const (
 	// all lower ballots anyway.
 	promiseColumn = 0
 	// proposalColumn has a cell for each scope. That of a finished proposal expires, which lets it
-	// win against the pending one of the same ballot, and lets tombstone GC drop it.
+	// win against the pending one of the same ballot, and lets tombstone GC drop it. That of the empty
+	// scope has no path, so it hides all older ones: they end even if their datacenter was removed.
 	proposalColumn = 1
 )
 
@@ -140,6 +141,10 @@ type Inclusion struct {
 	Ballot      hlc.Timestamp
 }
 
+// anyCoordinator is that of an inclusion which says that those up to its ballot were lost, because a
+// replica purged them early.
+var anyCoordinator ring.NodeID
+
 // Pending reports whether the entries may be missing from a quorum.
 func (p *Proposal) Pending() bool { return len(p.Entries) > 0 }
 
@@ -156,7 +161,7 @@ func (p *Proposal) IncludedOf(coordinator ring.NodeID) hlc.Timestamp {
 // Tells reports whether a proposer that finds p at some ballot can rely on p.Included for what it has
 // proposed since an earlier one. A second is taken off because expiry counts in whole seconds.
 func (p *Proposal) Tells(since, ballot hlc.Timestamp) bool {
-	if p.Expired && p.Ballot >= since {
+	if p.Expired && p.Ballot >= since || p.IncludedOf(anyCoordinator) >= since {
 		return false // the clock of a replica is ahead
 	}
 	return ballot-since < hlc.Timestamp((memory - time.Second).Microseconds())
@@ -165,7 +170,11 @@ func (p *Proposal) Tells(since, ballot hlc.Timestamp) bool {
 // Next returns the proposal of a later ballot that builds on p and adds nothing.
 func (p *Proposal) Next(ballot hlc.Timestamp, scope Scope) Proposal {
 	next := Proposal{Ballot: ballot, Scope: scope, Entries: p.Entries, Born: p.Born, Last: p.Last}
-	for _, in := range p.Included {
+	included := p.Included
+	if p.Expired {
+		included = []Inclusion{{anyCoordinator, p.Ballot}}
+	}
+	for _, in := range included {
 		if ballot-in.Ballot < hlc.Timestamp(memory.Microseconds()) {
 			next.Included = append(next.Included, in)
 		}
