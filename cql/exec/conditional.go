@@ -42,15 +42,41 @@ func (c *call) writeIf(all []bound) (wire.Result, error) {
 
 	sizes := c.rowSizesOf(table)
 	c.bulk = c.bulk || sizes.needs() > small
-	request.Decide = w.decide
-	result, err := w.update(request, max(sizes.needs(), sizeOf(c.input)))
+	result, err := w.execute(request, max(sizes.needs(), sizeOf(c.input)))
 	sizes.note(w.rowBytes)
 	if err != nil {
 		return nil, err
 	}
 	// The columns depend on the outcome. So a prepared statement names none, and each result has
 	// its own, without a new metadata id that a driver would keep.
-	return result.Answer.(*wire.Rows), nil
+	return result, nil
+}
+
+// verdict is the answer of one evaluation.
+type verdict struct {
+	applies bool
+	result  *wire.Rows
+}
+
+// execute returns the result for the client.
+//
+// One read cannot have both the rows that are written and the partition's first one. If a failure
+// has to show that, the conditions are checked again by an update that never writes. Should they
+// hold by then, all begins anew: nothing was written so far.
+func (w *conditionalWrite) execute(request *coordinator.UpdateRequest, permit size) (*wire.Rows, error) {
+	request.Decide = w.decide
+	for {
+		v, err := w.update(request, permit)
+		if err != nil || v.applies || !w.transaction.NeedsFirstRow() {
+			return v.result, err
+		}
+		show := *request
+		show.Read = coordinator.ReadRequest{Table: request.Read.Table, Partition: request.Read.Partition, MaxRows: 1}
+		show.Decide = w.checkOnly
+		if v, err = w.update(&show, permit); err != nil || !v.applies {
+			return v.result, err
+		}
+	}
 }
 
 func (c *call) updateRequest() (*coordinator.UpdateRequest, error) {
@@ -99,41 +125,57 @@ func (w *conditionalWrite) bind(all []bound, read *coordinator.ReadRequest) erro
 //
 // decide runs inside an attempt that other clients' statements share, so it must not wait for a
 // larger permit. It fails instead, which writes nothing, and the update is repeated with that permit.
-func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit size) (*coordinator.UpdateResult, error) {
+func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit size) (verdict, error) {
 	c := w.call
 	for {
 		if err := c.grow(permit); err != nil {
-			return nil, err
+			return verdict{}, err
 		}
 		request.Write.Timeout = conditionalRounds * c.timeout()
 		c.noWait = true
 		result, err := rows.Update(c.ctx, c.env.Coordinator, request)
 		c.noWait = false
+		if err == nil {
+			return result.Answer.(verdict), nil
+		}
 		needed, ok := errors.AsType[permitError](err)
 		if !ok {
-			return result, err
+			return verdict{}, err
 		}
 		permit = size(needed)
 	}
 }
 
-// decide is coordinator.UpdateRequest.Decide. Its answer is the *wire.Rows for the client.
+// decide is coordinator.UpdateRequest.Decide. Its answer is a verdict.
 func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordinator.Write) (_ any, err error) {
-	defer func() { // this is not the goroutine of Do
-		if bug := recover(); bug != nil {
-			w.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
-			err = ErrBug
-		}
-	}()
+	defer w.recoverBug(&err)
+	v, err := w.check(current, write)
+	if v.applies {
+		err = w.transaction.Mutate(&w.run, int64(write.Timestamp()), &current.Static, current.Rows, w.writer)
+	}
+	return v, err
+}
+
+// checkOnly is decide without its writes.
+func (w *conditionalWrite) checkOnly(current *coordinator.ReadResult, write *coordinator.Write) (_ any, err error) {
+	defer w.recoverBug(&err)
+	return w.check(current, write)
+}
+
+func (w *conditionalWrite) check(current *coordinator.ReadResult, write *coordinator.Write) (v verdict, err error) {
 	w.write, w.bytes, w.deadline, w.partitions = write, 0, time.Time{}, w.partitions[:0]
 	w.run.Now = write.Born().Seconds()
 	w.rowBytes = largestRow(&current.Static, current.Rows)
+	v.applies, v.result, err = w.transaction.Check(&w.run, &current.Static, current.Rows)
+	return v, err
+}
 
-	applies, result, err := w.transaction.Check(&w.run, &current.Static, current.Rows)
-	if applies {
-		err = w.transaction.Mutate(&w.run, int64(write.Timestamp()), &current.Static, current.Rows, w.writer)
+// recoverBug is deferred by what the coordinator calls: that is not on the goroutine of Do.
+func (w *conditionalWrite) recoverBug(err *error) {
+	if bug := recover(); bug != nil {
+		w.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
+		*err = ErrBug
 	}
-	return result, err
 }
 
 // describeSerial tells which step of a conditional write has failed. After a timeout of type CAS the

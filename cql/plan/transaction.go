@@ -163,16 +163,13 @@ func (t *Transaction) onlyStatic() bool {
 
 // Narrow says what to read: the static columns, and the rows that are compared or written. The
 // latter tell which timestamp the write needs to win.
-//
-// If only static columns are compared, a failure shows the partition's first row, as in Cassandra.
-// Then that row is read instead, unless a statement needs a stored list.
+// If there are none, it is the partition's first row, which a failure shows.
 func (t *Transaction) Narrow(read *coordinator.ReadRequest) {
 	read.Table, read.Partition = t.table, t.partition
-	needsList := func(w boundWrite) bool { return w.Reads && w.rows }
 	switch {
 	case len(t.table.Shape.Clustering) == 0:
 		return
-	case t.onlyStatic() && !slices.ContainsFunc(t.statements, needsList):
+	case len(t.rows) == 0:
 		read.MaxRows = 1
 		return
 	}
@@ -185,6 +182,12 @@ func (t *Transaction) Narrow(read *coordinator.ReadRequest) {
 	if len(spans) > 1 {
 		read.Spans = spans
 	}
+}
+
+// NeedsFirstRow reports whether a failure shows a row that Narrow leaves out. If only static columns
+// are compared it shows the partition's first row, as in Cassandra, whichever rows are written.
+func (t *Transaction) NeedsFirstRow() bool {
+	return len(t.table.Shape.Clustering) > 0 && len(t.rows) > 0 && t.onlyStatic()
 }
 
 // Check compares the visible rows that were read. All conditions see them as they were before any

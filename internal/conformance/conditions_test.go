@@ -63,6 +63,27 @@ func TestContendedBatches(t *testing.T) {
 	})
 }
 
+// TestStaticConditionWinsOverTheRowsItWrites: a client whose clock is ahead has written one of them.
+func TestStaticConditionWinsOverTheRowsItWrites(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.must(1, driver.Query("CREATE TABLE t (k int, c int, version int STATIC, v text, PRIMARY KEY (k, c))"))
+		c.must(1, driver.Query("INSERT INTO t (k, c, version, v) VALUES (0, 1, 1, 'first')"))
+		ahead := time.Now().Add(c.offset + 4*time.Second).UnixMicro()
+		c.must(1, driver.Query(fmt.Sprint("INSERT INTO t (k, c, v) VALUES (0, 5, 'plain') USING TIMESTAMP ", ahead)))
+		const batch = "BEGIN BATCH UPDATE t SET version = 2 WHERE k = 0 IF version = 1; UPDATE t SET v = 'batch' WHERE k = 0 AND c = 5; APPLY BATCH"
+		if !isApplied(c.must(1, driver.Query(batch))) {
+			t.Fatal("it was not applied")
+		}
+		if got := texts(c.must(1, driver.Query("SELECT v FROM t WHERE k = 0 AND c = 5"))); got != "batch" {
+			t.Errorf("the row has %q", got)
+		}
+		if got := showRows(c.must(1, driver.Query(batch)).Result.(*wire.Rows)); got != "false | 0 | 1 | 2\n" {
+			t.Errorf("the failure shows %q, want the partition's first row", got)
+		}
+	})
+}
+
 // TestConditionalResultsAlwaysHaveMetadata: their columns change with the outcome.
 func TestConditionalResultsAlwaysHaveMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
