@@ -41,7 +41,8 @@ type releaseCluster struct {
 
 // TestUpgradeFromRelease upgrades a cluster of a release node by node, while clients write over
 // HTTP and CQL. The cluster holds events, values, tables, users, tombstones and pending hints.
-// No write fails, nothing is lost or comes back, and the feature level waits for the last node.
+// No write fails, nothing is lost or comes back, and the feature level, with the
+// features that need it, waits for the last node.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
@@ -75,6 +76,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // no undo yet
 	r.restart(last, binary)
 	r.requireLevelUnchanged("one node runs the release")
+	r.checkFeaturesWait(first, r.nodes[2])
 
 	t.Log("the last node is upgraded")
 	r.restart(r.nodes[2], binary)
@@ -84,6 +86,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 			return s.FeatureLevel > 0 && s.FeatureLevel == s.SupportedFeatureLevel
 		})
 	}
+	r.useFeatures(r.nodes[2])
 	r.awaitWrites()
 	stopWriters()
 	r.checkStored("all nodes are upgraded", last, first)
@@ -92,6 +95,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.crashAll()
 	r.checkStored("all nodes have crashed", r.nodes...)
 	r.checkWritten()
+	r.checkFeatures(last)
 }
 
 // foundRelease starts the cluster. All its nodes, upgraded ones too, read the release's example of a configuration.
