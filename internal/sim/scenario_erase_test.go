@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	goclient "github.com/dunlindb/dunlin/client"
 )
 
 // filesWith lists the files of a machine's stores that have any of some texts.
@@ -70,9 +72,14 @@ func TestErase(t *testing.T) {
 		o.c.Stop(2)
 		time.Sleep(10 * time.Second)
 		o.fillRotten("quorum", events/2, events)
+		// One more is also in the state of Paxos.
+		conditional := goclient.Event{Data: strconv.AppendQuote(nil, rotValue(events, 1))}
+		if _, err := o.libraryClient(2).AppendIf(t.Context(), rotten, []goclient.Event{conditional}, goclient.Condition{Match: "*"}); err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(time.Minute)
 		var secrets [][]byte
-		for i := range events {
+		for i := range events + 1 {
 			secrets = append(secrets, []byte(rotValue(i, 1)[200:212]))
 		}
 		if len(o.filesWith(0, secrets)) < 2 || len(o.filesWith(1, secrets)) < 2 {

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"context"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +35,70 @@ func TestContendedSeeds(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Each of two datacenters has registers of its own. They stay linearizable and available while the link
+// is cut and a node of each is down, and the other datacenter's copies of their proposals end too.
+func TestLocalSerialInTwoDatacenters(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		const nodes = 6
+		o := newOutageOf(t, nodes, everyday)
+		o.c.separate(nil)
+		o.begin()
+		defer o.end()
+		both := map[string]int{"datacenter1": 3, "datacenter2": 3}
+		if err := o.command(func(ctx context.Context) error { return replicate(ctx, o.node(0), both) }); err != nil {
+			t.Fatal(err)
+		}
+		o.clean()
+		client := cqlClient{o.c, o.c.client(210)}
+		_, err := client.insist(
+			"CREATE KEYSPACE IF NOT EXISTS voted WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3, 'datacenter2': 3}")
+		if err != nil {
+			t.Fatal(err)
+		}
+		one, other := datacenters(nodes)
+		cut, mend := o.c.blocks(append(o.c.between(one, other), o.c.between(other, one)...))
+		sides := []*contenders{newContenders(client, 1), newContenders(client, 2)}
+		sides[0].datacenter, sides[1].datacenter = one, other
+		contend := func(while string, meanwhile func()) {
+			ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+			defer cancel()
+			var all sync.WaitGroup
+			for _, x := range sides {
+				all.Go(func() {
+					before := x.count[OK]
+					x.run(ctx, 100*time.Millisecond)
+					if ok := x.count[OK] - before; ok < 100 {
+						t.Errorf("%s, only %d requests to machines %v have succeeded", while, ok, x.datacenter)
+					}
+				})
+			}
+			time.Sleep(3 * time.Second)
+			meanwhile()
+			all.Wait()
+		}
+		contend("until the link is cut", cut)
+		contend("without the link", func() {
+			o.c.Kill(one[0], true, 0)
+			o.c.Kill(other[0], true, 0)
+		})
+		o.c.each(o.c.Start)
+		contend("until the link is back", mend)
+
+		time.Sleep(2 * time.Minute)
+		for i := range nodes {
+			if age := o.metric(i, "dunlin_replica_oldest_pending_proposal_seconds"); age > 0 {
+				t.Errorf("machine %d has had a pending proposal for %v s", i, age)
+			}
+		}
+		for _, x := range sides {
+			for _, violation := range x.check() {
+				t.Error(violation)
+			}
+		}
+	})
 }
 
 // paxosState is what a machine stores as the acceptor of a partition.

@@ -77,11 +77,26 @@ var registerModel = porcupine.NondeterministicModel{
 func checkLinearizable(ops []serialOp) bool {
 	var history []porcupine.Operation
 	for _, op := range ops {
+		if slices.ContainsFunc(ops, op.impliedBy) {
+			continue
+		}
 		if end, matters := op.settled(ops); matters {
 			history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(end)})
 		}
 	}
 	return porcupine.CheckOperationsTimeout(registerModel.ToModel(), history, 10*time.Second) == porcupine.Ok
+}
+
+// observes reports whether the operation has only shown a value, and rightly so if that was the register's.
+func (o serialOp) observes() bool {
+	return o.result == OK && !o.applied && (!o.write || o.found != o.expect)
+}
+
+// impliedBy reports whether another operation has shown the same value while this one was under way. Then this
+// one can take effect right beside it. Each that is left out halves the search, which else does not
+// end where many requests have waited for one node.
+func (o serialOp) impliedBy(other serialOp) bool {
+	return o.call < other.call && other.answer < o.answer && o.found == other.found && o.observes() && other.observes()
 }
 
 // settled returns the last moment at which the operation can have taken effect. After a timeout every
@@ -128,15 +143,17 @@ func TestLinearizabilityChecker(t *testing.T) {
 		ops  []serialOp
 		want bool
 	}{
-		"in order":                      {[]serialOp{set(0, "", "a"), set(2, "a", "b"), read(4, "b")}, true},
-		"two winners":                   {[]serialOp{set(0, "", "a"), set(0, "", "b")}, false},
-		"a stale read":                  {[]serialOp{set(0, "", "a"), read(2, "")}, false},
-		"fails by its own write":        {[]serialOp{{write: true, next: "a", answer: 1, found: "a"}}, false},
-		"refused, and applied":          {[]serialOp{{write: true, next: "a", answer: 1, result: Refused}, read(2, "a")}, false},
-		"late after a lost connection":  {[]serialOp{unknown(false), read(2, ""), read(4, "a")}, true},
-		"late after a timeout":          {[]serialOp{unknown(true), read(2, ""), read(4, "a")}, false},
-		"a lease expires":               {lease(set(0, "", "a"), read(2, ""), set(4, "", "b")), true},
-		"an expired lease is held anew": {lease(set(0, "", "a"), read(2, ""), read(4, "a")), false},
+		"in order":                       {[]serialOp{set(0, "", "a"), set(2, "a", "b"), read(4, "b")}, true},
+		"two winners":                    {[]serialOp{set(0, "", "a"), set(0, "", "b")}, false},
+		"a stale read":                   {[]serialOp{set(0, "", "a"), read(2, "")}, false},
+		"fails by its own write":         {[]serialOp{{write: true, next: "a", answer: 1, found: "a"}}, false},
+		"fails by its own value, slowly": {[]serialOp{{write: true, next: "a", answer: 9}, read(2, "")}, false},
+		"a stale read within a slow one": {[]serialOp{set(1, "", "a"), {answer: 9}, read(4, "")}, false},
+		"refused, and applied":           {[]serialOp{{write: true, next: "a", answer: 1, result: Refused}, read(2, "a")}, false},
+		"late after a lost connection":   {[]serialOp{unknown(false), read(2, ""), read(4, "a")}, true},
+		"late after a timeout":           {[]serialOp{unknown(true), read(2, ""), read(4, "a")}, false},
+		"a lease expires":                {lease(set(0, "", "a"), read(2, ""), set(4, "", "b")), true},
+		"an expired lease is held anew":  {lease(set(0, "", "a"), read(2, ""), read(4, "a")), false},
 	} {
 		if got := checkLinearizable(c.ops); got != c.want {
 			t.Errorf("%s: linearizable %v, want %v", name, got, c.want)
@@ -149,6 +166,8 @@ func TestLinearizabilityChecker(t *testing.T) {
 type contenders struct {
 	cqlClient
 	draw *rand.Rand
+	// datacenter, if set, is the machines that it asks, at LOCAL_SERIAL and with keys of its own.
+	datacenter []int
 
 	mu    sync.Mutex // guards the fields below
 	ops   map[string][]serialOp
@@ -156,14 +175,14 @@ type contenders struct {
 	count [3]int            // by Result
 }
 
-func newContenders(c *Cluster, seed uint64) *contenders {
-	x := &contenders{cqlClient: cqlClient{c, c.client(210)}, draw: rand.New(rand.NewPCG(seed, 0xca5)), ops: map[string][]serialOp{}, known: map[string]string{}}
+func newContenders(client cqlClient, seed uint64) *contenders {
+	x := &contenders{cqlClient: client, draw: rand.New(rand.NewPCG(seed, 0xca5)), ops: map[string][]serialOp{}, known: map[string]string{}}
 	for _, statement := range []string{
 		"CREATE KEYSPACE IF NOT EXISTS voted WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3}",
 		"CREATE TABLE IF NOT EXISTS voted.registers (k text, c int, v text, PRIMARY KEY (k, c))",
 	} {
 		if _, err := x.insist(statement); err != nil {
-			c.problem("%v", err)
+			x.c.problem("%v", err)
 		}
 	}
 	return x
@@ -189,12 +208,16 @@ func (o serialOp) statement() string {
 
 // perform sends an operation to a node, records it, and returns it with its outcome.
 func (x *contenders) perform(ctx context.Context, node int, op serialOp) serialOp {
-	level := wire.Serial
-	if op.write {
-		level = wire.Quorum
+	request, level := driver.Query(op.statement()), wire.Quorum
+	request.Serial = wire.Serial
+	if x.datacenter != nil {
+		request.Serial, level = wire.LocalSerial, wire.LocalQuorum
+	}
+	if !op.write {
+		level = request.Serial
 	}
 	op.call = x.c.Elapsed()
-	rows, err := x.do(ctx, node, level, driver.Query(op.statement()))
+	rows, err := x.do(ctx, node, level, request)
 	op.answer = x.c.Elapsed()
 	told, _ := errors.AsType[*wire.Error](err)
 	switch {
@@ -247,6 +270,9 @@ func (x *contenders) run(ctx context.Context, think time.Duration) {
 	for values := 0; ctx.Err() == nil; time.Sleep(time.Duration(x.draw.Int64N(int64(2*think) + 1))) {
 		key := fmt.Sprint([]string{"register", "register", "lease"}[x.draw.IntN(3)], int(x.c.Elapsed()/time.Minute)%8)
 		present := x.c.present()
+		if x.datacenter != nil {
+			key, present = fmt.Sprint(key, "/", x.datacenter[0]), x.datacenter
+		}
 		for range 1 + x.draw.IntN(4) {
 			values++
 			x.mu.Lock()
@@ -308,7 +334,7 @@ func (o *Options) withContenders(think time.Duration) (judge func(*testing.T, *R
 		if prepare != nil {
 			prepare(c)
 		}
-		x = newContenders(c, seed)
+		x = newContenders(cqlClient{c, c.client(210)}, seed)
 	}
 	o.beside = func(ctx context.Context, w *workload) {
 		defer Options{beside: beside}.startBeside(ctx, w)()
