@@ -149,9 +149,9 @@ func (l Layout) WithAddresses(id NodeID, a Addresses) (Layout, error) {
 
 // Join returns the layout of catalog version `version` with new members, who
 // become voters. Ranges move to the new members only, as few as even shares need;
-// the shares are those of the first placement. The owners are the new ones at once,
-// so the cluster must not hold data yet. Given the same input, it returns the same
-// layout.
+// the shares are those of the first placement that names a datacenter. The owners are
+// the new ones at once, so the cluster must not hold data yet. Given the same input, it
+// returns the same layout.
 func (l Layout) Join(version uint64, joiners []Member, placements []Placement) (Layout, error) {
 	next := l.Clone()
 	for _, j := range joiners {
@@ -168,7 +168,7 @@ func (l Layout) Join(version uint64, joiners []Member, placements []Placement) (
 	if err != nil {
 		return l, err
 	}
-	placement := first(placements)
+	placement := reference(next.Members, placements)
 	next.Owners = refine(refinement{
 		members: next.Members, old: len(l.Members), owners: l.Owners, proposal: proposal, placement: placement, seed: version,
 		before: replicaSets(newWalker(l.Members, l.Owners, placement, l.holdsCurrent)),

@@ -60,7 +60,7 @@ func (l *Layout) next(seed uint64, placements []Placement) ([]uint16, error) {
 // strands reports whether a member is to hold replicas after the change, but owns no range,
 // so that no walk finds it: those of a datacenter that had no replicas before.
 func (l *Layout) strands(owners []uint16, placements []Placement) bool {
-	for i, share := range shares(l.nextMembers(), first(placements).After()) {
+	for i, share := range shares(l.nextMembers(), l.nextReference(placements)) {
 		if share > 0 && !l.Members[i].leaves() && !slices.Contains(owners, uint16(i)) {
 			return true
 		}
@@ -92,8 +92,8 @@ func (l *Layout) refined(owners []uint16, seed uint64, placements []Placement) (
 	if err != nil {
 		return nil, err
 	}
-	placement := first(placements).After()
-	before := replicaSets(newWalker(l.Members, l.Owners, first(placements), l.holdsCurrent))
+	placement := l.nextReference(placements)
+	before := replicaSets(newWalker(l.Members, l.Owners, reference(l.Members, placements), l.holdsCurrent))
 	for _, set := range before {
 		for i, m := range set {
 			set[i] = at[m]
@@ -121,16 +121,8 @@ func (l *Layout) refined(owners []uint16, seed uint64, placements []Placement) (
 func (l *Layout) holdsCurrent(i int) bool { return l.Members[i].State != Joining }
 func (l *Layout) holdsNext(i int) bool    { return !l.Members[i].leaves() }
 
-// first is the placement that shares are computed for.
-func first(placements []Placement) Placement {
-	if len(placements) == 0 {
-		return Placement{Strategy: SimpleStrategy, Factors: map[string]int{"": 3}}
-	}
-	return placements[0]
-}
-
 // giveBack takes back moves of a plan that replace two replicas of a range in any placement:
-// the search looks at the first one only.
+// the search looks at the reference only.
 func (l *Layout) giveBack(owners, home []uint16, placements []Placement) {
 	for again := true; again; {
 		again = false

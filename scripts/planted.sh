@@ -600,3 +600,7 @@ plant 'paxos sim: the state does not move' antientropy/overlap/overlap.go '' \
 scenario=TestContendedSeeds/seed=1
 plant 'paxos sim: an acceptor breaks its promise' replica/acceptor.go '' \
   's/!state.Accepts(v.ballot)/false/'
+
+package=./catalog/document scenario=TestNewKeyspaceInAnIdleDatacenter
+plant 'ring: shares follow the first keyspace only' ring/owners.go '' \
+  's/for _, p := range placements {/for _, p := range placements[:1] {/'

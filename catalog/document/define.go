@@ -22,7 +22,8 @@ func (e *DatacenterError) Error() string {
 }
 
 // Define is the document with a change of its schema. Another replication of a keyspace begins
-// a change of the layout: while one is on its way the error is ring.ErrChanging.
+// a change of the layout, and so does a new keyspace that needs members without ranges: while one
+// is on its way the error is ring.ErrChanging.
 func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if !d.Upgraded() {
 		return d, Conflictf("schema changes need all members to run this release of Dunlin: finish the upgrade first")
@@ -42,19 +43,59 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	}
 	d.followGrants(&before)
 	moves := false
-	for _, k := range d.Schema.Keyspaces {
-		if was := before.Keyspace(k.Name); k.Offline() || was != nil && was.Replication.Equal(k.Replication) {
+	for i, k := range d.Schema.Keyspaces {
+		was := before.Keyspace(k.Name)
+		if k.Offline() || was != nil && was.Replication.Equal(k.Replication) {
 			continue
 		}
 		if err := d.checkDatacenters(k.Name, k.Replication.After()); err != nil {
 			return d, err
 		}
-		moves = moves || k.Replication.Next != nil
+		if was == nil && !d.undropped(k.Name, &before) {
+			if err := d.stage(i); err != nil {
+				return d, err
+			}
+		}
+		moves = moves || d.Schema.Keyspaces[i].Replication.Next != nil
 	}
 	if moves {
 		return d.begin(ring.Plan{Kind: client.KindReplication})
 	}
 	return d, nil
+}
+
+// featureStagedKeyspaces is the level from which voters accept a new keyspace that has a next replication.
+const featureStagedKeyspaces = schema.FeatureConditionalWrites
+
+// stage prepares a new keyspace that needs members without ranges. It starts with the replicas that
+// the owners can hold, and gets the others by a topology change, as if it had been altered. So every
+// consistency level works from the start, and an abort leaves a replication that tells the truth.
+func (d *Document) stage(keyspace int) error {
+	k := d.Schema.Keyspaces[keyspace]
+	wanted := k.Replication.After()
+	part, whole := d.Layout.Placeable(wanted)
+	switch {
+	case whole:
+		return nil
+	case d.Layout.Change != nil:
+		return ring.ErrChanging
+	case len(part.Factors) == 0: // its first rows would have to be stored in a datacenter that it does not name
+		return Conflictf("keyspace %s names only datacenters that hold no data yet: create it with replicas in a datacenter that does too, "+
+			"and remove that one with ALTER KEYSPACE when the topology change has finished", k.Name)
+	case d.FeatureLevel() < featureStagedKeyspaces:
+		return Conflictf(`keyspace %s needs nodes that hold no data yet: finish the upgrade first ("dunlin status" shows the feature level), `+
+			`or create it with the replication %v, and raise that with ALTER KEYSPACE`, k.Name, part)
+	}
+	part.Next = &wanted
+	d.Schema.Keyspaces = slices.Clone(d.Schema.Keyspaces)
+	d.Schema.Keyspaces[keyspace].Replication = part
+	return nil
+}
+
+// undropped reports whether a keyspace that an earlier schema lacks has tables of that schema.
+// Their rows are placed already, so its replication must stay.
+func (d *Document) undropped(keyspace string, before *schema.Schema) bool {
+	return slices.ContainsFunc(d.Schema.Tables, func(t *schema.Table) bool { return t.Keyspace == keyspace && before.Table(t.ID) != nil })
 }
 
 // checkDatacenters wants a member in each datacenter of a placement, however the change on its

@@ -237,7 +237,9 @@ func (d *Document) checkLayout(next *Document) error {
 		switch {
 		case i >= 0:
 			then[i] = k.Replication
-		case k.Replication.Next != nil && !k.Offline(): // an offline one goes on with the change that it was dropped in
+		case k.Offline(): // it goes on with the change that it was dropped in
+		case d.Layout.Change == nil && d.FeatureLevel() >= featureStagedKeyspaces: // it may begin a change
+		case k.Replication.Next != nil:
 			return Invalidf("keyspace %s is new, so its replication cannot be changing", k.Name)
 		}
 	}

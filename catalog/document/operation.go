@@ -212,11 +212,23 @@ func (d Document) replicate(keyspace string, factors map[string]int) (Document, 
 	case err != nil:
 		return d, Invalidf("%v", err)
 	case on == nil && next.Equal(k.Replication):
-		return d, ErrUnchanged
+		return d.placeMissing(next)
 	case on != nil && next.Equal(*on):
 		return d, ErrUnderway
 	}
 	k.Replication.Next = &next
+	return d.begin(ring.Plan{Kind: client.KindReplication})
+}
+
+// placeMissing begins a change that gives a keyspace the replicas of its current replication, if
+// it lacks some because members own no ranges.
+func (d Document) placeMissing(p ring.Placement) (Document, error) {
+	if _, whole := d.Layout.Placeable(p); whole {
+		return d, ErrUnchanged
+	}
+	if c := d.Layout.Change; c != nil && c.Kind == client.KindReplication {
+		return d, ErrUnderway
+	}
 	return d.begin(ring.Plan{Kind: client.KindReplication})
 }
 
@@ -238,7 +250,7 @@ func (d *Document) canLeave(ids ...ring.NodeID) error {
 	if d.Layout.Change != nil {
 		return conflict(ring.ErrChanging)
 	}
-	if few := after.Shortages(false); len(few) > 0 {
+	if few := after.tooFewNodes(false); len(few) > 0 {
 		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
 	}
 	// A dropped keyspace may have fewer replicas than it wants, but its rows must have somewhere to be.

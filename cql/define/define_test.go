@@ -216,20 +216,3 @@ func FuzzDefinitions(f *testing.F) {
 		c.checkDescribed(empty)
 	})
 }
-
-// A datacenter in which the built-in keyspace has no replicas owns no ranges, so no keyspace gets any there.
-func TestDatacenterWithoutRanges(t *testing.T) {
-	members := kit.Members(3)
-	members[2].Datacenter = "dc2"
-	catalog := kit.Cluster(t, members[:2], 1)
-	catalog = catalog.WithLayout(catalog.Layout.Join(2, members[2:], catalog.Schema.Placements()))
-	c := cluster{tb: t, catalog: catalog, view: catalog.View()}
-	said, err := c.do("CREATE KEYSPACE k WITH replication = {'class': 'NetworkTopologyStrategy', 'dc1': 1, 'dc2': 1}", c.view)
-	if err != nil || !strings.Contains(strings.Join(said, "\n"), "no replicas in datacenter dc2") {
-		t.Errorf("got %q, %v", said, err)
-	}
-	placement := c.view.Ring.PlacementOf(1)
-	if replicas := c.view.Ring.Replicas(placement, 0); len(replicas) != 1 {
-		t.Errorf("the warning is outdated: the keyspace has the replicas %v", replicas)
-	}
-}

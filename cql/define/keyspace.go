@@ -101,13 +101,8 @@ func (p *planner) warnOfKeyspace(to schema.KeyspaceSettings) {
 		return
 	}
 	const short = "Your replication factor %d for keyspace %s is higher than the number of nodes %d"
-	const first = schema.BuiltinKeyspace // its replication decides who owns ranges
 	nodes := datacenters(p.view.Ring)
 	for _, dc := range slices.Sorted(maps.Keys(to.Replication.Factors)) {
-		if dc != "" && p.keyspace != first && !ownsRanges(p.view.Ring, dc) {
-			p.warnf(`Keyspace %s has no replicas in datacenter %s until keyspace %s has some there: add that datacenter with "dunlin keyspace replication %[3]s"`,
-				p.keyspace, dc, first)
-		}
 		switch n := to.Replication.Factors[dc]; {
 		case dc == "" && n > p.view.Ring.Members():
 			p.warnf(short, n, p.keyspace, p.view.Ring.Members())

@@ -10,7 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
 )
 
 const (
@@ -117,14 +116,4 @@ func datacenters(r *ring.Ring) map[string]int {
 		}
 	}
 	return nodes
-}
-
-// ownsRanges reports whether a member of a datacenter owns a range. Only owners are given replicas.
-func ownsRanges(r *ring.Ring, datacenter string) bool {
-	for id := range token.RangeID(token.Ranges) {
-		if r.Member(r.Owner(id)).Datacenter == datacenter {
-			return true
-		}
-	}
-	return false
 }

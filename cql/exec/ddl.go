@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/cql/define"
+	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -30,6 +31,20 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 	c.warnings = d.Warnings
 	if step := last.Load(); changed && step != nil {
 		c.warnings = append(c.warnings, d.UndoWarnings(&step[0], &step[1])...)
+		c.warnIfStaged(d)
 	}
 	return changed, err
+}
+
+// warnIfStaged tells the creator of a keyspace that it has begun a topology change, during which
+// the keyspace shows a lower replication than the statement has.
+func (c *call) warnIfStaged(d *define.Definition) {
+	created, ok := d.Result.(*wire.SchemaChange)
+	if !ok || created.Change != wire.Created || created.Target != wire.TargetKeyspace {
+		return
+	}
+	if k := c.env.Catalog.View().Keyspace(created.Keyspace); k != nil && k.Replication.Next != nil {
+		c.warn(`Keyspace %s is the first to use some nodes, which a topology change now prepares. It can be used meanwhile, `+
+			`and its full replication is shown once reads use it: see "dunlin layout status"`, k.Name)
+	}
 }

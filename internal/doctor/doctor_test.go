@@ -20,7 +20,7 @@ import (
 
 // TestFiles runs the files in testdata. The commands are:
 //
-//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R)] [loopback]
+//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R)] [idle=N] [loopback]
 //	diagnose [backup-max-age=D] [logged-in] [brief]
 //	stop nodes=(NAME,...) [ignore=(KEYSPACE,...)]
 //
@@ -50,7 +50,7 @@ func TestFiles(t *testing.T) {
 }
 
 func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
-	var nodes, replicas int
+	var nodes, replicas, idle int
 	datacenters := 1
 	d.ScanArgs(t, "nodes", &nodes)
 	d.ScanArgs(t, "replicas", &replicas)
@@ -63,6 +63,15 @@ func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
 		}
 	}
 	c := kit.Cluster(t, members, replicas)
+	if d.MaybeScanArgs(t, "idle", &idle) { // more nodes, in a datacenter that keyspace "wide" names, but without ranges
+		joiners := kit.Members(nodes + idle)[nodes:]
+		for i := range joiners {
+			joiners[i].Datacenter = "idle"
+		}
+		c = c.WithLayout(c.Layout.Join(c.Version.Number+1, joiners, c.Schema.Placements()))
+		placement := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{"dc1": replicas, "idle": idle}}
+		c = c.WithSchema(schema.CreateKeyspace("wide", placement)(c.Schema))
+	}
 	if arg, ok := d.Arg("keyspace"); ok {
 		var factor int
 		arg.Scan(t, 1, &factor)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -199,23 +200,30 @@ func (e *exam) checkShortages() {
 			f.Severity = client.SeverityCritical
 			f.Detail = "Requests that need a quorum of those replicas fail."
 		}
-		if factors := e.possibleFactors(few.Keyspace); factors != "" {
-			command := fmt.Sprintf("dunlin keyspace replication %s %s --wait", Quote(few.Keyspace), Quote(factors))
+		factors := e.possibleFactors(few)
+		command := fmt.Sprintf("dunlin keyspace replication %s %s --wait", Quote(few.Keyspace), Quote(factors))
+		switch {
+		case few.Unplaced:
+			f.Check = "unplaced-replicas"
+			f.Summary = fmt.Sprintf("Keyspace %s needs %s%s, but has %d, because nodes own no ranges", few.Keyspace, count(few.Factor, "replica"), where, few.Nodes)
+			f.Fixes = []client.Fix{e.anywhere("Give them ranges, and copy the rows there", command)}
+		case factors != "":
 			f.Fixes = append(f.Fixes, e.anywhere("Or lower the replication factor", command))
 		}
 		e.add(f)
 	}
 }
 
-// possibleFactors is the argument of "dunlin keyspace replication" that ends a keyspace's shortages.
-func (e *exam) possibleFactors(keyspace string) string {
-	k := e.View.Keyspace(keyspace)
+// possibleFactors is the argument of "dunlin keyspace replication" that ends a shortage. For
+// unplaced replicas those are the current factors.
+func (e *exam) possibleFactors(of document.Shortage) string {
+	k := e.View.Keyspace(of.Keyspace)
 	if k == nil || e.Change != nil {
 		return ""
 	}
 	factors := maps.Clone(k.Replication.Factors)
 	for _, few := range e.Shortages {
-		if few.Keyspace == keyspace {
+		if few.Keyspace == of.Keyspace && !few.Unplaced && !of.Unplaced {
 			factors[few.Datacenter] = few.Nodes
 		}
 	}
