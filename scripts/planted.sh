@@ -604,3 +604,7 @@ plant 'paxos sim: an acceptor breaks its promise' replica/acceptor.go '' \
 package=./catalog/document scenario=TestNewKeyspaceInAnIdleDatacenter
 plant 'ring: shares follow the first keyspace only' ring/owners.go '' \
   's/for _, p := range placements {/for _, p := range placements[:1] {/'
+
+package=./internal/runs scenario=TestSeekBetweenPacksReadsOneBlock
+plant 'runs: the index has shortened keys' internal/runs/table.go '' \
+  '/options.Comparer = withExactIndex/d'
