@@ -164,6 +164,9 @@ func (p *Page) isAt(partition []byte) bool { return bytes.Equal(partition, p.at.
 // Done reports that no more rows are needed.
 func (p *Page) Done() bool { return p.done }
 
+// full reports whether the page has as many rows as were asked for.
+func (p *Page) full() bool { return p.size > 0 && p.rows >= p.size }
+
 // Bytes is about what the page takes in memory.
 func (p *Page) Bytes() int { return p.bytes }
 
@@ -179,7 +182,7 @@ func (p *Page) Sated(partition []byte) bool {
 }
 
 // Wants returns how many rows that pass the filter are worth reading, in all and of one
-// partition; 0 is any number. It is one more than fit, which tells whether the page is the last.
+// partition; 0 is any number.
 func (p *Page) Wants() (rows, perPartition int) {
 	if p.perPartition < noLimit && (!p.folds() || p.s.distinct) {
 		perPartition = p.perPartition
@@ -187,7 +190,7 @@ func (p *Page) Wants() (rows, perPartition int) {
 	switch left := p.limit - p.at.Given; {
 	case p.folds() || p.order != nil:
 	case p.size > 0:
-		rows = min(left, p.size-p.rows+1)
+		rows = min(left, p.size-p.rows)
 	default:
 		rows = left
 	}
@@ -255,7 +258,7 @@ func (p *Page) offer() {
 	switch p.close(); {
 	case p.done || p.Sated(p.row.key):
 		return
-	case p.size > 0 && (p.rows >= p.size || p.bytes >= pageBytes):
+	case p.size > 0 && p.bytes >= pageBytes:
 		p.done, p.more = true, true
 		return
 	}
@@ -345,7 +348,7 @@ func (p *Page) emit(row *source) {
 		refuse("The result has more than %d MiB: use paging, or add a LIMIT", unpagedBytes>>20)
 	}
 	if p.order == nil {
-		p.done = p.at.Given >= p.limit
+		p.done = p.at.Given >= p.limit || p.full()
 	} else if shape := &p.s.Table.Shape; len(row.suffix) == 0 {
 		p.order = append(p.order, nil)
 	} else {
@@ -388,7 +391,17 @@ func (p *Page) End() (values [][]byte, at Position, more bool, err error) {
 	if p.Sated(p.at.Partition) {
 		p.at.Suffix = nil
 	}
-	return p.values, p.at, p.more, nil
+	return p.values, p.at, p.more || p.full() && !p.exhausted(), nil
+}
+
+// exhausted reports whether the position alone shows that no row can follow. As in Cassandra, any
+// other full page has a paging state, even if the next is empty: programs count on that.
+func (p *Page) exhausted() bool {
+	if p.s.total() || p.at.Given >= p.limit {
+		return true
+	}
+	n := len(p.Partitions)
+	return n > 0 && p.isAt(p.Partitions[n-1]) && len(p.at.Suffix) == 0
 }
 
 // sort brings the rows of several partitions in the order of their clustering columns.

@@ -10,6 +10,7 @@
 //	bind             one statement, then a line for each execution, with values between " | ":
 //	                 JSON, null, unset, empty, or 0x and any bytes
 //	prepare          statements, of which markers, partition key and columns are shown
+//	pages            SELECTs, of which the rows in each page are counted, for page sizes 1 to 4
 //	events           what the connection was told since it was last asked
 //	sleep 10s        time passes
 //	cluster nodes=3  as the first one: more nodes, and up to three replicas of ks

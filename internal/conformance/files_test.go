@@ -35,7 +35,7 @@ func TestFiles(t *testing.T) {
 
 func (c *cluster) direct(d *datadriven.TestData) string {
 	switch d.Cmd {
-	case "cql", "bind", "prepare", "events":
+	case "cql", "bind", "prepare", "pages", "events":
 		return c.converse(d)
 	case "sleep":
 		length, err := time.ParseDuration(d.CmdArgs[0].Key)
@@ -101,6 +101,8 @@ func (c *cluster) converse(d *datadriven.TestData) string {
 		return s.each(s.query)
 	case "prepare":
 		return s.each(s.prepare)
+	case "pages":
+		return s.each(s.pages)
 	case "bind":
 		return s.bind()
 	}

@@ -57,6 +57,26 @@ func (s *script) prepare(text string) string {
 	return fmt.Sprintf("markers (%s), partition key %v, columns (%s)\n", showColumns(p.Markers, true), p.PartitionKey, showColumns(p.Columns, true))
 }
 
+// pages shows the length of each page, so a last 0 means that the page before had a paging state.
+func (s *script) pages(text string) string {
+	out := text
+	for size := 1; size <= 4; size++ {
+		r := driver.Query(text)
+		r.Consistency, r.PageSize = s.level, size
+		out += " |"
+		for answer, err := range s.conn.Pages(s.t.Context(), r) {
+			if err != nil {
+				return showError(err)
+			}
+			out += fmt.Sprint(" ", answer.Result.(*wire.Rows).Len())
+			if len(out) > len(text)+1000 {
+				s.d.Fatalf(s.t, "the pages do not end: %s", out)
+			}
+		}
+	}
+	return out + "\n"
+}
+
 func (s *script) bind() (out string) {
 	end := strings.LastIndex(s.d.Input, ";\n")
 	if end < 0 {

@@ -232,6 +232,28 @@ func TestCQLResults(t *testing.T) {
 	}
 }
 
+// TestFullLastPageHasNoCursor, although the executor gives one.
+func TestFullLastPageHasNoCursor(t *testing.T) {
+	for total, want := range map[int]string{2: `"next":null`, 3: `"next":"Ag=="`} {
+		f := newFixture(t)
+		f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+			given := 0
+			if r.PagingState != nil {
+				given = int(r.PagingState[0])
+			}
+			n := min(r.PageSize, total-given)
+			page := &wire.Rows{Columns: []wire.Column{{Type: types.Blob}}, Values: make([][]byte, n)}
+			if n == r.PageSize {
+				page.PagingState = []byte{byte(given + n)}
+			}
+			return page, nil, nil
+		}
+		if w := f.do(local, "POST /v1/cql", `{"statement":"x","page_size":2}`); !strings.Contains(w.Body.String(), want) {
+			t.Errorf("of %d rows: %s, want %s", total, w.Body, want)
+		}
+	}
+}
+
 func TestLargeRowsMakeShorterPages(t *testing.T) {
 	f := newFixture(t)
 	value := make([]byte, maxResultBytes/7) // twice as long in hex, so three fit

@@ -107,6 +107,9 @@ func (c *Console) execute(ctx context.Context, caller login.Caller, request *wir
 		response, whole := render(result)
 		if whole {
 			response.Warnings = warnings
+			if len(response.Rows) == request.PageSize && c.endsAt(ctx, caller, *request, response.Next) {
+				response.Next = nil
+			}
 			return response, nil
 		}
 		fitting := len(response.Rows)
@@ -118,6 +121,18 @@ func (c *Console) execute(ctx context.Context, caller login.Caller, request *wir
 		}
 		request.PageSize = fitting
 	}
+}
+
+// endsAt reports whether no row follows a cursor. CQL gives one after a full last page, and this
+// route does not. An error is left to the client's request for that page.
+func (c *Console) endsAt(ctx context.Context, caller login.Caller, request wire.Request, cursor []byte) bool {
+	if cursor == nil {
+		return true
+	}
+	request.PageSize, request.PagingState = 1, cursor
+	result, _, failure := c.env.Execute(ctx, caller, &request)
+	rows, ok := result.(*wire.Rows)
+	return failure == nil && ok && rows.Len() == 0 && rows.PagingState == nil
 }
 
 // receiveCQL reads a request, or responds with what is wrong with it.

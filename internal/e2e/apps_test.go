@@ -93,17 +93,13 @@ func transferWhileNodeDies(t *testing.T, nodes []*node) {
 	bank.must(t, "audit", sum)
 }
 
-// temporalLeftOut expects a paging state after the last row when that row fills its page, and then
-// an empty page. Dunlin reads one row ahead, and sends none. Temporal itself goes by the state.
-const temporalLeftOut = "^TestCassandraQueueV2Persistence$/^Generic$/^TestListQueues$/^HappyPath$"
-
 // TestTemporal runs the tests that Temporal runs against Cassandra, as they are.
 func TestTemporal(t *testing.T) {
 	suite, source := fetched(t, "temporal/persistence.test"), fetched(t, "temporal/source")
 	nodes := startNodes(t, 221, 3)
 	awaitNewestFeatures(t, nodes)
 	// One at a time, because some race against TTLs of a few seconds.
-	cmd := exec.Command(suite, "-test.v", "-test.timeout=25m", "-test.parallel=1", "-test.run="+*temporalTests, "-test.skip="+temporalLeftOut)
+	cmd := exec.Command(suite, "-test.v", "-test.timeout=25m", "-test.parallel=1", "-test.run="+*temporalTests)
 	cmd.Dir = source + "/common/persistence/tests"
 	cmd.Env = append(os.Environ(), "CASSANDRA_SEEDS="+nodes[0].host, "TEMPORAL_ROOT="+source)
 	out := prints(t, cmd, "--- PASS")

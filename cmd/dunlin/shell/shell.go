@@ -117,8 +117,10 @@ func (s *Shell) run(ctx context.Context, statement string) error {
 		if rows == nil {
 			return err
 		}
-		if err := show(s.out, rows, verb == "DESCRIBE" || verb == "DESC" || verb == "LIST"); err != nil {
-			return err
+		if count == 0 || rows.Len() > 0 { // an empty page may follow a full one
+			if err := show(s.out, rows, verb == "DESCRIBE" || verb == "DESC" || verb == "LIST"); err != nil {
+				return err
+			}
 		}
 		count, request.PagingState = count+rows.Len(), rows.PagingState
 		if rows.PagingState == nil && verb == "SELECT" {
