@@ -27,13 +27,16 @@ type Batch struct {
 	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
 	removed []Span        // by DeleteRange
 
+	store   *Engine       // that Insert writes to
+	inserts *pebble.Batch // what Insert has not applied yet; nil: nothing
+
 	reads map[string]batchRead // by Get
 	sync  bool                 // whatever the durability
 }
 
 func (e *Engine) newBatch() *Batch {
 	b := e.rows.NewBatch()
-	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, failed: e.stopped()}
+	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, store: e, failed: e.stopped()}
 }
 
 // entry is a fragment of a row.
@@ -83,9 +86,6 @@ func (b *Batch) Set(key, value []byte) {
 	b.replaces(key)
 	b.keep(b.keys.Set(key, value, newest))
 }
-
-// Insert stores a key without a value that is not a row, such as an entry of a secondary index.
-func (b *Batch) Insert(key []byte) { b.keep(b.b.Set(key, nil, nil)) }
 
 // Delete removes a key, of those that Set may replace.
 func (b *Batch) Delete(key []byte) {

@@ -265,6 +265,7 @@ func (c *committer) runExclusive(x *exclusive) {
 // not in one before.
 func (c *committer) commit(b *Batch, end int) {
 	defer b.keys.Close()
+	b.applyInserts()
 	b.sort()
 	if c.rows = b.rows; cap(c.rows) > queueKept {
 		c.rows = nil
@@ -403,6 +404,7 @@ func (e *Engine) rewrite(f func(b *Batch) error) error {
 	b := e.newBatch()
 	defer b.keys.Close()
 	err := f(b)
+	b.applyInserts()
 	b.sort()
 	if err = cmp.Or(err, b.failed); err != nil || b.b.Empty() {
 		_ = b.b.Close() // closing only returns it to its pool

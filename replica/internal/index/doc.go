@@ -6,7 +6,7 @@
 //
 // The life of an index on one replica:
 //
-//	adopted   every committer adds entries to the batches of the rows (Writer)
+//	adopted   every committer inserts entries just ahead of their rows (Writer)
 //	building  the rows that were there before get theirs; queries walk the table (Store.Step)
 //	built     queries walk entries (Source); stale ones are removed in the background
 //	dropped   its keys are deleted in the batch by which a committer stops writing them
