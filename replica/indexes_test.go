@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -284,6 +285,31 @@ func TestIndexGoesWithAnEmptyTable(t *testing.T) {
 	})
 }
 
+// TestIndexGoesWithATableDroppedWhileAway: the first view after a start has only the table's id.
+func TestIndexGoesWithATableDroppedWhileAway(t *testing.T) {
+	tables := []kit.Table{kit.Rows, kit.Days}
+	for _, dropped := range [][]kit.Table{tables[:1], tables[1:], tables} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := vfs.NewMem()
+			x := newIndexed(t, newFixture(t, fs, 2, nil), kit.Rows)
+			defer x.stop(t)
+			for _, table := range tables {
+				x.define(schema.CreateIndex(table.Keyspace, table.Name, schema.Index{Name: table.Name, Column: kit.Column}))
+			}
+			x.settle()
+			want := map[uint32]int{kit.Rows.ID: 1, kit.Days.ID: 1}
+			for _, table := range dropped {
+				x.catalog = x.catalog.WithSchema(schema.DropTable(table.Keyspace, table.Name)(x.catalog.Schema))
+				want[table.ID] = 0
+			}
+			x.restart(fs)
+			for _, x.table = range tables {
+				x.wantKeys(want[x.table.ID])
+			}
+		})
+	}
+}
+
 // TestEntryOfARewrittenValueStays: the value is written again after the cleaner has found its
 // entry stale, and before the committer removes that.
 func TestEntryOfARewrittenValueStays(t *testing.T) {
@@ -326,6 +352,67 @@ func TestDamagedIndexIsBuiltAgain(t *testing.T) {
 		x.settle()
 		x.wantKeys(101)
 	})
+}
+
+// TestDamagedIndexQuarantinesNoRange: entries belong to none, so all ranges go on voting and serving
+// their changes, whether a query or the sweep has met the damage.
+func TestDamagedIndexQuarantinesNoRange(t *testing.T) {
+	for name, meet := range map[string]func(x *indexed, value string){
+		"query": func(x *indexed, value string) { x.want(value, 1) },
+		"sweep": func(x *indexed, _ string) {
+			time.Sleep(24 * time.Hour)
+			for range 3 {
+				time.Sleep(x.step())
+			}
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := vfs.NewMem()
+			x := newIndexed(t, newFixture(t, fs, 1, nil), kit.Rows)
+			defer x.stop(t)
+			x.create()
+			x.settle()
+			meet(x, x.damageAnEntry(t, fs))
+			if len(x.Gaps()) == 0 || x.progress() == 1 {
+				t.Fatalf("%s: the damage was not noticed", name)
+			}
+			for id := range token.RangeID(token.Ranges) {
+				if v := x.mayVote(id); v.Code != wire.OK {
+					t.Errorf("%s: a vote: %v", name, v)
+				}
+			}
+			changes := &wire.ChangesRequest{Version: x.catalog.Version.Number, Table: kit.Days.ID, Ranges: token.AllRanges()}
+			if a := x.Changes(t.Context(), peer, changes); a.Verdict.Code == wire.Quarantined {
+				t.Errorf("%s: the changes of another table: %v", name, a.Verdict)
+			}
+		})
+	}
+}
+
+// damageAnEntry writes rows, and flips a bit on disk in a block that has only entries. It returns
+// the value of one of these.
+func (x *indexed) damageAnEntry(t *testing.T, fs vfs.FS) string {
+	random := rand.New(rand.NewPCG(1, 2))
+	var values []string
+	var entries [][]byte
+	for i := range 500 {
+		value := make([]byte, 250) // which no compression makes small
+		for j := range value {
+			value[j] = byte(1 + random.UintN(254))
+		}
+		value[100] = 0 // in an entry 0xff follows it, and in a row it does not
+		values = append(values, string(value))
+		entries = append(entries, x.row(fmt.Sprint("p", i), 1, string(value)))
+	}
+	x.write(entries...)
+	if err := x.engine.Wipe(t.Context(), []storage.Span{{Lower: []byte{0}, Upper: []byte{0xff}}}); err != nil { // nothing is in memory then
+		t.Fatal(err)
+	}
+	slices.Sort(values)
+	value := values[len(values)/2]
+	flip(t, fs, []byte(value[90:101]+"\xff"), nil)
+	x.restart(fs) // nothing is cached then
+	return value
 }
 
 // TestIndexBuildWaitsAtAGap: rows that cannot be read now may be readable later.

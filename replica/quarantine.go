@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -128,7 +129,8 @@ func (r *Replica) loadQuarantine() error {
 }
 
 // Quarantine takes note of an error that was met in a range. Errors other than of damaged
-// data, and what is known, change nothing.
+// data, and what is known, change nothing. The keys of a secondary index belong to no range, so
+// for damage among them id is ignored.
 func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	g := storage.Gap{Stage: storage.Undecodable, Ranges: []token.RangeID{id}, Since: time.Now().UTC(), Reason: cause.Error()}
 	var corrupt *storage.CorruptError
@@ -136,6 +138,9 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	case errors.Is(cause, record.ErrCorrupt) || errors.Is(cause, record.ErrPoison):
 	case errors.As(cause, &corrupt):
 		g.Stage, g.Span, g.Reason = storage.Met, met(corrupt.At), corrupt.Error()
+		if index.IsKey(corrupt.At) { // Locate adds the ranges of any rows that are damaged with it
+			g.Ranges = nil
+		}
 	default:
 		return
 	}
@@ -155,7 +160,10 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	if err != nil {
 		r.env.Logger.Error("cannot persist the quarantine", "range", id, "error", err)
 	}
-	if added {
+	switch {
+	case added && g.Ranges == nil:
+		r.env.Logger.Error("part of a secondary index is unreadable: queries scan its table until it is rebuilt", "error", cause)
+	case added:
 		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until it is restored from other replicas",
 			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
 	}

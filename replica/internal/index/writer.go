@@ -27,7 +27,7 @@ type Writer struct {
 	maker  entryMaker
 }
 
-// Add puts the entries of a fragment into the batch that stores it, and returns their number.
+// Add inserts the entries of a fragment with the batch that stores it, and returns their number.
 func (w *Writer) Add(b *storage.Batch, key, value []byte) (entries int) {
 	if len(w.tables) == 0 {
 		return 0
@@ -54,14 +54,19 @@ func (w *Writer) Adopt(engine *storage.Engine, b *storage.Batch, v *schema.View)
 	if v.Features < schema.FeatureIndexes {
 		return
 	}
+	// At a start nothing is known of the view that the keys were written by.
+	starting := w.view == nil
+	if starting {
+		for _, ids := range v.Dropped {
+			removeDropped(engine, b, ids)
+		}
+	}
 	tables := map[uint32][]*index{}
 	for _, t := range v.Tables() {
 		indexes, before := indexesOf(t), w.tables[t.ID]
 		if len(indexes) > 0 {
 			tables[t.ID] = indexes
 		}
-		// At a start nothing is known of the view that the keys were written by.
-		starting := w.view == nil
 		if starting || len(before) > 0 && before[0].table != t {
 			removeUnused(engine, b, t, indexes)
 		}
@@ -89,6 +94,22 @@ func removeUnused(engine *storage.Engine, b *storage.Batch, t *schema.TableView,
 		from = x.span().Upper
 	}
 	removeAny(engine, b, storage.Span{Lower: from, Upper: record.AppendSpacePrefix(nil, t.ID, space+1)})
+}
+
+// removeDropped removes the index keys of some dropped tables. It seeks from one table that has
+// keys to the next, since most have none. What cannot be read is left to the next start.
+func removeDropped(engine *storage.Engine, b *storage.Batch, ids schema.TableIDs) {
+	from := record.AppendSpacePrefix(nil, ids.First, space)
+	cursor, err := engine.Cursor(from, record.AppendSpacePrefix(nil, ids.Last, space+1))
+	if err != nil {
+		return
+	}
+	defer cursor.Close()
+	for cursor.Seek(from) {
+		table, _ := record.KeyTable(cursor.Key())
+		removeAny(engine, b, storage.Span{Lower: record.AppendSpacePrefix(nil, table, space), Upper: record.AppendSpacePrefix(nil, table, space+1)})
+		from = record.AppendSpacePrefix(nil, table+1, space)
+	}
 }
 
 // removeAny deletes a span unless it is known to be empty: range deletions slow reads down.
