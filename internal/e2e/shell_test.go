@@ -47,6 +47,7 @@ func TestShell(t *testing.T) {
 3  'Ruff'         null
 (3 rows)`)
 	runs("PAGING 2; SELECT JSON n FROM tugs", 0, "{\"n\": 1}\n{\"n\": 2}\n{\"n\": 3}\n(3 rows)")
+	runs("PAGING 3; SELECT n FROM tugs", 0, "3\n(3 rows)") // no header for the empty last page
 	runs("SELECT count(*) FROM tugs", 0, "warning: ")
 	runs("DESC tugs", 0, "CREATE TABLE \"Harbour\".tugs (\n    quay int,")
 
