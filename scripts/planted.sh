@@ -409,7 +409,7 @@ plant 'staleness: a sample ends when its client has a response' coordinator/samp
 
 scenario=TestSteadyWritesHideNothing package=./internal/sim
 plant 'sums: any two are equal' internal/tally/pair.go '' \
-  's/if s.Own.Sum-s.Peer.Sum != p.offset {/if false {/'
+  's/if !p.knows(s.offset()) {/if false {/'
 
 scenario=TestVerifiedIsTrue package=./internal/tally
 plant 'sums: an offset outlasts a restart' internal/tally/pair.go '' \

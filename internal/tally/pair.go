@@ -1,6 +1,7 @@
 package tally
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/token"
@@ -53,6 +54,10 @@ type Sample struct {
 // Valid reports whether both replicas have given a reading.
 func (s *Sample) Valid() bool { return s.Own.Epoch != 0 && s.Peer.Epoch != 0 }
 
+func (s *Sample) epochs() [2]uint64 { return [2]uint64{s.Own.Epoch, s.Peer.Epoch} }
+
+func (s *Sample) offset() uint64 { return s.Own.Sum - s.Peer.Sum }
+
 // HasBaselines reports whether each replica knows since when it may lack rows of the other.
 func (s *Sample) HasBaselines() bool {
 	return s.Valid() && s.Own.Baseline != 0 && s.Peer.Baseline != 0
@@ -85,8 +90,11 @@ const missesMax = 1
 
 // Pair follows the sums of one range on this replica and one peer. The zero value knows nothing.
 type Pair struct {
-	epochs  [2]uint64 // in which offset holds
-	offset  uint64
+	epochs [2]uint64 // in which the offsets hold
+	// offsets are the last few, newest first. Each holds for as long as the epochs last. The older
+	// ones matter because repairing a lost write undoes what the loss did to the sums: without them
+	// every repair would cause one more session, which sends the repaired rows back.
+	offsets [4]uint64
 	waiting Point // the earliest that no sample has covered yet
 	misses  int
 }
@@ -94,15 +102,25 @@ type Pair struct {
 // Rebase records that each replica was found to have all that the other had when a valid sample
 // was taken.
 func (p *Pair) Rebase(s *Sample) {
-	*p = Pair{epochs: [2]uint64{s.Own.Epoch, s.Peer.Epoch}, offset: s.Own.Sum - s.Peer.Sum, waiting: s.Point()}
+	offset := s.offset()
+	switch {
+	case p.epochs != s.epochs():
+		p.epochs, p.offsets = s.epochs(), [...]uint64{offset, offset, offset, offset}
+	case !p.knows(offset):
+		copy(p.offsets[1:], p.offsets[:])
+		p.offsets[0] = offset
+	}
+	p.waiting, p.misses = s.Point(), 0
 }
+
+func (p *Pair) knows(offset uint64) bool { return slices.Contains(p.offsets[:], offset) }
 
 // Observe takes the next sample. The point is set if the verdict is Verified.
 func (p *Pair) Observe(s *Sample) (Verdict, Point) {
 	if !s.Valid() {
 		return Unknown, Point{}
 	}
-	epochs := [2]uint64{s.Own.Epoch, s.Peer.Epoch}
+	epochs := s.epochs()
 	if p.epochs != epochs && s.Own.Complete && s.Peer.Complete {
 		// Both began empty, and so equal. A new cluster may never be quiet enough for equal roots.
 		*p = Pair{epochs: epochs, waiting: s.Point()}
@@ -110,7 +128,7 @@ func (p *Pair) Observe(s *Sample) (Verdict, Point) {
 	if p.epochs != epochs {
 		return Diverged, Point{}
 	}
-	if s.Own.Sum-s.Peer.Sum != p.offset {
+	if !p.knows(s.offset()) {
 		p.misses++
 		if p.misses > missesMax {
 			return Diverged, Point{}

@@ -88,6 +88,28 @@ func TestVerifiedIsTrue(t *testing.T) {
 	}
 }
 
+// TestRepairRestoresTheOffset: a session that brings a lost write causes no second one.
+func TestRepairRestoresTheOffset(t *testing.T) {
+	both := [2]*replica{{has: map[uint64]bool{}, epoch: 1}, {has: map[uint64]bool{}, epoch: 1}}
+	sample := func(now int64) *Sample {
+		return &Sample{Began: time.Unix(now, 0), Cut: now - 5, Own: both[0].read(now - 5), Peer: both[1].read(now - 5)}
+	}
+	var pair Pair
+	both[0].apply(1000, 77)
+	pair.Observe(sample(1010))
+	s := sample(1020)
+	if verdict, _ := pair.Observe(s); verdict != Diverged {
+		t.Fatalf("after a lost write: verdict %d", verdict)
+	}
+	exchange(both, 1020)
+	pair.Rebase(s)
+	for _, now := range []int64{1021, 1030, 1040} { // the first cut leaves out the repair
+		if verdict, _ := pair.Observe(sample(now)); verdict != Verified {
+			t.Errorf("at %d: verdict %d", now, verdict)
+		}
+	}
+}
+
 func writeWithFaults(rng *rand.Rand, both [2]*replica, now int64) {
 	accepted, fragment, one := now, rng.Uint64(), both[rng.IntN(2)]
 	switch rng.IntN(300) {
