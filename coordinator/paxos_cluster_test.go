@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -215,6 +216,33 @@ func (p *paxosCluster) strand(q *UpdateRequest, promise, accept []int) {
 		p.tb.Fatal("an update has succeeded without a response to its accept")
 	}
 	p.follow(nil)
+}
+
+// holdRetry has all replicas accept an update of node 0, loses their responses, and holds back the next
+// prepare. The function that it returns lets that through, and waits for the update.
+func (p *paxosCluster) holdRetry(q *UpdateRequest) (retry func() (*UpdateResult, error)) {
+	var accepts atomic.Int32
+	released := make(chan struct{})
+	p.follow(func(m paxosMessage) fate {
+		switch {
+		case m.from != 0:
+		case m.step == accepting && int(accepts.Add(1)) <= len(p.nodes):
+			return unanswered
+		case m.step == preparing && accepts.Load() > 0:
+			<-released
+		}
+		return delivered
+	})
+	var result *UpdateResult
+	var err error
+	var updating sync.WaitGroup
+	updating.Go(func() { result, err = p.nodes[0].coordinator.Update(p.tb.Context(), q) })
+	synctest.Wait()
+	return func() (*UpdateResult, error) {
+		close(released)
+		updating.Wait()
+		return result, err
+	}
 }
 
 // plain writes at quorum.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -48,29 +47,11 @@ func TestPaxosSerialReadCompletesAPendingProposal(t *testing.T) {
 // The responses to an accept are lost, and another coordinator builds on it before the retry.
 func TestPaxosRetryAppliesOnce(t *testing.T) {
 	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
-		var accepts atomic.Int32
-		overtaken := make(chan struct{})
-		p.follow(func(m paxosMessage) fate {
-			switch {
-			case m.from != 0:
-			case m.step == accepting && accepts.Add(1) <= 3:
-				return unanswered
-			case m.step == preparing && accepts.Load() > 0:
-				<-overtaken
-			}
-			return delivered
-		})
-		var retrying sync.WaitGroup
-		retrying.Go(func() {
-			result, err := p.nodes[0].coordinator.Update(t.Context(), p.appending("a"))
-			if err != nil || result.Answer != "" {
-				t.Errorf("the retry has %+v, %v; want the answer of the first attempt", result, err)
-			}
-		})
-		synctest.Wait()
+		retry := p.holdRetry(p.appending("a"))
 		p.succeeds(1, p.appending("b"), "a")
-		close(overtaken)
-		retrying.Wait()
+		if result, err := retry(); err != nil || result.Answer != "" {
+			t.Errorf("the retry has %+v, %v; want the answer of the first attempt", result, err)
+		}
 		p.shows(2, "ab")
 	})
 }
@@ -247,22 +228,7 @@ func TestPaxosGivesUpWhenItCannotTell(t *testing.T) {
 // builds on what is left, before the first one tries again.
 func TestPaxosPassesOnThatInclusionsAreLost(t *testing.T) {
 	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
-		var accepts atomic.Int32
-		overtaken := make(chan struct{})
-		p.follow(func(m paxosMessage) fate {
-			switch {
-			case m.from != 0:
-			case m.step == accepting && accepts.Add(1) <= 3:
-				return unanswered
-			case m.step == preparing && accepts.Load() > 0:
-				<-overtaken
-			}
-			return delivered
-		})
-		var retrying sync.WaitGroup
-		var err error
-		retrying.Go(func() { _, err = p.nodes[0].coordinator.Update(t.Context(), p.appending("a")) })
-		synctest.Wait()
+		retry := p.holdRetry(p.appending("a"))
 		p.succeeds(1, p.appending(""), "a")
 		synctest.Wait()
 		tok := token.Of([]byte("p"))
@@ -273,8 +239,7 @@ func TestPaxosPassesOnThatInclusionsAreLost(t *testing.T) {
 			}
 		}
 		p.succeeds(1, p.appending("b"), "a")
-		close(overtaken)
-		retrying.Wait()
+		_, err := retry()
 		if e, ok := errors.AsType[*SerialError](err); !ok || !e.Proposed {
 			t.Errorf("the retry ends with %v, want a timeout", err)
 		}
