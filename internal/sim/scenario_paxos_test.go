@@ -94,8 +94,8 @@ func TestLocalSerialInTwoDatacenters(t *testing.T) {
 			}
 		}
 		for _, x := range sides {
-			for _, violation := range x.check() {
-				t.Error(violation)
+			if found, err := x.check(searchSteps); len(found) > 0 || err != nil {
+				t.Error(found, err)
 			}
 		}
 	})

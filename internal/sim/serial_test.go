@@ -62,19 +62,20 @@ func (o serialOp) after(value string) []any {
 	return nil
 }
 
-var registerModel = porcupine.NondeterministicModel{
-	Init: func() []any { return []any{""} },
-	Step: func(value, input, _ any) []any {
-		op := input.(serialOp)
-		if isLease(op.key) && value != "" {
-			return append(op.after(value.(string)), op.after("")...)
-		}
-		return op.after(value.(string))
-	},
+// stepRegister is the model: it returns the values that a register may have after an operation.
+func stepRegister(value string, op serialOp) []any {
+	if isLease(op.key) && value != "" {
+		return append(op.after(value), op.after("")...)
+	}
+	return op.after(value)
 }
 
-// checkLinearizable judges the history of one register. One that takes too long does not pass.
-func checkLinearizable(ops []serialOp) bool {
+// searchSteps bounds the search in one history, and with it the memory. It counts steps of the model
+// and not time, so that a slow machine comes to the same verdict. A history seldom takes a thousand.
+const searchSteps = 50_000_000
+
+// checkLinearizable judges the history of one register. The result is Unknown if that takes more steps.
+func checkLinearizable(ops []serialOp, steps int) porcupine.CheckResult {
 	var history []porcupine.Operation
 	for _, op := range ops {
 		if slices.ContainsFunc(ops, op.impliedBy) {
@@ -84,7 +85,23 @@ func checkLinearizable(ops []serialOp) bool {
 			history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(end)})
 		}
 	}
-	return porcupine.CheckOperationsTimeout(registerModel.ToModel(), history, 10*time.Second) == porcupine.Ok
+	model := porcupine.NondeterministicModel{
+		Init: func() []any { return []any{""} },
+		Step: func(value, input, _ any) []any {
+			if steps--; steps < 0 {
+				return nil // no operation fits any more, so the search unwinds
+			}
+			return stepRegister(value.(string), input.(serialOp))
+		},
+	}
+	ok := porcupine.CheckOperations(model.ToModel(), history)
+	switch {
+	case ok:
+		return porcupine.Ok
+	case steps < 0:
+		return porcupine.Unknown
+	}
+	return porcupine.Illegal
 }
 
 // observes reports whether the operation has only shown a value, and rightly so if that was the register's.
@@ -155,9 +172,20 @@ func TestLinearizabilityChecker(t *testing.T) {
 		"a lease expires":                {lease(set(0, "", "a"), read(2, ""), set(4, "", "b")), true},
 		"an expired lease is held anew":  {lease(set(0, "", "a"), read(2, ""), read(4, "a")), false},
 	} {
-		if got := checkLinearizable(c.ops); got != c.want {
-			t.Errorf("%s: linearizable %v, want %v", name, got, c.want)
+		if got := checkLinearizable(c.ops, searchSteps); got == porcupine.Unknown || (got == porcupine.Ok) != c.want {
+			t.Errorf("%s: %s, want linearizable %v", name, got, c.want)
 		}
+	}
+}
+
+func TestExhaustedSearchIsNoVerdict(t *testing.T) {
+	ops := []serialOp{{call: 2, answer: 3, found: "never written"}}
+	for range 40 { // each doubles the search
+		ops = append(ops, serialOp{write: true, answer: 1, result: Unknown, timedOut: true})
+	}
+	x := &contenders{ops: map[string][]serialOp{"k": ops}}
+	if found, err := x.check(10_000); len(found) > 0 || err == nil {
+		t.Errorf("a search that does not end yields %v, %v", found, err)
 	}
 }
 
@@ -313,17 +341,22 @@ func (x *contenders) readAll() {
 }
 
 // check returns, for each register that breaks the promise, the end of a part of its history that does.
-func (x *contenders) check() (found []Violation) {
+// A search that runs out of steps is no violation, but an error.
+func (x *contenders) check(steps int) (found []Violation, err error) {
 	for _, key := range slices.Sorted(maps.Keys(x.ops)) {
 		ops := x.ops[key]
-		if checkLinearizable(ops) {
-			continue
+		switch checkLinearizable(ops, steps) {
+		case porcupine.Ok:
+		case porcupine.Unknown:
+			return found, fmt.Errorf("the linearizability check is inconclusive: its search in the %d operations on %s gave up after %d steps; "+
+				"this is no finding against the nodes, but the history needs fewer concurrent operations", len(ops), key, steps)
+		case porcupine.Illegal:
+			// Operations are in the order of their answers. Those cut off may explain what an earlier one found.
+			end := sort.Search(len(ops), func(n int) bool { return checkLinearizable(ops[:n], steps/10) == porcupine.Illegal })
+			found = append(found, Violation{linearizable, key, fmt.Sprint(ops[max(0, end-12):min(len(ops), end+3)])})
 		}
-		// Operations are in the order of their answers. Those cut off may explain what an earlier one found.
-		end := sort.Search(len(ops), func(n int) bool { return !checkLinearizable(ops[:n]) })
-		found = append(found, Violation{linearizable, key, fmt.Sprint(ops[max(0, end-12):min(len(ops), end+3)])})
 	}
-	return found
+	return found, nil
 }
 
 // withContenders adds them to a run. judge reports on them once that is over.
@@ -354,6 +387,10 @@ func (o *Options) withContenders(think time.Duration) (judge func(*testing.T, *R
 		if all := x.count[OK] + x.count[Refused] + x.count[Unknown]; x.count[OK] < all/4 {
 			t.Errorf("only %d of %d conditional writes and serial reads have succeeded", x.count[OK], all)
 		}
-		r.Violations = append(r.Violations, x.check()...)
+		found, err := x.check(searchSteps)
+		if err != nil {
+			t.Error(err)
+		}
+		r.Violations = append(r.Violations, found...)
 	}
 }
