@@ -227,6 +227,7 @@ func (a *AntiEntropy) apply(ctx context.Context, from ring.NodeID, groups []wire
 		deadline = time.Now().Add(a.cfg.CallTimeout)
 	}
 	for i, g := range groups {
+		g.Pulled = true
 		a.env.Replica.Apply(from, g, deadline, done, uint32(i))
 	}
 	return func() (busy []wire.Group, err error) {

@@ -16,7 +16,7 @@ import (
 // abstentionsKey holds, in the meta store, the ranges in which this replica does not vote: two bytes each.
 const abstentionsKey = "replica/abstentions"
 
-// abstentions are the ranges in which this replica has dropped damaged data, and with it perhaps a
+// abstentions are the ranges in which this replica has lost data to a damaged block or log, and with it perhaps a
 // promise or a proposal. A gap is filled from the replicas that are alive, which is not enough for
 // an acceptor: the only other one that has a vote may be down. So the replica abstains until it has
 // all that every other replica had once the attempts of before the drop were over.
@@ -37,12 +37,27 @@ func (r *Replica) loadAbstentions() error {
 	r.abstentions.turn = make(chan struct{}, 1)
 	r.abstentions.since.Store(&since)
 	value, _, err := r.engine.Meta().Get(abstentionsKey)
+	if err != nil {
+		return err
+	}
 	for ; len(value) >= 2; value = value[2:] {
 		since[token.RangeID(binary.BigEndian.Uint16(value))] = time.Now()
 	}
 	r.metrics.abstaining.Set(float64(len(since)))
-	return err
+	return r.engine.HandleLostWrites(r.abstainEverywhere)
 }
+
+// abstainEverywhere follows a damaged log, of which nobody knows what it had.
+func (r *Replica) abstainEverywhere() error {
+	return r.changeAbstentions(func(since map[token.RangeID]time.Time) {
+		for id := range token.RangeID(token.Ranges) {
+			since[id] = time.Now()
+		}
+	})
+}
+
+// Abstains reports whether this replica may have forgotten a vote in a range, and so casts none.
+func (r *Replica) Abstains(id token.RangeID) bool { return r.abstentions.has(id) }
 
 // changeAbstentions changes a copy of the set, persists it if its ranges differ, and publishes it.
 func (r *Replica) changeAbstentions(change func(since map[token.RangeID]time.Time)) error {

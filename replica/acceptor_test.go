@@ -78,8 +78,11 @@ func TestAcceptorKeepsItsPromises(t *testing.T) {
 	f.expectVote(t, cas.Prepare, 21, 0)
 }
 
+func periodic(_ *Config, s *storage.Config) {
+	s.Durability, s.SyncInterval = storage.Periodic, time.Minute
+}
+
 func TestVotesAreSyncedWithPeriodicDurability(t *testing.T) {
-	periodic := func(_ *Config, s *storage.Config) { s.Durability, s.SyncInterval = storage.Periodic, time.Minute }
 	fs := vfs.NewCrashableMem()
 	f := newFixture(t, fs, 2, periodic)
 	f.expectVote(t, cas.Accept, 10, 0)

@@ -150,6 +150,11 @@ func (p *part) Stage(b *storage.Batch) {
 	if c.marks.broken.Swap(false) {
 		c.marks.repeat(b)
 	}
+	// A finished proposal counts on rows that a new or repaired replica has only by anti-entropy, so they
+	// must be as durable as votes. Paxos state that comes after them takes them along.
+	if a.group.Pulled && c.hasPaxosState() {
+		b.Sync()
+	}
 	p.tooLate = a.r.arrived(a.group.Place, c.closed)
 	alone, accepted := len(a.parts) == 1, a.group.Born.Seconds()
 	for rest := a.group.Entries; len(rest) > 0; {

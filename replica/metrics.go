@@ -73,7 +73,7 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics
 		Name: "dunlin_replica_quarantined_ranges", Help: "Ranges with damaged data on this replica. Reads of the damaged keys use other replicas; other reads and all writes continue.",
 	})
 	m.abstaining = prometheus.NewGauge(prometheus.GaugeOpts{
-		Name: "dunlin_replica_nonvoting_ranges", Help: "Ranges in which this replica has dropped damaged data, and takes no part in conditional writes until all other replicas have verified them.",
+		Name: "dunlin_replica_nonvoting_ranges", Help: "Ranges in which this replica has lost data to a damaged block or log, and takes no part in conditional writes until all other replicas have verified them.",
 	})
 	pending := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_replica_oldest_pending_proposal_seconds", Help: "Age of the oldest conditional write that this replica has accepted and not seen finished. It holds back tombstone GC.",

@@ -48,12 +48,13 @@ type pendingEntry struct {
 
 // openPending follows loadLeaves. A store without acceptor state needs no walk.
 func (r *Replica) openPending() {
-	hasState := func(c committer) bool { return len(c.marks.sets[record.SpacePaxos]) > 0 }
 	r.pending.mu.Lock()
 	defer r.pending.mu.Unlock()
 	r.pending.entries = map[pendingKey]pendingEntry{}
-	r.pending.complete = !slices.ContainsFunc(r.committers, hasState)
+	r.pending.complete = !slices.ContainsFunc(r.committers, func(c committer) bool { return c.hasPaxosState() })
 }
+
+func (c *committer) hasPaxosState() bool { return len(c.marks.sets[record.SpacePaxos]) > 0 }
 
 // note takes up a fragment of an acceptor's row that is being stored.
 func (s *pendingSet) note(key, fragment []byte) {

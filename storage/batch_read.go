@@ -64,7 +64,7 @@ func mergeStaged(key, value []byte, rows []entry) []byte {
 }
 
 // Sync has the batch, and all before it, on disk before its items are Done, also with periodic
-// durability.
+// durability. If a damaged log loses it later, HandleLostWrites says so.
 func (b *Batch) Sync() { b.sync = true }
 
 // Get returns a copy of the row or partition header under a key; nil if there is none. It knows

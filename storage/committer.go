@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -38,6 +39,7 @@ type committer struct {
 	batches []committed   // that are not answered
 	rows    []entry       // an array for the next batch
 	counter writeCounter
+	syncs   uint64 // batches that have asked for Sync, in all starts: see witness
 
 	mu     sync.Mutex // guards the fields below
 	queue  []queued
@@ -63,7 +65,8 @@ type committed struct {
 	// applied says that the batch needs its SyncWait. The batch cannot tell: Pebble empties
 	// one that is larger than half a memtable when it applies it.
 	applied bool
-	synced  bool // it is answered only once it is on disk
+	synced  bool   // it is answered only once it is on disk
+	syncs   uint64 // the committer's count with this batch; 0 if it has not asked for Sync
 }
 
 // exclusive is an item that runs alone, between two batches.
@@ -82,8 +85,8 @@ func (x *exclusive) Stage(*Batch) {}
 // Done answers Between.
 func (x *exclusive) Done(err error) { x.done <- err }
 
-func newCommitter(e *Engine, number int) *committer {
-	return &committer{engine: e, number: number, wake: make(chan struct{}, 1)}
+func newCommitter(e *Engine, number int, syncs uint64) *committer {
+	return &committer{engine: e, number: number, syncs: syncs, wake: make(chan struct{}, 1)}
 }
 
 // submit queues an item. The only errors are ErrOverloaded and ErrClosed. The
@@ -278,11 +281,11 @@ func (c *committer) commit(b *Batch, end int) {
 	done := committed{batch: b.b, items: c.items[c.handed:end], begun: time.Now(), err: b.failed}
 	apply := c.engine.apply
 	done.synced = c.engine.cfg.Durability != Periodic
-	if b.sync && !done.synced {
+	if b.sync {
+		c.syncs++
+		b.Set(syncCountKey(c.number), binary.AppendUvarint(nil, c.syncs))
 		apply, done.synced = c.engine.applySynced, true
-		if b.b.Empty() {
-			_ = b.b.LogData(nil, nil) // something to sync; it fails only for a batch that is too large
-		}
+		done.syncs, done.err = c.syncs, b.failed
 	}
 	if done.err == nil && !b.b.Empty() {
 		c.engine.metrics.batchBytes.Observe(float64(b.b.Len()))
@@ -310,6 +313,9 @@ func (c *committer) answer() {
 				c.engine.metrics.commitSeconds.Observe(time.Since(done.begun).Seconds())
 			}
 			_ = done.batch.Close() // after SyncWait; closing only returns it to its pool
+		}
+		if err == nil && done.syncs > 0 {
+			c.engine.witnessSync(c.number, done.syncs)
 		}
 		if err == nil {
 			err = c.engine.stopped()

@@ -31,6 +31,8 @@
 //   - A read sees the partition's head and rows of one moment.
 //   - Bytes that cannot be read or decoded are reported as ErrCorrupt and never
 //     shown; they do not end the node.
+//   - A log that has lost a batch with Batch.Sync is noticed at the next start, unless the power failed
+//     within a second of that batch: see witness.
 //   - After a failed write or sync of a log nothing is acknowledged any more, and
 //     Env.Fatal ends the node. Before a full disk could cause that, writes are
 //     refused with a *DiskFullError.
@@ -43,5 +45,5 @@
 // A Workspace reads the directories of stopped nodes, of older formats too, and never writes to them.
 //
 // Goroutines: the committers, the reclaimer, the keeper of hot keys, the workers of runs and the
-// syncer of "periodic", owned by the Engine and ended by Close, and Pebble's own.
+// syncers of "periodic" and of the witness, owned by the Engine and ended by Close, and Pebble's own.
 package storage

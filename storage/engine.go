@@ -59,6 +59,7 @@ type Engine struct {
 	readers           sync.Pool // of *slicer
 	committers        []*committer
 	syncer            *syncer
+	witness           witness
 	pressure          pressureGuard
 	disk              diskGuard
 	reclaimer         *reclaimer
@@ -124,6 +125,7 @@ func newEngine(cfg Config, env Env) *Engine {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
 	e.disk.engine = e
+	e.witness.fs = env.FS
 	e.reclaimer = newReclaimer(e)
 	e.hot = newHotKeys(e)
 	e.heads = newHeadCache(e)
@@ -288,6 +290,16 @@ func (e *Engine) begin() error {
 	if err := e.identify(); err != nil {
 		return err
 	}
+	if err := e.openWitness(); err != nil {
+		return fmt.Errorf("storage: check the log against %s: %w", witnessFile, err)
+	}
+	for number := range e.cfg.committers() {
+		syncs, err := e.syncCount(number)
+		if err != nil {
+			return err
+		}
+		e.committers = append(e.committers, newCommitter(e, number, syncs))
+	}
 	var err error
 	if e.windows, err = findWindows(e.rows); err != nil {
 		return err
@@ -303,11 +315,11 @@ func (e *Engine) begin() error {
 		return err
 	}
 	e.metrics.watch(e)
-	e.syncer = newSyncer(e.rows, e.cfg.SyncInterval)
+	e.syncer = newSyncer(func() error { return e.rows.LogData(nil, pebble.Sync) }, e.cfg.SyncInterval)
 	e.running.Go(e.syncer.run)
-	for range e.cfg.committers() {
-		c := newCommitter(e, len(e.committers))
-		e.committers = append(e.committers, c)
+	e.witness.syncer = newSyncer(e.syncWitness, witnessInterval)
+	e.running.Go(e.witness.syncer.run)
+	for _, c := range e.committers {
 		e.running.Go(c.run)
 	}
 	e.reclaimer.start()
@@ -458,6 +470,7 @@ func (e *Engine) Close() (err error) {
 			c.close()
 		}
 		e.syncer.stop()
+		e.witness.syncer.stop()
 		e.running.Wait()
 		e.metrics.unwatch()
 		e.gate.close()
@@ -467,7 +480,7 @@ func (e *Engine) Close() (err error) {
 }
 
 func (e *Engine) closeStores() error {
-	var errs []error
+	errs := []error{e.witness.close()}
 	for _, db := range []*pebble.DB{e.rows, e.hints, e.meta} {
 		if db != nil {
 			errs = append(errs, db.Close())

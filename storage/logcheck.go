@@ -27,7 +27,7 @@ const (
 // newestLogHasHole reports whether recovery would silently stop in the middle of a store's newest log.
 //
 // Pebble takes an invalid chunk in that log for the torn end of a crash, unless a later block proves
-// that it was synced. So it misses damage in the last block, and anywhere in a store's first log,
+// that it was synced. So it misses damage near the end, and anywhere in a store's first log,
 // whose chunks have no synced offset. A running node gets those writes back by anti-entropy, but
 // a reader of its directory would not know that they are missing.
 func newestLogHasHole(dir string) (bool, error) {

@@ -41,7 +41,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		stalls:         counter("write_stalls_total", "Times that the row store stalled writes because flushes or compactions were behind."),
 		slow:           counter("slow_disk_operations_total", "Disk operations that took unusually long."),
 		background:     counter("background_errors_total", "Flushes and compactions that failed. They are retried."),
-		corruption:     counter("corrupt_blocks_total", "Corrupt blocks found by reads or compactions."),
+		corruption:     counter("corrupt_blocks_total", "Corrupt blocks found by reads or compactions, and damaged logs found at the start."),
 		diskFull:       counter("disk_full_refusals_total", "Write batches refused because free disk space was below the reserve."),
 		reclaims:       counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
 		reclaimedBytes: counter("reclaimed_bytes_total", "Estimated disk space freed by compactions that were started for deleted data."),

@@ -392,12 +392,19 @@ func TestTailOfSealedRows(t *testing.T) {
 	})
 }
 
+// unsyncedFS is a real file system that skips syncs.
+type unsyncedFS struct{ linkFS }
+
+func (u unsyncedFS) OpenReadWrite(name string, category vfs.DiskWriteCategory, _ ...vfs.OpenOption) (vfs.File, error) {
+	return unsynced(u.FS.OpenReadWrite(name, category))
+}
+
 // TestReadsWhileJobsRun in real time: no read misses a row that was written before it, or has
 // one that was deleted before it. A stopped directory then reads the same.
 func TestReadsWhileJobsRun(t *testing.T) {
 	cfg := testConfig()
 	cfg.Dir, cfg.Durability, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), Periodic, 0
-	e := mustOpen(t, cfg, linkFS{vfs.Default})
+	e := mustOpen(t, cfg, unsyncedFS{linkFS{vfs.Default}})
 	defer e.Close()
 	succeed(t, e.StartSealing())
 	deleted := func(n int) bool { return n%7 == 0 }

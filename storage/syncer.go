@@ -1,30 +1,26 @@
 package storage
 
-import (
-	"time"
+import "time"
 
-	"github.com/cockroachdb/pebble/v2"
-)
-
-// syncer bounds what a crash can lose with periodic durability: it syncs the log
-// within an interval after the first commit that it has not synced. It has no
-// timer while nothing was committed.
+// syncer bounds what a crash can lose of writes that nobody waits for, such as the log's with periodic
+// durability: it syncs within an interval after the first write that it has not synced. It has no
+// timer while nothing was written.
 type syncer struct {
-	db       *pebble.DB
+	sync     func() error // ends the node if it fails
 	interval time.Duration
 	wake     chan struct{} // one slot
 	quit     chan struct{}
 	done     chan struct{}
 }
 
-func newSyncer(db *pebble.DB, interval time.Duration) *syncer {
+func newSyncer(sync func() error, interval time.Duration) *syncer {
 	return &syncer{
-		db: db, interval: interval,
+		sync: sync, interval: interval,
 		wake: make(chan struct{}, 1), quit: make(chan struct{}), done: make(chan struct{}),
 	}
 }
 
-// dirty says that something was committed.
+// dirty says that something was written.
 func (s *syncer) dirty() {
 	select {
 	case s.wake <- struct{}{}:
@@ -47,8 +43,8 @@ func (s *syncer) run() {
 			return
 		case <-timer.C:
 		}
-		if err := s.db.LogData(nil, pebble.Sync); err != nil {
-			return // the log has failed: Pebble's logger has ended the node
+		if err := s.sync(); err != nil {
+			return
 		}
 	}
 }

@@ -40,6 +40,8 @@ type Group struct {
 	// BulkPart marks one of several groups of a bulk write, for the queues of the coordinator's own
 	// node. It is not encoded.
 	BulkPart bool
+	// Pulled marks rows that anti-entropy has fetched for its own node. It is not encoded.
+	Pulled bool
 }
 
 // Action is what the receiver of a Group is to do with it.
