@@ -44,6 +44,8 @@
 //     a time here, and one with each peer.
 //   - A leaf of which something cannot be read, or is missing on either side, is left
 //     out, and the session verifies nothing; the other leaves are made equal all the same.
+//   - A replica that may have forgotten a Paxos vote in a range shows nothing of it to the node that
+//     takes its place. That node pulls from the others meanwhile.
 //   - What is damaged is dropped only if another replica has just read all of it, and it still
 //     cannot be read here: no disk and no node deletes anything alone. Every other replica
 //     fills it again, since any of them may have a row that no other one has; but nobody waits

@@ -138,6 +138,9 @@ func (a *AntiEntropy) shares(from ring.NodeID, about *message.Subject, parts ...
 	if t.Placement = placement; !known || !overlap.Both(v, t, a.env.Self, from) {
 		return nil, t, refusal(reasonMoved, "range %d is not shared", about.ID)
 	}
+	if a.withholds(v, t, from) {
+		return nil, t, refusal(reasonPartly, "range %d was damaged on this node, and its other replicas have not verified it yet", about.ID)
+	}
 	for i := range parts {
 		if l := parts[i].Leaf; !overlap.Covers(v, t, l) {
 			return nil, t, refusal(reasonPartly, "leaf %+v is not compared here", l)
@@ -168,10 +171,11 @@ func (a *AntiEntropy) likeness(ctx context.Context, v *schema.View, from ring.No
 	}
 	r := shared{m.Placement, theirs.ID}
 	placement, known := v.Ring.PlacementNamed(r.placement)
-	if !known || !overlap.Both(v, overlap.Range{Placement: placement, ID: r.id}, a.env.Self, from) {
+	t := overlap.Range{Placement: placement, ID: r.id}
+	if !known || !overlap.Both(v, t, a.env.Self, from) {
 		return message.Elsewhere, nil
 	}
-	if a.env.Replica.InQuarantine(r.id) { // a session has what can be read
+	if a.env.Replica.InQuarantine(r.id) || a.withholds(v, t, from) { // a session has what can be read
 		return message.Unsettled, nil
 	}
 	own, err := a.root(ctx, v, r)

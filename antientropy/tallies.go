@@ -128,8 +128,9 @@ func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Q
 	}
 	placement, known := v.Ring.PlacementNamed(q.Placement)
 	for i, r := range q.Ranges {
-		both := known && overlap.Both(v, overlap.Range{Placement: placement, ID: r.ID}, a.env.Self, peer)
-		if !both || v.Ring.ChangedAt(r.ID) != r.Changed || a.awaits(v, shared{q.Placement, r.ID}) {
+		t := overlap.Range{Placement: placement, ID: r.ID}
+		both := known && overlap.Both(v, t, a.env.Self, peer)
+		if !both || v.Ring.ChangedAt(r.ID) != r.Changed || a.awaits(v, shared{q.Placement, r.ID}) || a.withholds(v, t, peer) {
 			readings[i] = tally.Reading{}
 		}
 	}

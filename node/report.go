@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/doctor"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -110,6 +111,11 @@ func (n *Node) repairReport() doctor.Repair {
 		r.Quarantined = append(r.Quarantined, q.Range)
 		if q.Phase == "kept" {
 			r.Undecodable++
+		}
+	}
+	for id := range token.RangeID(token.Ranges) {
+		if n.replica.Abstains(id) {
+			r.Nonvoting = append(r.Nonvoting, int(id))
 		}
 	}
 	if r.Off {

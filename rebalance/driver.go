@@ -39,7 +39,7 @@ type Catalog interface {
 	Confirm(ctx context.Context) error
 }
 
-// Env is what a Driver uses of the node around it. Every field is needed.
+// Env is what a Driver uses of the node around it. Every field is needed unless said otherwise.
 type Env struct {
 	Self    ring.NodeID
 	Replica Replica
@@ -54,6 +54,8 @@ type Env struct {
 	Moved    func(change uint64) (rows, bytes uint64)
 	// Held counts the hints that this node has to hand over before it leaves.
 	Held func() int64
+	// Abstains reports whether this replica may have forgotten a Paxos vote in a range; nil: never.
+	Abstains func(id token.RangeID) bool
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -62,7 +64,7 @@ type Env struct {
 func (e *Env) validate() error {
 	if e.Self == (ring.NodeID{}) || e.Replica == nil || e.Catalog == nil || e.Ask == nil || e.Alive == nil || e.Verified == nil ||
 		e.Moved == nil || e.Held == nil || e.Engine == nil || e.Logger == nil || e.Registerer == nil {
-		return errors.New("rebalance: every field of Env is required")
+		return errors.New("rebalance: every field of Env but Abstains is required")
 	}
 	return nil
 }
@@ -148,6 +150,8 @@ type State struct {
 	// Quarantined counts ranges that come to it or from it and are in quarantine here:
 	// nobody is complete by them.
 	Quarantined int `json:"quarantined,omitempty"`
+	// Nonvoting counts the ranges that it loses, and does not hand over until it may vote in them again.
+	Nonvoting int `json:"nonvoting,omitempty"`
 }
 
 // State is this node's.
@@ -158,7 +162,7 @@ func (d *Driver) State() State {
 	}
 	s := State{Version: v.Version, Held: d.env.Held(), WaitsFor: map[string]int{}}
 	d.takeOver(v, &s)
-	s.Quarantined = d.quarantined(v)
+	s.Quarantined, s.Nonvoting = d.damaged(v)
 	if n := v.ChangeNumber(); n != 0 {
 		s.Rows, s.Bytes = d.env.Moved(n)
 	}
@@ -168,20 +172,24 @@ func (d *Driver) State() State {
 	return s
 }
 
-// quarantined counts the ranges in quarantine that come here or go from here.
-func (d *Driver) quarantined(v *schema.View) (ranges int) {
+// damaged counts the ranges in quarantine that come here or go from here, and those that this node
+// loses while it does not vote in them.
+func (d *Driver) damaged(v *schema.View) (quarantined, nonvoting int) {
 	me, ok := v.Ring.Index(d.env.Self)
 	if !ok {
-		return 0
+		return 0, 0
 	}
 	all := d.transfers(v)
 	for i := range all {
 		x := &all[i]
 		if d.env.Replica.InQuarantine(x.Range) && (slices.Contains(x.Gained, me) || slices.Contains(x.Outgoing(), me)) {
-			ranges++
+			quarantined++
+		}
+		if d.env.Abstains != nil && d.env.Abstains(x.Range) && slices.Contains(x.Lost, me) {
+			nonvoting++
 		}
 	}
-	return ranges
+	return quarantined, nonvoting
 }
 
 // takeOver counts the ranges, by source, that this node has to take over, and what of them is

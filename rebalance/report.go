@@ -163,15 +163,15 @@ func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, members []Mem
 	if left := v.Ring.Expects(); left > 0 {
 		add(false, "%d of %d nodes have asked to join: start the others with --join-count %d, or abort the change (dunlin layout abort)", c.Expect-left, c.Expect, c.Expect)
 	}
-	silent, partly := map[ring.NodeID]error{}, map[ring.NodeID]int{} // partly: ranges that a node has in quarantine
-	wanted := map[string]int{}                                       // ranges that have to come from a node
+	silent, states := map[ring.NodeID]error{}, map[ring.NodeID]State{}
+	wanted := map[string]int{} // ranges that have to come from a node
 	for i := range members {
 		m, s := &members[i].Member, &members[i].State
 		leaves := handsOver(c, m)
 		if !n.complete[m.ID] && !n.informed[m.ID] && !leaves {
 			continue
 		}
-		partly[m.ID] = s.Quarantined
+		states[m.ID] = *s
 		switch {
 		case members[i].Err != nil:
 			silent[m.ID] = members[i].Err
@@ -191,24 +191,26 @@ func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, members []Mem
 		switch ranges := wanted[m.ID.String()]; {
 		case silent[m.ID] != nil || ranges > 0 && m.ID != d.env.Self && !d.env.Alive(m.ID):
 			add(false, "%s", d.blocked(v, m, silent[m.ID], ranges))
-		case ranges > 0 && partly[m.ID] > 0:
-			add(false, "%s", d.partly(v, m, partly[m.ID]))
+		case ranges > 0 && states[m.ID].Quarantined > 0:
+			add(false, "node %s has %d moving ranges in quarantine (dunlin repair status): the damaged keys are restored from the other replicas as soon as those respond; "+
+				"if that is not possible, %s", m.ID, states[m.ID].Quarantined, wayPastDamage(v, m))
+		case ranges > 0 && states[m.ID].Nonvoting > 0:
+			add(false, "node %s has had damage in %d moving ranges: it hands them over once it has verified them with all their other replicas; "+
+				"if that is not possible, %s", m.ID, states[m.ID].Nonvoting, wayPastDamage(v, m))
 		}
 	}
 	return all
 }
 
-// partly says that ranges of a member are waited for that are not whole there.
-func (d *Driver) partly(v *schema.View, m *ring.Member, ranges int) string {
-	way := "abort the change (dunlin layout abort)"
+// wayPastDamage says what can be done if a change waits for a member whose damage cannot be repaired.
+func wayPastDamage(v *schema.View, m *ring.Member) string {
 	switch {
 	case v.Ring.Change().Phase == ring.Flipped:
-		way = fmt.Sprintf("stop the node, and run dunlin node remove %s to continue the change without it", m.ID)
+		return fmt.Sprintf("stop the node, and run dunlin node remove %s to continue the change without it", m.ID)
 	case v.Ring.Recovers():
-		way = "stop the node, and recover again without it (dunlin recover)"
+		return "stop the node, and recover again without it (dunlin recover)"
 	}
-	return fmt.Sprintf("node %s has %d moving ranges in quarantine (dunlin repair status): the damaged keys are restored from the other replicas as soon as those respond; "+
-		"if that is not possible, %s", m.ID, ranges, way)
+	return "abort the change (dunlin layout abort)"
 }
 
 // blocked says that a member is waited for, and what can be done. err: it did not answer.

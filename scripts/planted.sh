@@ -589,6 +589,34 @@ scenario=TestDamagedRangeAbstainsUntilItIsVerified
 plant 'paxos: a range votes right after damage' replica/acceptor.go '' \
   's/ \&\& !r.abstentions.has(id)//'
 
+scenario=TestDamagedLogAbstainsUntilItIsVerified
+plant 'paxos damage: a damaged log passes for a torn one' storage/witness.go '' \
+  's/if stored < binary.BigEndian.Uint64(slot) {/if stored+1 < binary.BigEndian.Uint64(slot) {/'
+
+plant 'paxos damage: the witness of the log is never synced' storage/witness.go '' \
+  '/^\te.witness.syncer.dirty()$/d'
+
+scenario=TestLostVotesAreCountedAcrossStarts
+plant 'paxos damage: each start counts syncs from zero' storage/committer.go '' \
+  's/ syncs: syncs,//'
+
+scenario=TestPulledRowsAreAsDurableAsVotes
+plant 'paxos damage: pulled rows are not synced' replica/apply.go '' \
+  's/if a.group.Pulled \&\& /if false \&\& /'
+
+package=./antientropy scenario=TestNonvotingRangeIsNotHandedOver
+plant 'paxos handover: a session verifies a nonvoting source' antientropy/serve.go '' \
+  's/^\tif a.withholds(v, t, from) {$/\tif false {/'
+
+plant 'paxos handover: equal roots verify a nonvoting source' antientropy/serve.go '' \
+  's/ || a.withholds(v, t, from) {/ {/'
+
+plant 'paxos handover: equal sums verify a nonvoting source' antientropy/tallies.go '' \
+  's/ || a.withholds(v, t, peer)//'
+
+plant 'paxos handover: source and new replica wait for each other' antientropy/ledger.go '' \
+  's/ || a.handsOver(v, t, peer.ID)//'
+
 package=./internal/sim scenario=TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt
 plant 'paxos sim: a damaged range does not wait for replicas that are down' antientropy/ledger.go '' \
   's/peer.State == ring.Dead {/!a.env.Alive(peer.ID) {/'

@@ -180,6 +180,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		for i := 2; i < len(f.words); i++ {
 			r.Repair.Quarantined = append(r.Repair.Quarantined, f.number(i))
 		}
+	case "nonvoting": // RANGE
+		r.Repair.Nonvoting = append(r.Repair.Nonvoting, f.number(2))
 	case "undecodable":
 		r.Repair.Undecodable = f.number(2)
 	case "lost":

@@ -64,6 +64,7 @@ type Repair struct {
 	Unverified  time.Duration `json:"unverified"`            // the longest that a range was not compared
 	Quarantined []int         `json:"quarantined,omitempty"` // ranges with damaged blocks, in order
 	Undecodable int           `json:"undecodable,omitempty"` // of those, the ones that wait for a newer release
+	Nonvoting   []int         `json:"nonvoting,omitempty"`   // ranges that take no conditional writes after damage, in order
 	LostRanges  int           `json:"lost_ranges,omitempty"` // since the node started
 }
 

@@ -46,7 +46,7 @@ func SafeToStop(s *Snapshot, r client.StopRequest) (client.StopVerdict, error) {
 		}
 	}
 	actual := outage{blamed: stops, serves: func(m uint16, rng token.RangeID) bool {
-		return !stops(m) && doubts[m] == "" && !s.Members[m].quarantines(rng)
+		return !stops(m) && doubts[m] == "" && !s.Members[m].hasDamageIn(rng)
 	}}
 	v.Reasons = append(v.Reasons, s.losses(actual, r.IgnoreKeyspaces, doubts)...)
 	if len(v.Reasons) == 0 {
@@ -80,12 +80,13 @@ func (s *Snapshot) doubt(m *Member, stopping []*Member) string {
 // noRange asks an outage about a member as a whole.
 const noRange = token.RangeID(token.Ranges)
 
-func (m *Member) quarantines(rng token.RangeID) bool {
+func (m *Member) hasDamageIn(rng token.RangeID) bool {
 	if m.Report == nil {
 		return false
 	}
-	_, found := slices.BinarySearch(m.Report.Repair.Quarantined, int(rng))
-	return found
+	_, quarantined := slices.BinarySearch(m.Report.Repair.Quarantined, int(rng))
+	_, nonvoting := slices.BinarySearch(m.Report.Repair.Nonvoting, int(rng))
+	return quarantined || nonvoting
 }
 
 // losses says which quorums an outage takes away, and then which other members are to blame, by

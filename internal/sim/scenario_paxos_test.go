@@ -3,6 +3,8 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -233,4 +235,61 @@ func TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt(t *testing.T) {
 			t.Errorf("with all replicas up, %v ranges do not vote, and %d partitions", ranges, partitions)
 		}
 	})
+}
+
+// A node has lost its log, and cannot reach one of the other replicas. A node that joins does not get its ranges.
+func TestDamagedLogHoldsUpAMove(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		const damaged, unreached, nonvoting = 2, 1, "dunlin_replica_nonvoting_ranges"
+		o := newGrowingOf(t, 4, 3, alike)
+		defer o.end()
+		o.restart(damaged)
+		table := o.node(0).View().TableNamed("dunlin", "kv")
+		if err := o.vote(damaged, table, "p"); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		o.c.Stop(damaged)
+		o.emptyLog(damaged)
+		one, other := []int{damaged}, []int{unreached}
+		cut, mend := o.c.blocks(append(o.c.between(one, other), o.c.between(other, one)...))
+		cut()
+		o.c.Start(damaged)
+		time.Sleep(20 * time.Second)
+		if ranges := o.metric(damaged, nonvoting); ranges != token.Ranges {
+			t.Fatalf("%v ranges do not vote", ranges)
+		}
+
+		o.c.Enter(3)
+		time.Sleep(3 * time.Minute)
+		p, err := o.node(0).Progress(t.Context())
+		if err != nil || p == nil || p.Phase != "streaming" || !strings.Contains(fmt.Sprint(p.Waiting), "has had damage") {
+			t.Fatalf("the change is %+v, %v; want it to wait for the damaged node", p, err)
+		}
+		mend()
+		o.settled(0, 5*time.Minute)
+		time.Sleep(time.Minute)
+		if ranges := o.metric(damaged, nonvoting); ranges > 0 {
+			t.Errorf("with all replicas reachable, %v ranges do not vote", ranges)
+		}
+	})
+}
+
+// emptyLog empties the newest log of a stopped node's row store.
+func (o *outage) emptyLog(machine int) {
+	o.t.Helper()
+	fs := o.c.machines[machine].disk.FS()
+	names, err := fs.List("/data/rows")
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	logs := slices.DeleteFunc(names, func(name string) bool { return !strings.HasSuffix(name, ".log") })
+	log, err := fs.Create("/data/rows/"+slices.Max(logs), "")
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	if err := log.Close(); err != nil {
+		o.t.Fatal(err)
+	}
 }
