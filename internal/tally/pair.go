@@ -91,9 +91,9 @@ const missesMax = 1
 // Pair follows the sums of one range on this replica and one peer. The zero value knows nothing.
 type Pair struct {
 	epochs [2]uint64 // in which the offsets hold
-	// offsets are the last few, newest first. Each holds for as long as the epochs last. The older
-	// ones matter because repairing a lost write undoes what the loss did to the sums: without them
-	// every repair would cause one more session, which sends the repaired rows back.
+	// offsets are the last few that were used, the latest first. Each holds for as long as the epochs
+	// last. The older ones matter because repairing a lost write undoes what the loss did to the sums:
+	// without them every repair would cause one more session, which sends the repaired rows back.
 	offsets [4]uint64
 	waiting Point // the earliest that no sample has covered yet
 	misses  int
@@ -103,17 +103,24 @@ type Pair struct {
 // was taken.
 func (p *Pair) Rebase(s *Sample) {
 	offset := s.offset()
-	switch {
-	case p.epochs != s.epochs():
+	if p.epochs != s.epochs() {
 		p.epochs, p.offsets = s.epochs(), [...]uint64{offset, offset, offset, offset}
-	case !p.knows(offset):
-		copy(p.offsets[1:], p.offsets[:])
-		p.offsets[0] = offset
 	}
+	p.use(offset)
 	p.waiting, p.misses = s.Point(), 0
 }
 
 func (p *Pair) knows(offset uint64) bool { return slices.Contains(p.offsets[:], offset) }
+
+// use moves an offset to the front. A new one displaces the least recently used.
+func (p *Pair) use(offset uint64) {
+	at := slices.Index(p.offsets[:], offset)
+	if at < 0 {
+		at = len(p.offsets) - 1
+	}
+	copy(p.offsets[1:], p.offsets[:at])
+	p.offsets[0] = offset
+}
 
 // Observe takes the next sample. The point is set if the verdict is Verified.
 func (p *Pair) Observe(s *Sample) (Verdict, Point) {
@@ -135,6 +142,7 @@ func (p *Pair) Observe(s *Sample) (Verdict, Point) {
 		}
 		return Unknown, Point{}
 	}
+	p.use(s.offset())
 	p.misses = 0
 	now, earlier := s.Point(), p.waiting
 	switch {

@@ -95,17 +95,20 @@ func TestRepairRestoresTheOffset(t *testing.T) {
 		return &Sample{Began: time.Unix(now, 0), Cut: now - 5, Own: both[0].read(now - 5), Peer: both[1].read(now - 5)}
 	}
 	var pair Pair
-	both[0].apply(1000, 77)
-	pair.Observe(sample(1010))
-	s := sample(1020)
-	if verdict, _ := pair.Observe(s); verdict != Diverged {
-		t.Fatalf("after a lost write: verdict %d", verdict)
-	}
-	exchange(both, 1020)
-	pair.Rebase(s)
-	for _, now := range []int64{1021, 1030, 1040} { // the first cut leaves out the repair
-		if verdict, _ := pair.Observe(sample(now)); verdict != Verified {
-			t.Errorf("at %d: verdict %d", now, verdict)
+	for loss := range int64(2 * len(pair.offsets)) { // each adds an offset, and must not displace the one in use
+		lost := 1000 + 100*loss
+		both[0].apply(lost, uint64(77+loss))
+		pair.Observe(sample(lost + 10))
+		s := sample(lost + 20)
+		if verdict, _ := pair.Observe(s); verdict != Diverged {
+			t.Fatalf("after the lost write at %d: verdict %d", lost, verdict)
+		}
+		exchange(both, lost+20)
+		pair.Rebase(s)
+		for _, now := range []int64{lost + 21, lost + 30, lost + 40} { // the first cut leaves out the repair
+			if verdict, _ := pair.Observe(sample(now)); verdict != Verified {
+				t.Fatalf("at %d: verdict %d", now, verdict)
+			}
 		}
 	}
 }
