@@ -22,13 +22,7 @@ const publishMax = time.Second
 // afterwards. It waits for a change of the layout that is on its way, and if ctx ends first the
 // error is ring.ErrChanging.
 func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed bool, err error) {
-	return c.Enact(ctx, func(d document.Document) (document.Document, error) {
-		next, err := d.Define(change)
-		if err == nil && c.cfg.Still && next.Layout.Change != d.Layout.Change {
-			err = document.Conflictf("moving data to other replicas needs anti-entropy: set antientropy.enabled to true on all nodes")
-		}
-		return next, err
-	})
+	return c.Enact(ctx, func(d document.Document) (document.Document, error) { return d.Define(change) })
 }
 
 // Enact is Define for any change that Propose takes.
@@ -37,6 +31,9 @@ func (c *Catalog) Enact(ctx context.Context, change func(document.Document) (doc
 	defer cancel()
 	p := newProposal(0, func(d document.Document) (document.Document, error) {
 		next, err := change(d)
+		if err == nil && c.cfg.Still && d.Layout.Change == nil && next.Layout.Change != nil {
+			err = document.Conflictf("moving data to other replicas needs anti-entropy: set antientropy.enabled to true on all nodes")
+		}
 		if err != nil {
 			return d, &declinedError{err}
 		}

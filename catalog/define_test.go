@@ -278,3 +278,20 @@ func TestADefinitionThatIsOvertaken(t *testing.T) {
 		}
 	})
 }
+
+// TestNoChangeBeginsWithoutAntiEntropy, also by Enact, with which a restore creates its keyspaces.
+func TestNoChangeBeginsWithoutAntiEntropy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		nodes := newFabric(t, 1).cluster(1)
+		defer stopAll(nodes)
+		c := nodes[0].catalog
+		c.cfg.Still = true
+		anywhere := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 2}}
+		alter := schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &anywhere})
+		_, err := c.Enact(t.Context(), func(d document.Document) (document.Document, error) { return d.Define(alter) })
+		if err == nil || !strings.Contains(err.Error(), "antientropy.enabled") {
+			t.Errorf("got %v", err)
+		}
+		nodes[0].defines(tables(0))
+	})
+}

@@ -196,6 +196,9 @@ func (f *survey) plan(req *Request) (*Plan, error) {
 	if err != nil {
 		return nil, asRefusal(err)
 	}
+	if trial.Layout.Change != nil && f.doc.Layout.Change == nil {
+		plan.Notes = append(plan.Notes, `a new keyspace needs nodes that hold no data yet, so the restore begins a topology change: see "dunlin layout status"`)
+	}
 	_, users, err := addUsers(trial, req.Users)
 	if err != nil {
 		return nil, &RefusedError{err}
