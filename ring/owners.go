@@ -52,17 +52,19 @@ func (l *Layout) nextReference(placements []Placement) Placement {
 // Placeable returns the part of a placement that the current owners can hold. Where members
 // that own no range would be needed, its factor is lower or missing, and a topology change has
 // to give them ranges. A factor above the number of members is no such case, and stays.
-//
-// whole reports that nothing is missing, also with the owners that a change has planned.
+// whole reports that nothing is missing.
 func (l *Layout) Placeable(p Placement) (part Placement, whole bool) {
 	part = Placement{Strategy: p.Strategy, Factors: maps.Clone(p.Factors)}
 	short := shortfall(l.Members, l.Owners, p, l.holdsCurrent)
 	maps.Copy(part.Factors, short)
 	maps.DeleteFunc(part.Factors, func(_ string, factor int) bool { return factor == 0 })
-	if len(short) == 0 && l.Change != nil && l.Change.Next != nil {
-		short = shortfall(l.nextMembers(), l.Change.Next, p, l.holdsNext)
-	}
 	return part, len(short) == 0
+}
+
+// PlanExcludes reports whether a change in progress has planned owners that can hold only part of a
+// placement, in the sense of Placeable.
+func (l *Layout) PlanExcludes(p Placement) bool {
+	return l.Change != nil && l.Change.Next != nil && len(shortfall(l.nextMembers(), l.Change.Next, p, l.holdsNext)) > 0
 }
 
 // shortfall has the number of replicas that a walk finds, for each datacenter where the members

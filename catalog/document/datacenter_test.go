@@ -54,9 +54,6 @@ func expectReplicas(t *testing.T, d Document, want ring.Placement) {
 
 func TestNewKeyspaceInAnIdleDatacenter(t *testing.T) {
 	d := agreed(t, withIdleDatacenter(t), schema.CreateKeyspace("k", inBoth))
-	if _, err := d.Define(schema.CreateKeyspace("second", inBoth)); !errors.Is(err, ring.ErrChanging) {
-		t.Errorf("a second keyspace during the change: %v", err)
-	}
 	aborted, err := d.Abort()
 	if err != nil {
 		t.Fatal(err)
@@ -69,6 +66,38 @@ func TestNewKeyspaceInAnIdleDatacenter(t *testing.T) {
 		t.Error("the second keyspace has begun a change")
 	}
 	expectReplicas(t, d, inBoth)
+}
+
+// A schema file creates its keyspaces in a row, and the change that the first has begun may take hours.
+func TestNewKeyspaceSharesTheChangeInProgress(t *testing.T) {
+	first := agreed(t, withIdleDatacenter(t), schema.CreateKeyspace("first", inBoth))
+	fewer := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{"dc1": 1, "dc2": 2}}
+	for _, phase := range []ring.Phase{ring.Announced, ring.Streaming, ring.Flipped} {
+		d := agreed(t, carried(t, first, phase), schema.DropKeyspace("first"))
+		d = agreed(t, d, schema.CreateKeyspace("second", fewer))
+		if c := d.Layout.Change; c.ID != first.Layout.Change.ID || c.Phase != phase {
+			t.Errorf("%s: the change is now %d, in phase %s", phase, c.ID, c.Phase)
+		}
+		expectReplicas(t, carried(t, d, ""), fewer)
+		if aborted, err := d.Abort(); err == nil {
+			expectReplicas(t, follows(t, d, aborted), ring.Placement{Strategy: fewer.Strategy, Factors: map[string]int{"dc1": 1}})
+		}
+	}
+	only := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{"dc2": 2}}
+	if _, err := first.Define(schema.CreateKeyspace("second", only)); !errors.Is(err, ring.ErrChanging) {
+		t.Errorf("without dc1: %v", err)
+	}
+}
+
+// Release 0.2 accepted this, and the keyspace had all its replicas when the change had finished.
+func TestNewKeyspaceWhileTheBuiltinOneGainsADatacenter(t *testing.T) {
+	for _, level := range []schema.FeatureLevel{featureStagedKeyspaces - 1, featureStagedKeyspaces} {
+		d := withIdleDatacenter(t)
+		d.Format = FormatOf(level)
+		d = agreed(t, d, schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &inBoth}))
+		d = agreed(t, carried(t, d, ring.Streaming), schema.CreateKeyspace("k", inBoth))
+		expectReplicas(t, carried(t, d, ""), inBoth)
+	}
 }
 
 func TestNewKeyspaceInAnIdleDatacenterIsRefused(t *testing.T) {

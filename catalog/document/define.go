@@ -22,8 +22,8 @@ func (e *DatacenterError) Error() string {
 }
 
 // Define is the document with a change of its schema. Another replication of a keyspace begins
-// a change of the layout, and so does a new keyspace that needs members without ranges: while one
-// is on its way the error is ring.ErrChanging.
+// a change of the layout: while one is on its way the error is ring.ErrChanging. So does a new
+// keyspace that needs members without ranges, unless the change in progress gives them some.
 func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if !d.Upgraded() {
 		return d, Conflictf("schema changes need all members to run this release of Dunlin: finish the upgrade first")
@@ -56,7 +56,8 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 				return d, err
 			}
 		}
-		moves = moves || d.Schema.Keyspaces[i].Replication.Next != nil
+		staged := d.Schema.Keyspaces[i].Replication.Next != nil
+		moves = moves || k.Replication.Next != nil || staged && d.Layout.Change == nil
 	}
 	if moves {
 		return d.begin(ring.Plan{Kind: client.KindReplication})
@@ -70,15 +71,23 @@ const featureStagedKeyspaces = schema.FeatureConditionalWrites
 // stage prepares a new keyspace that needs members without ranges. It starts with the replicas that
 // the owners can hold, and gets the others by a topology change, as if it had been altered. So every
 // consistency level works from the start, and an abort leaves a replication that tells the truth.
+//
+// A change of replication that is in progress serves too, in any phase: the keyspace has no rows
+// yet, and from streaming on each is written to both sets of replicas. Other kinds do not, since
+// whoever aborts a join does not expect a keyspace to lose a datacenter.
 func (d *Document) stage(keyspace int) error {
 	k := d.Schema.Keyspaces[keyspace]
 	wanted := k.Replication.After()
 	part, whole := d.Layout.Placeable(wanted)
-	switch {
+	switch c := d.Layout.Change; {
+	case d.Layout.PlanExcludes(wanted):
+		return ring.ErrChanging
 	case whole:
 		return nil
-	case d.Layout.Change != nil:
+	case c != nil && (c.Kind != client.KindReplication || len(part.Factors) == 0):
 		return ring.ErrChanging
+	case c != nil && d.FeatureLevel() < featureStagedKeyspaces:
+		return nil // as in release 0.2, levels that need the missing replicas fail until the change has finished
 	case len(part.Factors) == 0: // its first rows would have to be stored in a datacenter that it does not name
 		return Conflictf("keyspace %s names only datacenters that hold no data yet: create it with replicas in a datacenter that does too, "+
 			"and remove that one with ALTER KEYSPACE when the topology change has finished", k.Name)

@@ -238,7 +238,7 @@ func (d *Document) checkLayout(next *Document) error {
 		case i >= 0:
 			then[i] = k.Replication
 		case k.Offline(): // it goes on with the change that it was dropped in
-		case d.Layout.Change == nil && d.FeatureLevel() >= featureStagedKeyspaces: // it may begin a change
+		case d.FeatureLevel() >= featureStagedKeyspaces: // it may begin a change, or share the one in progress
 		case k.Replication.Next != nil:
 			return Invalidf("keyspace %s is new, so its replication cannot be changing", k.Name)
 		}

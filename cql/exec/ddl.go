@@ -36,15 +36,15 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 	return changed, err
 }
 
-// warnIfStaged tells the creator of a keyspace that it has begun a topology change, during which
-// the keyspace shows a lower replication than the statement has.
+// warnIfStaged tells the creator of a keyspace that it depends on a topology change, during which
+// the keyspace has a lower replication than the statement.
 func (c *call) warnIfStaged(d *define.Definition) {
 	created, ok := d.Result.(*wire.SchemaChange)
 	if !ok || created.Change != wire.Created || created.Target != wire.TargetKeyspace {
 		return
 	}
 	if k := c.env.Catalog.View().Keyspace(created.Keyspace); k != nil && k.Replication.Next != nil {
-		c.warn(`Keyspace %s is the first to use some nodes, which a topology change now prepares. It can be used meanwhile, `+
-			`and its full replication is shown once reads use it: see "dunlin layout status"`, k.Name)
+		c.warn(`Keyspace %s needs nodes that hold no data yet, which a topology change now prepares. It can be used meanwhile, but at first `+
+			`consistency levels count only the replicas of %v. Its full replication is shown once reads use it: see "dunlin layout status"`, k.Name, k.Replication)
 	}
 }

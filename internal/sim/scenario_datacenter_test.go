@@ -2,16 +2,20 @@ package sim
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/ring"
 )
 
 // A new keyspace is the first to name the second datacenter. Writes at LOCAL_QUORUM succeed there
 // from the start, and that datacenter alone has all of them once the topology change has finished.
+// The same holds for keyspaces that are created in each phase of that change.
 func TestNewKeyspaceInASecondDatacenter(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
@@ -32,21 +36,36 @@ func TestNewKeyspaceInASecondDatacenter(t *testing.T) {
 			}
 			return rows
 		}
-		written := 0
+		written := map[string]int{} // by keyspace
 		insert := func() {
-			run(other[written%len(other)], wire.LocalQuorum, fmt.Sprintf("INSERT INTO wide.t (k) VALUES (%d)", written))
-			written++
+			for _, keyspace := range slices.Sorted(maps.Keys(written)) {
+				n := written[keyspace]
+				run(other[n%len(other)], wire.LocalQuorum, fmt.Sprintf("INSERT INTO %s.t (k) VALUES (%d)", keyspace, n))
+				written[keyspace]++
+			}
+		}
+		create := func(keyspace string) {
+			const statement = "CREATE KEYSPACE %s WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': %d, 'datacenter2': 3}"
+			run(other[0], wire.One, fmt.Sprintf(statement, keyspace, max(3-len(written), 1))) // a placement of its own, if possible
+			run(other[0], wire.One, fmt.Sprintf("CREATE TABLE %s.t (k int PRIMARY KEY)", keyspace))
+			written[keyspace] = 0
 		}
 		const builtin = "SELECT * FROM dunlin.kv"
 		before := run(one[0], wire.All, builtin)
 
-		run(other[0], wire.One, "CREATE KEYSPACE wide WITH replication = {'class': 'NetworkTopologyStrategy', 'datacenter1': 3, 'datacenter2': 3}")
-		run(other[0], wire.One, "CREATE TABLE wide.t (k int PRIMARY KEY)")
-		for deadline := time.Now().Add(5 * time.Minute); o.node(other[0]).View().Ring.Change() != nil && time.Now().Before(deadline); {
+		create("wide")
+		for deadline := time.Now().Add(5 * time.Minute); time.Now().Before(deadline); {
+			change := o.node(other[0]).View().Ring.Change()
+			if change == nil {
+				break
+			}
+			if _, exists := written[string(change.Phase)]; !exists {
+				create(string(change.Phase))
+			}
 			insert()
 		}
-		if written == 0 {
-			t.Error("no row was written during the change")
+		if written["wide"] < 2 || written[string(ring.Streaming)] < 2 {
+			t.Errorf("too few rows were written during the change: %v", written)
 		}
 		o.clean()
 		o.expectFindings(other[0])
@@ -60,8 +79,11 @@ func TestNewKeyspaceInASecondDatacenter(t *testing.T) {
 		for range 20 {
 			insert()
 		}
-		if rows := run(other[1], wire.LocalQuorum, "SELECT k FROM wide.t"); len(rows) != written {
-			t.Errorf("the second datacenter has %d of %d rows", len(rows), written)
+		for _, keyspace := range slices.Sorted(maps.Keys(written)) {
+			if rows := run(other[1], wire.LocalQuorum, "SELECT k FROM "+keyspace+".t"); len(rows) != written[keyspace] {
+				t.Errorf("the second datacenter has %d of %d rows of %s", len(rows), written[keyspace], keyspace)
+			}
 		}
+		t.Logf("rows by keyspace: %v", written)
 	})
 }
