@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backupwire"
+	"github.com/dunlindb/dunlin/internal/loginstatus"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -148,15 +149,7 @@ func fromThisMachine(r *http.Request) bool {
 
 // deny answers with why a caller is not let in.
 func deny(w http.ResponseWriter, r *http.Request, err error) {
-	status := http.StatusForbidden
-	switch {
-	case errors.Is(err, login.ErrMissing), errors.Is(err, login.ErrWrong):
-		status = http.StatusUnauthorized
-		login.Challenge(w.Header(), r)
-	case errors.As(err, new(*bounds.FullError)):
-		status = http.StatusTooManyRequests
-	}
-	fail(w, status, err.Error(), "")
+	fail(w, loginstatus.Prepare(w.Header(), r, err), err.Error(), "")
 }
 
 // audited is the answer to a request that may change something.

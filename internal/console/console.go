@@ -3,14 +3,13 @@ package console
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/loginstatus"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -118,15 +117,7 @@ func fail(w http.ResponseWriter, status int, detail string) {
 
 // failLogin responds with why a login was refused.
 func failLogin(w http.ResponseWriter, r *http.Request, err error) {
-	status := http.StatusForbidden
-	switch {
-	case errors.Is(err, login.ErrMissing), errors.Is(err, login.ErrWrong):
-		status = http.StatusUnauthorized
-		login.Challenge(w.Header(), r)
-	case errors.As(err, new(*bounds.FullError)):
-		status = http.StatusTooManyRequests
-	}
-	fail(w, status, err.Error())
+	fail(w, loginstatus.Prepare(w.Header(), r, err), err.Error())
 }
 
 func respond(w http.ResponseWriter, status int, mediaType string, body any) {

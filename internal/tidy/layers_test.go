@@ -32,7 +32,7 @@ var layerOf = map[string]int{
 	"internal/restorewrite": 5, "internal/restore": 6, "internal/export": 6,
 	"internal/datadir": 6,
 
-	"internal/traffic": 0, "internal/console": 6,
+	"internal/traffic": 0, "internal/loginstatus": 3, "internal/console": 6,
 
 	"internal/runs": 2,
 
