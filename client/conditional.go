@@ -24,6 +24,22 @@ type Condition struct {
 	Level string
 }
 
+// version returns Match without the quotes of an ETag, and without the white space around it, such
+// as the carriage return of a header's line. It is empty for NoneMatch.
+func (cond Condition) version() (string, error) {
+	version := strings.Trim(strings.TrimSpace(cond.Match), `"`)
+	invalid := func(r rune) bool { return r <= ' ' || r > '~' || r == '"' }
+	switch {
+	case cond.NoneMatch == (cond.Match != ""):
+		return "", errors.New("client: a Condition needs either Match or NoneMatch")
+	case cond.NoneMatch:
+		return "", nil
+	case version == "" || strings.ContainsFunc(version, invalid):
+		return "", fmt.Errorf("client: %q is not a version: give one ETag, without W/, or one event id, or *", cond.Match)
+	}
+	return version, nil
+}
+
 // Errors of conditional writes, for errors.Is. After any other error nothing was written.
 var (
 	// ErrConditionFailed says that the version was another. The error is also a *Problem with the current one.
@@ -59,7 +75,11 @@ func (c *Client) DeleteIf(ctx context.Context, bucket, key string, cond Conditio
 // client then makes such ids, by which nodes recognise a retry: the events are stored once. With
 // Match "*" it does not know the last id, so the node makes them, and the call is retried as PutIf is.
 func (c *Client) AppendIf(ctx context.Context, stream string, events []Event, cond Condition) (Appended, error) {
-	body, repeatable, err := c.encodeAfter(strings.Trim(cond.Match, `"`), events)
+	version, err := cond.version()
+	if err != nil {
+		return Appended{}, err
+	}
+	body, repeatable, err := c.encodeAfter(version, events)
 	if err != nil {
 		return Appended{}, err
 	}
@@ -121,15 +141,16 @@ func (c *Client) identifyAfter(previous event.ID, ev *Event) (event.ID, error) {
 
 // doIf sends a write with a condition. repeatable says that a node recognises it if it comes again.
 func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatable bool) (*answer, error) {
+	version, err := cond.version()
 	switch {
-	case cond.NoneMatch == (cond.Match != ""):
-		return nil, errors.New("client: a Condition needs either Match or NoneMatch")
+	case err != nil:
+		return nil, err
 	case cond.NoneMatch:
 		r.header["If-None-Match"] = "*"
-	case cond.Match == "*":
+	case version == "*":
 		r.header["If-Match"] = "*"
 	default:
-		r.header["If-Match"] = `"` + strings.Trim(cond.Match, `"`) + `"`
+		r.header["If-Match"] = `"` + version + `"`
 	}
 	r.query.Set("conditional", "1") // a node that would ignore the header refuses this
 	setLevel(r.query, "w", cond.Level)
@@ -140,10 +161,19 @@ func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatabl
 		return repeatable || !doubt
 	}
 	a, err := c.do(ctx, r)
-	if err != nil && doubt && !errors.Is(err, ErrConditionFailed) {
+	switch {
+	case err != nil && doubt && !errors.Is(err, ErrConditionFailed):
 		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
+	case lacksConditions(err):
+		return nil, fmt.Errorf("the node runs release 0.2, and conditional writes wait until all members are upgraded: %w", err)
 	}
 	return a, err
+}
+
+// lacksConditions recognises how a node of release 0.2 refuses the parameter "conditional".
+func lacksConditions(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && strings.HasPrefix(p.Detail, "conditional is no parameter")
 }
 
 // mayHaveApplied reports whether an attempt that has failed may have written all the same.

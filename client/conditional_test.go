@@ -108,3 +108,30 @@ func TestAppendIfMakesIDsAboveTheVersion(t *testing.T) {
 		}
 	}
 }
+
+// A version often comes from a shell, with the quotes and the line ending of its header.
+func TestSpellingsOfAVersion(t *testing.T) {
+	for match, want := range map[string]string{
+		"v1": `"v1"`, `"v1"`: `"v1"`, " \"v1\"\r\n": `"v1"`, "*\n": "*",
+		" ": "", `""`: "", `W/"v1"`: "", `"v1", "v2"`: "", "v1\nv2": "", "\ufeffv1": "",
+	} {
+		sent := ""
+		c := virtual(t, func(r *http.Request) (*http.Response, error) {
+			sent = r.Header.Get("If-Match")
+			return attemptOutcomes["ok"]()
+		})
+		err := c.DeleteIf(t.Context(), "b", "k", Condition{Match: match})
+		if sent != want || want == "" && verdictOf(err) != "not applied" {
+			t.Errorf("%q is sent as %q, want %q: %v", match, sent, want, err)
+		}
+	}
+}
+
+func TestAConditionAtAnOldNodeAsksForTheUpgrade(t *testing.T) {
+	const refusal = `{"type":"bad-input","field":"conditional","detail":"conditional is no parameter of this request; known are w"}`
+	c := virtual(t, func(*http.Request) (*http.Response, error) { return reply(400, refusal, problemJSON), nil })
+	err := c.DeleteIf(t.Context(), "b", "k", Condition{Match: "*"})
+	if !errors.As(err, new(*Problem)) || !strings.Contains(err.Error(), "upgraded") {
+		t.Errorf("the error is %v", err)
+	}
+}
