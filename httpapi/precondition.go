@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -61,10 +62,20 @@ func parsePrecondition(h http.Header) (precondition, error) {
 	for tag := range strings.SplitSeq(text, ",") {
 		tag = strings.TrimSpace(tag)
 		version := strings.Trim(tag, `"`)
-		if version == "" || version == anyVersion || tag != entityTag(version) {
-			return p, problem.BadInput(p.header, "is "+problem.Quoted(text)+`: use * or a version in double quotes, without W/`)
+		switch {
+		case tag == "": // a list may have empty elements (RFC 9110, 5.6.1)
+			continue
+		case strings.HasPrefix(tag, "W/"):
+			return p, problem.BadInput(p.header, "has a weak ETag, as from a proxy that compresses responses: remove the W/")
+		case version == "" || version == anyVersion:
+			return p, problem.BadInput(p.header, "must be * alone and without quotes, or versions in double quotes")
+		case tag != entityTag(version):
+			return p, problem.BadInput(p.header, "has a version that is not in double quotes: send "+problem.Quoted(version))
 		}
 		p.versions = append(p.versions, version)
+	}
+	if len(p.versions) == 0 {
+		return p, problem.BadInput(p.header, "is empty: use * or a version in double quotes")
 	}
 	return p, nil
 }
@@ -182,7 +193,11 @@ func (q *request) serialReadOptions() (coordinator.ReadOptions, error) {
 	case "local_serial":
 		opts.Level = quorum.LocalQuorum
 	default:
-		return q.readOptions()
+		plain, err := q.readOptions()
+		if unknown, ok := errors.AsType[*quorum.LevelError](err); ok {
+			unknown.Reason += "; this read also takes serial and local_serial"
+		}
+		return plain, err
 	}
 	if q.receipt {
 		return opts, problem.BadInput("receipt", "is not available for serial reads")

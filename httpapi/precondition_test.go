@@ -76,7 +76,7 @@ func TestConditionalValues(t *testing.T) {
 	first := store("a", ifAbsent)
 	wantFailure(f.do(put, "x", ifAbsent), first)
 	wantFailure(f.do(put, "x", "If-None-Match: "+first), first)
-	second := store("a", `If-Match: "other", `+first, "Content-Type: text/plain")
+	second := store("a", `If-Match: "other",, `+first+",", "Content-Type: text/plain")
 	third := store("a", "If-Match: "+second, "Content-Type: text/plain") // the same content is another version
 	wantFailure(f.do(put, "x", "If-Match: "+second), third)
 	wantFailure(f.do(del, "", "If-Match: "+first), third)
@@ -138,6 +138,7 @@ func TestConditionsAreNeverIgnored(t *testing.T) {
 		field         string
 	}{
 		{"PUT /v1/kv/b/k", "v", []string{"If-Match: "}, 400, "If-Match"},
+		{"PUT /v1/kv/b/k", "v", []string{"If-None-Match: ,"}, 400, "If-None-Match"},
 		{"PUT /v1/kv/b/k", "v", []string{"If-Match: unquoted"}, 400, "If-Match"},
 		{"PUT /v1/kv/b/k", "v", []string{`If-Match: W/"weak"`}, 400, "If-Match"},
 		{"PUT /v1/kv/b/k", "v", []string{`If-Match: "*"`}, 400, "If-Match"},
@@ -158,6 +159,7 @@ func TestConditionsAreNeverIgnored(t *testing.T) {
 		{"POST /v1/events", one, []string{linesType, ifAbsent}, 400, "If-None-Match"},
 		{"DELETE /v1/streams/s", "", []string{"If-Match: *"}, 400, "If-Match"},
 		{"DELETE /v1/streams/s/events/" + id, "", []string{"If-Match: *"}, 400, "If-Match"},
+		{"GET /v1/kv/b/k?r=seral", "", nil, 400, "r"},
 		{"GET /v1/keys?r=serial", "", nil, 400, "r"},
 		{"GET /v1/streams?r=serial", "", nil, 400, "r"},
 		{"GET /v1/kv/b/k?r=serial&receipt=1", "", nil, 400, "receipt"},

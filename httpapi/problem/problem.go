@@ -27,7 +27,7 @@ var kinds = map[string]string{
 	"no-tls":             "TLS is required",
 	"no-right":           "Permission denied",
 	"unknown-host":       "Unknown host name",
-	"not-implemented":    "Not implemented yet",
+	"not-implemented":    "The cluster does not support the request",
 	"overloaded":         "The node is overloaded",
 	"unavailable":        "Too few replicas are alive",
 	"timeout":            "Too few replicas responded in time",
