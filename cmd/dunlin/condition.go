@@ -18,6 +18,9 @@ const exitConditionFailed = 3
 const conditionHelp = `A condition needs a majority of the replicas. If it does not hold, nothing is written,
 and the exit code is 3.`
 
+// serialLevels are the levels of linearizable reads of one value or stream.
+var serialLevels = []string{"serial", "local_serial"}
+
 // conditionFlags are --if-match and --if-none-match.
 type conditionFlags struct {
 	match     string
@@ -30,6 +33,15 @@ func (f *conditionFlags) addMatch(cmd *cobra.Command, usage string) {
 
 func (f *conditionFlags) addNoneMatch(cmd *cobra.Command, usage string) {
 	cmd.Flags().BoolVar(&f.noneMatch, "if-none-match", false, usage)
+
+	// The header takes a *, so users give the flag one. It must not be taken for a value or a file.
+	checkArgs := cmd.Args
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if f.noneMatch && len(args) > 0 && args[len(args)-1] == "*" {
+			return errors.New("--if-none-match takes no value, so omit the * (a * to store can come from standard input)")
+		}
+		return checkArgs(cmd, args)
+	}
 }
 
 // condition returns nil for a plain write.

@@ -213,13 +213,14 @@ func asking[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) 
 	return cmd
 }
 
-// levelFlag adds --w or --r.
-func levelFlag(cmd *cobra.Command, name string, into *string) {
+// levelFlag adds --w or --r. extra are levels that only this command takes.
+func levelFlag(cmd *cobra.Command, name string, into *string, extra ...string) {
 	what := map[string]string{"w": "write consistency `LEVEL`", "r": "read consistency `LEVEL`"}[name]
 	levels := []string{"one", "two", "three", "quorum", "all", "local_one", "local_quorum", "each_quorum"}
 	if name == "w" {
 		levels = append([]string{"any"}, levels...)
 	}
+	levels = append(levels, extra...)
 	cmd.Flags().StringVar(into, name, "quorum", what+": "+strings.Join(levels, ", ")+" or a number")
 	// The only error is a flag that does not exist, and it was just added.
 	_ = cmd.RegisterFlagCompletionFunc(name, cobra.FixedCompletions(levels, cobra.ShellCompDirectiveNoFileComp))

@@ -77,7 +77,7 @@ new events, use "dunlin event tail".`,
 	}
 	nodes.add(cmd)
 	output.add(cmd, "ndjson", "table")
-	levelFlag(cmd, "r", &o.Level)
+	levelFlag(cmd, "r", &o.Level, serialLevels...)
 	times.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&prefix, "prefix", "", "read all streams whose names start with `PREFIX`")

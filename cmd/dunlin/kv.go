@@ -109,7 +109,7 @@ func newKVGet() *cobra.Command {
 	}
 	nodes.add(cmd)
 	output.add(cmd, "raw", "json")
-	levelFlag(cmd, "r", &level)
+	levelFlag(cmd, "r", &level, serialLevels...)
 	return cmd
 }
 

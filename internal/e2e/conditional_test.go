@@ -123,6 +123,7 @@ func checkConditionalCommands(t *testing.T, n *node) {
 	first := run(0, "kv", "put", "b", "k", "1", "--if-none-match")
 	run(3, "kv", "put", "b", "k", "x", "--if-none-match")
 	run(2, "kv", "put", "b", "k", "x", "--if-match", "")
+	run(2, "kv", "put", "b", "other", "--if-none-match", "*")
 	second := run(0, "kv", "put", "b", "k", "2", "--if-match", first)
 	run(3, "kv", "delete", "b", "k", "--if-match", first)
 	if got := run(0, "kv", "get", "b", "k", "--r", "serial"); got != "2" {
