@@ -56,14 +56,24 @@ type logFile struct {
 	number uint32 // chunks with a lower one are left from an earlier use of the file
 }
 
+// hasHole reports whether something after the first invalid chunk proves that it was synced. A valid
+// chunk alone does not: it may have overtaken the other on the way to the disk.
+//
+// Pebble's synced offsets leave out whatever fills a block, so they may never reach the hole. But they
+// change only when a sync ends. The first change after the hole may be of a sync that began before the
+// hole was written. The sync of the second began after that one had ended, and so has covered the hole.
 func (l logFile) hasHole() bool {
 	end := l.readableEnd()
 	if end >= len(l.data) || l.closesAt(end) {
 		return false
 	}
+	offsets := map[uint64]bool{}
 	for at := end + 1; at < len(l.data); at++ {
-		// A chunk with a synced offset below the hole may have overtaken it on the way to the disk.
-		if size, synced := l.chunkAt(at); size > 0 && synced > uint64(end) || l.closesAt(at) {
+		size, synced := l.chunkAt(at)
+		if size > 0 {
+			offsets[synced] = true
+		}
+		if synced > uint64(end) || len(offsets) > 2 || l.closesAt(at) {
 			return true
 		}
 	}
