@@ -269,7 +269,7 @@ const (
 	keyStore  = "storage/store"
 	keyBoot   = "storage/boot"
 
-	keyRowStore = "\x00\x00\x00\x00" + keyStore // below all tables, whose ids begin at 1
+	keyRowStore = "\x00\x00\x00\x00" + keyStore // below all tables, whose ids begin at 1; Cut relies on it being the last key there
 )
 
 func (e *Engine) checkFormat() error {
@@ -295,7 +295,7 @@ func (e *Engine) begin() error {
 	}
 	for number := range e.cfg.committers() {
 		syncs, err := e.syncCount(number)
-		if err != nil {
+		if err != nil && !errors.Is(err, ErrCorrupt) { // openWitness has recorded that, and the count begins again
 			return err
 		}
 		e.committers = append(e.committers, newCommitter(e, number, syncs))

@@ -93,6 +93,11 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {
 		return nil, err
 	}
+	if !s.LostRows {
+		if s.LostRows, err = e.lacksSyncedBatch(); err != nil {
+			return nil, err
+		}
+	}
 	if s.LostHints, err = newestLogHasHole(filepath.Join(dir, hintsDir)); err != nil {
 		return nil, err
 	}

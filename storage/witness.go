@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -19,7 +20,8 @@ const (
 	witnessInterval = time.Second
 
 	// syncCountPrefix, with a committer's number, is the row store's key of that committer's count.
-	syncCountPrefix = "\x00\x00\x00\x00synced/"
+	// It sorts before keyRowStore, where no Cut reaches.
+	syncCountPrefix = "\x00\x00\x00\x00storage/counted/"
 	// keyLostWrites is in the meta store from the start that finds a loss until HandleLostWrites.
 	keyLostWrites = "storage/lost-writes"
 )
@@ -44,13 +46,9 @@ func syncCountKey(committer int) []byte {
 	return binary.BigEndian.AppendUint16([]byte(syncCountPrefix), uint16(committer))
 }
 
-// syncCount is how many batches with Batch.Sync the row store has of a committer. A count that is
-// damaged is 0: it cannot vouch for them.
+// syncCount is how many batches with Batch.Sync the row store has of a committer. It is 0 with an error.
 func (e *Engine) syncCount(committer int) (uint64, error) {
 	value, _, err := get(e.rows, syncCountKey(committer))
-	if errors.Is(err, ErrCorrupt) {
-		return 0, nil
-	}
 	count, _ := binary.Uvarint(value)
 	return count, err
 }
@@ -66,11 +64,12 @@ func (e *Engine) openWitness() (err error) {
 	if err != nil {
 		return err
 	}
-	lost, err := e.isBehind(slots)
-	if err != nil {
+	behind, err := e.isBehind(slots)
+	unreadable := errors.Is(err, ErrCorrupt) // such a count cannot vouch for the log
+	if err != nil && !unreadable {
 		return err
 	}
-	if lost {
+	if behind || unreadable {
 		e.metrics.corruption.Inc()
 		e.env.Logger.Error("storage: the log of the row store has lost synced writes; anti-entropy restores those that another replica has. Check the disk")
 		if err := e.facts.Set(keyLostWrites, []byte{1}); err != nil {
@@ -81,6 +80,20 @@ func (e *Engine) openWitness() (err error) {
 		}
 	}
 	return errors.Join(w.file.SyncData(), syncDir(w.fs, dir))
+}
+
+// lacksSyncedBatch is the check of openWitness for an engine of a Workspace. It changes nothing, and
+// takes a count in a damaged block for no proof.
+func (e *Engine) lacksSyncedBatch() (bool, error) {
+	slots, err := os.ReadFile(filepath.Join(e.cfg.Dir, metaDir, witnessFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return false, err
+	}
+	behind, err := e.isBehind(slots)
+	if errors.Is(err, ErrCorrupt) {
+		return false, nil
+	}
+	return behind, err
 }
 
 // isBehind reports whether the row store lacks a batch that the file has counted. A slot that is
