@@ -48,6 +48,22 @@ func (e *exam) checkDamage() {
 	}
 }
 
+// checkVoting leaves a member with ranges in quarantine to checkDamage.
+func (e *exam) checkVoting() {
+	for _, m := range e.reporting() {
+		r := m.Report.Repair
+		if len(r.Nonvoting) == 0 || len(r.Quarantined) > 0 {
+			continue
+		}
+		e.add(client.Finding{
+			Check: "nonvoting", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
+			Summary: fmt.Sprintf("Node %s takes no part in conditional writes in %s", m.name(), count(len(r.Nonvoting), "range")),
+			Detail:  "It has lost data to a damaged block or log: check its disk. It votes again once all other replicas are up and have verified those ranges.",
+			Fixes:   append(startAll(e.where(e.down)), e.at(m, "Compare the replicas now", "dunlin repair now")),
+		})
+	}
+}
+
 // checkHints finds old hints for members that are up. Those for the others are to be expected.
 func (e *exam) checkHints() {
 	for _, holder := range e.reporting() {

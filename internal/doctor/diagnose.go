@@ -48,6 +48,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkClocks()
 	e.checkReadiness()
 	e.checkDamage()
+	e.checkVoting()
 	e.checkCertificates()
 	e.checkChange()
 	e.checkHints()
