@@ -92,8 +92,9 @@ type Env struct {
 	Alive func(ring.NodeID) bool
 	// Pace is which part of Config.UrgentBytes clients allow, up to 1; nil: all.
 	Pace func() float64
-	// Abstains reports whether this replica may have forgotten a Paxos vote in a range; nil: never.
-	Abstains func(id token.RangeID) bool
+	// Abstains reports whether this replica may have forgotten a Paxos vote in a range, and after when
+	// a comparison must begin to bring it back; nil: never.
+	Abstains func(id token.RangeID) (after time.Time, abstains bool)
 	// OnCorrupt hears of a range of which something cannot be read; nil: nobody does.
 	OnCorrupt  func(id token.RangeID, err error)
 	Logger     *slog.Logger

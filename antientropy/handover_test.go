@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -29,14 +30,22 @@ type move struct {
 	source, stays, gains *node
 }
 
-func newMove(t *testing.T) *move {
-	c := newCluster(t, 4, nil)
-	v := kit.Cluster(t, kit.Members(3), 3, kit.Rows).Announce(ring.Plan{Join: []ring.Member{kit.Member(4)}}).Advance().View()
+// newClusterOf has an empty node for each member of a catalog.
+func newClusterOf(t *testing.T, catalog kit.Catalog) *cluster {
+	c := newCluster(t, len(catalog.Layout.Members), nil)
+	c.catalog = catalog
+	v := catalog.View()
 	for _, n := range c.nodes {
 		n.close(t)
 		n.view, n.fs = v, vfs.NewMem()
 		c.open(t, n)
 	}
+	return c
+}
+
+func newMove(t *testing.T) *move {
+	c := newClusterOf(t, kit.Cluster(t, kit.Members(3), 3, kit.Rows).Announce(ring.Plan{Join: []ring.Member{kit.Member(4)}}).Advance())
+	v := c.nodes[0].view
 	nodeOf := func(member uint16) *node {
 		return c.nodes[slices.IndexFunc(c.nodes, func(n *node) bool { return n.id == v.Ring.Member(member).ID })]
 	}
@@ -53,6 +62,15 @@ func newMove(t *testing.T) *move {
 			cluster: c, partition: partition, id: x.Range, key: cas.Key(kit.Rows.ID, tok, []byte(partition)),
 			source: nodeOf(x.Lost[0]), stays: nodeOf(x.Rest[0]), gains: nodeOf(x.Gained[0]),
 		}
+	}
+}
+
+func (m *move) cutOff(n *node) {
+	m.intercept = func(from, to int, _ string, _ []byte) error {
+		if from == n.number || to == n.number {
+			return refusal(reasonFailed, "it is cut off")
+		}
+		return nil
 	}
 }
 
@@ -106,12 +124,7 @@ func handOver(t *testing.T, lose func(m *move, t *testing.T, vote []byte)) {
 	vote := record.AppendEntry(nil, m.key, cas.Promise(hlc.FromTime(time.Now())))
 	m.stays.apply(t, vote)
 	lose(m, t, vote)
-	m.intercept = func(from, to int, _ string, _ []byte) error {
-		if from == m.stays.number || to == m.stays.number {
-			return refusal(reasonFailed, "it is cut off")
-		}
-		return nil
-	}
+	m.cutOff(m.stays)
 	complete := func() bool { return !m.gains.verified(m.id, m.source.number).IsZero() }
 	resume := func() {
 		verified := func(id token.RangeID, after time.Time) bool {
@@ -156,4 +169,53 @@ func handOver(t *testing.T, lose func(m *move, t *testing.T, vote []byte)) {
 	if state, err := m.gains.engine.Get(m.key); state == nil {
 		t.Errorf("the range is complete without the vote: %v", err)
 	}
+}
+
+// Two keyspaces move in opposite directions between two nodes, neither of which votes.
+func TestNonvotingNodesSwapARange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		members := kit.Members(2)
+		members[1].Datacenter = "west"
+		moves := func(from, to ring.Member) ring.Placement {
+			p := schema.Builtin(1, from.Datacenter).Keyspaces[0].Replication
+			p.Next = &schema.Builtin(1, to.Datacenter).Keyspaces[0].Replication
+			return p
+		}
+		other := kit.Days
+		other.Keyspace = "other"
+		catalog := kit.Cluster(t, members, 1, kit.Rows).Announce(ring.Plan{})
+		catalog.Schema.Keyspaces[0].Replication = moves(members[0], members[1])
+		catalog.Schema.Keyspaces = append(catalog.Schema.Keyspaces, schema.Keyspace{Name: other.Keyspace, Replication: moves(members[1], members[0])})
+		catalog.Schema.Tables = append(catalog.Schema.Tables, &other.Table)
+		c := newClusterOf(t, catalog.Advance())
+
+		tok := token.Of([]byte("p"))
+		for _, n := range c.nodes {
+			m := &move{cluster: c, source: n}
+			m.loseLog(t, record.AppendEntry(nil, cas.Key(kit.Rows.ID, tok, []byte("p")), cas.Promise(hlc.FromTime(time.Now()))))
+		}
+		c.until(t, 2*time.Minute, func() bool {
+			return !slices.ContainsFunc(c.nodes, func(n *node) bool { return !n.ae.VerifiedByAll(n.view, tok.Range(), time.Time{}) })
+		})
+	})
+}
+
+// A change that has flipped cannot be aborted. It must end without the replica that the operator has given up.
+func TestNonvotingSourceDoesNotWaitForAGivenUpReplica(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := newMove(t)
+		flipped := m.catalog.Advance()
+		v := flipped.WithLayout(flipped.Layout.GiveUp(m.stays.id)).View()
+		for _, n := range m.nodes {
+			n.close(t)
+			n.view = v
+			m.open(t, n)
+		}
+		m.loseLog(t, record.AppendEntry(nil, m.key, cas.Promise(hlc.FromTime(time.Now()))))
+		m.cutOff(m.stays)
+		m.until(t, 2*time.Minute, func() bool { return !m.gains.verified(m.id, m.source.number).IsZero() })
+		if m.source.ae.VerifiedByAll(v, m.id, time.Time{}) {
+			t.Error("the source may vote, though a replica that may come back has not verified the range")
+		}
+	})
 }

@@ -20,22 +20,28 @@ func (a *AntiEntropy) VerifiedBy(v *schema.View, placement string, id token.Rang
 
 // VerifiedByAll reports whether a range was verified with all its other replicas, in every
 // placement that has it on this node, by comparisons that began after a time. It waits for
-// members that are down, but not for those that the cluster has given up, nor for the one that takes
+// members that are down, but not for those that are declared dead, nor for the one that takes
 // the range over from this node: it gets the range only afterwards, and no quorum has the two alone.
 func (a *AntiEntropy) VerifiedByAll(v *schema.View, id token.RangeID, after time.Time) bool {
+	waitsFor := func(peer *ring.Member) bool { return peer.State != ring.Dead }
 	for placement := range v.Ring.Placements() {
-		name, t := overlap.Name(v, placement), overlap.Range{Placement: placement, ID: id}
-		if name == "" || !overlap.Holds(v, t, a.env.Self) {
+		t := overlap.Range{Placement: placement, ID: id}
+		if v.HasTables(placement) && overlap.Holds(v, t, a.env.Self) && !a.verifiedIn(v, t, after, waitsFor) {
+			return false
+		}
+	}
+	return true
+}
+
+// verifiedIn is VerifiedByAll for one placement, and for the replicas that waitsFor chooses.
+func (a *AntiEntropy) verifiedIn(v *schema.View, t overlap.Range, after time.Time, waitsFor func(*ring.Member) bool) bool {
+	for _, i := range v.Ring.Writers(t.Placement, t.ID) {
+		peer := v.Ring.Member(i)
+		if peer.ID == a.env.Self || a.handsOver(v, t, peer.ID) || !waitsFor(peer) {
 			continue
 		}
-		for _, i := range v.Ring.Writers(placement, id) {
-			peer := v.Ring.Member(i)
-			if peer.ID == a.env.Self || a.handsOver(v, t, peer.ID) || peer.State == ring.Dead {
-				continue
-			}
-			if began, ok := a.ledger.Verified(v, name, id, peer.ID); !ok || !began.After(after) {
-				return false
-			}
+		if began, ok := a.ledger.Verified(v, overlap.Name(v, t.Placement), t.ID, peer.ID); !ok || !began.After(after) {
+			return false
 		}
 	}
 	return true
@@ -50,8 +56,16 @@ func (a *AntiEntropy) handsOver(v *schema.View, t overlap.Range, peer ring.NodeI
 
 // withholds reports whether a peer must not verify a range with this node yet. The peer would take its
 // place in quorums, and vote without what this node has forgotten.
+//
+// It waits only for the range's present replicas in this placement, which withhold nothing from each
+// other. Waiting until this node votes again could wait for the peer, in another placement. Nor does it
+// wait for a member that the change has given up: that is after the flip, so the peer has been complete.
 func (a *AntiEntropy) withholds(v *schema.View, t overlap.Range, peer ring.NodeID) bool {
-	return a.env.Abstains != nil && a.env.Abstains(t.ID) && a.handsOver(v, t, peer)
+	if a.env.Abstains == nil {
+		return false
+	}
+	after, abstains := a.env.Abstains(t.ID)
+	return abstains && a.handsOver(v, t, peer) && !a.verifiedIn(v, t, after, v.Ring.Change().WaitsFor)
 }
 
 // Purge exchanges with all members how far deletions and expired data may be dropped. It

@@ -114,7 +114,7 @@ func (n *Node) repairReport() doctor.Repair {
 		}
 	}
 	for id := range token.RangeID(token.Ranges) {
-		if n.replica.Abstains(id) {
+		if _, abstains := n.replica.Abstains(id); abstains {
 			r.Nonvoting = append(r.Nonvoting, int(id))
 		}
 	}

@@ -55,7 +55,7 @@ type Env struct {
 	// Held counts the hints that this node has to hand over before it leaves.
 	Held func() int64
 	// Abstains reports whether this replica may have forgotten a Paxos vote in a range; nil: never.
-	Abstains func(id token.RangeID) bool
+	Abstains func(id token.RangeID) (after time.Time, abstains bool)
 
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
@@ -150,7 +150,8 @@ type State struct {
 	// Quarantined counts ranges that come to it or from it and are in quarantine here:
 	// nobody is complete by them.
 	Quarantined int `json:"quarantined,omitempty"`
-	// Nonvoting counts the ranges that it loses, and does not hand over until it may vote in them again.
+	// Nonvoting counts the ranges that it loses and does not vote in. It hands them over once their other
+	// replicas have verified them.
 	Nonvoting int `json:"nonvoting,omitempty"`
 }
 
@@ -185,7 +186,10 @@ func (d *Driver) damaged(v *schema.View) (quarantined, nonvoting int) {
 		if d.env.Replica.InQuarantine(x.Range) && (slices.Contains(x.Gained, me) || slices.Contains(x.Outgoing(), me)) {
 			quarantined++
 		}
-		if d.env.Abstains != nil && d.env.Abstains(x.Range) && slices.Contains(x.Lost, me) {
+		if d.env.Abstains == nil || !slices.Contains(x.Lost, me) {
+			continue
+		}
+		if _, abstains := d.env.Abstains(x.Range); abstains {
 			nonvoting++
 		}
 	}

@@ -57,7 +57,11 @@ func (r *Replica) abstainEverywhere() error {
 }
 
 // Abstains reports whether this replica may have forgotten a vote in a range, and so casts none.
-func (r *Replica) Abstains(id token.RangeID) bool { return r.abstentions.has(id) }
+// Only comparisons that begin after the returned time are sure to bring the vote back.
+func (r *Replica) Abstains(id token.RangeID) (after time.Time, abstains bool) {
+	dropped, abstains := (*r.abstentions.since.Load())[id]
+	return dropped.Add(cas.AttemptMax), abstains
+}
 
 // changeAbstentions changes a copy of the set, persists it if its ranges differ, and publishes it.
 func (r *Replica) changeAbstentions(change func(since map[token.RangeID]time.Time)) error {

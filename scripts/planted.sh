@@ -619,7 +619,7 @@ plant 'paxos handover: source and new replica wait for each other' antientropy/l
 
 package=./internal/sim scenario=TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt
 plant 'paxos sim: a damaged range does not wait for replicas that are down' antientropy/ledger.go '' \
-  's/peer.State == ring.Dead {/!a.env.Alive(peer.ID) {/'
+  's/return peer.State != ring.Dead }/return a.env.Alive(peer.ID) }/'
 
 scenario=TestPaxosStateMovesWithItsRange
 plant 'paxos sim: the state does not move' antientropy/overlap/overlap.go '' \
