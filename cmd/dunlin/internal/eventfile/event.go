@@ -104,7 +104,7 @@ func (s *Source) identify(ev *event.Event, text []byte) error {
 	switch {
 	case ev.HasID || ev.HasKey:
 		return s.claimID(ev)
-	case s.o.NewID == nil:
+	case s.o.Key == "" && s.o.NewID == nil:
 		return nil
 	case s.o.Key == "" && ev.HasTime:
 		ev.ID = s.o.NewID(ev.Time)

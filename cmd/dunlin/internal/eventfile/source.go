@@ -44,7 +44,7 @@ type Options struct {
 	Key      string            // how ids are made: empty, "line", or the field of data that is the key
 	Encoding encoding.Encoding // nil: as is evident
 	Times    timeparse.Parser
-	NewID    func(time.Time) event.ID // nil: events without id and key stay so
+	NewID    func(time.Time) event.ID // nil: without Key, events that have no id or key get none
 }
 
 // Counts tell of records that were passed on, but not quite as the user may expect.

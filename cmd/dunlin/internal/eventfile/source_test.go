@@ -283,3 +283,15 @@ func TestBrokenJSONIsShown(t *testing.T) {
 		}
 	}
 }
+
+// TestKeyNeedsNoNewID: ids from lines are the same in every load, so nothing has to generate any.
+func TestKeyNeedsNoNewID(t *testing.T) {
+	const line = `{"time":"2026-03-14T06:00:00Z","data":1}`
+	s, err := New(strings.NewReader(line), Options{Format: NDJSON, Stream: "s", Key: "line"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := drain(t, s); len(got.events) != 1 || !got.events[0].HasID {
+		t.Errorf("events %+v, refused %v, error %v", got.events, got.refused, got.err)
+	}
+}
