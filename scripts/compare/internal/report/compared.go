@@ -49,7 +49,7 @@ type column struct {
 }
 
 var columns = []column{
-	{"events or requests a second", "throughput.svg", "a second", func(r Result) float64 { return r.PerSecond }},
+	{"events or requests a second", "throughput.svg", "per second", func(r Result) float64 { return r.PerSecond }},
 	{"CPU of all nodes for each, µs", "cpu.svg", "CPU each, µs", func(r Result) float64 { return r.CPU }},
 	{"p50, ms", "", "", func(r Result) float64 { return r.P50 }},
 	{"p99, ms", "p99.svg", "p99, ms", func(r Result) float64 { return r.P99 }},
