@@ -356,6 +356,8 @@ func TestNoSumsBelowTheirFeatureLevel(t *testing.T) {
 		defer s.stop()
 		a.apply(t, s.row())
 		s.expectRepair()
+		c.mu.Lock() // the nodes still run
+		defer c.mu.Unlock()
 		if calls := c.calls[message.Tallies]; calls > 0 {
 			t.Errorf("%d requests for sums", calls)
 		}
