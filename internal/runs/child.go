@@ -190,6 +190,8 @@ func (it *Iter) seekRows(c *child, key []byte) (found bool, err error) {
 		return c.arrived(c.iter.SeekPrefixGE(b.lower))
 	case it.reverse:
 		return c.arrived(c.iter.SeekLT(b.lower))
+	case len(b.lower) == 0: // no key is empty, and under the race detector Pebble panics on a seek for one
+		b.lower = append(b.lower, 0)
 	}
 	return c.arrived(c.iter.SeekGE(b.lower))
 }

@@ -164,7 +164,7 @@ func TestReuseAllocatesNothing(t *testing.T) {
 	var w Writer
 	var p Pack
 	var b []byte
-	allocations := testing.AllocsPerRun(10, func() {
+	pack := func() {
 		for _, r := range rows {
 			if err := w.Add(r.key, r.value); err != nil {
 				t.Fatal(err)
@@ -174,8 +174,12 @@ func TestReuseAllocatesNothing(t *testing.T) {
 		if err := readAll(&p, b); err != nil {
 			t.Fatal(err)
 		}
-	})
-	if allocations > 1 { // the race detector empties pools at random
+	}
+	allocations := math.Inf(1)
+	for range 30 { // the race detector empties pools at random
+		allocations = min(allocations, testing.AllocsPerRun(1, pack))
+	}
+	if allocations > 0 {
 		t.Errorf("%v allocations for a pack", allocations)
 	}
 }
