@@ -254,7 +254,8 @@ func (w *workload) noteWritten(o *Op) {
 }
 
 // finalPatience is how long a final read is tried again; the cluster is whole
-// by then.
+// by then. Once one has failed so long, the run has failed, and the others get one attempt:
+// there are thousands.
 const finalPatience = time.Minute
 
 // finish reads everything at all replicas, through every node (streams through
@@ -273,29 +274,35 @@ func (w *workload) finish(ctx context.Context, number int, c *client) {
 			keys = append(keys, graveKey(i))
 		}
 	}
+	patience := finalPatience
+	read := func(o Op) {
+		if !w.finalRead(ctx, c, o, patience) {
+			patience = 0
+		}
+	}
 	nodes := w.cluster.present()
 	for _, key := range keys {
 		for _, node := range nodes {
-			w.finalRead(ctx, c, Op{Client: number, Node: node, Kind: Get, Key: key, Level: "all", Final: true})
+			read(Op{Client: number, Node: node, Kind: Get, Key: key, Level: "all", Final: true})
 		}
 	}
 	for i, stream := range w.streams() {
 		for k := range min(2, len(nodes)) {
-			w.finalRead(ctx, c, Op{Client: number, Node: nodes[(i+k)%len(nodes)], Kind: List, Key: stream, Level: "all", Final: true})
+			read(Op{Client: number, Node: nodes[(i+k)%len(nodes)], Kind: List, Key: stream, Level: "all", Final: true})
 		}
 	}
 }
 
-func (w *workload) finalRead(ctx context.Context, c *client, o Op) {
+func (w *workload) finalRead(ctx context.Context, c *client, o Op, patience time.Duration) (answered bool) {
 	for began := time.Now(); ; time.Sleep(time.Second) {
 		attempt := o
 		w.perform(ctx, c, &attempt)
 		if attempt.Result == OK || attempt.Problem != "" {
-			return
+			return true
 		}
-		if time.Since(began) > finalPatience {
+		if time.Since(began) >= patience {
 			w.cluster.problem("after healing, still unanswered: %v: %s", attempt, attempt.Detail)
-			return
+			return false
 		}
 	}
 }
