@@ -107,7 +107,9 @@ browserTest("streams are found by prefix, and paged", async (page) => {
   await underLoad(() => see(page.getByRole("listitem").filter({ hasText: "harbour/cranes" }), "events/s"));
   await screenshot(page, "streams");
   await page.getByLabel("Find by prefix").pressSequentially("sensors/");
-  await see(page, "sensors/buoy-34");
+  // The search begins after a pause, and turns back to the first page. Until then, "Hottest" may show any stream.
+  await page.waitForURL((url) => decodeURIComponent(url.hash).includes("prefix=sensors/"));
+  await see(page.getByRole("table"), "sensors/buoy-34");
   await button(page, "Next").click();
   await see(page, "15 streams");
   await button(page, "Previous").click();
