@@ -145,10 +145,13 @@ func TestRollingUpgrade(t *testing.T) {
 	}
 	refused(nodes[4], "it runs an older release of Dunlin than the cluster")
 	u.run(nodes[4], binary)
+	await(t, readyDeadline, "the feature level that raises the directory format", func() bool {
+		return metric(nodes[1], "dunlin_catalog_feature_level") >= 4
+	})
 	stop()
 	u.checkAll(connect(t, 9, nodes...))
 	nodes[1].kill()
-	refused(nodes[1], "start a newer version") // the old binary's own words
+	refused(nodes[1], "run the newer binary again") // the old binary's own words
 }
 
 // checkAll wants every event by HTTP, and by CQL.
