@@ -27,8 +27,9 @@ type Batch struct {
 	heads   []entry       // writes to heads, for the head cache; no value if the key is replaced
 	removed []Span        // by DeleteRange
 
-	store   *Engine       // that Insert writes to
-	inserts *pebble.Batch // what Insert has not applied yet; nil: nothing
+	store    *Engine       // that Insert writes to
+	inserts  *pebble.Batch // what Insert has not applied yet; nil: nothing
+	inserted int           // bytes of all keys that Insert was given
 
 	reads map[string]batchRead // by Get
 	sync  bool                 // whatever the durability
@@ -38,6 +39,10 @@ func (e *Engine) newBatch() *Batch {
 	b := e.rows.NewBatch()
 	return &Batch{b: b, keys: e.runs.Batch(b), windows: e.windows, store: e, failed: e.stopped()}
 }
+
+// staged is about how many bytes the batch adds to the log. Inserted keys count although they are not
+// held: the disk guard is asked only between batches.
+func (b *Batch) staged() int { return b.b.Len() + b.size + b.inserted }
 
 // entry is a fragment of a row.
 type entry struct{ key, value []byte }

@@ -222,7 +222,7 @@ func (c *committer) commitAll() {
 			it.Stage(batch)
 		}
 		// Batch.Get does not see removals, so the next item gets a batch of its own.
-		if batch.b.Len()+batch.size >= batchBytesMax || len(batch.removed) > 0 {
+		if batch.staged() >= batchBytesMax || len(batch.removed) > 0 {
 			c.commit(batch, i+1)
 			batch = c.newBatch()
 		}

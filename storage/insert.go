@@ -16,6 +16,7 @@ func (b *Batch) Insert(key []byte) {
 		b.inserts = b.store.rows.NewBatch()
 	}
 	b.keep(b.inserts.Set(key, nil, nil))
+	b.inserted += len(key)
 	if b.inserts.Len() >= insertBytesMax {
 		b.applyInserts()
 	}

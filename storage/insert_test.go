@@ -2,7 +2,9 @@ package storage
 
 import (
 	"encoding/binary"
+	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -18,6 +20,17 @@ type uncounted struct {
 func (s *uncounted) Bytes() int     { return 1 }
 func (s *uncounted) Stage(b *Batch) { s.stage(b) }
 func (s *uncounted) Done(err error) { s.done <- err }
+
+// submit queues the item several times for one round of the first committer.
+func (s *uncounted) submit(t *testing.T, e *Engine, times int) {
+	t.Helper()
+	succeed(t, e.Between(t.Context(), 0, func() (err error) {
+		for i := 0; i < times && err == nil; i++ {
+			err = e.Submit(0, s)
+		}
+		return err
+	}))
+}
 
 // held is the bytes that a committer has in batches, with the one at hand.
 func held(c *committer, b *Batch) int {
@@ -48,17 +61,9 @@ func TestInsertedKeysAreNotHeld(t *testing.T) {
 		}
 		b.Set(prefix, []byte{1})
 	}}
-	err := e.Between(t.Context(), 0, func() (err error) { // so that they share a round
-		for i := 0; i < items && err == nil; i++ {
-			err = e.Submit(0, item)
-		}
-		return err
-	})
-	for i := 0; i < items && err == nil; i++ {
-		err = <-item.done
-	}
-	if err != nil {
-		t.Fatal(err)
+	item.submit(t, e, items)
+	for range items {
+		succeed(t, <-item.done)
 	}
 	if peak > batchBytesMax {
 		t.Errorf("the committer has held %d bytes for a queue of %d", peak, items)
@@ -82,4 +87,37 @@ func TestInsertedKeysAreNotHeld(t *testing.T) {
 	if want := items*keysEach + 1; found != want {
 		t.Errorf("%d of %d keys are there after a crash", found, want)
 	}
+}
+
+// TestInsertedKeysStopAtAFullDisk: the disk is checked once for each batch, so they must end batches as rows do.
+func TestInsertedKeysStopAtAFullDisk(t *testing.T) {
+	const keyBytes = 1000
+	const items = 2 * diskCheckBytes / batchBytesMax
+	synctest.Test(t, func(t *testing.T) {
+		fs := &faultyFS{FS: vfs.NewMem()}
+		fs.free.Store(gib)
+		e := mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		prefix := record.AppendSpacePrefix(make([]byte, 0, keyBytes), 1, 4)
+		var inserted uint32
+		item := &uncounted{done: make(chan error, items), stage: func(b *Batch) {
+			fs.free.Store(defaultReserve - 1)
+			for range batchBytesMax / keyBytes {
+				inserted++
+				b.Insert(binary.BigEndian.AppendUint32(prefix, inserted)[:keyBytes])
+			}
+			b.Set(prefix, []byte{1})
+		}}
+		item.submit(t, e, items)
+		var last error
+		for range items {
+			last = <-item.done
+		}
+		if !errors.As(last, new(*DiskFullError)) {
+			t.Errorf("the last item: %v", last)
+		}
+		if bytes := inserted * keyBytes; bytes > diskCheckBytes+2*batchBytesMax {
+			t.Errorf("%d MiB were written to a full disk", bytes/mib)
+		}
+	})
 }
