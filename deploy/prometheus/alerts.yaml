@@ -191,6 +191,19 @@ groups:
           description: "{{ $labels.instance }} has damaged data in {{ $value }} of its ranges."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrangesquarantined
 
+      # A damaged log puts no range in quarantine, and a repaired range may still wait for a replica that is down.
+      - alert: DunlinRangesNotVoting
+        expr: |
+          (dunlin_replica_nonvoting_ranges > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: A replica takes no part in conditional writes after damage.
+          description: "{{ $labels.instance }} does not vote in {{ $value }} of the 1024 ranges."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrangesnotvoting
+
       # Not increase(): lost data does not come back with time, so the alert stays until the node restarts.
       - alert: DunlinDataLost
         expr: |

@@ -298,6 +298,26 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrangesquarantined
       - {alertname: DunlinRangesQuarantined, eval_time: 26m}
 
+  # Cluster b votes again just in time.
+  - name: DunlinRangesNotVoting
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_replica_nonvoting_ranges{namespace="a",instance="n1"}', values: 0x4 1024x9 3x9 0x9}
+      - {series: 'dunlin_replica_nonvoting_ranges{namespace="b",instance="n1"}', values: 0x4 1024x14 0x14}
+    alert_rule_test:
+      - {alertname: DunlinRangesNotVoting, eval_time: 19m}
+      - alertname: DunlinRangesNotVoting
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A replica takes no part in conditional writes after damage.
+              description: "n1 does not vote in 3 of the 1024 ranges."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrangesnotvoting
+      - {alertname: DunlinRangesNotVoting, eval_time: 26m}
+
   - name: DunlinDataLost
     interval: 1m
     input_series:
