@@ -12,6 +12,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/cas"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/storage"
@@ -67,6 +68,17 @@ func damageLog(t *testing.T, fs vfs.FS, within []byte) {
 	}
 }
 
+// expectAbstentionAfterLoss stops a replica and damages a promise in its log. The next start must not
+// vote for a lower ballot.
+func expectAbstentionAfterLoss(t *testing.T, f *fixture, fs vfs.FS, promised hlc.Timestamp) {
+	t.Helper()
+	f.stop(t)
+	damageLog(t, fs, cas.Promise(promised))
+	f = newFixture(t, fs, 2, nil)
+	defer f.stop(t)
+	f.expectNoVote(t, promised-5, wire.Quarantined)
+}
+
 // Recovery takes damage to the last record of a log for a torn write.
 func TestDamagedLogAbstainsUntilItIsVerified(t *testing.T) {
 	for name, end := range endings {
@@ -109,11 +121,7 @@ func TestLostVotesAreCountedAcrossStarts(t *testing.T) {
 	f.stop(t)
 	f = newFixture(t, fs, 2, nil)
 	f.expectVote(t, cas.Prepare, 20, 0)
-	f.stop(t)
-	damageLog(t, fs, cas.Promise(20))
-	f = newFixture(t, fs, 2, nil)
-	defer f.stop(t)
-	f.expectNoVote(t, 15, wire.Quarantined)
+	expectAbstentionAfterLoss(t, f, fs, 20)
 }
 
 // Pebble's synced offsets leave out what fills a block. After large writes they prove nothing of a
@@ -126,11 +134,7 @@ func TestDamageWithinALogAbstains(t *testing.T) {
 	f.expectVote(t, cas.Prepare, 20, 0)
 	large(2)
 	large(3)
-	f.stop(t)
-	damageLog(t, fs, cas.Promise(20))
-	f = newFixture(t, fs, 2, nil)
-	defer f.stop(t)
-	f.expectNoVote(t, 15, wire.Quarantined)
+	expectAbstentionAfterLoss(t, f, fs, 20)
 }
 
 // All replicas may lose power at once, and one may not come back. The others must vote.
