@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -14,7 +16,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/cas"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 const (
@@ -241,21 +242,6 @@ func (r *Replica) notePendingIn(w *storage.Walker, leaf record.Leaf) error {
 }
 
 // paxosLeaves lists the leaves that have acceptor state.
-func (r *Replica) paxosLeaves(ctx context.Context) (leaves []record.Leaf, err error) {
-	for c := range r.committers {
-		err := r.engine.Between(ctx, c, func() error {
-			for _, s := range r.committers[c].marks.sets[record.SpacePaxos] {
-				for id := range token.RangeID(token.Ranges) {
-					if s.known.has(id) {
-						leaves = append(leaves, s.leaf(id))
-					}
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return leaves, nil
+func (r *Replica) paxosLeaves(ctx context.Context) ([]record.Leaf, error) {
+	return r.knownLeaves(ctx, func(m *marks) iter.Seq[*leafSet] { return maps.Values(m.sets[record.SpacePaxos]) })
 }

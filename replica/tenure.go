@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/dunlindb/dunlin/hlc"
@@ -317,9 +318,14 @@ func (r *Replica) emptyUnheld(ctx context.Context, v *schema.View, placement int
 
 // AllLeaves lists every leaf that has rows.
 func (r *Replica) AllLeaves(ctx context.Context) (all []record.Leaf, err error) {
+	return r.knownLeaves(ctx, func(m *marks) iter.Seq[*leafSet] { return slices.Values(m.list) })
+}
+
+// knownLeaves lists the leaves that have rows, in the sets that are chosen of each committer's marks.
+func (r *Replica) knownLeaves(ctx context.Context, sets func(*marks) iter.Seq[*leafSet]) (all []record.Leaf, err error) {
 	for c := range r.committers {
 		err := r.engine.Between(ctx, c, func() error {
-			for _, s := range r.committers[c].marks.list {
+			for s := range sets(r.committers[c].marks) {
 				for id := range token.RangeID(token.Ranges) {
 					if s.known.has(id) {
 						all = append(all, s.leaf(id))
