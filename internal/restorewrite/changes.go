@@ -133,6 +133,26 @@ func sameSettings(restored, backup *schema.Table) bool {
 		restored.Sloppy == backup.Sloppy && restored.ReadRepair == backup.ReadRepair && maps.Equal(restored.Options, backup.Options)
 }
 
+// sameIndexes reports whether two tables with the same columns serve the same queries by index.
+func sameIndexes(a, b *schema.Table) bool {
+	return len(lostIndexes(a, b)) == 0 && len(lostIndexes(b, a)) == 0
+}
+
+// lostIndexes names the indexes of a table for which its successor has no equivalent. Names are
+// not compared, since a restore changes those that are taken.
+func lostIndexes(t, successor *schema.Table) (names []string) {
+	for _, x := range t.Indexes {
+		equivalent := func(o schema.Index) bool {
+			sameForm := (o.Class == "") == (x.Class == "")
+			return sameForm && o.Target == x.Target && successor.Column(o.Column).Name == t.Column(x.Column).Name
+		}
+		if !slices.ContainsFunc(successor.Indexes, equivalent) {
+			names = append(names, x.Name)
+		}
+	}
+	return names
+}
+
 func sameType(a, b *types.Type) bool {
 	if a.Kind != b.Kind || a.Frozen != b.Frozen || a.Name != b.Name {
 		return false

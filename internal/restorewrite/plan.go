@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -158,7 +157,7 @@ func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Re
 		st.TablePlan = TablePlan{State: Restored, ID: holder.ID}
 		return st, hasRows, nil
 	}
-	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) {
+	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) && sameIndexes(holder, &t.Definition) {
 		st.Earlier = holder.ID
 	}
 	st.Replaces = hasRows || !sameColumns(holder, &t.Definition)
@@ -230,10 +229,8 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%s takes its settings from the backup, and loses its retention of %s", wanted.FullName(), units.FormatDuration(holder.Retention.Duration())))
 	}
 	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
-		for _, x := range holder.Indexes {
-			if !slices.ContainsFunc(wanted.Indexes, func(o schema.Index) bool { return o.Name == x.Name }) {
-				notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), x.Name))
-			}
+		for _, name := range lostIndexes(holder, wanted) {
+			notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), name))
 		}
 	}
 	return notes
@@ -267,6 +264,11 @@ func (r *Request) validate() error {
 		for _, c := range t.Columns {
 			if err := c.Type.Validate(); err != nil {
 				return fmt.Errorf("table %s: column %q: %w", t.FullName(), c.Name, err)
+			}
+		}
+		for _, x := range t.Indexes {
+			if t.Column(x.Column) == nil {
+				return fmt.Errorf("table %s: index %q: its column is missing", t.FullName(), x.Name)
 			}
 		}
 	}
