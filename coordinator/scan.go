@@ -62,15 +62,21 @@ type ScanResult struct {
 // Scan returns a page of a table. Errors: those of Read, and *CursorError.
 func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
 	var result *ScanResult
+	indexed := false
 	err := c.serveRead(ctx, opScan, req.Table, req.Options, func(ctx context.Context, e execution) (rows int, err error) {
 		if record.CheckPartition(req.After.Partition) != nil {
 			return 0, &CursorError{Reason: "its position is not a row of the table"}
 		}
-		result, err = newScanner(e, req).run(ctx)
+		s := newScanner(e, req)
+		result, err = s.run(ctx)
+		indexed = s.next.Indexed > 0
 		if err != nil || req.Count {
 			return 0, err
 		}
 		return int(result.Count), nil
 	})
+	if indexed {
+		err = explainIndexTimeout(err)
+	}
 	return result, err
 }

@@ -2,9 +2,11 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/sieve"
 	"github.com/dunlindb/dunlin/token"
@@ -87,6 +89,14 @@ func leadWith(filter []wire.Condition, leads func(i int) bool) indexChoice {
 		}
 	}
 	return indexChoice{filter: append(first, rest...), leading: len(first)}
+}
+
+// explainIndexTimeout adds to a timeout why an indexed scan may be slow. Only the replicas know whether it applies.
+func explainIndexTimeout(err error) error {
+	if _, late := errors.AsType[*quorum.TimeoutError](err); !late {
+		return err
+	}
+	return fmt.Errorf("%w; an indexed query is slow if its range is wide, or while a node is building the index: see system_views.index_builds", err)
 }
 
 // listCandidates asks the replicas for the keys of their candidates, and narrows a raw request to these.

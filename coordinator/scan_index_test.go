@@ -1,9 +1,12 @@
 package coordinator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -76,4 +79,21 @@ func TestIndexedScanOfReplicasThatDiffer(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestTimeoutOfAnIndexedScanPointsToTheBuild, and that of another scan does not.
+func TestTimeoutOfAnIndexedScanPointsToTheBuild(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := kit.Rows
+		table.Indexes = []schema.Index{{Name: "a", Column: kit.Column}}
+		r := newReplicasOf(t, kit.Cluster(t, kit.Members(2), 2, table).View(), nil)
+		r.nodes[1].behave(func(n *node) { n.hangs = true })
+		q := r.everything(quorum.All)
+		for _, q.Filter = range [][]schema.Condition{nil, {{Column: kit.Column, Op: schema.Equal, Values: [][]byte{[]byte("x")}}}} {
+			_, err := r.nodes[0].coordinator.Scan(t.Context(), &q)
+			if !errors.As(err, new(*quorum.TimeoutError)) || strings.Contains(err.Error(), "index_builds") != (q.Filter != nil) {
+				t.Errorf("with the filter %v: %v", q.Filter, err)
+			}
+		}
+	})
 }

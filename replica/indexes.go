@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -75,6 +76,9 @@ type scanSource interface {
 func (r *Replica) openSource(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (scanSource, error) {
 	if q.Indexed > 0 {
 		source, err := r.indexes.Open(ctx, t, q, walk)
+		if errors.Is(err, index.ErrUnbuilt) {
+			return r.indexes.Fallback(ctx, t, q, walk)
+		}
 		if source != nil || err != nil {
 			return source, err
 		}

@@ -181,6 +181,53 @@ func TestIndexBuild(t *testing.T) {
 	}
 }
 
+// TestScansInPlaceOfAnIndexAreLimited, but only while its build takes long.
+func TestScansInPlaceOfAnIndexAreLimited(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newIndexed(t, start(t, 2, nil), kit.Rows)
+		x.fill(0, 2500)
+		x.create()
+		table := x.View().Table(x.table.ID)
+		all := wire.ScanRequest{
+			Version: x.catalog.Version.Number, Table: x.table.ID, Ranges: token.AllRanges(), First: token.Min, Last: token.Max,
+			Filter: []wire.Condition{{Column: kit.Column, Op: uint8(schema.Equal), Values: [][]byte{[]byte("v000007")}}}, Indexed: 1,
+		}
+		hold := func() scanSource {
+			source, err := x.openSource(t.Context(), table, &all, storage.ScanRequest{Shape: &table.Shape})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return source
+		}
+		want := func(when string, q wire.ScanRequest, code wire.Code) {
+			v := x.Scan(t.Context(), self, &q).Verdict
+			if v.Code != code || code == wire.Overloaded && !strings.Contains(v.Detail, "still being built") {
+				t.Errorf("%s: %v, want %v", when, v, code)
+			}
+		}
+		for range 10 {
+			defer hold().Close()
+		}
+		want("before the build is known to be long", all, wire.OK)
+		x.step()
+		for range 3 {
+			defer hold().Close()
+		}
+		want("as the fourth", all, wire.OK)
+		defer hold().Close()
+		want("as the fifth", all, wire.Overloaded)
+		one := all
+		one.First, one.Last = token.Of([]byte("p70")), token.Of([]byte("p70"))
+		want("of one partition", one, wire.OK)
+		x.settle()
+		want("by the index", all, wire.OK)
+		x.drop()
+		x.create()
+		all.Version = x.catalog.Version.Number
+		want("after the long build", all, wire.OK)
+	})
+}
+
 // TestDenseRangeIsLeftToTheTable, where its matches are. In the table a query looks at more rows than match.
 func TestDenseRangeIsLeftToTheTable(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/internal/index"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/sieve"
@@ -44,6 +45,9 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 		return r.sift(ctx, t, q, gaps.Ranges(&t.Shape), s)
 	})
 	r.metrics.lookedRows.Add(float64(s.Cost.Looks))
+	if errors.Is(err, index.ErrBusy) {
+		return nil, wire.Verdict{Code: wire.Overloaded, Detail: err.Error()}
+	}
 	if err != nil {
 		return nil, r.failure("scan", t.ID, failedAt(err, s.Reached()).Range(), err)
 	}

@@ -82,9 +82,12 @@ func (s *Store) buildSome(ctx context.Context) (bool, error) {
 		if built {
 			s.unbuilt = slices.Delete(s.unbuilt, i, i+1)
 			s.env.Logger.Info("built a secondary index", "table", x.table.FullName(), "column", x.column.Name)
+		} else {
+			s.longBuild.Store(true)
 		}
 		return true, err
 	}
+	s.longBuild.Store(false)
 	return false, nil
 }
 

@@ -7,7 +7,7 @@
 // The life of an index on one replica:
 //
 //	adopted   every committer inserts entries just ahead of their rows (Writer)
-//	building  the rows that were there before get theirs; queries walk the table (Store.Step)
+//	building  the rows that were there before get theirs (Store.Step); queries walk the table (Fallback)
 //	built     queries walk entries (Source); stale ones are removed in the background
 //	dropped   its keys are deleted in the batch by which a committer stops writing them
 //
@@ -20,6 +20,6 @@
 //   - Writes never remove an entry. Only the committer of its row does, in one step with reading the row.
 //   - A replica gives the same candidates from its entries as from its table.
 //
-// The package starts no goroutine. A Writer belongs to a committer and a Source to its request.
+// The package starts no goroutine. A Writer belongs to a committer and a Source or Fallback to its request.
 // Store.Step, Store.Invalidate and the adoption of a view must not run at the same time.
 package index

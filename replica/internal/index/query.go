@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -29,15 +30,14 @@ func serving(t *schema.TableView, c wire.Condition) *index {
 }
 
 // Open returns the source of an indexed request's candidates in one stretch of tokens, which Close
-// has to end. It is nil if the table has to be walked instead.
+// has to end. It is nil if the table is the better source. The error is ErrUnbuilt if it is the only one.
 func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (*Source, error) {
 	x := serving(t, q.Filter[0])
 	if x == nil {
 		return nil, errors.New("index: no index serves the request's first condition")
 	}
 	if q.Keys == nil && s.damaged(x) {
-		s.metrics.unbuilt.Inc()
-		return nil, nil
+		return nil, ErrUnbuilt
 	}
 	cursor, err := s.env.Engine.Cursor(x.prefix, x.span().Upper)
 	if err != nil {
@@ -72,8 +72,7 @@ func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanReque
 func (s *Store) begin(src *Source, q *wire.ScanRequest, walk storage.ScanRequest) (usable bool, err error) {
 	l := &src.lookup
 	if built, err := l.built(); !built {
-		s.metrics.unbuilt.Inc()
-		return false, err
+		return false, cmp.Or(err, ErrUnbuilt)
 	}
 	l.choose(q.Filter[:q.Indexed], src.windows)
 	l.size = min(max(q.Limit.Rows+1, batchMin), batchMax)

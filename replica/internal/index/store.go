@@ -37,6 +37,9 @@ type Store struct {
 	wide     [64]atomic.Uint64 // fingerprints of such ranges
 	written  atomic.Int64      // entries since the last sweep began
 
+	longBuild atomic.Bool   // the build at hand takes more than one step
+	fallbacks chan struct{} // an element for each Fallback that holds a permit
+
 	mu           sync.Mutex // guards the fields below
 	suspects     map[string]struct{}
 	suspectBytes int
@@ -56,6 +59,7 @@ type Store struct {
 func New(env Env) (*Store, error) {
 	m, err := newMetrics(env.Registerer)
 	s := &Store{env: env, metrics: m, wake: make(chan struct{}, 1), rangeMax: 1_000_000, suspects: map[string]struct{}{}}
+	s.fallbacks = make(chan struct{}, fallbacksMax)
 	s.loadSweep()
 	return s, err
 }
@@ -98,7 +102,8 @@ const blockedPause = time.Second
 // returns the pause before the next piece; 0 if nothing is left to do.
 func (s *Store) Step(ctx context.Context, v *schema.View) (pause time.Duration, err error) {
 	began := time.Now()
-	if began.Before(s.notBefore) {
+	// A new index does not wait out the sweep's pause: its table may be empty now, and large by then.
+	if v == s.view && began.Before(s.notBefore) {
 		return s.notBefore.Sub(began), nil
 	}
 	if v != s.view {
@@ -124,6 +129,8 @@ func (s *Store) Step(ctx context.Context, v *schema.View) (pause time.Duration, 
 		return blockedPause, nil
 	case factor == 0:
 		return 0, nil
+	case built && len(s.fallbacks) > 0:
+		factor = 0 // a pause would only leave the core to scans that the index makes needless
 	}
 	pause = min(max(factor*time.Since(began), time.Microsecond), blockedPause)
 	s.notBefore = time.Now().Add(pause)

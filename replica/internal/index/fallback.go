@@ -1,0 +1,63 @@
+package index
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// fallbacksMax is how many requests may walk tables in place of unbuilt indexes during a long build.
+//
+// Such a query costs thousands of times what its client expects. Without a limit, a load that the
+// index would serve easily takes all readers and cores, and starves the build that would end it.
+// Requests beyond the limit do not wait, since they would hold readers meanwhile.
+const fallbacksMax = 4
+
+// ErrUnbuilt is Open's error for an index that cannot be used yet. Fallback then serves the request.
+var ErrUnbuilt = errors.New("index: not built")
+
+// ErrBusy refuses a request beyond fallbacksMax.
+var ErrBusy = errors.New("too many queries are scanning in place of an index")
+
+// Fallback is a walk of a table in place of an unbuilt index.
+type Fallback struct {
+	*storage.Scanner
+	permits chan struct{} // of which it holds one; nil: it needs none
+}
+
+// Fallback opens the table for a request that Open has answered with ErrUnbuilt. Close has to end it.
+func (s *Store) Fallback(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (_ *Fallback, err error) {
+	f := &Fallback{}
+	if s.longBuild.Load() && q.First != q.Last { // one partition is no more work than a read
+		select {
+		case s.fallbacks <- struct{}{}:
+			f.permits = s.fallbacks
+		default:
+			return nil, fmt.Errorf("the index on %s (%s) is still being built, and %w: retry when system_views.index_builds shows it as built on every node",
+				t.FullName(), t.Column(q.Filter[0].Column).Name, ErrBusy)
+		}
+	}
+	s.metrics.unbuilt.Inc()
+	f.Scanner, err = s.env.Engine.Scan(ctx, walk)
+	if err != nil {
+		f.release()
+		return nil, err
+	}
+	return f, nil
+}
+
+// Close ends the walk, and says why it ended early.
+func (f *Fallback) Close() error {
+	defer f.release()
+	return f.Scanner.Close()
+}
+
+func (f *Fallback) release() {
+	if f.permits != nil {
+		<-f.permits
+	}
+}
