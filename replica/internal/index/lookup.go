@@ -45,6 +45,8 @@ type lookup struct {
 	size      int         // of the next batch
 	visits    int         // of entries
 	visitsMax int         // 0: no limit
+	bytesRead int         // of the entries visited
+	bytesMax  int         // of bytesRead; 0: no limit
 	dense     func() bool // probes the table; nil: it is no alternative
 
 	batch  []entry // in order once collect has returned
@@ -98,7 +100,7 @@ func (l *lookup) visit(window uint32, terms termSpan, from []byte) error {
 		if err != nil {
 			return err
 		}
-		if err := l.count(); err != nil {
+		if err := l.count(e); err != nil {
 			return err
 		}
 		if l.wants(e, from) {
@@ -115,10 +117,11 @@ func (l *lookup) visit(window uint32, terms termSpan, from []byte) error {
 	return errors.Join(l.cursor.Err(), l.ctx.Err())
 }
 
-func (l *lookup) count() error {
+func (l *lookup) count(e entry) error {
 	l.visits++
+	l.bytesRead += len(e.key)
 	switch {
-	case l.visits == l.visitsMax:
+	case l.visits == l.visitsMax, l.bytesMax > 0 && l.bytesRead > l.bytesMax:
 		return errTooWide
 	case l.visits == probeAfter && l.dense != nil && l.dense():
 		return errDense

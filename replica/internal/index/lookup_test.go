@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -94,7 +95,7 @@ func TestLookupAgainstModel(t *testing.T) {
 	})
 }
 
-// TestWideRangeIsLeftToTheTable, and a narrow one is not.
+// TestWideRangeIsLeftToTheTable, and a narrow one is not. A few long entries make a range wide too.
 func TestWideRangeIsLeftToTheTable(t *testing.T) {
 	engine := kit.Engine(t)
 	table := kit.Rows
@@ -109,12 +110,18 @@ func TestWideRangeIsLeftToTheTable(t *testing.T) {
 		for i := range 10 {
 			b.Merge(table.Key("p", i), kit.Fragment(1, fmt.Sprint(i)))
 		}
+		for i := range 2 {
+			b.Merge(table.Key("q", i), kit.Fragment(1, "3"+strings.Repeat("x", termMax)))
+		}
 	})
 	if _, building := s.Step(t.Context(), view); err != nil || building != nil {
 		t.Fatal(err, building)
 	}
-	for _, below := range []string{"9", "3", "9"} {
+	for _, below := range []string{"9", "3", "9", "4"} {
 		q := wire.ScanRequest{Indexed: 1, Filter: []wire.Condition{{Column: kit.Column, Op: uint8(schema.Less), Values: [][]byte{[]byte(below)}}}}
+		if below == "4" { // only three entries
+			q.Indexed, q.Filter = 2, append(q.Filter, wire.Condition{Column: kit.Column, Op: uint8(schema.Greater), Values: [][]byte{[]byte("3")}})
+		}
 		source, err := s.Open(t.Context(), view.Table(table.ID), &q, storage.ScanRequest{Ranges: token.AllRanges(), First: token.Min, Last: token.Max})
 		if source != nil {
 			err = source.Close()

@@ -80,6 +80,9 @@ func (s *Store) begin(src *Source, q *wire.ScanRequest, walk storage.ScanRequest
 	if !l.terms[len(l.terms)-1].single {
 		fingerprint = l.fingerprint(time.Now())
 		l.size, l.visitsMax = batchMax, s.rangeMax
+		// Fewer long entries fit into a batch, so a request visits their range more often. By their
+		// number alone it could outlast its deadline, and so could each retry.
+		l.bytesMax = s.rangeMax * (batchBytes / batchMax)
 		l.dense = func() bool { return s.dense(src.ctx, src.table, q, walk) }
 	}
 	// Without this memory each page of a wide range would visit rangeMax entries before it gives up.
@@ -95,7 +98,7 @@ func (s *Store) begin(src *Source, q *wire.ScanRequest, walk storage.ScanRequest
 		s.metrics.wide.Inc()
 		return false, nil
 	}
-	l.visitsMax, l.dense = 0, nil
+	l.visitsMax, l.bytesMax, l.dense = 0, 0, nil
 	src.suspect = s.suspect
 	s.metrics.indexed.Inc()
 	return true, err
