@@ -273,7 +273,7 @@ func TestStalenessOfAReplicaThatWasAway(t *testing.T) {
 			var streams []string
 			for i := range 30 {
 				streams = append(streams, fmt.Sprint("missed", i))
-				o.must(Op{Kind: Append, Key: streams[i], Value: "e", Level: "one"})
+				o.must(Op{Node: i % 2, Kind: Append, Key: streams[i], Value: "e", Level: "one"})
 			}
 			written := time.Now()
 			time.Sleep(time.Minute)
@@ -285,8 +285,10 @@ func TestStalenessOfAReplicaThatWasAway(t *testing.T) {
 			if !hints {
 				o.c.each(o.c.Stop)
 			}
-			o.delay(0, 2, 100*time.Millisecond, 100*time.Millisecond) // catching up takes a while
-			o.delay(1, 2, 100*time.Millisecond, 100*time.Millisecond)
+			// Catching up takes a while. The first node's hints may arrive before its first report on
+			// the returned replica is complete, so the second replays its half over a much slower link.
+			o.delay(0, 2, 100*time.Millisecond, 100*time.Millisecond)
+			o.delay(1, 2, 700*time.Millisecond, 700*time.Millisecond)
 			o.c.each(o.c.Start)
 			named := 0
 			for ; r.WorstCase.ReplicatedSeconds == nil || len(r.WorstCase.Behind) > 0; time.Sleep(100 * time.Millisecond) {
