@@ -49,13 +49,17 @@ func (o *outage) putBy(c *dunlin.Client, value string) {
 }
 
 // TestCommandsInARow: of two commands the later one wins, whichever nodes they go through,
-// although the nodes' clocks are up to 2 s apart.
+// although the nodes' clocks are up to 2 s apart. That takes a network without losses: a node
+// that has not yet heard of the first write may stamp the second below it.
 func TestCommandsInARow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := everyday
 		m.seed = 4
 		o := newOutage(t, 3, m)
 		defer o.end()
+		for machine := range 3 {
+			o.loseNothing(machine)
+		}
 		for i := range 60 {
 			o.overwrites(o.goClient(2*i), o.goClient(2*i+1), i)
 			time.Sleep(230 * time.Millisecond)
