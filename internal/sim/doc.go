@@ -36,6 +36,9 @@
 // Writes whose outcome a client could not learn may have happened or not. The
 // checkers are free functions over a History, tested on planted violations.
 //
+// The network loses one packet in 2,000, which holds its connection up for 200 ms. A scenario
+// that must catch a shorter moment has to prolong it, or to end the losses (loseNothing).
+//
 // Run, and repeat a seed:
 //
 //	go test ./internal/sim -run TestSeeds -seeds 10

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -90,10 +89,7 @@ func TestBackupOfTwoDatacenters(t *testing.T) {
 		o.c.separate(nil)
 		o.begin()
 		defer o.end()
-		both := map[string]int{"datacenter1": 3, "datacenter2": 3}
-		if err := o.command(func(ctx context.Context) error { return replicate(ctx, o.node(0), both) }); err != nil {
-			t.Fatal(err)
-		}
+		o.replicateInBoth()
 		o.clean()
 		b := newBackups(t, o.c, 2)
 		defer b.end()

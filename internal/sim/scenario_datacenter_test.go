@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,16 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/ring"
 )
+
+// replicateInBoth begins the change that gives the built-in keyspace three replicas in each of two datacenters.
+func (o *outage) replicateInBoth() {
+	o.t.Helper()
+	both := map[string]int{"datacenter1": 3, "datacenter2": 3}
+	err := o.command(func(ctx context.Context) error { return replicate(ctx, o.node(0), both) })
+	if err != nil {
+		o.t.Fatal(err)
+	}
+}
 
 // A new keyspace is the first to name the second datacenter. Writes at LOCAL_QUORUM succeed there
 // from the start, and that datacenter alone has all of them once the topology change has finished.

@@ -49,10 +49,7 @@ func TestLocalSerialInTwoDatacenters(t *testing.T) {
 		o.c.separate(nil)
 		o.begin()
 		defer o.end()
-		both := map[string]int{"datacenter1": 3, "datacenter2": 3}
-		if err := o.command(func(ctx context.Context) error { return replicate(ctx, o.node(0), both) }); err != nil {
-			t.Fatal(err)
-		}
+		o.replicateInBoth()
 		o.clean()
 		client := cqlClient{o.c, o.c.client(210)}
 		_, err := client.insist(

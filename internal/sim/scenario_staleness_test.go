@@ -244,10 +244,7 @@ func TestStalenessInTwoDatacenters(t *testing.T) {
 		o.c.separate(nil)
 		o.begin()
 		defer o.end()
-		both := map[string]int{"datacenter1": 3, "datacenter2": 3}
-		if err := o.command(func(ctx context.Context) error { return replicate(ctx, o.node(0), both) }); err != nil {
-			t.Fatal(err)
-		}
+		o.replicateInBoth()
 		o.settled(0, 5*time.Minute)
 		truth, r := o.measureLags("apart", "local_quorum", nil)
 		p := pairOf(r, "local_quorum", "local_quorum")
