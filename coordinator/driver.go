@@ -40,6 +40,9 @@ type fanoutSpec[Q, A any] struct {
 	// hedgeDelay is for requests whose work varies so much that their latencies say nothing about
 	// replicas. 0: the delay is the recent p99 of the operation on the table.
 	hedgeDelay time.Duration
+	// ownLimit says that replicas limit these requests apart from others. One that refuses them as
+	// overloaded is not avoided for it: that would send all reads to farther replicas.
+	ownLimit bool
 }
 
 // call is one request and its outcome.
@@ -167,8 +170,11 @@ func (d *driver[Q, A]) receive(c *call[Q, A]) bool {
 	c.done = true
 	now := c.sent.Add(c.latency)
 	if c.err != nil {
-		d.c.latencies.Refused(c.to, now)
-		d.reject(c, verdictOf(c.err))
+		v := verdictOf(c.err)
+		if !d.ownLimit || v.Code != wire.Overloaded {
+			d.c.latencies.Refused(c.to, now)
+		}
+		d.reject(c, v)
 		return false
 	}
 	if d.hedgeDelay == 0 && !d.Broadcast {

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // TestIndexedScanOfReplicasThatDiffer asks two replicas for the rows with a = "x" and b = "x".
@@ -94,6 +95,39 @@ func TestTimeoutOfAnIndexedScanPointsToTheBuild(t *testing.T) {
 			if !errors.As(err, new(*quorum.TimeoutError)) || strings.Contains(err.Error(), "index_builds") != (q.Filter != nil) {
 				t.Errorf("with the filter %v: %v", q.Filter, err)
 			}
+		}
+	})
+}
+
+// TestRefusalOfAnIndexedScanLeavesOtherReadsAlone: a replica that is building an index refuses only its queries.
+func TestRefusalOfAnIndexedScanLeavesOtherReadsAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		table := kit.Rows
+		table.Indexes = []schema.Index{{Name: "a", Column: kit.Column}}
+		r := newReplicasOf(t, kit.Cluster(t, kit.Members(3), 3, table).View(), nil)
+		local := r.nodes[0]
+		local.behave(func(n *node) { n.refuses = &wire.Verdict{Code: wire.Overloaded, Detail: "still being built"} })
+		scan := func(level quorum.Level, filter ...schema.Condition) (asked bool, err error) {
+			local.behave(func(n *node) { n.reads = 0 })
+			q := r.everything(level)
+			q.Filter = filter
+			_, err = local.coordinator.Scan(t.Context(), &q)
+			synctest.Wait()
+			local.behave(func(n *node) { asked = n.reads > 0 })
+			return asked, err
+		}
+		indexed := schema.Condition{Column: kit.Column, Op: schema.Equal, Values: [][]byte{[]byte("x")}}
+		if asked, err := scan(quorum.Quorum, indexed); !asked || err != nil {
+			t.Errorf("with a replica to spare: asked %v, error %v", asked, err)
+		}
+		if _, err := scan(quorum.All, indexed); !errors.As(err, new(*quorum.OverloadedError)) || !strings.Contains(err.Error(), "still being built") {
+			t.Errorf("with none to spare: %v", err)
+		}
+		if asked, err := scan(quorum.One); !asked || err != nil {
+			t.Errorf("after refusals of indexed scans: asked %v, error %v", asked, err)
+		}
+		if asked, err := scan(quorum.One); asked || err != nil {
+			t.Errorf("after the refusal of another scan: asked %v, error %v", asked, err)
 		}
 	})
 }

@@ -33,6 +33,7 @@ func (s *scanner) ask(ctx context.Context, request wire.ScanRequest) (_ *scanRou
 		build:      r.buildRequest,
 		send:       c.env.Peers.Scan,
 		hedgeDelay: max(c.cfg.HedgeDelay, min(2*c.scanLatencies.of(request.Table), time.Until(deadline)/3)),
+		ownLimit:   request.Indexed > 0, // while the index is being built
 	})
 	if err != nil {
 		return nil, err
