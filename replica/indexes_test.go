@@ -205,21 +205,26 @@ func TestScansInPlaceOfAnIndexAreLimited(t *testing.T) {
 				t.Errorf("%s: %v, want %v", when, v, code)
 			}
 		}
-		for range 10 {
-			defer hold().Close()
-		}
-		want("before the build is known to be long", all, wire.OK)
-		x.step()
 		for range 3 {
 			defer hold().Close()
 		}
+		fourth := hold()
+		time.Sleep(time.Second)
+		want("before the build has begun", all, wire.OK)
+		x.step()
+		want("while the build may be short", all, wire.OK)
+		time.Sleep(time.Second)
+		want("as the fifth", all, wire.Overloaded)
+		if err := fourth.Close(); err != nil {
+			t.Fatal(err)
+		}
 		want("as the fourth", all, wire.OK)
 		defer hold().Close()
-		want("as the fifth", all, wire.Overloaded)
+		want("as the fifth again", all, wire.Overloaded)
 		one := all
 		one.First, one.Last = token.Of([]byte("p70")), token.Of([]byte("p70"))
 		want("of one partition", one, wire.OK)
-		x.settle()
+		x.step()
 		want("by the index", all, wire.OK)
 		x.drop()
 		x.create()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -82,12 +83,16 @@ func (s *Store) buildSome(ctx context.Context) (bool, error) {
 		if built {
 			s.unbuilt = slices.Delete(s.unbuilt, i, i+1)
 			s.env.Logger.Info("built a secondary index", "table", x.table.FullName(), "column", x.column.Name)
-		} else {
-			s.longBuild.Store(true)
+		}
+		if len(s.unbuilt) == 0 {
+			s.buildingSince.Store(nil)
+		} else if err == nil {
+			now := time.Now()
+			s.buildingSince.CompareAndSwap(nil, &now)
 		}
 		return true, err
 	}
-	s.longBuild.Store(false)
+	s.buildingSince.Store(nil)
 	return false, nil
 }
 

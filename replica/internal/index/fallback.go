@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -17,6 +18,11 @@ import (
 // Requests beyond the limit do not wait, since they would hold readers meanwhile.
 const fallbacksMax = 4
 
+// longBuild is how long a build runs before fallbacksMax applies. That of a small table is over by
+// then, so an application may create an index and query it at once from many threads. It is well
+// below the second that a CQL statement waits for a permit: unlimited scans may hold all of those.
+const longBuild = 250 * time.Millisecond
+
 // ErrUnbuilt is Open's error for an index that cannot be used yet. Fallback then serves the request.
 var ErrUnbuilt = errors.New("index: not built")
 
@@ -26,19 +32,21 @@ var ErrBusy = errors.New("too many queries are scanning in place of an index")
 // Fallback is a walk of a table in place of an unbuilt index.
 type Fallback struct {
 	*storage.Scanner
-	permits chan struct{} // of which it holds one; nil: it needs none
+	permits chan struct{} // of which it holds one; nil: it has none
 }
 
 // Fallback opens the table for a request that Open has answered with ErrUnbuilt. Close has to end it.
 func (s *Store) Fallback(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (_ *Fallback, err error) {
 	f := &Fallback{}
-	if s.longBuild.Load() && q.First != q.Last { // one partition is no more work than a read
+	if q.First != q.Last { // one partition is no more work than a read
 		select {
-		case s.fallbacks <- struct{}{}:
+		case s.fallbacks <- struct{}{}: // also during a short build, which then does not pause either
 			f.permits = s.fallbacks
 		default:
-			return nil, fmt.Errorf("the index on %s (%s) is still being built, and %w: retry when system_views.index_builds shows it as built on every node",
-				t.FullName(), t.Column(q.Filter[0].Column).Name, ErrBusy)
+			if s.inLongBuild() {
+				return nil, fmt.Errorf("the index on %s (%s) is still being built, and %w: retry when system_views.index_builds shows it as built on every node",
+					t.FullName(), t.Column(q.Filter[0].Column).Name, ErrBusy)
+			}
 		}
 	}
 	s.metrics.unbuilt.Inc()
@@ -48,6 +56,11 @@ func (s *Store) Fallback(ctx context.Context, t *schema.TableView, q *wire.ScanR
 		return nil, err
 	}
 	return f, nil
+}
+
+func (s *Store) inLongBuild() bool {
+	since := s.buildingSince.Load()
+	return since != nil && time.Since(*since) >= longBuild
 }
 
 // Close ends the walk, and says why it ended early.

@@ -37,8 +37,8 @@ type Store struct {
 	wide     [64]atomic.Uint64 // fingerprints of such ranges
 	written  atomic.Int64      // entries since the last sweep began
 
-	longBuild atomic.Bool   // the build at hand takes more than one step
-	fallbacks chan struct{} // an element for each Fallback that holds a permit
+	buildingSince atomic.Pointer[time.Time] // when a step first left an index unfinished; nil: no build is under way
+	fallbacks     chan struct{}             // an element for each Fallback that holds a permit
 
 	mu           sync.Mutex // guards the fields below
 	suspects     map[string]struct{}

@@ -1,6 +1,7 @@
 package index
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"testing"
@@ -63,6 +64,32 @@ func TestBuildDoesNotPauseForScans(t *testing.T) {
 		}
 		if after := step(); before < time.Millisecond || during >= time.Millisecond || after < time.Millisecond {
 			t.Errorf("the build pauses for %v before a scan, %v during it, and %v after it", before, during, after)
+		}
+	})
+}
+
+// TestFailedStepsAreNoLongBuild: the table may be tiny, and refusals would not speed its build.
+func TestFailedStepsAreNoLongBuild(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, view := slowStore(t, 1)
+		canceled, cancel := context.WithCancel(t.Context())
+		cancel()
+		err := s.env.Engine.Between(t.Context(), 0, func() error { // so that the step's write cannot finish
+			_, err := s.Step(canceled, view)
+			return err
+		})
+		if !errors.Is(err, context.Canceled) {
+			t.Fatalf("the step: %v", err)
+		}
+		time.Sleep(time.Minute)
+		table := view.Table(kit.Rows.ID)
+		q := wire.ScanRequest{First: token.Min, Last: token.Max, Filter: []wire.Condition{{Column: kit.Column}}}
+		for range fallbacksMax + 1 {
+			scan, err := s.Fallback(t.Context(), table, &q, storage.ScanRequest{Shape: &table.Shape})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer scan.Close()
 		}
 	})
 }
