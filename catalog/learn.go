@@ -71,7 +71,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case h := <-c.news:
-			if err := c.reach(ctx, h); err != nil && ctx.Err() == nil {
+			if err := c.reach(ctx, h); err != nil && ctx.Err() == nil && !c.gone.Load() {
 				c.log.Warn("could not fetch a newer catalog", "from", h.from, "catalog_version", h.version, "error", err)
 			}
 		case <-ticker.C:

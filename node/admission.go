@@ -8,8 +8,12 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/catalog"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -56,6 +60,8 @@ func (n *Node) admit(h wire.Hello) error {
 	case errors.Is(err, catalog.ErrNoCatalog):
 		// This node is joining. That says nothing against the sender, which must not count it.
 		return wire.Refuse(admission.KindStarting, "%v", err)
+	case givenUp(err):
+		return wire.Refuse(kindRecovered, "%v", err)
 	case err != nil:
 		return err
 	}
@@ -63,6 +69,31 @@ func (n *Node) admit(h wire.Hello) error {
 		return fmt.Errorf("node %s is %w %s", h.Node, errNotInView, v.Version)
 	}
 	return n.admission.Accept(h)
+}
+
+// kindRecovered refuses the connections of a node that a recovery has given up.
+const kindRecovered = "recovered"
+
+func givenUp(err error) bool {
+	gone, ok := errors.AsType[*document.GoneError](err)
+	return ok && gone.Kind == client.KindRecover
+}
+
+// learnOfRecovery has the catalog ask each peer that refuses this node because of a recovery.
+// Its answer ends the node.
+//
+// The catalog's periodic pull is not enough: it picks any member, and most were given up too.
+// Meanwhile these would form quorums with each other, and acknowledge writes that are lost.
+func (n *Node) learnOfRecovery(peers []transport.PeerStatus) {
+	for _, p := range peers {
+		// A survivor's own refusal of that peer has the same kind, but is no RefusedError.
+		refusal, byPeer := errors.AsType[*transport.RefusedError](p.Err)
+		if !byPeer || refusal.Reason.Kind != kindRecovered {
+			continue
+		}
+		at, _ := n.catalog.Durable()
+		n.catalog.LearnOf(p.ID, schema.Version{Generation: at.Generation + 1}, document.Hash{})
+	}
 }
 
 // errNotInView lasts only while a new catalog version is being applied.

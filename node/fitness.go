@@ -200,10 +200,9 @@ func (n *Node) measureOffsets(ctx context.Context) {
 	}
 }
 
-// refused says why most peers do not let this node in, such as that its directory
+// refusedByMost says why most peers do not let this node in, such as that its directory
 // is an older copy of itself; nil if they do.
-func (n *Node) refused() error {
-	peers := n.transport.Status()
+func refusedByMost(peers []transport.PeerStatus) error {
 	count := 0
 	var reason *transport.RefusedError
 	for _, p := range peers {
@@ -243,9 +242,11 @@ func (n *Node) clockFault() error {
 }
 
 // checkRefused is a job that keeps what unfit says, since asking costs a lock a
-// peer.
+// peer. It also acts on refusals that tell of a recovery.
 func (n *Node) checkRefused(context.Context) (idle bool, err error) {
-	refused := n.refused()
+	peers := n.transport.Status()
+	n.learnOfRecovery(peers)
+	refused := refusedByMost(peers)
 	before := n.outcast.Load()
 	switch {
 	case refused == nil:

@@ -300,8 +300,12 @@ func TestOldMajorityIsBack(t *testing.T) {
 		for _, i := range []int{2, 3, 4} {
 			o.c.Start(i)
 		}
+		back := time.Now()
 		for _, i := range []int{2, 3, 4} {
 			o.gone(i)
+		}
+		if ran := time.Since(back); ran > 10*time.Second {
+			t.Errorf("the old majority ran for %s, and could acknowledge writes that are lost", ran)
 		}
 		for at := range 2 {
 			if op := o.must(Op{Kind: Get, Node: at, Key: "after", Level: "quorum"}); op.Value != "recovered" {
