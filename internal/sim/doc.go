@@ -37,7 +37,7 @@
 // checkers are free functions over a History, tested on planted violations.
 //
 // The network loses one packet in 2,000, which holds its connection up for 200 ms. A scenario
-// that must catch a shorter moment has to prolong it, or to end the losses (loseNothing).
+// that must catch a shorter moment has to prolong it, or to end the losses (endLosses).
 //
 // Run, and repeat a seed:
 //

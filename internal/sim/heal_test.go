@@ -271,6 +271,7 @@ func TestHintsAlone(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOutage(t, 3, mechanisms{hints: true})
 			defer o.end()
+			o.endLosses() // writes that wait for a lost packet at the crash would become hints too
 			o.miss(func() {
 				if restart { // gracefully: hints that help convergence are not synced one by one
 					o.c.Stop(0)

@@ -57,9 +57,7 @@ func TestCommandsInARow(t *testing.T) {
 		m.seed = 4
 		o := newOutage(t, 3, m)
 		defer o.end()
-		for machine := range 3 {
-			o.loseNothing(machine)
-		}
+		o.endLosses()
 		for i := range 60 {
 			o.overwrites(o.goClient(2*i), o.goClient(2*i+1), i)
 			time.Sleep(230 * time.Millisecond)

@@ -58,6 +58,13 @@ func (o *outage) loseNothing(machine int) {
 	}
 }
 
+// endLosses ends the loss of packets between all machines.
+func (o *outage) endLosses() {
+	for machine := range o.c.machines {
+		o.loseNothing(machine)
+	}
+}
+
 // TestManyNodesFoundACluster: all nodes start at the same moment, in three zones, and none has
 // to be started again.
 func TestManyNodesFoundACluster(t *testing.T) {

@@ -86,10 +86,7 @@ func TestScansWhileNodesComeAndGo(t *testing.T) {
 				t.Fatalf("%d keys of %d: %v", len(got), len(want), got)
 			}
 		}
-		// A phase may be over in 70 ms, while one page waits 200 ms for a lost packet.
-		for machine := range 5 {
-			o.loseNothing(machine)
-		}
+		o.endLosses() // a phase may be over in 70 ms, while a page waits 200 ms for a lost packet
 		o.c.Enter(4)
 		for began := time.Now(); o.members(0) < 5 || o.node(0).View().Ring.Change() != nil; {
 			check(func() {
