@@ -132,6 +132,12 @@ func (o *outage) write() {
 func (o *outage) miss(between ...func()) {
 	o.t.Helper()
 	o.write()
+	o.crashAndMiss(between...)
+}
+
+// crashAndMiss is miss without the writes just before the crash.
+func (o *outage) crashAndMiss(between ...func()) {
+	o.t.Helper()
 	o.c.Kill(2, true, 0)
 	time.Sleep(5 * time.Second) // until it is known to be dead
 	for range 3 {
@@ -271,8 +277,10 @@ func TestHintsAlone(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			o := newOutage(t, 3, mechanisms{hints: true})
 			defer o.end()
-			o.endLosses() // writes that wait for a lost packet at the crash would become hints too
-			o.miss(func() {
+			o.endLosses() // the counts are read as soon as the replicas are equal
+			o.write()
+			time.Sleep(time.Second) // a write in flight at the crash would become a hint too
+			o.crashAndMiss(func() {
 				if restart { // gracefully: hints that help convergence are not synced one by one
 					o.c.Stop(0)
 					o.c.Start(0)
