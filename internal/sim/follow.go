@@ -111,10 +111,18 @@ func (f *follower) check(ops []Op) (found []Violation) {
 	}
 	cleared := map[string]time.Duration{} // the end of the last attempt
 	hidden := map[string]int64{}          // the latest timestamp: by a clock that is ahead, it hides what comes just after
+	unanswered := map[string]bool{}       // a deletion without a response may be stamped at any later time
+	remaining := map[string]bool{}        // by an event's value: a final read has shown it
 	for _, o := range ops {
 		if o.Kind == Clear {
 			cleared[o.Key] = max(cleared[o.Key], o.Return)
 			hidden[o.Key] = max(hidden[o.Key], o.Timestamp)
+			unanswered[o.Key] = unanswered[o.Key] || o.Result == Unknown && o.Timestamp == 0
+		}
+		if o.Final {
+			for _, value := range o.Values {
+				remaining[value] = true
+			}
 		}
 	}
 	for _, o := range ops {
@@ -122,6 +130,9 @@ func (f *follower) check(ops []Op) (found []Violation) {
 			continue
 		}
 		if o.Timestamp != 0 && o.Timestamp <= hidden[o.Key] {
+			continue
+		}
+		if unanswered[o.Key] && !remaining[o.Value] {
 			continue
 		}
 		at, _ := slices.BinarySearch(f.marks, hlc.Timestamp(o.Clock))
