@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 // TestGoneWithoutTheLastDocument: a node that leaves and misses the document which
@@ -50,6 +51,38 @@ func TestGoneWithoutTheLastDocument(t *testing.T) {
 		var gone *document.GoneError
 		if _, err := leaves.open(); !errors.As(err, &gone) || !gone.Wanted() {
 			t.Errorf("a node that has left starts again: %v", err)
+		}
+	})
+}
+
+// TestGivenUpWhileLeaving: a node that is lost during its decommission has not handed over its
+// ranges. It must not end as if it had, since its directory may hold the only copy of some data.
+func TestGivenUpWhileLeaving(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFabric(t, 44)
+		nodes := f.cluster(4)
+		defer func() { stopAll(nodes) }()
+		stays, leaves := nodes[0], nodes[3]
+		request := &client.ChangeRequest{Kind: client.KindDecommission, Node: leaves.catalog.Self().String()}
+		if err := stays.catalog.Change(within(t, time.Minute), request, nobody); err != nil {
+			t.Fatal(err)
+		}
+		f.settle(nodes)
+		nodes[2].crash()
+		f.set(func() { f.drop = func(_, to, _ string) bool { return to == leaves.address } })
+		survivors := []ring.NodeID{stays.catalog.Self(), nodes[1].catalog.Self()}
+		if err := stays.catalog.Recover(within(t, time.Minute), survivors, "fire", time.Now(), nobody); err != nil {
+			t.Fatal(err)
+		}
+		f.heal()
+		m, _ := leaves.catalog.Document().Member(stays.catalog.Self())
+		if err := leaves.catalog.pull(within(t, time.Minute), m); wire.RefusalKind(err) != kindGivenUp {
+			t.Fatalf("a node that was given up pulls: %v", err)
+		}
+		leaves.crash()
+		_, err := leaves.open()
+		if gone, ok := errors.AsType[*document.GoneError](err); !ok || gone.Kind != client.KindRecover {
+			t.Errorf("a node that was given up starts again: %v", err)
 		}
 	})
 }

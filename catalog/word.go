@@ -172,7 +172,8 @@ func (c *Catalog) askWhetherGone(ctx context.Context) {
 // removed notes that this node, which last had a document, may not come back, and how it went.
 func (c *Catalog) removed(d *document.Document, kind string) *document.GoneError {
 	gone := &document.GoneError{Kind: kind, Version: d.Number}
-	if me, _ := d.Member(c.self); me.State == ring.Leaving {
+	// A recovery gives up a leaving node only before the cutover, when it still holds its ranges.
+	if me, _ := d.Member(c.self); me.State == ring.Leaving && kind != client.KindRecover {
 		gone.Kind = client.KindDecommission // it missed only that it is over
 	}
 	// On disk, so that it does not serve by its old document after a restart.
