@@ -20,6 +20,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 const (
@@ -117,6 +118,29 @@ func TestBulkStatusRule(t *testing.T) {
 		if c.status == 200 && v["failed"] != 0.0 || v["errors"] == nil {
 			t.Errorf("%s: %s", c.name, r.body)
 		}
+	}
+}
+
+func TestBulkOfOnlyEventsPastRetention(t *testing.T) {
+	store := newFakeStore(t)
+	catalog := threeNodes(t)
+	cutoff, err := store.view.Table(schema.EventsTable).Shape.WindowAt(time.Now().Add(-30 * 24 * time.Hour))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if catalog.Schema, err = catalog.Schema.WithFloor(schema.EventsTable, cutoff); err != nil {
+		t.Fatal(err)
+	}
+	store.view = catalog.View()
+	f := start(t, store, nil)
+	old := `{"time":"2001-01-01T00:00:00Z","data":1}` + "\n"
+	v := f.want(f.do("POST /v1/streams/s/events", old+old, ndjson), 422)
+	if v["accepted"] != 0.0 || v["failed"] != 2.0 {
+		t.Errorf("%v", v)
+	}
+	f.want(f.do("POST /v1/streams/s/events", `{"data":2}`, ndjson), 200)
+	if got := numbers(f.read("streams/s/events")); got != "2" {
+		t.Errorf("stored %q", got)
 	}
 }
 

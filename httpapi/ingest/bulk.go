@@ -373,12 +373,16 @@ func (b *bulk) identify(stream, text []byte, l *line) error {
 }
 
 // add adds that event to the open batch's write. The error is the line's.
-func (b *bulk) add(stream []byte, l *line) (err error) {
+func (b *bulk) add(stream []byte, l *line) error {
 	if !b.openWrite() {
 		return nil // the line shares why
 	}
-	l.row, err = b.maker.Append(b.open.write, stream, l.id, b.event.Type, b.event.Data)
-	return err
+	row, err := b.maker.Append(b.open.write, stream, l.id, b.event.Type, b.event.Data)
+	if err != nil {
+		return err // l.row stays noRow: the write has no result for this line
+	}
+	l.row = row
+	return nil
 }
 
 // tick looks at the clock.
