@@ -32,8 +32,11 @@ const (
 	FeatureCounters = FeatureConditionalWrites
 	// FeatureIndexes allows secondary indexes. It is the same level.
 	FeatureIndexes = FeatureConditionalWrites
+	// FeatureReopenedWindows is the first level after release 0.3. It allows a table's retention
+	// cutoff to move back.
+	FeatureReopenedWindows FeatureLevel = 6
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureConditionalWrites }
+func NewestFeatureLevel() FeatureLevel { return FeatureReopenedWindows }
