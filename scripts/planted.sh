@@ -3,6 +3,7 @@
 # checkers find each. The sources stay as they are: Go's -overlay puts changed
 # copies in their place. With an argument, only bugs whose name contains it; with PART=2/3,
 # only the second of each three. PART=none runs none, and only checks that each still applies.
+# A bug counts as found only if the test that fails with the bug passes without the bug.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 only=${1:-}
@@ -11,6 +12,21 @@ count=0
 export RAPID_NOFAILFILE=true # failures are wanted here, and not to be kept
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+
+# require_pass NAME GO_TEST_ARGUMENT...: the test must pass without a planted bug. Otherwise its
+# failure says nothing about the bug NAME. Each test runs once, however many bugs it finds.
+declare -A passed=()
+require_pass() {
+  local name=$1
+  shift
+  [[ -z ${passed[$*]:-} ]] || return 0
+  if ! go test -vet=off -count=1 "$@" >"$work/unplanted" 2>&1; then
+    tail -n 40 "$work/unplanted" >&2
+    echo "planted: '$name' does not count as found: go test $* fails without the bug too" >&2
+    exit 1
+  fi
+  passed[$*]=yes
+}
 
 # plant NAME FILE PROMISES SED [CODE]: the bug in FILE must break one of PROMISES
 # (with | between them). CODE is appended to the file. With layout=-planted-layout
@@ -34,15 +50,24 @@ plant() {
   printf '{"Replace": {"%s": "%s"}}\n' "$PWD/$file" "$work/bug.go" >"$work/overlay.json"
   echo "== $name"
   if [[ -n $scenario ]]; then
-    if go test -overlay "$work/overlay.json" "$package" -run "^$scenario\$" -count=1 >"$work/out" 2>&1; then
+    # In GOFLAGS, the overlay also reaches the binary that internal/e2e builds.
+    if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 >"$work/out" 2>&1; then
       echo "planted: $scenario does not find '$name'" >&2
       exit 1
     fi
-    grep -m 1 -aE '_test.go:[0-9]+: ' "$work/out" | cut -c1-200 # not found if it did not even compile
+    if ! grep -m 1 -aE '_test.go:[0-9]+: ' "$work/out" | cut -c1-200; then
+      tail -n 40 "$work/out" >&2
+      echo "planted: no check of $scenario has reported '$name': the bug does not compile, or ends the test" >&2
+      exit 1
+    fi
+    require_pass "$name" "$package" -run "^$scenario\$"
     return
   fi
-  go test -overlay "$work/overlay.json" ./internal/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
-    grep -aE 'seed [0-9]+:|not found|^(ok|FAIL|panic)' | cut -c1-200
+  go test -vet=off -overlay "$work/overlay.json" ./internal/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
+    tee "$work/out" | grep -aE 'seed [0-9]+:|not found|^(ok|FAIL|panic)' | cut -c1-200
+  local seed
+  seed=$(sed -nE 's/^ *planted_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out")
+  require_pass "$name" ./internal/sim -run '^TestUnplanted$' -args -unplanted "$seed" $layout
 }
 
 lost='no acknowledged write is lost'
