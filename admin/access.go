@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backupwire"
 	"github.com/dunlindb/dunlin/internal/loginstatus"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -73,9 +74,13 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 		}
 		r.Body = &receivedBody{ReadCloser: io.NopCloser(bytes.NewReader(body)), data: body}
 		out := &audited{ResponseWriter: w, who: caller.Name, did: rt.pattern}
-		rt.handle(out, r)
+		// ServeHTTP would recover too, but the audit log would miss a change that may have been made.
+		panicked := s.env.Panics.Run(panics.Admin, func() { rt.handle(out, r) })
 		if !out.repeated {
-			caller.Audit(out.did, out.on, out.err)
+			caller.Audit(out.did, out.on, cmp.Or(panicked, out.err))
+		}
+		if panicked != nil {
+			w.(*response).abort(panicked) // of ServeHTTP
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/internal/units"
 	"github.com/dunlindb/dunlin/login"
@@ -88,6 +89,8 @@ type Env struct {
 	Traffic TrafficSource
 	// Console serves the web console, the data API and CQL. If it is nil, the port has none of them.
 	Console Console
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // Console takes some of the port's requests, and authenticates them itself.
@@ -190,6 +193,14 @@ func (s *Server) routes() []route {
 
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	out := &response{ResponseWriter: w}
+	if err := s.env.Panics.Run(panics.Admin, func() { s.dispatch(out, r) }); err != nil {
+		out.abort(err)
+	}
+}
+
+// dispatch passes a request to the console, or to its route.
+func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
 	if s.env.Console != nil {
 		if h := s.env.Console.Handler(r); h != nil {
 			h.ServeHTTP(w, r)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -76,6 +77,8 @@ type Env struct {
 	OnJoin     func(ring.Member, error)
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Panics recovers a panic in the function that is passed to Propose. Nil: it is not recovered.
+	Panics *panics.Guard
 }
 
 func (e *Env) validate() error {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/paxos"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -248,7 +249,11 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 	if err := p.missed(cur.doc); err != nil {
 		return nil, err
 	}
-	next, err := p.change(from.Clone())
+	var next document.Document
+	err := c.env.Panics.Do(panics.Catalog, func() (err error) { // the change has only a copy
+		next, err = p.change(from.Clone())
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/cas"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -116,7 +117,7 @@ func (a *attempt) mayRetry(err error) bool {
 		_, newer := a.c.newer(ctx, a.voters.view, retry.stale)
 		return newer
 	}
-	return a.prepared && !errors.Is(err, ErrStopping)
+	return a.prepared && !errors.Is(err, ErrStopping) && !errors.Is(err, panics.ErrRecovered)
 }
 
 func (a *attempt) ask(ctx context.Context, q *cas.Request) ([]vote, error) {

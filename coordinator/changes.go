@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -166,7 +167,7 @@ func (s *slice) run(ctx context.Context) error {
 	for _, x := range shares {
 		permits <- struct{}{}
 		running.Go(func() {
-			x.err = x.run(ctx, rows, bytes)
+			x.err = s.c.env.Panics.Do(panics.Coordinator, func() error { return x.run(ctx, rows, bytes) })
 			<-permits
 		})
 	}

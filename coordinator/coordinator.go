@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/cas"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/sampling"
 	"github.com/dunlindb/dunlin/internal/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/workers"
@@ -86,6 +87,8 @@ type Env struct {
 	Samples sampling.Recorder
 	// Increment calls replica.Replica.Increment on a node, this one included. Nil: counters cannot be written.
 	Increment func(ctx context.Context, to ring.NodeID, g *wire.Group) (entries []byte, err error)
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // validate names the first missing field.

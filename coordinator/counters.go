@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -104,7 +105,7 @@ func (w *Write) incrementAll(ctx context.Context, updates []counterUpdate) error
 	running.SetLimit(partitionsAtOnce)
 	for i := range updates {
 		running.Go(func() error {
-			errs[i] = w.increment(ctx, &updates[i])
+			errs[i] = w.c.env.Panics.Do(panics.Coordinator, func() error { return w.increment(ctx, &updates[i]) })
 			return errs[i]
 		})
 	}
@@ -129,9 +130,12 @@ func (w *Write) increment(ctx context.Context, u *counterUpdate) error {
 	if _, err := admission.AwaitWrite(ctx, admitted, w.start, w.deadline); err != nil {
 		return err
 	}
-	shards, err := w.lead(ctx, u)
+	var shards *Write
+	err := w.whileAdmitted(admitted, func() (err error) {
+		shards, err = w.lead(ctx, u)
+		return err
+	})
 	if err != nil {
-		admission.CancelWrite(admitted)
 		return err
 	}
 	defer shards.Release()

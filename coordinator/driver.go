@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/internal/fanout"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
@@ -149,7 +150,10 @@ func (d *driver[Q, A]) nodeID(member uint16) ring.NodeID { return d.view.Ring.Me
 // run makes a call, on a goroutine of its own.
 func (d *driver[Q, A]) run(c *call[Q, A]) {
 	defer d.c.admission.EndTask()
-	c.response, c.err = d.send(d.ctx, c.to, &c.request)
+	c.err = d.c.env.Panics.Do(panics.Coordinator, func() (err error) {
+		c.response, err = d.send(d.ctx, c.to, &c.request)
+		return err
+	})
 	c.latency = time.Since(c.sent)
 	select {
 	case d.finished <- c: // there is almost always room, and this is much cheaper than the select below

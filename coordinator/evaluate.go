@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/cas"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // evaluated is an update with its effect in an attempt.
@@ -173,7 +174,12 @@ func (a *attempt) decide(u *update, current visibleRows, last hlc.Timestamp) eff
 	w.place, w.born = w.timestamp, a.ballot
 	w.maxBytes = min(u.options.MaxBytes, a.c.cfg.MutationBytes)
 
-	answer, err := u.decide(current.ReadResult, w)
+	// A panic fails this update alone, not the others that share the attempt.
+	var answer any
+	err := a.c.env.Panics.Do(panics.Coordinator, func() (err error) {
+		answer, err = u.decide(current.ReadResult, w)
+		return err
+	})
 	if err != nil || len(w.added) == 0 {
 		return effect{answer: answer, err: err}
 	}

@@ -55,9 +55,7 @@ func (w *Write) log(ctx context.Context) (*batch, error) {
 		return nil, err
 	}
 	c := w.c
-	c.mu.Lock()
-	id := max(c.env.Rand.Uint64(), 1)
-	c.mu.Unlock()
+	id := c.newBatchID()
 	replicas, err := quorum.Holders(w.terms.view.Ring, c.env.Self, w.terms.level, c.alive, id)
 	if err != nil {
 		return nil, err
@@ -69,12 +67,17 @@ func (w *Write) log(ctx context.Context) (*batch, error) {
 		Version: w.terms.view.Version.Number, Born: w.born, Batch: wire.Batch{ID: id, Level: uint8(w.terms.level)},
 		Count: len(w.rows), Entries: w.added,
 	}}
-	if err := b.store(ctx, w.deadline); err != nil {
+	if err := w.whileAdmitted(int64(len(w.added)), func() error { return b.store(ctx, w.deadline) }); err != nil {
 		// It stays in the log: a batchlog replica may be halfway through its replay when a removal arrives.
-		c.admission.CancelWrite(int64(len(w.added)))
 		return nil, err
 	}
 	return b, nil
+}
+
+func (c *Coordinator) newBatchID() uint64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return max(c.env.Rand.Uint64(), 1)
 }
 
 // available says why some row's level cannot be reached now.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // updatesMax is how many updates share one attempt.
@@ -134,11 +135,12 @@ type proposer struct {
 	overread bool          // the slices of the active updates were too large together
 }
 
-// propose queues an update, and waits until it has ended.
-func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
+// enqueue adds an update to the queue of its partition's proposer, and reports whether that runs already.
+func (c *Coordinator) enqueue(u *update) (p *proposer, running bool) {
 	name := partitionName{u.read.Table.ID, string(u.read.Partition)}
 	c.proposers.mu.Lock()
-	p, running := c.proposers.by[name]
+	defer c.proposers.mu.Unlock()
+	p, running = c.proposers.by[name]
 	if !running {
 		p = &proposer{c: c, name: name}
 		c.proposers.by[name] = p
@@ -147,8 +149,12 @@ func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
 		p.waiting = slices.DeleteFunc(p.waiting, (*update).hasEnded)
 	}
 	p.waiting = append(p.waiting, u)
-	c.proposers.mu.Unlock()
-	if !running {
+	return p, running
+}
+
+// propose queues an update, and waits until it has ended.
+func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
+	if p, running := c.enqueue(u); !running {
 		c.admission.BeginTask()
 		c.workers.Go(p.run)
 	}
@@ -169,7 +175,7 @@ func (p *proposer) run() {
 	failures := 0
 	for p.activate() {
 		a := p.newAttempt()
-		err := a.run()
+		err := p.c.env.Panics.Do(panics.Coordinator, a.run) // to acceptors, a panic is a proposer that has died
 		p.c.metrics.paxos.countAttempt(len(p.active), err)
 		if err == nil {
 			failures = 0

@@ -197,17 +197,22 @@ func (p *repair) Done(index uint32, v wire.Verdict) {
 			p.c.storeHint(g.to.node, &g.wire)
 		}
 	}
+	p.hear(g, v)
+	if next := int(index) + 1; next < len(p.groups) && p.groups[next].chained {
+		p.send(next)
+	}
+}
+
+// hear counts a replica's response toward the quorum.
+func (p *repair) hear(g *repairGroup, v wire.Verdict) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.stale.note(g.to.node, v)
 	p.lost = p.lost || v.Code == wire.Unreachable
 	wasDecided := p.equals.Decided()
 	p.equals.Hear(g.to.position, v.Code == wire.OK)
 	if !wasDecided && p.equals.Decided() {
 		close(p.decided)
-	}
-	p.mu.Unlock()
-	if next := int(index) + 1; next < len(p.groups) && p.groups[next].chained {
-		p.send(next)
 	}
 }
 

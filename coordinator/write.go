@@ -303,12 +303,25 @@ func (w *Write) admit(ctx context.Context) (err error) {
 	if err != nil || w.c.env.Clock.Last()-w.place <= placeAfter {
 		return err
 	}
-	if err := w.placeAnew(ctx); err != nil {
-		w.c.admission.CancelWrite(admitted)
+	if err := w.whileAdmitted(admitted, func() error { return w.placeAnew(ctx) }); err != nil {
 		return err
 	}
 	w.c.admission.ResizeWrite(admitted, int64(len(w.added)))
 	return nil
+}
+
+// whileAdmitted runs a step between a write's admission and its delivery. No delivery follows a step
+// that fails or panics, so the admitted bytes are released here.
+func (w *Write) whileAdmitted(admitted int64, step func() error) error {
+	succeeded := false
+	defer func() {
+		if !succeeded {
+			w.c.admission.CancelWrite(admitted)
+		}
+	}()
+	err := step()
+	succeeded = err == nil
+	return err
 }
 
 // Queued reports whether the last Commit had to wait because too many bytes were in flight.
@@ -317,18 +330,28 @@ func (w *Write) Queued() bool { return w.queued }
 // send delivers an admitted write, and finds out what becomes of its rows.
 func (w *Write) send(ctx context.Context) {
 	if w.terms.whole {
-		w.uniteMutations()
+		_ = w.whileAdmitted(int64(len(w.added)), func() error { // it has no error, but may panic
+			w.uniteMutations()
+			return nil
+		})
 	}
 	w.users.Add(1)
 	w.c.deliver(w)
 	w.wait(ctx)
-	stale := w.report()
-	w.delivery.Answered()
-	w.delivery, w.groups = nil, w.groups[:0]
+	stale := w.leaveDelivery()
 	w.retry(ctx, &stale)
 	if w.tries == 0 && !w.internal {
 		w.observe()
 	}
+}
+
+// leaveDelivery is report, after which the delivery no longer waits for this write.
+func (w *Write) leaveDelivery() staleGroups {
+	defer func() {
+		w.delivery.Answered()
+		w.delivery, w.groups = nil, w.groups[:0]
+	}()
+	return w.report()
 }
 
 // answer completes the result, for the client.

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -54,7 +55,7 @@ type Executor interface {
 	DoAll(context.Context, *exec.Session, []*wire.Request, []exec.Answer)
 }
 
-// Env is what the front door uses of the node around it. Every field but Clock is needed.
+// Env is what the front door uses of the node around it. Every field but Clock and Panics is needed.
 type Env struct {
 	Executor Executor
 	Logins   *login.Logins
@@ -65,6 +66,8 @@ type Env struct {
 	Clock      *hlc.Clock
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Panics recovers the panics of requests. Nil: they are recovered, and logged to Logger.
+	Panics *panics.Guard
 }
 
 func (e *Env) validate() error {

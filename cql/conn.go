@@ -6,7 +6,6 @@ import (
 	"io"
 	"net"
 	"net/netip"
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // conn is a client's connection.
@@ -74,7 +74,7 @@ func (c *conn) serve() {
 func (c *conn) converse(r *reader) error {
 	defer c.traffic.Close()
 	var writer sync.WaitGroup
-	writer.Go(c.write)
+	writer.Go(c.writeOrAbort)
 	err := c.guard(r.read)
 	defer time.AfterFunc(c.server.cfg.StopTimeout, c.abort).Stop()
 	c.jobs.Wait()
@@ -96,15 +96,21 @@ func (c *conn) linger() {
 }
 
 // guard makes a panic exec.ErrBug: one client's request must not end the node.
-func (c *conn) guard(f func() error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			c.server.metrics.panics.Inc()
-			c.server.env.Logger.Error("internal error in a CQL request", "from", c.socket.RemoteAddr().String(), "panic", p, "stack", string(debug.Stack()))
-			err = exec.ErrBug
-		}
-	}()
-	return f()
+func (c *conn) guard(f func() error) error {
+	err := c.server.env.Panics.Do(panics.CQL, f)
+	if errors.Is(err, panics.ErrRecovered) {
+		c.server.metrics.panics.Inc()
+		return exec.ErrBug
+	}
+	return err
+}
+
+// writeOrAbort runs the connection's writer. After a panic the client may have half a frame, so the connection ends.
+func (c *conn) writeOrAbort() {
+	if c.server.env.Panics.Run(panics.CQL, c.write) != nil {
+		c.server.metrics.panics.Inc()
+		c.abort()
+	}
 }
 
 // retire refuses further requests, and ends the connection when those that run are answered.
@@ -130,13 +136,17 @@ var errLoginGone = wire.Errorf(wire.CodeUnauthorized, "You have not logged in: s
 // checkLogin retires a connection whose login holds no more. Its driver then connects again, and
 // is asked for one.
 func (c *conn) checkLogin() (holds bool) {
-	c.mu.Lock()
-	holds = !c.ready || c.session.Caller.Welcome()
-	c.mu.Unlock()
+	holds = c.loginHolds()
 	if !holds {
 		c.retire(errLoginGone)
 	}
 	return holds
+}
+
+func (c *conn) loginHolds() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.ready || c.session.Caller.Welcome()
 }
 
 func (c *conn) client() system.Client {

@@ -122,9 +122,11 @@ func (r *reader) startup(h wire.Header, body []byte, reply wire.Reply) error {
 	if !r.server.env.Upgraded() {
 		return errNotUpgraded
 	}
+	timeout := r.server.cfg.timeoutOf(options)
+	patient := timeout > r.server.cfg.timeoutOf(nil)
 	r.mu.Lock()
-	r.options, r.session.Version, r.session.Timeout = options, h.Version, r.server.cfg.timeoutOf(options)
-	r.session.Patient = r.session.Timeout > r.server.cfg.timeoutOf(nil)
+	r.options, r.session.Version, r.session.Timeout = options, h.Version, timeout
+	r.session.Patient = patient
 	caller := r.session.Caller
 	r.mu.Unlock()
 	answer, protected := reply.AppendReady(nil), r.server.env.Logins.Protected()

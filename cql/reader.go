@@ -255,17 +255,26 @@ func (r *reader) dispatch(k *call) error {
 }
 
 func (r *reader) statement(k *call, body []byte) error {
-	if err := k.request.Decode(k.header, body); err != nil {
+	// No job has the call yet, so a panic can be answered like a refusal, and the connection goes on.
+	if err := r.guard(func() error { return k.request.Decode(k.header, body) }); err != nil {
 		return err
 	}
 	if !r.hold(k, k.smallBytes()) {
 		return errNoMemory
 	}
-	if clock := r.server.env.Clock; clock != nil {
-		exec.ClampTimestamp(clock, &k.request)
+	alone := false
+	err := r.guard(func() error {
+		if clock := r.server.env.Clock; clock != nil {
+			exec.ClampTimestamp(clock, &k.request)
+		}
+		// Writes that run together are answered together, so a bulk one runs alone.
+		alone = k.bulk > 0 || !r.server.env.Executor.Blind(&k.request)
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	// Writes that run together are answered together, so a bulk one runs alone.
-	if k.bulk > 0 || !r.server.env.Executor.Blind(&k.request) {
+	if alone {
 		r.start(&job{calls: []*call{k}})
 	} else if r.gathered = append(r.gathered, k); len(r.gathered) == gatheredMax {
 		r.startGathered()

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/workers"
 )
 
@@ -51,6 +52,9 @@ func (m memory) cost(bytes int) int64 { return min(int64(bytes), m.size/4*3) }
 func New(cfg Config, env Env) (_ *Server, err error) {
 	if err := errors.Join(cfg.validate(), env.validate()); err != nil {
 		return nil, err
+	}
+	if env.Panics == nil {
+		env.Panics = panics.New(env.Logger)
 	}
 	s := &Server{
 		cfg: cfg, env: env, conns: map[*conn]struct{}{},

@@ -17,13 +17,14 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field is needed.
+// Env is what the front door uses of the node around it. Every field but Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -38,6 +39,8 @@ type Env struct {
 	IDs        *event.IDs
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // Erasure tells who may still have on disk what was deleted: *survey.Surveyor.
@@ -107,11 +110,12 @@ func New(cfg Config, env Env) (*API, error) {
 	}
 	a.bulk, err = ingest.New(cfg.Bulk, a.limits, ingest.Env{
 		Coordinator: env.Coordinator, Physical: env.Physical, IDs: env.IDs, Memory: a.memory, Logger: env.Logger, Registerer: env.Registerer,
+		Panics: env.Panics,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: bulk: %w", err)
 	}
-	a.tails, err = tail.New(cfg.Tail, tail.Env{Source: env.Changes, View: env.View, Logger: env.Logger, Registerer: env.Registerer})
+	a.tails, err = tail.New(cfg.Tail, tail.Env{Source: env.Changes, View: env.View, Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics})
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: tail: %w", err)
 	}
@@ -123,7 +127,18 @@ func New(cfg Config, env Env) (*API, error) {
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out := a.newAnswer(w, r)
 	defer out.holder.Close()
-	w.Header().Set("Cross-Origin-Resource-Policy", "same-origin") // a page of another site can not even embed an answer
+	if err := a.env.Panics.Run(panics.HTTP, func() { a.dispatch(out, r) }); err != nil {
+		a.fail(out, r, err)
+	}
+	// HTTP/2 would keep the rest of the answer until its client reads, when the place is another's.
+	if r.ProtoMajor == 2 && out.writing.Load() {
+		_ = out.Push() // a client that is gone hears nothing
+	}
+}
+
+// dispatch checks where a request comes from, and passes it to its route.
+func (a *API) dispatch(out *answer, r *http.Request) {
+	out.Header().Set("Cross-Origin-Resource-Policy", "same-origin") // a page of another site can not even embed an answer
 	if r.Body != nil && r.Body != http.NoBody {
 		out.rc.SetReadDeadline(time.Now().Add(a.cfg.BodyTimeout))
 	}
@@ -135,9 +150,5 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=`})
 	default:
 		a.mux.ServeHTTP(out, r)
-	}
-	// HTTP/2 would keep the rest of the answer until its client reads, when the place is another's.
-	if r.ProtoMajor == 2 && out.writing.Load() {
-		_ = out.Push() // a client that is gone hears nothing
 	}
 }

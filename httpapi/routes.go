@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // route is one method of one path. Its handler returns an error instead of
@@ -96,7 +97,8 @@ func (a *API) serve(rt route) http.Handler {
 		defer func() { m.observe(out.status, time.Since(start)) }()
 		err := a.admit(out, r, rt.need)
 		if err == nil {
-			err = rt.handle(out, r)
+			// ServeHTTP would recover too, but only after the route's metrics have missed the 500.
+			err = a.env.Panics.Do(panics.HTTP, func() error { return rt.handle(out, r) })
 		}
 		if err != nil {
 			a.fail(out, r, err)

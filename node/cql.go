@@ -53,6 +53,7 @@ func (n *Node) openCQL(keeper *certs.Keeper) (*cqlDoor, error) {
 	}
 	d.server, err = cql.New(n.cfg.cql(), cql.Env{
 		Executor: d.executor, Logins: n.logins, Upgraded: n.catalog.Upgraded, Clock: n.clock, Logger: n.log, Registerer: n.env.Registry,
+		Panics: n.panics,
 	})
 	return d, err
 }
@@ -63,7 +64,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 		Timeout: n.cfg.Timeouts.CQL, Budget: n.cfg.Storage.MemoryBudget, MaxSkew: n.cfg.Clock.MaxSkew, MutationBytes: n.cfg.cqlBytes(),
 		Limits: rows.Limits{EventBytes: limits.EventBytes, KeyBytes: limits.KeyBytes, MaxFuture: limits.EventsMaxFuture},
 		Self:   n.Self(), Coordinator: n.coordinator, Catalog: n.catalog, System: tables, Roles: roles.New(n.catalog),
-		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Undo: n,
+		Clock: n.clock, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Undo: n, Panics: n.panics,
 	}
 	if _, err := io.ReadFull(n.env.Entropy, env.Seed[:]); err != nil {
 		return nil, fmt.Errorf("node: generate a seed for UUIDs: %w", err)

@@ -63,7 +63,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
 		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
-		Console: web, Traffic: trafficSource{n},
+		Console: web, Traffic: trafficSource{n}, Panics: n.panics,
 	})
 	if err != nil {
 		return nil, err
@@ -91,7 +91,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	n.ids = event.NewIDs(uint32(incarnation[0])<<24 | uint32(incarnation[1])<<16 | uint32(incarnation[2])<<8 | uint32(incarnation[3]))
 	return httpapi.New(cfg, httpapi.Env{
 		Coordinator: n.coordinator, Changes: n.coordinator, Erasure: n.survey, View: n.catalog.View, Physical: n.wall.Now,
-		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry,
+		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 }
 

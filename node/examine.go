@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/doctor"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -45,7 +46,11 @@ func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 	for i := range s.Members {
 		m := &s.Members[i]
 		m.Member = *v.Ring.Member(uint16(i))
-		calls.Go(func() { n.examineMember(ctx, v, m) })
+		calls.Go(func() {
+			if err := n.panics.Run(panics.Admin, func() { n.examineMember(ctx, v, m) }); err != nil {
+				m.Err = err.Error()
+			}
+		})
 	}
 	s.Change = n.examineChange(ctx, v)
 	calls.Wait()

@@ -69,7 +69,8 @@ func (n *Node) openScrub() (err error) {
 // openSurvey builds what asks all members about streams.
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
-		Self: n.catalog.Self(), View: n.catalog.View, Store: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
+		Panics: n.panics,
+		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
 		WindowSizes: n.engine.WindowSizes, Disk: n.disk,
 	})
 	return err

@@ -22,6 +22,7 @@ import (
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/internal/traffic"
 	"github.com/dunlindb/dunlin/login"
@@ -44,6 +45,7 @@ type Node struct {
 	env     Env
 	log     *slog.Logger
 	metrics *metrics
+	panics  *panics.Guard
 	started time.Time
 
 	engine      *storage.Engine
@@ -100,7 +102,11 @@ func Open(cfg Config, env Env) (*Node, error) {
 	}
 	n := &Node{cfg: cfg, env: env, log: slog.New(limitRepeats(env.Logger.Handler())), metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
 	n.republish = make(chan struct{}, 1)
-	var err error
+	n.panics = panics.New(n.log)
+	err := env.Registry.Register(n.panics)
+	if err != nil {
+		return nil, fmt.Errorf("node: register metrics: %w", err)
+	}
 	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
 		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
 	})
@@ -164,7 +170,7 @@ func (n *Node) openCoordinator() (err error) {
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
-		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness,
+		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
 		IndexEntries: n.replica.IndexEntries,
 	}
@@ -217,7 +223,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
 		Token:  n.token, Alive: liveness{n}.Reachable,
-		Logger: n.log, Registerer: n.env.Registry,
+		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	if err != nil {
 		return err
@@ -245,7 +251,7 @@ func (n *Node) openTransport(handler transport.Handler) error {
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
 		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
 		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn,
-		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry,
+		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	return err
 }

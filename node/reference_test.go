@@ -35,7 +35,7 @@ var referenceSections = []struct {
 	title      string
 	components []string
 }{
-	{"Node", []string{"node"}},
+	{"Node", []string{"node", "recovered"}},
 	{"Cluster and peers", []string{"cluster", "peer"}},
 	{"Tables", []string{"table"}},
 	{"Backup", []string{"backup"}},

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -45,7 +46,12 @@ func (n *Node) Staleness(ctx context.Context, table string, window time.Duration
 	began := time.Now()
 	var calls sync.WaitGroup
 	for i := range c.Members {
-		calls.Go(func() { c.Members[i] = n.askStaleness(ctx, v.Ring.Member(uint16(i)).ID, request) })
+		calls.Go(func() {
+			ask := func() { c.Members[i] = n.askStaleness(ctx, v.Ring.Member(uint16(i)).ID, request) }
+			if err := n.panics.Run(panics.Admin, ask); err != nil {
+				c.Members[i].Err = err.Error()
+			}
+		})
 	}
 	calls.Wait()
 	c.Elapsed = time.Since(began)

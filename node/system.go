@@ -17,7 +17,8 @@ import (
 // systemTables gives CQL's system tables their sources. They are asked only once the node is a member.
 func (n *Node) systemTables(clients func() []system.Client) *system.Tables {
 	return system.New(system.Env{
-		Self: n.Self(), Started: n.started, CQL: n.cfg.addresses().CQL, Internode: n.cfg.addresses().Internode,
+		Panics: n.panics,
+		Self:   n.Self(), Started: n.started, CQL: n.cfg.addresses().CQL, Internode: n.cfg.addresses().Internode,
 		Cluster: func() string { return n.catalog.Document().Name },
 		Users:   func() access.Users { return n.catalog.Document().Users },
 		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {

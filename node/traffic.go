@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/traffic"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -49,9 +50,11 @@ func (s trafficSource) Traffic(ctx context.Context) (*traffic.Cluster, error) {
 	var calls sync.WaitGroup
 	for i := range readings {
 		calls.Go(func() {
-			if counters, err := s.ask(ctx, v.Ring.Member(uint16(i)).ID); err == nil {
-				readings[i] = counters
-			}
+			_ = s.n.panics.Run(panics.Admin, func() { // after a panic the member counts as silent
+				if counters, err := s.ask(ctx, v.Ring.Member(uint16(i)).ID); err == nil {
+					readings[i] = counters
+				}
+			})
 		})
 	}
 	calls.Wait()

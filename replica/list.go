@@ -134,6 +134,20 @@ func (l *lister) run() (err error) {
 		return errors.Join(err, l.cursor.Close())
 	}
 	defer func() { err = errors.Join(err, l.slices.Close()) }()
+	damage, err := l.walk(lower)
+	if damage != nil {
+		if !l.r.directory.unreadable(damage) {
+			return damage
+		}
+		*l.a = wire.ListAnswer{Missing: l.q.Ranges}
+		return nil
+	}
+	return err
+}
+
+// walk visits the directory's entries from a key on, and closes the cursor. damage is the cursor's error.
+func (l *lister) walk(lower []byte) (damage, err error) {
+	defer func() { damage = errors.Join(l.cursor.Err(), l.cursor.Close()) }()
 	for ok := l.cursor.Seek(lower); ok && err == nil; {
 		if err = l.entry.Parse(l.cursor.Key()); err != nil {
 			break
@@ -145,14 +159,7 @@ func (l *lister) run() (err error) {
 		l.seen++
 		ok, err = l.pass()
 	}
-	if damage := errors.Join(l.cursor.Err(), l.cursor.Close()); damage != nil {
-		if !l.r.directory.unreadable(damage) {
-			return damage
-		}
-		*l.a = wire.ListAnswer{Missing: l.q.Ranges}
-		return nil
-	}
-	return err
+	return nil, err
 }
 
 // looksBetween is how many windows of names are looked at between two looks at whether anybody still waits.

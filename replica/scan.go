@@ -76,16 +76,20 @@ func (r *Replica) sift(ctx context.Context, t *schema.TableView, q *wire.ScanReq
 		if walk.First == token.Of(q.After.Partition) {
 			walk.From = q.After.Partition
 		}
-		scanner, err := r.openSource(ctx, t, q, walk)
-		if err != nil {
-			return err
-		}
-		err = s.Sift(ctx, scanner)
-		if err := cmp.Or(scanner.Close(), err); err != nil {
+		if err := r.siftStretch(ctx, t, q, walk, s); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (r *Replica) siftStretch(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest, s *sieve.Sieve) (err error) {
+	scanner, err := r.openSource(ctx, t, q, walk)
+	if err != nil {
+		return err
+	}
+	defer func() { err = cmp.Or(scanner.Close(), err) }()
+	return s.Sift(ctx, scanner)
 }
 
 // failedAt is the token at which a walk has failed: its cursors are ahead of what it has reached.

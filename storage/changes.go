@@ -64,11 +64,12 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 	if c.iter, err = e.runs.NewIter(options); err != nil {
 		return out, corrupted("storage: changes", err)
 	}
+	defer func() { err = errors.Join(err, c.heads.close(), corrupted("storage: changes", c.iter.Close())) }()
 	prefix := record.AppendSpacePrefix(nil, q.Shape.Table, record.SpaceHeads)
 	if c.heads, err = headsBehind(&Cursor{engine: e, iter: c.iter}, q.Shape.Table, prefix, record.After(bytes.Clone(prefix)), nil); err == nil {
 		err = c.walk(ctx, &out)
 	}
-	return out, errors.Join(err, c.heads.close(), corrupted("storage: changes", c.iter.Close()))
+	return out, err
 }
 
 // changes is one walk.

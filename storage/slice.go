@@ -69,12 +69,14 @@ func (e *Engine) Slice(ctx context.Context, q *SliceRequest, out *Slice) error {
 	if !ok {
 		s = &slicer{}
 	}
-	defer e.readers.Put(s)
+	defer func() {
+		_ = s.done() // read has closed the iterator, unless it has panicked
+		s.ctx, s.q, s.out = nil, nil, nil
+		s.digest, s.state.runs = nil, nil
+		e.readers.Put(s)
+	}()
 	s.ctx, s.q, s.out = ctx, q, out
-	err := s.read(e)
-	s.ctx, s.q, s.out, s.iter = nil, nil, nil, nil
-	s.digest, s.state.runs = nil, nil
-	return err
+	return s.read(e)
 }
 
 // Slices reads slices of one moment, that of the first, with one iterator: of many small ones most of

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -49,6 +50,8 @@ type Env struct {
 	Blocked func() []Waiting
 	// Ask calls a member's Answer, at most until ctx ends.
 	Ask func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
+	// Panics recovers a panic while a member is asked. Nil: it is not recovered.
+	Panics *panics.Guard
 }
 
 // Surveyor answers for this node, and asks the others. It is safe for concurrent use.
@@ -93,7 +96,11 @@ func ask[A any](ctx context.Context, k *Surveyor, q question) (map[ring.NodeID]*
 	var asked sync.WaitGroup
 	for i := range answers {
 		asked.Go(func() {
-			answer, err := k.askOne(ctx, v.Ring.Member(uint16(i)).ID, body)
+			var answer []byte
+			err := k.env.Panics.Do(panics.Admin, func() (err error) {
+				answer, err = k.askOne(ctx, v.Ring.Member(uint16(i)).ID, body)
+				return err
+			})
 			a := new(A)
 			if err == nil && json.Unmarshal(answer, a) == nil {
 				answers[i] = a

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/transport/slot"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -151,15 +152,28 @@ func (s *asker) dispatch(f *wire.Received, h wire.Header, items []wire.Item) err
 			}
 			s.t.env.Handler.Apply(s.from.Node, g, now.Add(left), s, it.ID)
 		default:
-			e := s.t.endpoint(it.Kind)
-			request, err := e.decode(it.Payload)
-			if err != nil {
+			if err := s.submit(query{asker: s, id: it.ID, kind: it.Kind, version: h.Version, deadline: now.Add(left)}, it.Payload); err != nil {
 				return err
 			}
-			if !e.pool.submit(query{asker: s, id: it.ID, kind: it.Kind, request: request, version: h.Version, deadline: now.Add(left)}) {
-				s.shed(it.ID, e.pool.bound, e.pool.full)
-			}
 		}
+	}
+	return nil
+}
+
+// submit decodes a query's request, and passes the query to its readers. An error ends the connection.
+func (s *asker) submit(q query, payload []byte) error {
+	e := s.t.endpoint(q.kind)
+	err := s.t.env.Panics.Do(panics.Replica, func() (err error) {
+		q.request, err = e.decode(payload)
+		return err
+	})
+	switch {
+	case errors.Is(err, panics.ErrRecovered):
+		s.answer(q.id, verdictOf(err))
+	case err != nil:
+		return err
+	case !e.pool.submit(q):
+		s.shed(q.id, e.pool.bound, e.pool.full)
 	}
 	return nil
 }

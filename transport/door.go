@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -212,14 +213,17 @@ func (t *Transport) serveOnce(c *conn, from wire.Hello, member bool) {
 		_, _ = c.in.ReadByte()
 		cancel()
 	})
-	var answer []byte
+	handle := t.env.Handler.Stranger
 	if member {
-		answer, err = t.env.Handler.Control(ctx, from, call.Kind, call.Body)
-		if !t.isMember(from) { // not any more
-			answer, err = nil, errNoPeer
-		}
-	} else {
-		answer, err = t.env.Handler.Stranger(ctx, from, call.Kind, call.Body)
+		handle = t.env.Handler.Control
+	}
+	var answer []byte
+	err = t.env.Panics.Do(panics.Replica, func() (err error) {
+		answer, err = handle(ctx, from, call.Kind, call.Body)
+		return err
+	})
+	if member && !t.isMember(from) { // not any more
+		answer, err = nil, errNoPeer
 	}
 	payload := t.encodeAnswer(answer, err)
 	f := t.emptyFrame()

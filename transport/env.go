@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -84,6 +85,8 @@ type Env struct {
 	Rand       *rand.Rand
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Panics recovers the panics of handlers, except Handler.Apply. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // validate names the first missing field.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -128,7 +129,10 @@ func (s *stub[Q, A]) callLocal(ctx context.Context, request *Q) (response A, err
 		}
 		defer permit.release()
 	}
-	response, err = s.handle(ctx, s.t.env.Self, request)
+	err = s.t.env.Panics.Do(panics.Replica, func() (err error) {
+		response, err = s.handle(ctx, s.t.env.Self, request)
+		return err
+	})
 	return response, verdictOf(err).Err()
 }
 

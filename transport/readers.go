@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -89,7 +90,11 @@ func (q *query) execute() {
 	from := s.from
 	from.Version = q.version
 	e := s.t.endpoint(q.kind)
-	payload, err := e.serve(ctx, from, q.request)
+	var payload []byte
+	err := s.t.env.Panics.Do(panics.Replica, func() (err error) {
+		payload, err = e.serve(ctx, from, q.request)
+		return err
+	})
 	switch {
 	case !e.writes && !q.deadline.After(time.Now()):
 		s.answer(q.id, verdictExpired)

@@ -2,7 +2,6 @@ package exec
 
 import (
 	"errors"
-	"runtime/debug"
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
@@ -147,8 +146,7 @@ func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit siz
 }
 
 // decide is coordinator.UpdateRequest.Decide. Its answer is a verdict.
-func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordinator.Write) (_ any, err error) {
-	defer w.recoverBug(&err)
+func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordinator.Write) (any, error) {
 	v, err := w.check(current, write)
 	if v.applies {
 		err = w.transaction.Mutate(&w.run, int64(write.Timestamp()), &current.Static, current.Rows, w.writer)
@@ -157,8 +155,7 @@ func (w *conditionalWrite) decide(current *coordinator.ReadResult, write *coordi
 }
 
 // checkOnly is decide without its writes.
-func (w *conditionalWrite) checkOnly(current *coordinator.ReadResult, write *coordinator.Write) (_ any, err error) {
-	defer w.recoverBug(&err)
+func (w *conditionalWrite) checkOnly(current *coordinator.ReadResult, write *coordinator.Write) (any, error) {
 	return w.check(current, write)
 }
 
@@ -168,14 +165,6 @@ func (w *conditionalWrite) check(current *coordinator.ReadResult, write *coordin
 	w.rowBytes = largestRow(&current.Static, current.Rows)
 	v.applies, v.result, err = w.transaction.Check(&w.run, &current.Static, current.Rows)
 	return v, err
-}
-
-// recoverBug is deferred by what the coordinator calls: that is not on the goroutine of Do.
-func (w *conditionalWrite) recoverBug(err *error) {
-	if bug := recover(); bug != nil {
-		w.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
-		*err = ErrBug
-	}
 }
 
 // describeSerial tells which step of a conditional write has failed. After a timeout of type CAS the

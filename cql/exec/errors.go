@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -30,6 +31,9 @@ func is[E error](err error) bool {
 func (c *call) tell(err error) *wire.Error {
 	if told, ok := errors.AsType[*wire.Error](err); ok {
 		return told
+	}
+	if errors.Is(err, panics.ErrRecovered) {
+		return ErrBug
 	}
 	told := &wire.Error{Message: err.Error(), Consistency: c.request.Consistency, WriteType: c.writing}
 	if is[*coordinator.LogError](err) {

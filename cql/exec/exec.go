@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +27,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
@@ -48,7 +48,7 @@ type Catalog interface {
 	Refresh(context.Context) error
 }
 
-// Env is what an Executor uses of the node around it. Every field but MutationBytes and Undo is needed.
+// Env is what an Executor uses of the node around it. Every field but MutationBytes, Undo and Panics is needed.
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
@@ -71,6 +71,8 @@ type Env struct {
 
 	// Undo keeps dropped and truncated tables. Nil: their rows go at once.
 	Undo UndoPolicy
+	// Panics recovers the panics of statements. Nil: they are recovered, and logged to Logger.
+	Panics *panics.Guard
 }
 
 // UndoPolicy decides whether a DROP or TRUNCATE can be undone.
@@ -124,6 +126,9 @@ func New(env Env) (_ *Executor, err error) {
 	if env.Timeout <= 0 {
 		return nil, fmt.Errorf("cql: the timeout is %s: give more than 0", env.Timeout)
 	}
+	if env.Panics == nil {
+		env.Panics = panics.New(env.Logger)
+	}
 	e := &Executor{env: env, limiters: newLimiters(env.Budget), random: rand.NewChaCha8(env.Seed)}
 	e.spare = semaphore.NewWeighted(spareReads)
 	e.functions = function.Env{Now: env.Clock.Physical, TimeUUID: e.timeUUID, UUID: e.uuid}
@@ -171,17 +176,15 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 			c.shrink()
 		}
 	}()
-	defer func() { // drivers would take the statement from node to node
-		if bug := recover(); bug != nil {
-			e.env.Logger.Error("statement panicked", "panic", bug, "stack", string(debug.Stack()))
-			a = c.answer(nil, ErrBug, time.Since(began))
-		}
-	}()
-	result, err := c.do()
-	if gone(err) && c.kind != kindBatch { // truncated or dropped meanwhile, with all that this has written
-		_ = e.env.Catalog.Refresh(ctx) // else it fails again in the same way
+	var result wire.Result
+	err := e.env.Panics.Do(panics.CQL, func() (err error) {
 		result, err = c.do()
-	}
+		if gone(err) && c.kind != kindBatch { // truncated or dropped meanwhile, with all that this has written
+			_ = e.env.Catalog.Refresh(ctx) // else it fails again in the same way
+			result, err = c.do()
+		}
+		return err
+	})
 	return c.answer(result, err, time.Since(began))
 }
 

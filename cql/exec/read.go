@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -262,7 +263,12 @@ func (r *reading) partitions(keys [][]byte) error {
 		each  = largeBytes / min(len(keys), readsAtOnce)
 		all   sync.WaitGroup
 	)
-	ask := func(i int) { first[i], errs[i] = r.ask(keys[i], r.resumed(keys[i]).Suffix, each) }
+	ask := func(i int) {
+		errs[i] = r.env.Panics.Do(panics.CQL, func() (err error) {
+			first[i], err = r.ask(keys[i], r.resumed(keys[i]).Suffix, each)
+			return err
+		})
+	}
 	for i := 1; i < len(keys); i++ {
 		all.Go(func() { ask(i) })
 	}

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -68,6 +69,7 @@ func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Reque
 	took := time.Since(began)
 	var alone errgroup.Group
 	alone.SetLimit(readsAtOnce)
+	defer alone.Wait() // also after a panic, since the caller reuses the requests; errors are in the answers
 	for i := range shares {
 		if sh := &shares[i]; errors.Is(sh.err, errAlone) || gone(sh.err) {
 			own := *s
@@ -76,7 +78,6 @@ func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Reque
 			*sh.answer = sh.call.answer(nil, sh.err, took)
 		}
 	}
-	_ = alone.Wait() // errors are in the answers
 }
 
 func (e *Executor) writeShares(ctx context.Context, shares []share) {
@@ -120,12 +121,19 @@ func (w *writer) take(shares []share) []share {
 
 func (w *writer) commitShares(ctx context.Context, shares []share) {
 	defer w.release()
-	result, err := w.env.Coordinator.Commit(ctx, w.write)
-	for i := range shares {
-		if s := &shares[i]; s.err == nil {
-			if s.err = err; err == nil {
+	err := w.env.Panics.Do(panics.CQL, func() error {
+		result, err := w.env.Coordinator.Commit(ctx, w.write)
+		if err != nil {
+			return err
+		}
+		for i := range shares {
+			if s := &shares[i]; s.err == nil {
 				s.err = s.outcome(result, s.from, s.to)
 			}
 		}
+		return nil
+	})
+	for i := range shares {
+		shares[i].err = cmp.Or(shares[i].err, err)
 	}
 }

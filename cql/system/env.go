@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -36,6 +37,8 @@ type Env struct {
 	Repair  func() []Repair
 	// IndexProgress is how far this node has built an index, from 0 to 1. Nil: no index is listed as built.
 	IndexProgress func(*schema.TableView, schema.Index) float64
+	// Panics recovers the panics of address lookups. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // Size is what a range holds of a table, on average.

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -182,10 +183,9 @@ func (t *Tables) others(ctx context.Context, v *schema.View) []located {
 	lookups.SetLimit(lookupsMax)
 	for i, p := range peers {
 		lookups.Go(func() error {
-			all[i] = t.locate(ctx, p)
-			return nil
+			return t.env.Panics.Run(panics.CQL, func() { all[i] = t.locate(ctx, p) })
 		})
 	}
-	_ = lookups.Wait() // none fails
+	_ = lookups.Wait() // a peer whose lookup has panicked is left out, like any that is not found
 	return slices.DeleteFunc(all, func(p located) bool { return !p.at.IsValid() })
 }

@@ -1,6 +1,25 @@
 package ingest
 
-import "time"
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/panics"
+)
+
+// respond runs answerAll, and returns an error if that panics. Then the body is not read on, and the
+// batches that were sent are released without a response.
+func (b *bulk) respond() error {
+	err := b.g.env.Panics.Run(panics.Ingest, b.answerAll)
+	if err == nil {
+		return nil
+	}
+	b.stopReading(err)
+	b.report.dropPartialLine()
+	for x := range b.queue {
+		b.releaseWritten(x)
+	}
+	return err
+}
 
 // answerAll answers batches in the order of their lines until the queue is
 // closed. What has gathered is sent before it waits for anything.
@@ -25,19 +44,25 @@ func (b *bulk) answerAll() {
 		if !ok {
 			return
 		}
-		b.await(x, ticker)
-		stored, refused, failed := r.take(x)
-		if r.broken {
-			b.cancel()
-		}
-		m := b.g.metrics
-		m.stored.Add(float64(stored))
-		m.refused.Add(float64(refused))
-		m.failed.Add(float64(failed))
-		b.note(x)
-		b.release(x)
+		b.answer(x, ticker)
 		r.progress(time.Now())
 	}
+}
+
+// answer waits until a batch is written, reports its lines, and releases it.
+func (b *bulk) answer(x *batch, ticker *time.Ticker) {
+	defer b.releaseWritten(x)
+	b.await(x, ticker)
+	x.written = true
+	stored, refused, failed := b.report.take(x)
+	if b.report.broken {
+		b.cancel()
+	}
+	m := b.g.metrics
+	m.stored.Add(float64(stored))
+	m.refused.Add(float64(refused))
+	m.failed.Add(float64(failed))
+	b.note(x)
 }
 
 // await returns when a batch is written.

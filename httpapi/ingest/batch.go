@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -21,6 +22,7 @@ type batch struct {
 	err     error // of all lines that have none of their own
 	outcome *coordinator.Result
 	done    chan struct{} // one token: it is written
+	written bool          // the token was received
 }
 
 // line is what became of a line of the body.
@@ -101,7 +103,32 @@ const (
 func (b *bulk) commit(x *batch) {
 	defer func() { x.done <- struct{}{} }()
 	defer b.request.Holder.Wait()
-	x.outcome, x.err = rows.Commit(b.ctx, b.g.env.Coordinator, x.write, b.request.Options.Timeout, b.g.metrics.pauses.Inc)
+	x.err = b.g.env.Panics.Do(panics.Ingest, func() (err error) {
+		x.outcome, err = rows.Commit(b.ctx, b.g.env.Coordinator, x.write, b.request.Options.Timeout, b.g.metrics.pauses.Inc)
+		return err
+	})
+}
+
+// abandonOpen fails the open batch after a panic, since its write may have half a row.
+func (b *bulk) abandonOpen(why error) {
+	x := b.open
+	switch {
+	case x == nil:
+	case len(x.lines) == 0:
+		b.open = nil
+		b.release(x)
+	default:
+		x.write = nil // it is left to the garbage collector
+		x.err = why
+	}
+}
+
+// releaseWritten releases a batch that was sent, once its commit has no more use for it.
+func (b *bulk) releaseWritten(x *batch) {
+	if !x.written {
+		<-x.done
+	}
+	b.release(x)
 }
 
 // release gives back a batch that was answered, and its place.

@@ -2,6 +2,7 @@ package ingest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -14,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -71,20 +73,18 @@ func (b *bulk) run(body io.Reader) error {
 	}
 	var filling, answering sync.WaitGroup
 	filling.Go(func() { b.fill(body, full, free) })
-	answering.Go(b.answerAll)
-	stopped := b.read(full, free)
-	if stopped == nil && b.request.Records != nil {
-		stopped = b.readRecords()
+	var unanswered error
+	answering.Go(func() { unanswered = b.respond() })
+	stopped := b.g.env.Panics.Do(panics.Ingest, func() error { return b.readAll(full, free) })
+	if errors.Is(stopped, panics.ErrRecovered) {
+		b.abandonOpen(stopped)
 	}
-	b.refuseRest(stopped)
 	b.send()
 	close(b.queue)
 	b.request.Holder.Wait() // what is left to do is the commits' and the client's
 	answering.Wait()
-	var err error
-	if !b.report.broken {
-		err = b.report.finish(b.lines, stopped)
-	}
+	stopped = cmp.Or(unanswered, stopped)
+	err := b.finish(stopped)
 	whole := b.drop(full, free, stopped)
 	close(free)
 	filling.Wait()
@@ -105,6 +105,28 @@ func (b *bulk) run(body io.Reader) error {
 	return err
 }
 
+// readAll puts the whole request into batches. The error is why it could not.
+func (b *bulk) readAll(full <-chan chunk, free chan<- []byte) error {
+	stopped := b.read(full, free)
+	if stopped == nil && b.request.Records != nil {
+		stopped = b.readRecords()
+	}
+	b.refuseRest(stopped)
+	return stopped
+}
+
+// finish ends the response, if the client still takes it.
+func (b *bulk) finish(stopped error) error {
+	if b.report.broken {
+		return nil
+	}
+	decided := b.lines
+	if errors.Is(stopped, panics.ErrRecovered) {
+		decided = b.report.through // the client would take later lines, of which it has heard no error, for stored
+	}
+	return b.g.env.Panics.Do(panics.Ingest, func() error { return b.report.finish(decided, stopped) })
+}
+
 // interrupt ends a request that waits for its client, since others need its place.
 func (b *bulk) interrupt() {
 	b.stopReading(nil) // the holder knows why
@@ -119,7 +141,11 @@ func (b *bulk) interrupt() {
 func (b *bulk) fill(body io.Reader, full chan<- chunk, free <-chan []byte) {
 	defer close(full)
 	for buf := range free {
-		n, err := body.Read(buf)
+		n := 0
+		err := b.g.env.Panics.Do(panics.Ingest, func() (err error) {
+			n, err = body.Read(buf)
+			return err
+		})
 		full <- chunk{buf[:n], err}
 		if err != nil {
 			return

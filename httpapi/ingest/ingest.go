@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/timeparse"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -25,7 +26,7 @@ import (
 // MediaType is that of bodies, and of answers with lines.
 const MediaType = "application/x-ndjson"
 
-// Env is what ingest uses of the node around it. Every field is needed.
+// Env is what ingest uses of the node around it. Every field but Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Physical    func() time.Time // the wall clock, for events that name no time
@@ -33,6 +34,8 @@ type Env struct {
 	Memory      *bounds.Bound // bytes, for lines that are longer than a chunk
 	Logger      *slog.Logger
 	Registerer  prometheus.Registerer
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // Ingester serves bulk requests.

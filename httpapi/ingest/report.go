@@ -1,6 +1,7 @@
 package ingest
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -211,6 +212,11 @@ func (r *report) sayThrough(now time.Time) {
 	}
 	r.buf = append(r.buf, "}\n"...)
 	r.said, r.saidAt = r.through, now
+}
+
+// dropPartialLine removes the line that a panic has cut short.
+func (r *report) dropPartialLine() {
+	r.buf = r.buf[:bytes.LastIndexByte(r.buf, '\n')+1]
 }
 
 // spill writes what has gathered when it is much.

@@ -2,6 +2,7 @@ package tail
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -34,6 +36,9 @@ const (
 type follower struct {
 	t     *Tailer
 	level quorum.Level
+
+	failed  chan struct{} // closed when a panic has ended the goroutine
+	failure error         // set before that
 
 	// The goroutine's own:
 	marks   [token.Ranges]hlc.Timestamp // how far each range has come; 0: nobody wants it
@@ -115,25 +120,35 @@ func (f *follower) publish(b *batch) {
 	f.news = make(chan struct{})
 }
 
-// run follows until nobody wants anything.
+// run follows until nobody wants anything, or until a panic.
 func (f *follower) run(ctx context.Context) {
+	if err := f.t.env.Panics.Do(panics.Tail, func() error { return f.follow(ctx) }); err != nil {
+		f.t.abandon(f, err)
+	}
+}
+
+func (f *follower) follow(ctx context.Context) error {
 	tick := time.NewTicker(f.t.cfg.Every)
 	defer tick.Stop()
-	for f.turn(ctx) {
+	for {
+		if again, err := f.turn(ctx); !again {
+			return err
+		}
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return
+			return nil
 		}
 	}
 }
 
-// turn asks once for what is new; false: nobody wants to know.
-func (f *follower) turn(ctx context.Context) bool {
+// turn asks once for what is new, and reports whether another turn follows. Failed reads are
+// repeated by the next turn, except one that has panicked: it would panic again on every tick.
+func (f *follower) turn(ctx context.Context) (again bool, err error) {
 	now := f.t.env.Source.Clock()
 	wanted := f.wanted(now)
 	if wanted.Empty() && f.t.forget(f) {
-		return false
+		return false, nil
 	}
 	stands := standing{}
 	to := hlc.Timestamp(0) // the ranges that are ahead go on as far as can be; the others follow them
@@ -145,6 +160,9 @@ func (f *follower) turn(ctx context.Context) bool {
 			}
 		}
 		mark, missing, err := f.slice(ctx, ranges, at, to)
+		if errors.Is(err, panics.ErrRecovered) {
+			return false, err
+		}
 		if f.note(ctx, err) {
 			for id := range ranges.All() {
 				stands[id] = nil
@@ -154,13 +172,13 @@ func (f *follower) turn(ctx context.Context) bool {
 		to = max(to, mark)
 	}
 	f.mu.Lock()
+	defer f.mu.Unlock()
 	f.standing = stands
 	f.behind = 0
 	for id := range wanted.All() {
 		f.behind = max(f.behind, time.Duration(now-f.marks[id])*time.Microsecond)
 	}
-	f.mu.Unlock()
-	return true
+	return true, nil
 }
 
 // note reports whether a question has failed. It is put again at once, so the log has the first

@@ -57,8 +57,12 @@ func (t *Tailer) each(look func(*follower)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, f := range t.followers {
-		f.mu.Lock()
-		look(f)
-		f.mu.Unlock()
+		f.locked(look)
 	}
+}
+
+func (f *follower) locked(look func(*follower)) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	look(f)
 }

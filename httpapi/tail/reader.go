@@ -144,6 +144,8 @@ func (d *reader) step(ctx context.Context, f *follower) (ended bool, err error) 
 	select {
 	case <-news:
 	case <-timer.C:
+	case <-f.failed:
+		return false, f.failure
 	case <-d.t.stopping.Done():
 		return true, nil
 	case <-ctx.Done():

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -23,12 +24,14 @@ type Source interface {
 	Clock() hlc.Timestamp
 }
 
-// Env is what readers use of the node around them. Every field is needed.
+// Env is what readers use of the node around them. Every field but Panics is needed.
 type Env struct {
 	Source     Source
 	View       func() *schema.View
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
+	// Panics recovers the panics of requests. Nil: they are not recovered.
+	Panics *panics.Guard
 }
 
 // Tailer serves readers of events.
@@ -80,7 +83,7 @@ func (t *Tailer) join(l quorum.Level, ranges token.Set) (*follower, error) {
 	}
 	f := t.followers[l]
 	if f == nil {
-		f = &follower{t: t, level: l, news: make(chan struct{})}
+		f = &follower{t: t, level: l, news: make(chan struct{}), failed: make(chan struct{})}
 		t.followers[l] = f
 		t.running.Go(func() { f.run(t.stopping) })
 	}
@@ -99,6 +102,15 @@ func (t *Tailer) forget(f *follower) bool {
 	}
 	delete(t.followers, f.level)
 	return true
+}
+
+// abandon ends a follower and its readers with an error. The next reader starts a new follower.
+func (t *Tailer) abandon(f *follower, why error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.followers, f.level)
+	f.failure = why
+	close(f.failed)
 }
 
 // keptBytes is the part of each follower.

@@ -40,6 +40,8 @@ var layerOf = map[string]int{
 
 	"internal/shard": 0,
 
+	"internal/panics": 0,
+
 	"internal/sampling": 2, "internal/staleness": 4, "internal/stalecheck": 6,
 
 	"internal/kit":  testLayer,

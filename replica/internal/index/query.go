@@ -48,6 +48,12 @@ func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanReque
 		lookup: lookup{ctx: ctx, index: x, cursor: cursor, ranges: walk.Ranges, last: walk.Last},
 		next:   record.AppendPartition(nil, walk.First, walk.From),
 	}
+	opened := false
+	defer func() {
+		if !opened {
+			_ = src.Close() // it would repeat the error
+		}
+	}()
 	usable := true
 	if q.Keys != nil {
 		err = src.lookup.list(q.Keys)
@@ -58,9 +64,9 @@ func (s *Store) Open(ctx context.Context, t *schema.TableView, q *wire.ScanReque
 		err = src.openTable(walk)
 	}
 	if usable && err == nil {
+		opened = true
 		return src, nil
 	}
-	_ = src.Close() // it would repeat the error
 	if errors.Is(err, storage.ErrCorrupt) {
 		s.env.Quarantine(walk.First.Range(), err)
 		return nil, nil
@@ -110,15 +116,15 @@ const probeLooks, probeMatches = 1024, 32
 // dense reports whether many of the next rows of the table meet a request's indexed conditions.
 // The table then fills a page long before all entries of a range are visited. The result is not
 // remembered, so where the rows are not typical, one request walks in vain, within its limits.
-func (s *Store) dense(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) bool {
+func (s *Store) dense(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, walk storage.ScanRequest) (dense bool) {
 	rows, err := s.env.Engine.Scan(ctx, walk)
 	if err != nil {
 		return false
 	}
+	defer func() { dense = rows.Close() == nil && dense }()
 	probe := wire.ScanRequest{Ranges: q.Ranges, First: q.First, After: q.After, Now: q.Now, Spans: q.Spans, Filter: q.Filter[:q.Indexed]}
 	found := sieve.New(t, &probe, wire.ScanCost{Rows: probeMatches, Bytes: math.MaxInt, Looks: probeLooks})
-	err = found.Sift(ctx, rows)
-	return errors.Join(err, rows.Close()) == nil && found.Cost.Rows >= probeMatches
+	return found.Sift(ctx, rows) == nil && found.Cost.Rows >= probeMatches
 }
 
 // built reads the index's state, as of the moment of its entries.

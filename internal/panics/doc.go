@@ -1,0 +1,13 @@
+// Package panics makes a panic end one request, not the node. Clients fail over, so a request that
+// ends one node would end them all.
+//
+// Each goroutine that works for a request runs that work in Guard.Do, and treats ErrRecovered like
+// any other failure. The work releases permits and memory with defer, or through a bounds.Holder.
+//
+// Invariants:
+//   - Every recovered panic is counted, and logged with its stack.
+//   - A panic that has unwound code which changes shared state is never recovered: the process
+//     ends, even under net/http. shared.go lists that code.
+//
+// The package has no long-lived goroutines.
+package panics
