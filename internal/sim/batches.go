@@ -173,6 +173,9 @@ func (b *batcher) finish(r *Report, tail *follower) {
 	}
 	for _, x := range b.sent {
 		r.Batches[x.result]++
+		if x.result != Refused { // judged: the loss of one part would be a violation
+			r.Judgments.count(batchChecker, x.breaks(x.parts-1, true) != "")
+		}
 		_, came := tail.came[x.name]
 		if broken := x.breaks(found[x.name], came || tail.off); broken != "" {
 			r.Violations = append(r.Violations, Violation{broken, x.name,

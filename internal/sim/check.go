@@ -29,7 +29,10 @@ const (
 
 // Check judges a whole history. A read has to show what was acknowledged at a level that
 // meets its own.
-func Check(ops []Op) []Violation {
+func Check(ops []Op) []Violation { return new(Judgments).check(ops) }
+
+// check is Check, and counts the operations that it has judged and excused.
+func (j *Judgments) check(ops []Op) []Violation {
 	registers, streams := make(map[string][]Op), make(map[string][]Op)
 	var found []Violation
 	for _, o := range ops {
@@ -44,10 +47,10 @@ func Check(ops []Op) []Violation {
 	}
 	found = append(found, CheckSessions(ops)...)
 	for _, key := range sortedKeys(registers) {
-		found = append(found, CheckRegister(key, registers[key])...)
+		found = append(found, CheckRegister(key, registers[key], j)...)
 	}
 	for _, key := range sortedKeys(streams) {
-		found = append(found, CheckStream(key, streams[key])...)
+		found = append(found, CheckStream(key, streams[key], j)...)
 	}
 	return found
 }
@@ -122,7 +125,7 @@ func (a newest) before(read *Op, compare func(a, b *Op) int) (found *Op) {
 
 // CheckRegister judges the operations of one register. A read must return the
 // newest write acknowledged before it began, or a newer one that had begun.
-func CheckRegister(key string, ops []Op) []Violation {
+func CheckRegister(key string, ops []Op, j *Judgments) []Violation {
 	var writes, reads []*Op
 	byValue := make(map[string]*Op)
 	for i := range ops {
@@ -142,7 +145,7 @@ func CheckRegister(key string, ops []Op) []Violation {
 	acked := newNewest(slices.DeleteFunc(slices.Clone(writes), func(w *Op) bool { return w.Result != OK }), newer)
 	var found []Violation
 	for _, r := range reads {
-		if v := checkRead(key, r, acked.before(r, newer), byValue, writes); v != nil {
+		if v := checkRead(key, r, acked.before(r, newer), byValue, writes, j); v != nil {
 			found = append(found, *v)
 		}
 	}
@@ -190,9 +193,11 @@ func mayHide(w, r *Op) bool {
 	return gone && w.Result != Refused && w.Call <= r.Return
 }
 
-func checkRead(key string, r, floor *Op, byValue map[string]*Op, writes []*Op) *Violation {
+func checkRead(key string, r, floor *Op, byValue map[string]*Op, writes []*Op, j *Judgments) *Violation {
+	excused := floor == nil || !r.Present && floor.Kind != Delete && (mayHide(floor, r) || hidden(r, floor, writes))
+	j.count(valueChecker, !excused)
 	if !r.Present {
-		if floor == nil || floor.Kind == Delete || mayHide(floor, r) || hidden(r, floor, writes) {
+		if excused || floor.Kind == Delete {
 			return nil
 		}
 		return &Violation{NothingLost, key, fmt.Sprintf("%v found nothing, after %v", r, floor)}
@@ -284,7 +289,7 @@ func (c clears) hide(e, r *Op) *Op {
 // CheckStream judges the operations of one stream: a read must show every event
 // acknowledged before it began and not deleted, each once, and none that was not
 // appended.
-func CheckStream(key string, ops []Op) []Violation {
+func CheckStream(key string, ops []Op, j *Judgments) []Violation {
 	appends := make(map[string]*Op)
 	var ordered, reads []*Op
 	var cleared clears
@@ -300,9 +305,15 @@ func CheckStream(key string, ops []Op) []Violation {
 		}
 	}
 	var found []Violation
+	judged := map[*Op]bool{}
 	for _, r := range reads {
-		if v := checkList(key, r, ordered, appends, cleared); v != nil {
+		if v := checkList(key, r, ordered, appends, cleared, judged); v != nil {
 			found = append(found, *v)
+		}
+	}
+	for _, a := range ordered {
+		if a.Result == OK {
+			j.count(streamChecker, judged[a])
 		}
 	}
 	found = append(found, checkConverged(key, reads)...)
@@ -342,7 +353,11 @@ func checkMonotonicLists(key string, lists []*Op, appends map[string]*Op, cleare
 	return nil
 }
 
-func checkList(key string, r *Op, ordered []*Op, appends map[string]*Op, cleared clears) *Violation {
+// retired reports whether an event's window must have left before a read.
+func retired(e, r *Op) bool { return e.Retired > 0 && r.Final && e.Retired+retirePatience < r.Call }
+
+// checkList judges one read. It adds the appends to judged that the read had to show, or had to lack.
+func checkList(key string, r *Op, ordered []*Op, appends map[string]*Op, cleared clears, judged map[*Op]bool) *Violation {
 	seen := make(map[string]bool, len(r.Values))
 	for _, value := range r.Values {
 		a := appends[value]
@@ -356,7 +371,7 @@ func checkList(key string, r *Op, ordered []*Op, appends map[string]*Op, cleared
 		case seen[value]:
 			return &Violation{NothingMadeUp, key, fmt.Sprintf("%v shows %q twice", r, value)}
 		}
-		if a.Retired > 0 && r.Final && a.Retired+retirePatience < r.Call {
+		if retired(a, r) {
 			return &Violation{NothingBack, key, fmt.Sprintf("%v shows %v, whose window should have left", r, a)}
 		}
 		if by := cleared.hide(a, r); by != nil {
@@ -365,7 +380,11 @@ func checkList(key string, r *Op, ordered []*Op, appends map[string]*Op, cleared
 		seen[value] = true
 	}
 	for _, a := range ordered {
-		if a.Result == OK && a.Return < r.Call && a.span().meets(r.span()) && !seen[a.Value] && !cleared.mayHide(a, r) {
+		required := a.Result == OK && a.Return < r.Call && a.span().meets(r.span()) && !cleared.mayHide(a, r)
+		if required || retired(a, r) || cleared.hide(a, r) != nil {
+			judged[a] = true
+		}
+		if required && !seen[a.Value] {
 			return &Violation{NothingLost, key, fmt.Sprintf("%v lacks %v", r, a)}
 		}
 	}

@@ -36,6 +36,11 @@ type counterIncrement struct {
 
 func digit(sum int64, i int) int { return int(sum>>(2*i)) & 3 }
 
+// mustCount reports whether a sum has to include an increment.
+func (h *counterHistory) mustCount(inc counterIncrement, final bool) bool {
+	return inc.result == OK && !h.deletes && (final || inc.level != wire.One)
+}
+
 // judge checks a sum that was read from a quorum, or else in the end from all replicas.
 func (h *counterHistory) judge(sum int64, final bool) (broken []Violation) {
 	for i := range incrementsPerCounter + 1 {
@@ -51,7 +56,7 @@ func (h *counterHistory) judge(sum int64, final bool) (broken []Violation) {
 			promise = NothingMadeUp
 		case times == 1 && inc.deleted:
 			promise = NothingBack
-		case times == 0 && inc.result == OK && !h.deletes && (final || inc.level != wire.One):
+		case times == 0 && h.mustCount(inc, final):
 			promise = NothingLost
 		default:
 			continue
@@ -211,6 +216,9 @@ func (x *incrementer) finish(r *Report) {
 	for _, h := range x.counters {
 		for _, inc := range h.increments {
 			r.Increments[inc.result]++
+			if inc.result == OK {
+				r.Judgments.count(counterChecker, inc.deleted || h.mustCount(inc, true))
+			}
 		}
 		rows, err := x.insist(h.query())
 		if err != nil {

@@ -31,6 +31,9 @@
 //   - replicas become equal by themselves, at the larger of their horizons, and
 //     all hints are replayed.
 //
+// A report says how many operations each checker has judged, and how many it has excused. The
+// random runs fail if a checker judges less than its floor.
+//
 // scripts/planted.sh builds nodes with bugs, each of which a checker has to find.
 //
 // Writes whose outcome a client could not learn may have happened or not. The

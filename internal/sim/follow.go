@@ -23,12 +23,13 @@ const followEach = 3 * time.Second
 // follower reads all that is appended to streams. It goes from node to node with nothing but its
 // last mark.
 type follower struct {
-	c     *Cluster
-	off   bool // not every implementation can be followed, and local levels promise nothing to others
-	draw  *rand.Rand
-	marks []hlc.Timestamp // that it was told
-	came  map[string]int  // by an event's value: with which of the marks
-	fault string
+	c        *Cluster
+	off      bool // not every implementation can be followed, and local levels promise nothing to others
+	draw     *rand.Rand
+	marks    []hlc.Timestamp // that it was told
+	markedAt []time.Duration // when it was told each mark
+	came     map[string]int  // by an event's value: with which of the marks
+	fault    string
 }
 
 func newFollower(c *Cluster, o *Options) *follower {
@@ -101,23 +102,20 @@ func (f *follower) step(ctx context.Context) {
 		}
 	}
 	f.marks = append(f.marks, mark)
+	f.markedAt = append(f.markedAt, f.c.Elapsed())
 }
 
 // check holds what was acknowledged against the marks. Events may be missing that were deleted,
 // or retired.
-func (f *follower) check(ops []Op) (found []Violation) {
+func (f *follower) check(ops []Op, j *Judgments) (found []Violation) {
 	if f.fault != "" {
 		found = append(found, Violation{Followed, "all streams", f.fault})
 	}
-	cleared := map[string]time.Duration{} // the end of the last attempt
-	hidden := map[string]int64{}          // the latest timestamp: by a clock that is ahead, it hides what comes just after
-	unanswered := map[string]bool{}       // a deletion without a response may be stamped at any later time
-	remaining := map[string]bool{}        // by an event's value: a final read has shown it
+	deletions := map[string][]Op{}
+	remaining := map[string]bool{} // by an event's value: a final read has shown it
 	for _, o := range ops {
 		if o.Kind == Clear {
-			cleared[o.Key] = max(cleared[o.Key], o.Return)
-			hidden[o.Key] = max(hidden[o.Key], o.Timestamp)
-			unanswered[o.Key] = unanswered[o.Key] || o.Result == Unknown && o.Timestamp == 0
+			deletions[o.Key] = append(deletions[o.Key], o)
 		}
 		if o.Final {
 			for _, value := range o.Values {
@@ -126,19 +124,29 @@ func (f *follower) check(ops []Op) (found []Violation) {
 		}
 	}
 	for _, o := range ops {
-		if o.Kind != Append || o.Result != OK || o.Level != "quorum" && o.Level != "all" || o.Clock == 0 || o.Retired > 0 || cleared[o.Key] >= o.Call {
-			continue
-		}
-		if o.Timestamp != 0 && o.Timestamp <= hidden[o.Key] {
-			continue
-		}
-		if unanswered[o.Key] && !remaining[o.Value] {
+		if f.off || o.Kind != Append || o.Result != OK || o.Level != "quorum" && o.Level != "all" {
 			continue
 		}
 		at, _ := slices.BinarySearch(f.marks, hlc.Timestamp(o.Clock))
-		if came, ok := f.came[o.Value]; at < len(f.marks) && (!ok || came > at) {
+		excused := o.Clock == 0 || o.Retired > 0 || at == len(f.marks) || slices.ContainsFunc(deletions[o.Key], func(d Op) bool {
+			return d.Call <= f.markedAt[at] && mayDelete(d, o, remaining[o.Value])
+		})
+		j.count(tailChecker, !excused)
+		if came, ok := f.came[o.Value]; !excused && (!ok || came > at) {
 			found = append(found, Violation{Followed, o.Key, fmt.Sprintf("complete until %s, but for %v", f.marks[at].Time(), o)})
 		}
 	}
 	return found
+}
+
+// mayDelete reports whether the deletion of a stream may have removed an event.
+func mayDelete(deletion, event Op, remains bool) bool {
+	switch {
+	case deletion.Return >= event.Call:
+		return true
+	case deletion.Timestamp == 0: // without a response, it may be stamped at any later time
+		return deletion.Result == Unknown && !remains
+	}
+	// By a clock that is ahead, a deletion hides the events that come just after it.
+	return event.Timestamp != 0 && event.Timestamp <= deletion.Timestamp
 }

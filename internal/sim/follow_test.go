@@ -48,7 +48,7 @@ func TestFollowerCheckAllowsALateDelete(t *testing.T) {
 			"shown by a read":  {[]Op{deleted, appended, shown}, 1},
 			"with no deletion": {[]Op{appended, missed}, 1},
 		} {
-			if found := f.check(c.ops); len(found) != c.violations {
+			if found := f.check(c.ops, new(Judgments)); len(found) != c.violations {
 				t.Errorf("%s: %v", name, found)
 			}
 		}

@@ -99,6 +99,7 @@ type Report struct {
 	Equal      time.Duration // from the last crash until all replicas held the same
 	Marks      int           // that a follower of all streams was told
 	Network    network.Stats
+	Judgments  Judgments
 	Problems   []string    // the cluster did not do its part
 	Violations []Violation // a promise was broken
 }
@@ -120,7 +121,7 @@ func (r Report) String() string {
 		s += fmt.Sprintf("  %-6s %6d ok %6d refused %6d unknown\n", OpKind(k), n[OK], n[Refused], n[Unknown])
 	}
 	s += fmt.Sprintf("  count  %6d ok %6d refused %6d unknown\n", r.Increments[OK], r.Increments[Refused], r.Increments[Unknown])
-	return s + fmt.Sprintf("  batch  %6d ok %6d refused %6d unknown\n", r.Batches[OK], r.Batches[Refused], r.Batches[Unknown])
+	return s + fmt.Sprintf("  batch  %6d ok %6d refused %6d unknown\n", r.Batches[OK], r.Batches[Refused], r.Batches[Unknown]) + r.Judgments.String()
 }
 
 // readyPatience is how long a whole cluster may take until every node serves.
@@ -215,7 +216,8 @@ func (r *Report) judge(ops []Op, tail *follower) {
 	for _, op := range ops {
 		r.Ops[op.Kind][op.Result]++
 	}
-	r.Violations = append(append(r.Violations, Check(ops)...), tail.check(ops)...)
+	r.Violations = append(r.Violations, r.Judgments.check(ops)...)
+	r.Violations = append(r.Violations, tail.check(ops, &r.Judgments)...)
 }
 
 // count adds what has happened to machines.

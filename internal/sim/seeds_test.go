@@ -154,6 +154,13 @@ func runSeedOf(t *testing.T, seed uint64, verbose bool, change func(*Options)) {
 			t.Errorf("violation: %s", v)
 		}
 	}
+	var off []checker
+	if o.Apart {
+		off = append(off, tailChecker)
+	}
+	for _, below := range r.Judgments.belowFloors(off...) {
+		t.Error(below)
+	}
 	if o.Length >= time.Hour && r.Lossy == 0 {
 		t.Error("no crash lost anything: nothing shows whether acknowledged writes were synced")
 	}

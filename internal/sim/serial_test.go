@@ -74,9 +74,8 @@ func stepRegister(value string, op serialOp) []any {
 // and not time, so that a slow machine comes to the same verdict. A history seldom takes a thousand.
 const searchSteps = 50_000_000
 
-// checkLinearizable judges the history of one register. The result is Unknown if that takes more steps.
-func checkLinearizable(ops []serialOp, steps int) porcupine.CheckResult {
-	var history []porcupine.Operation
+// searchedHistory has the operations on one register that constrain the search.
+func searchedHistory(ops []serialOp) (history []porcupine.Operation) {
 	for _, op := range ops {
 		if slices.ContainsFunc(ops, op.impliedBy) {
 			continue
@@ -85,6 +84,11 @@ func checkLinearizable(ops []serialOp, steps int) porcupine.CheckResult {
 			history = append(history, porcupine.Operation{Input: op, Call: int64(op.call), Return: int64(end)})
 		}
 	}
+	return history
+}
+
+// checkLinearizable judges the history of one register. The result is Unknown if that takes more steps.
+func checkLinearizable(ops []serialOp, steps int) porcupine.CheckResult {
 	model := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{""} },
 		Step: func(value, input, _ any) []any {
@@ -94,7 +98,7 @@ func checkLinearizable(ops []serialOp, steps int) porcupine.CheckResult {
 			return stepRegister(value.(string), input.(serialOp))
 		},
 	}
-	ok := porcupine.CheckOperations(model.ToModel(), history)
+	ok := porcupine.CheckOperations(model.ToModel(), searchedHistory(ops))
 	switch {
 	case ok:
 		return porcupine.Ok
@@ -383,7 +387,12 @@ func (o *Options) withContenders(think time.Duration) (judge func(*testing.T, *R
 		if x == nil {
 			return // the cluster never served, which is a problem already
 		}
-		t.Logf("  serial %6d ok %6d refused %6d unknown", x.count[OK], x.count[Refused], x.count[Unknown])
+		serial := &r.Judgments[serialChecker]
+		for _, ops := range x.ops {
+			serial.Judged += len(searchedHistory(ops))
+		}
+		serial.Excused = x.count[OK] + x.count[Unknown] - serial.Judged
+		t.Logf("  serial %6d ok %6d refused %6d unknown; %d judged, %d excused", x.count[OK], x.count[Refused], x.count[Unknown], serial.Judged, serial.Excused)
 		if all := x.count[OK] + x.count[Refused] + x.count[Unknown]; x.count[OK] < all/4 {
 			t.Errorf("only %d of %d conditional writes and serial reads have succeeded", x.count[OK], all)
 		}
