@@ -363,6 +363,40 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
   's/if baseOf(all, o) != base {/if false {/'
 
+package=./internal/rowchunk scenario=TestRowsSurviveAChunk
+plant 'rowchunk: restored cells never expire' internal/rowchunk/convert.go '' \
+  's/ TTL: from.TTL, Expiry: from.Expiry, Value: from.Value}/ Value: from.Value}/'
+
+scenario=TestExpiredAndDroppedCellsAreLeftOut
+plant 'rowchunk: expired cells are restored' internal/rowchunk/convert.go '' \
+  's/if from.Expired(now) || /if /'
+
+scenario=TestCountersAreStoredAsSums
+plant 'rowchunk: a counter keeps only its last shard' internal/rowchunk/counter.go '' \
+  's/sum = sum.Plus(shard.Decode(shards\[i\].Value))/sum = shard.Decode(shards[i].Value)/'
+
+package=./internal/export scenario=TestStaticColumns
+plant 'export: a slice skips the chunks that only touch it' internal/export/static.go '' \
+  's/max(s.first, o.first) <= min/max(s.first, o.first) < min/'
+
+plant 'export: a partition with only a static row is left out' internal/export/static.go '' \
+  's/; !s.shown {/; false {/'
+
+package=./internal/restorewrite scenario=TestChecksumFindsChanges
+plant 'restore: the checksum ignores values' internal/restorewrite/checksum.go '' \
+  '/h.addBytes(c.Value)/d'
+
+package=./internal/e2e scenario=TestRestoreOverwritesOnlyWithReplace
+plant 'restore: rows that are read back are not compared' internal/restore/table.go '' \
+  's/; found != expected {/; false {/'
+
+plant 'restore: static rows are written empty' internal/restorewrite/write.go '' \
+  's/record.Head{Static: row.Row}/record.Head{}/'
+
+scenario=TestRestoreOfADamagedBackupChangesNothing
+plant 'restore: a damaged backup leaves its tables behind' internal/restore/restore.go '' \
+  's/if t.State == restorewrite.Absent {/if false \&\& t.State == restorewrite.Absent {/'
+
 package=./internal/sim
 scenario=TestUndropAfterTruncate
 plant 'undo: a retry writes to the truncated table' coordinator/retry.go '' \
