@@ -3,6 +3,7 @@ package antientropy
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -39,8 +40,9 @@ type hashing struct {
 	corrupt map[record.Leaf]struct{}
 	begun   time.Time // the current leaf was
 	rotate  time.Time // when the next period of settling begins
-	heads   time.Time // when a long pass is next interrupted for leaves of heads
+	heads   time.Time // when a long pass is next interrupted for urgent leaves
 	ahead   int       // such leaves at the front of todo
+	full    bool      // the disk was full when the piece of work began
 	// hot is when leaves of a range may be read again that do not settle: what may
 	// go of them goes all the same.
 	hot [token.Ranges]time.Time
@@ -69,6 +71,7 @@ func (a *AntiEntropy) tend(ctx context.Context) (idle time.Duration, err error) 
 		a.refresh(v)
 		return 0, errors.Join(a.env.Marks.RotateLeaves(ctx), a.saveRests(v))
 	}
+	h.full = a.env.Engine.DiskShortfall() > 0
 	worked, err := a.hash(ctx, v)
 	if worked || err != nil {
 		return 0, err
@@ -120,12 +123,12 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 }
 
 // nextLeaf takes one from todo, which is not empty. A pass over a large store can take hours, and
-// deleted partitions must not wait for it. So the leaves of heads that are due go first now and then.
+// deleted partitions must not wait for it. So the urgent leaves that are due go first now and then.
 func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf, error) {
 	h := &a.hashing
 	if h.ahead == 0 && time.Now().After(h.heads) {
-		h.heads = time.Now().Add(a.cfg.Purge.Every)
-		due, err := a.dueHeads(ctx, v)
+		h.heads = a.nextInterruption()
+		due, err := a.urgentLeaves(ctx, v)
 		if err != nil {
 			return record.Leaf{}, err
 		}
@@ -133,23 +136,40 @@ func (a *AntiEntropy) nextLeaf(ctx context.Context, v *schema.View) (record.Leaf
 	}
 	if h.ahead > 0 {
 		h.ahead--
-		h.heads = time.Now().Add(a.cfg.Purge.Every) // rows get their turn too
+		h.heads = a.nextInterruption() // rows get their turn too
 	}
 	leaf := h.todo[0]
 	h.todo = h.todo[1:]
 	return leaf, nil
 }
 
-// dueHeads lists the leaves of heads that have settled or have something to purge, of all ranges.
-func (a *AntiEntropy) dueHeads(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
+// nextInterruption is when a long pass is next interrupted for urgent leaves.
+func (a *AntiEntropy) nextInterruption() time.Time {
+	if a.hashing.full {
+		return time.Now().Add(min(a.cfg.Settle, a.cfg.Purge.Every))
+	}
+	return time.Now().Add(a.cfg.Purge.Every)
+}
+
+// urgentLeaves lists the due leaves of all ranges that must not wait for a long pass: those of
+// partition headers, and on a full disk those whose rows these headers may shadow.
+func (a *AntiEntropy) urgentLeaves(ctx context.Context, v *schema.View) (due []record.Leaf, err error) {
 	for id := range token.RangeID(token.Ranges) {
 		leaves, err := a.env.Marks.Leaves(ctx, id)
 		if err != nil {
 			return nil, err
 		}
+		var heads []record.Leaf // they precede the other leaves of their table
 		for i := range leaves {
-			if l := &leaves[i]; l.Space == record.SpaceHeads && a.due(v, l, false) {
-				due = append(due, l.Leaf)
+			l := &leaves[i]
+			isHeads := l.Space == record.SpaceHeads
+			urgent := isHeads || a.hashing.full && slices.ContainsFunc(heads, l.HasRowsOf)
+			if !urgent || !a.due(v, l, false) {
+				continue
+			}
+			due = append(due, l.Leaf)
+			if isHeads {
+				heads = append(heads, l.Leaf)
 			}
 		}
 	}
@@ -285,7 +305,7 @@ func (a *AntiEntropy) findDirty(ctx context.Context, v *schema.View) (looked boo
 			return false, nil
 		}
 		h.left, h.pass = token.Ranges, time.Now().Add(a.cfg.Settle/2)
-		h.heads = time.Now().Add(a.cfg.Purge.Every)
+		h.heads = a.nextInterruption()
 	}
 	for looks := 0; h.left > 0 && looks < looksAtAll && len(h.todo) == 0; h.left-- {
 		id := h.id

@@ -123,5 +123,10 @@ func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
 	if l.Recent && !garbage {
 		return false // its hash would not be kept
 	}
+	// Only a reading drops the rows that a tombstone shadows, so a full disk cannot wait for a rest.
+	// Nor can it wait for tombstone GC, which stops while this node cannot take the rows that it missed.
+	if garbage && a.hashing.full {
+		return true
+	}
 	return last.over(time.Now(), garbage)
 }

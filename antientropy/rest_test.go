@@ -4,7 +4,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -141,6 +143,49 @@ func TestDeletedPartitionDoesNotWaitForHashing(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestFullDiskFreesDeletedPartition: the leaf has just been hashed, so it would rest for five minutes.
+// With a backlog, its range is also the last of a pass that takes longer than that.
+func TestFullDiskFreesDeletedPartition(t *testing.T) {
+	for _, backlog := range []int{0, 100} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(t, 1, nil)
+			n, disk := c.nodes[0], &filling{FS: c.nodes[0].fs}
+			var rows [][]byte
+			for number := range 3000 {
+				rows = append(rows, rowOfOneDay(t, number))
+			}
+			n.fs = disk
+			n.close(t)
+			c.open(t, n)
+			n.apply(t, rows...)
+			c.run(t, 40*time.Second)
+			id := rangeOf(steadyPartition)
+			if _, dirty := n.LeafRange(id); dirty > 0 {
+				t.Fatal("the leaf was not hashed")
+			}
+
+			n.ae.throttle.calm = 40 << 10
+			n.ae.hashing.id = id + 1
+			for p := range backlog {
+				rows = rows[:0]
+				for number := range 2 {
+					rows = append(rows, kit.Rows.Entry(fmt.Sprint("p", p), number, 1, strings.Repeat("x", 100<<10)))
+				}
+				n.apply(t, rows...)
+			}
+			disk.full.Store(true)
+			defer c.start(t)()
+			time.Sleep(30 * time.Second)
+			deletion := record.Deletion{Timestamp: time.Now().UnixMicro(), Seconds: time.Now().Unix()}
+			n.apply(t, kit.Days.HeadEntry(steadyPartition, record.Head{Deletion: deletion}))
+			time.Sleep(time.Minute)
+			if left := len(n.stored(t, id)); left > 3 {
+				t.Errorf("with a backlog of %d leaves, %d keys are still stored", backlog, left)
+			}
+		})
+	}
 }
 
 // TestRoundDoesNotWaitForARest: a range has neither a baseline nor a root, since its leaf was written
