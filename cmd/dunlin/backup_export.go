@@ -82,7 +82,7 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 	counts, err := export.Table(cmd.Context(), repo, m, cmd.OutOrStdout(), o)
 	stop()
 	if err != nil {
-		return err
+		return repo.ExplainPruned(cmd.Context(), m, err)
 	}
 	fmt.Fprintf(loud, "Exported %s of %s from the backup %s.\n", text.Count(int(counts.Lines), "row", "rows"), o.Table, m.ID)
 	if counts.Lines == 0 && strings.HasSuffix(o.Prefix, "*") {

@@ -197,7 +197,8 @@ func newBackupPruneCommand() *cobra.Command {
 		Short: "Delete old backups",
 		Long: `Delete the backups that started more than --keep before the newest one, and the files that
 no other backup needs. The newest backup always stays. An unfinished one stays for a week,
-with what it builds on. It is safe to prune while a backup runs. No cluster is needed.
+with what it builds on. It is safe to prune while a backup runs. Pause it during a restore or
+an export, whose backup it may delete. No cluster is needed.
 
 ` + locationHelp,
 		Example: `  dunlin backup prune s3://backups/prod --keep 30d --dry-run`,

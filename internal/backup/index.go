@@ -142,6 +142,26 @@ func asDamage(name string, err error) error {
 	return err
 }
 
+// PrunedError says that a backup was deleted while it was being read.
+type PrunedError struct{ ID string }
+
+func (e *PrunedError) Error() string {
+	return fmt.Sprintf(`the backup %s was pruned while it was being read: pause "dunlin backup prune", and choose another backup with --backup`, e.ID)
+}
+
+// ExplainPruned turns an error of reading a backup into a *PrunedError if that is its cause. Prune
+// deletes a manifest before the files that it names, so a missing file is damage only while the
+// manifest is there.
+func (r *Repository) ExplainPruned(ctx context.Context, m *Manifest, err error) error {
+	if !isDamage(err) {
+		return err
+	}
+	if _, gone := r.store.Get(ctx, m.ID+"/"+manifestFile); errors.Is(gone, objstore.ErrNotExist) {
+		return &PrunedError{m.ID}
+	}
+	return err
+}
+
 func isDamage(err error) bool { return errors.As(err, new(*DamageError)) }
 
 // packSizes remembers which packs exist. It lists the packs of a backup when one is first asked for.

@@ -62,10 +62,10 @@ func Prepare(ctx context.Context, repo *backup.Repository, m *backup.Manifest, c
 		return nil, err
 	}
 	if err := repo.CheckFiles(ctx, m, r.sources); err != nil {
-		return nil, explainDamage(err)
+		return nil, r.explainDamage(ctx, err)
 	}
 	if err := r.keepUnchanged(ctx); err != nil {
-		return nil, explainDamage(err)
+		return nil, r.explainDamage(ctx, err)
 	}
 	return r, nil
 }
@@ -214,12 +214,16 @@ func (r *Restore) giveUp(ctx context.Context, begun *restorewrite.Plan, cause er
 		return fmt.Errorf(`%w; no table was replaced, but offline tables remain, which "dunlin table forget" deletes: %v`, cause, err)
 	}
 	if errors.As(cause, new(*backup.DamageError)) {
-		return explainDamage(cause)
+		return r.explainDamage(ctx, cause)
 	}
 	return fmt.Errorf("%w; the cluster is as it was", cause)
 }
 
-func explainDamage(err error) error {
+func (r *Restore) explainDamage(ctx context.Context, err error) error {
+	err = r.repo.ExplainPruned(ctx, r.manifest, err)
+	if errors.As(err, new(*backup.PrunedError)) {
+		return fmt.Errorf("%w; the cluster is as it was", err)
+	}
 	if !errors.As(err, new(*backup.DamageError)) {
 		return err
 	}
