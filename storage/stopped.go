@@ -45,6 +45,8 @@ type Stopped struct {
 	Format uint64
 	// LostRows and LostHints say that a log is damaged: the store lacks all that was written after that.
 	LostRows, LostHints bool
+	// Salvaged names the damaged table files of which Rescue shows only the readable blocks.
+	Salvaged []string
 }
 
 // Meta returns the meta store.
@@ -55,7 +57,14 @@ func (s *Stopped) Hints() *Hints { return s.engine.Hints() }
 
 // Open opens a data directory, and keeps a node from starting in it until the workspace is closed.
 // The errors are ErrNoDataDir, ErrInUse, *FormatError, *PartialError, ErrCorrupt, and others.
-func (w *Workspace) Open(dir string) (*Stopped, error) {
+func (w *Workspace) Open(dir string) (*Stopped, error) { return w.open(dir, false) }
+
+// Rescue is Open for a directory whose rows or hints may be damaged. It reads all their table files
+// first, and leaves out the blocks that cannot be read, with any tombstones and newer versions in
+// them. The workspace needs room for a copy of each damaged file.
+func (w *Workspace) Rescue(dir string) (*Stopped, error) { return w.open(dir, true) }
+
+func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
 		return nil, err
@@ -71,7 +80,8 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 
 	e := w.newEngine(dir)
 	s := &Stopped{RowReader: RowReader{e}}
-	if e.meta, err = w.openStore(e, metaDir, nil); err != nil {
+	// The meta store is never salvaged: nothing can be read without the right catalog.
+	if e.meta, err = w.openStore(s, metaDir, nil, false); err != nil {
 		return nil, err
 	}
 	// An earlier state of the meta store would pass for the present one, with its catalog and horizons.
@@ -81,10 +91,10 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 	if s.Format, err = e.storedFormat(); err != nil {
 		return nil, err
 	}
-	if e.hints, err = w.openStore(e, hintsDir, nil); err != nil {
+	if e.hints, err = w.openStore(s, hintsDir, nil, salvage); err != nil {
 		return nil, err
 	}
-	if e.rows, err = w.openStore(e, rowsDir, e.merger()); err != nil {
+	if e.rows, err = w.openStore(s, rowsDir, e.merger(), salvage); err != nil {
 		return nil, err
 	}
 	if err := e.openRunsToRead(); err != nil {
@@ -93,7 +103,8 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {
 		return nil, err
 	}
-	if !s.LostRows {
+	intact := len(s.Salvaged) == 0 // else the store's own keys may be among the lost ones
+	if !s.LostRows && intact {
 		if s.LostRows, err = e.lacksSyncedBatch(); err != nil {
 			return nil, err
 		}
@@ -101,7 +112,7 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 	if s.LostHints, err = newestLogHasHole(filepath.Join(dir, hintsDir)); err != nil {
 		return nil, err
 	}
-	return s, e.checkStoreIDs()
+	return s, e.checkStoreIDs(intact)
 }
 
 // openStore opens a store through a temporary directory of links to its files.
@@ -109,7 +120,8 @@ func (w *Workspace) Open(dir string) (*Stopped, error) {
 // Opened read-only in place, a store would keep its unflushed log in memory: up to 64 MiB for each
 // directory. So it is first opened for writing among the links. That flushes the log into new files
 // beside them, and whatever Pebble deletes is only a link.
-func (w *Workspace) openStore(e *Engine, name string, merger *pebble.Merger) (*pebble.DB, error) {
+func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, salvage bool) (*pebble.DB, error) {
+	e := s.engine
 	source := filepath.Join(e.cfg.Dir, name)
 	files, err := os.ReadDir(source)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -125,15 +137,27 @@ func (w *Workspace) openStore(e *Engine, name string, merger *pebble.Merger) (*p
 	options := w.options(merger)
 	options.ErrorIfNotExists = true
 	options.DisableAutomaticCompactions = true
+	options.DisableConsistencyCheck = salvage // a damaged file, or its copy, has another size
+	var tables []string
 	err = w.write(func() error {
 		db, err := pebble.Open(links, options)
 		if err != nil {
 			return e.openError(name, err)
 		}
-		return db.Close()
+		tables, err = liveTables(db)
+		return errors.Join(err, db.Close())
 	})
 	if err != nil {
 		return nil, err
+	}
+	if salvage {
+		damaged, err := salvageTables(links, tables, options)
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range damaged {
+			s.Salvaged = append(s.Salvaged, filepath.Join(name, file))
+		}
 	}
 	options.ReadOnly = true
 	db, err := pebble.Open(links, options)
@@ -210,12 +234,12 @@ func (e *Engine) storedFormat() (uint64, error) {
 }
 
 // checkStoreIDs refuses stores of different nodes. A damaged block hides an id, but proves nothing.
-func (e *Engine) checkStoreIDs() error {
+func (e *Engine) checkStoreIDs(required bool) error {
 	var first []byte
 	for _, s := range e.stores() {
 		id, ok, err := get(s.db, []byte(s.key))
 		switch {
-		case errors.Is(err, ErrCorrupt):
+		case errors.Is(err, ErrCorrupt), err == nil && !ok && !required:
 		case err != nil:
 			return err
 		case !ok:

@@ -26,6 +26,7 @@ type dataDirsFlag struct {
 	dirs             []string
 	argsBefore       int // how many arguments came before its first use
 	allowDeletedRows bool
+	rescue           bool
 }
 
 func (f *dataDirsFlag) add(cmd *cobra.Command) {
@@ -33,6 +34,8 @@ func (f *dataDirsFlag) add(cmd *cobra.Command) {
 	f.flags.Var(f, "from-data-dir", "read the data directories `DIR...` of stopped nodes, or snapshots, instead of a running cluster")
 	f.flags.BoolVar(&f.allowDeletedRows, "allow-deleted-rows", false,
 		"with --from-data-dir: merge a directory that is much older than the others, although deleted rows may come back")
+	f.flags.BoolVar(&f.rescue, "rescue", false,
+		"with --from-data-dir: read all that is readable of damaged directories, although deleted or older rows may reappear")
 }
 
 func (f *dataDirsFlag) String() string { return strings.Join(f.dirs, " ") }
@@ -54,6 +57,9 @@ func (f *dataDirsFlag) checkArgs(cmd *cobra.Command, args []string) error {
 	if len(f.dirs) == 0 {
 		if f.allowDeletedRows {
 			return errors.New("--allow-deleted-rows needs --from-data-dir")
+		}
+		if f.rescue {
+			return errors.New("--rescue needs --from-data-dir")
 		}
 		return oneLocation(cmd, args)
 	}
@@ -93,6 +99,7 @@ func (c *backupCreate) fromDataDirs(cmd *cobra.Command, repo *backup.Repository)
 		Tables:           c.options.Tables,
 		Level:            level,
 		AllowDeletedRows: c.from.allowDeletedRows,
+		Rescue:           c.from.rescue,
 		Now:              time.Now(),
 	})
 	if err != nil {

@@ -21,13 +21,15 @@ type table struct {
 	// complete is, for each directory, the ranges of which it is a complete replica.
 	complete []token.Set
 
-	mu sync.Mutex // guards ranges
+	mu sync.Mutex // guards the fields below
 	// ranges is complete without what is damaged. It is replaced, never changed in place.
 	ranges []token.Set
+	// undecodable is the keys that a rescue passes over.
+	undecodable map[storedKey]bool
 }
 
 func (s *Source) newTable(view *schema.TableView) *table {
-	t := &table{TableView: view}
+	t := &table{TableView: view, undecodable: map[storedKey]bool{}}
 	for _, d := range s.dirs {
 		// The newest catalog rules out rows that a node has given away since, and its own one
 		// those that it had not received yet. A node that never heard of the table is a replica
@@ -46,7 +48,12 @@ func (s *Source) newTable(view *schema.TableView) *table {
 			}
 		}
 		quarantined = quarantined.And(complete)
-		if !quarantined.Empty() {
+		switch {
+		case quarantined.Empty():
+		case s.opts.Rescue:
+			s.warnOfRescue("%s was read although its node had %d ranges of %s in quarantine", d.path, quarantined.Len(), view.ClientName())
+			quarantined = token.Set{}
+		default:
 			s.warnf("%s is not used for %d ranges of %s: its node had them in quarantine", d.path, quarantined.Len(), view.ClientName())
 		}
 		t.complete = append(t.complete, complete)
@@ -103,10 +110,19 @@ type CoverageError struct {
 	Absent, Short int
 	// Lacking describes each replica of those ranges that cannot be used.
 	Lacking []string
+	// Damaged says that a rescue would use some of them.
+	Damaged bool
 }
 
 // Error says what is missing, and what would help.
 func (e *CoverageError) Error() string {
+	if e.Damaged {
+		return e.shortage() + ". Or read all that is left in the damaged directories with --rescue, although deleted or older rows may reappear"
+	}
+	return e.shortage()
+}
+
+func (e *CoverageError) shortage() string {
 	lacking := listSome(e.Lacking)
 	if e.Absent > 0 {
 		return fmt.Sprintf("%d of the %d ranges of %s cannot be read from any given directory. Missing or unusable: %s. "+
@@ -119,6 +135,9 @@ func (e *CoverageError) Error() string {
 
 // checkCoverage returns a *CoverageError unless the readable ranges meet the level everywhere.
 func (s *Source) checkCoverage(t *table, readable []token.Set) error {
+	if s.opts.Rescue {
+		readable = t.complete // a damaged replica counts, with whatever can be read of it
+	}
 	view := s.newest.view
 	failure := &CoverageError{Table: t.ClientName(), Level: s.opts.Level}
 	lacking := map[string]bool{}
@@ -132,7 +151,7 @@ func (s *Source) checkCoverage(t *table, readable []token.Set) error {
 				given.Add(i)
 			}
 			// What precedes the damage in a log is a true earlier state, but lacks acknowledged writes.
-			if given.Has(i) && !s.dirs[dir].store.LostRows {
+			if given.Has(i) && (!s.dirs[dir].store.LostRows || s.opts.Rescue) {
 				counted.Add(i)
 			} else {
 				others = append(others, m)
@@ -150,7 +169,9 @@ func (s *Source) checkCoverage(t *table, readable []token.Set) error {
 			continue
 		}
 		for _, m := range others {
-			lacking[s.whyLacking(t, r, m)] = true
+			why, damaged := s.whyLacking(t, r, m)
+			lacking[why] = true
+			failure.Damaged = failure.Damaged || damaged
 		}
 	}
 	if failure.Absent+failure.Short == 0 {
@@ -168,15 +189,15 @@ func enough(sets quorum.Sets, given quorum.Replicas) bool {
 	})
 }
 
-func (s *Source) whyLacking(t *table, r token.RangeID, m *ring.Member) string {
+func (s *Source) whyLacking(t *table, r token.RangeID, m *ring.Member) (why string, damaged bool) {
 	dir := s.indexOf(m.ID)
 	switch {
 	case dir < 0:
-		return describe(m)
+		return describe(m), false
 	case t.complete[dir].Has(r):
-		return s.dirs[dir].path + " (damaged)"
+		return s.dirs[dir].path + " (damaged)", true
 	}
-	return s.dirs[dir].path + " (it had not received them yet)"
+	return s.dirs[dir].path + " (it had not received them yet)", false
 }
 
 // checkHorizons looks for a directory that may hold rows whose tombstones another has collected.

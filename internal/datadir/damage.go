@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -15,6 +16,7 @@ type readError struct {
 	dir    int
 	ranges token.Set // that the stream was reading
 	key    []byte    // at the stream's cursor, if a row there cannot be decoded
+	again  bool      // the stream was to skip that key, and could not
 	err    error
 }
 
@@ -28,12 +30,14 @@ func (s *stream) failed(err error) error {
 	failure := &readError{dir: s.dir, ranges: s.ranges, err: err}
 	if errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
 		failure.key = bytes.Clone(s.cursor.Key())
+		failure.again = s.skips(failure.key)
 	}
 	return failure
 }
 
 // avoidDamage takes a directory out of the ranges of a table in which it is damaged. A range goes
-// as a whole: the damage may hide tombstones for rows that can still be read.
+// as a whole: the damage may hide tombstones for rows that can still be read. A rescue meets no
+// damaged blocks, and loses a range only if passing over an undecodable key does not help.
 func (s *Source) avoidDamage(t *table, failure *readError) error {
 	if failure.dir < 0 {
 		return fmt.Errorf("cannot read the hints for %s: %w", t.ClientName(), failure.err)
@@ -42,6 +46,10 @@ func (s *Source) avoidDamage(t *table, failure *readError) error {
 	var damaged token.Set
 	var corrupt *storage.CorruptError
 	switch {
+	case failure.key != nil && s.opts.Rescue && !failure.again:
+		t.passOver(storedKey{failure.dir, string(failure.key)})
+		s.warnOfRescue("%s has a row of %s that cannot be decoded: %v", d.path, t.ClientName(), failure.err)
+		return nil
 	case failure.key != nil:
 		damaged = rangesOf(t.ID, storage.Span{Lower: failure.key, Upper: append(bytes.Clone(failure.key), 0)})
 	case errors.As(failure.err, &corrupt):
@@ -60,9 +68,34 @@ func (s *Source) avoidDamage(t *table, failure *readError) error {
 		damaged = failure.ranges
 	}
 	if lost := t.exclude(failure.dir, damaged); lost > 0 {
-		s.warnf("%s is not used for %d ranges of %s, because it is damaged there: %v", d.path, lost, t.ClientName(), failure.err)
+		warnf := s.warnf
+		if s.opts.Rescue {
+			warnf = s.warnOfRescue
+		}
+		warnf("%s is not used for %d ranges of %s, because it is damaged there: %v", d.path, lost, t.ClientName(), failure.err)
 	}
 	return nil
+}
+
+// storedKey is a key in one directory.
+type storedKey struct {
+	dir int
+	key string
+}
+
+// passOver has later streams skip a key.
+func (t *table) passOver(k storedKey) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.undecodable = maps.Clone(t.undecodable) // running streams read the previous map
+	t.undecodable[k] = true
+}
+
+// passedOver returns the keys that streams skip. The map must not be changed.
+func (t *table) passedOver() map[storedKey]bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.undecodable
 }
 
 // rangesOf returns the ranges of a table that may have keys in a span.

@@ -51,7 +51,7 @@ type directory struct {
 	gaps     []storage.Gap        // what the node had in quarantine
 }
 
-func openDirectory(w *storage.Workspace, path string) (*directory, error) {
+func openDirectory(w *storage.Workspace, path string, rescue bool) (*directory, error) {
 	info, err := os.Stat(path)
 	if err != nil {
 		return nil, explain(path, err)
@@ -60,7 +60,11 @@ func openDirectory(w *storage.Workspace, path string) (*directory, error) {
 		return nil, fmt.Errorf("%s is not a directory: give a node's data directory, and unpack an archive first", path)
 	}
 	d := &directory{path: path}
-	if d.store, err = w.Open(path); err == nil {
+	open := w.Open
+	if rescue {
+		open = w.Rescue
+	}
+	if d.store, err = open(path); err == nil {
 		err = d.load()
 	}
 	if err != nil {
@@ -85,7 +89,8 @@ func explain(path string, err error) error {
 		return fmt.Errorf("%s is not a complete data directory: %s. Leave it out, or copy it again: "+
 			"from a stopped node, or with an atomic snapshot", path, partial.Reason)
 	case errors.Is(err, storage.ErrCorrupt):
-		return fmt.Errorf("%s is damaged: %w. Leave it out: other replicas may hold its ranges", path, err)
+		return fmt.Errorf("%s is damaged: %w. Leave it out: other replicas may hold its ranges. "+
+			"If only table files of its rows or hints are damaged, --rescue reads the rest", path, err)
 	}
 	return fmt.Errorf("cannot read %s: %w", path, err)
 }

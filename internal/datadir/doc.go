@@ -9,7 +9,8 @@
 // Invariants:
 //   - Every range is read from enough replicas for the consistency level, or the read fails.
 //   - Rows are never taken from a replica whose tombstones cannot be read: damage takes a
-//     directory out of a range, and the remaining replicas must still meet the level.
+//     directory out of a range, and the remaining replicas must still meet the level. A rescue
+//     gives that up, reads all that is readable, and says so in its first warning.
 //   - Nothing is merged that is older than another directory's GC horizon, unless the caller accepts
 //     that deleted rows may come back.
 //   - Memory does not depend on the amount of data. A scan holds one cursor for each directory, and

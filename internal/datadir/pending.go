@@ -41,10 +41,14 @@ func (s *Source) loadPending(ctx context.Context) (err error) {
 				return fmt.Errorf("cannot read the hints of %s: %w", d.path, err)
 			}
 			problem := fmt.Sprintf("some hints of %s are damaged (%v), so acknowledged writes may be missing", d.path, err)
-			if s.opts.Level != quorum.One {
-				return fmt.Errorf("%s: accept that with --level one", problem)
+			switch {
+			case s.opts.Rescue:
+				s.warnOfRescue("%s", problem)
+			case s.opts.Level == quorum.One:
+				s.warnf("%s", problem)
+			default:
+				return fmt.Errorf("%s: accept that with --level one, or with --rescue", problem)
 			}
-			s.warnf("%s", problem)
 		}
 	}
 	return s.pending.Flush()

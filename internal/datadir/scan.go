@@ -88,7 +88,7 @@ func (m *merge) addStream(dir int, store storage.RowReader, ranges token.Set) er
 	if err != nil {
 		return err
 	}
-	s := &stream{dir: dir, ranges: ranges, cursor: cursor}
+	s := &stream{dir: dir, ranges: ranges, skipped: m.table.passedOver(), cursor: cursor}
 	m.streams = append(m.streams, s)
 	headers, rows := startOf(m.span.After)
 	return s.failed(s.start(m.table, headers, rows))

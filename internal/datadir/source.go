@@ -27,6 +27,9 @@ type Options struct {
 	Level quorum.Level
 	// AllowDeletedRows accepts a directory that is older than the GC horizon of another.
 	AllowDeletedRows bool
+	// Rescue reads all that is readable of damaged directories and quarantined ranges, and counts
+	// them toward the level, although deleted or older rows may reappear.
+	Rescue bool
 	// Now decides what has expired.
 	Now time.Time
 }
@@ -66,7 +69,7 @@ func (s *Source) open(ctx context.Context, paths []string) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		d, err := openDirectory(s.workspace, path)
+		d, err := openDirectory(s.workspace, path, s.opts.Rescue)
 		if err != nil {
 			return err
 		}
@@ -120,14 +123,28 @@ func (s *Source) Warnings() []string {
 
 // warnf keeps the number of warnings small: they go into the manifest, and a failing disk has many.
 func (s *Source) warnf(format string, args ...any) {
-	const most = 50
+	const most, leftOut = 50, "further warnings are left out"
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch {
 	case len(s.warnings) < most:
 		s.warnings = append(s.warnings, fmt.Sprintf(format, args...))
-	case len(s.warnings) == most:
-		s.warnings = append(s.warnings, "further warnings are left out")
+	case s.warnings[len(s.warnings)-1] != leftOut:
+		s.warnings = append(s.warnings, leftOut)
+	}
+}
+
+// rescueWarning is the first warning of a backup for which anything was rescued.
+const rescueWarning = "the backup was rescued from damaged data directories: rows may be missing, " +
+	"and deleted rows or older versions of rows may reappear"
+
+// warnOfRescue is warnf for damage that Options.Rescue has accepted.
+func (s *Source) warnOfRescue(format string, args ...any) {
+	s.warnf(format, args...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.warnings[0] != rescueWarning {
+		s.warnings = slices.Insert(s.warnings, 0, rescueWarning)
 	}
 }
 
@@ -143,7 +160,12 @@ func (s *Source) add(d *directory) error {
 				other.path, d.path, d.node, formatTime(other.lastRun), formatTime(d.lastRun))
 		}
 	}
-	if d.store.LostRows {
+	if files := d.store.Salvaged; len(files) > 0 {
+		s.warnOfRescue("%s has damaged files, of which only the readable blocks were used: %s", d.path, listSome(files))
+	}
+	if d.store.LostRows && s.opts.Rescue {
+		s.warnOfRescue("the log of %s is damaged, and was read up to the damage", d.path)
+	} else if d.store.LostRows {
 		s.warnf("the log of %s is damaged: its latest writes are missing, unless another replica has them", d.path)
 	}
 	s.dirs = append(s.dirs, d)

@@ -58,11 +58,12 @@ func (h *runs) Pop() any {
 //
 // It never seeks into a range that it does not read, so it passes around damage there.
 type stream struct {
-	dir    int // index of the directory; -1 for the pending writes
-	ranges token.Set
-	cursor *storage.Cursor
-	runs   runs
-	at     *run // where the cursor stands
+	dir     int // index of the directory; -1 for the pending writes
+	ranges  token.Set
+	skipped map[storedKey]bool
+	cursor  *storage.Cursor
+	runs    runs
+	at      *run // where the cursor stands
 }
 
 // start finds the first key of each run: of headers from one key on, and of rows from another.
@@ -119,6 +120,10 @@ func (s *stream) addRun(prefix, from []byte) error {
 func (s *stream) settle(r *run, valid bool) (found bool, err error) {
 	s.at = nil
 	for valid && bytes.HasPrefix(s.cursor.Key(), r.prefix) {
+		if s.skips(s.cursor.Key()) {
+			valid = s.cursor.Next()
+			continue
+		}
 		r.key = append(r.key[:0], s.cursor.Key()...)
 		k, err := record.ParseKey(r.key)
 		if err != nil {
@@ -136,6 +141,10 @@ func (s *stream) settle(r *run, valid bool) (found bool, err error) {
 		valid = s.cursor.Seek(record.AppendTokenPrefix(bytes.Clone(r.prefix), next.First()))
 	}
 	return false, s.cursor.Err()
+}
+
+func (s *stream) skips(key []byte) bool {
+	return len(s.skipped) > 0 && s.skipped[storedKey{s.dir, string(key)}]
 }
 
 func (s *stream) malformedKey() error {

@@ -1,0 +1,200 @@
+package datadir
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+func rescuing() Options { return Options{Level: quorum.EachQuorum, Rescue: true} }
+
+// reopen opens the store with the thresholds of a real node, which leave small files alone.
+func (d *disk) reopen() *prometheus.Registry {
+	cfg, registry := kit.Store(), prometheus.NewRegistry()
+	cfg.Dir = d.path
+	var err error
+	d.engine, err = storage.Open(cfg, storage.Env{
+		FS: unsynced{vfs.Default}, Logger: kit.Logger(), Registerer: registry, Fatal: func(err error) { d.tb.Error(err) },
+	})
+	d.must(err)
+	d.must(d.engine.StartSealing())
+	return registry
+}
+
+// seal restarts the store, which flushes and seals what was written.
+func (d *disk) seal(t *testing.T) {
+	d.must(d.engine.Close())
+	synctest.Test(t, func(t *testing.T) {
+		registry := d.reopen()
+		for kit.Metric(t, registry, "dunlin_storage_unsealed_bytes") > 0 {
+			time.Sleep(10 * time.Millisecond)
+		}
+		d.must(d.engine.Close())
+	})
+	d.reopen()
+}
+
+func (d *disk) tableFiles() []string {
+	names, err := filepath.Glob(filepath.Join(d.path, "rows", "*.sst"))
+	d.must(err)
+	return names
+}
+
+// fill writes rows with texts that begin with a prefix, and returns the texts.
+func (d *disk) fill(table kit.Table, prefix string, rows, windows int) (texts []string) {
+	var entries [][]byte
+	for i := range rows {
+		text := fmt.Sprintf("%s-%016x", prefix, uint64(token.Of(fmt.Append(nil, prefix, i))))
+		texts = append(texts, text)
+		entries = append(entries, table.Entry(text, 1+i%windows, 10, text))
+	}
+	d.write(entries...)
+	return texts
+}
+
+func (r *reader) missing(table uint32, want []string) (missing int) {
+	r.tb.Helper()
+	got, err := r.texts(table)
+	if err != nil {
+		r.tb.Fatal(err)
+	}
+	for _, text := range want {
+		if _, found := slices.BinarySearch(got, text); !found {
+			missing++
+		}
+	}
+	return missing
+}
+
+// TestRescueOfASmallRun: its few rows span all windows. Wherever its files are damaged, the rows of
+// the older run and of the other table are all rescued, and the directory stays as it was.
+func TestRescueOfASmallRun(t *testing.T) {
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows, kit.Days), 1)
+	d.must(d.engine.StartSealing())
+	older, plain := d.fill(kit.Days, "older", 300, 20), d.fill(kit.Rows, "plain", 100, 1)
+	d.seal(t)
+	before := d.tableFiles()
+	small := d.fill(kit.Days, "small", 20, 20)
+	d.seal(t)
+	d.must(d.engine.Close())
+
+	places, losses := 12, 0
+	if testing.Short() {
+		places = 2
+	}
+	for _, name := range slices.DeleteFunc(d.tableFiles(), func(name string) bool { return slices.Contains(before, name) }) {
+		intact, err := os.ReadFile(name)
+		d.must(err)
+		variants := [][]byte{intact[:len(intact)/2]}
+		for place := range places {
+			variants = append(variants, slices.Clone(intact))
+			variants[place+1][place*(len(intact)-1)/(places-1)] ^= 0x10
+		}
+		for i, damaged := range variants {
+			t.Run(fmt.Sprint(filepath.Base(name), "/", i), func(t *testing.T) {
+				d.must(os.WriteFile(name, damaged, 0o600))
+				r := open(t, rescuing(), d)
+				if lost := r.missing(kit.Days.ID, older) + r.missing(kit.Rows.ID, plain); lost > 0 {
+					t.Errorf("%d rows outside the run are lost", lost)
+				}
+				if r.missing(kit.Days.ID, small) > 0 {
+					losses++
+					r.expectWarning(rescueWarning, filepath.Base(name))
+				}
+				if after, _ := os.ReadFile(name); !slices.Equal(after, damaged) {
+					t.Error("the file was changed")
+				}
+			})
+		}
+		d.must(os.WriteFile(name, intact, 0o600))
+	}
+	if losses == 0 {
+		t.Error("no damage has hit the run")
+	}
+	if warnings := open(t, rescuing(), d).Warnings(); len(warnings) > 0 {
+		t.Errorf("the intact directory has the warnings %q", warnings)
+	}
+}
+
+// TestRescueGoesOnAfterEachDamagedBlock: a file with two damaged blocks loses only their rows.
+func TestRescueGoesOnAfterEachDamagedBlock(t *testing.T) {
+	const rows, perBlock = 6000, 250 // a block has 16 KiB, and a row about 70 bytes
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
+	all := d.fill(kit.Rows, "row", rows, 1)
+	d.flip("rows", 0.2)
+	d.flip("rows", 0.7)
+	_, err := open(t, eachQuorum(), d).texts(kit.Rows.ID)
+	expectError(t, err, "cannot be read from any given directory", "--rescue")
+
+	r := open(t, rescuing(), d)
+	if lost := r.missing(kit.Rows.ID, all); lost == 0 || lost > 2*perBlock {
+		t.Errorf("%d of %d rows are lost", lost, rows)
+	}
+	if first := r.Warnings()[0]; !strings.Contains(first, "deleted rows or older versions of rows may reappear") {
+		t.Errorf("the first warning is %q", first)
+	}
+}
+
+// TestRescueKeepsRangeDeletions: those of a damaged file still hide the rows of an older one.
+func TestRescueKeepsRangeDeletions(t *testing.T) {
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
+	removed := d.fill(kit.Rows, "removed", 10, 1)
+	d.seal(t)
+	older := d.tableFiles()
+	d.must(d.engine.Rewrite(t.Context(), 0, func(b *storage.Batch) error {
+		b.DeleteRange(tableSpan(kit.Rows.ID).Lower, tableSpan(kit.Rows.ID).Upper)
+		return nil
+	}))
+	kept := d.fill(kit.Rows, "kept", 1000, 1)
+	d.seal(t)
+	d.must(d.engine.Close())
+	files := d.tableFiles()
+	if len(files) != len(older)+1 {
+		t.Fatalf("the files are %v, and were %v", files, older)
+	}
+	data, err := os.ReadFile(slices.Max(files))
+	d.must(err)
+	data[len(data)/2] ^= 0x10
+	d.must(os.WriteFile(slices.Max(files), data, 0o600))
+
+	r := open(t, rescuing(), d)
+	if hidden, lost := r.missing(kit.Rows.ID, removed), r.missing(kit.Rows.ID, kept); hidden != len(removed) || lost == 0 || lost == len(kept) {
+		t.Errorf("%d of the removed rows are hidden, and %d of the others are lost", hidden, lost)
+	}
+}
+
+func TestRescueOfQuarantinedAndUndecodableRows(t *testing.T) {
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
+	d.write(kit.Rows.Entry("p", 1, 1, "before"), record.AppendEntry(nil, kit.Rows.Key("p", 2), []byte("garbage")),
+		kit.Rows.Entry("p", 3, 1, "after"), kit.Rows.Entry("p", 4, 1, "deleted"), tombstone(kit.Rows, "p", 4, 2))
+	d.quarantine(storage.Gap{
+		Span: storage.Span{Lower: kit.Rows.HeadKey("p"), Upper: append(kit.Rows.HeadKey("p"), 0)}, Stage: storage.Dropped,
+		Ranges: []token.RangeID{token.Of([]byte("p")).Range()},
+	})
+	_, err := tryOpen(t, levelOne(), d)
+	expectError(t, err, "--rescue")
+
+	r := open(t, rescuing(), d)
+	r.expect(kit.Rows.ID, "before", "after")
+	r.expectWarning(rescueWarning, "in quarantine", "cannot be decoded")
+}
+
+// TestRescueStillNeedsTheReplicas: it accepts damage, and not a missing directory.
+func TestRescueStillNeedsTheReplicas(t *testing.T) {
+	_, err := tryOpen(t, rescuing(), newDisk(t, kit.Cluster(t, kit.Members(3), 3, kit.Rows), 1))
+	expectError(t, err, "too few replicas", "--level one")
+}
