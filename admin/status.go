@@ -117,6 +117,10 @@ type Table struct {
 	ReadRepair       string     `json:"read_repair"`                 // blocking, async or off
 	// Coordinated is nil in the status of release 0.2.
 	Coordinated *RowCounts `json:"coordinated_rows,omitempty"`
+	// Reopening says that the retention period was lengthened or lifted, and Floor has yet to move back.
+	Reopening bool `json:"reopening,omitempty"`
+	// ReopeningWaitsFor names what holds that up; it is empty if the node knows of nothing.
+	ReopeningWaitsFor string `json:"reopening_waits_for,omitempty"`
 }
 
 // RowCounts are the rows of a table that a node has written and read as coordinator, since it started.

@@ -37,13 +37,14 @@ type Env struct {
 	Registerer prometheus.Registerer
 }
 
-// Log is the batches that a node holds. It is safe for concurrent use, but Step and Promise each
-// belong to one goroutine.
+// Log is the batches that a node holds. It is safe for concurrent use, but Step
+// belongs to one goroutine.
 type Log struct {
 	cfg     Config
 	env     Env
 	metrics *metrics
 	wake    chan struct{} // one slot: there is something to write or to remove
+	turn    chan struct{} // one slot: one Promise at a time, so that the stored one never goes back
 
 	mu       sync.Mutex      // guards the fields below, and the batches' states
 	held     map[name]*batch // from Hold until they are removed from the store
@@ -89,7 +90,7 @@ func New(cfg Config, env Env) (*Log, error) {
 	case env.Store == nil || env.Finish == nil || env.Logger == nil || env.Registerer == nil:
 		return nil, errors.New("batchlog: every field of Env is needed")
 	}
-	l := &Log{cfg: cfg, env: env, wake: make(chan struct{}, 1), held: map[name]*batch{}}
+	l := &Log{cfg: cfg, env: env, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1), held: map[name]*batch{}}
 	l.metrics = newMetrics(env.Registerer, l)
 	if err := errors.Join(l.findPromised(), l.findBatches()); err != nil {
 		return nil, fmt.Errorf("batchlog: find what is held: %w", err)
@@ -171,6 +172,8 @@ func (l *Log) Held() int {
 // held, and makes sure, on disk, that none will be: fences that stay at or below it cannot refuse
 // a part of a batch. It never goes back.
 func (l *Log) Promise(limit hlc.Timestamp) (hlc.Timestamp, error) {
+	l.turn <- struct{}{}
+	defer func() { <-l.turn }()
 	l.mu.Lock()
 	for n := range l.held {
 		limit = min(limit, n.born-1)

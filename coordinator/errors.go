@@ -48,10 +48,16 @@ func (e *TooLargeError) Error() string {
 type RetiredError struct {
 	Table string
 	Floor time.Time // the earliest time that the table keeps
+	// Reopening says that the retention period was lengthened, and the cutoff has yet to move back.
+	Reopening bool
 }
 
 // Error describes the error for people.
 func (e *RetiredError) Error() string {
+	if e.Reopening {
+		return fmt.Sprintf(`coordinator: the time is past the retention period that %s had: its cutoff is still %s, `+
+			`and moves back once all members have removed the old windows; retry when "dunlin status" shows that`, e.Table, e.Floor.UTC().Format(time.RFC3339))
+	}
 	return fmt.Sprintf("coordinator: the time is past the retention period: %s keeps nothing from before %s", e.Table, e.Floor.UTC().Format(time.RFC3339))
 }
 

@@ -223,8 +223,8 @@ func (w *Write) Add(t *schema.TableView, tok token.Token, key, value []byte) (in
 	if n, limit := len(key)+len(value), w.rowLimit(t); n > limit {
 		return 0, &TooLargeError{What: "row", Bytes: n, Max: limit}
 	}
-	if t.Floor > 0 {
-		if err := checkFloor(t, key); err != nil {
+	if t.Cutoff() > 0 {
+		if err := w.checkCutoff(t, key); err != nil {
 			return 0, err
 		}
 	}
@@ -266,14 +266,14 @@ func (w *Write) addRow(t *schema.TableView, tok token.Token, key, value []byte) 
 	})
 }
 
-// checkFloor refuses a row that retention has already given up.
-func checkFloor(t *schema.TableView, key []byte) error {
+// checkCutoff refuses a row that retention has already given up.
+func (w *Write) checkCutoff(t *schema.TableView, key []byte) error {
 	k, err := record.ParseKey(key)
 	if err != nil {
 		return fmt.Errorf("coordinator: add a row: %w", err)
 	}
-	if k.Space == record.SpaceWindows && k.Window < t.Floor {
-		return &RetiredError{Table: t.FullName(), Floor: t.Shape.WindowStart(t.Floor)}
+	if k.Space == record.SpaceWindows && k.Window < t.Cutoff() {
+		return &RetiredError{Table: t.FullName(), Floor: t.Shape.WindowStart(t.Cutoff()), Reopening: t.Reopening(w.born.Time())}
 	}
 	return nil
 }

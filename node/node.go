@@ -23,6 +23,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/admission"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/reopen"
 	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/internal/traffic"
 	"github.com/dunlindb/dunlin/login"
@@ -62,6 +63,7 @@ type Node struct {
 	antientropy *antientropy.AntiEntropy // nil: switched off
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
+	reopener    *reopen.Reopener
 	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
@@ -152,6 +154,7 @@ func (n *Node) build() error {
 		return err
 	}
 	n.backups = n.newBackupSource()
+	n.reopener = n.newReopener()
 	n.watch()
 	if n.doors, err = n.openFrontDoors(); err != nil {
 		return err
@@ -297,6 +300,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.move(from)
 	case kind == survey.Call:
 		return s.node.answerSurvey(ctx, from, body)
+	case kind == reopen.Call:
+		return s.node.answerReopen(ctx, from, body)
 	case kind == callTraffic:
 		return s.node.answerTraffic(from)
 	case kind == callReport:

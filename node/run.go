@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/reopen"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -79,9 +80,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("skew", n.job(job{name: "skew", every: skewEvery, wake: n.jumps.doubted, step: n.checkSkew}))
 	g.start("refused", n.job(job{name: "refused", every: skewEvery, step: n.checkRefused}))
 	g.start("confirmed time", n.job(job{name: "confirmed time", every: skewEvery, step: n.confirming.step}))
-	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
-	g.start("undo windows", n.job(job{name: "undo windows", every: undoEvery, step: (&expirer{n: n}).step}))
-	g.start("disk relief", n.job(job{name: "disk relief", every: undoEvery, step: (&diskRelief{n: n}).step}))
+	n.startRetention(g)
 	if n.hints != nil {
 		g.start("hints", n.hints.Run)
 	}
@@ -108,6 +107,14 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	v := n.View()
 	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
 	return nil
+}
+
+// startRetention starts the jobs that decide how long windows and dropped tables are kept.
+func (n *Node) startRetention(g *group) {
+	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
+	g.start("reopen", n.job(job{name: "reopen", every: reopen.Every, step: n.reopener.Step}))
+	g.start("undo windows", n.job(job{name: "undo windows", every: undoEvery, step: (&expirer{n: n}).step}))
+	g.start("disk relief", n.job(job{name: "disk relief", every: undoEvery, step: (&diskRelief{n: n}).step}))
 }
 
 // startCoordinator starts it, and the jobs that complete what other coordinators have left.

@@ -136,9 +136,13 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 		}
 		written, read := n.metrics.tables.Table(t.ID).Rows()
 		row.Coordinated = &admin.RowCounts{Written: written, Read: read}
-		if t.Floor > 0 {
-			floor := t.Shape.WindowStart(t.Floor)
+		if t.Cutoff() > 0 {
+			floor := t.Shape.WindowStart(t.Cutoff())
 			row.Floor = &floor
+		}
+		if t.Reopening(n.wall.Now()) {
+			row.Reopening = true
+			row.ReopeningWaitsFor = n.reopener.Obstacle(v)
 		}
 		all = append(all, row)
 	}

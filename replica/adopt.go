@@ -74,7 +74,11 @@ func (r *Replica) switchTo(ctx context.Context, v *schema.View) error {
 // rows by now, so one committer may do it for all: none can write below.
 func (r *Replica) removeWindows(ctx context.Context, v *schema.View) error {
 	for _, t := range v.Tables() {
-		if t.Floor <= r.removed[t.ID] {
+		if t.Floor < r.removed[t.ID] {
+			r.removed[t.ID] = t.Floor // the reopened windows may get rows, and be retired again
+			r.env.Logger.Info("retention: the cutoff has moved back", "table", t.FullName(), "to", t.Shape.WindowStart(t.Floor))
+		}
+		if t.Floor == r.removed[t.ID] {
 			continue
 		}
 		err := r.engine.Between(ctx, 0, func() error {

@@ -86,7 +86,22 @@ func (t *tallies) adopt(b *storage.Batch, before, v *schema.View) {
 				t.forget(b, id)
 			}
 		}
+	case reopensWindows(before, v):
+		// The sums have counted rows that retention has removed since. A peer that had missed one, and
+		// now gets the same bytes reloaded, would seem to have caught up with this replica.
+		t.restart()
 	}
+}
+
+// reopensWindows reports whether any table's retention cutoff is lower in a view than before.
+func reopensWindows(before, v *schema.View) bool {
+	return slices.ContainsFunc(before.Tables(), func(was *schema.TableView) bool {
+		if was.Floor == 0 {
+			return false
+		}
+		t := v.Table(was.ID)
+		return t != nil && t.Floor < was.Floor
+	})
 }
 
 // noteEmpty marks the ranges without a leaf as complete: whatever they get will be counted.

@@ -80,7 +80,7 @@ func changedAt(before, t *Table, version uint64) uint64 {
 // same reports whether two tables are alike, whenever they have changed.
 func (t *Table) same(o *Table) bool {
 	return t.ID == o.ID && t.Keyspace == o.Keyspace && t.Name == o.Name && t.NextColumn == o.NextColumn &&
-		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor &&
+		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor && t.RefusedBelow == o.RefusedBelow &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
 		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) &&
 		t.Offline.equal(o.Offline) && t.FirstKeyspace == o.FirstKeyspace && t.ContentTypes == o.ContentTypes && t.Restored == o.Restored &&
@@ -95,7 +95,7 @@ func (t *Table) checkChange(next *Table) error {
 		return fmt.Errorf("id %d belongs to %s", t.ID, t.FullName())
 	case next.Window != t.Window:
 		return fmt.Errorf("the window size, %s, cannot be changed", t.Window)
-	case next.Floor < t.Floor:
+	case next.Floor < t.Floor && next.RefusedBelow < t.Floor: // see Reopen
 		return fmt.Errorf("the retention cutoff cannot move back from window %d to %d", t.Floor, next.Floor)
 	case next.NextColumn < t.NextColumn:
 		return fmt.Errorf("the next column id cannot decrease from %d to %d", t.NextColumn, next.NextColumn)

@@ -65,6 +65,7 @@ func CreateTable(t Table) Change {
 		next, made := s.Clone(), t
 		made.FirstID, made.Options = 0, maps.Clone(t.Options)
 		made.ID, made.NextColumn, made.Columns, made.Floor = next.NextTable, 1, nil, 0
+		made.RefusedBelow = 0
 		position := map[Role]int{}
 		for _, c := range t.Columns {
 			if c.IsKey() {

@@ -62,6 +62,10 @@ type Table struct {
 	FirstKeyspace string   `json:"first_keyspace,omitempty"` // where its id was created; empty: it was never in another keyspace
 	ContentTypes  bool     `json:"content_types,omitempty"`  // it is a copy of dunlin.kv; see HasContentTypes
 	Restored      Restored `json:"restored,omitzero"`        // zero: its rows are not from a backup
+
+	// RefusedBelow is the previous Floor while the cutoff moves back: coordinators still refuse
+	// the windows below it. It is 0 otherwise.
+	RefusedBelow uint32 `json:"refused_below,omitempty"`
 }
 
 // Identity names a table for its whole life. ID names its rows, and changes when it is truncated.

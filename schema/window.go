@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/types"
 )
 
@@ -19,7 +18,7 @@ const (
 
 func (t *Table) validateWindows() error {
 	if !t.Windowed() {
-		if t.Window < 0 || t.Retention != 0 || t.Floor != 0 {
+		if t.Window < 0 || t.Retention != 0 || t.Cutoff() != 0 {
 			return errors.New("only a table with time windows can have a retention period")
 		}
 		return nil
@@ -55,18 +54,13 @@ func (t *Table) checkRetention(d time.Duration) error {
 
 // RetiredAt returns the floor that the table's retention asks for at a time: the
 // first window whose end and retention together have not passed. It is never
-// below the table's floor, so raising a retention brings nothing back. The floor of an
+// below the table's floor, which only Reopen lowers. The floor of an
 // offline table stands still.
 func (t *Table) RetiredAt(now time.Time) uint32 {
 	if !t.Windowed() || t.Retention <= 0 || t.Offline != nil {
 		return t.Floor
 	}
-	shape := record.Shape{Window: t.Window.Duration()}
-	window, err := shape.WindowAt(now.Add(-t.Retention.Duration()))
-	if err != nil {
-		return t.Floor // before 1970: nothing is that old
-	}
-	return max(t.Floor, window)
+	return max(t.Floor, t.firstRetained(now))
 }
 
 // WithRetention returns the schema with a table's retention changed; 0 keeps

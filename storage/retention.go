@@ -2,7 +2,10 @@ package storage
 
 import (
 	"context"
+	"fmt"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
 )
@@ -32,6 +35,21 @@ func (e *Engine) WindowSizes(ctx context.Context, table, below uint32) (map[uint
 		sizes[w] = size
 	}
 	return sizes, nil
+}
+
+// Sync makes everything durable that was applied to the row store, or removed from it.
+func (e *Engine) Sync() error {
+	if !e.gate.enter() {
+		return ErrClosed
+	}
+	defer e.gate.leave()
+	if err := e.stopped(); err != nil {
+		return err
+	}
+	if err := e.rows.LogData(nil, pebble.Sync); err != nil {
+		return fmt.Errorf("storage: sync the log: %w", err)
+	}
+	return nil
 }
 
 // flushForEstimate has the memtable written to files, which are all that estimates see. It does

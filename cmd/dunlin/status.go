@@ -136,13 +136,21 @@ func printTables(out io.Writer, tables []admin.Table) error {
 	}
 	var rows [][]string
 	for _, t := range tables {
-		row := []string{t.Name, text.Bytes(t.Bytes), windowsText(t), retentionText(t)}
+		row := []string{t.Name, text.Bytes(t.Bytes), windowsText(t), retentionText(t) + cutoffText(t)}
 		if c := t.Coordinated; c != nil {
 			row = append(row, strconv.FormatUint(c.Written, 10), strconv.FormatUint(c.Read, 10))
 		}
 		rows = append(rows, row)
 	}
-	return text.Table(out, header, rows)
+	if err := text.Table(out, header, rows); err != nil {
+		return err
+	}
+	for _, t := range tables {
+		if t.Reopening {
+			fmt.Fprintln(out, reopeningText(t))
+		}
+	}
+	return nil
 }
 
 func aliveText(m admin.Member) string {
@@ -170,6 +178,13 @@ func retentionText(t admin.Table) string {
 		return "unlimited"
 	}
 	return daysText(t.RetentionSeconds)
+}
+
+func cutoffText(t admin.Table) string {
+	if t.Floor == nil {
+		return ""
+	}
+	return ", cutoff " + text.Time(t.Floor)
 }
 
 func daysText(seconds int64) string {

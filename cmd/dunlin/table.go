@@ -43,9 +43,11 @@ func (s *tableSet) command() *cobra.Command {
 		Long: `Change a table's settings. Settings that you do not give stay as they are.
 
 --retention drops a whole time window, without tombstones, once its end is that old.
-Raising the retention again does not bring dropped data back. When you shorten the
-retention, or set one for the first time, the command lists the windows that will be
-deleted. On a terminal it asks first, unless --yes is given.
+When you shorten the retention, or set one for the first time, the command lists the
+windows that will be deleted. On a terminal it asks first, unless --yes is given.
+
+A longer retention does not bring dropped data back, but lets you load it again once
+the retention cutoff has moved back. The command waits up to 90 seconds for that.
 
 --sloppy lets other nodes hold writes for replicas that are down, and count toward W.
 More writes succeed, but reads can miss them until they are handed off, even with
@@ -98,13 +100,17 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 		return wrap("table set", err)
 	}
 	var done client.TablePlan
-	return show(cmd.OutOrStdout(), s.output, raw, &done, func(out io.Writer) error {
+	err = show(cmd.OutOrStdout(), s.output, raw, &done, func(out io.Writer) error {
 		if !ask && done.Deletes != nil {
 			printLoss(cmd.ErrOrStderr(), done)
 		}
 		_, err := fmt.Fprintf(out, "%s: changed\n", table)
 		return err
 	})
+	if err == nil && s.change.Retention != "" {
+		awaitCutoff(cmd.Context(), cmd.ErrOrStderr(), c, table)
+	}
+	return err
 }
 
 // errCannotPlan stands for the 404 of a node that does not know the request.

@@ -49,6 +49,7 @@ func createTables(s schema.Schema, keyspaces []schema.Keyspace, steps []step, no
 		}
 		t := st.table.Definition
 		t.Floor = 0 // the retention raises it again, if it stays
+		t.RefusedBelow = 0
 		t.Restored = schema.Restored{}
 		if s, err = schema.CreateOffline(t, st.label, now)(s); err != nil {
 			return s, err

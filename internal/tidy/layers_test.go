@@ -20,7 +20,7 @@ var layerOf = map[string]int{
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
 	"internal/tablemetrics": 3, "internal/tally": 1,
 	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
-	"internal/admission": 5, "internal/doctor": 5,
+	"internal/admission": 5, "internal/doctor": 5, "internal/reopen": 5,
 	"rows": 5, "cql/parse": 5, "cql/driver": 5,
 	"httpapi": 6, "cql": 6, "admin": 6,
 	"node": 7, "bench": 7,

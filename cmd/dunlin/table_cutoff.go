@@ -1,0 +1,73 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// How long "table set" waits for a retention cutoff to move back, and how often it looks.
+const (
+	cutoffPatience = 90 * time.Second
+	cutoffPoll     = 500 * time.Millisecond
+)
+
+// awaitCutoff follows a change of a table's retention period. If the cutoff is to move back, it
+// waits for that, so that a script can load older rows next. The period has changed whatever
+// happens here, so awaitCutoff only reports.
+func awaitCutoff(ctx context.Context, out io.Writer, c *client.Admin, table string) {
+	t, err := tableStatus(ctx, c, table)
+	if err != nil || !t.Reopening {
+		return
+	}
+	fmt.Fprintln(out, reopeningText(t))
+	deadline := time.Now().Add(cutoffPatience)
+	for err == nil && t.Reopening && t.ReopeningWaitsFor == "" && time.Now().Before(deadline) {
+		select {
+		case <-time.After(cutoffPoll):
+		case <-ctx.Done():
+		}
+		t, err = tableStatus(ctx, c, table)
+	}
+	switch {
+	case err != nil || t.Reopening:
+		fmt.Fprintf(out, "%s: the cutoff has not moved yet. It will move by itself; \"dunlin status\" shows it.\n", table)
+	case t.Floor == nil:
+		fmt.Fprintf(out, "%s: rows of any age are accepted now.\n", table)
+	default:
+		fmt.Fprintf(out, "%s: rows from %s on are accepted now.\n", table, text.Time(t.Floor))
+	}
+}
+
+// tableStatus finds a table in a node's status.
+func tableStatus(ctx context.Context, c *client.Admin, table string) (admin.Table, error) {
+	raw, err := c.Status(ctx)
+	if err != nil {
+		return admin.Table{}, err
+	}
+	var s admin.Status
+	if err := json.Unmarshal(raw, &s); err != nil {
+		return admin.Table{}, err
+	}
+	for _, t := range s.Tables {
+		if t.Name == table {
+			return t, nil
+		}
+	}
+	return admin.Table{}, fmt.Errorf("there is no table %s", table)
+}
+
+// reopeningText describes a table whose cutoff is to move back.
+func reopeningText(t admin.Table) string {
+	s := fmt.Sprintf("%s: rows from before the retention cutoff, %s, are refused until all members have removed the old windows", t.Name, text.Time(t.Floor))
+	if t.ReopeningWaitsFor != "" {
+		return s + ". That waits for " + t.ReopeningWaitsFor + "."
+	}
+	return s + ". That usually takes half a minute."
+}

@@ -1,0 +1,48 @@
+package node
+
+import (
+	"context"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/reopen"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// newReopener builds what moves retention cutoffs back.
+func (n *Node) newReopener() *reopen.Reopener {
+	return reopen.New(reopen.Env{
+		Self: n.Self(), View: n.View, Clock: n.clock, Grace: n.cfg.Timeouts.Write + n.cfg.Clock.MaxSkew,
+		Sync: n.engine.Sync, Promise: n.promiseAll, Fence: n.replica,
+		Alive: n.alive, Call: n.transport.ControlTo, Propose: n.catalog.Propose, Logger: n.log,
+	})
+}
+
+// promiseAll is what a fence on any member may pass, as far as this node is concerned. That leaves
+// out its best-effort hints too, which a fence would waste.
+func (n *Node) promiseAll(limit hlc.Timestamp) (hlc.Timestamp, error) {
+	held := holdings{n}
+	promised, err := held.Promise(limit)
+	if err != nil {
+		return 0, err
+	}
+	members := n.View().Ring
+	for i := range uint16(members.Members()) {
+		if oldest, ok := held.Oldest(members.Member(i).ID); ok {
+			promised = min(promised, oldest-1)
+		}
+	}
+	// A proposal that was inherited may have arrived after an earlier promise.
+	return n.replica.BeforePending(promised), nil
+}
+
+// answerReopen responds to the member that moves cutoffs back.
+func (n *Node) answerReopen(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
+	v := n.View()
+	if v == nil {
+		return nil, wire.Refuse("refused", "this node is not a member yet")
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	return n.reopener.Respond(ctx, body)
+}

@@ -1,0 +1,51 @@
+package schema
+
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// A retention cutoff moves back in two catalog versions (ADR 7). The first lowers Floor, so that
+// replicas keep the older windows again, and leaves the previous value in RefusedBelow. The second
+// clears RefusedBelow, so that coordinators accept rows for those windows.
+
+// Cutoff is the first window that clients can write to; 0 if they can write to all.
+func (t *Table) Cutoff() uint32 { return max(t.Floor, t.RefusedBelow) }
+
+// Reopening reports whether the cutoff is later than the retention period asks for at a time, and
+// so is due to move back. The cutoff of an offline table stands still.
+func (t *Table) Reopening(now time.Time) bool {
+	return t.Offline == nil && t.Cutoff() > 0 && t.Cutoff() > t.firstRetained(now)
+}
+
+// firstRetained is the first window whose end and the retention period together have not passed.
+func (t *Table) firstRetained(now time.Time) uint32 {
+	if t.Retention <= 0 {
+		return 0
+	}
+	shape := record.Shape{Window: t.Window.Duration()}
+	window, err := shape.WindowAt(now.Add(-t.Retention.Duration()))
+	if err != nil {
+		return 0 // before 1970: nothing is that old
+	}
+	return window
+}
+
+// Reopen returns the schema in which a table's cutoff has taken its next step back, and whether
+// there was one to take. The caller must have shown that the step is safe.
+func (s Schema) Reopen(id uint32, now time.Time) (Schema, bool) {
+	t := s.Table(id)
+	if t == nil || t.RefusedBelow == 0 && !t.Reopening(now) {
+		return s, false
+	}
+	next := s.Clone()
+	t = next.edit(t)
+	if t.RefusedBelow > 0 {
+		t.RefusedBelow = 0
+	} else {
+		t.RefusedBelow = t.Floor
+		t.Floor = t.firstRetained(now)
+	}
+	return next, true
+}
