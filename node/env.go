@@ -22,7 +22,7 @@ import (
 
 // Env is the world around a node: the operating system's in production, the
 // simulator's in tests. Every field but Hostname, Handshake, Slept, Yield, Audit, Publish,
-// Founded, SkipDelay and DataConnections is needed.
+// Founded, SkipDelay, SetCrashOutput and DataConnections is needed.
 type Env struct {
 	Network Network
 	// Handshake is how nodes prove their keys to each other; nil: by TLS.
@@ -48,6 +48,9 @@ type Env struct {
 	// Fatal hears that a store must not go on: it ends the process, or crashes
 	// the simulated node.
 	Fatal func(error)
+	// SetCrashOutput is debug.SetCrashOutput, for a node that has its process to itself. The file is
+	// in the data directory, on the operating system's file system. Nil: crashes are not remembered.
+	SetCrashOutput func(*os.File) error
 	// Simulated keeps tickers and large buffers out, for virtual time.
 	Simulated bool
 	// DataConnections is the most connections for writes and reads to one peer, up to 8;

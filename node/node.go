@@ -49,6 +49,8 @@ type Node struct {
 	panics  *panics.Guard
 	started time.Time
 
+	lastCrash *panics.Crash // nil: none is known
+
 	engine      *storage.Engine
 	key         ed25519.PrivateKey
 	wall        *hlc.Wall
@@ -115,6 +117,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.recordCrashes()
 	if err := n.build(); err != nil {
 		return nil, errors.Join(err, n.closeStores())
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -50,6 +51,7 @@ of precedence. "dunlin config" checks and shows them.`,
 			secondSignal, stopWatching := watchSignals(reloader.Reload)
 			defer stopWatching()
 			env.SkipDelay = secondSignal
+			env.SetCrashOutput = setCrashOutput
 			for _, warning := range cfg.Warnings {
 				env.Logger.Warn(warning)
 			}
@@ -80,3 +82,5 @@ of precedence. "dunlin config" checks and shows them.`,
 	config.AddFlags(cmd.Flags())
 	return cmd
 }
+
+func setCrashOutput(file *os.File) error { return debug.SetCrashOutput(file, debug.CrashOptions{}) }

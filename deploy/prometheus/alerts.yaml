@@ -477,15 +477,30 @@ groups:
           description: "{{ $labels.instance }} saw a catalog that contradicts its own."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincatalogconflict
 
-      - alert: DunlinPanic
+      - alert: DunlinNodeCrashed
         expr: |
-          (increase(dunlin_cql_panics_total[1h]) > 0)
+          (time() - (dunlin_node_last_crash_timestamp_seconds > 0) < 3600)
           * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
         labels:
           severity: warning
         annotations:
-          summary: A CQL request hit a bug in Dunlin.
-          description: "A request to {{ $labels.instance }} panicked in the last hour."
+          summary: A node has crashed.
+          description: "{{ $labels.instance }} crashed in the last hour. The trace is crash.log in its data directory."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodecrashed
+
+      # Nodes of release 0.3 count only the panics of CQL.
+      - alert: DunlinPanic
+        expr: |
+          max by (namespace, job, instance) (
+            increase(dunlin_recovered_panics_total[1h]) > 0
+            or increase(dunlin_cql_panics_total[1h]) > 0
+          )
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A request hit a bug in Dunlin.
+          description: "A request to {{ $labels.instance }} panicked in the last hour. The trace is in its log."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinpanic
 
   - name: dunlin-clients

@@ -715,7 +715,46 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlincatalogconflict
       - {alertname: DunlinCatalogConflict, eval_time: 11m}
 
+  - name: DunlinNodeCrashed
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_node_last_crash_timestamp_seconds{namespace="a",instance="n1"}', values: 0x4 290x80}
+      - {series: 'dunlin_node_last_crash_timestamp_seconds{namespace="b",instance="n1"}', values: 0x85}
+    alert_rule_test:
+      - {alertname: DunlinNodeCrashed, eval_time: 4m}
+      - alertname: DunlinNodeCrashed
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A node has crashed.
+              description: "n1 crashed in the last hour. The trace is crash.log in its data directory."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinnodecrashed
+      - {alertname: DunlinNodeCrashed, eval_time: 66m}
+
   - name: DunlinPanic
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_recovered_panics_total{namespace="a",instance="n1",kind="ingest"}', values: 0x4 1x80}
+      - {series: 'dunlin_recovered_panics_total{namespace="a",instance="n1",kind="replica"}', values: 0x4 2x80}
+      - {series: 'dunlin_recovered_panics_total{namespace="b",instance="n1",kind="ingest"}', values: 3x85}
+    alert_rule_test:
+      - {alertname: DunlinPanic, eval_time: 4m}
+      - alertname: DunlinPanic
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A request hit a bug in Dunlin.
+              description: "A request to n1 panicked in the last hour. The trace is in its log."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinpanic
+      - {alertname: DunlinPanic, eval_time: 70m}
+
+  - name: DunlinPanic, on release 0.3
     interval: 1m
     input_series:
       - *a-n1
@@ -729,8 +768,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
             exp_annotations:
-              summary: A CQL request hit a bug in Dunlin.
-              description: "A request to n1 panicked in the last hour."
+              summary: A request hit a bug in Dunlin.
+              description: "A request to n1 panicked in the last hour. The trace is in its log."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinpanic
       - {alertname: DunlinPanic, eval_time: 70m}
 

@@ -9,5 +9,7 @@
 //   - A panic that has unwound code which changes shared state is never recovered: the process
 //     ends, even under net/http. shared.go lists that code.
 //
+// RecordCrashes and LastCrash keep the trace of a process that has ended, for the next one to report.
+//
 // The package has no long-lived goroutines.
 package panics

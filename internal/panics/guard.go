@@ -45,7 +45,7 @@ type Guard struct {
 // Recovered describes a recovered panic.
 type Recovered struct {
 	Time  time.Time
-	Cause string // the panic's value
+	Cause string // the first line of the panic's value
 	Place string // the file and line in Dunlin's source
 }
 
@@ -107,7 +107,7 @@ func (g *Guard) handle(kind Kind, value any) {
 	}
 	cause := fmt.Sprint(value)
 	g.count.Add(1)
-	g.last.Store(&Recovered{Time: time.Now(), Cause: cause, Place: place})
+	g.last.Store(&Recovered{Time: time.Now(), Cause: firstLine(cause), Place: place})
 	g.recovered.WithLabelValues(string(kind)).Inc()
 	// The node's log drops repeated lines by their first attribute, so each place keeps its own stack.
 	g.log.Error(LogMessage, "at", place, "kind", string(kind), "panic", cause, "stack", string(stack))

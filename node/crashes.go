@@ -1,0 +1,34 @@
+package node
+
+import (
+	"errors"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/panics"
+)
+
+// recordCrashes finds out whether an earlier process has crashed, and has the runtime record the crash
+// of this one. It follows the opening of the stores, whose lock keeps a second process away from the files.
+func (n *Node) recordCrashes() {
+	lastCrash := promauto.With(n.env.Registry).NewGauge(prometheus.GaugeOpts{
+		Name: "dunlin_node_last_crash_timestamp_seconds",
+		Help: "Unix time of this node's last crash, whose trace is crash.log in its data directory; 0 if there is none.",
+	})
+	if n.env.SetCrashOutput == nil {
+		return
+	}
+	dir := absolute(n.cfg.DataDir)
+	recordErr := panics.RecordCrashes(dir, n.env.SetCrashOutput)
+	crash, readErr := panics.LastCrash(dir)
+	if err := errors.Join(recordErr, readErr); err != nil { // a full disk must not keep the node from serving
+		n.log.Warn("cannot keep the traces of crashes in the data directory: only this log will have them", "error", err)
+	}
+	if crash == nil {
+		return
+	}
+	n.lastCrash = crash
+	lastCrash.Set(float64(crash.Time.Unix()))
+	n.log.Info("an earlier process of this node crashed", "crashed_at", crash.Time, "cause", crash.Cause, "trace", crash.File)
+}
