@@ -175,6 +175,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/hints", administrators, s.replayHints},
 		{"GET /v1/repair", onlookers, s.repair},
 		{"POST /v1/repair", administrators, s.repairNow},
+		{"POST /v1/repair/accept-loss", administrators, s.acceptLoss},
 		{"POST /v1/backups", administrators, s.reportBackup},
 		{"POST /v1/backup/catalog", administrators, s.backupCatalog},
 		{"POST /v1/backup/segments", administrators, s.backupSegment},

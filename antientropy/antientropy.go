@@ -138,6 +138,7 @@ type AntiEntropy struct {
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks
 	links     links
+	rebuild   *rebuild
 	wake      chan struct{} // one slot
 	hashing   hashing       // belongs to Run's second goroutine
 
@@ -177,6 +178,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
+	a.rebuild = newRebuild(a, a)
 	a.hashing.rests = a.loadRests()
 	a.hashing.corrupt = map[record.Leaf]struct{}{}
 	var err error

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
@@ -43,7 +44,7 @@ func (a *AntiEntropy) fill(ctx context.Context, v *schema.View, peer ring.NodeID
 	about, p := a.gapIn(v, g)
 	about.Filling = true
 	for {
-		next, _, err := a.fetch(ctx, peer, about, p, nil)
+		next, _, err := a.fetch(ctx, peer, g, about, p, nil)
 		if err != nil || next == nil {
 			return err
 		}
@@ -62,12 +63,12 @@ func (a *AntiEntropy) check(
 	if after != nil {
 		p.After = after
 	}
-	s := session{a: a, peer: peer, subject: about}
-	if _, err := s.theirs(ctx); err != nil { // the larger of the two horizons holds
+	theirs, err := a.horizonOf(ctx, peer, about)
+	if err != nil {
 		return nil, true, err
 	}
-	about = s.subject
-	next, listed, err := a.fetch(ctx, peer, about, p, func(p message.Part, keys [][]byte) error {
+	about.Horizon = max(about.Horizon, theirs)
+	next, listed, err := a.fetch(ctx, peer, g, about, p, func(p message.Part, keys [][]byte) error {
 		for _, other := range others {
 			if keys, err = a.lacks(ctx, other, about, p, keys); err != nil {
 				return err
@@ -81,6 +82,19 @@ func (a *AntiEntropy) check(
 		return next, true, err
 	}
 	return next, refused.Kind != reasonPartly && refused.Kind != reasonCorrupt, err
+}
+
+// horizonOf asks a peer for its GC horizon in a range. The request is one for leaves, which lists none:
+// a list would grow with the windows of the store, for each gap.
+func (a *AntiEntropy) horizonOf(ctx context.Context, peer ring.NodeID, about message.Subject) (int64, error) {
+	about.Horizon = 0 // a peer whose horizon is larger responds with that alone
+	m := message.LeavesRequest{Subject: about, After: &record.Leaf{Range: about.ID, Table: math.MaxUint32}}
+	body, err := a.call(ctx, peer, message.Leaves, m.Encode())
+	if err != nil {
+		return 0, err
+	}
+	answer, err := message.DecodeLeavesAnswer(body)
+	return answer.Horizon, err
 }
 
 // lacks returns those of some keys of a part that a peer has not as they are here. One that
@@ -123,7 +137,7 @@ func (a *AntiEntropy) differ(ctx context.Context, peer ring.NodeID, about messag
 // returns after which key it goes on; nil: there are no more. forget, if set, hears before of
 // the keys that are otherwise here.
 func (a *AntiEntropy) fetch(
-	ctx context.Context, peer ring.NodeID, about message.Subject, p message.Part, forget func(message.Part, [][]byte) error,
+	ctx context.Context, peer ring.NodeID, g storage.Gap, about message.Subject, p message.Part, forget func(message.Part, [][]byte) error,
 ) (next []byte, listed bool, err error) {
 	c, err := a.differ(ctx, peer, about, p)
 	if next = c.through; next != nil && bytes.Equal(next, p.Through) {
@@ -145,6 +159,7 @@ func (a *AntiEntropy) fetch(
 		if _, err := s.take(ctx, []message.Part{p}); err != nil {
 			return nil, true, err
 		}
+		a.rebuild.noteRecovered(g)
 	}
 	return next, true, nil
 }

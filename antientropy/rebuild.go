@@ -3,7 +3,9 @@ package antientropy
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
@@ -17,11 +19,11 @@ import (
 type Gaps interface {
 	// Gaps lists them, the nearest to being whole first.
 	Gaps() []storage.Gap
-	// Locate finds how far damage goes that was met.
+	// Locate finds how far damage goes that was met, or whether known damage is still there.
 	Locate(ctx context.Context, g storage.Gap) error
 	// Parts cuts a damaged gap by the leaves that have rows in it.
 	Parts(ctx context.Context, g storage.Gap) ([]storage.Gap, error)
-	// Drop removes what is stored there, unless it can be read by now; Filled ends a gap.
+	// Drop removes its unreadable blocks, unless they can be read by now; Filled ends a gap.
 	Drop(ctx context.Context, g storage.Gap) (dropped bool, err error)
 	Filled(g storage.Gap) error
 }
@@ -37,137 +39,167 @@ type peers interface {
 	check(ctx context.Context, v *schema.View, peer ring.NodeID, others []ring.NodeID, g storage.Gap, after []byte) (next []byte, shown bool, err error)
 }
 
-// rebuild fills again what cannot be read. It belongs to one goroutine.
-type rebuild struct {
-	a      *AntiEntropy
-	peers  peers
-	filled map[filledBy]struct{}
+// advancer is Gaps that can take many gaps to their next stage in one write: *replica.Replica.
+type advancer interface {
+	Advance(done []storage.Gap) error
 }
 
-// filledBy is a gap, and a peer that has filled it.
-type filledBy struct {
-	gap  uint64
-	peer ring.NodeID
+// rebuild fills again what cannot be read.
+type rebuild struct {
+	a     *AntiEntropy
+	peers peers
+	// lost has the IDs of the gaps that no replica can fill, as of the last pass. A map is replaced,
+	// never changed.
+	lost atomic.Pointer[map[uint64]bool]
+
+	turn     chan struct{} // one slot, held during a pass; guards the fields below
+	progress map[uint64]*gapProgress
+	// recovered has the Since of each unwitnessed damage of which a peer had a row that was missing here.
+	recovered map[int64]bool
+}
+
+// gapProgress is what is remembered of a gap between passes.
+type gapProgress struct {
+	filledBy []ring.NodeID
+	blocked  int       // the part that found no witness in the last pass
+	refused  time.Time // since when all other replicas have been damaged in some part too
+	read     time.Time // when its blocks were last read
+}
+
+// pass is one attempt at all gaps.
+type pass struct {
+	*rebuild
+	view   *schema.View
+	accept bool            // the operator gives up what no replica can read
+	lost   map[uint64]bool // gaps that wait for that
+	done   []storage.Gap   // checked or filled, and not yet recorded as that
 }
 
 func newRebuild(a *AntiEntropy, p peers) *rebuild {
-	return &rebuild{a: a, peers: p, filled: map[filledBy]struct{}{}}
+	r := &rebuild{a: a, peers: p, turn: make(chan struct{}, 1), progress: map[uint64]*gapProgress{}, recovered: map[int64]bool{}}
+	r.lost.Store(new(map[uint64]bool))
+	return r
 }
 
 // step takes every gap as far as other replicas allow now.
 func (r *rebuild) step(ctx context.Context) (idle time.Duration, err error) {
-	v := r.a.env.Replica.View()
-	if v == nil {
-		return r.a.cfg.Rebuild, nil
+	return r.a.cfg.Rebuild, r.run(ctx, false)
+}
+
+// writesPerPass is about how often a pass records its progress. Each write costs the whole list.
+const writesPerPass = 8
+
+// run makes one pass.
+func (r *rebuild) run(ctx context.Context, accept bool) (err error) {
+	select {
+	case r.turn <- struct{}{}:
+		defer func() { <-r.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	p := pass{rebuild: r, view: r.a.env.Replica.View(), accept: accept, lost: map[uint64]bool{}}
+	if p.view == nil {
+		return nil
 	}
 	gaps := r.a.env.Gaps.Gaps()
 	for _, g := range gaps {
-		same := func(o storage.Gap) bool { return o.ID == g.ID }
-		if slices.ContainsFunc(r.a.env.Gaps.Gaps(), same) { // one block is met by many ranges, and located once
-			err = errors.Join(err, r.advance(ctx, v, g))
+		if ctx.Err() != nil {
+			return errors.Join(err, p.record())
+		}
+		err = errors.Join(err, p.advance(ctx, g))
+		if len(p.done) > len(gaps)/writesPerPass {
+			err = errors.Join(err, p.record())
 		}
 	}
-	for by := range r.filled {
-		if !slices.ContainsFunc(gaps, func(g storage.Gap) bool { return g.ID == by.gap }) {
-			delete(r.filled, by)
-		}
+	r.lost.Store(&p.lost)
+	r.forgetAllBut(gaps)
+	return errors.Join(err, p.record())
+}
+
+// forgetAllBut drops what is remembered of gaps that have ended.
+func (r *rebuild) forgetAllBut(gaps []storage.Gap) {
+	ids := make(map[uint64]bool, len(gaps))
+	for i := range gaps {
+		ids[gaps[i].ID] = true
 	}
-	return r.a.cfg.Rebuild, err
+	maps.DeleteFunc(r.progress, func(id uint64, _ *gapProgress) bool { return !ids[id] })
+	if len(gaps) == 0 {
+		clear(r.recovered)
+	}
+}
+
+func (r *rebuild) progressOf(g storage.Gap) *gapProgress {
+	if r.progress[g.ID] == nil {
+		r.progress[g.ID] = &gapProgress{refused: time.Now(), read: time.Now()}
+	}
+	return r.progress[g.ID]
 }
 
 // advance takes a gap to its next stage.
-func (r *rebuild) advance(ctx context.Context, v *schema.View, g storage.Gap) error {
-	switch g.Stage {
-	case storage.Met:
-		return r.a.env.Gaps.Locate(ctx, g)
-	case storage.Damaged, storage.Dropping:
-		return r.drop(ctx, v, g)
-	case storage.Doubted:
-		return r.check(ctx, v, g)
-	case storage.Dropped:
-		return r.fill(ctx, v, g)
+func (p *pass) advance(ctx context.Context, g storage.Gap) error {
+	same := func(o storage.Gap) bool { return o.ID == g.ID }
+	switch {
+	case g.Stage == storage.Dropped:
+		p.fill(ctx, g)
+	case g.Stage == storage.Doubted:
+		p.check(ctx, g)
+	case g.Stage == storage.Undecodable:
+	case !slices.ContainsFunc(p.a.env.Gaps.Gaps(), same): // one block is met by many ranges, and located once
+	case g.Stage == storage.Met, g.Stage == storage.Damaged && g.Damage == nil: // the gaps of release 0.3 are too wide
+		return p.a.env.Gaps.Locate(ctx, g)
+	default:
+		return p.drop(ctx, g)
 	}
 	return nil
 }
 
-// drop removes what cannot be read, once other replicas have read all of it. What only
-// this one had is lost.
-func (r *rebuild) drop(ctx context.Context, v *schema.View, g storage.Gap) error {
-	parts, err := r.a.env.Gaps.Parts(ctx, g)
-	if err != nil {
-		return err
-	}
-	lost := false
-	for _, p := range parts {
-		others := r.others(v, p.Leaf)
-		lost = lost || len(others) == 0 && r.holds(v, p.Leaf)
-		if len(others) > 0 && !r.shown(ctx, v, p, others) {
-			return nil
-		}
-	}
-	dropped, err := r.a.env.Gaps.Drop(ctx, g)
-	if err == nil && dropped && lost {
-		r.a.env.Logger.Error("damaged data is lost: no remaining replica has a copy", "ranges", g.Ranges, "since", g.Since, "error", g.Reason)
-		r.a.lost.Add(int64(len(g.Ranges)))
-		r.a.metrics.lost.Add(float64(len(g.Ranges)))
-	}
-	return err
-}
-
-// shown has a part read by the first of the others that can.
-func (r *rebuild) shown(ctx context.Context, v *schema.View, p storage.Gap, others []ring.NodeID) bool {
-	return slices.ContainsFunc(others, func(id ring.NodeID) bool {
-		if !r.a.env.Alive(id) {
-			return false
-		}
-		err := r.peers.show(ctx, v, id, p)
-		if err != nil {
-			r.a.env.Logger.Debug("a replica cannot supply the damaged keys", "node", id, "range", p.Leaf.Range, "error", err)
-		}
-		return err == nil
-	})
-}
-
 // fill pulls what was dropped from every other replica: each may have something that no
 // other one has.
-func (r *rebuild) fill(ctx context.Context, v *schema.View, g storage.Gap) error {
-	left := false
-	for _, id := range r.others(v, g.Leaf) {
-		by := filledBy{g.ID, id}
-		if _, ok := r.filled[by]; ok {
+func (p *pass) fill(ctx context.Context, g storage.Gap) {
+	progress, left := p.progressOf(g), false
+	for _, id := range p.others(p.view, g.Leaf) {
+		if slices.Contains(progress.filledBy, id) {
 			continue
 		}
 		err := errors.New("it is not alive")
-		if r.a.env.Alive(id) {
-			err = r.peers.fill(ctx, v, id, g)
+		if p.a.env.Alive(id) {
+			err = p.peers.fill(ctx, p.view, id, g)
 		}
 		if err != nil {
 			left = true
-			r.a.env.Logger.Debug("cannot restore a damaged span from a replica", "node", id, "range", g.Leaf.Range, "error", err)
+			p.a.env.Logger.Debug("cannot restore a damaged span from a replica", "node", id, "range", g.Leaf.Range, "error", err)
 			continue
 		}
-		r.filled[by] = struct{}{}
+		progress.filledBy = append(progress.filledBy, id)
 	}
-	if left {
-		return nil
+	// If no replica had any row that was missing here, all have lost the same ones.
+	lost := g.Unwitnessed && !p.recovered[g.Since.UnixNano()] && p.holds(p.view, g.Leaf)
+	switch {
+	case left:
+	case lost && !p.accept:
+		p.lost[g.ID] = true
+	case lost:
+		p.reportLoss(g)
+		fallthrough
+	default:
+		p.done = append(p.done, g)
 	}
-	return r.finish(g)
 }
 
 // check compares rows, whose deletions may be lost, with replicas that have them whole.
 // Where none has, they stay.
-func (r *rebuild) check(ctx context.Context, v *schema.View, g storage.Gap) error {
-	others := r.others(v, g.Leaf)
+func (p *pass) check(ctx context.Context, g storage.Gap) {
+	others := p.others(p.view, g.Leaf)
 	for after := []byte(nil); len(others) > 0; {
-		next, ok := r.checkNext(ctx, v, g, others, after)
+		next, ok := p.checkNext(ctx, p.view, g, others, after)
 		if !ok {
-			return nil // from the beginning, when others answer
+			return // from the beginning, when others answer
 		}
 		if after = next; next == nil {
 			break
 		}
 	}
-	return r.finish(g)
+	p.done = append(p.done, g)
 }
 
 // checkNext compares the next rows with the first replica that can read them. ok is false if
@@ -194,18 +226,42 @@ func (r *rebuild) checkNext(ctx context.Context, v *schema.View, g storage.Gap, 
 	return nil, false
 }
 
-// finish ends a gap.
-func (r *rebuild) finish(g storage.Gap) error {
-	if err := r.a.env.Gaps.Filled(g); err != nil {
-		return err
-	}
-	if slices.ContainsFunc(r.a.env.Gaps.Gaps(), func(o storage.Gap) bool { return slices.Contains(o.Ranges, g.Leaf.Range) }) {
+// record takes the gaps that are done to their next stage, and has the ranges verified that are whole again.
+func (p *pass) record() error {
+	done := p.done
+	p.done = nil
+	if len(done) == 0 {
 		return nil
 	}
-	r.a.env.Logger.Info("range restored; quarantine lifted", "range", g.Leaf.Range, "after", g.Reason)
-	r.a.metrics.rebuilt.Inc()
-	r.a.Urge(Scope{Ranges: []token.RangeID{g.Leaf.Range}})
+	if err := advanceAll(p.a.env.Gaps, done); err != nil {
+		return err
+	}
+	var ended, left token.Set
+	for i := range done {
+		ended.Add(done[i].Leaf.Range)
+	}
+	for _, g := range p.a.env.Gaps.Gaps() {
+		for _, id := range g.Ranges {
+			left.Add(id)
+		}
+	}
+	restored := slices.Collect(ended.Without(left).All())
+	if len(restored) > 0 {
+		p.a.env.Logger.Info("range restored; quarantine lifted", "ranges", restored, "after", done[0].Reason)
+		p.a.metrics.rebuilt.Add(float64(len(restored)))
+		p.a.Urge(Scope{Ranges: restored})
+	}
 	return nil
+}
+
+func advanceAll(gaps Gaps, done []storage.Gap) (err error) {
+	if all, ok := gaps.(advancer); ok {
+		return all.Advance(done)
+	}
+	for _, g := range done {
+		err = errors.Join(err, gaps.Filled(g))
+	}
+	return err
 }
 
 // holds reports whether this node is a replica of a leaf.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -34,6 +36,8 @@ type fake struct {
 	filled  map[ring.NodeID]int  // times, by peer
 	checked int
 	located int
+	damaged bool // the peers that cannot read it say so, in place of failing otherwise
+	recover func(storage.Gap)
 }
 
 func (f *fake) Gaps() []storage.Gap      { return slices.Clone(f.gaps) }
@@ -46,17 +50,17 @@ func (f *fake) Parts(_ context.Context, g storage.Gap) ([]storage.Gap, error) {
 func (f *fake) Locate(context.Context, storage.Gap) error {
 	f.located++
 	f.gaps = f.gaps[:1]
-	f.gaps[0].Stage = storage.Damaged
+	f.gaps[0].Stage, f.gaps[0].Damage = storage.Damaged, &storage.Damage{}
 	return nil
 }
 
-func (f *fake) Drop(context.Context, storage.Gap) (bool, error) {
+func (f *fake) Drop(_ context.Context, g storage.Gap) (bool, error) {
 	if f.again {
 		f.gaps = nil
 		return false, nil
 	}
 	f.dropped++
-	f.gaps[0].Stage = storage.Dropped
+	f.gaps[0].Stage, f.gaps[0].Unwitnessed = storage.Dropped, g.Unwitnessed
 	return true, nil
 }
 
@@ -69,14 +73,20 @@ func threePages(after []byte) []byte {
 }
 
 func (f *fake) show(_ context.Context, _ *schema.View, peer ring.NodeID, _ storage.Gap) error {
-	if !f.reads[peer] {
-		return errors.New("it cannot be read here")
+	switch {
+	case f.reads[peer]:
+		return nil
+	case f.damaged:
+		return refusal(reasonPartly, "it is in quarantine here")
 	}
-	return nil
+	return errors.New("it cannot be read here")
 }
 
-func (f *fake) fill(_ context.Context, _ *schema.View, peer ring.NodeID, _ storage.Gap) error {
+func (f *fake) fill(_ context.Context, _ *schema.View, peer ring.NodeID, g storage.Gap) error {
 	f.filled[peer]++
+	if f.recover != nil {
+		f.recover(g)
+	}
 	return nil
 }
 
@@ -90,12 +100,18 @@ func (f *fake) check(_ context.Context, _ *schema.View, peer ring.NodeID, _ []ri
 
 // TestRebuild: what cannot be read is dropped when another replica has read all of it, and
 // whole again when every other one has filled it that is not given up.
-func TestRebuild(t *testing.T) {
+func TestRebuild(t *testing.T) { synctest.Test(t, testRebuild) }
+
+func testRebuild(t *testing.T) {
 	for name, c := range map[string]struct {
 		nodes         int
 		givenUp       bool // the last of them
 		stage         storage.Stage
 		again         bool
+		damaged       bool // the others too
+		recovers      bool // they have a row that is missing here
+		accept        bool
+		waits         bool  // for the operator
 		away          []int // by number; this is 1
 		reads         []int
 		dropped       int
@@ -104,18 +120,23 @@ func TestRebuild(t *testing.T) {
 		checked       int
 		rebuilt, lost float64
 	}{
-		"alone":                         {nodes: 1, stage: storage.Met, dropped: 1, rebuilt: 1, lost: 1},
-		"alone, and it can be read":     {nodes: 1, stage: storage.Met, again: true},
-		"the others are away":           {nodes: 3, stage: storage.Met, away: []int{2, 3}, reads: []int{2, 3}, left: storage.Damaged},
-		"no other can read it":          {nodes: 3, stage: storage.Met, left: storage.Damaged},
-		"another can":                   {nodes: 3, stage: storage.Met, reads: []int{3}, dropped: 1, filled: 2, rebuilt: 1},
-		"it can be read by now":         {nodes: 3, stage: storage.Met, reads: []int{3}, again: true},
-		"one that can, one is away":     {nodes: 3, stage: storage.Met, away: []int{2}, reads: []int{3}, dropped: 1, left: storage.Dropped, filled: 1},
-		"one that can, one is given up": {nodes: 4, givenUp: true, stage: storage.Met, away: []int{4}, reads: []int{3}, dropped: 1, filled: 2, rebuilt: 1},
-		"it cannot be decoded":          {nodes: 3, stage: storage.Undecodable, reads: []int{2, 3}, left: storage.Undecodable},
-		"doubted":                       {nodes: 3, stage: storage.Doubted, reads: []int{3}, checked: 3, rebuilt: 1},
-		"doubted, one is away":          {nodes: 3, stage: storage.Doubted, away: []int{2}, left: storage.Doubted},
-		"doubted, and nobody knows":     {nodes: 3, stage: storage.Doubted, rebuilt: 1},
+		"alone":                              {nodes: 1, stage: storage.Met, left: storage.Damaged, waits: true},
+		"alone, and accepted":                {nodes: 1, stage: storage.Met, accept: true, dropped: 1, rebuilt: 1, lost: 1},
+		"all are damaged, in different rows": {nodes: 3, stage: storage.Met, damaged: true, recovers: true, dropped: 1, filled: 2, rebuilt: 1},
+		"all are damaged, in the same rows":  {nodes: 3, stage: storage.Met, damaged: true, dropped: 1, filled: 2, left: storage.Dropped, waits: true},
+		"all are damaged, and accepted":      {nodes: 3, stage: storage.Met, damaged: true, accept: true, dropped: 1, filled: 2, rebuilt: 1, lost: 1},
+		"one is damaged, one is away":        {nodes: 3, stage: storage.Met, damaged: true, away: []int{2}, accept: true, left: storage.Damaged},
+		"alone, and it can be read":          {nodes: 1, stage: storage.Met, again: true, accept: true},
+		"the others are away":                {nodes: 3, stage: storage.Met, away: []int{2, 3}, reads: []int{2, 3}, left: storage.Damaged},
+		"no other can read it":               {nodes: 3, stage: storage.Met, left: storage.Damaged},
+		"another can":                        {nodes: 3, stage: storage.Met, reads: []int{3}, dropped: 1, filled: 2, rebuilt: 1},
+		"it can be read by now":              {nodes: 3, stage: storage.Met, reads: []int{3}, again: true},
+		"one that can, one is away":          {nodes: 3, stage: storage.Met, away: []int{2}, reads: []int{3}, dropped: 1, left: storage.Dropped, filled: 1},
+		"one that can, one is given up":      {nodes: 4, givenUp: true, stage: storage.Met, away: []int{4}, reads: []int{3}, dropped: 1, filled: 2, rebuilt: 1},
+		"it cannot be decoded":               {nodes: 3, stage: storage.Undecodable, reads: []int{2, 3}, left: storage.Undecodable},
+		"doubted":                            {nodes: 3, stage: storage.Doubted, reads: []int{3}, checked: 3, rebuilt: 1},
+		"doubted, one is away":               {nodes: 3, stage: storage.Doubted, away: []int{2}, left: storage.Doubted},
+		"doubted, and nobody knows":          {nodes: 3, stage: storage.Doubted, rebuilt: 1},
 	} {
 		catalog := kit.Cluster(t, kit.Members(c.nodes), c.nodes)
 		if c.givenUp {
@@ -123,7 +144,7 @@ func TestRebuild(t *testing.T) {
 		}
 		v := catalog.View()
 		g := storage.Gap{ID: 5, Stage: c.stage, Leaf: record.Leaf{Range: 7, Table: v.Tables()[0].ID}, Ranges: []token.RangeID{7}, Reason: "bits"}
-		f := &fake{gaps: []storage.Gap{g}, again: c.again, reads: map[ring.NodeID]bool{}, filled: map[ring.NodeID]int{}}
+		f := &fake{gaps: []storage.Gap{g}, again: c.again, damaged: c.damaged, reads: map[ring.NodeID]bool{}, filled: map[ring.NodeID]int{}}
 		for _, i := range c.reads {
 			f.reads[kit.Node(i)] = true
 		}
@@ -132,13 +153,27 @@ func TestRebuild(t *testing.T) {
 			Alive: func(id ring.NodeID) bool { return !slices.Contains(c.away, int(id[0])) },
 		}}
 		r := newRebuild(a, f)
+		a.rebuild = r
+		if c.recovers {
+			f.recover = r.noteRecovered
+		}
 		if c.stage == storage.Met {
 			f.gaps = append(f.gaps, storage.Gap{ID: 6, Stage: c.stage}, storage.Gap{ID: 7, Stage: c.stage})
 		}
-		for range 12 {
-			if _, err := r.step(t.Context()); err != nil {
+		for range 2 * stalematePasses {
+			idle, err := r.step(t.Context())
+			if err != nil {
 				t.Fatal(err)
 			}
+			time.Sleep(idle)
+		}
+		if c.accept {
+			if err := a.AcceptLoss(t.Context()); err != nil {
+				t.Errorf("%s: %v", name, err)
+			}
+		}
+		if a.Lost(g) != c.waits {
+			t.Errorf("%s: it waits for the operator: %v", name, a.Lost(g))
 		}
 		if f.located > 1 {
 			t.Errorf("%s: the same damage was located %d times", name, f.located)

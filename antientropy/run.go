@@ -20,7 +20,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { a.repeat(ctx, "hash leaves", a.tend) })
-	work.Go(func() { a.repeat(ctx, "restore damaged data", newRebuild(a, a).step) })
+	work.Go(func() { a.repeat(ctx, "restore damaged data", a.rebuild.step) })
 	work.Go(func() { a.repeat(ctx, "discard abandoned pulls", a.abandon) })
 	if a.env.Tallies != nil {
 		work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })

@@ -95,6 +95,12 @@ func (a *Admin) RepairNow(ctx context.Context, table string) (json.RawMessage, e
 	return a.call(ctx, http.MethodPost, path, nil)
 }
 
+// AcceptLoss makes the node give up the damaged rows that no replica can read, and serve the rows
+// around them again. Deleted or older rows may then reappear. It returns what Repair would.
+func (a *Admin) AcceptLoss(ctx context.Context) (json.RawMessage, error) {
+	return a.call(ctx, http.MethodPost, "/v1/repair/accept-loss", nil)
+}
+
 // HeavyStream is about what a stream takes: what is stored of it, or written a second.
 type HeavyStream struct {
 	Name   string  `json:"stream"`

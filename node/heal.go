@@ -1,11 +1,9 @@
 package node
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -318,23 +316,6 @@ func (n *Node) Horizon(id token.RangeID) int64 {
 		return 0
 	}
 	return n.antientropy.Horizon(id)
-}
-
-// quarantined lists the ranges of which something is missing or cannot be read, each with
-// the gap that is furthest from being whole.
-func (n *Node) quarantined() (all []admin.Quarantined) {
-	phases := map[storage.Stage]string{storage.Dropped: "filling", storage.Doubted: "checking", storage.Undecodable: "kept"}
-	seen := map[token.RangeID]bool{}
-	for _, g := range slices.Backward(n.replica.Gaps()) {
-		for _, id := range g.Ranges {
-			if !seen[id] {
-				seen[id] = true
-				all = append(all, admin.Quarantined{Range: int(id), Since: g.Since, Phase: cmp.Or(phases[g.Stage], "waiting"), Reason: g.Reason})
-			}
-		}
-	}
-	slices.SortFunc(all, func(a, b admin.Quarantined) int { return cmp.Compare(a.Range, b.Range) })
-	return all
 }
 
 func (n *Node) scrubbed() admin.Scrub {

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/doctor"
 	"github.com/dunlindb/dunlin/schema"
@@ -106,11 +107,14 @@ func (n *Node) hintsReport() []doctor.Hints {
 }
 
 func (n *Node) repairReport() doctor.Repair {
-	r := doctor.Repair{Off: n.antientropy == nil}
+	r := doctor.Repair{Off: n.antientropy == nil, CorruptReads: n.engine.CorruptReads()}
 	for _, q := range n.quarantined() {
 		r.Quarantined = append(r.Quarantined, q.Range)
-		if q.Phase == "kept" {
+		switch q.Phase {
+		case "kept":
 			r.Undecodable++
+		case admin.PhaseLost:
+			r.Unreadable++
 		}
 	}
 	for id := range token.RangeID(token.Ranges) {

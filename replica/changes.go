@@ -150,10 +150,9 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 		return verdict
 	}
 	gaps := r.quarantine.reads.Load()
-	for id := range q.Ranges.All() {
-		if r.InQuarantine(id) {
-			return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf("range %d is in quarantine on this replica", id)}
-		}
+	unreadable := q.Ranges.And(gaps.Ranges(&t.Shape))
+	if id, found := unreadable.From(0); found {
+		return wire.Verdict{Code: wire.Quarantined, Detail: fmt.Sprintf("range %d is in quarantine on this replica%s", id, lossAdvice)}
 	}
 	var err error
 	if a.Mark, err = r.closePast(ctx, q.To); err != nil {

@@ -30,7 +30,10 @@ type quarantine struct {
 	reads   atomic.Pointer[storage.Gaps]
 	filling atomic.Pointer[storage.Gaps]
 
-	turn chan struct{} // one slot, held while the set is changed and persisted
+	turn      chan struct{} // one slot, held while the set is changed and persisted; guards the next two
+	lastID    uint64        // no ID is used twice in one process
+	persisted []byte
+
 	mu   sync.Mutex    // guards gaps
 	gaps []storage.Gap // the nearest to being whole first
 }
@@ -59,12 +62,13 @@ func (q *quarantine) replace(gaps []storage.Gap) (ranges int) {
 			}
 		}
 		if g.Stage != storage.Undecodable {
-			reads = append(reads, g.Span)
+			reads = append(reads, g.Spans()...)
 		}
 		if g.Stage != storage.Undecodable && g.Stage != storage.Dropped {
-			filling = append(filling, g.Span)
+			filling = append(filling, g.Spans()...)
 		}
 	}
+	reads, filling = coalesce(reads), coalesce(filling)
 	q.reads.Store(&reads)
 	q.filling.Store(&filling)
 	for i := range bits {
@@ -74,6 +78,31 @@ func (q *quarantine) replace(gaps []storage.Gap) (ranges int) {
 	defer q.mu.Unlock()
 	q.gaps = gaps
 	return ranges
+}
+
+// coalesce sorts spans, and joins those that overlap or touch. Every read looks at all of them.
+func coalesce(spans storage.Gaps) storage.Gaps {
+	slices.SortFunc(spans, func(a, b storage.Span) int { return bytes.Compare(a.Lower, b.Lower) })
+	joined := spans[:0]
+	for _, s := range spans {
+		last := len(joined) - 1
+		if last >= 0 && bytes.Compare(s.Lower, joined[last].Upper) <= 0 {
+			joined[last] = joined[last].With(s)
+		} else {
+			joined = append(joined, s)
+		}
+	}
+	return joined
+}
+
+// damageOf lists the unreadable blocks of some gaps.
+func damageOf(gaps []storage.Gap) (all []*storage.Damage) {
+	for i := range gaps {
+		if gaps[i].Damage != nil {
+			all = append(all, gaps[i].Damage)
+		}
+	}
+	return all
 }
 
 func (q *quarantine) all() []storage.Gap {
@@ -89,26 +118,30 @@ func (r *Replica) changeGaps(change func([]storage.Gap) []storage.Gap) error {
 	defer func() { <-q.turn }()
 	before := q.all()
 	gaps := change(slices.Clone(before))
-	last := uint64(0)
 	for _, g := range slices.Concat(before, gaps) {
-		last = max(last, g.ID)
+		q.lastID = max(q.lastID, g.ID)
 	}
 	for i := range gaps {
 		if gaps[i].ID == 0 {
-			last++
-			gaps[i].ID = last
+			q.lastID++
+			gaps[i].ID = q.lastID
 		}
 	}
 	slices.SortStableFunc(gaps, func(a, b storage.Gap) int { return int(a.Stage) - int(b.Stage) })
+	// A read that skips a masked block lacks its rows. So a mask ends before its gap does, and
+	// begins after its gap is published.
+	masks := damageOf(gaps)
+	r.engine.MaskDamage(slices.DeleteFunc(damageOf(before), func(d *storage.Damage) bool { return !slices.Contains(masks, d) }))
+	defer r.engine.MaskDamage(masks)
 	r.metrics.quarantined.Set(float64(q.replace(gaps))) // even if the disk fails: what is there cannot be read now
-	was, err := encodeGaps(before)
-	b, failed := encodeGaps(gaps)
-	if err = errors.Join(err, failed); err == nil && !bytes.Equal(was, b) {
+	b, err := encodeGaps(gaps)
+	if err == nil && !bytes.Equal(q.persisted, b) {
 		err = r.engine.Meta().Set(gapsKey, b)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: persist the quarantine: %w", err)
 	}
+	q.persisted = b
 	return nil
 }
 
@@ -125,6 +158,7 @@ func (r *Replica) loadQuarantine() error {
 		return err
 	}
 	r.metrics.quarantined.Set(float64(r.quarantine.replace(gaps)))
+	r.engine.MaskDamage(damageOf(gaps))
 	return nil
 }
 
@@ -144,15 +178,13 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	default:
 		return
 	}
+	if !isNews(r.Gaps(), g) { // many reads may fail at once, and a change costs the whole list
+		return
+	}
 	added := false
 	err := r.changeGaps(func(gaps []storage.Gap) []storage.Gap {
-		same := func(o storage.Gap) bool {
-			if g.Stage == storage.Undecodable {
-				return o.Stage == g.Stage && o.Ranges[0] == id
-			}
-			return o.Stage != storage.Undecodable && o.Meets(g.Span)
-		}
-		if added = len(gaps) < gapsMax && !slices.ContainsFunc(gaps, same); added {
+		added = isNews(gaps, g)
+		if added {
 			return append(gaps, g)
 		}
 		return gaps
@@ -167,6 +199,29 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until it is restored from other replicas",
 			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
 	}
+}
+
+// isNews reports whether a gap that was Met or is Undecodable adds to a list, which has room for it.
+//
+// Damage inside a gap that is Dropped or Doubted is news: that gap cannot be filled or checked
+// until the damage is gone.
+func isNews(gaps []storage.Gap, g storage.Gap) bool {
+	unlocated := 0
+	for i := range gaps {
+		o := &gaps[i]
+		if o.Stage >= storage.Met {
+			unlocated++
+		}
+		switch {
+		case o.Stage == storage.Undecodable:
+			if g.Stage == storage.Undecodable && o.Ranges[0] == g.Ranges[0] {
+				return false
+			}
+		case o.Stage >= storage.Dropping && slices.ContainsFunc(o.Spans(), g.Meets):
+			return false
+		}
+	}
+	return unlocated < gapsMax
 }
 
 // met is the span of which is known that it cannot be read when a seek to a key fails, or

@@ -122,6 +122,9 @@ func (r *Replica) beside(gaps *storage.Gaps, read func() error) error {
 	}
 }
 
+// lossAdvice ends the message of a read that damage has failed.
+const lossAdvice = `; if no replica has it, see "dunlin repair accept-loss"`
+
 // failure is the verdict on an error of storage. Corrupt data is never served:
 // the coordinator asks another replica.
 func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) wire.Verdict {
@@ -129,13 +132,13 @@ func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) 
 		return wire.Verdict{Code: wire.Expired, Detail: "the request was canceled"}
 	}
 	if errors.Is(err, storage.ErrGap) {
-		return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("range %d is in quarantine on this replica: data that the %s needs is unreadable", id, op)}
+		return wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("range %d is in quarantine on this replica: data that the %s needs is unreadable%s", id, op, lossAdvice)}
 	}
 	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
 		r.metrics.corrupt.Inc()
 		r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
 		r.Quarantine(id, err)
-		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + err.Error()}
+		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + err.Error() + lossAdvice}
 	}
 	return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
 }

@@ -50,27 +50,9 @@ func (e *Engine) damageAround(key []byte) (all Span, found bool, err error) {
 // narrowToFiles shrinks a damaged span of a part to the bounds of the files in it. The readable
 // keys around it may be far away, or absent, and what other parts have in between is healthy.
 func narrowToFiles(db *pebble.DB, part runs.Part, s Span) (Span, error) {
-	// Its first key and, if it ends right after one, its last key are readable.
-	inner := Span{
-		Lower: slices.Concat(part.Prefix, s.Lower, []byte{0}),
-		Upper: slices.Concat(part.Prefix, bytes.TrimSuffix(s.Upper, []byte{0})),
-	}.Both(Span(part.Span))
-	levels, err := db.SSTables()
-	if err != nil {
+	files, err := filesAround(db, part, s)
+	if err != nil || files.Empty() {
 		return s, err
-	}
-	var files Span
-	for _, t := range slices.Concat(levels...) {
-		switch file := fileSpan(&t); {
-		case !file.Meets(inner):
-		case files.Empty():
-			files = file
-		default:
-			files = files.With(file)
-		}
-	}
-	if files = files.Both(Span(part.Span)); files.Empty() {
-		return s, nil
 	}
 	files = Span{Lower: files.Lower[len(part.Prefix):], Upper: files.Upper[len(part.Prefix):]}
 	if part.Packed {
@@ -81,6 +63,29 @@ func narrowToFiles(db *pebble.DB, part runs.Part, s Span) (Span, error) {
 	}
 	s = s.Both(files)
 	return Span{Lower: bytes.Clone(s.Lower), Upper: bytes.Clone(s.Upper)}, nil
+}
+
+// filesAround returns the physical bounds of the files that a damaged span of a part lies in.
+func filesAround(db *pebble.DB, part runs.Part, s Span) (files Span, err error) {
+	// Its first key and, if it ends right after one, its last key are readable.
+	inner := Span{
+		Lower: slices.Concat(part.Prefix, s.Lower, []byte{0}),
+		Upper: slices.Concat(part.Prefix, bytes.TrimSuffix(s.Upper, []byte{0})),
+	}.Both(Span(part.PhysicalSpan))
+	levels, err := db.SSTables()
+	if err != nil {
+		return files, err
+	}
+	for _, t := range slices.Concat(levels...) {
+		switch file := fileSpan(&t); {
+		case !file.Meets(inner):
+		case files.Empty():
+			files = file
+		default:
+			files = files.With(file)
+		}
+	}
+	return files.Both(Span(part.PhysicalSpan)), nil
 }
 
 // ErrOwn is a span with something in it that the node keeps of itself.

@@ -200,7 +200,7 @@ func leadingBytes(b []byte) uint64 {
 
 // damageAround is spanAround in the ordinary keys of a store.
 func damageAround(db *pebble.DB, at []byte) (s Span, found bool, err error) {
-	return damageInPart(db, runs.Part{Span: runs.Ordinary()}, at)
+	return damageInPart(db, runs.Part{PhysicalSpan: runs.PhysicalSpan(runs.Ordinary())}, at)
 }
 
 // damageInPart is spanAround in a part of a store, in logical keys. In a run the readable keys

@@ -15,7 +15,7 @@ type Stage int
 const (
 	// Dropped: other replicas fill it. Whatever is there can be read.
 	Dropped Stage = iota + 1
-	// Doubted: all rows can be read, but deletions that hid some of them were lost.
+	// Doubted: all rows can be read, but tombstones that hid some of them may be lost.
 	Doubted
 	// Dropping: what is stored is about to go, or has just gone.
 	Dropping
@@ -40,6 +40,22 @@ type Gap struct {
 	Ranges []token.RangeID // that have rows in the span
 	Since  time.Time
 	Reason string
+
+	// Damage is set while a gap is Damaged or Dropping, unless release 0.3 has stored the gap. Only
+	// its doubted spans are unreadable then, and Span encloses them.
+	Damage *Damage `json:",omitempty"`
+	// Incomplete says that a Doubted gap may lack rows too, so that it is Dropped next.
+	Incomplete bool `json:",omitempty"`
+	// Unwitnessed says that all other replicas were damaged there too when the block was dropped.
+	Unwitnessed bool `json:",omitempty"`
+}
+
+// Spans returns the keys that the gap makes unreadable, in order.
+func (g *Gap) Spans() Gaps {
+	if g.Damage != nil {
+		return g.Damage.Doubted
+	}
+	return Gaps{g.Span}
 }
 
 // Gaps are spans that must not be read.

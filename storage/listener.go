@@ -27,6 +27,7 @@ func (e *Engine) listener() pebble.EventListener {
 		// reader instead, with ErrCorrupt.
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
 			e.metrics.corruption.Inc()
+			e.metrics.corruptReads.Add(1)
 			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
 		},
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
@@ -34,6 +35,9 @@ func (e *Engine) listener() pebble.EventListener {
 		},
 	}
 }
+
+// CorruptReads counts the reads that have met a damaged block since the start.
+func (e *Engine) CorruptReads() int { return int(e.metrics.corruptReads.Load()) }
 
 // diskSlow hears of operations that take longer than diskSlowAfter.
 func (e *Engine) diskSlow(info vfs.DiskSlowInfo) {

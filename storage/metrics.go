@@ -3,6 +3,7 @@ package storage
 import (
 	"strconv"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
@@ -26,6 +27,8 @@ type metrics struct {
 	batchBytes     prometheus.Histogram
 	commitSeconds  prometheus.Histogram
 	pebble         *pebbleCollector
+
+	corruptReads atomic.Int64 // Engine.CorruptReads
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {

@@ -83,10 +83,14 @@ func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options
 	flushes := &flushBackoff{FS: e.freshLogs, quit: pace.quit}
 	listener.FlushEnd = func(info pebble.FlushInfo) { flushes.ended(info.Err) }
 	listener.BackgroundError = func(err error) {
-		if !flushes.failed(err) {
+		warn(err)
+		switch {
+		case flushes.failed(err):
+		case collectingStatistics():
+			pace.wait(statisticsPause)
+		default:
 			pace.hasFailed()
 		}
-		warn(err)
 	}
 	o := &pebble.Options{
 		FS: flushes, Cache: cache, EventListener: &listener,

@@ -43,6 +43,8 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
 		FS: e.env.FS, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
 		Table:    options.MakeWriterOptions(len(options.Levels)-1, e.rows.TableFormat()),
+		Reader:   options.MakeReaderOptions(),
+		Merger:   options.Merger,
 		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
 		Stopped:  e.stopped,
 		DiskFull: e.disk.check,
@@ -106,7 +108,7 @@ func (e *Engine) diskUsage(s Span) (total uint64, err error) {
 }
 
 // reclaimLater tells the reclaimer of physical spans of the row store.
-func (e *Engine) reclaimLater(spans []runs.Span) {
+func (e *Engine) reclaimLater(spans []runs.PhysicalSpan) {
 	for _, s := range spans {
 		e.reclaimer.deleted(rowStore, Span(s))
 	}

@@ -62,7 +62,7 @@ func (w *Walker) Begin(q WalkRequest) (err error) {
 		return err
 	}
 	if q.Leaf.Space == record.SpacePaxos {
-		return w.canon.SetHead(nil) // which cannot fail
+		return w.setHead(nil) // which cannot fail
 	}
 	lower, upper := q.Leaf.HeadBounds()
 	if w.heads, err = headsBehind(w.rows, q.Leaf.Table, lower, upper, q.Gaps); err != nil {
@@ -127,6 +127,11 @@ func (w *Walker) enter() error {
 	if err != nil {
 		return err
 	}
+	return w.setHead(head)
+}
+
+// setHead shows canon a head, with the deletion that the request assumes.
+func (w *Walker) setHead(head []byte) (err error) {
 	if w.q.Deleted > 0 {
 		head, err = record.HeadDeleted(head, w.q.Deleted)
 	}
@@ -156,15 +161,41 @@ func (w *Walker) Digest() (sum record.Digest, counts bool, err error) {
 // Purged is what a purge leaves of the fragment at hand, valid until the next call; less
 // says that it is not all of it.
 func (w *Walker) Purged() (left []byte, less bool, err error) {
-	if w.q.Leaf.Space == record.SpaceHeads {
+	switch {
+	case w.q.Leaf.Space == record.SpaceHeads && w.q.Deleted > 0:
+		w.left, err = withoutOldStatics(w.left[:0], w.fragment, w.q.Deleted)
+		return w.left, err == nil && !bytes.Equal(w.left, w.fragment), undecodable("partition head", err)
+	case w.q.Leaf.Space == record.SpaceHeads:
 		w.left, err = w.canon.PurgeHead(w.left[:0], w.fragment)
-	} else {
+	default:
 		w.left, err = w.canon.PurgeRow(w.left[:0], w.suffix, w.fragment)
 	}
 	if err != nil || !w.canon.Purgeable {
 		return w.fragment, false, undecodable("row", err)
 	}
 	return w.left, true, nil
+}
+
+// withoutOldStatics appends a head without the static cells that were written in a second or before.
+// Its tombstones stay, whatever their age: the rows that they hide may still be stored.
+func withoutOldStatics(dst, fragment []byte, seconds int64) ([]byte, error) {
+	deleted, err := record.HeadDeleted(fragment, seconds)
+	if err != nil {
+		return dst, err
+	}
+	purged, err := new(record.Canon).PurgeHead(nil, deleted)
+	if err != nil {
+		return dst, err
+	}
+	var head, young record.Head
+	if err := errors.Join(record.DecodeHead(fragment, &head), record.DecodeHead(purged, &young)); err != nil {
+		return dst, err
+	}
+	head.Static = young.Static
+	if head.IsZero() {
+		return dst, nil
+	}
+	return head.Append(dst), nil
 }
 
 // Less reports whether a purge would leave less of the key that Digest was asked of last.

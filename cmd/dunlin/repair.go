@@ -25,7 +25,7 @@ schedule a repair. "status" shows its progress on one node, and "now" speeds it 
 being written, on this node and its peers.`,
 		Example: "  dunlin repair status\n  dunlin repair now --table dunlin.events",
 	}
-	cmd.AddCommand(newRepairStatusCommand(), newRepairNowCommand())
+	cmd.AddCommand(newRepairStatusCommand(), newRepairNowCommand(), newAcceptLossCommand())
 	return cmd
 }
 
@@ -76,6 +76,9 @@ func printRepair(out io.Writer, r admin.Repair) error {
 func printDamage(out io.Writer, r admin.Repair) {
 	for _, q := range r.Quarantined {
 		fmt.Fprintf(out, "range %d is in quarantine (%s) since %s: %s\n", q.Range, q.Phase, q.Since.Format(time.RFC3339), q.Reason)
+	}
+	if len(lostRanges(r)) > 0 {
+		fmt.Fprintln(out, `no replica can read the lost rows: "dunlin repair accept-loss" gives them up, and ends the quarantine`)
 	}
 	s := r.Scrub
 	switch {

@@ -29,6 +29,7 @@ func (e *exam) checkDamage() {
 	for _, m := range e.reporting() {
 		r := m.Report.Repair
 		if len(r.Quarantined) == 0 {
+			e.checkCorruptReads(m)
 			continue
 		}
 		f := client.Finding{
@@ -44,8 +45,27 @@ func (e *exam) checkDamage() {
 			f.Detail = "The rows are intact, but this release cannot decode them. Run the release that wrote them."
 			f.Fixes = f.Fixes[:1]
 		}
+		if r.Unreadable > 0 {
+			f.Severity = client.SeverityCritical
+			f.Detail = "Its disk may be failing, and no replica can read the damaged rows. Reads of the rows that are in doubt fail until you accept the loss."
+			f.Fixes = []client.Fix{e.at(m, "Give up the damaged rows; deleted or older rows may reappear", "dunlin repair accept-loss")}
+		}
 		e.add(f)
 	}
+}
+
+// checkCorruptReads finds damage that needed no quarantine, or has left it.
+func (e *exam) checkCorruptReads(m *Member) {
+	r := m.Report.Repair
+	if r.CorruptReads == 0 || r.LostRanges > 0 {
+		return
+	}
+	e.add(client.Finding{
+		Check: "disk-errors", Severity: client.SeverityNote, Nodes: ids([]*Member{m}),
+		Summary: fmt.Sprintf("Node %s has read damaged blocks since it started", m.name()),
+		Detail:  "No rows are in quarantine now, but its disk may be failing. The log names the files. This finding stays until the node restarts.",
+		Fixes:   []client.Fix{e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+short(m.ID))},
+	})
 }
 
 // checkVoting leaves a member with ranges in quarantine to checkDamage.

@@ -64,8 +64,11 @@ type Repair struct {
 	Unverified  time.Duration `json:"unverified"`            // the longest that a range was not compared
 	Quarantined []int         `json:"quarantined,omitempty"` // ranges with damaged blocks, in order
 	Undecodable int           `json:"undecodable,omitempty"` // of those, the ones that wait for a newer release
+	Unreadable  int           `json:"unreadable,omitempty"`  // and the ones that no replica can restore
 	Nonvoting   []int         `json:"nonvoting,omitempty"`   // ranges that take no conditional writes after damage, in order
 	LostRanges  int           `json:"lost_ranges,omitempty"` // since the node started
+	// CorruptReads counts the reads that have met a damaged block since the node started.
+	CorruptReads int `json:"corrupt_reads,omitempty"`
 }
 
 // Certificate is the one in a member's tls.cert_file.

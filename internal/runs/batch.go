@@ -22,8 +22,8 @@ type Batch struct {
 	chosen  bool    // whether rows go to a generation has been decided
 	target  *source // nil: they do not
 	added   tally
-	removed []Span // logical
-	garbage []Span // physical
+	removed []Span
+	garbage []PhysicalSpan
 }
 
 // Batch returns a Batch that writes to b.
@@ -101,7 +101,7 @@ func (b *Batch) remove(span Span) error {
 
 // Apply completes the batch of Pebble and commits it with apply. garbage is the physical spans
 // of sources in which it has removed something. If it fails before apply, nothing is written.
-func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []Span, err error) {
+func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []PhysicalSpan, err error) {
 	s := b.store
 	if b.added.rows > 0 {
 		s.note(b.target, &b.added)

@@ -239,7 +239,9 @@ func (it *Iter) ruledOut(src *source) bool {
 	}
 	lacks, err := lacksPartition(iter, src, it.query.partition, &it.scratch)
 	if err != nil { // the packs can do without; but an iterator that has failed may not seek again
-		src.noFilter.Store(pebble.IsCorruptionError(err))
+		if pebble.IsCorruptionError(err) {
+			it.store.loseFilter(src)
+		}
 		_ = iter.Close()
 		it.packs = nil
 	}
@@ -319,20 +321,34 @@ func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error
 	if bytes.Compare(b.lower, b.upper) >= 0 || !it.reverse && bytes.Compare(key, it.query.Upper) >= 0 {
 		return false, nil
 	}
-	iter.SetBounds(b.lower, b.upper)
-	if back {
-		found = iter.Last()
-	} else if found, err = it.firstWanted(iter); err != nil {
-		return false, err
+	bounds := PhysicalSpan{Lower: b.lower, Upper: b.upper}
+	if masks := c.source.masks.Load(); masks != nil && it.ordinary {
+		found, err = it.findUnmaskedPack(iter, bounds, *masks, back)
+	} else {
+		found, err = it.findPack(iter, bounds, back)
 	}
 	if !found {
-		return false, iter.Error()
+		return false, err
 	}
 	if c.pack == nil {
 		c.pack = packs.Get().(*pack.Pack)
 	}
 	err = decodePack(c.pack, iter)
 	return err == nil, err
+}
+
+// findPack moves to the first pack of a span that may have rows for the query, or to the last pack.
+func (it *Iter) findPack(iter *pebble.Iterator, span PhysicalSpan, back bool) (found bool, err error) {
+	iter.SetBounds(span.Lower, span.Upper)
+	if back {
+		found = iter.Last()
+	} else {
+		found, err = it.firstWanted(iter)
+	}
+	if found || err != nil {
+		return found, err
+	}
+	return false, iter.Error()
 }
 
 // firstWanted moves to the first pack whose header shows that it may have rows for the query.

@@ -29,7 +29,7 @@ func (e *DamageError) Unwrap() error { return e.Err }
 type edit struct {
 	store   *Store
 	batch   *pebble.Batch
-	garbage []Span // physical
+	garbage []PhysicalSpan
 	changes []change
 }
 
@@ -55,7 +55,7 @@ func normalize(spans []Span) []Span {
 	return kept
 }
 
-func deleteSpan(b *pebble.Batch, physical Span) error {
+func deleteSpan(b *pebble.Batch, physical PhysicalSpan) error {
 	if physical.isKey() {
 		return b.Delete(physical.Lower, nil)
 	}
@@ -151,7 +151,7 @@ func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) err
 	if len(kept) == p.Len() {
 		return nil
 	}
-	old := keySpan(iter.Key())
+	old := src.span(keySpan(Logical(iter.Key())))
 	e.garbage = append(e.garbage, old)
 	e.changes = append(e.changes, change{src, Span{Lower: bytes.Clone(p.Key(0)), Upper: Logical(old.Upper)}})
 	if err := e.batch.Delete(old.Lower, nil); err != nil || len(kept) == 0 {
@@ -191,14 +191,14 @@ func (e *edit) announce() {
 // Cut removes a span from ordinary keys and from all sources, readable or not, while nobody
 // writes there. It excises whole blocks and files, one source after the other, so a crash may
 // leave some: the caller must keep readers away, and repeat it. If a bound lies in damaged data,
-// nothing is removed. garbage is the physical spans that were cut.
-func (s *Store) Cut(span Span) (garbage []Span, err error) {
+// nothing is removed. garbage is what was cut.
+func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 	span = span.clamp()
 	err = s.Exclusively(func() error {
 		e := edit{store: s, batch: s.db.NewBatch()}
 		defer e.batch.Close()
-		doomed, sources := []Span{span}, s.storing(span)
-		if err := s.checkBounds(span, Ordinary()); err != nil {
+		doomed, sources := []PhysicalSpan{span.ordinary()}, s.storing(span)
+		if err := s.checkBounds(span.ordinary(), Ordinary().ordinary()); err != nil {
 			return err
 		}
 		for _, src := range sources {
@@ -245,7 +245,7 @@ func (s *Store) storing(span Span) (found []*source) {
 
 // checkBounds reads the keys on both sides of a physical span, within another. An excise would
 // take what it cannot read there for the end of the file.
-func (s *Store) checkBounds(span, within Span) error {
+func (s *Store) checkBounds(span, within PhysicalSpan) error {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: within.Lower, UpperBound: within.Upper})
 	if err != nil {
 		return err

@@ -106,7 +106,7 @@ func (s *Store) Windows() (prefixes [][]byte) {
 
 // Part is a physical span: of ordinary keys, or of one source.
 type Part struct {
-	Span
+	PhysicalSpan
 	Prefix []byte // that its keys have before the logical key
 	First  []byte // no row has a logical key before it
 	Packed bool   // its values are packs
@@ -116,7 +116,7 @@ type Part struct {
 // where its last row is.
 func (s *Store) Parts(span Span) []Part {
 	span = span.clamp()
-	parts := []Part{{Span: span}}
+	parts := []Part{{PhysicalSpan: span.ordinary()}}
 	if !span.maySeal() {
 		return parts
 	}
@@ -126,7 +126,7 @@ func (s *Store) Parts(span Span) []Part {
 		if all := src.extents.Load(); all != nil && len(*all) > 0 {
 			first = (*all)[0].window.Lower
 		}
-		parts = append(parts, Part{Span: src.span(span), Prefix: src.prefix, First: first, Packed: src.kind == run})
+		parts = append(parts, Part{PhysicalSpan: src.span(span), Prefix: src.prefix, First: first, Packed: src.kind == run})
 	}
 	return parts
 }
@@ -136,13 +136,13 @@ func WindowStart(key []byte) []byte { return key[:min(len(key), windowSize)] }
 
 // Remnants returns the physical spans in which files may still hold rows that were removed from a
 // logical span.
-func (s *Store) Remnants(span Span) (spans []Span, err error) {
+func (s *Store) Remnants(span Span) (spans []PhysicalSpan, err error) {
 	for _, part := range s.Parts(span) {
 		// An old version of a pack lies under the key of its last row. The present version may be
 		// the first pack after the span, and may have lost that row; the second is beyond it.
 		for i := 0; part.Packed && i < 2 && splitsLeaf(span.Upper); i++ {
 			end := appendPacksEnd(bytes.Clone(part.Prefix), span.Upper)
-			key, err := s.first(Span{Lower: part.Upper, Upper: end})
+			key, err := s.first(PhysicalSpan{Lower: part.Upper, Upper: end})
 			if err != nil {
 				return nil, err
 			}
@@ -152,7 +152,7 @@ func (s *Store) Remnants(span Span) (spans []Span, err error) {
 			}
 			part.Upper = append(key, 0)
 		}
-		spans = append(spans, part.Span)
+		spans = append(spans, part.PhysicalSpan)
 	}
 	return spans, nil
 }

@@ -30,8 +30,9 @@ type IterOptions struct {
 //
 // Where no source has rows it passes every call to Pebble.
 type Iter struct {
+	store    *Store
 	sources  []*source
-	ordinary bool // ordinary keys are read too
+	ordinary bool // ordinary keys are read too, and masks apply: the iterator is not a job's
 	filters  []pebble.BlockPropertyFilter
 	since    uint64
 	query    query
@@ -75,7 +76,7 @@ func (s *Store) NewIter(o IterOptions) (*Iter, error) {
 			return nil, err
 		}
 		if s.sources.Load() == sources {
-			return newIter(root, *sources, true, o), nil
+			return s.newIter(root, *sources, true, o), nil
 		}
 		if err := root.Close(); err != nil {
 			return nil, err
@@ -83,9 +84,9 @@ func (s *Store) NewIter(o IterOptions) (*Iter, error) {
 	}
 }
 
-func newIter(root *pebble.Iterator, sources []*source, ordinary bool, o IterOptions) *Iter {
+func (s *Store) newIter(root *pebble.Iterator, sources []*source, ordinary bool, o IterOptions) *Iter {
 	it := iters.Get().(*Iter)
-	it.root, it.sources, it.ordinary = root, sources, ordinary
+	it.store, it.root, it.sources, it.ordinary = s, root, sources, ordinary
 	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
 	it.unused = append(it.unused, root)
 	it.SetBounds(o.Lower, o.Upper)
@@ -99,7 +100,7 @@ func (it *Iter) Clone(lower, upper []byte) (*Iter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newIter(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
+	return it.store.newIter(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
 }
 
 // SetBounds turns to other keys. A seek must follow.
@@ -376,7 +377,7 @@ func (it *Iter) Close() error {
 	}
 	clear(it.decoded)
 	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
-	it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil
+	it.store, it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil, nil
 	if cap(it.merged)+it.merger.Retained() <= retainedMax {
 		iters.Put(it)
 	}

@@ -122,7 +122,7 @@ func (j *job) copyWith(ctx context.Context, exclusively func(func() error) error
 	if err != nil {
 		return err
 	}
-	if err := p.build(ctx, newIter(root, j.inputs, false, IterOptions{Lower: j.next})); err != nil {
+	if err := p.build(ctx, s.newIter(root, j.inputs, false, IterOptions{Lower: j.next})); err != nil {
 		return err
 	}
 	// The snapshot may show writes that are not synced. Through the piece, a part of such a batch

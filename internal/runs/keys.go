@@ -39,8 +39,39 @@ const (
 	generation kind = 2
 )
 
-// Span is the keys from Lower (inclusive) to Upper (exclusive).
+// Span is the logical keys from Lower (inclusive) to Upper (exclusive), wherever they are stored.
 type Span struct{ Lower, Upper []byte }
+
+// PhysicalSpan is keys as Pebble has them: ordinary keys, or those of one source with its prefix.
+// Removing a Span changes all sources, and removing a PhysicalSpan only one.
+type PhysicalSpan struct{ Lower, Upper []byte }
+
+// ordinary returns where a span lies among the ordinary keys, which have no prefix.
+func (s Span) ordinary() PhysicalSpan { return PhysicalSpan(s) }
+
+// logical returns the span without the prefix of its source.
+func (s PhysicalSpan) logical() Span { return Span{Lower: Logical(s.Lower), Upper: Logical(s.Upper)} }
+
+func (s PhysicalSpan) isKey() bool { return Span(s).isKey() }
+
+func (s PhysicalSpan) empty() bool { return bytes.Compare(s.Lower, s.Upper) >= 0 }
+
+// intersect returns the keys that two spans have in common.
+func (s PhysicalSpan) intersect(o PhysicalSpan) PhysicalSpan {
+	return PhysicalSpan(Span(s).intersect(Span(o)))
+}
+
+func (s Span) intersect(o Span) Span {
+	if bytes.Compare(o.Lower, s.Lower) > 0 {
+		s.Lower = o.Lower
+	}
+	if bytes.Compare(o.Upper, s.Upper) < 0 {
+		s.Upper = o.Upper
+	}
+	return s
+}
+
+func (s Span) empty() bool { return bytes.Compare(s.Lower, s.Upper) >= 0 }
 
 // Ordinary returns the span of all ordinary keys.
 func Ordinary() Span { return Span{Upper: []byte(reserved)} }

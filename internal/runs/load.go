@@ -45,7 +45,7 @@ func (s *Store) findPrefixes() ([]string, error) {
 	}
 	inFiles := slices.Sorted(maps.Keys(found))
 	for from := sourcePrefix(run, 0); from != nil; {
-		key, err := s.first(Span{Lower: from})
+		key, err := s.first(PhysicalSpan{Lower: from})
 		next, _ := slices.BinarySearch(inFiles, string(from))
 		switch {
 		case pebble.IsCorruptionError(err) && next < len(inFiles):
@@ -63,7 +63,7 @@ func (s *Store) findPrefixes() ([]string, error) {
 }
 
 // first returns the first physical key of a span; nil if there is none.
-func (s *Store) first(span Span) (key []byte, err error) {
+func (s *Store) first(span PhysicalSpan) (key []byte, err error) {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper})
 	if err != nil {
 		return nil, err

@@ -20,6 +20,8 @@ type source struct {
 	extents  atomic.Pointer[[]*extent]
 	arrival  atomic.Uint64 // no row has arrived after this mark
 	noFilter atomic.Bool   // its filters cannot be read
+	// masks are the damaged spans of a run that reads skip, in order. See Store.Mask.
+	masks atomic.Pointer[[]PhysicalSpan]
 
 	// Store.mu guards the fields below.
 	volume       volume    // as written
@@ -98,12 +100,12 @@ func newSource(k kind, id uint32) *source {
 func (s *source) key(logical []byte) []byte { return slices.Concat(s.prefix, logical) }
 
 // span returns the physical form of a logical span.
-func (s *source) span(logical Span) Span {
-	return Span{Lower: s.key(logical.Lower), Upper: s.key(logical.Upper)}
+func (s *source) span(logical Span) PhysicalSpan {
+	return PhysicalSpan{Lower: s.key(logical.Lower), Upper: s.key(logical.Upper)}
 }
 
 // rows is the physical span of its rows or packs.
-func (s *source) rows() Span { return s.span(Ordinary()) }
+func (s *source) rows() PhysicalSpan { return s.span(Ordinary()) }
 
 // widen makes the extents cover more rows. Store.mu is held, or the source is not listed yet.
 func (s *source) widen(windows []bounds) {

@@ -20,6 +20,8 @@ type Env struct {
 	FS      vfs.FS
 	Dir     string                // of the database; files wait there to be ingested
 	Table   sstable.WriterOptions // that the database can ingest
+	Reader  sstable.ReaderOptions // for the database's files
+	Merger  *pebble.Merger        // of the database
 	Logger  *slog.Logger
 	Barrier *Barrier // that hears of the compactions of the database
 	// Arrival returns a mark at or after the arrival of all committed rows.

@@ -112,7 +112,7 @@ func TestRowThatOutgrowsPacks(t *testing.T) {
 	}
 	s.drain(true)
 	s.check(m)
-	if first, err := s.first(Ordinary()); err != nil || !bytes.Equal(first, key) || s.Stats().SealedRows != 19 {
+	if first, err := s.first(Ordinary().ordinary()); err != nil || !bytes.Equal(first, key) || s.Stats().SealedRows != 19 {
 		t.Errorf("the first ordinary key is %x (%v); %+v", first, err, s.Stats())
 	}
 }
@@ -257,7 +257,7 @@ func TestUnknownPackIsKept(t *testing.T) {
 	if it.First(); !errors.Is(it.Close(), record.ErrCorrupt) {
 		t.Error("a read does not report it")
 	}
-	if left, _ := s.first(Span{Lower: key}); failures != 1 || !bytes.Equal(left, key) || s.Stats().MergedRows == 0 {
+	if left, _ := s.first(PhysicalSpan{Lower: key}); failures != 1 || !bytes.Equal(left, key) || s.Stats().MergedRows == 0 {
 		t.Errorf("%d jobs failed, the pack is at %x; %+v", failures, left, s.Stats())
 	}
 }
@@ -284,7 +284,7 @@ func TestRemovingALeafReadsNoPack(t *testing.T) {
 		m.remove(leaf)
 	}
 	for key, value := range stored {
-		if first, _ := s.first(keySpan([]byte(key))); first != nil {
+		if first, _ := s.first(keySpan([]byte(key)).ordinary()); first != nil {
 			must(t, s.db.Set(first, value, pebble.NoSync))
 		}
 	}
@@ -325,7 +325,7 @@ func TestRemnantsHaveOldPacks(t *testing.T) {
 		must(t, err)
 		s.write(pebble.NoSync, func(b *Batch) { must(t, errors.Join(b.Delete([]byte(key)), b.Delete(Logical(old)))) })
 		remnants, err := s.Remnants(keySpan([]byte(key)))
-		if err != nil || !slices.ContainsFunc(remnants, func(r Span) bool { return r.has(string(old)) }) {
+		if err != nil || !slices.ContainsFunc(remnants, func(r PhysicalSpan) bool { return Span(r).has(string(old)) }) {
 			t.Errorf("%x is not in %x (%v)", old, remnants, err)
 		}
 	}
@@ -350,7 +350,7 @@ func TestBarrierIsRestored(t *testing.T) {
 		}
 		s.env.Barrier.CompactionEnded(pebble.CompactionInfo{Input: []pebble.LevelInfo{input}})
 		s.fill(model{}, 1, 0, 1)
-		if first, _ := s.first(Span{}); string(first) == barrierKey != c.want {
+		if first, _ := s.first(PhysicalSpan{}); string(first) == barrierKey != c.want {
 			t.Errorf("after %q in level %d the first key is %x", c.files, c.level, first)
 		}
 	}

@@ -95,7 +95,7 @@ func (s *Store) due(now time.Time) (jobs [][]*source) {
 	for _, src := range s.list() {
 		if src.job == nil && src.writers == 0 && (src != s.open || idle) && !now.Before(src.retryAt) {
 			free = append(free, src)
-			candidates = append(candidates, candidate{kind: src.kind, size: src.size, unsummarized: src.unsummarized})
+			candidates = append(candidates, candidate{kind: src.kind, size: src.size, unsummarized: src.unsummarized || src.noFilter.Load()})
 		}
 	}
 	for _, indexes := range s.cfg.plan(candidates, idle) {

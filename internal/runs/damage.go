@@ -1,0 +1,172 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// sourceOf returns the source that a span lies in; nil for ordinary keys, or if the source is gone.
+func (s *Store) sourceOf(span PhysicalSpan) *source {
+	for _, src := range s.list() {
+		if bytes.HasPrefix(span.Lower, src.prefix) {
+			return src
+		}
+	}
+	return nil
+}
+
+// InSource reports whether the span lies in a generation or a run.
+func (s PhysicalSpan) InSource() bool { return inSource(s.Lower) }
+
+// Doubted returns the logical spans that a damaged span may have had rows of, in order. In a source
+// each lies in one window. windows has the prefixes of all windows of the store, in order, for a
+// source that does not know its own.
+func (s *Store) Doubted(damaged PhysicalSpan, windows [][]byte) (spans []Span) {
+	all := damaged.logical()
+	if !damaged.InSource() {
+		return []Span{all}
+	}
+	src := s.sourceOf(damaged)
+	if src == nil {
+		return nil
+	}
+	if src.kind == run {
+		all.Lower = s.firstRow(src, damaged.Lower)
+	}
+	if extents := src.extents.Load(); extents != nil {
+		windows = nil
+		for _, e := range *extents {
+			windows = append(windows, e.window.Lower)
+		}
+	}
+	for _, window := range windows {
+		span := all.intersect(Span{Lower: window, Upper: after(window)})
+		if !span.empty() {
+			spans = append(spans, span)
+		}
+	}
+	return spans
+}
+
+// firstRow returns a logical key at or before the rows of the packs from a physical key on. A pack's
+// key is that of its last row, and it begins after the pack before it, in its own leaf.
+func (s *Store) firstRow(src *source, key []byte) []byte {
+	leaf, ok := record.LeafOf(Logical(key))
+	if !ok {
+		return Logical(key)
+	}
+	first, _ := leaf.Bounds()
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: src.key(first), UpperBound: key})
+	if err != nil {
+		return first
+	}
+	defer iter.Close() // after an error the whole leaf is in doubt
+	if iter.Last() {
+		return slices.Concat(Logical(iter.Key()), []byte{0})
+	}
+	return first
+}
+
+// Filtered reports whether a damaged span lies in one file of a run, so that only partitions which
+// have rows now are in doubt. With several files, the damaged one may have had the removal of a
+// pack in another, whose partitions are otherwise forgotten.
+func (s *Store) Filtered(damaged PhysicalSpan) bool {
+	src := s.sourceOf(damaged)
+	if src == nil || src.kind != run {
+		return false
+	}
+	levels, err := s.filesIn(damaged)
+	return err == nil && len(slices.Concat(levels...)) == 1
+}
+
+// RowsOf returns the rows of a partition that the run of a span may have, by its summary and filter.
+// The partition is given as the prefix of its keys. The span is empty if the run has none.
+func (s *Store) RowsOf(damaged PhysicalSpan, partition []byte) Span {
+	rows := Span{Lower: partition, Upper: slices.Concat(partition, []byte{0xff})}
+	src := s.sourceOf(damaged)
+	if src == nil {
+		return rows
+	}
+	e, found := src.find(&query{Span: rows})
+	if !found || s.excludes(src, partition) {
+		return Span{}
+	}
+	if e == nil {
+		return rows
+	}
+	return rows.intersect(Span{Lower: e.appendFloor(nil, partition), Upper: e.appendCeiling(nil, partition)})
+}
+
+// excludes reports whether a run's filter can be read, and lacks a partition.
+func (s *Store) excludes(src *source, partition []byte) bool {
+	if src.noFilter.Load() {
+		return false
+	}
+	iter, err := s.db.NewIter(nil)
+	if err != nil {
+		return false
+	}
+	defer iter.Close() // lacksPartition has returned its error
+	lacks, err := lacksPartition(iter, src, partition, new(boundsBuffer))
+	if pebble.IsCorruptionError(err) {
+		s.loseFilter(src)
+	}
+	return lacks
+}
+
+// loseFilter notes that a run's filters cannot be read. A job then copies the run, to make new ones.
+func (s *Store) loseFilter(src *source) {
+	src.noFilter.Store(true)
+	s.signal()
+}
+
+// Read reads all keys and values of a span, masked or not.
+func (s *Store) Read(span PhysicalSpan) error {
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper})
+	if err != nil {
+		return err
+	}
+	for ok := iter.First(); ok && err == nil; ok = iter.Next() {
+		_, err = iter.ValueAndErr()
+	}
+	return cmp.Or(err, iter.Close())
+}
+
+// Mask makes reads skip some damaged spans of runs, in place of those of the last call. The caller
+// must keep reads away from the rows that are in doubt. Other rows between the same keys can then be
+// read, although a seek for them ends in the damaged block.
+//
+// Jobs do not skip, so no merge drops the rows of a masked span.
+func (s *Store) Mask(damaged []PhysicalSpan) {
+	for _, src := range s.list() {
+		masks := slices.DeleteFunc(slices.Clone(damaged), func(d PhysicalSpan) bool { return !bytes.HasPrefix(d.Lower, src.prefix) })
+		if len(masks) == 0 {
+			src.masks.Store(nil)
+			continue
+		}
+		slices.SortFunc(masks, func(a, b PhysicalSpan) int { return bytes.Compare(a.Lower, b.Lower) })
+		src.masks.Store(&masks)
+	}
+}
+
+// findUnmaskedPack is findPack for the parts of a span between sorted masks.
+func (it *Iter) findUnmaskedPack(iter *pebble.Iterator, span PhysicalSpan, masks []PhysicalSpan, back bool) (found bool, err error) {
+	var parts []PhysicalSpan
+	for _, mask := range masks {
+		parts = append(parts, span.intersect(PhysicalSpan{Upper: mask.Lower}))
+		span = span.intersect(PhysicalSpan{Lower: mask.Upper, Upper: span.Upper})
+	}
+	parts = slices.DeleteFunc(append(parts, span), PhysicalSpan.empty)
+	if back {
+		slices.Reverse(parts)
+	}
+	for i := 0; i < len(parts) && !found && err == nil; i++ {
+		found, err = it.findPack(iter, parts[i], back)
+	}
+	return found, err
+}

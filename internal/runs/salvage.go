@@ -1,0 +1,175 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"iter"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/runs/pack"
+)
+
+// Salvage removes the unreadable blocks of a span, and leaves all that is readable there. Nobody may
+// write to the span meanwhile. keep may reject logical keys, which are then removed too.
+//
+// Pebble can only excise a span from all files at once. A block of a small file spans many rows of
+// other files, so Salvage copies those into new files, and swaps them in with the excise. That is
+// atomic. If a bound of the span lies in damaged data, nothing is changed.
+func (s *Store) Salvage(ctx context.Context, span PhysicalSpan, keep func(logical []byte) bool) error {
+	return s.Exclusively(func() error {
+		out := salvaged{store: s, keep: keep}
+		defer out.discard()
+		if err := s.flush(ctx); err != nil {
+			return err
+		}
+		if err := out.copy(ctx, span); err != nil {
+			return err
+		}
+		if src := s.sourceOf(span); src != nil {
+			e := edit{store: s, changes: []change{{src, Ordinary()}}}
+			defer s.retry([]*source{src})
+			defer e.announce()
+		}
+		return out.install(span)
+	})
+}
+
+// flush waits until the files have all that was written.
+func (s *Store) flush(ctx context.Context) error {
+	flushed, err := s.db.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// salvaged is the files that take the place of a damaged span.
+type salvaged struct {
+	store  *Store
+	keep   func(logical []byte) bool
+	tables []*tableWriter
+	size   int    // of the last table
+	last   []byte // in a run: the logical key of the last pack
+}
+
+// copy writes the merge of what the files can show of a span.
+func (o *salvaged) copy(ctx context.Context, span PhysicalSpan) error {
+	s := o.store
+	levels, err := s.filesIn(span)
+	if err != nil {
+		return err
+	}
+	// An open iterator keeps compactions from deleting the files. One that has just gone fails this
+	// attempt, since it cannot be opened.
+	pin, err := s.db.NewIter(&pebble.IterOptions{UpperBound: span.Lower})
+	if err != nil {
+		return err
+	}
+	defer pin.Close() // without the pack before the span, only that overlap goes unnoticed
+	if InRun(span.Lower) && pin.Last() && bytes.HasPrefix(pin.Key(), span.Lower[:prefixSize]) {
+		o.last = bytes.Clone(Logical(pin.Key()))
+	}
+	readers := make([]*levelReader, len(levels))
+	for i, files := range levels {
+		r := &levelReader{store: s, span: span}
+		next, stop := iter.Pull(r.entries(files))
+		defer stop()
+		r.next = next
+		r.advance()
+		readers[i] = r
+	}
+	for ctx.Err() == nil {
+		key, operands, err := nextKey(readers)
+		if err != nil || key == nil {
+			return err
+		}
+		if err := o.add(key, operands); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// add writes a key, given its values from the newest on.
+func (o *salvaged) add(key []byte, operands [][]byte) error {
+	if len(operands) == 0 || !o.keep(Logical(key)) {
+		return nil
+	}
+	value, err := o.store.merge(key, operands)
+	if err != nil {
+		return err
+	}
+	if InRun(key) {
+		// An edit that shortens a pack gives it a lower key. If the removal of the old version was
+		// lost, that one overlaps the new one, which no read expects.
+		h, err := pack.ReadHeader(value)
+		if err == nil && bytes.Compare(h.First, o.last) <= 0 {
+			return nil
+		}
+		o.last = Logical(key)
+	}
+	if o.size >= pieceFileMax {
+		if err := cmp.Or(o.tables[len(o.tables)-1].close(), o.store.env.DiskFull()); err != nil {
+			return err
+		}
+		o.size = 0
+	}
+	if o.size == 0 {
+		o.tables = append(o.tables, o.store.newTable(pieceSuffix))
+	}
+	o.size += len(key) + len(value)
+	return o.tables[len(o.tables)-1].set(key, value)
+}
+
+// merge combines the values of a key, which begin with the newest, as a read would.
+func (s *Store) merge(key []byte, operands [][]byte) ([]byte, error) {
+	if len(operands) == 1 {
+		return operands[0], nil
+	}
+	merger, err := s.env.Merger.Merge(key, operands[0])
+	for i := 1; i < len(operands) && err == nil; i++ {
+		err = merger.MergeOlder(operands[i])
+	}
+	if err != nil {
+		return nil, fmt.Errorf("merge key %x: %w", key, err)
+	}
+	value, closer, err := merger.Finish(true)
+	if err != nil || closer == nil {
+		return value, err
+	}
+	return bytes.Clone(value), closer.Close()
+}
+
+// install replaces the span by the files.
+func (o *salvaged) install(span PhysicalSpan) error {
+	db, keys := o.store.db, pebble.KeyRange{Start: span.Lower, End: span.Upper}
+	if len(o.tables) == 0 {
+		return db.Excise(context.Background(), keys)
+	}
+	var paths []string
+	for _, t := range o.tables {
+		if err := t.close(); err != nil {
+			return err
+		}
+		paths = append(paths, t.path)
+	}
+	_, err := db.IngestAndExcise(context.Background(), paths, nil, nil, keys)
+	for _, t := range o.tables {
+		t.ingested = err == nil
+	}
+	return err
+}
+
+func (o *salvaged) discard() {
+	for _, t := range o.tables {
+		t.discard()
+	}
+}

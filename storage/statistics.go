@@ -1,0 +1,36 @@
+package storage
+
+import (
+	"runtime"
+	"strings"
+	"time"
+)
+
+// statisticsPause is how long Pebble's collector of table statistics waits after it has failed to read
+// a file. Alone it tries again at once, for as long as the damaged file is in the store.
+const statisticsPause = time.Second
+
+// collectingStatistics reports whether the caller runs in that collector. Pebble reports its errors
+// like those of compactions, but only the collector holds no lock then, and so may wait.
+func collectingStatistics() bool {
+	var callers [16]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(0, callers[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if strings.HasSuffix(frame.Function, "(*DB).collectTableStats") {
+			return true
+		}
+	}
+	return false
+}
+
+// wait returns after some time, or when the store closes.
+func (s *scheduler) wait(d time.Duration) {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-s.quit:
+	}
+}
