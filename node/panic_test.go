@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -80,6 +81,12 @@ func TestPanics(t *testing.T) {
 			t.Errorf("the change: %v", err)
 		}
 		restore.createEmpty("next")
+	})
+	t.Run("the report", func(t *testing.T) {
+		p := n.report(n.View()).Panics
+		if _, count := n.panics.Last(); p == nil || p.Count != count || p.Cause != "planted" || !strings.HasPrefix(p.Place, "node/panic_test.go:") {
+			t.Errorf("%+v", p)
+		}
 	})
 }
 

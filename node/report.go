@@ -45,6 +45,8 @@ func (n *Node) report(v *schema.View) *doctor.Report {
 		Repair:       n.repairReport(),
 		Certificate:  n.certificateReport(),
 		MoveIdle:     n.history.moveIdle(v),
+		Crash:        n.crashReport(),
+		Panics:       n.panicsReport(),
 	}
 	for i, alive := range n.aliveMembers(v) {
 		if !alive {

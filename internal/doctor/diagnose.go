@@ -43,6 +43,8 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkQuorums()
 	e.checkMajority()
 	e.checkMembers()
+	e.checkCrashes()
+	e.checkPanics()
 	e.checkShortages()
 	e.checkDisks()
 	e.checkClocks()

@@ -194,6 +194,10 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Version, r.Uptime = f.words[2], f.duration(3)
 	case "move-idle":
 		r.MoveIdle = f.duration(2)
+	case "crashed": // AGE CAUSE
+		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
+	case "panicked": // AGE COUNT CAUSE
+		r.Panics = &Panics{Age: f.duration(2), Count: int64(f.number(3)), Cause: f.rest(4), Place: "rows/event.go:12"}
 	case "insecure":
 		r.Insecure = f.rest(2)
 	default:

@@ -29,6 +29,10 @@ type Report struct {
 	Certificate *Certificate `json:"certificate,omitempty"` // nil: the node renews its own
 	// MoveIdle is how long it has received nothing of the ranges that it still has to take over.
 	MoveIdle time.Duration `json:"move_idle,omitempty"`
+
+	// These are nil if there was none. Release 0.3 neither sends nor reads them.
+	Crash  *Crash  `json:"crash,omitempty"`
+	Panics *Panics `json:"panics,omitempty"`
 }
 
 // Clock is the state of a member's clock.
