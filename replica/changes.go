@@ -82,7 +82,8 @@ func (r *Replica) closeTo(ctx context.Context, to hlc.Timestamp) error {
 	for i := range r.committers {
 		raise := func() { r.committers[i].closed = to }
 		err := r.stage(ctx, i, func(*storage.Batch, *marks) { raise() })
-		if errors.Is(err, storage.ErrOverloaded) { // readers must not stop when writes are many
+		// The watermark is only in memory, so neither tails nor a start need room in the queue or on the disk.
+		if errors.Is(err, storage.ErrOverloaded) || errors.As(err, new(*storage.DiskFullError)) {
 			err = r.engine.Between(ctx, i, func() error { raise(); return nil })
 		}
 		if err != nil {
