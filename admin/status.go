@@ -174,9 +174,9 @@ type Repair struct {
 	Scrub            Scrub         `json:"scrub"`
 }
 
-// Quarantined is a range of which something cannot be read: it takes writes and
-// answers no reads. Phase: waiting (for all other replicas to answer), filling (from
-// them), or kept (for a version that can decode it).
+// Quarantined is a range of which something cannot be read: it takes writes, and refuses reads of
+// the rows in doubt. Phase: waiting (for another replica to read them), checking (against it),
+// filling (from all others), lost (see PhaseLost), or kept (for a version that can decode them).
 type Quarantined struct {
 	Range  int       `json:"range"`
 	Since  time.Time `json:"since"`

@@ -46,12 +46,12 @@
 //     out, and the session verifies nothing; the other leaves are made equal all the same.
 //   - A replica that may have forgotten a Paxos vote in a range shows nothing of it to the node that
 //     takes its place. That node pulls from the others meanwhile.
-//   - What is damaged is dropped only if another replica has just read all of it, and it still
-//     cannot be read here: no disk and no node deletes anything alone. Every other replica
-//     fills it again, since any of them may have a row that no other one has; but nobody waits
-//     for those that are dead or were given up. Where deletions of whole partitions were lost,
-//     their rows are compared with a replica that has them whole: what that one has purged, and
-//     no other one has, goes here too.
+//   - A damaged block is dropped only if it still cannot be read here, and another replica has just
+//     read all rows that it puts in doubt, or all replicas are damaged among them, or an operator
+//     has accepted the loss: no disk and no node deletes anything alone. Those rows are compared with
+//     a replica that has them whole: what that one has purged, and no other one has, goes here too.
+//     Every other replica then fills them, since any of them may have a row that no other one has;
+//     but nobody waits for those that are dead or were given up.
 //   - Every piece of work, here and for peers, is paid for in one place (throttle). But an answer
 //     waits at most a quarter of Config.CallTimeout for that, and owes nothing beyond.
 //

@@ -266,6 +266,18 @@ scenario=TestDamagedIndexIsBuiltAgain
 plant 'indexes: one that has lost entries stays built' replica/gaps.go '' \
   's/r.invalidateIndexes(ctx, g.Span)/nil/'
 
+scenario=TestSoleReplicaWaitsForItsOperator package=./internal/sim
+plant 'damage: a block takes the rows of other runs along' replica/gaps.go '' \
+  's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
+
+scenario=TestOverlappingDoubt
+plant 'damage: replicas wait for each other' antientropy/loss.go '' \
+  's/return allDamaged$/return undecided/'
+
+scenario=TestLostRowTombstone
+plant 'damage: rows whose tombstones were lost are not checked' replica/gaps.go '' \
+  's/= storage.Doubted, true$/= storage.Dropped, false/'
+
 scenario=TestWhatWasClosedStaysClosed package=./replica
 plant 'followers: a start forgets what was closed' replica/replica.go '' \
   's/r.closeTo(r.ctx, env.Clock.Ceiling())/r.closeTo(r.ctx, 0)/'

@@ -184,6 +184,10 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Repair.Nonvoting = append(r.Repair.Nonvoting, f.number(2))
 	case "undecodable":
 		r.Repair.Undecodable = f.number(2)
+	case "unreadable":
+		r.Repair.Unreadable = f.number(2)
+	case "corrupt-reads":
+		r.Repair.CorruptReads = f.number(2)
 	case "lost":
 		r.Repair.LostRanges = f.number(2)
 	case "blocks-gc": // AGE REASON

@@ -19,6 +19,8 @@
 //   - A pack's key is that of its last row. The packs of a run do not overlap, and each lies in
 //     one leaf: one token range of one window of one table. So removing whole leaves reads no
 //     pack, and cannot fail for damage.
+//   - Damage is removed from one source, by a PhysicalSpan, and costs only the unreadable blocks.
+//     Reads skip a masked span, and jobs never do.
 //
 // Goroutines: the workers, from Start until Stop.
 package runs
