@@ -139,7 +139,7 @@ func TestRepairFollowsTheDamage(t *testing.T) {
 			defer o.end()
 			o.writeHistory(weeks)
 			text := o.sparseRun(0, weeks, "new")
-			time.Sleep(10 * time.Minute) // all leaves are hashed
+			time.Sleep(10 * time.Minute)                                               // all leaves are hashed
 			before := o.rowsRead() - o.metric(0, "dunlin_antientropy_read_rows_total") // a restart resets that
 			o.flipAndRestart(0, text)
 			o.listAt(0, "new", "all")
