@@ -54,14 +54,15 @@ func (a *API) Run(ctx context.Context, l net.Listener) error {
 	server := a.Server()
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(a.connections.Listen(l)) }()
+	defer a.tails.Wait()
 	select {
 	case err := <-served:
+		a.tails.Stop()
 		return fmt.Errorf("httpapi: serve %s: %w", l.Addr(), err)
 	case <-ctx.Done():
 	}
 	a.bulk.Stop()
 	a.tails.Stop()
-	defer a.tails.Wait()
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.StopTimeout)
 	defer cancel()
 	err := server.Shutdown(drain)
