@@ -42,7 +42,7 @@ type Disk struct {
 	mu       sync.Mutex // guards the fields below
 	mem      *vfs.MemFS
 	injector Injector
-	full     bool
+	room     uint64 // bytes that are free; 0: plenty
 	failing  bool
 	boot     int
 	unsynced map[string]bool // logs with writes that no sync has followed
@@ -135,9 +135,18 @@ func syncs(op Op) bool {
 // Fill makes the disk say that it is full, or has room again. Writes still succeed:
 // it is for its users to stop in time.
 func (d *Disk) Fill(full bool) {
+	if full {
+		d.FillUpTo(1 << 20)
+	} else {
+		d.FillUpTo(0)
+	}
+}
+
+// FillUpTo is Fill with so many bytes left free; 0 leaves plenty.
+func (d *Disk) FillUpTo(room uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.full = full
+	d.room = room
 }
 
 // Slow makes syncs of a log take so long, about, from now on. Nothing here sleeps: who
@@ -192,7 +201,7 @@ func (d *Disk) Recover() {
 func (d *Disk) Failing() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.failing || d.full
+	return d.failing || d.room > 0
 }
 
 // Crash replaces the content by what a crash at this moment leaves: all that
@@ -313,8 +322,8 @@ type fileSystem struct {
 func (f fileSystem) GetDiskUsage(string) (vfs.DiskUsage, error) {
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
-	const total, left = 1 << 40, 1 << 20
-	if f.disk.full {
+	const total = 1 << 40
+	if left := f.disk.room; left > 0 {
 		return vfs.DiskUsage{AvailBytes: left, TotalBytes: total, UsedBytes: total - left}, nil
 	}
 	return vfs.DiskUsage{AvailBytes: total, TotalBytes: total}, nil

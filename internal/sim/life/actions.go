@@ -1,0 +1,96 @@
+package life
+
+// action is one kind of step.
+type action struct {
+	name   string
+	weight int
+	do     func(*world)
+}
+
+// userActions are what applications do. Each draws its own forms and options.
+func userActions() []action {
+	return []action{
+		{"append an event", 60, (*world).appendEvent},
+		{"append lines", 60, (*world).appendLines},
+		{"append with a condition", 15, (*world).appendIf},
+		{"ship JSON", 15, (*world).shipJSON},
+		{"ship OTLP logs", 12, (*world).shipLogs},
+		{"ship CloudEvents", 15, (*world).shipCloudEvents},
+		{"read a stream", 60, (*world).readStream},
+		{"read an event", 20, (*world).readEvent},
+		{"delete an event", 15, (*world).deleteEvent},
+		{"delete a stream", 10, (*world).deleteStream},
+		{"list streams", 10, (*world).listStreams},
+		{"tail", 15, (*world).tail},
+		{"put a value", 30, (*world).putValue},
+		{"get a value", 25, (*world).getValue},
+		{"delete a value", 10, (*world).deleteValue},
+		{"list keys", 5, (*world).listKeys},
+		{"write CQL rows", 40, (*world).writeRows},
+		{"write a CQL row with a condition", 10, (*world).writeRowIf},
+		{"delete CQL rows", 12, (*world).deleteRows},
+		{"increment a counter", 15, (*world).increment},
+		{"append an event by CQL", 8, (*world).appendByCQL},
+		{"read a CQL partition", 35, (*world).readPartition},
+		{"scan a CQL table", 12, (*world).scanTable},
+		{"send an invalid request", 25, (*world).sendInvalid},
+		{"probe", 8, (*world).probe},
+	}
+}
+
+// operatorActions are what the operator does of their own accord.
+func operatorActions() []action {
+	return []action{
+		{"look at the cluster", 20, (*world).inspect},
+		{"hurry background work", 3, (*world).hurry},
+		{"manage access", 2, (*world).manageAccess},
+		{"change retention", 9, (*world).changeRetention},
+		{"change table settings", 2, (*world).changeSettings},
+		{"change a table's definition", 2, (*world).alterTable},
+		{"truncate or drop", 3, (*world).truncate},
+		{"undrop", 4, (*world).undrop},
+		{"forget an offline table", 1, (*world).forget},
+		{"erase a stream", 3, (*world).erase},
+		{"back up", 3, (*world).backUp},
+		{"restore", 2, (*world).restore},
+		{"add or decommission a node", 1, (*world).resize},
+		{"load a large stream", 2, (*world).loadLargeStream},
+		{"restart a node", 4, (*world).restart},
+	}
+}
+
+// faults are what the hardware does.
+func faults() []action {
+	return []action{
+		{"crash", 3, (*world).crash},
+		{"cut the power", 1, (*world).cutPower},
+		{"cut a node off", 2, (*world).partition},
+		{"fill a disk", 2, (*world).fillDisk},
+		{"flip a bit", 3, (*world).flipBit},
+		{"flip a bit on each replica", 3, (*world).flipBitOnEachReplica},
+		{"lose a disk", 1, (*world).loseDisk},
+	}
+}
+
+// drawEmphasis returns all actions, with weights for one era. Each era neglects some faults and
+// chores and dwells on others, so that rare pairs meet more often than with fixed weights.
+func (w *world) drawEmphasis() []action {
+	emphasized := append(operatorActions(), faults()...)
+	for i := range emphasized {
+		emphasized[i].weight *= oneOf(w.draw, 0, 1, 1, 3)
+	}
+	return append(userActions(), emphasized...)
+}
+
+func (w *world) drawAction(all []action) action {
+	total := 0
+	for _, a := range all {
+		total += a.weight
+	}
+	drawn := w.draw.IntN(total)
+	for drawn >= all[0].weight {
+		drawn -= all[0].weight
+		all = all[1:]
+	}
+	return all[0]
+}

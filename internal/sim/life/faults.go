@@ -1,0 +1,195 @@
+package life
+
+import (
+	"slices"
+	"sync"
+	"time"
+)
+
+// recovery is how long after a fault requests may still fail: peers must notice each other, and a
+// disk must have had room for 30 s.
+const recovery = time.Minute
+
+// healthy reports whether no fault can explain the failure of a request.
+func (w *world) healthy() bool {
+	if w.outage() || w.moving > 0 || w.anyDiskFull() || w.damagedMachines() != 0 {
+		w.troubled = time.Now()
+	}
+	return time.Since(w.troubled) > recovery
+}
+
+// outage reports whether a member is down or cut off. Faults leave a majority, so that the operator
+// can work.
+func (w *world) outage() bool {
+	return len(w.members()) < w.settings.Nodes || slices.ContainsFunc(w.members(), func(m *machine) bool { return m.down || m.cutOff })
+}
+
+func (w *world) anyDiskFull() bool {
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return m.full })
+}
+
+func (w *world) fragileMachine() *machine {
+	if i := slices.IndexFunc(w.machines, func(m *machine) bool { return m.fragile }); i >= 0 {
+		return w.machines[i]
+	}
+	return nil
+}
+
+// victim draws a member to take down; nil: the cluster cannot spare one now. A fragile node may exit at
+// any time, so no other is taken.
+func (w *world) victim() *machine {
+	if w.outage() || slices.ContainsFunc(w.members(), func(m *machine) bool { return m.id == "" }) {
+		return nil
+	}
+	if m := w.fragileMachine(); m != nil {
+		return m
+	}
+	return oneOf(w.draw, w.members()...)
+}
+
+// bringBack starts a node after a while. The only node comes back at once, since nothing can be done
+// without it.
+func (w *world) bringBack(m *machine, delay time.Duration) {
+	if w.settings.Nodes == 1 || delay == 0 {
+		w.start(m)
+		w.awaitStart(m)
+		return
+	}
+	w.later("starting a node", delay, func() bool {
+		if m.member && m.down {
+			w.start(m)
+		}
+		return true
+	})
+}
+
+// awaitStart waits until some nodes respond, or have exited.
+func (w *world) awaitStart(machines ...*machine) {
+	for _, m := range machines {
+		w.await(2*time.Minute, time.Second, func() string {
+			w.troubled = time.Now()
+			w.handleExits()
+			return pendingUnless(!m.member || w.status(m) != nil, "a node does not respond after its start")
+		})
+	}
+}
+
+func (w *world) restart() {
+	if m := w.victim(); m != nil {
+		w.stop(m)
+		w.bringBack(m, oneOf(w.draw, 0, 0, 20*time.Second))
+	}
+}
+
+// crash kills a node in the middle of a user's write.
+func (w *world) crash() {
+	m := w.victim()
+	if m == nil {
+		return
+	}
+	w.scrape(m)
+	w.crashDuringWrite([]*machine{m})
+	w.bringBack(m, w.upTo(90*time.Second))
+}
+
+func (w *world) crashDuringWrite(machines []*machine) {
+	var indexes []int
+	for _, m := range machines {
+		indexes = append(indexes, m.index)
+		m.disown()
+	}
+	writes, power, keep := 1+w.draw.IntN(4), w.chance(2), oneOf(w.draw, 0, 50, 100)
+	w.troubled = time.Now()
+	var crashing sync.WaitGroup
+	crashing.Go(func() { w.cluster.KillWriting(indexes, writes, time.Second, power, keep) })
+	oneOf(w.draw, w.appendLines, w.appendIf, w.putValue, w.writeRows, w.writeRowIf, w.increment, w.deleteStream)()
+	crashing.Wait()
+	for _, m := range machines {
+		w.kill(m)
+	}
+}
+
+// cutPower crashes all nodes. Sometimes the power stays off for days, so that windows, TTLs and undo
+// windows pass that a life is too short for.
+func (w *world) cutPower() {
+	if w.victim() == nil || w.moving > 0 {
+		return
+	}
+	w.crashDuringWrite(w.members())
+	time.Sleep(5 * time.Second)
+	if w.chance(2) {
+		w.offset.Add(int64(oneOf(w.draw, 2*time.Hour, 2*day, 8*day)))
+		w.happened("days without power")
+	}
+	w.start(w.members()...)
+	w.awaitStart(w.members()...)
+}
+
+func (w *world) partition() {
+	m := w.victim()
+	if m == nil || w.settings.Nodes == 1 {
+		return
+	}
+	set := func(cutOff bool) {
+		m.cutOff = cutOff
+		change := w.cluster.Network().Unblock
+		if cutOff {
+			change = w.cluster.Network().Block
+		}
+		for _, other := range w.machines {
+			if other != m {
+				change(w.cluster.Address(m.index), w.cluster.Address(other.index))
+				change(w.cluster.Address(other.index), w.cluster.Address(m.index))
+			}
+		}
+		w.note("machine %d is cut off: %v", m.index, cutOff)
+	}
+	set(true)
+	w.later("mending the network", w.upTo(time.Minute), func() bool {
+		set(false)
+		return true
+	})
+}
+
+// fillDisk fills a disk for some minutes, during which the operator tries to free space.
+func (w *world) fillDisk() {
+	m := oneOf(w.draw, w.members()...)
+	if w.filling || m.down {
+		return
+	}
+	w.filling = true
+	if w.chance(2) {
+		w.loadLargeStream()
+	}
+	set := func(room uint64) {
+		m.full = room > 0
+		w.cluster.Disk(m.index).FillUpTo(room)
+		w.note("the disk of machine %d is full: %v, with %d MiB free", m.index, m.full, room>>20)
+		for _, t := range w.offline {
+			t.endangered = true
+		}
+	}
+	w.later("filling a disk", 30*time.Second, func() bool {
+		// A node stops at its reserve of 256 MiB, where deletes still work. Another program may fill the rest.
+		if m.id != "" { // a new node rightly refuses to start on a full disk
+			set(oneOf[uint64](w.draw, 200<<20, 200<<20, 200<<20, 1<<20))
+		}
+		return true
+	})
+	w.later("freeing space", 45*time.Second, func() bool {
+		w.freeSpace(m)
+		return true
+	})
+	w.later("growing a disk", reclaimPatience+70*time.Second, func() bool {
+		set(0)
+		w.filling = false
+		return true
+	})
+}
+
+// loseDisk destroys a node, unless another fault may already have taken a copy of its rows.
+func (w *world) loseDisk() {
+	if m := w.victim(); m != nil && w.moving == 0 && w.damagedMachines()&^(1<<m.index) == 0 {
+		w.replace(m)
+	}
+}

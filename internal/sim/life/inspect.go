@@ -1,0 +1,95 @@
+package life
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+)
+
+// inspect calls a route that only reports.
+func (w *world) inspect() {
+	m := w.anyNode()
+	if m == nil {
+		return
+	}
+	if status := w.status(m); status != nil && status.CatalogVersion >= w.catalog {
+		w.checkCutoffs(status)
+	}
+	route := oneOf(w.draw, "/", "/healthz", "/readyz", "/v1/status?members=all", "/v1/doctor", "/v1/doctor/safe-to-stop?node=self",
+		"/v1/staleness?table=dunlin.events", "/v1/layout", "/v1/layout/change", "/v1/streams/top?by=writes", "/v1/streams/top?by=size",
+		"/v1/traffic", "/v1/offline-tables", "/v1/hints", "/v1/repair", "/v1/users", "/metrics")
+	if w.settings.Protected && w.chance(15) {
+		route = "/v1/ca"
+	}
+	w.expect(w.send(adminRequest(m, http.MethodGet, route, nil)), http.StatusOK, http.StatusNoContent)
+}
+
+func (w *world) hurry() {
+	route := oneOf(w.draw, "/v1/repair", "/v1/hints")
+	got := w.send(adminRequest(nil, http.MethodPost, route, nil))
+	if got.status != http.StatusConflict || w.settings.Hints {
+		w.expect(got, http.StatusOK, http.StatusAccepted)
+	}
+}
+
+// manageAccess changes the catalog in ways that must not disturb the operator's own login.
+func (w *world) manageAccess() {
+	w.events++
+	user := access.Change{Kind: access.AddUser, Name: fmt.Sprint("team", w.events), Grants: []access.Grant{{Right: access.Read, On: access.Streams("web/")}}}
+	to := w.connectedNode()
+	requests := []*request{adminRequest(to, http.MethodPost, "/v1/users", user)}
+	if w.settings.Protected {
+		requests = append(requests, adminRequest(to, http.MethodPost, "/v1/ca", client.RotateRequest{Seconds: 60}))
+	}
+	if w.moving == 0 {
+		requests = append(requests,
+			adminRequest(to, http.MethodDelete, "/v1/invitations", nil),
+			adminRequest(to, http.MethodDelete, "/v1/layout/change", nil))
+	}
+	w.expect(w.send(oneOf(w.draw, requests...)), http.StatusOK, http.StatusNoContent)
+}
+
+// work is what a node's counters say that it has done.
+type work struct{ pulledRows, loggedBytes float64 }
+
+// workCounter adds up the work of a machine across restarts.
+type workCounter struct{ earlier, current work }
+
+func (c *workCounter) restart() { *c = workCounter{earlier: c.total()} }
+
+func (c *workCounter) total() work {
+	return work{c.earlier.pulledRows + c.current.pulledRows, c.earlier.loggedBytes + c.current.loggedBytes}
+}
+
+// scrape reads a node's metrics, as Prometheus does.
+func (w *world) scrape(m *machine) {
+	got := w.send(adminRequest(m, http.MethodGet, "/metrics", nil))
+	if !w.expect(got, http.StatusOK) {
+		return
+	}
+	sums := map[string]float64{}
+	for line := range strings.Lines(string(got.body)) {
+		end := strings.IndexAny(line, "{ ")
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' ')+1:]), 64)
+		if err == nil && end > 0 {
+			sums[line[:end]] += value
+		}
+	}
+	if sums["dunlin_recovered_panics_total"]+sums["dunlin_cql_panics_total"] > 0 {
+		w.violate("the node of machine %d has recovered from a panic", m.index)
+	}
+	m.work.current = work{sums["dunlin_antientropy_pulled_rows_total"], sums["dunlin_storage_pebble_wal_written_bytes_total"]}
+	for event, metric := range map[string]string{
+		"seal": "dunlin_storage_sealed_rows_total", "merge": "dunlin_storage_merged_rows_total",
+		"tombstone GC": "dunlin_replica_purged_keys_total", "scrub": "dunlin_scrub_passes_total",
+		"repair of damage": "dunlin_antientropy_rebuilt_ranges_total",
+	} {
+		if sums[metric] > 0 {
+			w.happened(event)
+		}
+	}
+}

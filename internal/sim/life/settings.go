@@ -1,0 +1,77 @@
+package life
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/dunlindb/dunlin/node"
+)
+
+const (
+	day  = 24 * time.Hour
+	week = 7 * day
+)
+
+// settings are the choices of one life. The periods are scaled down, so that each passes several times.
+type settings struct {
+	Nodes, Replicas int
+	Protected       bool
+	Hints           bool
+	HintsMaxAge     time.Duration
+	UndoWindow      time.Duration
+	PurgeLag        time.Duration
+	PurgePace       time.Duration
+	ScrubPass       time.Duration
+	MaxFuture       time.Duration
+	EventBytes      int
+	KeyBytes        int
+	Committers      int
+	DataConnections int
+	// Birth is shortly before the end of a window of dunlin.events, and so also of an hour.
+	Birth time.Time
+}
+
+// drawSettings goes round the sizes of clusters, so that a few consecutive seeds have them all.
+func drawSettings(seed uint64, draw *rand.Rand) settings {
+	shapes := []struct{ nodes, replicas int }{{3, 2}, {3, 3}, {1, 1}, {5, 3}, {3, 3}, {3, 1}, {3, 3}, {1, 1}}
+	shape := shapes[seed%uint64(len(shapes))]
+	windowEnd := time.Unix(int64(2950+draw.IntN(50))*int64(week/time.Second), 0).UTC()
+	return settings{
+		Nodes:           shape.nodes,
+		Replicas:        shape.replicas,
+		Protected:       draw.IntN(3) == 0,
+		Hints:           draw.IntN(4) > 0,
+		HintsMaxAge:     oneOf(draw, 20*time.Second, 3*time.Hour),
+		UndoWindow:      oneOf(draw, 0, 2*time.Minute, 5*time.Minute, 5*time.Minute, day),
+		PurgeLag:        oneOf(draw, 15*time.Second, 40*time.Second),
+		PurgePace:       oneOf(draw, 20*time.Second, time.Minute),
+		ScrubPass:       oneOf(draw, time.Minute, 2*time.Minute),
+		MaxFuture:       oneOf(draw, time.Hour, 30*day),
+		EventBytes:      oneOf(draw, 4<<10, 32<<10, 128<<10),
+		KeyBytes:        oneOf(draw, 64, 1<<10),
+		Committers:      1 + draw.IntN(3),
+		DataConnections: oneOf(draw, 1, 1, 3),
+		Birth:           windowEnd.Add(-time.Duration(3+draw.IntN(10)) * time.Minute),
+	}
+}
+
+func (s *settings) apply(cfg *node.Config) {
+	cfg.ReplicationFactor = s.Replicas
+	cfg.Hints.Enabled = s.Hints
+	cfg.Hints.MaxAge = s.HintsMaxAge
+	cfg.UndoWindow = s.UndoWindow
+	cfg.AntiEntropy.PurgeLag = s.PurgeLag
+	cfg.AntiEntropy.PurgePace = s.PurgePace
+	cfg.AntiEntropy.ScrubPass = s.ScrubPass
+	cfg.Limits.EventsMaxFuture = s.MaxFuture
+	cfg.Limits.EventBytes = s.EventBytes
+	cfg.Limits.ValueBytes = s.EventBytes
+	cfg.Limits.KeyBytes = s.KeyBytes
+	cfg.Storage.Committers = s.Committers
+	cfg.Rebalance.GiveUp = node.DefaultConfig().Rebalance.GiveUp
+	cfg.ConsoleRemoteData = true
+}
+
+func (s *settings) quorum() int { return s.Replicas/2 + 1 }
+
+func oneOf[T any](draw *rand.Rand, choices ...T) T { return choices[draw.IntN(len(choices))] }
