@@ -186,6 +186,9 @@ func (r *releaseCluster) checkStored(while string, through ...*node) {
 	}
 	for _, n := range through {
 		where := while + ", through " + n.host
+		if r.features != nil {
+			r.checkStoredFeatures(where, n)
+		}
 		c := connect(r.t, 4, n)
 		r.events.check(r.t, c, where, "all", "kept/0", "kept/1", "kept/2", "kept/3")
 		for _, ev := range r.deleted {

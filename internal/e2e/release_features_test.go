@@ -13,8 +13,8 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 )
 
-// This file has the features that TestUpgradeFromRelease finds refused while a member runs the
-// release, and working afterwards: conditional writes, counters and secondary indexes.
+// This file has the features that TestUpgradeFromRelease finds refused while a member runs
+// release 0.2, and working afterwards: conditional writes, counters and secondary indexes.
 
 const (
 	insertIfAbsent = "INSERT INTO fleet.emptied (k) VALUES (2) IF NOT EXISTS"
@@ -65,15 +65,19 @@ func (r *releaseCluster) useFeatures(through *node) {
 	}
 	r.execute(wire.Quorum, createCounters+"\n"+createIndex)
 	r.execute(wire.All, "UPDATE port.visits SET n = n + 2 WHERE name = 'ada'\nUPDATE port.visits SET n = n + 3 WHERE name = 'ada'")
-	await(r.t, time.Minute, "the index to be built", func() bool {
-		_, err := r.query(through, through.login, wire.All, selectIndexed)
-		return err == nil
-	})
-	r.checkFeatures(through)
+	r.awaitIndex(through, selectIndexed)
+	r.checkFeatures("at the first use", through)
 }
 
-func (r *releaseCluster) checkFeatures(through *node) {
-	const where = "after the upgrade"
+// awaitIndex waits until the index that a query needs is built.
+func (r *releaseCluster) awaitIndex(through *node, query string) {
+	await(r.t, time.Minute, "the index to be built", func() bool {
+		_, err := r.query(through, through.login, wire.All, query)
+		return err == nil
+	})
+}
+
+func (r *releaseCluster) checkFeatures(where string, through *node) {
 	for _, err := range r.conditionalRequests(through) {
 		if !errors.Is(err, client.ErrConditionFailed) {
 			r.t.Errorf("%s: a conditional request for what exists: %v", where, err)

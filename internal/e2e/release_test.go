@@ -30,9 +30,10 @@ type releaseCluster struct {
 	nodes   []*node
 	format  float64 // of the release's catalog
 
-	events  *journal
-	secrets map[string]string // by user
-	deleted []client.Event
+	events   *journal
+	secrets  map[string]string // by user
+	deleted  []client.Event
+	features *storedFeatures // nil for 0.2, which has none of them
 
 	mu     sync.Mutex        // guards the fields below
 	values map[string]string // by key; empty: deleted
@@ -41,8 +42,9 @@ type releaseCluster struct {
 
 // TestUpgradeFromRelease upgrades a cluster of a release node by node, while clients write over
 // HTTP and CQL. The cluster holds events, values, tables, users, tombstones and pending hints.
-// No write fails, nothing is lost or comes back, and the feature level, with the
-// features that need it, waits for the last node.
+// From 0.3 on it also holds sealed runs, counters, indexes, Paxos state and offline tables, and
+// the release's backup of it must restore. No write fails, nothing is lost or comes back, and the
+// feature level, with the features that need it, waits for the last node.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
@@ -52,6 +54,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.execute(wire.Quorum, releaseTables)
 	r.storeUsers()
 	r.storeData()
+	if r.releaseHasFeatures() {
+		r.storeFeatures()
+	}
 	stopWriters := r.startWriters()
 	defer stopWriters()
 
@@ -73,10 +78,13 @@ func TestUpgradeFromRelease(t *testing.T) {
 	await(t, upgradePatience, "the hints to be replayed", func() bool { return r.countedHints() == 0 })
 	r.restart(r.nodes[2], r.release)
 	r.checkStored("both versions run", last, first)
-	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // no undo yet
+	r.undropNext("both versions run", first)
+	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // 0.2 has no undo
 	r.restart(last, binary)
 	r.requireLevelUnchanged("one node runs the release")
-	r.checkFeaturesWait(first, r.nodes[2])
+	if !r.releaseHasFeatures() {
+		r.checkFeaturesWait(first, r.nodes[2])
+	}
 
 	t.Log("the last node is upgraded")
 	r.restart(r.nodes[2], binary)
@@ -86,7 +94,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 			return s.FeatureLevel > 0 && s.FeatureLevel == s.SupportedFeatureLevel
 		})
 	}
-	r.useFeatures(r.nodes[2])
+	if !r.releaseHasFeatures() {
+		r.useFeatures(r.nodes[2])
+	}
 	r.awaitWrites()
 	stopWriters()
 	r.checkStored("all nodes are upgraded", last, first)
@@ -95,7 +105,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.crashAll()
 	r.checkStored("all nodes have crashed", r.nodes...)
 	r.checkWritten()
-	r.checkFeatures(last)
+	r.checkFeatures("after the upgrade", last)
+	r.undropNext("after the upgrade", last)
+	r.checkReleaseBackup()
 }
 
 // foundRelease starts the cluster. All its nodes, upgraded ones too, read the release's example of a configuration.
@@ -118,6 +130,10 @@ func foundRelease(t *testing.T) *releaseCluster {
 	for _, n := range r.nodes {
 		n.login = client.Login{User: administrator.User.Name, Password: administrator.Secret}
 	}
+	await(t, upgradePatience, "the release's feature level", func() bool {
+		s := r.status(r.nodes[0])
+		return len(s.Members) > 0 && s.FeatureLevel == s.SupportedFeatureLevel // 0.2 reports neither
+	})
 	r.format = metric(r.nodes[0], "dunlin_catalog_format")
 	if r.format == 0 {
 		t.Fatal("the release reports no format of its catalog")
@@ -139,17 +155,24 @@ func (r *releaseCluster) showLogsOnFailure() {
 // changeAccess runs a command of the release's command line against the first node.
 func (r *releaseCluster) changeAccess(args ...string) (done client.AccessChanged) {
 	r.t.Helper()
-	cmd := exec.Command(r.release, append(args, "--data-dir", r.nodes[0].dir, "-o", "json")...)
+	out := r.runRelease(append(args, "--data-dir", r.nodes[0].dir, "-o", "json")...)
+	if err := json.Unmarshal([]byte(out), &done); err != nil {
+		r.t.Fatalf("%q: %v\n%s", args, err, out)
+	}
+	return done
+}
+
+// runRelease runs a command of the release's command line that must succeed, and returns its standard output.
+func (r *releaseCluster) runRelease(args ...string) string {
+	r.t.Helper()
+	cmd := exec.Command(r.release, args...)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err == nil {
-		err = json.Unmarshal(out, &done)
-	}
 	if err != nil {
 		r.t.Fatalf("%q: %v\n%s%s", args, err, out, &stderr)
 	}
-	return done
+	return string(out)
 }
 
 // askAdmin decodes a response of a node's admin port, and reports whether there was one.
