@@ -77,9 +77,19 @@ console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, aga
 compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
 	bash scripts/compat/check.sh
 
+# The simulator is missing because it runs on one thread, and internal/e2e because its nodes are processes.
+CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
+  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/admission \
+  ./internal/backup ./internal/backupread ./internal/conformance ./internal/console ./internal/datadir ./internal/livebackup \
+  ./internal/objstore ./internal/panics ./internal/reopen ./internal/restore ./internal/runs/... ./internal/sampling ./internal/sim/disk ./internal/sim/network \
+  ./internal/stalecheck ./internal/tablemetrics ./internal/workers ./login ./membership ./node ./rebalance/... ./replica/... \
+  ./scrub ./storage ./survey ./transport
+
 .PHONY: race
-race: ## the tests of the packages with goroutines, under the race detector
-	$(GO) test -race -short -timeout 20m ./hlc ./bounds ./certs ./login ./storage ./transport ./membership ./catalog ./replica ./coordinator ./hinted ./batchlog ./antientropy/... ./scrub ./rebalance/... ./httpapi ./cql ./cql/exec ./cql/system ./client ./node ./admin ./internal/console ./internal/backup ./internal/backupread ./internal/livebackup ./internal/tablemetrics ./internal/admission ./internal/conformance ./internal/workers ./internal/runs/... ./internal/sampling ./internal/stalecheck
+race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load
+	$(GOTEST) -race -short -timeout 20m $(CONCURRENT)
+	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
+	$(GOTEST) ./internal/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../bin/dunlin-race
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults
@@ -107,8 +117,8 @@ planted: ## plant bugs into the nodes, one at a time: the simulator must find ea
 	PART=$(or $(PART),1/1) bash scripts/planted.sh
 
 .PHONY: chaos
-chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event
-	$(GO) test ./internal/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS)
+chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
+	$(GO) test ./internal/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
 
 .PHONY: upgrade
 upgrade: ## upgrade a real cluster from the last commit without CQL, node by node, while clients write
@@ -195,11 +205,10 @@ cassandra: ## put the conformance files and random statements to a real Cassandr
 	  $(GO) test ./internal/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
 
 .PHONY: fuzz
-fuzz: ## each fuzz target for 20 seconds
-	@for pkg in $$($(GO) list ./...); do \
-	  for f in $$($(GO) test -list '^Fuzz' $$pkg | grep '^Fuzz'); do \
-	    echo "$$pkg $$f"; $(GO) test $$pkg -run '^$$' -fuzz "^$$f$$" -fuzztime 20s || exit 1; \
-	  done; \
+fuzz: ## each fuzz target for FUZZ=20s, or for a number of inputs: FUZZ=2000x
+	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|') && [ -n "$$targets" ] && \
+	for f in $$targets; do \
+	  echo "$$f"; $(GO) test -vet=off ./$${f%/*} -run '^$$' -fuzz "^$${f##*/}$$" -fuzztime $(or $(FUZZ),20s) -fuzzminimizetime 20x || exit 1; \
 	done
 
 # In inputs, not seconds: Go's fuzzer can report the end of its own time as a failure.

@@ -87,6 +87,13 @@ func (s *source) stand(away token.Set) {
 	s.mu.Unlock()
 }
 
+// requests is how often the source was asked for changes.
+func (s *source) requests() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.asked
+}
+
 func (s *source) Changes(ctx context.Context, q *coordinator.ChangesRequest) (*coordinator.ChangesPage, error) {
 	if s.slow > 0 {
 		time.Sleep(s.slow)

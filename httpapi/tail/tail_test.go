@@ -153,6 +153,7 @@ func TestLag(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		s.write("harbour/tugs", "", 0)
 		time.Sleep(1500 * time.Millisecond)
+		synctest.Wait() // orders the listener's writes before this read
 		if len(l.events) != 1 {
 			t.Errorf("%d events after 1.5 s", len(l.events))
 		}
@@ -161,9 +162,9 @@ func TestLag(t *testing.T) {
 		}
 		work.Wait()
 		time.Sleep(linger + time.Second)
-		asked := s.asked
+		asked := s.requests()
 		time.Sleep(time.Minute)
-		if s.asked != asked {
+		if s.requests() != asked {
 			t.Error("nobody follows anything, and the cluster is asked")
 		}
 		n.Stop()
@@ -288,9 +289,9 @@ func TestReadersOutliveAWrongClock(t *testing.T) {
 			t.Errorf("%d events, complete until %s", len(l.events), l.complete())
 		}
 		time.Sleep(linger + time.Second)
-		asked := s.asked
+		asked := s.requests()
 		time.Sleep(time.Minute)
-		if s.asked != asked {
+		if s.requests() != asked {
 			t.Error("nobody follows anything, and the cluster is asked")
 		}
 		n.Stop()
