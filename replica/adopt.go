@@ -76,7 +76,11 @@ func (r *Replica) removeWindows(ctx context.Context, v *schema.View) error {
 	for _, t := range v.Tables() {
 		if t.Floor < r.removed[t.ID] {
 			r.removed[t.ID] = t.Floor // the reopened windows may get rows, and be retired again
-			r.env.Logger.Info("retention: the cutoff has moved back", "table", t.FullName(), "to", t.Shape.WindowStart(t.Floor))
+			var cutoff any = "none"
+			if t.Floor > 0 {
+				cutoff = t.Shape.WindowStart(t.Floor)
+			}
+			r.env.Logger.Info("retention: the cutoff has moved back", "table", t.FullName(), "to", cutoff)
 		}
 		if t.Floor == r.removed[t.ID] {
 			continue
