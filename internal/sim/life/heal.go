@@ -30,7 +30,6 @@ func (w *world) heal() {
 	}
 	w.note("healing begins")
 	began := time.Now()
-	before := w.workDone()
 	wait := func(pending func() string) {
 		w.await(healPatience-time.Since(began), 5*time.Second, func() string {
 			w.tend()
@@ -40,6 +39,8 @@ func (w *world) heal() {
 			return pending()
 		})
 	}
+	wait(func() string { return pendingUnless(!w.filling && !w.outage(), "a fault has not ended") })
+	before := w.workDone()
 	wait(w.unfinishedChores)
 	for _, m := range w.members() {
 		if m.hidden && !w.failed() {
