@@ -112,6 +112,11 @@ sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n 
 	   else tail -n 40 bin/sim-long/{}.log; echo "seed {} failed: bin/sim-long/{}.log"; exit 1; fi' \
 	  && echo "no seed failed"
 
+.PHONY: soak
+soak: ## simulate lives of clusters with new seeds, FOR=10m long and JOBS=n at a time; bin/soak keeps the history of each that fails
+	$(GO) test -c -vet=off -o bin/life.test ./internal/sim/life
+	bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
+
 .PHONY: planted
 planted: ## plant bugs into the nodes, one at a time: the simulator must find each (PART=1/3: every third)
 	PART=$(or $(PART),1/1) bash scripts/planted.sh

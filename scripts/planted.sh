@@ -51,7 +51,7 @@ plant() {
   echo "== $name"
   if [[ -n $scenario ]]; then
     # In GOFLAGS, the overlay also reaches the binary that internal/e2e builds.
-    if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 >"$work/out" 2>&1; then
+    if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 -timeout 30m >"$work/out" 2>&1; then
       echo "planted: $scenario does not find '$name'" >&2
       exit 1
     fi
