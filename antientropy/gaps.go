@@ -97,15 +97,18 @@ func (a *AntiEntropy) horizonOf(ctx context.Context, peer ring.NodeID, about mes
 	return answer.Horizon, err
 }
 
-// lacks returns those of some keys of a part that a peer has not as they are here. One that
-// cannot read them all, or is not there, says nothing.
+// lacks returns those of some keys of a part that a peer has not as they are here. A peer that is
+// damaged there may have had any of them, so none is returned. Any other failure is an error: if the
+// check ended without the peer's word, deleted rows would stay for good.
 func (a *AntiEntropy) lacks(ctx context.Context, peer ring.NodeID, about message.Subject, p message.Part, keys [][]byte) ([][]byte, error) {
 	var missing [][]byte
 	for len(keys) > 0 {
 		c, err := a.differ(ctx, peer, about, p)
+		if reason := reasonOf(err); reason == reasonPartly || reason == reasonCorrupt {
+			return nil, nil
+		}
 		if err != nil {
-			a.env.Logger.Debug("anti-entropy: cannot fetch tombstones from a replica", "node", peer, "error", err)
-			return nil, ctx.Err()
+			return nil, err
 		}
 		missing = append(missing, c.names...)
 		if p.After = c.through; c.through == nil || bytes.Equal(c.through, p.Through) {

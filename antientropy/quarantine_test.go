@@ -179,6 +179,16 @@ func TestDoubtedRowsOfOthers(t *testing.T) {
 		l, _ := record.LeafOf(kit.Rows.Key("p1", 1))
 		g := storage.Gap{Stage: storage.Doubted, Leaf: l, Ranges: []token.RangeID{id}}
 		g.Lower, g.Upper = l.Bounds()
+		c.intercept = func(_, to int, _ string, _ []byte) error {
+			if to == c.nodes[2].number {
+				return errors.New("not now")
+			}
+			return nil
+		}
+		if _, _, err := n.ae.check(t.Context(), n.view, kit.Node(2), []ring.NodeID{kit.Node(3)}, g, nil); err == nil || len(n.visible(t, id)) != 40 {
+			t.Errorf("the check has ended, or has purged rows, without the third replica's response: %v", err)
+		}
+		c.intercept = nil
 		n.checkAll(t, kit.Node(2), []ring.NodeID{kit.Node(3)}, g)
 		if got := len(n.visible(t, id)); got != 20 {
 			t.Errorf("%d rows are left of the 20 that another replica has", got)
