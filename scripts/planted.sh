@@ -28,6 +28,21 @@ require_pass() {
   passed[$*]=yes
 }
 
+# find_in_lives NAME: a random life must report a violation with the overlay, and its seed none without.
+find_in_lives() {
+  go test -vet=off -overlay "$work/overlay.json" ./internal/sim/life -run '^TestRandomLives$' -count=1 -timeout 40m \
+    -args -lives 60 -history "$work/history" >"$work/out" 2>&1 || true
+  if ! grep -m 1 -a 'violation: ' "$work/out" | cut -c1-200; then
+    tail -n 40 "$work/out" >&2
+    echo "planted: no life has found '$1'" >&2
+    exit 1
+  fi
+  local seed
+  seed=$(sed -nE 's/^ *life_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out" | tail -n 1)
+  echo "seed $seed"
+  require_pass "$1" ./internal/sim/life -run '^TestSeed$' -args -seed "$seed" -eras 2
+}
+
 # plant NAME FILE PROMISES SED [CODE]: the bug in FILE must break one of PROMISES
 # (with | between them). CODE is appended to the file. With layout=-planted-layout
 # nodes join and leave meanwhile, and keep no hints.
@@ -35,6 +50,10 @@ layout=
 # scenario, if set, is the test that must find the bug, in place of random runs.
 scenario=
 package=./internal/sim
+# With life=yes, random seeds of the life simulation must find the bug. beside, if set, is a second
+# file and its change.
+life=
+beside=()
 plant() {
   local name=$1 file=$2 promises=$3 change=$4 code=${5:-}
   [[ $name == *"$only"* ]] || return 0
@@ -44,11 +63,24 @@ plant() {
     echo "planted: '$name' does not apply to $file any more" >&2
     exit 1
   fi
+  local second=
+  if ((${#beside[@]} > 0)); then
+    sed -e "${beside[1]}" "${beside[0]}" >"$work/beside.go"
+    if cmp -s "${beside[0]}" "$work/beside.go"; then
+      echo "planted: '$name' does not apply to ${beside[0]} any more" >&2
+      exit 1
+    fi
+    second=", \"$PWD/${beside[0]}\": \"$work/beside.go\""
+  fi
   [[ $PART != none ]] || return 0
   ((count % ${PART#*/} == ${PART%/*} % ${PART#*/})) || return 0
   printf '%s\n' "$code" >>"$work/bug.go"
-  printf '{"Replace": {"%s": "%s"}}\n' "$PWD/$file" "$work/bug.go" >"$work/overlay.json"
+  printf '{"Replace": {"%s": "%s"%s}}\n' "$PWD/$file" "$work/bug.go" "$second" >"$work/overlay.json"
   echo "== $name"
+  if [[ -n $life ]]; then
+    find_in_lives "$name"
+    return
+  fi
   if [[ -n $scenario ]]; then
     # In GOFLAGS, the overlay also reaches the binary that internal/e2e builds.
     if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 -timeout 30m >"$work/out" 2>&1; then
@@ -707,3 +739,22 @@ plant 'ring: shares follow the first keyspace only' ring/owners.go '' \
 package=./internal/runs scenario=TestSeekBetweenPacksReadsOneBlock
 plant 'runs: the index has shortened keys' internal/runs/table.go '' \
   '/options.Comparer = withExactIndex/d'
+
+# Faults of release 0.3. No scenario is written for them.
+life=yes
+plant 'life: a line past retention panics' httpapi/ingest/bulk.go '' \
+  's|return err // l.row stays noRow.*|l.row = row; return err|'
+
+plant 'life: a damaged block condemns all rows around it' replica/gaps.go '' \
+  's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
+
+beside=(replica/narrow.go 's/if !d.Filtered() ||/if true ||/')
+plant 'life: damaged replicas wait for each other' antientropy/loss.go '' \
+  's/return allDamaged$/return undecided/'
+beside=()
+
+plant 'life: a full node keeps a deleted stream' antientropy/hash.go '' \
+  's/h.full = a.env.Engine.DiskShortfall() > 0/h.full = false/'
+
+plant 'life: a lifted retention period keeps its cutoff' internal/reopen/attempt.go '' \
+  's/case len(due) > 0:/case false:/'
