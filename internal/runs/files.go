@@ -193,6 +193,7 @@ func walkFile(file *sstable.Reader, span PhysicalSpan, back bool, yield func(ent
 	}
 	defer it.Close() // it repeats the error
 	step := it.Next
+	//lint:ignore SA4006 the value only gives kv its type
 	kv := nilResult(step)
 	if back {
 		kv, step = it.SeekLT(span.Upper, 0), it.Prev
