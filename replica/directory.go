@@ -116,7 +116,11 @@ func (r *Replica) loadNames() error {
 			return nil
 		}
 	}
-	return r.completeNames(r.ctx)
+	err = r.completeNames(r.ctx)
+	if errors.As(err, new(*storage.DiskFullError)) {
+		return nil // the node must start; the directory is completed in the background once there is room
+	}
+	return err
 }
 
 func (r *Replica) completeNames(ctx context.Context) error {

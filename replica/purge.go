@@ -71,7 +71,13 @@ func (r *Replica) loadFence() error {
 	}
 	r.fence.Store(int64(to))
 	r.metrics.fence.Set(float64(to.Seconds()))
-	return r.setFence(r.ctx, to)
+	// Nothing has been applied yet, so no batch needs a sync. A full disk would refuse one.
+	for i := range r.committers {
+		if err := r.engine.Between(r.ctx, i, func() error { r.committers[i].fence = to; return nil }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // late refuses a part that was born at or below the fence. Other parts of its group
