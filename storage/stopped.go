@@ -45,9 +45,12 @@ type Stopped struct {
 	Format uint64
 	// LostRows and LostHints say that a log is damaged: the store lacks all that was written after that.
 	LostRows, LostHints bool
-	// Salvaged names the damaged table files of which Rescue shows only the readable blocks.
-	Salvaged []string
+
+	salvaged *[]string // behind a pointer, because a released type must stay comparable
 }
+
+// Salvaged names the damaged table files of which Rescue shows only the readable blocks.
+func (s *Stopped) Salvaged() []string { return *s.salvaged }
 
 // Meta returns the meta store.
 func (s *Stopped) Meta() *Meta { return s.engine.Meta() }
@@ -79,7 +82,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	w.closers = append(w.closers, unlock)
 
 	e := w.newEngine(dir)
-	s := &Stopped{RowReader: RowReader{e}}
+	s := &Stopped{RowReader: RowReader{e}, salvaged: new([]string)}
 	// The meta store is never salvaged: nothing can be read without the right catalog.
 	if e.meta, err = w.openStore(s, metaDir, nil, false); err != nil {
 		return nil, err
@@ -103,7 +106,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {
 		return nil, err
 	}
-	intact := len(s.Salvaged) == 0 // else the store's own keys may be among the lost ones
+	intact := len(s.Salvaged()) == 0 // else the store's own keys may be among the lost ones
 	if !s.LostRows && intact {
 		if s.LostRows, err = e.lacksSyncedBatch(); err != nil {
 			return nil, err
@@ -156,7 +159,7 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 			return nil, err
 		}
 		for _, file := range damaged {
-			s.Salvaged = append(s.Salvaged, filepath.Join(name, file))
+			*s.salvaged = append(*s.salvaged, filepath.Join(name, file))
 		}
 	}
 	options.ReadOnly = true

@@ -160,7 +160,7 @@ func (s *Source) add(d *directory) error {
 				other.path, d.path, d.node, formatTime(other.lastRun), formatTime(d.lastRun))
 		}
 	}
-	if files := d.store.Salvaged; len(files) > 0 {
+	if files := d.store.Salvaged(); len(files) > 0 {
 		s.warnOfRescue("%s has damaged files, of which only the readable blocks were used: %s", d.path, listSome(files))
 	}
 	if d.store.LostRows && s.opts.Rescue {
