@@ -80,8 +80,8 @@ compat: ## hold this tree against each release in scripts/compat/releases: Go AP
 # The simulator is missing because it runs on one thread, and internal/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/admission \
-  ./internal/backup ./internal/backupread ./internal/conformance ./internal/console ./internal/datadir ./internal/livebackup \
-  ./internal/objstore ./internal/panics ./internal/reopen ./internal/restore ./internal/runs/... ./internal/sampling ./internal/sim/disk ./internal/sim/network \
+  ./internal/backup ./internal/backup/source ./internal/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
+  ./internal/backup/objstore ./internal/panics ./internal/reopen ./internal/backup/restore ./internal/runs/... ./internal/sampling ./internal/sim/disk ./internal/sim/network \
   ./internal/stalecheck ./internal/tablemetrics ./internal/workers ./login ./membership ./node ./rebalance/... ./replica/... \
   ./scrub ./storage ./survey ./transport
 

@@ -17,7 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/backupwire"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/loginstatus"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
@@ -42,7 +42,7 @@ var (
 
 // bodyLimits has the routes whose requests may be larger than bodyMax.
 var bodyLimits = map[string]int64{
-	"POST " + backupwire.SegmentsPath: backupwire.MaxRequestBytes,
+	"POST " + protocol.SegmentsPath: protocol.MaxRequestBytes,
 }
 
 // serve makes a route's handler, which lets in its audience and audits what they change.

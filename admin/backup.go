@@ -9,22 +9,22 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/backupread"
-	"github.com/dunlindb/dunlin/internal/backupwire"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/backup/source"
 )
 
 // BackupSource is the part of a node that "dunlin backup create" reads.
 type BackupSource interface {
-	Catalog(context.Context, backupwire.CatalogRequest) (*backupwire.Catalog, error)
+	Catalog(context.Context, protocol.CatalogRequest) (*protocol.Catalog, error)
 	// Read calls send with the segment, unless it returns an error.
-	Read(ctx context.Context, q *backupwire.Request, send func(*backupwire.Response)) error
+	Read(ctx context.Context, q *protocol.Request, send func(*protocol.Response)) error
 }
 
 // segmentWriteTimeout keeps a client that has stalled from holding a read's permit.
 const segmentWriteTimeout = time.Minute
 
 func (s *Server) backupCatalog(w http.ResponseWriter, r *http.Request) {
-	var q backupwire.CatalogRequest
+	var q protocol.CatalogRequest
 	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
 		return
 	}
@@ -40,12 +40,12 @@ func (s *Server) backupCatalog(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) backupSegment(w http.ResponseWriter, r *http.Request) {
-	var q backupwire.Request
+	var q protocol.Request
 	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
 		return
 	}
 	var table string
-	err := s.env.BackupSource.Read(r.Context(), &q, func(response *backupwire.Response) {
+	err := s.env.BackupSource.Read(r.Context(), &q, func(response *protocol.Response) {
 		table = response.Table
 		writeSegment(w, response)
 	})
@@ -65,7 +65,7 @@ func (s *Server) hasBackupSource(w http.ResponseWriter) bool {
 	return s.env.BackupSource != nil
 }
 
-func writeSegment(w http.ResponseWriter, response *backupwire.Response) {
+func writeSegment(w http.ResponseWriter, response *protocol.Response) {
 	pieces := response.Encode()
 	length := 0
 	for _, piece := range pieces {
@@ -83,7 +83,7 @@ func writeSegment(w http.ResponseWriter, response *backupwire.Response) {
 }
 
 func refuseSegment(w http.ResponseWriter, err error) {
-	if invalid, ok := errors.AsType[*backupread.RequestError](err); ok {
+	if invalid, ok := errors.AsType[*source.RequestError](err); ok {
 		fail(w, http.StatusBadRequest, err.Error(), invalid.Field)
 		return
 	}
@@ -92,11 +92,11 @@ func refuseSegment(w http.ResponseWriter, err error) {
 		fail(w, http.StatusBadRequest, err.Error(), "level")
 	case errors.Is(err, quorum.ErrRowTooLarge):
 		fail(w, http.StatusBadRequest, err.Error(), "")
-	case errors.Is(err, backupwire.ErrTableGone):
+	case errors.Is(err, protocol.ErrTableGone):
 		fail(w, http.StatusGone, err.Error(), "table_id")
-	case errors.Is(err, backupread.ErrOtherCluster):
+	case errors.Is(err, source.ErrOtherCluster):
 		fail(w, http.StatusConflict, err.Error(), "cluster_id")
-	case errors.Is(err, backupread.ErrBusy):
+	case errors.Is(err, source.ErrBusy):
 		fail(w, http.StatusTooManyRequests, err.Error(), "")
 	default:
 		fail(w, http.StatusServiceUnavailable, err.Error(), "")

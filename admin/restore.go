@@ -14,7 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/restorewrite"
+	"github.com/dunlindb/dunlin/internal/backup/target"
 )
 
 // restoreTimeout limits a step of a restore. Looking for a row among tombstones can take long.
@@ -28,23 +28,23 @@ func (s *Server) restoreRoutes() []route {
 		return route{"POST " + path, administrators, s.restoring(handle)}
 	}
 	return []route{
-		step(restorewrite.PlanPath, s.planRestore),
-		step(restorewrite.BeginPath, s.beginRestore),
-		step(restorewrite.RowsPath, s.restoreRows),
-		step(restorewrite.ProbePath, s.probeRestore),
-		step(restorewrite.ChecksumPath, s.checksumRestore),
-		step(restorewrite.FinishPath, s.finishRestore),
-		step(restorewrite.AbortPath, s.abortRestore),
+		step(target.PlanPath, s.planRestore),
+		step(target.BeginPath, s.beginRestore),
+		step(target.RowsPath, s.restoreRows),
+		step(target.ProbePath, s.probeRestore),
+		step(target.ChecksumPath, s.checksumRestore),
+		step(target.FinishPath, s.finishRestore),
+		step(target.AbortPath, s.abortRestore),
 	}
 }
 
 // restoreBodyLimit is the limit of the body of a route of restores; 0 for other routes.
 func restoreBodyLimit(pattern string) int64 {
 	switch strings.TrimPrefix(pattern, "POST ") {
-	case restorewrite.RowsPath:
-		return restorewrite.MaxBatchBytes
-	case restorewrite.PlanPath, restorewrite.BeginPath, restorewrite.ProbePath, restorewrite.ChecksumPath, restorewrite.FinishPath:
-		return restorewrite.MaxRequestBytes
+	case target.RowsPath:
+		return target.MaxBatchBytes
+	case target.PlanPath, target.BeginPath, target.ProbePath, target.ChecksumPath, target.FinishPath:
+		return target.MaxRequestBytes
 	}
 	return 0
 }
@@ -68,8 +68,8 @@ func (s *Server) receiveLarge(w http.ResponseWriter, r *http.Request, limit int6
 	}
 	if memory := s.env.RestoreMemory; memory != nil {
 		need := 3 * r.ContentLength // itself, decoded, and as a write
-		if r.URL.Path == restorewrite.ChecksumPath {
-			need += 3 * restorewrite.PageBytes
+		if r.URL.Path == target.ChecksumPath {
+			need += 3 * target.PageBytes
 		}
 		if err := memory.Take(r.Context(), holder, need); err != nil {
 			fail(w, http.StatusTooManyRequests, err.Error(), "")
@@ -111,7 +111,7 @@ func (s *Server) restoring(handle http.HandlerFunc) http.HandlerFunc {
 }
 
 func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.Request
+	var q target.Request
 	if readBody(w, r, &q) {
 		plan, err := s.env.Restores.Plan(r.Context(), &q)
 		respondRestore(w, plan, audit(w, "restore plan", q.String(), err))
@@ -119,7 +119,7 @@ func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) beginRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.Request
+	var q target.Request
 	if readBody(w, r, &q) {
 		plan, err := s.env.Restores.Begin(r.Context(), &q)
 		respondRestore(w, plan, audit(w, "restore begin", q.String(), err))
@@ -127,7 +127,7 @@ func (s *Server) beginRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) finishRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.Request
+	var q target.Request
 	if readBody(w, r, &q) {
 		result, err := s.env.Restores.Finish(r.Context(), &q)
 		respondRestore(w, result, audit(w, "restore finish", q.String(), err))
@@ -135,7 +135,7 @@ func (s *Server) finishRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) abortRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.AbortRequest
+	var q target.AbortRequest
 	if readBody(w, r, &q) {
 		respondRestore(w, struct{}{}, audit(w, "restore abort", asJSON(q), s.env.Restores.Abort(r.Context(), &q)))
 	}
@@ -154,7 +154,7 @@ func (s *Server) restoreRows(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) probeRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.ProbeRequest
+	var q target.ProbeRequest
 	if readBody(w, r, &q) {
 		sum, err := s.env.Restores.Probe(r.Context(), &q)
 		respondRestore(w, sum, s.auditOften(w, "restore read", q.Table, err))
@@ -162,7 +162,7 @@ func (s *Server) probeRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) checksumRestore(w http.ResponseWriter, r *http.Request) {
-	var q restorewrite.ChecksumRequest
+	var q target.ChecksumRequest
 	if readBody(w, r, &q) {
 		sum, err := s.env.Restores.Checksum(r.Context(), &q)
 		respondRestore(w, sum, s.auditOften(w, "restore read", q.Table, err))
@@ -187,7 +187,7 @@ func respondRestore(w http.ResponseWriter, response any, err error) {
 	switch {
 	case err == nil:
 		answer(w, response)
-	case restorewrite.Refused(err), errors.Is(err, quorum.ErrRowTooLarge):
+	case target.Refused(err), errors.Is(err, quorum.ErrRowTooLarge):
 		fail(w, http.StatusBadRequest, err.Error(), "")
 	default:
 		fail(w, http.StatusServiceUnavailable, err.Error(), "")

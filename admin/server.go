@@ -18,8 +18,8 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/internal/units"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
@@ -78,7 +78,7 @@ type Env struct {
 	// BackupSource serves the reads of backups. If it is nil, they are refused.
 	BackupSource BackupSource
 	// Restores takes the steps of restores. If it is nil, they are refused.
-	Restores *restorewrite.Service
+	Restores *target.Service
 	// RestoreMemory limits the bytes that those requests hold; nil: nothing does.
 	RestoreMemory *bounds.Bound
 	// Examiner asks all members for their reports. If it is nil, there is no diagnosis.

@@ -5,27 +5,27 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/catalog"
-	"github.com/dunlindb/dunlin/internal/backupread"
-	"github.com/dunlindb/dunlin/internal/backupwire"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/backup/source"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // backupSource is what a backup reads of this node: an admin.BackupSource.
 type backupSource struct {
-	*backupread.Reader
+	*source.Reader
 	node *Node
 }
 
 func (n *Node) newBackupSource() *backupSource {
-	env := backupread.Env{
+	env := source.Env{
 		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault,
 	}
-	return &backupSource{Reader: backupread.New(env, n.cfg.Storage.MemoryBudget), node: n}
+	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), node: n}
 }
 
 // Catalog returns the schema and the users, with every change that was acknowledged before the call.
-func (b *backupSource) Catalog(ctx context.Context, q backupwire.CatalogRequest) (*backupwire.Catalog, error) {
+func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (*protocol.Catalog, error) {
 	n := b.node
 	now := n.wall.Now()
 	if n.View() == nil {
@@ -38,7 +38,7 @@ func (b *backupSource) Catalog(ctx context.Context, q backupwire.CatalogRequest)
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
 	}
 	view := n.View()
-	c := &backupwire.Catalog{
+	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now,
 		Keyspaces: view.Keyspaces(), Users: n.catalog.Document().Users,
 	}

@@ -21,11 +21,11 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/backupread"
-	"github.com/dunlindb/dunlin/internal/backupwire"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/backup/source"
+	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/restorewrite"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -140,14 +140,14 @@ func testPanicsOfStatements(t *testing.T, n *Node) {
 func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	n := restore.node
 	faulty := &faultyCoordinator{Coordinator: n.coordinator}
-	source := backupread.Env{View: n.View, Refresh: n.catalog.Refresh, Scan: faulty.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault}
+	reads := source.Env{View: n.View, Refresh: n.catalog.Refresh, Scan: faulty.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault}
 	memory := n.newRestoreMemory()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(bounds.Collector("restore", memory))
 	service := *restore.service
 	server, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: "key", Gatherer: registry, Panics: n.panics, Restores: &service, RestoreMemory: memory,
-		BackupSource: &backupSource{Reader: backupread.New(source, 1<<20), node: n}, // with a single permit
+		BackupSource: &backupSource{Reader: source.New(reads, 1<<20), node: n}, // with a single permit
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -167,14 +167,14 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	}
 	expectRecovered(t, n, panics.Admin, 2)
 
-	read, _ := json.Marshal(backupwire.Request{Cluster: n.View().Cluster, Table: schema.EventsTable, Level: "one"})
+	read, _ := json.Marshal(protocol.Request{Cluster: n.View().Cluster, Table: schema.EventsTable, Level: "one"})
 	faulty.faults.Store(1)
-	expect(500, backupwire.SegmentsPath, read)
-	expect(200, backupwire.SegmentsPath, read)
+	expect(500, protocol.SegmentsPath, read)
+	expect(200, protocol.SegmentsPath, read)
 
 	plan, err := service.Begin(t.Context(), restore.request("backup", "restored", 3))
 	restore.must(err)
-	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=0", restorewrite.RowsPath, n.View().Cluster, plan.Tables[0].ID)
+	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=0", target.RowsPath, n.View().Cluster, plan.Tables[0].ID)
 	rows := batchOf(testRecord("p", time.Now(), 3))
 	service.Coordinator = nil
 	expect(500, path, rows)

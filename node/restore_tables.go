@@ -5,20 +5,20 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/internal/restorewrite"
+	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/schema"
 )
 
 // restoreWait is how long a step of a restore waits for memory, before its client is told to retry.
 const restoreWait = 30 * time.Second
 
-func (n *Node) newRestores() *restorewrite.Service {
+func (n *Node) newRestores() *target.Service {
 	undo := func(ctx context.Context) schema.Undo {
 		undo := n.undo(ctx)
 		undo.Now = medianTime(n.wall.Now(), n.offsets()) // expiry and retention need it even without a window
 		return undo
 	}
-	return &restorewrite.Service{Catalog: n.catalog, Coordinator: n.coordinator, Undo: undo, Now: n.wall.Now}
+	return &target.Service{Catalog: n.catalog, Coordinator: n.coordinator, Undo: undo, Now: n.wall.Now}
 }
 
 // newRestoreMemory limits what the requests of all restores hold, to a part of the memory budget.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/restorewrite"
-	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -22,7 +22,7 @@ import (
 type restoreTest struct {
 	*testing.T
 	node    *Node
-	service *restorewrite.Service
+	service *target.Service
 }
 
 func newRestoreTest(t *testing.T) *restoreTest {
@@ -38,13 +38,13 @@ func (t *restoreTest) must(err error) {
 }
 
 // request is for a table whose column v has an id.
-func (t *restoreTest) request(backup, name string, v uint16) *restorewrite.Request {
+func (t *restoreTest) request(backup, name string, v uint16) *target.Request {
 	table := schema.Table{Keyspace: schema.BuiltinKeyspace, Name: name, NextColumn: v + 1, Window: schema.Seconds(time.Hour), Columns: []schema.Column{
 		{ID: 1, Name: "p", Type: types.Text, Role: schema.Partition},
 		{ID: 2, Name: "at", Type: types.Timestamp, Role: schema.Clustering},
 		{ID: v, Name: "v", Type: types.Text, Role: schema.Regular},
 	}}
-	return &restorewrite.Request{Backup: backup, Tables: []restorewrite.Table{{Source: table.FullName(), Definition: table}}}
+	return &target.Request{Backup: backup, Tables: []target.Table{{Source: table.FullName(), Definition: table}}}
 }
 
 func testRecord(p string, at time.Time, v uint16) *rowchunk.Record {
@@ -63,13 +63,13 @@ func batchOf(records ...*rowchunk.Record) []byte {
 }
 
 // fill takes all steps before Finish.
-func (t *restoreTest) fill(req *restorewrite.Request, records ...*rowchunk.Record) (id uint32) {
+func (t *restoreTest) fill(req *target.Request, records ...*rowchunk.Record) (id uint32) {
 	t.Helper()
 	plan, err := t.service.Begin(t.Context(), req)
 	t.must(err)
 	id = plan.Tables[0].ID
 	t.must(t.service.Write(t.Context(), id, 0, batchOf(records...)))
-	sum, err := t.service.Checksum(t.Context(), &restorewrite.ChecksumRequest{Table: id, First: token.Min, Last: token.Max})
+	sum, err := t.service.Checksum(t.Context(), &target.ChecksumRequest{Table: id, First: token.Min, Last: token.Max})
 	t.must(err)
 	req.Tables[0].Verified = id
 	req.Tables[0].OldestWindow = sum.OldestWindow
@@ -137,7 +137,7 @@ func TestRestoreFinishesAfterACrash(test *testing.T) {
 	})
 	t.must(err)
 
-	for _, want := range []restorewrite.State{restorewrite.Named, restorewrite.Restored} {
+	for _, want := range []target.State{target.Named, target.Restored} {
 		plan, err := t.service.Begin(t.Context(), req)
 		t.must(err)
 		_, err = t.service.Finish(t.Context(), req)
@@ -172,7 +172,7 @@ func TestRestoreLosesNoConcurrentWrite(test *testing.T) {
 		})
 		_, err := t.service.Finish(t.Context(), req)
 		writer.Wait()
-		if !restorewrite.Refused(err) {
+		if !target.Refused(err) {
 			t.must(err)
 			acknowledged = append(acknowledged, "restored")
 		}
@@ -210,7 +210,7 @@ func TestRestoreKeepsItsPromiseOfUndo(test *testing.T) {
 	req.RequireUndo = true
 	t.fill(req, testRecord("restored", time.Now(), 3))
 	t.service.Undo = func(context.Context) schema.Undo { return schema.Undo{Now: time.Now()} }
-	if _, err := t.service.Finish(t.Context(), req); !restorewrite.Refused(err) || !slices.Equal(t.values("t"), []string{"mine"}) {
+	if _, err := t.service.Finish(t.Context(), req); !target.Refused(err) || !slices.Equal(t.values("t"), []string{"mine"}) {
 		t.Errorf("without an undo window: %v, and the rows %q", err, t.values("t"))
 	}
 }
@@ -226,7 +226,7 @@ func TestRestoreRefusesBadRequests(test *testing.T) {
 	}
 	refused := func(words string, err error) {
 		t.Helper()
-		if !restorewrite.Refused(err) || !strings.Contains(err.Error(), words) {
+		if !target.Refused(err) || !strings.Contains(err.Error(), words) {
 			t.Errorf("want a refusal with %q: %v", words, err)
 		}
 	}
@@ -249,7 +249,7 @@ func TestRestoreRefusesBadRequests(test *testing.T) {
 	_, err = t.service.Plan(t.Context(), req)
 	refused("unknown type", err)
 
-	t.must(t.service.Abort(t.Context(), &restorewrite.AbortRequest{Tables: []uint32{id, schema.KVTable}, Keyspaces: []string{schema.BuiltinKeyspace}}))
+	t.must(t.service.Abort(t.Context(), &target.AbortRequest{Tables: []uint32{id, schema.KVTable}, Keyspaces: []string{schema.BuiltinKeyspace}}))
 	refused("has been dropped", t.service.Write(t.Context(), id, 0, good))
 	if tables := t.node.View().Tables(); len(tables) != 2 {
 		t.Errorf("%d tables are left", len(tables))

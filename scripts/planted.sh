@@ -407,39 +407,39 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
   's/if baseOf(all, o) != base {/if false {/'
 
-package=./internal/rowchunk scenario=TestRowsSurviveAChunk
-plant 'rowchunk: restored cells never expire' internal/rowchunk/convert.go '' \
+package=./internal/backup/rowchunk scenario=TestRowsSurviveAChunk
+plant 'rowchunk: restored cells never expire' internal/backup/rowchunk/convert.go '' \
   's/ TTL: from.TTL, Expiry: from.Expiry, Value: from.Value}/ Value: from.Value}/'
 
 scenario=TestExpiredAndDroppedCellsAreLeftOut
-plant 'rowchunk: expired cells are restored' internal/rowchunk/convert.go '' \
+plant 'rowchunk: expired cells are restored' internal/backup/rowchunk/convert.go '' \
   's/if from.Expired(now) || /if /'
 
 scenario=TestCountersAreStoredAsSums
-plant 'rowchunk: a counter keeps only its last shard' internal/rowchunk/counter.go '' \
+plant 'rowchunk: a counter keeps only its last shard' internal/backup/rowchunk/counter.go '' \
   's/sum = sum.Plus(shard.Decode(shards\[i\].Value))/sum = shard.Decode(shards[i].Value)/'
 
-package=./internal/export scenario=TestStaticColumns
-plant 'export: a slice skips the chunks that only touch it' internal/export/static.go '' \
+package=./internal/backup/export scenario=TestStaticColumns
+plant 'export: a slice skips the chunks that only touch it' internal/backup/export/static.go '' \
   's/max(s.first, o.first) <= min/max(s.first, o.first) < min/'
 
-plant 'export: a partition with only a static row is left out' internal/export/static.go '' \
+plant 'export: a partition with only a static row is left out' internal/backup/export/static.go '' \
   's/; !s.shown {/; false {/'
 
-package=./internal/restorewrite scenario=TestChecksumFindsChanges
-plant 'restore: the checksum ignores values' internal/restorewrite/checksum.go '' \
+package=./internal/backup/target scenario=TestChecksumFindsChanges
+plant 'restore: the checksum ignores values' internal/backup/target/checksum.go '' \
   '/h.addBytes(c.Value)/d'
 
 package=./internal/e2e scenario=TestRestoreOverwritesOnlyWithReplace
-plant 'restore: rows that are read back are not compared' internal/restore/table.go '' \
+plant 'restore: rows that are read back are not compared' internal/backup/restore/table.go '' \
   's/; found != expected {/; false {/'
 
-plant 'restore: static rows are written empty' internal/restorewrite/write.go '' \
+plant 'restore: static rows are written empty' internal/backup/target/write.go '' \
   's/record.Head{Static: row.Row}/record.Head{}/'
 
 scenario=TestRestoreOfADamagedBackupChangesNothing
-plant 'restore: a damaged backup leaves its tables behind' internal/restore/restore.go '' \
-  's/if t.State == restorewrite.Absent {/if false \&\& t.State == restorewrite.Absent {/'
+plant 'restore: a damaged backup leaves its tables behind' internal/backup/restore/restore.go '' \
+  's/if t.State == target.Absent {/if false \&\& t.State == target.Absent {/'
 
 package=./internal/sim
 scenario=TestUndropAfterTruncate
@@ -454,36 +454,36 @@ scenario=TestEraseCoversTruncatedEvents
 plant 'undo: erasure leaves the truncated events' schema/view.go '' \
   's/copies = append(copies, t)/_ = t/'
 
-package=./internal/datadir
+package=./internal/backup/datadir
 scenario=TestValuesOfReleases
-plant 'data directories: counted hints are left out' internal/datadir/pending.go '' \
+plant 'data directories: counted hints are left out' internal/backup/datadir/pending.go '' \
   's/if t == nil || s.delivered(t, k, born) {/if t == nil || born > 0 {/'
 
-plant 'data directories: values of format 1 are not converted' internal/datadir/scan.go '' \
+plant 'data directories: values of format 1 are not converted' internal/backup/datadir/scan.go '' \
   's/^\tif m.convert {/\tif m.convert \&\& m.now < 0 {/'
 
 scenario=TestHintsOlderThanTheHorizonWereDelivered
-plant 'data directories: a delivered hint is merged again' internal/datadir/pending.go '' \
+plant 'data directories: a delivered hint is merged again' internal/backup/datadir/pending.go '' \
   's/if t == nil || s.delivered(t, k, born) {/if t == nil {/'
 
 scenario=TestScanMatchesModel
-plant 'data directories: ranges that were given away are read' internal/datadir/scan.go '' \
+plant 'data directories: ranges that were given away are read' internal/backup/datadir/scan.go '' \
   's/readable\[i\].And(within)/within/'
 
 scenario=TestDirectoryOlderThanTheHorizon
-plant 'data directories: an old directory is merged' internal/datadir/coverage.go '' \
+plant 'data directories: an old directory is merged' internal/backup/datadir/coverage.go '' \
   's/d.fence.Seconds() >= horizon {/d.fence.Seconds() >= 0 {/'
 
 scenario=TestBackupThroughAStaleReplica package=./internal/sim
-plant 'backups: one replica says that a segment is unchanged' internal/backupread/reader.go '' \
+plant 'backups: one replica says that a segment is unchanged' internal/backup/source/reader.go '' \
   's/^\tw.next.Options.Level = level/&\n\tif len(q.Previous) > 0 {\n\t\tw.next.Options.Level = quorum.One\n\t}/'
 
 scenario=TestBackupSeesChangesToOldRows
-plant 'backups: checksums are not compared' internal/segment/builder.go '' \
+plant 'backups: checksums are not compared' internal/backup/segment/builder.go '' \
   's/if p.Count > 0 \&\& bytes.Equal(p.Sum, previous\[i\].Sum) {/if p.Sum = previous[i].Sum; p.Count > 0 {/'
 
 scenario=TestBackupOfTwoDatacenters
-plant 'backups: a plain quorum of two datacenters' internal/livebackup/create.go '' \
+plant 'backups: a plain quorum of two datacenters' internal/backup/create/create.go '' \
   's/DefaultLevel = "each_quorum"/DefaultLevel = "quorum"/'
 
 scenario=TestShardsChangeNoDecision package=./bounds

@@ -15,7 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/livebackup"
+	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/units"
 )
 
@@ -34,7 +34,7 @@ type backupCreate struct {
 	location locationFlag
 	form     outputFlag
 	from     dataDirsFlag
-	options  livebackup.Options
+	options  create.Options
 	every    time.Duration
 }
 
@@ -74,7 +74,7 @@ node, of all nodes if you can: they must hold a quorum of every range, or one re
 	flags.BoolVar(&c.options.Full, "full", false, "store all rows again, and reuse nothing of finished backups")
 	flags.Var((*units.Rate)(&c.options.Rate), "rate", "read at most this `SIZE` of rows a second, before compression, such as 100MB")
 	flags.DurationVar(&c.every, "every", 0, "keep running, and start a backup at this `INTERVAL`, such as 24h")
-	flags.StringVar(&c.options.Level, "level", livebackup.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
+	flags.StringVar(&c.options.Level, "level", create.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
 	c.from.add(cmd)
 	c.location.add(cmd)
 	c.port.add(cmd)
@@ -104,7 +104,7 @@ func (c *backupCreate) check(cmd *cobra.Command) error {
 }
 
 func (c *backupCreate) keepsPromise() bool {
-	return c.options.Level == livebackup.DefaultLevel || c.options.Level == quorum.All.String()
+	return c.options.Level == create.DefaultLevel || c.options.Level == quorum.All.String()
 }
 
 func (c *backupCreate) run(cmd *cobra.Command, location string) error {
@@ -155,7 +155,7 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 		return &usageError{err}
 	}
 	cfg.AllowStale = !c.keepsPromise()
-	cluster, err := livebackup.Connect(cmd.Context(), cfg)
+	cluster, err := create.Connect(cmd.Context(), cfg)
 	if err != nil {
 		return fmt.Errorf("backup create: %w", err)
 	}
@@ -172,7 +172,7 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 
 // report records a backup in the cluster. One that was read below a quorum is left out, since it
 // would silence the alert on old backups.
-func (c *backupCreate) report(ctx context.Context, cluster *livebackup.Cluster, repo *backup.Repository, result *livebackup.Result) error {
+func (c *backupCreate) report(ctx context.Context, cluster *create.Cluster, repo *backup.Repository, result *create.Result) error {
 	if !c.keepsPromise() && c.options.Level != quorum.Quorum.String() && c.options.Level != quorum.LocalQuorum.String() {
 		return nil
 	}
@@ -193,24 +193,24 @@ func absoluteLocation(location string) string {
 }
 
 // create makes a backup of a source, and shows its progress.
-func (c *backupCreate) create(cmd *cobra.Command, source livebackup.Source, repo *backup.Repository) (*livebackup.Result, error) {
+func (c *backupCreate) create(cmd *cobra.Command, source create.Source, repo *backup.Repository) (*create.Result, error) {
 	display := showProgress(cmd)
 	defer display.stop()
 	options := c.options
 	options.Progress = display.report
-	result, err := livebackup.Create(cmd.Context(), source, repo, options)
+	result, err := create.Create(cmd.Context(), source, repo, options)
 	switch {
 	case err == nil:
 		return result, nil
 	case cmd.Context().Err() != nil:
 		return nil, errors.New("backup create: interrupted: run the same command again to resume")
-	case errors.As(err, new(*livebackup.ReadError)) && len(c.from.dirs) == 0:
+	case errors.As(err, new(*create.ReadError)) && len(c.from.dirs) == 0:
 		return nil, fmt.Errorf("backup create: %w\nEarlier backups are intact. Check the cluster with \"dunlin doctor\", then run the same command again to resume", err)
 	}
 	return nil, fmt.Errorf("backup create: %w", err)
 }
 
-func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result *livebackup.Result) error {
+func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result *create.Result) error {
 	summary := result.Summary()
 	for _, warning := range summary.Warnings {
 		fmt.Fprintln(cmd.ErrOrStderr(), "Warning:", warning)
@@ -230,16 +230,16 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 }
 
 // cluster is client for a command that uses all nodes, and may repeat its requests.
-func (a *adminFlag) cluster() (livebackup.Config, error) {
+func (a *adminFlag) cluster() (create.Config, error) {
 	first, login, key, err := a.resolve()
 	if err != nil {
-		return livebackup.Config{}, err
+		return create.Config{}, err
 	}
 	if _, err := client.NewAdmin(first, login, key); err != nil { // it checks the URL and the CA
-		return livebackup.Config{}, err
+		return create.Config{}, err
 	}
 	named, _ := a.urls(login) // resolve has checked them
-	cfg := livebackup.Config{URLs: []string{first}, Login: login}
+	cfg := create.Config{URLs: []string{first}, Login: login}
 	for _, url := range named {
 		if !samePort(url, first) {
 			cfg.URLs = append(cfg.URLs, url)

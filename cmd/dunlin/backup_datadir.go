@@ -16,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/datadir"
+	"github.com/dunlindb/dunlin/internal/backup/datadir"
 )
 
 // dataDirsFlag is --from-data-dir. It may be repeated, and the arguments after it are directories

@@ -8,7 +8,7 @@ import (
 )
 
 func TestBackupFromDataDirs(t *testing.T) {
-	fixture, err := filepath.Abs("../../internal/datadir/testdata/0.1.tar.gz")
+	fixture, err := filepath.Abs("../../internal/backup/datadir/testdata/0.1.tar.gz")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/export"
+	"github.com/dunlindb/dunlin/internal/backup/export"
 )
 
 const eventsTable = "dunlin.events"

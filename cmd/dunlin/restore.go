@@ -12,8 +12,8 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/livebackup"
-	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/units"
 )
 
@@ -145,7 +145,7 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return &usageError{err}
 	}
-	cluster, err := livebackup.Connect(ctx, cfg)
+	cluster, err := create.Connect(ctx, cfg)
 	if err != nil {
 		return err
 	}

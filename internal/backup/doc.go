@@ -1,4 +1,26 @@
-// Package backup keeps backups in an object store. docs/backup-format.md specifies the files.
+// Package backup keeps backups in an object store. The packages below it make, restore and export them.
+//
+// # The path of a backup
+//
+// Only the command has the store's credentials, and nodes keep no state of a backup. The command
+// sends the messages of package protocol to the admin port of any node.
+//
+//	                         the command  |  a node
+//	                                      |
+//	objstore <- backup <- create <--------+-- source <- coordinator     dunlin backup create
+//	                        ^             |
+//	                        +- datadir <- stopped nodes' directories    ... --from-data-dir
+//	                                      |
+//	objstore -> backup -> restore --------+-> target -> coordinator     dunlin backup restore
+//	              |                       |
+//	              +-----> export -> NDJSON, CSV                         dunlin backup export
+//
+// Rows travel, and are stored, as the chunks of package rowchunk. Package segment decides which rows
+// the previous backup lacks. Package objstore reads and writes a directory or an S3 bucket.
+//
+// # The files
+//
+// docs/backup-format.md specifies the files.
 //
 //	ID/started.json    written first: the cluster, the time, and the backups that it may build on
 //	ID/packs/000001    chunks of rows (package rowchunk), one after the other

@@ -13,8 +13,8 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/dunlindb/dunlin/internal/objstore"
-	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 )
 
 // An index file is one zstd frame of NDJSON, a segment on each line. Writers keep it small, so

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
 // memStore is a store in a map, which several may share. Only reads may be concurrent.

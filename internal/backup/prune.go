@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
 // PruneOptions say what Prune may delete.

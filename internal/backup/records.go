@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
-	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 )
 
 // Chunks are fetched ahead, to hide the latency of a store. A larger one is held alone.

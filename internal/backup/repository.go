@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
 // Repository is a location with backups of one cluster. It is safe for concurrent use.

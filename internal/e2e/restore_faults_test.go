@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
 )
 
 // restoreProxy stands between a restore and a node's admin port, to act at an exact step.

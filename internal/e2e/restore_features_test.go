@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
 )
 
 // A change of indexes alone makes a restored table differ from its backup. Their names do not

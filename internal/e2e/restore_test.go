@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
 )
 
 // The first addresses of the clusters in the tests of restores.

@@ -23,8 +23,8 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 
 // outsideNodes are directories whose code no Guard runs.
 var outsideNodes = []string{
-	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/backup", "internal/console/ui",
-	"internal/datadir", "internal/e2e", "internal/kit", "internal/livebackup", "internal/restore", "internal/sim",
+	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/e2e", "internal/kit", "internal/sim",
+	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore",
 }
 
 // TestRecoveredCodeLeavesNoMutexLocked: outside shared files, a critical section either unlocks

@@ -13,10 +13,10 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	dunlin "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/livebackup"
-	"github.com/dunlindb/dunlin/internal/objstore"
-	"github.com/dunlindb/dunlin/internal/restore"
-	"github.com/dunlindb/dunlin/internal/rowchunk"
+	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 	"github.com/dunlindb/dunlin/node"
 )
 
@@ -64,8 +64,8 @@ func newAdministrator(t *testing.T, c *Cluster) *administrator {
 	return &administrator{c: c, client: newClient(c.client(210), c.addresses()), login: login}
 }
 
-func (a *administrator) connect(ctx context.Context) (*livebackup.Cluster, error) {
-	cfg := livebackup.Config{Login: a.login, Transport: a.client.http.Transport}
+func (a *administrator) connect(ctx context.Context) (*create.Cluster, error) {
+	cfg := create.Config{Login: a.login, Transport: a.client.http.Transport}
 	for i, address := range a.c.addresses() {
 		if a.only == nil || slices.Contains(a.only, i) {
 			cfg.URLs = append(cfg.URLs, "http://"+netip.AddrPortFrom(address, adminPort).String())
@@ -79,7 +79,7 @@ func (a *administrator) connect(ctx context.Context) (*livebackup.Cluster, error
 			return "a wrong key"
 		}
 	}
-	return livebackup.Connect(ctx, cfg)
+	return create.Connect(ctx, cfg)
 }
 
 // backups makes backups of one cluster, and restores them into another of a different size.
@@ -87,7 +87,7 @@ type backups struct {
 	t      *testing.T
 	source *administrator
 	repo   *backup.Repository
-	opts   livebackup.Options
+	opts   create.Options
 	target *outage
 	admin  *administrator // of the target
 }
@@ -103,13 +103,13 @@ func newBackups(t *testing.T, source *Cluster, targetNodes int) *backups {
 
 func (b *backups) end() { b.target.end() }
 
-func (b *backups) create(ctx context.Context) (*livebackup.Result, error) {
+func (b *backups) create(ctx context.Context) (*create.Result, error) {
 	cluster, err := b.source.connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer cluster.Close()
-	return livebackup.Create(ctx, cluster, b.repo, b.opts)
+	return create.Create(ctx, cluster, b.repo, b.opts)
 }
 
 // restore replaces the target's tables with those of a backup.
@@ -134,7 +134,7 @@ var errBackup = errors.New("the backup failed")
 
 // prove makes a backup, restores it, and judges what the target then has. To the checkers a backup
 // is a read of every key and stream at each_quorum, which began when the backup did.
-func (b *backups) prove(ctx context.Context, w *workload) (*livebackup.Result, error) {
+func (b *backups) prove(ctx context.Context, w *workload) (*create.Result, error) {
 	b.t.Helper()
 	began := w.cluster.Elapsed()
 	result, err := b.create(ctx)
@@ -168,7 +168,7 @@ func (b *backups) prove(ctx context.Context, w *workload) (*livebackup.Result, e
 }
 
 // mustProve is prove for a backup that has to succeed.
-func (b *backups) mustProve(w *workload) *livebackup.Result {
+func (b *backups) mustProve(w *workload) *create.Result {
 	b.t.Helper()
 	result, err := b.prove(b.t.Context(), w)
 	if err != nil {

@@ -27,10 +27,10 @@ var layerOf = map[string]int{
 	"config":     8,
 	"cmd/dunlin": 9,
 
-	"internal/objstore": 0, "internal/rowchunk": 3, "internal/backup": 4,
-	"internal/segment": 2, "internal/backupwire": 4, "internal/backupread": 5, "internal/livebackup": 5,
-	"internal/restorewrite": 5, "internal/restore": 6, "internal/export": 6,
-	"internal/datadir": 6,
+	"internal/backup/objstore": 0, "internal/backup/rowchunk": 3, "internal/backup": 4,
+	"internal/backup/segment": 2, "internal/backup/protocol": 4, "internal/backup/source": 5, "internal/backup/create": 5,
+	"internal/backup/target": 5, "internal/backup/restore": 6, "internal/backup/export": 6,
+	"internal/backup/datadir": 6,
 
 	"internal/traffic": 0, "internal/loginstatus": 3, "internal/console": 6,
 
@@ -66,9 +66,9 @@ var libraryOf = map[string][]string{
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/rowchunk", "internal/backup", "internal/runs"},
-	"github.com/minio/minio-go/v7":            {"internal/objstore"},
-	"gopkg.in/ini.v1":                         {"internal/objstore"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/backup/rowchunk", "internal/backup", "internal/runs"},
+	"github.com/minio/minio-go/v7":            {"internal/backup/objstore"},
+	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},

@@ -10,9 +10,9 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/export"
-	"github.com/dunlindb/dunlin/internal/livebackup"
-	"github.com/dunlindb/dunlin/internal/restore"
+	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/export"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/sim"
 )
 
@@ -26,14 +26,14 @@ type savedBackup struct {
 }
 
 // command runs the code of a backup command. Its failure is a violation on a healthy cluster.
-func (w *world) command(name string, run func(context.Context, *livebackup.Cluster) error) bool {
+func (w *world) command(name string, run func(context.Context, *create.Cluster) error) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), commandPatience)
 	defer cancel()
 	to := w.connectedNode()
 	if to == nil {
 		return false
 	}
-	cluster, err := livebackup.Connect(ctx, livebackup.Config{
+	cluster, err := create.Connect(ctx, create.Config{
 		URLs:      []string{"http://" + w.address(to, sim.AdminPort)},
 		Login:     client.Login{User: operatorName, Password: w.secret, Insecure: true},
 		Transport: w.http.Transport,
@@ -50,11 +50,11 @@ func (w *world) command(name string, run func(context.Context, *livebackup.Clust
 }
 
 func (w *world) backUp() {
-	options := livebackup.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
+	options := create.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
 	began := w.now()
-	var made *livebackup.Result
-	ok := w.command("backup", func(ctx context.Context, cluster *livebackup.Cluster) (err error) {
-		made, err = livebackup.Create(ctx, cluster, w.repo, options)
+	var made *create.Result
+	ok := w.command("backup", func(ctx context.Context, cluster *create.Cluster) (err error) {
+		made, err = create.Create(ctx, cluster, w.repo, options)
 		return err
 	})
 	if !ok {
@@ -123,7 +123,7 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 	}
 	var restored bool
 	w.displace(name, func() bool {
-		restored = w.command("restore "+name, func(ctx context.Context, cluster *livebackup.Cluster) error {
+		restored = w.command("restore "+name, func(ctx context.Context, cluster *create.Cluster) error {
 			planned, err := restore.Prepare(ctx, w.repo, saved.manifest, cluster, restore.Options{Tables: []string{name}, Replace: true})
 			if err == nil {
 				_, err = planned.Run(ctx)

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
 // found bootstraps a cluster on empty machines, as docs/install.md says.

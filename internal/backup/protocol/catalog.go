@@ -1,0 +1,50 @@
+package protocol
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// ErrTableGone means that a table id no longer has a name. It travels as status 410.
+var ErrTableGone = errors.New("the table was dropped, truncated or replaced")
+
+// CatalogRequest asks for the newest catalog.
+type CatalogRequest struct {
+	// AllowStale accepts the node's own version if no majority can confirm that it is the newest.
+	AllowStale bool `json:"allow_stale,omitempty"`
+}
+
+// Catalog is what a backup needs of the cluster's catalog. It has no offline tables, and no keys
+// of nodes or of the certificate authority.
+type Catalog struct {
+	Cluster uuid.UUID `json:"cluster_id"`
+	Version uint64    `json:"catalog_version"`
+	Time    time.Time `json:"time"` // by the node's clock
+	// Peers are the admin addresses, host:port, of the other members.
+	Peers []string `json:"peers,omitempty"`
+
+	Keyspaces []schema.Keyspace `json:"keyspaces"`
+	Types     []*types.Type     `json:"types,omitempty"`
+	Tables    []*schema.Table   `json:"tables"`
+	Users     []access.User     `json:"users,omitempty"` // with the hashes of their secrets
+	// Sizes estimates the compressed bytes of one copy of each table, by id.
+	Sizes map[uint32]int64 `json:"sizes,omitempty"`
+	// Warnings go into the manifest. A source of data directories has them; a node does not.
+	Warnings []string `json:"-"`
+}
+
+// Table finds a table by its name with its keyspace; nil if there is none.
+func (c *Catalog) Table(name string) *schema.Table {
+	i := slices.IndexFunc(c.Tables, func(t *schema.Table) bool { return t.FullName() == name })
+	if i < 0 {
+		return nil
+	}
+	return c.Tables[i]
+}

@@ -1,0 +1,13 @@
+// Package source is a node's part of a backup: it reads one segment of a table through the
+// coordinator, compares it with what the previous backup has (package segment), and compresses
+// what is new.
+//
+// A node keeps no job and no cursor, so a request can be repeated on any other node. Reads are
+// ordinary scans at the requested consistency level, which are exact during topology changes and
+// show only visible rows. They do not use anti-entropy's hashes, and they repair nothing.
+//
+// Memory is limited by a number of permits, each for one segment. Reads follow the coordinator's
+// pace: after each page they pause long enough to keep clients' latency near its baseline.
+//
+// The package starts no goroutine.
+package source

@@ -1,0 +1,276 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/catalog"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// Service takes the steps of restores on one node. It is safe for concurrent use.
+type Service struct {
+	Catalog     *catalog.Catalog
+	Coordinator *coordinator.Coordinator
+	// Undo returns the cluster's time, and for how long a replaced table is kept.
+	Undo func(context.Context) schema.Undo
+	// Now is the clock by which this node's reads expire cells.
+	Now func() time.Time
+}
+
+// survey is what a request meets in one version of the catalog.
+type survey struct {
+	doc       *document.Document
+	undo      schema.Undo
+	keyspaces []schema.Keyspace // that are missing
+	steps     []step
+	notes     []string
+}
+
+// Plan says what Begin and Finish would do, refuses what they would, and changes nothing.
+func (s *Service) Plan(ctx context.Context, req *Request) (*Plan, error) {
+	found, err := s.survey(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	return found.plan(req)
+}
+
+// Begin creates the missing keyspaces, and the offline tables that do not exist yet.
+func (s *Service) Begin(ctx context.Context, req *Request) (*Plan, error) {
+	found, err := s.survey(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	plan, err := found.plan(req)
+	if err != nil {
+		return nil, err
+	}
+	err = s.define(ctx, func(before schema.Schema) (schema.Schema, error) {
+		next, err := createTables(before, found.keyspaces, found.steps, found.undo.Now)
+		if err == nil && next.NextTable == before.NextTable && len(next.Keyspaces) == len(before.Keyspaces) {
+			err = schema.ErrUnchanged
+		}
+		return next, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	view := s.Catalog.View()
+	for i, st := range found.steps {
+		if st.State != Absent {
+			continue
+		}
+		t := view.Restoring(st.label)
+		if t == nil {
+			return nil, errChanged
+		}
+		plan.Tables[i].State = Filling
+		plan.Tables[i].ID = t.ID
+	}
+	return plan, nil
+}
+
+// Abort removes what a restore has created. It never removes a table that has its name.
+func (s *Service) Abort(ctx context.Context, req *AbortRequest) error {
+	return s.define(ctx, func(before schema.Schema) (schema.Schema, error) { return discard(before, req) })
+}
+
+// define makes a change of the schema.
+func (s *Service) define(ctx context.Context, change schema.Change) error {
+	return s.enact(ctx, func(d document.Document) (document.Document, error) { return d.Define(change) })
+}
+
+// enact makes a change of the catalog. What the change itself objects to is refused.
+func (s *Service) enact(ctx context.Context, change func(document.Document) (document.Document, error)) error {
+	_, err := s.Catalog.Enact(ctx, func(d document.Document) (document.Document, error) {
+		next, err := change(d)
+		return next, asRefusal(err)
+	})
+	return err
+}
+
+func (s *Service) survey(ctx context.Context, req *Request) (*survey, error) {
+	if err := req.validate(); err != nil {
+		return nil, &RefusedError{err}
+	}
+	// A change that finds nothing to do has seen all that was decided before it.
+	if err := s.enact(ctx, func(d document.Document) (document.Document, error) { return d, schema.ErrUnchanged }); err != nil {
+		return nil, err
+	}
+	found := &survey{doc: s.Catalog.Document(), undo: s.Undo(ctx)}
+	if found.doc.FeatureLevel() < schema.FeatureOfflineTables {
+		return nil, refusef(`a restore needs all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
+	}
+	var err error
+	if found.keyspaces, found.notes, err = placeKeyspaces(found.doc, req); err != nil {
+		return nil, err
+	}
+	var occupied, different []string
+	for i := range req.Tables {
+		st, hasRows, err := s.surveyTable(ctx, found.doc, req, &req.Tables[i])
+		if err != nil {
+			return nil, err
+		}
+		found.steps = append(found.steps, st)
+		switch name := st.table.Definition.FullName(); {
+		case !st.Replaces || req.Replace:
+		case hasRows:
+			occupied = append(occupied, name)
+		default:
+			different = append(different, name)
+		}
+	}
+	return found, refuseToReplace(occupied, different)
+}
+
+// surveyTable finds out how far the restore of a table has come, and what has its name.
+func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Request, t *Table) (st step, hasRows bool, err error) {
+	st = step{TablePlan: TablePlan{State: Absent}, table: t, label: req.label(t)}
+	if filling := d.Schema.Restoring(st.label); filling != nil {
+		st.State = Filling
+		st.ID = filling.ID
+	}
+	holder := d.Schema.TableNamed(t.Definition.Keyspace, t.Definition.Name)
+	if holder == nil {
+		return st, false, nil
+	}
+	st.holder = holder.ID
+	sameBackup := st.State == Absent && holder.Restored.Label == st.label
+	if sameBackup && holder.Restored.Pending {
+		st.TablePlan = TablePlan{State: Named, ID: holder.ID}
+		return st, false, nil
+	}
+	if hasRows, err = s.hasRows(ctx, holder.ID); err != nil {
+		return st, false, fmt.Errorf("look for rows in %s: %w", holder.FullName(), err)
+	}
+	// A restored table that has lost all its rows since is worth restoring again.
+	if sameBackup && (t.Keep || t.Verified == holder.ID || !req.Replace && (hasRows || t.Rows == 0)) {
+		st.TablePlan = TablePlan{State: Restored, ID: holder.ID}
+		return st, hasRows, nil
+	}
+	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) && sameIndexes(holder, &t.Definition) {
+		st.Earlier = holder.ID
+	}
+	st.Replaces = hasRows || !sameColumns(holder, &t.Definition)
+	return st, hasRows, nil
+}
+
+func refuseToReplace(occupied, different []string) error {
+	var reasons []string
+	if len(occupied) > 0 {
+		reasons = append(reasons, "there are rows in "+someOf(occupied))
+	}
+	if len(different) > 0 {
+		reasons = append(reasons, "the definition of "+someOf(different)+" differs from the backup's")
+	}
+	if len(reasons) == 0 {
+		return nil
+	}
+	return refusef("%s: add --replace to replace what is there, or choose tables with --table, or another name with --as", strings.Join(reasons, ", and "))
+}
+
+// plan tries all changes of the restore on a copy of the catalog.
+func (f *survey) plan(req *Request) (*Plan, error) {
+	plan := &Plan{Now: f.undo.Now, UndoSeconds: int64(f.undo.Window / time.Second), NewKeyspaces: []KeyspacePlan{}, Notes: f.notes}
+	trial, err := f.doc.Define(func(s schema.Schema) (_ schema.Schema, err error) {
+		if s, err = createTables(s, f.keyspaces, f.steps, f.undo.Now); err != nil {
+			return s, err
+		}
+		if s, err = nameTables(s, f.steps, req.Replace, f.undo); err != nil {
+			return s, err
+		}
+		s, notes, err := createTypes(s, req.Types)
+		plan.Notes = append(plan.Notes, notes...)
+		return s, err
+	})
+	if err != nil {
+		return nil, asRefusal(err)
+	}
+	if trial.Layout.Change != nil && f.doc.Layout.Change == nil {
+		plan.Notes = append(plan.Notes, `a new keyspace needs nodes that hold no data yet, so the restore begins a topology change: see "dunlin layout status"`)
+	}
+	_, users, err := addUsers(trial, req.Users)
+	if err != nil {
+		return nil, &RefusedError{err}
+	}
+	plan.NewUsers = users.added
+	plan.KeptUsers = users.kept
+	plan.Notes = append(plan.Notes, users.notes...)
+	for _, k := range f.keyspaces {
+		plan.NewKeyspaces = append(plan.NewKeyspaces, KeyspacePlan{Name: k.Name, Replication: k.Replication})
+	}
+	for _, st := range f.steps {
+		plan.Tables = append(plan.Tables, st.TablePlan)
+		plan.Notes = append(plan.Notes, st.notes(&f.doc.Schema)...)
+	}
+	return plan, nil
+}
+
+// notes tell what a person might not expect about a table.
+func (st *step) notes(s *schema.Schema) (notes []string) {
+	wanted := &st.table.Definition
+	for _, t := range s.Tables {
+		if t.Restoring() && t.ClientName() == wanted.FullName() && t.Offline.Label != st.label {
+			backup, _, _ := strings.Cut(t.Offline.Label, " ")
+			notes = append(notes, fmt.Sprintf(`another restore of %s, from the backup %s, is unfinished: resume it with --backup, or free its disk space with "dunlin table forget"`,
+				t.ClientName(), backup))
+		}
+	}
+	if holder := s.Table(st.holder); holder != nil && st.unnamed() && holder.Retention > 0 && holder.Retention != wanted.Retention {
+		notes = append(notes, fmt.Sprintf("%s takes its settings from the backup, and loses its retention of %s", wanted.FullName(), units.FormatDuration(holder.Retention.Duration())))
+	}
+	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
+		for _, name := range lostIndexes(holder, wanted) {
+			notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), name))
+		}
+	}
+	return notes
+}
+
+// asRefusal marks the error of a pure change, unless another attempt may get past it.
+func asRefusal(err error) error {
+	if err == nil || errors.Is(err, schema.ErrUnchanged) || errors.Is(err, errChanged) || errors.Is(err, ring.ErrChanging) {
+		return err
+	}
+	return &RefusedError{err}
+}
+
+// validate checks what is looked at before package schema validates it.
+func (r *Request) validate() error {
+	if r.Backup == "" || strings.Contains(r.Backup, " ") {
+		return errors.New("the id of the backup is missing, or has a space")
+	}
+	for _, t := range r.Types {
+		if t.Validate() != nil || t.Kind != types.KindUDT {
+			return errors.New("a user-defined type is malformed")
+		}
+	}
+	names := map[string]bool{}
+	for i := range r.Tables {
+		t := &r.Tables[i].Definition
+		if names[t.FullName()] {
+			return fmt.Errorf("table %s is listed twice", t.FullName())
+		}
+		names[t.FullName()] = true
+		for _, c := range t.Columns {
+			if err := c.Type.Validate(); err != nil {
+				return fmt.Errorf("table %s: column %q: %w", t.FullName(), c.Name, err)
+			}
+		}
+		for _, x := range t.Indexes {
+			if t.Column(x.Column) == nil {
+				return fmt.Errorf("table %s: index %q: its column is missing", t.FullName(), x.Name)
+			}
+		}
+	}
+	return nil
+}
