@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/doctor"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Examiner collects the reports of all members: *node.Node.

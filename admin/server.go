@@ -19,8 +19,8 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup/target"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/units"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/schema"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 // Config says which certificate a node shows.

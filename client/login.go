@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/charset"
+	"github.com/dunlindb/dunlin/internal/input/charset"
 )
 
 // Login is what a client needs for a protected cluster. The zero value does for an open one.

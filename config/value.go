@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/machine"
-	"github.com/dunlindb/dunlin/internal/units"
 )
 
 // kind says how a setting's text is read and how its flag looks.

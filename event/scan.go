@@ -9,7 +9,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // Event is one event. Byte slices of a scanned event alias the scanned text,

@@ -3,7 +3,7 @@ package event
 import (
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // ParseTime reads a time: RFC 3339 or any other spelling that names one instant, in

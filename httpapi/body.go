@@ -15,7 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/rows"
 )
 

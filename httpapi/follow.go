@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // followStream follows the events of one stream.

@@ -16,9 +16,9 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/textfile"
-	"github.com/dunlindb/dunlin/internal/timeparse"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // The headers that carry clock values, in microseconds.

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/catalog/invite"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )

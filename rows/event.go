@@ -11,7 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 )

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/loosejson"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // Fields names the fields of foreign JSON that tell what Dunlin needs to know of an event.

@@ -396,7 +396,7 @@ scenario=TestNoSuccessForWhatIsLost
 plant 'ingest: a damaged body counts as read' httpapi/ingest/bulk.go '' \
   's/^\tb.refuseRest(stopped)/&\n\tif errors.As(stopped, new(*problem.DamagedError)) {\n\t\tstopped = nil\n\t}/'
 
-plant 'ingest: a cut line takes the next one with it' internal/loosejson/values.go '' \
+plant 'ingest: a cut line takes the next one with it' internal/input/loosejson/values.go '' \
   's/if v.fallback == 0 || s.long {/if v.fallback >= 0 {/; s/s.cutLineEnd(); ok {/s.cutLineEnd(); ok \&\& end < 0 {/'
 
 package=./internal/backup

@@ -16,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // reportedError is a failure whose details the command has printed as its result. With -o json

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
-	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 func newCQLCommand() *cobra.Command {

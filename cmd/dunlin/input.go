@@ -13,8 +13,8 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/textfile"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // openInput opens the named file, or standard input for "-" or nothing.

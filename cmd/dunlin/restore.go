@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/restore"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // restoreCommand is "dunlin restore".

@@ -14,7 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/textfile"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 func newUserCommand() *cobra.Command {

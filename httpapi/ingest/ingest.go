@@ -17,9 +17,9 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/timeparse"
 	"github.com/dunlindb/dunlin/rows"
 )
 

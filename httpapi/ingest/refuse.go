@@ -11,7 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // RefusedStream has what shippers sent that is no event, for a week.

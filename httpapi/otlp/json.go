@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // jsonSeparators may stand between the requests of a body, as in the collector's files.

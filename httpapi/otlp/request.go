@@ -8,8 +8,8 @@ import (
 
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/charset"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/charset"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 	"github.com/dunlindb/dunlin/rows"
 )
 

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // field is one of a message that was read whole.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 var backupBenchSize = flag.String("backup-size", "", "how much JSON TestBackupRatios loads, such as 1GB; empty: it is skipped")

@@ -11,10 +11,10 @@ import (
 // layers and its own children. A child that is not listed belongs to its parent,
 // and is imported by its family alone. testLayer packages are imported by tests only.
 var layerOf = map[string]int{
-	"internal/charset":  -1,
-	"internal/textfile": 0, "internal/timeparse": 0, "internal/loosejson": 0,
+	"internal/input/charset":  -1,
+	"internal/input/textfile": 0, "internal/input/timeparse": 0, "internal/input/loosejson": 0,
 	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
-	"internal/machine": 0, "internal/units": 0, "internal/bulk": 0, "internal/workers": 0, "internal/eventgen": 0,
+	"internal/machine": 0, "internal/input/units": 0, "internal/bulk": 0, "internal/workers": 0, "internal/eventgen": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
@@ -66,7 +66,7 @@ var libraryOf = map[string][]string{
 	"go.yaml.in/yaml/v3":                      {"config"},
 	"github.com/spf13/cobra":                  {"cmd/dunlin"},
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
-	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/textfile", "internal/backup/rowchunk", "internal/backup", "internal/runs"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "internal/runs"},
 	"github.com/minio/minio-go/v7":            {"internal/backup/objstore"},
 	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},

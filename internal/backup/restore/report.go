@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/target"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Report says what a restore will do, or has done.

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"

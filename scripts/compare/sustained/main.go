@@ -22,7 +22,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dunlindb/dunlin/internal/units"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )

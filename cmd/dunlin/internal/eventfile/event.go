@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/charset"
-	"github.com/dunlindb/dunlin/internal/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/charset"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
 )
 
 // plainEvent makes an event of a line of text, as it stands, blank or indented.

@@ -18,9 +18,9 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/loosejson"
-	"github.com/dunlindb/dunlin/internal/textfile"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 const (

@@ -18,8 +18,8 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/textfile"
-	"github.com/dunlindb/dunlin/internal/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
 )
 
 // outcome is all that a source gives.

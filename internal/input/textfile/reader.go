@@ -23,7 +23,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"github.com/dunlindb/dunlin/internal/charset"
+	"github.com/dunlindb/dunlin/internal/input/charset"
 )
 
 const (
