@@ -2,7 +2,7 @@ package cql
 
 import (
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
 // Bulk bodies count against Server.bulkRequests instead of Server.requests, so that small requests

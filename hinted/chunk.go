@@ -3,7 +3,7 @@ package hinted
 import (
 	"sync"
 
-	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/cas"
+	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/transport"
 )

@@ -12,7 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cql"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/httpapi"
-	"github.com/dunlindb/dunlin/internal/bulk"
+	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/replica"

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"sort"
 
-	"github.com/dunlindb/dunlin/internal/shard"
+	"github.com/dunlindb/dunlin/internal/replication/shard"
 	"github.com/dunlindb/dunlin/types"
 )
 

@@ -511,14 +511,14 @@ plant 'staleness: a sample ends when its client has a response' coordinator/samp
   's/^\tif s.pending > 0 {/\tfor i := range s.Stored {\n\t\tif g.codes[i] == codePending {\n\t\t\ts.Stored[i] = time.Since(s.sent)\n\t\t}\n\t}\n\tif s.pending > 0 \&\& g.tracker.Outcome() != quorum.Reached {/'
 
 scenario=TestSteadyWritesHideNothing package=./internal/sim
-plant 'sums: any two are equal' internal/tally/pair.go '' \
+plant 'sums: any two are equal' internal/replication/tally/pair.go '' \
   's/if !p.knows(s.offset()) {/if false {/'
 
-scenario=TestVerifiedIsTrue package=./internal/tally
-plant 'sums: an offset outlasts a restart' internal/tally/pair.go '' \
+scenario=TestVerifiedIsTrue package=./internal/replication/tally
+plant 'sums: an offset outlasts a restart' internal/replication/tally/pair.go '' \
   's/if p.epochs != epochs {/if false {/'
 
-plant 'sums: they verify what the cut has left out' internal/tally/pair.go '' \
+plant 'sums: they verify what the cut has left out' internal/replication/tally/pair.go '' \
   's/case earlier.latest <= s.Cut:/case true:/'
 
 scenario=TestFaultsUnderSteadyWrites package=./antientropy
@@ -643,7 +643,7 @@ plant 'paxos: a retry relies on inclusions that are forgotten' coordinator/evalu
   's/if len(u.proposals) > 0 \&\& /if false \&\& /'
 
 scenario=TestPaxosPassesOnThatInclusionsAreLost
-plant 'paxos: a retry relies on inclusions that were purged' internal/cas/state.go '' \
+plant 'paxos: a retry relies on inclusions that were purged' internal/replication/cas/state.go '' \
   's/ || p.IncludedOf(anyCoordinator) >= since//'
 
 scenario=TestPaxosWhatWasMissedNeverAppears
@@ -674,7 +674,7 @@ plant 'paxos: the ballot is the timestamp' coordinator/evaluate.go '' \
   's/max(a.ballot, newest+1)/a.ballot/'
 
 package=./replica scenario=TestAcceptorKeepsItsPromises
-plant 'paxos: a ballot is promised twice' internal/cas/state.go '' \
+plant 'paxos: a ballot is promised twice' internal/replication/cas/state.go '' \
   's/return ballot > s.Promised/return ballot >= s.Promised/'
 
 scenario=TestVotesAreSyncedWithPeriodicDurability
@@ -685,7 +685,7 @@ scenario=TestCollectedVotesAreReplacedByTheFence
 plant 'paxos: votes pass the fence' replica/acceptor.go '' \
   's/Born: q.Ballot, /Born: math.MaxInt64, /'
 
-plant 'paxos: a pending proposal expires' internal/cas/state.go '' \
+plant 'paxos: a pending proposal expires' internal/replication/cas/state.go '' \
   's/^\tif !p.Pending() {$/\tif true {/; s/ || p.Pending() != (cell.TTL == 0)//'
 
 scenario=TestDamagedRangeAbstainsUntilItIsVerified

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"github.com/dunlindb/dunlin/internal/tally"
+	"github.com/dunlindb/dunlin/internal/replication/tally"
 	"github.com/dunlindb/dunlin/wire"
 )
 

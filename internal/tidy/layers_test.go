@@ -14,11 +14,11 @@ var layerOf = map[string]int{
 	"internal/input/charset":  -1,
 	"internal/input/textfile": 0, "internal/input/timeparse": 0, "internal/input/loosejson": 0,
 	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
-	"internal/machine": 0, "internal/input/units": 0, "internal/bulk": 0, "internal/workers": 0, "internal/eventgen": 0,
+	"internal/machine": 0, "internal/input/units": 0, "internal/replication/bulk": 0, "internal/workers": 0, "internal/eventgen": 0,
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
-	"internal/tablemetrics": 3, "internal/tally": 1,
+	"internal/tablemetrics": 3, "internal/replication/tally": 1,
 	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
 	"internal/admission": 5, "internal/doctor": 5, "internal/reopen": 5,
 	"rows": 5, "cql/parse": 5, "cql/driver": 5,
@@ -36,9 +36,9 @@ var layerOf = map[string]int{
 
 	"internal/runs": 2,
 
-	"internal/cas": 3,
+	"internal/replication/cas": 3,
 
-	"internal/shard": 0,
+	"internal/replication/shard": 0,
 
 	"internal/panics": 0,
 

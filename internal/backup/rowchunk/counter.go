@@ -1,7 +1,7 @@
 package rowchunk
 
 import (
-	"github.com/dunlindb/dunlin/internal/shard"
+	"github.com/dunlindb/dunlin/internal/replication/shard"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"

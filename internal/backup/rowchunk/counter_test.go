@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/shard"
+	"github.com/dunlindb/dunlin/internal/replication/shard"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
