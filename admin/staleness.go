@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/schema"
 )
 

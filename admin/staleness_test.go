@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/kit"
-	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/schema"
 )
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net/http"
 
-	"github.com/dunlindb/dunlin/internal/traffic"
+	"github.com/dunlindb/dunlin/internal/measure/traffic"
 )
 
 // TrafficSource collects the request counters of all members.

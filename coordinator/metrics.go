@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 	"github.com/dunlindb/dunlin/wire"
 )
 

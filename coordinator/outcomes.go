@@ -8,7 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 )
 
 // outcomeCounters count each request once, by how it ended. request_errors_total cannot give a rate of

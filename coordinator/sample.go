@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/sampling"
+	"github.com/dunlindb/dunlin/internal/measure/sampling"
 	"github.com/dunlindb/dunlin/wire"
 )
 

@@ -4,8 +4,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/dunlindb/dunlin/internal/tablemetrics"
-	"github.com/dunlindb/dunlin/internal/traffic"
+	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
+	"github.com/dunlindb/dunlin/internal/measure/traffic"
 )
 
 // metrics are the counters of the wiring itself.

@@ -496,7 +496,7 @@ plant 'lanes: the batch log takes any connection' transport/lanes.go '' \
 
 package=./internal/sim
 scenario=TestStalenessOfAReplicaThatWasAway
-plant 'staleness: replicas that missed a write are left out' internal/staleness/lag.go '' \
+plant 'staleness: replicas that missed a write are left out' internal/diagnose/staleness/lag.go '' \
   's/^\tlacking := read.Members()/\tvar lacking quorum.Replicas\n\tfor _, c := range t {\n\t\tlacking.Add(c.replica)\n\t}/'
 
 plant 'staleness: the ledger is believed after a start' node/staleness.go '' \

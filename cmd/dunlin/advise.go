@@ -16,9 +16,9 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/shell"
+	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/stalecheck"
-	"github.com/dunlindb/dunlin/internal/staleness"
 )
 
 // adviseFlags are the flags of "dunlin advise".

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
-	"github.com/dunlindb/dunlin/internal/stalecheck"
-	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 func printAdvice(out io.Writer, a levelAdvice) error {

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/stalecheck"
-	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 // startDelayingProxy forwards connections, and delays what goes toward the target.

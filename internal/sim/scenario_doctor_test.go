@@ -7,7 +7,7 @@ import (
 	"time"
 
 	dunlin "github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 )
 
 func (o *outage) examine(machine int) *doctor.Snapshot {

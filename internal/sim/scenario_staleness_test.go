@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/sim/network"
-	"github.com/dunlindb/dunlin/internal/stalecheck"
-	"github.com/dunlindb/dunlin/internal/staleness"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"

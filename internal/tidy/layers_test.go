@@ -18,9 +18,9 @@ var layerOf = map[string]int{
 	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
 	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
 	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
-	"internal/tablemetrics": 3, "internal/replication/tally": 1,
+	"internal/measure/tablemetrics": 3, "internal/replication/tally": 1,
 	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
-	"internal/admission": 5, "internal/doctor": 5, "internal/reopen": 5,
+	"internal/admission": 5, "internal/diagnose/doctor": 5, "internal/reopen": 5,
 	"rows": 5, "cql/parse": 5, "cql/driver": 5,
 	"httpapi": 6, "cql": 6, "admin": 6,
 	"node": 7, "bench": 7,
@@ -32,7 +32,7 @@ var layerOf = map[string]int{
 	"internal/backup/target": 5, "internal/backup/restore": 6, "internal/backup/export": 6,
 	"internal/backup/datadir": 6,
 
-	"internal/traffic": 0, "internal/loginstatus": 3, "internal/console": 6,
+	"internal/measure/traffic": 0, "internal/loginstatus": 3, "internal/console": 6,
 
 	"internal/runs": 2,
 
@@ -42,7 +42,7 @@ var layerOf = map[string]int{
 
 	"internal/panics": 0,
 
-	"internal/sampling": 2, "internal/staleness": 4, "internal/stalecheck": 6,
+	"internal/measure/sampling": 2, "internal/diagnose/staleness": 4, "internal/diagnose/stalecheck": 6,
 
 	"internal/kit":  testLayer,
 	"internal/sim":  testLayer,
@@ -82,7 +82,7 @@ var libraryOf = map[string][]string{
 	"github.com/cespare/xxhash/v2":            {"replica"},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
-	"github.com/prometheus/client_model":      {"admin", "internal/traffic"},
+	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic"},
 }
 
 // testOnly lists the libraries that only tests and the test layer may use.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/cql/driver"
-	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 // A check must fit into the window of the report that it is compared with.

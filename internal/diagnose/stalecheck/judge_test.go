@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 func TestJudge(t *testing.T) {

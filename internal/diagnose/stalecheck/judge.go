@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/staleness"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
 // falseAlarm is the most probability with which chance alone fails one comparison.

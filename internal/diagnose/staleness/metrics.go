@@ -6,7 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/sampling"
+	"github.com/dunlindb/dunlin/internal/measure/sampling"
 )
 
 var lagDesc = prometheus.NewDesc("dunlin_coordinator_visibility_lag_seconds",

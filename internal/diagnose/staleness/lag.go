@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/sampling"
+	"github.com/dunlindb/dunlin/internal/measure/sampling"
 )
 
 // confirmation says when a replica had a write.

@@ -12,7 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/kit"
-	"github.com/dunlindb/dunlin/internal/sampling"
+	"github.com/dunlindb/dunlin/internal/measure/sampling"
 	"github.com/dunlindb/dunlin/schema"
 )
 
