@@ -18,7 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/certs"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
-	"github.com/dunlindb/dunlin/internal/loginstatus"
+	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 )

@@ -3,8 +3,8 @@ package config
 import (
 	"log/slog"
 
+	"github.com/dunlindb/dunlin/config/internal/machine"
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/internal/machine"
 	"github.com/dunlindb/dunlin/node"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/machine"
+	"github.com/dunlindb/dunlin/config/internal/machine"
 )
 
 func TestMemoryIsBytesOrAShare(t *testing.T) {

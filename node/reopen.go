@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/reopen"
+	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/wire"
 )
 

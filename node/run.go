@@ -11,8 +11,8 @@ import (
 	"github.com/dunlindb/dunlin/batchlog"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/reopen"
 	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/ring"
 )
 

@@ -215,14 +215,14 @@ scenario=TestCrashLosesNothingAcknowledged package=./storage
 plant 'what a node knows of itself is not synced' storage/meta.go '' \
   's/batch.Commit(pebble.Sync)/batch.Commit(pebble.NoSync)/'
 
-scenario=TestAnyRowsComeBack package=./internal/runs/pack
-plant 'packs: a token is taken for the hash of its partition' internal/runs/pack/keys.go '' \
+scenario=TestAnyRowsComeBack package=./storage/internal/runs/pack
+plant 'packs: a token is taken for the hash of its partition' storage/internal/runs/pack/keys.go '' \
   's/ || parsed.Token != token.Of(parsed.Partition)//'
-plant 'packs: a float is rounded to a decimal' internal/runs/pack/strings.go '' \
+plant 'packs: a float is rounded to a decimal' storage/internal/runs/pack/strings.go '' \
   's/return decimal, f.fromDecimal(decimal) == float/return decimal, true/'
 
 scenario=TestStoredPacksAreRead
-plant 'packs: the format changes for writer and reader alike' internal/runs/pack/keys.go '' \
+plant 'packs: the format changes for writer and reader alike' storage/internal/runs/pack/keys.go '' \
   's/return time \* 1000/return time * 1024/'
 
 scenario=TestCrashBetweenPromiseAndAccept package=./catalog
@@ -557,35 +557,35 @@ scenario=TestCQLChecksOriginAndLogin
 plant 'console: CQL skips the origin check' internal/console/cql.go '' \
   's/if !c.guard(w, r) {/if false {/'
 
-scenario=TestModel package=./internal/runs
-plant 'runs: a piece is installed after rows were removed from it' internal/runs/job.go '' \
+scenario=TestModel package=./storage/internal/runs
+plant 'runs: a piece is installed after rows were removed from it' storage/internal/runs/job.go '' \
   's/if j.edited != nil \&\& /if false \&\& /'
 
-plant 'runs: a piece is installed before the log is synced' internal/runs/job.go '' \
+plant 'runs: a piece is installed before the log is synced' storage/internal/runs/job.go '' \
   's/s.db.LogData(nil, pebble.Sync)/s.db.LogData(nil, pebble.NoSync)/'
 
-plant 'runs: a job that ends early drops its inputs' internal/runs/job.go '' \
+plant 'runs: a job that ends early drops its inputs' storage/internal/runs/job.go '' \
   's/^\tif !j.complete() {$/\tif false {/'
 
-plant 'runs: a bound leaves out the last rows' internal/runs/source.go '' \
+plant 'runs: a bound leaves out the last rows' storage/internal/runs/source.go '' \
   's/partition...), greatest+1)/partition...), greatest)/'
 
-plant 'runs: a range deletion spares the pack at its end' internal/runs/edit.go '' \
+plant 'runs: a range deletion spares the pack at its end' storage/internal/runs/edit.go '' \
   's/edges := \[\]\[\]byte{span.Lower, span.Upper}/edges := [][]byte{span.Lower}/'
 
-plant 'runs: a merge forgets when its rows arrived' internal/runs/worker.go '' \
+plant 'runs: a merge forgets when its rows arrived' storage/internal/runs/worker.go '' \
   's/max(j.output.arrival.Load(), in.arrival.Load())/j.inputs[0].arrival.Load()/'
 
 scenario=TestReadsSkipRuns
-plant 'runs: a filter speaks for the first partition of the next' internal/runs/filter.go '' \
+plant 'runs: a filter speaks for the first partition of the next' storage/internal/runs/filter.go '' \
   's/w.flush(binary.BigEndian.Uint32(w.last\[windowSize:\]))/w.flush(binary.BigEndian.Uint32(at[windowSize:]))/'
 
 scenario=TestRemovingALeafReadsNoPack
-plant 'runs: a pack has rows of two ranges' internal/runs/piece.go '' \
+plant 'runs: a pack has rows of two ranges' storage/internal/runs/piece.go '' \
   's/ || bytes.Compare(key, p.leafEnd) >= 0//'
 
 scenario=TestRemnantsHaveOldPacks
-plant 'runs: erasure misses a pack that has changed its key' internal/runs/inspect.go '' \
+plant 'runs: erasure misses a pack that has changed its key' storage/internal/runs/inspect.go '' \
   's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'
 
 scenario=TestIncrementIsRepeatedOnlyIfNothingWasDone package=./coordinator
@@ -736,8 +736,8 @@ package=./catalog/document scenario=TestNewKeyspaceInAnIdleDatacenter
 plant 'ring: shares follow the first keyspace only' ring/owners.go '' \
   's/for _, p := range placements {/for _, p := range placements[:1] {/'
 
-package=./internal/runs scenario=TestSeekBetweenPacksReadsOneBlock
-plant 'runs: the index has shortened keys' internal/runs/table.go '' \
+package=./storage/internal/runs scenario=TestSeekBetweenPacksReadsOneBlock
+plant 'runs: the index has shortened keys' storage/internal/runs/table.go '' \
   '/options.Comparer = withExactIndex/d'
 
 # Faults of release 0.3. No scenario is written for them.
@@ -756,5 +756,5 @@ beside=()
 plant 'life: a full node keeps a deleted stream' antientropy/hash.go '' \
   's/h.full = a.env.Engine.DiskShortfall() > 0/h.full = false/'
 
-plant 'life: a lifted retention period keeps its cutoff' internal/reopen/attempt.go '' \
+plant 'life: a lifted retention period keeps its cutoff' node/internal/reopen/attempt.go '' \
   's/case len(due) > 0:/case false:/'

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // Arrival is a mark in the order in which rows reach one store. Marks only grow, also across

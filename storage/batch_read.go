@@ -3,8 +3,8 @@ package storage
 import (
 	"bytes"
 
-	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // batchRead is what Batch.Get has last returned for a key. It keeps many items on one key from

@@ -9,8 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // Damage is unreadable blocks in the ordinary keys, in one generation or in one run.

@@ -1,6 +1,6 @@
 package storage
 
-import "github.com/dunlindb/dunlin/internal/runs"
+import "github.com/dunlindb/dunlin/storage/internal/runs"
 
 // Cursor walks keys of the row store as they were when it was made. It is an
 // iterator and no snapshot, which would keep compactions from merging rows. It

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // DamageAround finds the span around a key that cannot be read, so that a Cut can be made

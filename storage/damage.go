@@ -10,7 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // seeker is what spans are found with. It has no bounds.

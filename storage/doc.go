@@ -1,5 +1,5 @@
 // Package storage is the storage engine: LSM stores with group commit. Only it and
-// internal/runs, which only it imports, use Pebble.
+// storage/internal/runs, which only it imports, use Pebble.
 //
 // An Engine has three stores under one directory: rows, hints (whose churn must not
 // sit among the rows), and meta (identity, catalog, Paxos state; always synced).

@@ -6,8 +6,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // mergerName is stored in every table file; it never changes. New encodings get

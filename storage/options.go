@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
-	"github.com/dunlindb/dunlin/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // formatMajorVersion is Pebble's format of our stores. It is named and not

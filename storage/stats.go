@@ -5,8 +5,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // Stats is what the stores hold.

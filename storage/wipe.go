@@ -15,7 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 // wipeEvery is how often Wipe looks whether files have gone.

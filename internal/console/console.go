@@ -9,7 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/loginstatus"
+	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/login"
 )
 

@@ -24,7 +24,7 @@ var shared = map[string]bool{
 	"storage/slice.go":      false,
 	"storage/slice_head.go": false,
 	"storage/trim.go":       false,
-	"internal/runs":         true, // every read of rows reaches Pebble through it
+	"storage/internal/runs": true, // every read of rows reaches Pebble through it
 
 	"replica":              true,
 	"replica/acceptor.go":  false, // votes and increments change rows only on a committer

@@ -16,8 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/runs/pack"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/token"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
 // Config has the sizes of a Store. Bytes are raw: of keys and values before compression.

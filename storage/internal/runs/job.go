@@ -8,7 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
 // job copies the merged rows of some sources into a new run, and then drops them.

@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
 // Env is what a Store uses of the engine around it. One that only reads needs none of it.

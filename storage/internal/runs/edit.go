@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"github.com/dunlindb/dunlin/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
 // DamageError is damage that a removal has met.
