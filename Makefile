@@ -79,10 +79,10 @@ compat: ## hold this tree against each release in scripts/compat/releases: Go AP
 
 # The simulator is missing because it runs on one thread, and internal/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
-  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/admission \
+  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
   ./internal/backup ./internal/backup/source ./internal/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/objstore ./internal/panics ./node/internal/reopen ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/sim/disk ./internal/sim/network \
-  ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/workers ./login ./membership ./node ./rebalance/... ./replica/... \
+  ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/conc/workers ./login ./membership ./node ./rebalance/... ./replica/... \
   ./scrub ./storage ./survey ./transport
 
 .PHONY: race

@@ -54,7 +54,7 @@ func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 
 // checkFollows refuses an identity that shows less than an earlier one of its node. Counters catch
 // only some copies, but they are all that releases without a history of starts show
-// (internal/admission).
+// (internal/copyguard).
 func (id Identity) checkFollows(shown Identity) error {
 	const older = "it may have been started from an older copy of its directory, which lacks writes that it acknowledged"
 	switch {

@@ -14,11 +14,11 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc/workers"
 	"github.com/dunlindb/dunlin/internal/measure/sampling"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
-	"github.com/dunlindb/dunlin/internal/workers"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"

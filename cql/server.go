@@ -14,8 +14,8 @@ import (
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/system"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/conc/workers"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/workers"
 )
 
 // Server is the front door. Run serves it.

@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/transport"
@@ -19,7 +19,7 @@ import (
 
 // openAdmission builds what keeps copies of data directories out, that of this node included.
 func (n *Node) openAdmission() (err error) {
-	n.admission, err = admission.Open(admission.Env{
+	n.admission, err = copyguard.Open(copyguard.Env{
 		Key: n.key, Meta: n.engine.Meta(), Catalog: n.catalog, Transport: n.transport, Seeds: n.seeds(),
 		Fence: n.replica.Fence, Horizon: n.highestHorizon, Reachable: liveness{n}.Reachable,
 		CountBoot: n.engine.CountBoot, Logger: n.log,
@@ -59,7 +59,7 @@ func (n *Node) admit(h wire.Hello) error {
 	switch err := n.catalog.Admit(h); {
 	case errors.Is(err, catalog.ErrNoCatalog):
 		// This node is joining. That says nothing against the sender, which must not count it.
-		return wire.Refuse(admission.KindStarting, "%v", err)
+		return wire.Refuse(copyguard.KindStarting, "%v", err)
 	case givenUp(err):
 		return wire.Refuse(kindRecovered, "%v", err)
 	case err != nil:
@@ -101,7 +101,7 @@ var errNotInView = errors.New("not a member in catalog version")
 
 // transientRefusal reports whether a refusal means only that one of two nodes is starting or joining.
 func transientRefusal(err error) bool {
-	return wire.RefusalKind(err) == admission.KindStarting || catalog.Transient(err) || errors.Is(err, errNotInView)
+	return wire.RefusalKind(err) == copyguard.KindStarting || catalog.Transient(err) || errors.Is(err, errNotInView)
 }
 
 // screen checks the other end of a call by address, which admit does not see.
@@ -113,7 +113,7 @@ func (n *Node) screenCaller(from wire.Hello) error {
 	case from.Purpose != wire.Once:
 		return nil
 	case from.Start == uuid.Nil:
-		return wire.Refuse(admission.KindStarting, "node %s is not admitted yet", from.Node)
+		return wire.Refuse(copyguard.KindStarting, "node %s is not admitted yet", from.Node)
 	}
 	return n.screen(from)
 }

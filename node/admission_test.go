@@ -6,7 +6,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -27,7 +27,7 @@ func TestJoiningNodeBlamesNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = n.admit(wire.Hello{Node: uuid.New(), Cluster: uuid.New()})
-	if wire.RefusalKind(err) != admission.KindStarting {
+	if wire.RefusalKind(err) != copyguard.KindStarting {
 		t.Errorf("a member's hello is refused with kind %q: %v", wire.RefusalKind(err), err)
 	}
 	if err := n.closeStores(); err != nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
@@ -206,7 +206,7 @@ func refusedByMost(peers []transport.PeerStatus) error {
 	count := 0
 	var reason *transport.RefusedError
 	for _, p := range peers {
-		if !p.Connected && wire.RefusalKind(p.Err) != admission.KindStarting && errors.As(p.Err, &reason) {
+		if !p.Connected && wire.RefusalKind(p.Err) != copyguard.KindStarting && errors.As(p.Err, &reason) {
 			count++
 		}
 	}

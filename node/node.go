@@ -21,7 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
@@ -57,7 +57,7 @@ type Node struct {
 	clock       *hlc.Clock
 	transport   *transport.Transport
 	catalog     *catalog.Catalog
-	admission   *admission.Guard
+	admission   *copyguard.Guard
 	replica     *replica.Replica
 	coordinator *coordinator.Coordinator
 	hints       *hinted.Handoff // nil: switched off
@@ -288,14 +288,14 @@ func (s *server) Apply(from ring.NodeID, g wire.Group, deadline time.Time, sink 
 
 // Control answers rare calls: anti-entropy's and the catalog's.
 func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	if kind == admission.CallInquire {
+	if kind == copyguard.CallInquire {
 		return s.node.admission.Handle(ctx, from, kind, body)
 	}
 	if err := s.node.screenCaller(from); err != nil {
 		return nil, err
 	}
 	switch {
-	case kind == admission.CallStep:
+	case kind == copyguard.CallStep:
 		return s.node.admission.Handle(ctx, from, kind, body)
 	case isAntiEntropy(kind):
 		return s.node.compare(ctx, from, kind, body)
@@ -322,7 +322,7 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 
 // Stranger answers calls of nodes that are no members: they may join.
 func (s *server) Stranger(ctx context.Context, from wire.Hello, kind string, body []byte) ([]byte, error) {
-	if kind == admission.CallInquire {
+	if kind == copyguard.CallInquire {
 		return s.node.admission.Handle(ctx, from, kind, body) // one that is joining again knows no members yet
 	}
 	if err := s.node.screen(from); err != nil {

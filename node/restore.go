@@ -10,7 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -52,14 +52,14 @@ func Restore(cfg Config, env Env, opts RestoreOptions) (_ Restored, err error) {
 		return Restored{}, err
 	}
 	defer func() { err = errors.Join(err, engine.Close()) }()
-	var r admission.Restoration
+	var r copyguard.Restoration
 	if opts.AllowDeletedRows {
 		r.FenceFloor = hlc.FromTime(env.Physical())
 	}
 	return restoreMeta(engine.Meta(), opts.Name, r)
 }
 
-func restoreMeta(meta *storage.Meta, name string, r admission.Restoration) (Restored, error) {
+func restoreMeta(meta *storage.Meta, name string, r copyguard.Restoration) (Restored, error) {
 	doc, err := catalog.StoredDocument(meta)
 	if err != nil {
 		return Restored{}, err
@@ -73,7 +73,7 @@ func restoreMeta(meta *storage.Meta, name string, r admission.Restoration) (Rest
 		maps.Copy(values, replica.Restored(&doc.Schema))
 		r.Forget = doc.Layout.Members
 	}
-	history, err := admission.Restored(meta, r)
+	history, err := copyguard.Restored(meta, r)
 	if err != nil {
 		return Restored{}, err
 	}

@@ -332,56 +332,56 @@ plant 'definitions: clean leaves keep dropped columns' replica/leaves.go '' \
   's/s.Oldest = 0 /_ = 0 /'
 
 scenario=TestCopyBesideOriginal package=./internal/sim
-plant 'copies: the recorded address is not probed' internal/admission/inquiry.go '' \
+plant 'copies: the recorded address is not probed' internal/copyguard/inquiry.go '' \
   's/^\tcase admitted:/\tcase admitted \&\& false:/'
 
 scenario=TestCopyThatCannotReachOriginal
-plant 'copies: peers do not look for the original' internal/admission/witness.go '' \
+plant 'copies: peers do not look for the original' internal/copyguard/witness.go '' \
   's/^\t\treturn address, false/\t\treturn "", false/'
 
 scenario=TestCopyThatStartsCutOff
-plant 'copies: a hello displaces a connected process' internal/admission/witness.go '' \
+plant 'copies: a hello displaces a connected process' internal/copyguard/witness.go '' \
   's/if refused == nil \&\& g.displaces(c) {/if false {/'
 
 scenario=TestEqualCopiesStartTogether
-plant 'copies: two are accepted at once' internal/admission/reservation.go '' \
+plant 'copies: two are accepted at once' internal/copyguard/reservation.go '' \
   's/case now.After(r.until) ||/case true ||/'
 
 scenario=TestOlderCopyInPlace
-plant 'copies: a fork is overlooked' internal/admission/history.go '' \
+plant 'copies: a fork is overlooked' internal/copyguard/history.go '' \
   's/^\treturn forked/\treturn contains/'
 
-plant 'copies: a snapshot of a running node is taken for the node' internal/admission/history.go '' \
+plant 'copies: a snapshot of a running node is taken for the node' internal/copyguard/history.go '' \
   's/^\t\treturn behind/\t\treturn contains/'
 
-plant 'copies: a refusal is forgotten' internal/admission/run.go '' \
+plant 'copies: a refusal is forgotten' internal/copyguard/run.go '' \
   's/if earlier != nil \&\& /if false \&\& /'
 
 scenario=TestOlderCopyThatRanAlone
-plant 'copies: starts that nobody accepted count' internal/admission/run.go '' \
+plant 'copies: starts that nobody accepted count' internal/copyguard/run.go '' \
   's/if e.accepted > 0 {/if e.accepted >= 0 {/'
 
 scenario=TestFenceBelowHorizon
-plant 'copies: the fence is not compared with the horizon' internal/admission/witness.go '' \
+plant 'copies: the fence is not compared with the horizon' internal/copyguard/witness.go '' \
   's/c.Fence.Seconds() < horizon {/c.Fence.Seconds() < 0 {/'
 
 scenario=TestNewMemberInheritsHorizon
-plant 'copies: a new member knows no horizon' internal/admission/guard.go '' \
+plant 'copies: a new member knows no horizon' internal/copyguard/guard.go '' \
   's/g.inherited = max(g.inherited, horizon)/g.inherited = 0/'
 
 scenario=TestNodeReturnsBeforeItsDeathIsNoticed
-plant 'copies: a half-open connection counts as a response' internal/admission/witness.go '' \
+plant 'copies: a half-open connection counts as a response' internal/copyguard/witness.go '' \
   's/^\t\treturn "", g.env.Reachable(m.ID)/\t\treturn address, false/'
 
 scenario=TestCrashWhileStarting
-plant 'copies: a step is shown before it is on disk' internal/admission/state.go '' \
+plant 'copies: a step is shown before it is on disk' internal/copyguard/state.go '' \
   's/values\[stateKey\], err = json.Marshal(next)/values[stateKey], err = json.Marshal(g.state)/'
 
 scenario=TestDamagedPeerLocksNobodyOut
-plant 'copies: a step counts without its signature' internal/admission/history.go '' \
+plant 'copies: a step counts without its signature' internal/copyguard/history.go '' \
   's/return ed25519.Verify(/return true || ed25519.Verify(/'
 
-plant 'copies: any horizon is believed' internal/admission/guard.go '' \
+plant 'copies: any horizon is believed' internal/copyguard/guard.go '' \
   's/if h <= fence {/if fence >= 0 {/'
 
 scenario=TestRestoreRollingCopy

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
-	"github.com/dunlindb/dunlin/internal/workers"
+	"github.com/dunlindb/dunlin/internal/conc/workers"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )

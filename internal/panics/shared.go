@@ -61,7 +61,7 @@ var shared = map[string]bool{
 	"catalog/define.go":  false, // it only wraps the changes of callers
 	"hinted":             true,
 	"hlc":                true,
-	"internal/admission": true,
+	"internal/copyguard": true,
 	"membership":         true,
 	"rebalance":          true,
 	"scrub":              true,

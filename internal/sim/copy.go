@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/internal/sim/disk"
 )
 
@@ -71,12 +71,12 @@ func (s *snapshot) start(address netip.Addr, join ...netip.Addr) {
 }
 
 // refusal waits for the node to end as a copy, and stops it if it does not: then the result is nil.
-func (s *snapshot) refusal(patience time.Duration) *admission.CopyError {
+func (s *snapshot) refusal(patience time.Duration) *copyguard.CopyError {
 	select {
 	case <-s.boot.done:
 	case <-time.After(patience):
 	}
-	var refused *admission.CopyError
+	var refused *copyguard.CopyError
 	errors.As(s.stop(), &refused)
 	return refused
 }

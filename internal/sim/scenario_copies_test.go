@@ -14,7 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/cql/system"
-	"github.com/dunlindb/dunlin/internal/admission"
+	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/sim/network"
 	"github.com/dunlindb/dunlin/node"
@@ -76,7 +76,7 @@ const (
 )
 
 // refused checks that a started copy ends, and says why.
-func (s *copyStory) refused(c *snapshot, want copyKind) *admission.CopyError {
+func (s *copyStory) refused(c *snapshot, want copyKind) *copyguard.CopyError {
 	s.t.Helper()
 	got := c.refusal(copyPatience)
 	if got == nil {
@@ -466,7 +466,7 @@ func TestDamagedPeerLocksNobodyOut(t *testing.T) {
 		victim := s.node(2).Self()
 		s.c.each(s.c.Stop)
 		s.withMeta(0, func(meta *storage.Meta) error {
-			mark, err := json.Marshal(admission.Mark{Step: admission.Step{Start: uuid.UUID{1}, Number: 1 << 40}, Signature: make([]byte, 64)})
+			mark, err := json.Marshal(copyguard.Mark{Step: copyguard.Step{Start: uuid.UUID{1}, Number: 1 << 40}, Signature: make([]byte, 64)})
 			if err != nil {
 				return err
 			}

@@ -1,4 +1,4 @@
-// Package admission keeps copies of a data directory out of a cluster. A copy has the member's
+// Package copyguard keeps copies of a data directory out of a cluster. A copy has the member's
 // key, so the transport cannot tell it from the member. Three things can (ADR 46):
 //
 //   - Duplicate: another process with the same key responds now.
@@ -22,4 +22,4 @@
 //   - Silence is no proof: a node that reaches nobody starts.
 //   - One peer's word ends a node only with the node's own signature, or if no other peer
 //     contradicts it. Only a signature, or two peers, refuse a directory permanently.
-package admission
+package copyguard

@@ -1,4 +1,4 @@
-package admission
+package copyguard
 
 import (
 	"encoding/json"
