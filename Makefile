@@ -21,15 +21,15 @@ build: ## build bin/dunlin
 run: build ## run a three-node cluster on this machine, with sample events in it
 	$(BIN) dev --sample
 
-# -count=1: Go's cache of results does not see the sources of the binary that internal/e2e builds.
+# -count=1: Go's cache of results does not see the sources of the binary that internal/test/e2e builds.
 GOTEST := $(GO) test -count=1 -vet=off
 # Go reports a skipped test only with -v.
-REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/e2e)"
+REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
 # The two longest packages start first. One more runs than there are cores: real clusters mostly wait.
 .PHONY: test
 test: vet ## the quick tests, with real clusters and the simulator; needs only Go and a C compiler
-	$(GOTEST) -short -timeout 15m -p $$(($(JOBS) + 1)) ./internal/sim ./internal/e2e ./...
+	$(GOTEST) -short -timeout 15m -p $$(($(JOBS) + 1)) ./internal/test/sim ./internal/test/e2e ./...
 	$(REPORT_SKIPPED)
 
 .PHONY: test-all test-packages test-sim
@@ -37,17 +37,17 @@ test-all: lint test-packages test-sim ## all tests that need only Go and a C com
 	$(REPORT_SKIPPED)
 
 test-packages: ## the part of test-all that is not the simulator
-	$(GOTEST) -timeout 30m $$($(GO) list ./... | grep -v '/internal/sim$$')
+	$(GOTEST) -timeout 30m $$($(GO) list ./... | grep -v '/internal/test/sim$$')
 	$(GO) test -C scripts/compare -count=1 ./internal/... ./sustained
 
 # A simulation runs on one core, so the tests are dealt out to JOBS processes.
 test-sim: ## the part of test-all that is the simulator
-	@tests=$$($(GOTEST) -list '^(Test|Fuzz|Example)' ./internal/sim) && echo "$$tests" | \
+	@tests=$$($(GOTEST) -list '^(Test|Fuzz|Example)' ./internal/test/sim) && echo "$$tests" | \
 	  awk '!/^ok/ { hand[NR % $(JOBS)] = hand[NR % $(JOBS)] "|" $$1 } END { for (i in hand) print "^(" substr(hand[i], 2) ")$$" }' | \
-	  xargs -n 1 -P $(JOBS) $(GOTEST) ./internal/sim -timeout 40m -run
+	  xargs -n 1 -P $(JOBS) $(GOTEST) ./internal/test/sim -timeout 40m -run
 
 .PHONY: vet
-vet: ## gofmt and go vet (the house rules are tests: internal/tidy)
+vet: ## gofmt and go vet (the house rules are tests: internal/test/tidy)
 	@unformatted=$$(find . -path ./bin -prune -o -name node_modules -prune -o -name '*.go' -exec "$$($(GO) env GOROOT)/bin/gofmt" -l {} +) || exit 1; \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt on:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags surface ./...
@@ -77,11 +77,11 @@ console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, aga
 compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
 	bash scripts/compat/check.sh
 
-# The simulator is missing because it runs on one thread, and internal/e2e because its nodes are processes.
+# The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
-  ./internal/backup ./internal/backup/source ./internal/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
-  ./internal/backup/objstore ./internal/panics ./node/internal/reopen ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/sim/disk ./internal/sim/network \
+  ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
+  ./internal/backup/objstore ./internal/panics ./node/internal/reopen ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/conc/workers ./login ./membership ./node ./rebalance/... ./replica/... \
   ./scrub ./storage ./survey ./transport
 
@@ -89,23 +89,23 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
 race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load
 	$(GOTEST) -race -short -timeout 20m $(CONCURRENT)
 	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
-	$(GOTEST) ./internal/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../bin/dunlin-race
+	$(GOTEST) ./internal/test/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../../bin/dunlin-race
 
 .PHONY: sim
 sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults
-	$(GO) test ./internal/sim -run TestSeeds -count=1 -timeout 30m $(if $(SEED),-v -seed $(SEED),-seeds $(SEEDS))
+	$(GO) test ./internal/test/sim -run TestSeeds -count=1 -timeout 30m $(if $(SEED),-v -seed $(SEED),-seeds $(SEEDS))
 
 .PHONY: sim-layout
 sim-layout: ## simulate nodes that join, leave, burn and are replaced under load: SEEDS=n or SEED=k as for sim
-	$(GO) test ./internal/sim -run TestLayoutSeeds -count=1 -timeout 30m -v -args -virtual 11m $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
+	$(GO) test ./internal/test/sim -run TestLayoutSeeds -count=1 -timeout 30m -v -args -virtual 11m $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
 
 .PHONY: sim-backup
 sim-backup: ## simulate backups under faults and restore each: SEEDS=n or SEED=k as for sim
-	$(GO) test ./internal/sim -run TestBackupSeeds -count=1 -timeout 60m -v -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
+	$(GO) test ./internal/test/sim -run TestBackupSeeds -count=1 -timeout 60m -v -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
 
 .PHONY: sim-long
 sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n at a time; prints the seeds that fail
-	$(GO) test -c -o bin/sim.test ./internal/sim
+	$(GO) test -c -o bin/sim.test ./internal/test/sim
 	@mkdir -p bin/sim-long; rm -f bin/sim-long/*.log; seq 1 $(if $(filter file,$(origin SEEDS)),1000,$(SEEDS)) | xargs -P $(JOBS) -I{} sh -c \
 	  'if bin/sim.test -test.v -test.run TestSeeds -test.timeout 30m -seed {} >bin/sim-long/{}.log 2>&1; then \
 	     echo "seed {}: $$(tail -n 1 bin/sim-long/{}.log)"; rm bin/sim-long/{}.log; \
@@ -114,7 +114,7 @@ sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n 
 
 .PHONY: soak
 soak: ## simulate lives of clusters with new seeds, FOR=10m long and JOBS=n at a time; bin/soak keeps the history of each that fails
-	$(GO) test -c -vet=off -o bin/life.test ./internal/sim/life
+	$(GO) test -c -vet=off -o bin/life.test ./internal/test/sim/life
 	bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
 
 .PHONY: planted
@@ -123,13 +123,13 @@ planted: ## plant bugs into the nodes, one at a time: the simulator must find ea
 
 .PHONY: chaos
 chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
-	$(GO) test ./internal/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
+	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
 
 .PHONY: upgrade
 upgrade: ## upgrade a real cluster from the last commit without CQL, node by node, while clients write
 	rm -rf bin/before && mkdir -p bin/before && git archive 0b70c33 | tar -x -C bin/before
 	cd bin/before && $(GO) build -o ../dunlin-before ./cmd/dunlin && cd .. && rm -rf before
-	$(GO) test ./internal/e2e -run TestRollingUpgrade -count=1 -v -timeout 20m -args -before ../../bin/dunlin-before
+	$(GO) test ./internal/test/e2e -run TestRollingUpgrade -count=1 -v -timeout 20m -args -before ../../../bin/dunlin-before
 
 # The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
 .PHONY: migrate
@@ -139,25 +139,25 @@ migrate: ## back up directories that each release's binary has written, restore 
 	  rm -rf bin/migrate && mkdir -p bin/migrate && git archive $${release#*:} | tar -x -C bin/migrate; \
 	  $(GO) build -C bin/migrate -buildvcs=false -o ../dunlin-$$name ./cmd/dunlin; \
 	  rm -rf bin/migrate; \
-	  $(GOTEST) ./internal/e2e -run '^TestMigrateFromRelease$$' -v -timeout 15m -args -migrate-from ../../bin/dunlin-$$name \
-	    $(if $(FIXTURES),-write-fixture ../datadir/testdata/$$name.tar.gz); \
+	  $(GOTEST) ./internal/test/e2e -run '^TestMigrateFromRelease$$' -v -timeout 15m -args -migrate-from ../../../bin/dunlin-$$name \
+	    $(if $(FIXTURES),-write-fixture ../../backup/datadir/testdata/$$name.tar.gz); \
 	done
 
 .PHONY: senders
 senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs
 	bash scripts/senders/get.sh
-	$(GO) test ./internal/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../bin/senders
+	$(GO) test ./internal/test/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../../bin/senders
 
 .PHONY: s3
 s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
 s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), and restore from it
 	scripts/dist/tools.sh weed
-	$(GOTEST) ./internal/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
+	$(GOTEST) ./internal/test/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
 
 .PHONY: drivers
 drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
 	bash scripts/drivers/get.sh
-	$(GO) test ./internal/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../bin/drivers
+	$(GO) test ./internal/test/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../../bin/drivers
 
 .PHONY: monitoring
 monitoring: ## test the alert rules and the dashboard, with promtool and a real Prometheus
@@ -165,19 +165,19 @@ monitoring: ## test the alert rules and the dashboard, with promtool and a real 
 	bin/prometheus/promtool check rules deploy/prometheus/alerts.yaml
 	bin/prometheus/promtool test rules deploy/prometheus/alerts_test.yaml
 	$(GO) test -C scripts/dashboard -count=1 .
-	$(GOTEST) ./internal/tidy -run TestAlerts
-	$(GOTEST) ./internal/e2e -run 'TestIdleSeries|TestMonitoring' -v -args -prometheus ../../bin/prometheus
+	$(GOTEST) ./internal/test/tidy -run TestAlerts
+	$(GOTEST) ./internal/test/e2e -run 'TestIdleSeries|TestMonitoring' -v -args -prometheus ../../../bin/prometheus
 
 .PHONY: haproxy
 haproxy: ## restart a cluster behind HAProxy, with shutdown.delay and without: only the latter may fail requests
 	bash scripts/proxies/get.sh
-	$(GO) test ./internal/e2e -run TestRollingRestartBehindHAProxy -count=1 -v -args -proxies ../../bin/proxies
+	$(GO) test ./internal/test/e2e -run TestRollingRestartBehindHAProxy -count=1 -v -args -proxies ../../../bin/proxies
 
 .PHONY: nat
 nat: ## use the four drivers through port forwarders, while nodes restart and join
 	bash scripts/proxies/get.sh
 	bash scripts/drivers/get.sh
-	$(GO) test ./internal/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../bin/proxies -drivers ../../bin/drivers
+	$(GO) test ./internal/test/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../../bin/proxies -drivers ../../../bin/drivers
 
 .PHONY: gocql gocql-v4 gocql-v3
 gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
@@ -185,29 +185,29 @@ gocql-v4: ## the same with protocol v4, no compression, one node
 gocql-v3: ## the same with protocol v3
 gocql gocql-v4 gocql-v3:
 	bash scripts/drivers/get.sh gocql-tests
-	$(GO) test ./internal/e2e -run TestGocql/$(if $(filter gocql,$@),v5,$(@:gocql-%=%)) -count=1 -v -timeout 30m -args -drivers ../../bin/drivers
+	$(GO) test ./internal/test/e2e -run TestGocql/$(if $(filter gocql,$@),v5,$(@:gocql-%=%)) -count=1 -v -timeout 30m -args -drivers ../../../bin/drivers
 
 .PHONY: spark
 spark: ## write and read a table with Spark's connector (needs Java 17)
 	bash scripts/drivers/get.sh spark
-	$(GO) test ./internal/e2e -run TestSpark -count=1 -v -args -drivers ../../bin/drivers
+	$(GO) test ./internal/test/e2e -run TestSpark -count=1 -v -args -drivers ../../../bin/drivers
 
 .PHONY: apps
 apps: ## run Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB: ONLY=regexp (needs Java 17)
 	bash scripts/drivers/get.sh apps
-	$(GOTEST) ./internal/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../bin/drivers
+	$(GOTEST) ./internal/test/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../../bin/drivers
 
 .PHONY: temporal
 temporal: ## Temporal's own tests of its Cassandra persistence: ONLY=regexp
 	bash scripts/drivers/get.sh temporal
-	$(GOTEST) ./internal/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
+	$(GOTEST) ./internal/test/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
 
 .PHONY: cassandra
 cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
 	bash scripts/drivers/get.sh cassandra
 	dir=$$(mktemp -d); bash scripts/drivers/cassandra/node.sh 127.0.78.1 $$dir >bin/cassandra.log 2>&1 & \
 	  trap "kill -9 $$!; wait; rm -rf $$dir" EXIT; trap exit INT TERM; \
-	  $(GO) test ./internal/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
+	  $(GO) test ./internal/test/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
 
 .PHONY: fuzz
 fuzz: ## each fuzz target for FUZZ=20s, or for a number of inputs: FUZZ=2000x
@@ -230,11 +230,11 @@ bench: ## the Go benchmarks, with allocations
 .PHONY: bench-growth
 bench-growth: ## what each thing that users make many of costs at 1x and 10x: ONLY=regexp picks cases, e.g. Data/map
 	$(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
-	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/growth/ratios.awk
+	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/test/growth/ratios.awk
 
 .PHONY: bench-backup
 bench-backup: ## increments, restore time, compression and memory of backups, with 4 and 100,000 streams: SIZE=1GB of JSON
-	$(GOTEST) ./internal/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
+	$(GOTEST) ./internal/test/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
 
 .PHONY: marks
 marks: build ## measure the marks of docs/performance.md on this machine (ratios, interleaved)
@@ -271,7 +271,7 @@ dist: ## build archives, packages, the image and the chart into dist/: VERSION=0
 deploy-%: export PATH := $(CURDIR)/bin/deploy:$(PATH)
 # Go does not look into a directory whose name begins with a dot.
 DEBIAN := $(CURDIR)/bin/deploy/.debian
-DEPLOYTEST := $(GOTEST) ./internal/e2e -v -timeout 30m -dist ../../dist
+DEPLOYTEST := $(GOTEST) ./internal/test/e2e -v -timeout 30m -dist ../../../dist
 deploy-test: deploy-files deploy-systemd deploy-image deploy-chart deploy-go ## test what "make dist" has built, with the five below; needs Debian and root
 
 deploy-files: ## checksums, static binaries of each platform, and the .rpm

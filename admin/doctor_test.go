@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // fakeExaminer has three members, of which the last is down.

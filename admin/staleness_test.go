@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 )
 

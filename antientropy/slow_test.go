@@ -8,7 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // TestFewRowsOfManyLeaves: to find them all takes longer than a call may, though they fit one answer.

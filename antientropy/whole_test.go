@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/wire"
 )

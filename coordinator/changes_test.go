@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	events "github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"

@@ -14,7 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/schema"

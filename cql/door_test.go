@@ -20,8 +20,8 @@ import (
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/exec"
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/kit"
-	"github.com/dunlindb/dunlin/internal/sim/network"
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/internal/test/sim/network"
 	"github.com/dunlindb/dunlin/types"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // faultyPuppet panics on the goroutine that reads the connection.

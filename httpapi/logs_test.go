@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 const protobufType = "Content-Type: " + typeProtobuf

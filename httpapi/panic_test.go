@@ -11,8 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // fuse panics at its nth use, and only then.

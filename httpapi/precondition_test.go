@@ -16,7 +16,7 @@ import (
 )
 
 // Update decides twice, as after a lost round of Paxos, and commits the first run. It is for one
-// client at a time: internal/conformance has real coordinators that contend.
+// client at a time: internal/test/conformance has real coordinators that contend.
 func (f *fakeStore) Update(ctx context.Context, req *coordinator.UpdateRequest) (*coordinator.UpdateResult, error) {
 	current, err := f.Read(ctx, &req.Read)
 	if err != nil {

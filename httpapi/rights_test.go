@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // TestEveryRouteHasItsRight tries each with all grants: just those will do that include the

@@ -19,8 +19,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/dunlindb/dunlin/internal/kit"
-	"github.com/dunlindb/dunlin/internal/sim/network"
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/internal/test/sim/network"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/schema"
 )

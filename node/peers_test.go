@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // TestAnOlderViewRemovesNoPeer: a node that is still starting passes on the view that is visible,

@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/internal/growth"
+	"github.com/dunlindb/dunlin/internal/test/growth"
 )
 
 // referenceMerge is the definition that Merger has to match: one operand after the other.

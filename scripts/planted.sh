@@ -30,7 +30,7 @@ require_pass() {
 
 # find_in_lives NAME: a random life must report a violation with the overlay, and its seed none without.
 find_in_lives() {
-  go test -vet=off -overlay "$work/overlay.json" ./internal/sim/life -run '^TestRandomLives$' -count=1 -timeout 40m \
+  go test -vet=off -overlay "$work/overlay.json" ./internal/test/sim/life -run '^TestRandomLives$' -count=1 -timeout 40m \
     -args -lives 60 -history "$work/history" >"$work/out" 2>&1 || true
   if ! grep -m 1 -a 'violation: ' "$work/out" | cut -c1-200; then
     tail -n 40 "$work/out" >&2
@@ -40,7 +40,7 @@ find_in_lives() {
   local seed
   seed=$(sed -nE 's/^ *life_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out" | tail -n 1)
   echo "seed $seed"
-  require_pass "$1" ./internal/sim/life -run '^TestSeed$' -args -seed "$seed" -eras 2
+  require_pass "$1" ./internal/test/sim/life -run '^TestSeed$' -args -seed "$seed" -eras 2
 }
 
 # plant NAME FILE PROMISES SED [CODE]: the bug in FILE must break one of PROMISES
@@ -49,7 +49,7 @@ find_in_lives() {
 layout=
 # scenario, if set, is the test that must find the bug, in place of random runs.
 scenario=
-package=./internal/sim
+package=./internal/test/sim
 # With life=yes, random seeds of the life simulation must find the bug. beside, if set, is a second
 # file and its change.
 life=
@@ -82,7 +82,7 @@ plant() {
     return
   fi
   if [[ -n $scenario ]]; then
-    # In GOFLAGS, the overlay also reaches the binary that internal/e2e builds.
+    # In GOFLAGS, the overlay also reaches the binary that internal/test/e2e builds.
     if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 -timeout 30m >"$work/out" 2>&1; then
       echo "planted: $scenario does not find '$name'" >&2
       exit 1
@@ -95,11 +95,11 @@ plant() {
     require_pass "$name" "$package" -run "^$scenario\$"
     return
   fi
-  go test -vet=off -overlay "$work/overlay.json" ./internal/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
+  go test -vet=off -overlay "$work/overlay.json" ./internal/test/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
     tee "$work/out" | grep -aE 'seed [0-9]+:|not found|^(ok|FAIL|panic)' | cut -c1-200
   local seed
   seed=$(sed -nE 's/^ *planted_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out")
-  require_pass "$name" ./internal/sim -run '^TestUnplanted$' -args -unplanted "$seed" $layout
+  require_pass "$name" ./internal/test/sim -run '^TestUnplanted$' -args -unplanted "$seed" $layout
 }
 
 lost='no acknowledged write is lost'
@@ -298,7 +298,7 @@ scenario=TestDamagedIndexIsBuiltAgain
 plant 'indexes: one that has lost entries stays built' replica/gaps.go '' \
   's/r.invalidateIndexes(ctx, g.Span)/nil/'
 
-scenario=TestSoleReplicaWaitsForItsOperator package=./internal/sim
+scenario=TestSoleReplicaWaitsForItsOperator package=./internal/test/sim
 plant 'damage: a block takes the rows of other runs along' replica/gaps.go '' \
   's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
 
@@ -327,11 +327,11 @@ plant 'definitions: what is there is judged by an old version' catalog/define.go
 plant 'definitions: a vote that was left open is overlooked' catalog/newest.go '' \
   's/if few == nil \&\& furthest.Voted {/if false {/'
 
-scenario=TestDroppedColumnsArePurged package=./internal/sim
+scenario=TestDroppedColumnsArePurged package=./internal/test/sim
 plant 'definitions: clean leaves keep dropped columns' replica/leaves.go '' \
   's/s.Oldest = 0 /_ = 0 /'
 
-scenario=TestCopyBesideOriginal package=./internal/sim
+scenario=TestCopyBesideOriginal package=./internal/test/sim
 plant 'copies: the recorded address is not probed' internal/copyguard/inquiry.go '' \
   's/^\tcase admitted:/\tcase admitted \&\& false:/'
 
@@ -430,7 +430,7 @@ package=./internal/backup/target scenario=TestChecksumFindsChanges
 plant 'restore: the checksum ignores values' internal/backup/target/checksum.go '' \
   '/h.addBytes(c.Value)/d'
 
-package=./internal/e2e scenario=TestRestoreOverwritesOnlyWithReplace
+package=./internal/test/e2e scenario=TestRestoreOverwritesOnlyWithReplace
 plant 'restore: rows that are read back are not compared' internal/backup/restore/table.go '' \
   's/; found != expected {/; false {/'
 
@@ -441,7 +441,7 @@ scenario=TestRestoreOfADamagedBackupChangesNothing
 plant 'restore: a damaged backup leaves its tables behind' internal/backup/restore/restore.go '' \
   's/if t.State == target.Absent {/if false \&\& t.State == target.Absent {/'
 
-package=./internal/sim
+package=./internal/test/sim
 scenario=TestUndropAfterTruncate
 plant 'undo: a retry writes to the truncated table' coordinator/retry.go '' \
   's/t = view.Current(was)/_ = was/'
@@ -474,7 +474,7 @@ scenario=TestDirectoryOlderThanTheHorizon
 plant 'data directories: an old directory is merged' internal/backup/datadir/coverage.go '' \
   's/d.fence.Seconds() >= horizon {/d.fence.Seconds() >= 0 {/'
 
-scenario=TestBackupThroughAStaleReplica package=./internal/sim
+scenario=TestBackupThroughAStaleReplica package=./internal/test/sim
 plant 'backups: one replica says that a segment is unchanged' internal/backup/source/reader.go '' \
   's/^\tw.next.Options.Level = level/&\n\tif len(q.Previous) > 0 {\n\t\tw.next.Options.Level = quorum.One\n\t}/'
 
@@ -494,7 +494,7 @@ scenario=TestBatchLogKeepsItsOrder package=./transport
 plant 'lanes: the batch log takes any connection' transport/lanes.go '' \
   's/if g.Batch != (wire.Batch{}) {/if false {/'
 
-package=./internal/sim
+package=./internal/test/sim
 scenario=TestStalenessOfAReplicaThatWasAway
 plant 'staleness: replicas that missed a write are left out' internal/diagnose/staleness/lag.go '' \
   's/^\tlacking := read.Members()/\tvar lacking quorum.Replicas\n\tfor _, c := range t {\n\t\tlacking.Add(c.replica)\n\t}/'
@@ -510,7 +510,7 @@ scenario=TestStalenessBoundIsTight
 plant 'staleness: a sample ends when its client has a response' coordinator/sample.go '' \
   's/^\tif s.pending > 0 {/\tfor i := range s.Stored {\n\t\tif g.codes[i] == codePending {\n\t\t\ts.Stored[i] = time.Since(s.sent)\n\t\t}\n\t}\n\tif s.pending > 0 \&\& g.tracker.Outcome() != quorum.Reached {/'
 
-scenario=TestSteadyWritesHideNothing package=./internal/sim
+scenario=TestSteadyWritesHideNothing package=./internal/test/sim
 plant 'sums: any two are equal' internal/replication/tally/pair.go '' \
   's/if !p.knows(s.offset()) {/if false {/'
 
@@ -615,7 +615,7 @@ scenario=TestShardsCountOnce
 plant 'counters: each increment stamps its shard' replica/increment.go '' \
   's/Timestamp: began, Value/Timestamp: max(began, amount.Timestamp), Value/'
 
-scenario=TestConditionalAppendsUnderFaults package=./internal/sim
+scenario=TestConditionalAppendsUnderFaults package=./internal/test/sim
 plant 'conditional append: a repeated request is told that it has failed' httpapi/append_if.go '' \
   's/if out.Timestamp == 0 {/if true {/'
 
@@ -720,7 +720,7 @@ plant 'paxos handover: equal sums verify a nonvoting source' antientropy/tallies
 plant 'paxos handover: source and new replica wait for each other' antientropy/ledger.go '' \
   's/ || a.handsOver(v, t, peer.ID)//'
 
-package=./internal/sim scenario=TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt
+package=./internal/test/sim scenario=TestDamagedRangeVotesOnlyAfterAllHaveVerifiedIt
 plant 'paxos sim: a damaged range does not wait for replicas that are down' antientropy/ledger.go '' \
   's/return peer.State != ring.Dead }/return a.env.Alive(peer.ID) }/'
 

@@ -19,9 +19,10 @@ if [[ ! -x $tree/bin/dunlin ]]; then
   go build -C "$tree" -buildvcs=false -ldflags "-X main.version=${version:-$commit}" -o bin/dunlin ./cmd/dunlin
 fi
 # The same appender and the same events, with the baseline's client.
-rm -rf "$tree/cmd/appender" "$tree/internal/eventgen"
+rm -rf "$tree/cmd/appender" "$tree/internal/test/eventgen"
+mkdir -p "$tree/internal/test"
 cp -r scripts/compare/appender "$tree/cmd/"
-cp -r internal/eventgen "$tree/internal/"
+cp -r internal/test/eventgen "$tree/internal/test/"
 go build -C "$tree" -buildvcs=false -o "$out/baseline-appender" ./cmd/appender
 ln -sf "$tree/bin/dunlin" "$out/baseline"
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
-	"github.com/dunlindb/dunlin/internal/kit"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
 
 // faultySource fails its follower's next read once it is armed.

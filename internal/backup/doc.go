@@ -11,9 +11,9 @@
 //	                        ^             |
 //	                        +- datadir <- stopped nodes' directories    ... --from-data-dir
 //	                                      |
-//	objstore -> backup -> restore --------+-> target -> coordinator     dunlin backup restore
+//	objstore -> backup -> restore --------+-> target -> coordinator     dunlin restore
 //	              |                       |
-//	              +-----> export -> NDJSON, CSV                         dunlin backup export
+//	              +-----> export -> NDJSON                              dunlin backup export
 //
 // Rows travel, and are stored, as the chunks of package rowchunk. Package segment decides which rows
 // the previous backup lacks. Package objstore reads and writes a directory or an S3 bucket.

@@ -23,7 +23,7 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 
 // outsideNodes are directories whose code no Guard runs.
 var outsideNodes = []string{
-	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/e2e", "internal/kit", "internal/sim",
+	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/test",
 	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore",
 }
 

@@ -85,7 +85,7 @@ check_surface() {
 check_upgrade() {
   local release=$1
   go build -C "$release" -buildvcs=false -o bin/dunlin ./cmd/dunlin
-  go test ./internal/e2e -vet=off -count=1 -v -timeout 15m -run '^TestUpgradeFromRelease$' -args -release "$release"
+  go test ./internal/test/e2e -vet=off -count=1 -v -timeout 15m -run '^TestUpgradeFromRelease$' -args -release "$release"
 }
 
 checks=("$@")

@@ -49,7 +49,7 @@ stage() {
   cp -R --parents deploy/{compose.yaml,compose,systemd,package,prometheus/alerts.yaml,grafana/dunlin.json} "$1"
   # What the manual links to.
   cp --parents examples/{README.md,haproxy.cfg,schema.cql,go/{go.*,*.go},java/*.java,node/*.{js,json},python/*.py} \
-    httpapi/openapi.yaml cql/system/tables.cql internal/conformance/doc.go scripts/drivers/{README.md,gocql-left-out.txt} "$1"
+    httpapi/openapi.yaml cql/system/tables.cql internal/test/conformance/doc.go scripts/drivers/{README.md,gocql-left-out.txt} "$1"
   chmod -R u=rwX,go=rX "$1"
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/segment"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"

@@ -11,7 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/hinted"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"

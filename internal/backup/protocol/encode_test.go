@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/internal/backup/segment"
-	"github.com/dunlindb/dunlin/internal/kit"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )

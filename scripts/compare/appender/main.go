@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/eventgen"
+	"github.com/dunlindb/dunlin/internal/test/eventgen"
 )
 
 func main() {

@@ -71,7 +71,7 @@ func (p *profiler) result(file string) (share float64, err error) {
 var storePackages = []string{
 	"github.com/cockroachdb/pebble",
 	"github.com/dunlindb/dunlin/storage",
-	"github.com/dunlindb/dunlin/storage/internal/runs",
+	"github.com/dunlindb/dunlin/internal/runs", // in release 0.3
 }
 
 // storeShare returns the part of the samples that have the store anywhere in their stack. That

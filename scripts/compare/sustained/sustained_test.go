@@ -12,7 +12,7 @@ import (
 	"github.com/google/pprof/profile"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/internal/eventgen"
+	"github.com/dunlindb/dunlin/internal/test/eventgen"
 )
 
 func TestParseSteps(t *testing.T) {

@@ -1,0 +1,157 @@
+package life
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/export"
+	"github.com/dunlindb/dunlin/internal/backup/restore"
+	"github.com/dunlindb/dunlin/internal/test/sim"
+)
+
+// commandPatience is when the operator interrupts a backup or a restore.
+const commandPatience = 2 * time.Minute
+
+// savedBackup is a backup, and the model of its tables.
+type savedBackup struct {
+	manifest *backup.Manifest
+	tables   map[string]*table
+}
+
+// command runs the code of a backup command. Its failure is a violation on a healthy cluster.
+func (w *world) command(name string, run func(context.Context, *create.Cluster) error) bool {
+	ctx, cancel := context.WithTimeout(context.Background(), commandPatience)
+	defer cancel()
+	to := w.connectedNode()
+	if to == nil {
+		return false
+	}
+	cluster, err := create.Connect(ctx, create.Config{
+		URLs:      []string{"http://" + w.address(to, sim.AdminPort)},
+		Login:     client.Login{User: operatorName, Password: w.secret, Insecure: true},
+		Transport: w.http.Transport,
+	})
+	if err == nil {
+		defer cluster.Close()
+		err = run(ctx, cluster)
+	}
+	w.note("  %s: %v", name, err)
+	if err != nil {
+		w.explain(0, false, name+": "+err.Error())
+	}
+	return err == nil
+}
+
+func (w *world) backUp() {
+	options := create.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
+	began := w.now()
+	var made *create.Result
+	ok := w.command("backup", func(ctx context.Context, cluster *create.Cluster) (err error) {
+		made, err = create.Create(ctx, cluster, w.repo, options)
+		return err
+	})
+	if !ok {
+		return
+	}
+	saved := &savedBackup{manifest: made.Manifest, tables: map[string]*table{}}
+	for _, name := range allTables() {
+		saved.tables[name] = w.table(name).snapshot(w.reader(w.settings.quorum(), began))
+	}
+	w.backups = append(w.backups, saved)
+	w.happened("backup")
+	report := client.BackupReport{ID: made.Manifest.ID, Destination: "/backups"}
+	w.expect(w.send(adminRequest(w.connectedNode(), http.MethodPost, "/v1/backups", report)), http.StatusOK)
+	w.checkExport(saved)
+	w.pruneAndVerify()
+}
+
+// checkExport judges a backup's events without a restore.
+func (w *world) checkExport(saved *savedBackup) {
+	var out bytes.Buffer
+	if _, err := export.Table(context.Background(), w.repo, saved.manifest, &out, export.Options{Table: eventsTable, Now: w.now()}); err != nil {
+		w.violate("export the backup %s: %v", saved.manifest.ID, err)
+		return
+	}
+	var rows [][]string
+	for line := range bytes.Lines(out.Bytes()) {
+		var e client.Event
+		if err := json.Unmarshal(line, &e); err != nil {
+			w.violate("an export has a line that is no event: %v: %.200s", err, line)
+		}
+		rows = append(rows, []string{e.Stream, e.ID, string(e.Data)})
+	}
+	t := saved.tables[eventsTable]
+	w.judgeTable(t, w.recognizeRows(t, rows), everyRow, w.reader(w.settings.quorum(), w.now()))
+}
+
+func (w *world) pruneAndVerify() {
+	ctx := context.Background()
+	if w.chance(3) {
+		if _, err := w.repo.Prune(ctx, backup.PruneOptions{Keep: 5 * time.Minute, Now: w.now()}); err != nil {
+			w.violate("prune: %v", err)
+		}
+	}
+	verified, err := w.repo.Verify(ctx, backup.VerifyOptions{Read: w.chance(3)})
+	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return len(v.Damage) > 0 }) {
+		w.violate("verify: %v, %+v", err, verified)
+	}
+	newest := w.backups[len(w.backups)-1]
+	w.backups = slices.DeleteFunc(w.backups, func(saved *savedBackup) bool {
+		return !slices.ContainsFunc(verified, func(v backup.Verified) bool { return v.ID == saved.manifest.ID })
+	})
+	if !slices.Contains(w.backups, newest) {
+		w.violate("the newest backup, %s, is gone", newest.manifest.ID)
+	}
+}
+
+func (w *world) restore() {
+	if len(w.backups) > 0 {
+		w.restoreTable(oneOf(w.draw, w.backups...), oneOf(w.draw, allTables()...))
+	}
+}
+
+func (w *world) restoreTable(saved *savedBackup, name string) {
+	if name == eventsTable {
+		w.erasures = nil // an erasure does not cover backups
+	}
+	var restored bool
+	w.displace(name, func() bool {
+		restored = w.command("restore "+name, func(ctx context.Context, cluster *create.Cluster) error {
+			planned, err := restore.Prepare(ctx, w.repo, saved.manifest, cluster, restore.Options{Tables: []string{name}, Replace: true})
+			if err == nil {
+				_, err = planned.Run(ctx)
+			}
+			return err
+		})
+		w.catchUp()
+		return restored
+	})
+	if !restored {
+		w.startAfresh(name)
+		return
+	}
+	w.happened("restore")
+	t := saved.tables[name].snapshot(w.reader(w.settings.quorum(), w.now()))
+	t.eachVersion(func(v *version) {
+		if v.copies <= 1 && w.settings.Replicas > 1 {
+			v.harmed = w.damagedMachines()
+		}
+	})
+	w.adopt(t)
+}
+
+// catchUp is learnSchema for a change that an unknown node has made.
+func (w *world) catchUp() {
+	for _, m := range w.members() {
+		if !m.down && m.id != "" {
+			w.learnSchema(m)
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package life
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/internal/test/sim/disk"
+)
+
+// A flipped bit may cost a machine what was in that one file, and nothing else. The model finds the
+// file's values by their markers. Tombstones and counters have none, so any file may hold them.
+
+const rowsDir = dataDir + "/rows"
+
+func isRowFile(f disk.File) bool { return path.Dir(f.Path) == rowsDir && path.Ext(f.Path) == ".sst" }
+
+// ownRecords matches the keys that a node keeps about itself in its row store.
+var ownRecords = regexp.MustCompile(`storage/|leaf/|name/|baseline/|stop mark`)
+
+// isVital reports whether docs/troubleshooting.md lets a node exit for damage to a file.
+func isVital(f disk.File) bool { return !isRowFile(f) || ownRecords.Match(f.Content) }
+
+// rowFiles returns the table files of a machine's row store.
+func (w *world) rowFiles(m *machine) []disk.File {
+	return slices.DeleteFunc(w.cluster.Disk(m.index).Files(rowsDir), func(f disk.File) bool { return !isRowFile(f) })
+}
+
+// drawFile prefers small files, in which one block is a large part.
+func (w *world) drawFile(files []disk.File) disk.File {
+	a, b := oneOf(w.draw, files...), oneOf(w.draw, files...)
+	return slices.MinFunc([]disk.File{a, b}, func(a, b disk.File) int { return cmp.Compare(len(a.Content), len(b.Content)) })
+}
+
+func (w *world) allMarkers() (markers []string) {
+	w.eachVersion(func(v *version) {
+		if v.value != "" && !v.unnamed {
+			markers = append(markers, v.value)
+		}
+	})
+	return markers
+}
+
+// flipBit damages any file of one machine.
+func (w *world) flipBit() {
+	m := w.victim()
+	if m == nil || w.moving > 0 || w.damagedMachines()&^(1<<m.index) != 0 {
+		return
+	}
+	if files := w.rowFiles(m); len(files) > 0 && w.chance(3) {
+		m.hidden = true
+		w.damage(m, w.drawFile(files))
+		return
+	}
+	if w.chance(2) {
+		w.stop(m)
+	} else {
+		w.kill(m)
+	}
+	files := slices.DeleteFunc(w.rowFiles(m), isVital)
+	if len(files) == 0 || w.chance(2) {
+		files = w.cluster.Disk(m.index).Files(dataDir)
+	}
+	w.damage(m, w.drawFile(files))
+	w.bringBack(m, 0)
+}
+
+// flipBitOnEachReplica damages as many machines as a row has replicas, in files with different values.
+// Every value stays readable somewhere.
+func (w *world) flipBitOnEachReplica() {
+	if w.victim() == nil || w.moving > 0 || w.damagedMachines() != 0 || w.fragileMachine() != nil {
+		return
+	}
+	members := w.members()[:w.settings.Replicas]
+	for _, m := range members {
+		w.stop(m)
+	}
+	markers := w.allMarkers()
+	shared := map[string]bool{}
+	for i, m := range members {
+		var files []disk.File
+		for _, f := range w.rowFiles(m) {
+			held := markersIn(markers, f)
+			last := i == len(members)-1
+			if len(held) > 0 && !isVital(f) && !(last && overlap(held, shared)) {
+				files = append(files, f)
+			}
+		}
+		if len(files) == 0 {
+			break
+		}
+		held := w.damage(m, w.drawFile(files))
+		if i > 0 {
+			maps.DeleteFunc(held, func(marker string, _ bool) bool { return !shared[marker] })
+		}
+		shared = held
+	}
+	w.start(members...)
+	w.awaitStart(members...)
+}
+
+func overlap(a, b map[string]bool) bool {
+	for marker := range a {
+		if b[marker] {
+			return true
+		}
+	}
+	return false
+}
+
+// damage flips a bit of a file, tells the model what that may cost, and returns the file's markers.
+func (w *world) damage(m *machine, f disk.File) map[string]bool {
+	bit := w.draw.IntN(8 * len(f.Content))
+	if w.cluster.Disk(m.index).FlipBit(f.Path, bit) != nil {
+		return nil // the node has just removed the file
+	}
+	held := markersIn(w.allMarkers(), f)
+	w.note("machine %d: a bit flips in byte %d of %d of %s, which has %d values", m.index, bit/8, len(f.Content), f.Path, len(held))
+	w.happened("flipped bit")
+	first := !m.damaged
+	m.damaged = true
+	m.fragile = m.fragile || isVital(f)
+	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log")) }
+	if w.settings.Replicas == 1 && isRowFile(f) {
+		m.doubted = append(m.doubted, harm) // a sole replica drops nothing by itself
+	} else {
+		harm()
+	}
+	if first {
+		w.later("watching a damaged node", time.Minute, func() bool {
+			w.acceptLoss(m)
+			return true
+		})
+	}
+	return held
+}
+
+// harm excuses a machine from having some values, and anything that has no marker. The loss of a log's
+// end looks like a crash, so the node may respond without those writes until anti-entropy has run.
+func (w *world) harm(m *machine, markers map[string]bool, unnoticed bool) {
+	w.eachVersion(func(v *version) {
+		if v.value != "" && !v.unnamed && !markers[v.value] {
+			return
+		}
+		if unnoticed && v.copies > 1 {
+			v.copies--
+		} else {
+			v.harmed |= 1 << m.index
+		}
+	})
+}
+
+// acceptLoss runs the command that a node asks for when no replica can read some of its rows.
+func (w *world) acceptLoss(m *machine) {
+	var repair admin.Repair
+	if !m.damaged || !m.member || m.down || m.id == "" || !w.fetch(adminRequest(m, http.MethodGet, "/v1/repair", nil), &repair) {
+		return
+	}
+	if !slices.ContainsFunc(repair.Quarantined, func(q admin.Quarantined) bool { return q.Phase == "lost" }) {
+		return
+	}
+	if !w.mayHaveLostRows() {
+		w.violate("machine %d reports lost rows, although a replica of each is intact: %s", m.index, mustJSON(repair.Quarantined[0]))
+	}
+	for _, harm := range m.doubted {
+		harm()
+	}
+	got := w.send(adminRequest(m, http.MethodPost, "/v1/repair/accept-loss", nil))
+	if got.status != http.StatusConflict && w.expect(got, http.StatusOK) {
+		w.happened("accepted loss")
+	}
+}

@@ -1,0 +1,251 @@
+package life
+
+import (
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/test/sim"
+	"github.com/dunlindb/dunlin/internal/test/sim/network"
+)
+
+// Options describe a life.
+type Options struct {
+	Seed    uint64
+	Eras    int
+	Era     time.Duration // how long users and faults are at work before each healing
+	Backups string        // an empty directory
+	// History gets each request, response, fault and log line at once, so that it outlasts a panic.
+	History io.Writer
+	// Observe, if set, is told each HTTP request that has succeeded.
+	Observe func(*http.Request)
+}
+
+// Report is the result of a life.
+type Report struct {
+	Settings   string
+	Violations []string
+	Steps      int
+	// Judged counts the rows of reads for which the model allowed one result, and Excused the others.
+	Judged, Excused int
+	// Happened counts notable events by name, so that a test can tell that a life was not idle.
+	Happened map[string]int
+	// Healing is the longest time that the cluster took to heal.
+	Healing time.Duration
+}
+
+// world is a cluster, its users, its operator and the model. Only the goroutine of Run uses it,
+// except for the methods and fields that say otherwise.
+type world struct {
+	Options
+	settings settings
+	draw     *rand.Rand
+	cluster  *sim.Cluster
+	machines []*machine
+	offset   atomic.Int64 // of the clocks from virtual time; nodes read it
+
+	host    *network.Host // of the users and the operator
+	http    *http.Client
+	secret  string // of the operator
+	session string // the last Dunlin-Clock
+	catalog uint64 // a node gets requests only once it has this catalog version
+
+	tables   map[string]*table
+	offline  map[uint32]*offlineTable
+	repo     *backup.Repository
+	backups  []*savedBackup
+	erasures []*erasure
+	chores   []*chore
+	events   int // how many were made up
+	bursts   int
+
+	troubled time.Time // when a fault was last seen to be in force
+	moving   int       // topology changes in progress
+	filling  bool      // a disk is full, or about to be
+	sent     int       // bytes of all requests
+
+	mu     sync.Mutex // guards report, which nodes add to through their logs
+	report Report
+}
+
+// thinkTime is the mean pause between two steps.
+const thinkTime = 500 * time.Millisecond
+
+// stampLayout is how the history writes times.
+const stampLayout = "01-02 15:04:05.000"
+
+// Run lives one life. It must be called in a synctest bubble.
+func Run(o Options) Report {
+	w := newWorld(o)
+	return w.live(func() {
+		for era := 0; era < o.Eras && !w.failed(); era++ {
+			w.note("era %d begins", era+1)
+			actions := w.drawEmphasis()
+			for began := time.Now(); time.Since(began) < o.Era && !w.failed(); {
+				w.step(w.drawAction(actions))
+				time.Sleep(time.Duration(w.draw.ExpFloat64() * float64(thinkTime)))
+			}
+			w.heal()
+		}
+	})
+}
+
+func newWorld(o Options) *world {
+	w := &world{Options: o, draw: rand.New(rand.NewPCG(o.Seed, 0x11fe))}
+	w.settings = drawSettings(o.Seed, w.draw)
+	w.offset.Store(int64(time.Until(w.settings.Birth)))
+	w.report = Report{Settings: fmt.Sprintf("%+v", w.settings), Happened: map[string]int{}}
+	w.repo = backup.Open(objstore.Dir(o.Backups))
+	return w
+}
+
+// live founds the cluster, runs a story, and stops the cluster.
+func (w *world) live(story func()) Report {
+	w.note("seed %d: %s", w.Seed, w.report.Settings)
+	w.buildMachines()
+	w.host = w.cluster.ClientHost(0)
+	w.http = w.newHTTPClient(w.host)
+	w.found()
+	if !w.failed() {
+		story()
+	}
+	w.http.CloseIdleConnections()
+	for _, m := range w.machines {
+		w.cluster.Absent(m.index) // so that no supervisor starts the node again
+		w.kill(m)
+	}
+	w.cluster.Close()
+	for _, problem := range w.cluster.Problems() {
+		w.violate("%s", problem)
+	}
+	return w.report
+}
+
+func (w *world) step(a action) {
+	w.report.Steps++
+	w.tend()
+	w.note("step %d: %s", w.report.Steps, a.name)
+	a.do(w)
+}
+
+// now is the time on the clocks of users. Nodes may call it.
+func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.offset.Load())).UTC() }
+
+// note adds a line to the history. Nodes may call it.
+func (w *world) note(format string, args ...any) {
+	fmt.Fprintf(w.History, "%s %s\n", w.now().Format(stampLayout), fmt.Sprintf(format, args...))
+}
+
+// violationsMax keeps a report short: later violations mostly follow from the first.
+const violationsMax = 5
+
+// violate records a broken promise, which ends the life after this step. Nodes may call it.
+func (w *world) violate(format string, args ...any) {
+	violation := fmt.Sprintf(format, args...)
+	w.note("VIOLATION: %s", violation)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if len(w.report.Violations) < violationsMax {
+		w.report.Violations = append(w.report.Violations, w.now().Format(stampLayout)+" "+violation)
+	}
+}
+
+func (w *world) failed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.report.Violations) > 0
+}
+
+func (w *world) happened(event string) { w.report.Happened[event]++ }
+
+// chance is true once in so many draws.
+func (w *world) chance(in int) bool { return w.draw.IntN(in) == 0 }
+
+func (w *world) upTo(most time.Duration) time.Duration {
+	return time.Duration(w.draw.Int64N(int64(most)))
+}
+
+// chore is work of the operator or the hardware that goes on between steps.
+type chore struct {
+	name string
+	due  time.Time
+	poll func() (done bool)
+}
+
+// later polls a function between steps, after a delay and until it is done.
+func (w *world) later(name string, delay time.Duration, poll func() (done bool)) {
+	w.chores = append(w.chores, &chore{name, time.Now().Add(delay), poll})
+}
+
+// tend does what is due between two steps.
+func (w *world) tend() {
+	w.handleExits()
+	for _, c := range slices.Clone(w.chores) {
+		if time.Now().Before(c.due) || !slices.Contains(w.chores, c) {
+			continue
+		}
+		c.due = time.Now().Add(3 * time.Second)
+		if c.poll() {
+			w.note("done: %s", c.name)
+			w.chores = slices.DeleteFunc(w.chores, func(other *chore) bool { return other == c })
+		}
+	}
+	w.healthy()
+}
+
+// await polls until nothing is pending, and reports a violation if that takes too long. pending
+// returns what it is waiting for, or "".
+func (w *world) await(patience, every time.Duration, pending func() string) bool {
+	began := time.Now()
+	for !w.failed() {
+		reason := pending()
+		if reason == "" {
+			return true
+		}
+		if time.Since(began) > patience {
+			w.violate("after %s: %s", patience, reason)
+			break
+		}
+		time.Sleep(every)
+	}
+	return false
+}
+
+// table returns the model of the table that has a name, with retention applied up to now.
+func (w *world) table(name string) *table {
+	t := w.tables[name]
+	t.age(w.now())
+	return t
+}
+
+// version returns the model of a write that has just ended.
+func (w *world) version(value string, p promise) version {
+	v := version{value: value, promise: p, written: w.now()}
+	if p.copies <= 1 && w.settings.Replicas > 1 {
+		// The only copy may fall among damaged keys before a replica drops those.
+		v.harmed = w.damagedMachines()
+	}
+	return v
+}
+
+// reader describes a read that began at a time and has just ended.
+func (w *world) reader(asked int, began time.Time) reader {
+	return reader{asked: asked, replicas: w.settings.Replicas, during: period{began, w.now()}}
+}
+
+// judge holds a read of a partition against the model.
+func (w *world) judge(t *table, partition string, found map[string]string, covers func(string, *row) coverage, by reader) {
+	j := t.judge(partition, found, covers, by)
+	w.report.Judged += j.judged
+	w.report.Excused += j.excused
+	if len(j.wrong) > 0 {
+		w.violate("%d wrong rows, such as %s", len(j.wrong), j.wrong[0])
+	}
+}

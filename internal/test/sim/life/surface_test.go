@@ -1,0 +1,211 @@
+package life
+
+import (
+	"cmp"
+	"maps"
+	"net/http"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/dunlindb/dunlin/internal/test/sim"
+)
+
+// surface is what the product offers, by names such as "http GET /v1/keys ?prefix".
+type surface struct {
+	pending map[string]bool
+	driven  map[string]bool
+	routes  map[string]*http.ServeMux // by port
+}
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	must(t, err)
+	return string(text)
+}
+
+func (s *surface) addRoute(port, pattern string) {
+	s.pending[port+" "+pattern] = true
+	s.routes[port].Handle(pattern, http.NotFoundHandler())
+}
+
+type parameter struct {
+	Ref      string `yaml:"$ref"`
+	Name, In string
+}
+
+// addOpenAPI adds each operation, with its parameters and the media types of its body.
+func (s *surface) addOpenAPI(t *testing.T) {
+	var api struct {
+		Paths      map[string]map[string]yaml.Node
+		Components struct{ Parameters map[string]parameter }
+	}
+	must(t, yaml.Unmarshal([]byte(readFile(t, "../../../../httpapi/openapi.yaml")), &api))
+	for path, item := range api.Paths {
+		delete(item, "parameters") // the names of streams and keys, without which no request succeeds
+		if path == "/" {
+			path = "/{$}"
+		}
+		for method, node := range item {
+			var operation struct {
+				Parameters  []parameter
+				RequestBody struct{ Content map[string]any } `yaml:"requestBody"`
+			}
+			must(t, node.Decode(&operation))
+			pattern := strings.ToUpper(method) + " " + path
+			s.addRoute("http", pattern)
+			for _, p := range operation.Parameters {
+				p = cmp.Or(api.Components.Parameters[strings.TrimPrefix(p.Ref, "#/components/parameters/")], p)
+				if p.In == "header" {
+					s.pending["http "+pattern+" +"+http.CanonicalHeaderKey(p.Name)] = true
+				} else {
+					s.pending["http "+pattern+" ?"+p.Name] = true
+				}
+			}
+			for media := range operation.RequestBody.Content {
+				if media != "*/*" {
+					s.pending["http "+pattern+" <"+media] = true
+				}
+			}
+		}
+	}
+}
+
+// addAdminRoutes takes the routes from the listing that the compatibility check uses.
+func (s *surface) addAdminRoutes(t *testing.T) {
+	list := exec.Command("go", "test", "-vet=off", "-tags", "surface", "-run", "^TestListSurface$", "-v", "./admin", "./internal/console")
+	list.Dir = "../../../.."
+	out, err := list.CombinedOutput()
+	routes := regexp.MustCompile(`(?m)^surface: route \w+ (\w+ /\S*)$`).FindAllStringSubmatch(string(out), -1)
+	if err != nil || len(routes) == 0 {
+		t.Fatalf("list the admin routes: %v\n%s", err, out)
+	}
+	for _, route := range routes {
+		s.addRoute("admin", route[1])
+	}
+}
+
+// addCommands adds the commands of the generated reference that have no subcommands.
+func (s *surface) addCommands(t *testing.T) {
+	headings := regexp.MustCompile(`(?m)^## (dunlin.*)$`).FindAllStringSubmatch(readFile(t, "../../../../docs/reference/cli.md"), -1)
+	for i, heading := range headings {
+		if i+1 == len(headings) || !strings.HasPrefix(headings[i+1][1], heading[1]+" ") {
+			s.pending[heading[1]] = true
+		}
+	}
+}
+
+// applyExceptions removes what surface.txt lists, and returns the routes that stand for commands.
+func (s *surface) applyExceptions(t *testing.T) (standIns map[string]string) {
+	standIns = map[string]string{}
+	for line := range strings.Lines(readFile(t, "surface.txt")) {
+		line = strings.TrimSpace(line)
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		name, route, isCommand := strings.Cut(line, " = ")
+		if isCommand {
+			standIns[name] = route
+		} else {
+			name, _, _ = strings.Cut(line, ": ")
+		}
+		if !s.pending[name] {
+			t.Errorf("surface.txt lists %q, which does not exist or has no reason", name)
+		}
+		delete(s.pending, name)
+	}
+	return standIns
+}
+
+func (s *surface) observe(r *http.Request) {
+	port := "http"
+	if r.URL.Port() == strconv.Itoa(sim.AdminPort) {
+		port = "admin"
+	}
+	_, pattern := s.routes[port].Handler(r)
+	options := []string{"", " <" + r.Header.Get("Content-Type")}
+	for name := range r.URL.Query() {
+		options = append(options, " ?"+name)
+	}
+	for name := range r.Header {
+		options = append(options, " +"+name)
+	}
+	for _, option := range options {
+		delete(s.pending, port+" "+pattern+option)
+		s.driven[port+" "+pattern+option] = true
+	}
+}
+
+// TestEverythingIsDriven makes later features join the simulation. Users and the operator work with a
+// cluster that has no faults, until each route, form and option has been part of a request that succeeded.
+func TestEverythingIsDriven(t *testing.T) {
+	s := &surface{pending: map[string]bool{}, driven: map[string]bool{}, routes: map[string]*http.ServeMux{"http": {}, "admin": {}}}
+	s.addOpenAPI(t)
+	s.addAdminRoutes(t)
+	s.addCommands(t)
+	standIns := s.applyExceptions(t)
+	var observing sync.Mutex // a backup sends requests side by side
+	o := Options{Seed: 1, Observe: func(r *http.Request) {
+		observing.Lock()
+		defer observing.Unlock()
+		s.observe(r)
+	}}
+	simulate(t, o, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.Protected = true
+		w.settings.Hints = true
+		w.settings.UndoWindow = day
+		return w.live(func() {
+			w.tour(func() bool { return len(s.pending) == 0 })
+		})
+	})
+	for _, name := range slices.Sorted(maps.Keys(s.pending)) {
+		t.Errorf("%s is neither driven nor listed in surface.txt", name)
+	}
+	for command, route := range standIns {
+		if !s.driven[route] {
+			t.Errorf("surface.txt has %s for %s, and that route was not driven", route, command)
+		}
+	}
+}
+
+// tour takes the operator's long actions a few times, and repeats the short actions until it is done.
+func (w *world) tour(done func() bool) {
+	const rounds = 1000
+	for round := 0; round < rounds && !done() && !w.failed(); round++ {
+		for _, a := range userActions() {
+			w.step(a)
+		}
+		w.inspect()
+		w.manageAccess()
+		w.hurry()
+		switch {
+		case round == 0:
+			w.resize()
+			w.await(time.Hour, time.Second, func() string {
+				w.tend()
+				return w.unfinishedChores()
+			})
+			w.resize()
+		case round < 4:
+			w.changeRetention()
+			w.backUp()
+			w.restore()
+			w.undrop()
+			w.forget()
+		case round%20 == 0:
+			w.erasures = nil
+			w.empty(eventsTable) // keeps reads short
+			w.erase()
+		}
+	}
+}

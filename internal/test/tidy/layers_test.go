@@ -1,0 +1,191 @@
+package tidy
+
+import (
+	"path"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// layerOf is the table of layers: a package imports only packages of lower
+// layers and its own children. A child that is not listed belongs to its parent,
+// and is imported by its family alone. testLayer packages are imported by tests only.
+var layerOf = map[string]int{
+	"internal/input/charset":  -1,
+	"internal/input/textfile": 0, "internal/input/timeparse": 0, "internal/input/loosejson": 0,
+	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
+	"config/internal/machine": 0, "internal/input/units": 0, "internal/replication/bulk": 0, "internal/conc/workers": 0, "internal/test/eventgen": 0,
+	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
+	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
+	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
+	"internal/measure/tablemetrics": 3, "internal/replication/tally": 1,
+	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
+	"internal/copyguard": 5, "internal/diagnose/doctor": 5, "node/internal/reopen": 5,
+	"rows": 5, "cql/parse": 5, "cql/driver": 5,
+	"httpapi": 6, "cql": 6, "admin": 6,
+	"node": 7, "bench": 7,
+	"config":     8,
+	"cmd/dunlin": 9,
+
+	"internal/backup/objstore": 0, "internal/backup/rowchunk": 3, "internal/backup": 4,
+	"internal/backup/segment": 2, "internal/backup/protocol": 4, "internal/backup/source": 5, "internal/backup/create": 5,
+	"internal/backup/target": 5, "internal/backup/restore": 6, "internal/backup/export": 6,
+	"internal/backup/datadir": 6,
+
+	"internal/measure/traffic": 0, "internal/console/loginstatus": 3, "internal/console": 6,
+
+	"storage/internal/runs": 2,
+
+	"internal/replication/cas": 3,
+
+	"internal/replication/shard": 0,
+
+	"internal/panics": 0,
+
+	"internal/measure/sampling": 2, "internal/diagnose/staleness": 4, "internal/diagnose/stalecheck": 6,
+
+	"internal/test/kit":  testLayer,
+	"internal/test/sim":  testLayer,
+	"internal/test/e2e":  testLayer,
+	"internal/test/tidy": testLayer,
+
+	"internal/test/conformance": testLayer,
+	"internal/test/growth":      testLayer,
+}
+
+const testLayer = 10
+
+// libraryOf says which packages may use which third-party library, by import
+// path prefix. An empty list means any package.
+var libraryOf = map[string][]string{
+	"github.com/buraksezer/consistent":        {"ring"},
+	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs"},
+	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "internal/test/sim"},
+	"github.com/hashicorp/memberlist":         {"membership"},
+	"github.com/spf13/viper":                  {"config"},
+	"go.yaml.in/yaml/v3":                      {"config"},
+	"github.com/spf13/cobra":                  {"cmd/dunlin"},
+	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
+	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "storage/internal/runs"},
+	"github.com/minio/minio-go/v7":            {"internal/backup/objstore"},
+	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
+	"github.com/pierrec/lz4/v4":               {"cql/wire"},
+	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},
+	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
+	"golang.org/x/crypto":                     {"access"},
+	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},
+	"golang.org/x/sys":                        {"config/internal/machine", "node"},
+	"golang.org/x/term":                       {"cmd/dunlin"},
+	"google.golang.org/protobuf":              {"httpapi"},
+	"golang.org/x/text":                       {},
+	"golang.org/x/sync":                       {},
+	"github.com/cespare/xxhash/v2":            {"replica"},
+	"github.com/google/uuid":                  {},
+	"github.com/prometheus/client_golang":     {},
+	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic"},
+}
+
+// testOnly lists the libraries that only tests and the test layer may use.
+var testOnly = []string{
+	"github.com/anishathalye/porcupine",
+	"github.com/cockroachdb/datadriven",
+	"github.com/johannesboyne/gofakes3",
+	"go.opentelemetry.io/proto",
+	"go.uber.org/goleak",
+	"pgregory.net/rapid",
+	"testing",
+}
+
+// family is the listed package that a package is or belongs to.
+func family(pkg string) (name string, known bool) {
+	for name = pkg; name != "."; name = path.Dir(name) {
+		if _, known := layerOf[name]; known {
+			return name, true
+		}
+	}
+	return "", false
+}
+
+func TestPackagesImportOnlyLowerLayers(t *testing.T) {
+	for _, f := range sources(t) {
+		own, known := family(f.pkg)
+		if !known {
+			t.Errorf("%s: package %q is not in the table of layers; add it there (and to docs/ARCHITECTURE.md)", f.path, f.pkg)
+			continue
+		}
+		for _, imported := range f.imports() {
+			other, inModule := strings.CutPrefix(imported, module+"/")
+			if !inModule || f.test {
+				continue
+			}
+			switch parent, ok := family(other); {
+			case !ok:
+				t.Errorf("%s: imports %s, which is not in the table of layers", f.path, other)
+			case parent == own:
+			case parent != other && (own != "node" || parent != "cql"): // node puts the parts of that door together
+				t.Errorf("%s: imports %s, which is %s's own", f.path, other, parent)
+			case layerOf[parent] >= layerOf[own]:
+				t.Errorf("%s: package %s (layer %d) imports %s (layer %d)", f.path, f.pkg, layerOf[own], other, layerOf[parent])
+			}
+		}
+	}
+}
+
+func TestLibrariesHaveOneUser(t *testing.T) {
+	for _, f := range sources(t) {
+		for _, path := range f.imports() {
+			checkLibrary(t, f, path)
+		}
+	}
+}
+
+func checkLibrary(t *testing.T, f sourceFile, imported string) {
+	t.Helper()
+	own, _ := family(f.pkg)
+	inTests := f.test || layerOf[own] == testLayer
+	for _, lib := range testOnly {
+		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && !inTests {
+			t.Errorf("%s: imports %s, which is for tests", f.path, imported)
+		}
+	}
+	first, _, _ := strings.Cut(imported, "/")
+	if !strings.Contains(first, ".") || strings.HasPrefix(imported, module) || inTests {
+		return
+	}
+	users, known := users(imported)
+	if !known {
+		t.Errorf("%s: %s is not in the table of libraries", f.path, imported)
+		return
+	}
+	if len(users) > 0 && !slices.Contains(users, own) {
+		t.Errorf("%s: %s may be used only by %v", f.path, imported, users)
+	}
+}
+
+// users finds the longest library prefix of an import path.
+func users(imported string) ([]string, bool) {
+	best, found := "", false
+	for lib := range libraryOf {
+		if (imported == lib || strings.HasPrefix(imported, lib+"/")) && len(lib) > len(best) {
+			best, found = lib, true
+		}
+	}
+	return libraryOf[best], found
+}
+
+// TestPureLayersAreDeterministic keeps clocks, randomness and I/O out of the
+// packages whose functions must give the same answer everywhere.
+func TestPureLayersAreDeterministic(t *testing.T) {
+	pure := []string{"token", "record", "ring", "paxos", "access"}
+	banned := []string{"context", "net", "net/http", "os", "io/fs", "sync/atomic", "log/slog", "math/rand"}
+	for _, f := range sources(t) {
+		if f.test || !slices.Contains(pure, f.pkg) {
+			continue
+		}
+		for _, path := range f.imports() {
+			if slices.Contains(banned, path) {
+				t.Errorf("%s: pure package %s imports %s", f.path, f.pkg, path)
+			}
+		}
+	}
+}
