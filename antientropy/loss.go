@@ -27,7 +27,7 @@ const (
 	// stalematePasses is how long all replicas must be damaged in one place, before they stop waiting
 	// for each other. Mostly one of them is about to be whole.
 	stalematePasses = 10
-	// rereadPasses is how often blocks are read again that cannot be dropped. A failing read is dear.
+	// rereadPasses is how often blocks are read again that cannot be dropped. Each failed read is logged.
 	rereadPasses = 30
 )
 

@@ -26,9 +26,8 @@ type seeker interface {
 	Reopen() error
 }
 
-// A read that fails is dear: it looks for a single flipped bit among all of the
-// block. So the search fails seldom: it reads keys towards the damage, up to so
-// many, and halves the rest of the way only if that does not reach it.
+// Each read that fails goes to the disk, and is logged. So the search fails seldom: it reads keys
+// towards the damage, up to so many, and halves the rest of the way only if that does not reach it.
 const (
 	walkMax   = 50_000
 	halvesMax = 64

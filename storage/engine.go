@@ -133,7 +133,7 @@ func newEngine(cfg Config, env Env) *Engine {
 	if !env.Simulated {
 		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
 	}
-	if e.freshLogs = (&freshLogs{FS: e.env.FS}); !env.Simulated {
+	if e.freshLogs = (&freshLogs{FS: checkedFS{e.env.FS}}); !env.Simulated {
 		return e
 	}
 	for range 2 { // until Pebble's pools have let go of what belongs to an earlier test's virtual time

@@ -53,7 +53,7 @@ func salvageTables(links string, names []string, options *pebble.Options) (damag
 
 // salvageTable takes any error of reading for damage: a failing disk reports some as I/O errors.
 func salvageTable(link string, options *pebble.Options) (replaced bool, err error) {
-	file, err := vfs.Default.Open(link)
+	file, err := options.FS.Open(link)
 	if errors.Is(err, fs.ErrNotExist) {
 		return true, replaceTable(link, nil, options)
 	}

@@ -108,7 +108,7 @@ func (l workspaceLogger) Fatalf(format string, args ...any) {
 
 func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 	return &pebble.Options{
-		FS:                linkFS{vfs.Default},
+		FS:                linkFS{checkedFS{vfs.Default}},
 		Cache:             w.cache,
 		FileCache:         w.files,
 		Merger:            merger,
