@@ -135,6 +135,7 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 	})
 	if !restored {
 		w.startAfresh(name)
+		w.forgetRestores()
 		return
 	}
 	w.happened("restore")
@@ -145,6 +146,20 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 		}
 	})
 	w.adopt(t)
+}
+
+// forgetRestores follows the manual after a failed restore. Its tables never expire, and hold up erasures.
+func (w *world) forgetRestores() {
+	w.insist("forgetting the tables of a failed restore", func(to *machine) bool {
+		tables, done := w.listOffline(to)
+		for _, t := range tables {
+			if t.Reason == "restore" {
+				r := adminRequest(to, http.MethodPost, "/v1/tables/"+t.Table+"/forget", client.ForgetOptions{ID: t.ID})
+				done = w.expect(w.send(r), http.StatusOK, http.StatusNotFound) && done
+			}
+		}
+		return done
+	})
 }
 
 // catchUp is learnSchema for a change that an unknown node has made.
