@@ -21,10 +21,10 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 	}
 }
 
-// outsideNodes are directories whose code no Guard runs.
+// outsideNodes are directories and files whose code no Guard runs.
 var outsideNodes = []string{
 	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/test",
-	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore",
+	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore", "internal/backup/verify.go",
 }
 
 // TestRecoveredCodeLeavesNoMutexLocked: outside shared files, a critical section either unlocks
@@ -39,7 +39,7 @@ func TestRecoveredCodeLeavesNoMutexLocked(t *testing.T) {
 		if entry.IsDir() && (slices.Contains(outsideNodes, name) || name != "." && name[0] == '.') {
 			return fs.SkipDir
 		}
-		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || isShared(name) {
+		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") || isShared(name) || slices.Contains(outsideNodes, name) {
 			return nil
 		}
 		file, err := parser.ParseFile(files, moduleRoot+name, nil, parser.SkipObjectResolution)

@@ -7,60 +7,12 @@ import (
 	"testing"
 )
 
-// layerOf is the table of layers: a package imports only packages of lower
-// layers and its own children. A child that is not listed belongs to its parent,
-// and is imported by its family alone. testLayer packages are imported by tests only.
-var layerOf = map[string]int{
-	"internal/input/charset":  -1,
-	"internal/input/textfile": 0, "internal/input/timeparse": 0, "internal/input/loosejson": 0,
-	"token": 0, "types": 0, "hlc": 0, "bounds": 0, "catalog/invite": 0,
-	"config/internal/machine": 0, "internal/input/units": 0, "internal/replication/bulk": 0, "internal/conc/workers": 0, "internal/test/eventgen": 0,
-	"event": 1, "record": 1, "ring": 1, "paxos": 1, "access": 1, "certs": 1,
-	"schema": 2, "wire": 2, "client": 2, "login": 2, "cql/wire": 2,
-	"storage": 3, "sieve": 3, "membership": 3, "transport": 3, "coordinator/quorum": 3, "catalog/document": 3,
-	"internal/measure/tablemetrics": 3, "internal/replication/tally": 1,
-	"catalog": 4, "replica": 4, "coordinator": 4, "hinted": 4, "batchlog": 4, "antientropy": 4, "scrub": 4, "rebalance": 4, "survey": 4,
-	"internal/copyguard": 5, "internal/diagnose/doctor": 5, "node/internal/reopen": 5,
-	"rows": 5, "cql/parse": 5, "cql/driver": 5,
-	"httpapi": 6, "cql": 6, "admin": 6,
-	"node": 7, "bench": 7,
-	"config":     8,
-	"cmd/dunlin": 9,
-
-	"internal/backup/objstore": 0, "internal/backup/rowchunk": 3, "internal/backup": 4,
-	"internal/backup/segment": 2, "internal/backup/protocol": 4, "internal/backup/source": 5, "internal/backup/create": 5,
-	"internal/backup/target": 5, "internal/backup/restore": 6, "internal/backup/export": 6,
-	"internal/backup/datadir": 6,
-
-	"internal/measure/traffic": 0, "internal/console/loginstatus": 3, "internal/console": 6,
-
-	"storage/internal/runs": 2,
-
-	"internal/replication/cas": 3,
-
-	"internal/replication/shard": 0,
-
-	"internal/panics": 0,
-
-	"internal/measure/sampling": 2, "internal/diagnose/staleness": 4, "internal/diagnose/stalecheck": 6,
-
-	"internal/test/kit":  testLayer,
-	"internal/test/sim":  testLayer,
-	"internal/test/e2e":  testLayer,
-	"internal/test/tidy": testLayer,
-
-	"internal/test/conformance": testLayer,
-	"internal/test/growth":      testLayer,
-}
-
-const testLayer = 10
-
 // libraryOf says which packages may use which third-party library, by import
 // path prefix. An empty list means any package.
 var libraryOf = map[string][]string{
 	"github.com/buraksezer/consistent":        {"ring"},
 	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs"},
-	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "internal/test/sim"},
+	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs"},
 	"github.com/hashicorp/memberlist":         {"membership"},
 	"github.com/spf13/viper":                  {"config"},
 	"go.yaml.in/yaml/v3":                      {"config"},
@@ -74,7 +26,7 @@ var libraryOf = map[string][]string{
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
 	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},
-	"golang.org/x/sys":                        {"config/internal/machine", "node"},
+	"golang.org/x/sys":                        {"config", "node"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
 	"google.golang.org/protobuf":              {"httpapi"},
 	"golang.org/x/text":                       {},
@@ -109,8 +61,8 @@ func family(pkg string) (name string, known bool) {
 func TestPackagesImportOnlyLowerLayers(t *testing.T) {
 	for _, f := range sources(t) {
 		own, known := family(f.pkg)
-		if !known {
-			t.Errorf("%s: package %q is not in the table of layers; add it there (and to docs/ARCHITECTURE.md)", f.path, f.pkg)
+		if !known && len(f.ast.Decls) > 0 { // the comment of a group has no layer
+			t.Errorf("%s: package %q is not in the table of layers: add it to layertable_test.go", f.path, f.pkg)
 			continue
 		}
 		for _, imported := range f.imports() {

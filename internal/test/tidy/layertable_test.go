@@ -1,0 +1,168 @@
+package tidy
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+var update = flag.Bool("update", false, "rewrite the table of layers in docs/ARCHITECTURE.md")
+
+// layers lists the packages from the bottom up, each with its purpose unless its name says that.
+// A package imports only packages of lower layers, and its own children. A child that is not
+// listed belongs to its parent, and only that family imports it.
+var layers = [][]string{
+	0: {
+		"internal/input/charset",
+		"internal/conc: sleeping, signals, back-off and rates",
+	},
+	1: {
+		"token",
+		"types: CQL types",
+		"hlc: the clock",
+		"bounds: limiters",
+		"catalog/invite: join tokens",
+		"internal/panics: recovery",
+		"internal/conc/workers: a pool of goroutines",
+		"internal/input/textfile",
+		"internal/input/loosejson",
+		"internal/input/timeparse",
+		"internal/input/units",
+		"internal/replication/bulk: large rows",
+		"internal/replication/shard: the parts of a counter",
+		"internal/backup/objstore: directories and S3",
+		"internal/measure/traffic: the console's counters",
+	},
+	2: {
+		"event",
+		"record: keys, rows and merging",
+		"ring: placement",
+		"paxos: for the catalog",
+		"access: users and permissions",
+		"certs",
+		"internal/replication/tally: sums of applied writes",
+	},
+	3: {
+		"schema",
+		"wire: internode messages",
+		"client",
+		"login: authentication and audit",
+		"cql/wire: the native protocol",
+		"storage/internal/runs: sealed runs",
+		"internal/backup/segment: the rows that a backup lacks",
+		"internal/measure/sampling: the timing of writes",
+	},
+	4: {
+		"storage",
+		"sieve: scan filters",
+		"membership: gossip",
+		"transport",
+		"coordinator/quorum",
+		"catalog/document",
+		"internal/replication/cas: Paxos for partitions",
+		"internal/backup/rowchunk: rows in backups",
+		"internal/measure/tablemetrics",
+		"internal/console/loginstatus",
+	},
+	5: {
+		"catalog",
+		"replica",
+		"coordinator",
+		"hinted",
+		"batchlog",
+		"antientropy",
+		"scrub",
+		"rebalance",
+		"survey: cluster-wide queries",
+		"internal/backup: the files of backups",
+		"internal/backup/protocol",
+		"internal/diagnose/staleness: bounds and advice",
+	},
+	6: {
+		"rows: events and values as rows",
+		"cql/parse",
+		"cql/driver",
+		"node/internal/reopen: moves retention cutoffs back",
+		"internal/copyguard: detects copied directories",
+		"internal/diagnose/doctor",
+		"internal/backup/create",
+		"internal/backup/source: a node's side of a backup",
+		"internal/backup/target: a node's side of a restore",
+	},
+	7: {
+		"httpapi",
+		"cql",
+		"admin",
+		"internal/console",
+		"internal/backup/restore",
+		"internal/backup/export",
+		"internal/backup/datadir: reads stopped nodes",
+		"internal/diagnose/stalecheck",
+	},
+	8:  {"node: wiring", "bench"},
+	9:  {"config"},
+	10: {"cmd/dunlin"},
+}
+
+// testLayer is the layer of internal/test. It is the highest, so the product cannot import it.
+var testLayer = len(layers)
+
+var layerOf = func() map[string]int {
+	of := map[string]int{"internal/test": testLayer}
+	for layer, packages := range layers {
+		for _, entry := range packages {
+			name, _, _ := strings.Cut(entry, ": ")
+			of[name] = layer
+		}
+	}
+	return of
+}()
+
+const (
+	architecturePage = "../../../docs/ARCHITECTURE.md"
+	layerTableHead   = "| layer | packages |\n|---|---|\n"
+)
+
+func TestTheArchitecturePageShowsTheLayers(t *testing.T) {
+	table := layerTableHead
+	for layer, packages := range layers {
+		var cells []string
+		for _, entry := range packages {
+			name, purpose, _ := strings.Cut(entry, ": ")
+			cells = append(cells, strings.TrimSpace("`"+name+"` "+purpose))
+		}
+		table += fmt.Sprintf("| %d | %s |\n", layer, strings.Join(cells, " · "))
+	}
+	page := readText(t, architecturePage)
+	if strings.Contains(page, table+"\n") {
+		return
+	}
+	if !*update {
+		t.Fatal("the table of layers in docs/ARCHITECTURE.md is stale: go test ./internal/test/tidy -run ShowsTheLayers -update")
+	}
+	stale := regexp.MustCompile(regexp.QuoteMeta(layerTableHead) + `(\|.*\n)*`)
+	if err := os.WriteFile(architecturePage, []byte(stale.ReplaceAllLiteralString(page, table)), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestLayersListOnlyPackagesThatExist(t *testing.T) {
+	for name := range layerOf {
+		if _, err := os.Stat("../../../" + name); err != nil {
+			t.Errorf("the table of layers lists %s: %v", name, err)
+		}
+	}
+}
+
+// maxSubjects keeps internal/ readable at a glance. A new package joins the folder of its subject.
+const maxSubjects = 12
+
+func TestInternalHasFewFolders(t *testing.T) {
+	subjects, err := os.ReadDir("../..")
+	if err != nil || len(subjects) > maxSubjects {
+		t.Errorf("internal/ has %d folders, and may have %d: %v", len(subjects), maxSubjects, err)
+	}
+}
