@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/target"
 )
 
@@ -28,23 +29,23 @@ func (s *Server) restoreRoutes() []route {
 		return route{"POST " + path, administrators, s.restoring(handle)}
 	}
 	return []route{
-		step(target.PlanPath, s.planRestore),
-		step(target.BeginPath, s.beginRestore),
-		step(target.RowsPath, s.restoreRows),
-		step(target.ProbePath, s.probeRestore),
-		step(target.ChecksumPath, s.checksumRestore),
-		step(target.FinishPath, s.finishRestore),
-		step(target.AbortPath, s.abortRestore),
+		step(protocol.PlanPath, s.planRestore),
+		step(protocol.BeginPath, s.beginRestore),
+		step(protocol.RowsPath, s.restoreRows),
+		step(protocol.ProbePath, s.probeRestore),
+		step(protocol.ChecksumPath, s.checksumRestore),
+		step(protocol.FinishPath, s.finishRestore),
+		step(protocol.AbortPath, s.abortRestore),
 	}
 }
 
 // restoreBodyLimit is the limit of the body of a route of restores; 0 for other routes.
 func restoreBodyLimit(pattern string) int64 {
 	switch strings.TrimPrefix(pattern, "POST ") {
-	case target.RowsPath:
-		return target.MaxBatchBytes
-	case target.PlanPath, target.BeginPath, target.ProbePath, target.ChecksumPath, target.FinishPath:
-		return target.MaxRequestBytes
+	case protocol.RowsPath:
+		return protocol.MaxBatchBytes
+	case protocol.PlanPath, protocol.BeginPath, protocol.ProbePath, protocol.ChecksumPath, protocol.FinishPath:
+		return protocol.MaxRestoreBytes
 	}
 	return 0
 }
@@ -68,7 +69,7 @@ func (s *Server) receiveLarge(w http.ResponseWriter, r *http.Request, limit int6
 	}
 	if memory := s.env.RestoreMemory; memory != nil {
 		need := 3 * r.ContentLength // itself, decoded, and as a write
-		if r.URL.Path == target.ChecksumPath {
+		if r.URL.Path == protocol.ChecksumPath {
 			need += 3 * target.PageBytes
 		}
 		if err := memory.Take(r.Context(), holder, need); err != nil {
@@ -111,7 +112,7 @@ func (s *Server) restoring(handle http.HandlerFunc) http.HandlerFunc {
 }
 
 func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.Request
+	var q protocol.RestoreRequest
 	if readBody(w, r, &q) {
 		plan, err := s.env.Restores.Plan(r.Context(), &q)
 		respondRestore(w, plan, audit(w, "restore plan", q.String(), err))
@@ -119,7 +120,7 @@ func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) beginRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.Request
+	var q protocol.RestoreRequest
 	if readBody(w, r, &q) {
 		plan, err := s.env.Restores.Begin(r.Context(), &q)
 		respondRestore(w, plan, audit(w, "restore begin", q.String(), err))
@@ -127,7 +128,7 @@ func (s *Server) beginRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) finishRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.Request
+	var q protocol.RestoreRequest
 	if readBody(w, r, &q) {
 		result, err := s.env.Restores.Finish(r.Context(), &q)
 		respondRestore(w, result, audit(w, "restore finish", q.String(), err))
@@ -135,7 +136,7 @@ func (s *Server) finishRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) abortRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.AbortRequest
+	var q protocol.AbortRequest
 	if readBody(w, r, &q) {
 		respondRestore(w, struct{}{}, audit(w, "restore abort", asJSON(q), s.env.Restores.Abort(r.Context(), &q)))
 	}
@@ -154,7 +155,7 @@ func (s *Server) restoreRows(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) probeRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.ProbeRequest
+	var q protocol.ProbeRequest
 	if readBody(w, r, &q) {
 		sum, err := s.env.Restores.Probe(r.Context(), &q)
 		respondRestore(w, sum, s.auditOften(w, "restore read", q.Table, err))
@@ -162,7 +163,7 @@ func (s *Server) probeRestore(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) checksumRestore(w http.ResponseWriter, r *http.Request) {
-	var q target.ChecksumRequest
+	var q protocol.ChecksumRequest
 	if readBody(w, r, &q) {
 		sum, err := s.env.Restores.Checksum(r.Context(), &q)
 		respondRestore(w, sum, s.auditOften(w, "restore read", q.Table, err))

@@ -23,7 +23,6 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/source"
-	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
@@ -174,7 +173,7 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 
 	plan, err := service.Begin(t.Context(), restore.request("backup", "restored", 3))
 	restore.must(err)
-	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=0", target.RowsPath, n.View().Cluster, plan.Tables[0].ID)
+	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=0", protocol.RowsPath, n.View().Cluster, plan.Tables[0].ID)
 	rows := batchOf(testRecord("p", time.Now(), 3))
 	service.Coordinator = nil
 	expect(500, path, rows)

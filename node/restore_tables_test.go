@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/ring"
@@ -38,13 +39,13 @@ func (t *restoreTest) must(err error) {
 }
 
 // request is for a table whose column v has an id.
-func (t *restoreTest) request(backup, name string, v uint16) *target.Request {
+func (t *restoreTest) request(backup, name string, v uint16) *protocol.RestoreRequest {
 	table := schema.Table{Keyspace: schema.BuiltinKeyspace, Name: name, NextColumn: v + 1, Window: schema.Seconds(time.Hour), Columns: []schema.Column{
 		{ID: 1, Name: "p", Type: types.Text, Role: schema.Partition},
 		{ID: 2, Name: "at", Type: types.Timestamp, Role: schema.Clustering},
 		{ID: v, Name: "v", Type: types.Text, Role: schema.Regular},
 	}}
-	return &target.Request{Backup: backup, Tables: []target.Table{{Source: table.FullName(), Definition: table}}}
+	return &protocol.RestoreRequest{Backup: backup, Tables: []protocol.RestoreTable{{Source: table.FullName(), Definition: table}}}
 }
 
 func testRecord(p string, at time.Time, v uint16) *rowchunk.Record {
@@ -63,13 +64,13 @@ func batchOf(records ...*rowchunk.Record) []byte {
 }
 
 // fill takes all steps before Finish.
-func (t *restoreTest) fill(req *target.Request, records ...*rowchunk.Record) (id uint32) {
+func (t *restoreTest) fill(req *protocol.RestoreRequest, records ...*rowchunk.Record) (id uint32) {
 	t.Helper()
 	plan, err := t.service.Begin(t.Context(), req)
 	t.must(err)
 	id = plan.Tables[0].ID
 	t.must(t.service.Write(t.Context(), id, 0, batchOf(records...)))
-	sum, err := t.service.Checksum(t.Context(), &target.ChecksumRequest{Table: id, First: token.Min, Last: token.Max})
+	sum, err := t.service.Checksum(t.Context(), &protocol.ChecksumRequest{Table: id, First: token.Min, Last: token.Max})
 	t.must(err)
 	req.Tables[0].Verified = id
 	req.Tables[0].OldestWindow = sum.OldestWindow
@@ -137,7 +138,7 @@ func TestRestoreFinishesAfterACrash(test *testing.T) {
 	})
 	t.must(err)
 
-	for _, want := range []target.State{target.Named, target.Restored} {
+	for _, want := range []protocol.State{protocol.Named, protocol.Restored} {
 		plan, err := t.service.Begin(t.Context(), req)
 		t.must(err)
 		_, err = t.service.Finish(t.Context(), req)
@@ -249,7 +250,7 @@ func TestRestoreRefusesBadRequests(test *testing.T) {
 	_, err = t.service.Plan(t.Context(), req)
 	refused("unknown type", err)
 
-	t.must(t.service.Abort(t.Context(), &target.AbortRequest{Tables: []uint32{id, schema.KVTable}, Keyspaces: []string{schema.BuiltinKeyspace}}))
+	t.must(t.service.Abort(t.Context(), &protocol.AbortRequest{Tables: []uint32{id, schema.KVTable}, Keyspaces: []string{schema.BuiltinKeyspace}}))
 	refused("has been dropped", t.service.Write(t.Context(), id, 0, good))
 	if tables := t.node.View().Tables(); len(tables) != 2 {
 		t.Errorf("%d tables are left", len(tables))

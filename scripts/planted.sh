@@ -426,8 +426,8 @@ plant 'export: a slice skips the chunks that only touch it' internal/backup/expo
 plant 'export: a partition with only a static row is left out' internal/backup/export/static.go '' \
   's/; !s.shown {/; false {/'
 
-package=./internal/backup/target scenario=TestChecksumFindsChanges
-plant 'restore: the checksum ignores values' internal/backup/target/checksum.go '' \
+package=./internal/backup/protocol scenario=TestChecksumFindsChanges
+plant 'restore: the checksum ignores values' internal/backup/protocol/checksum.go '' \
   '/h.addBytes(c.Value)/d'
 
 package=./internal/test/e2e scenario=TestRestoreOverwritesOnlyWithReplace
@@ -439,7 +439,7 @@ plant 'restore: static rows are written empty' internal/backup/target/write.go '
 
 scenario=TestRestoreOfADamagedBackupChangesNothing
 plant 'restore: a damaged backup leaves its tables behind' internal/backup/restore/restore.go '' \
-  's/if t.State == target.Absent {/if false \&\& t.State == target.Absent {/'
+  's/if t.State == protocol.Absent {/if false \&\& t.State == protocol.Absent {/'
 
 package=./internal/test/sim
 scenario=TestUndropAfterTruncate

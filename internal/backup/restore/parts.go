@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/backup/target"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -39,7 +39,7 @@ func (w *windowCounts) add(r *rowchunk.Record) {
 }
 
 // parts returns a request for each part, without its table and base.
-func (w *windowCounts) parts() (parts []target.ChecksumRequest) {
+func (w *windowCounts) parts() (parts []protocol.ChecksumRequest) {
 	var first uint32
 	var rows int64
 	cut := func(last uint32) {
@@ -48,9 +48,9 @@ func (w *windowCounts) parts() (parts []target.ChecksumRequest) {
 			ranges /= verifiers
 		}
 		for id := token.RangeID(0); id < token.Ranges; id += ranges {
-			part := target.ChecksumRequest{First: id.First(), Last: (id + ranges - 1).Last()}
+			part := protocol.ChecksumRequest{First: id.First(), Last: (id + ranges - 1).Last()}
 			if w.shape.Window > 0 {
-				part.Windows = &target.Windows{First: first, Last: last}
+				part.Windows = &protocol.Windows{First: first, Last: last}
 			}
 			parts = append(parts, part)
 		}
@@ -63,6 +63,6 @@ func (w *windowCounts) parts() (parts []target.ChecksumRequest) {
 		}
 		rows += w.rows[window]
 	}
-	cut(target.LastWindow)
+	cut(protocol.LastWindow)
 	return parts
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/backup/target"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
@@ -15,12 +15,12 @@ type Report struct {
 	Started time.Time `json:"backup_started"`
 	DryRun  bool      `json:"dry_run,omitempty"`
 	// UndoSeconds is for how long a replaced table can be undropped.
-	UndoSeconds  int64                 `json:"undo_seconds"`
-	NewKeyspaces []target.KeyspacePlan `json:"new_keyspaces"`
-	Tables       []TableReport         `json:"tables"`
-	NewUsers     []string              `json:"new_users,omitempty"`
-	KeptUsers    []string              `json:"kept_users,omitempty"` // they exist, and are not changed
-	Notes        []string              `json:"notes,omitempty"`
+	UndoSeconds  int64                   `json:"undo_seconds"`
+	NewKeyspaces []protocol.KeyspacePlan `json:"new_keyspaces"`
+	Tables       []TableReport           `json:"tables"`
+	NewUsers     []string                `json:"new_users,omitempty"`
+	KeptUsers    []string                `json:"kept_users,omitempty"` // they exist, and are not changed
+	Notes        []string                `json:"notes,omitempty"`
 }
 
 // Action is what a restore does about a table.
@@ -65,9 +65,9 @@ func (r *Restore) Report() *Report {
 			Replaces: t.Replaces, Bytes: source.Bytes, Rows: source.Rows,
 		}
 		switch t.State {
-		case target.Absent:
+		case protocol.Absent:
 			table.Action = ActionRestore
-		case target.Restored:
+		case protocol.Restored:
 			table.Action = ActionKeep
 		}
 		if t.Earlier != 0 && t.Replaces {
@@ -94,7 +94,7 @@ func (t *TableReport) count(j *job) {
 	t.Skipped = min(j.skipped.Load(), t.Rows) // the parts of a large row count separately
 }
 
-func (r *Restore) addResult(report *Report, result *target.Result) {
+func (r *Restore) addResult(report *Report, result *protocol.RestoreResult) {
 	report.Notes = append(report.Notes, result.Notes...)
 	for i, now := range result.Tables {
 		t := &report.Tables[i]

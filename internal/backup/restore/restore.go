@@ -14,7 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/backup/target"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -31,7 +31,7 @@ type Options struct {
 	As      string   // another name for the only one of Tables
 	Replace bool     // displace tables that have rows
 	Users   bool     // add the users that the cluster lacks
-	// Replication is target.Request.Replication.
+	// Replication is protocol.RestoreRequest.Replication.
 	Replication map[string]int
 	// Progress is called often, from several goroutines. It may be nil.
 	Progress func(backup.Progress)
@@ -45,8 +45,8 @@ type Restore struct {
 	options  Options
 
 	sources  []*backup.Table // in the order of request.Tables
-	request  target.Request
-	plan     *target.Plan
+	request  protocol.RestoreRequest
+	plan     *protocol.RestorePlan
 	planned  time.Time // when plan.Now was the cluster's time
 	progress progress
 }
@@ -73,7 +73,7 @@ func Prepare(ctx context.Context, repo *backup.Repository, m *backup.Manifest, c
 // selectTables makes the request.
 func (r *Restore) selectTables() error {
 	m, o := r.manifest, r.options
-	r.request = target.Request{Backup: m.ID, Replication: o.Replication, Replace: o.Replace}
+	r.request = protocol.RestoreRequest{Backup: m.ID, Replication: o.Replication, Replace: o.Replace}
 	if o.Users {
 		r.request.Users = m.Users
 	}
@@ -103,7 +103,7 @@ func (r *Restore) selectTables() error {
 		if definition.FullName() != keyspace+"."+name {
 			definition = definition.Renamed(keyspace, name)
 		}
-		r.request.Tables = append(r.request.Tables, target.Table{Source: source.Name(), Definition: definition, Rows: source.Rows})
+		r.request.Tables = append(r.request.Tables, protocol.RestoreTable{Source: source.Name(), Definition: definition, Rows: source.Rows})
 		if err := r.needKeyspace(keyspace, source.Definition.Keyspace); err != nil {
 			return err
 		}
@@ -154,33 +154,33 @@ func (r *Restore) keepUnchanged(ctx context.Context) error {
 // Run carries the restore out. After an error, running it again resumes it.
 func (r *Restore) Run(ctx context.Context) (*Report, error) {
 	r.request.RequireUndo = r.plan.UndoSeconds > 0
-	begun, err := r.askPlan(ctx, target.BeginPath)
+	begun, err := r.askPlan(ctx, protocol.BeginPath)
 	if err != nil {
 		return nil, err
 	}
 	report := r.Report()
 	var unfilled []*backup.Table
 	for i, t := range begun.Tables {
-		if t.State == target.Filling {
+		if t.State == protocol.Filling {
 			unfilled = append(unfilled, r.sources[i])
 		}
 	}
 	r.progress.start(r.options.Progress, unfilled)
 	for i, t := range begun.Tables {
 		r.request.Tables[i].Verified = t.ID
-		if t.State != target.Filling {
+		if t.State != protocol.Filling {
 			continue
 		}
 		job := r.newJob(i, t.ID)
-		if err := job.run(ctx, r.plan.Tables[i].State == target.Filling); err != nil {
+		if err := job.run(ctx, r.plan.Tables[i].State == protocol.Filling); err != nil {
 			return nil, r.giveUp(ctx, begun, fmt.Errorf("table %s: %w", r.sources[i].Name(), err))
 		}
 		r.request.Tables[i].OldestWindow = job.oldestWindow
 		report.Tables[i].count(job)
 	}
 	r.progress.step("naming the tables")
-	var result target.Result
-	if err := call(ctx, r.cluster, target.FinishPath, &r.request, &result); err != nil {
+	var result protocol.RestoreResult
+	if err := call(ctx, r.cluster, protocol.FinishPath, &r.request, &result); err != nil {
 		return nil, fmt.Errorf("%w; %s", err, resumeAdvice)
 	}
 	if len(result.Tables) != len(r.sources) {
@@ -193,7 +193,7 @@ func (r *Restore) Run(ctx context.Context) (*Report, error) {
 const resumeAdvice = `what has been sent is kept offline: run the command again to resume, or delete it with "dunlin table forget"`
 
 // giveUp takes back what this run has created, if running it again could not help.
-func (r *Restore) giveUp(ctx context.Context, begun *target.Plan, cause error) error {
+func (r *Restore) giveUp(ctx context.Context, begun *protocol.RestorePlan, cause error) error {
 	if ctx.Err() != nil {
 		return errors.New("interrupted; " + resumeAdvice)
 	}
@@ -201,16 +201,16 @@ func (r *Restore) giveUp(ctx context.Context, begun *target.Plan, cause error) e
 	if !hopeless {
 		return fmt.Errorf("%w; %s", cause, resumeAdvice)
 	}
-	var abort target.AbortRequest
+	var abort protocol.AbortRequest
 	for i, t := range r.plan.Tables {
-		if t.State == target.Absent {
+		if t.State == protocol.Absent {
 			abort.Tables = append(abort.Tables, begun.Tables[i].ID)
 		}
 	}
 	for _, k := range r.plan.NewKeyspaces {
 		abort.Keyspaces = append(abort.Keyspaces, k.Name)
 	}
-	if err := call(ctx, r.cluster, target.AbortPath, &abort, new(struct{})); err != nil {
+	if err := call(ctx, r.cluster, protocol.AbortPath, &abort, new(struct{})); err != nil {
 		return fmt.Errorf(`%w; no table was replaced, but offline tables remain, which "dunlin table forget" deletes: %v`, cause, err)
 	}
 	if errors.As(cause, new(*backup.DamageError)) {
@@ -233,13 +233,13 @@ func (r *Restore) explainDamage(ctx context.Context, err error) error {
 var errResponse = errors.New("the node's response does not fit the request")
 
 func (r *Restore) makePlan(ctx context.Context) (err error) {
-	r.plan, err = r.askPlan(ctx, target.PlanPath)
+	r.plan, err = r.askPlan(ctx, protocol.PlanPath)
 	r.planned = time.Now()
 	return err
 }
 
-func (r *Restore) askPlan(ctx context.Context, path string) (*target.Plan, error) {
-	var plan target.Plan
+func (r *Restore) askPlan(ctx context.Context, path string) (*protocol.RestorePlan, error) {
+	var plan protocol.RestorePlan
 	if err := call(ctx, r.cluster, path, &r.request, &plan); err != nil {
 		return nil, err
 	}

@@ -7,8 +7,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/backup/target"
 )
 
 // A restore that resumes relies on batches ending at the same records. With other values here, it
@@ -92,7 +92,7 @@ func (s *sender) flush(ctx context.Context) error {
 	if live == 0 {
 		return nil
 	}
-	if len(batch) > target.MaxBatchBytes {
+	if len(batch) > protocol.MaxBatchBytes {
 		return fmt.Errorf("a value of about %d MiB is larger than a cluster can store", len(batch)>>20)
 	}
 	permits := int64(min(max(len(batch)/batchBytes, 1), inFlight))
@@ -122,7 +122,7 @@ func (s *sender) send(ctx context.Context, batch []byte, live int64) error {
 			return nil
 		}
 	}
-	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=%d", target.RowsPath, j.cluster.ID(), j.id, j.base)
+	path := fmt.Sprintf("%s?cluster=%s&table=%d&base=%d", protocol.RowsPath, j.cluster.ID(), j.id, j.base)
 	_, err := j.cluster.Post(ctx, path, "application/octet-stream", batch)
 	return plain(err)
 }
@@ -134,12 +134,12 @@ func (s *sender) isStored(ctx context.Context, batch []byte) (bool, error) {
 	for decoder.Next() && !decoder.AtEnd() {
 	}
 	j, last := s.job, decoder.Record()
-	var expected target.Checksum
-	target.NewHasher(j.source.Definition, j.base).Add(&expected, last)
+	var expected protocol.Checksum
+	protocol.NewHasher(j.source.Definition, j.base).Add(&expected, last)
 
-	request := target.ProbeRequest{Table: j.id, Base: j.base, Partition: last.Partition, Clustering: last.Clustering, Static: last.Static}
-	var found target.ChecksumResponse
-	if err := call(ctx, j.cluster, target.ProbePath, &request, &found); err != nil {
+	request := protocol.ProbeRequest{Table: j.id, Base: j.base, Partition: last.Partition, Clustering: last.Clustering, Static: last.Static}
+	var found protocol.ChecksumResponse
+	if err := call(ctx, j.cluster, protocol.ProbePath, &request, &found); err != nil {
 		return false, err
 	}
 	expected = j.unexpired(expected, &found)

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
-	"github.com/dunlindb/dunlin/internal/backup/target"
 )
 
 // job restores one table.
@@ -22,7 +22,7 @@ type job struct {
 	base   int64  // what has expired by then is left out, in Unix seconds
 
 	// Set by fill.
-	expected target.Checksum
+	expected protocol.Checksum
 	expired  int64 // rows of which nothing is left
 	trimmed  int64 // rows that have lost some cells
 	skipped  atomic.Int64
@@ -60,14 +60,14 @@ func (j *job) fillAndVerify(ctx context.Context, mode sendMode) error {
 
 // fill reads the table's chunks, sums them up, and sends them.
 func (j *job) fill(ctx context.Context, mode sendMode) error {
-	j.expected = target.Checksum{}
+	j.expected = protocol.Checksum{}
 	j.expired = 0
 	j.trimmed = 0
 	j.skipped.Store(0)
 	j.windows = windowCounts{shape: j.source.Definition.Shape(), rows: map[uint32]int64{}}
 	j.progress.step(j.source.Name())
 
-	hasher := target.NewHasher(j.source.Definition, j.base)
+	hasher := protocol.NewHasher(j.source.Definition, j.base)
 	workers, ctx := errgroup.WithContext(ctx)
 	sender := newSender(j, workers, mode)
 	visit := backup.Visitor{Chunk: j.progress.read, Record: func(r *rowchunk.Record) error {
@@ -104,7 +104,7 @@ func (e *mismatchError) Error() string {
 func (j *job) verify(ctx context.Context) error {
 	j.progress.step("verifying " + j.source.Name())
 	var mu sync.Mutex // guards total
-	var total target.ChecksumResponse
+	var total protocol.ChecksumResponse
 	workers, ctx := errgroup.WithContext(ctx)
 	workers.SetLimit(verifiers)
 	for _, request := range j.windows.parts() {
@@ -112,8 +112,8 @@ func (j *job) verify(ctx context.Context) error {
 		request.Base = j.base
 		workers.Go(func() error {
 			for {
-				var part target.ChecksumResponse
-				if err := call(ctx, j.cluster, target.ChecksumPath, &request, &part); err != nil {
+				var part protocol.ChecksumResponse
+				if err := call(ctx, j.cluster, protocol.ChecksumPath, &request, &part); err != nil {
 					return fmt.Errorf("read the rows back: %w", err)
 				}
 				j.progress.verified(j.source, part.Checksum.Rows())
@@ -137,7 +137,7 @@ func (j *job) verify(ctx context.Context) error {
 	return nil
 }
 
-func addPart(total, part *target.ChecksumResponse) {
+func addPart(total, part *protocol.ChecksumResponse) {
 	total.Checksum.Add(&part.Checksum)
 	total.ReadAt = max(total.ReadAt, part.ReadAt)
 	if w := part.OldestWindow; w != nil && (total.OldestWindow == nil || *w < *total.OldestWindow) {
@@ -146,6 +146,6 @@ func addPart(total, part *target.ChecksumResponse) {
 }
 
 // unexpired is the part of a checksum that cannot have expired before a read.
-func (j *job) unexpired(sum target.Checksum, read *target.ChecksumResponse) target.Checksum {
+func (j *job) unexpired(sum protocol.Checksum, read *protocol.ChecksumResponse) protocol.Checksum {
 	return sum.After(read.ReadAt - j.base + 1)
 }

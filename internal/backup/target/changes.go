@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
 )
@@ -21,14 +22,14 @@ const mergeWindow = time.Hour
 
 // step is what the next changes do about one table of a request.
 type step struct {
-	TablePlan
-	table  *Table
+	protocol.TablePlan
+	table  *protocol.RestoreTable
 	label  string
 	holder uint32 // the id of the table that has the name and has been looked at; 0: none has it
 }
 
 // unnamed reports whether the restored table has yet to get its name.
-func (s *step) unnamed() bool { return s.State == Absent || s.State == Filling }
+func (s *step) unnamed() bool { return s.State == protocol.Absent || s.State == protocol.Filling }
 
 // createTables adds the missing keyspaces, and an offline table for each step that lacks one.
 func createTables(s schema.Schema, keyspaces []schema.Keyspace, steps []step, now time.Time) (_ schema.Schema, err error) {
@@ -44,7 +45,7 @@ func createTables(s schema.Schema, keyspaces []schema.Keyspace, steps []step, no
 		made.NotDurable = k.NotDurable
 	}
 	for _, st := range steps {
-		if st.State != Absent || s.Restoring(st.label) != nil {
+		if st.State != protocol.Absent || s.Restoring(st.label) != nil {
 			continue
 		}
 		t := st.table.Definition
@@ -188,7 +189,7 @@ func depth(t *types.Type) (levels int) {
 }
 
 // discard removes unfinished tables, and those of some keyspaces that are empty without them.
-func discard(s schema.Schema, req *AbortRequest) (_ schema.Schema, err error) {
+func discard(s schema.Schema, req *protocol.AbortRequest) (_ schema.Schema, err error) {
 	changed := false
 	for _, id := range req.Tables {
 		if t := s.Table(id); t == nil || !t.Restoring() {

@@ -8,13 +8,14 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
 // Finish gives the verified tables their names, and then adds the types and users.
-func (s *Service) Finish(ctx context.Context, req *Request) (*Result, error) {
+func (s *Service) Finish(ctx context.Context, req *protocol.RestoreRequest) (*protocol.RestoreResult, error) {
 	found, err := s.survey(ctx, req)
 	if err != nil {
 		return nil, err
@@ -22,7 +23,7 @@ func (s *Service) Finish(ctx context.Context, req *Request) (*Result, error) {
 	if err := s.name(ctx, req, found); err != nil {
 		return nil, err
 	}
-	result := &Result{}
+	result := &protocol.RestoreResult{}
 	var empty []uint32
 	for _, st := range found.steps {
 		t := s.Catalog.View().Table(st.ID)
@@ -50,9 +51,9 @@ func (s *Service) Finish(ctx context.Context, req *Request) (*Result, error) {
 	return result, nil
 }
 
-func (s *Service) name(ctx context.Context, req *Request, found *survey) error {
+func (s *Service) name(ctx context.Context, req *protocol.RestoreRequest, found *survey) error {
 	for _, st := range found.steps {
-		if st.State == Absent || st.ID != st.table.Verified {
+		if st.State == protocol.Absent || st.ID != st.table.Verified {
 			return refusef("the table that was filled for %s has been dropped: run the restore again", st.table.Definition.FullName())
 		}
 		if st.Replaces && req.RequireUndo && found.undo.Window <= 0 {
@@ -77,7 +78,7 @@ func (s *Service) name(ctx context.Context, req *Request, found *survey) error {
 }
 
 // complete is the last change of a restore. It forgets the displaced tables that were empty.
-func complete(d document.Document, req *Request, steps []step, empty []uint32) (document.Document, error) {
+func complete(d document.Document, req *protocol.RestoreRequest, steps []step, empty []uint32) (document.Document, error) {
 	changed := false
 	d, err := d.Define(func(s schema.Schema) (_ schema.Schema, err error) {
 		for _, st := range steps {
@@ -111,7 +112,7 @@ func complete(d document.Document, req *Request, steps []step, empty []uint32) (
 	return d, err
 }
 
-func resultOf(view *schema.View, id uint32) (r TableResult) {
+func resultOf(view *schema.View, id uint32) (r protocol.TableResult) {
 	t := view.Table(id)
 	if t == nil {
 		return r

@@ -2,6 +2,7 @@ package target
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -36,7 +38,7 @@ type survey struct {
 }
 
 // Plan says what Begin and Finish would do, refuses what they would, and changes nothing.
-func (s *Service) Plan(ctx context.Context, req *Request) (*Plan, error) {
+func (s *Service) Plan(ctx context.Context, req *protocol.RestoreRequest) (*protocol.RestorePlan, error) {
 	found, err := s.survey(ctx, req)
 	if err != nil {
 		return nil, err
@@ -45,7 +47,7 @@ func (s *Service) Plan(ctx context.Context, req *Request) (*Plan, error) {
 }
 
 // Begin creates the missing keyspaces, and the offline tables that do not exist yet.
-func (s *Service) Begin(ctx context.Context, req *Request) (*Plan, error) {
+func (s *Service) Begin(ctx context.Context, req *protocol.RestoreRequest) (*protocol.RestorePlan, error) {
 	found, err := s.survey(ctx, req)
 	if err != nil {
 		return nil, err
@@ -66,21 +68,21 @@ func (s *Service) Begin(ctx context.Context, req *Request) (*Plan, error) {
 	}
 	view := s.Catalog.View()
 	for i, st := range found.steps {
-		if st.State != Absent {
+		if st.State != protocol.Absent {
 			continue
 		}
 		t := view.Restoring(st.label)
 		if t == nil {
 			return nil, errChanged
 		}
-		plan.Tables[i].State = Filling
+		plan.Tables[i].State = protocol.Filling
 		plan.Tables[i].ID = t.ID
 	}
 	return plan, nil
 }
 
 // Abort removes what a restore has created. It never removes a table that has its name.
-func (s *Service) Abort(ctx context.Context, req *AbortRequest) error {
+func (s *Service) Abort(ctx context.Context, req *protocol.AbortRequest) error {
 	return s.define(ctx, func(before schema.Schema) (schema.Schema, error) { return discard(before, req) })
 }
 
@@ -98,8 +100,8 @@ func (s *Service) enact(ctx context.Context, change func(document.Document) (doc
 	return err
 }
 
-func (s *Service) survey(ctx context.Context, req *Request) (*survey, error) {
-	if err := req.validate(); err != nil {
+func (s *Service) survey(ctx context.Context, req *protocol.RestoreRequest) (*survey, error) {
+	if err := validate(req); err != nil {
 		return nil, &RefusedError{err}
 	}
 	// A change that finds nothing to do has seen all that was decided before it.
@@ -133,10 +135,10 @@ func (s *Service) survey(ctx context.Context, req *Request) (*survey, error) {
 }
 
 // surveyTable finds out how far the restore of a table has come, and what has its name.
-func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Request, t *Table) (st step, hasRows bool, err error) {
-	st = step{TablePlan: TablePlan{State: Absent}, table: t, label: req.label(t)}
+func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *protocol.RestoreRequest, t *protocol.RestoreTable) (st step, hasRows bool, err error) {
+	st = step{TablePlan: protocol.TablePlan{State: protocol.Absent}, table: t, label: labelOf(req.Backup, t)}
 	if filling := d.Schema.Restoring(st.label); filling != nil {
-		st.State = Filling
+		st.State = protocol.Filling
 		st.ID = filling.ID
 	}
 	holder := d.Schema.TableNamed(t.Definition.Keyspace, t.Definition.Name)
@@ -144,9 +146,9 @@ func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Re
 		return st, false, nil
 	}
 	st.holder = holder.ID
-	sameBackup := st.State == Absent && holder.Restored.Label == st.label
+	sameBackup := st.State == protocol.Absent && holder.Restored.Label == st.label
 	if sameBackup && holder.Restored.Pending {
-		st.TablePlan = TablePlan{State: Named, ID: holder.ID}
+		st.TablePlan = protocol.TablePlan{State: protocol.Named, ID: holder.ID}
 		return st, false, nil
 	}
 	if hasRows, err = s.hasRows(ctx, holder.ID); err != nil {
@@ -154,7 +156,7 @@ func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Re
 	}
 	// A restored table that has lost all its rows since is worth restoring again.
 	if sameBackup && (t.Keep || t.Verified == holder.ID || !req.Replace && (hasRows || t.Rows == 0)) {
-		st.TablePlan = TablePlan{State: Restored, ID: holder.ID}
+		st.TablePlan = protocol.TablePlan{State: protocol.Restored, ID: holder.ID}
 		return st, hasRows, nil
 	}
 	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) && sameIndexes(holder, &t.Definition) {
@@ -162,6 +164,16 @@ func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *Re
 	}
 	st.Replaces = hasRows || !sameColumns(holder, &t.Definition)
 	return st, hasRows, nil
+}
+
+// labelOf identifies the restore of one table of one backup under one name.
+func labelOf(backup string, t *protocol.RestoreTable) string {
+	label := backup + " " + t.Source
+	if name := t.Definition.FullName(); name != t.Source {
+		hash := sha256.Sum256([]byte(name)) // two of the longest names would not fit
+		label += fmt.Sprintf(" %x", hash[:8])
+	}
+	return label
 }
 
 func refuseToReplace(occupied, different []string) error {
@@ -179,8 +191,8 @@ func refuseToReplace(occupied, different []string) error {
 }
 
 // plan tries all changes of the restore on a copy of the catalog.
-func (f *survey) plan(req *Request) (*Plan, error) {
-	plan := &Plan{Now: f.undo.Now, UndoSeconds: int64(f.undo.Window / time.Second), NewKeyspaces: []KeyspacePlan{}, Notes: f.notes}
+func (f *survey) plan(req *protocol.RestoreRequest) (*protocol.RestorePlan, error) {
+	plan := &protocol.RestorePlan{Now: f.undo.Now, UndoSeconds: int64(f.undo.Window / time.Second), NewKeyspaces: []protocol.KeyspacePlan{}, Notes: f.notes}
 	trial, err := f.doc.Define(func(s schema.Schema) (_ schema.Schema, err error) {
 		if s, err = createTables(s, f.keyspaces, f.steps, f.undo.Now); err != nil {
 			return s, err
@@ -206,7 +218,7 @@ func (f *survey) plan(req *Request) (*Plan, error) {
 	plan.KeptUsers = users.kept
 	plan.Notes = append(plan.Notes, users.notes...)
 	for _, k := range f.keyspaces {
-		plan.NewKeyspaces = append(plan.NewKeyspaces, KeyspacePlan{Name: k.Name, Replication: k.Replication})
+		plan.NewKeyspaces = append(plan.NewKeyspaces, protocol.KeyspacePlan{Name: k.Name, Replication: k.Replication})
 	}
 	for _, st := range f.steps {
 		plan.Tables = append(plan.Tables, st.TablePlan)
@@ -236,6 +248,18 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 	return notes
 }
 
+// RefusedError is a request that will fail again as long as nobody changes it, or the cluster.
+// Any other error of this package may pass.
+type RefusedError struct{ Err error }
+
+func (e *RefusedError) Error() string { return e.Err.Error() }
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+func refusef(format string, args ...any) error { return &RefusedError{fmt.Errorf(format, args...)} }
+
+// Refused reports whether an error is a *RefusedError.
+func Refused(err error) bool { return errors.As(err, new(*RefusedError)) }
+
 // asRefusal marks the error of a pure change, unless another attempt may get past it.
 func asRefusal(err error) error {
 	if err == nil || errors.Is(err, schema.ErrUnchanged) || errors.Is(err, errChanged) || errors.Is(err, ring.ErrChanging) {
@@ -245,7 +269,7 @@ func asRefusal(err error) error {
 }
 
 // validate checks what is looked at before package schema validates it.
-func (r *Request) validate() error {
+func validate(r *protocol.RestoreRequest) error {
 	if r.Backup == "" || strings.Contains(r.Backup, " ") {
 		return errors.New("the id of the backup is missing, or has a space")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -24,16 +25,16 @@ const (
 )
 
 // Checksum reads rows of a table back, for about a second.
-func (s *Service) Checksum(ctx context.Context, req *ChecksumRequest) (*ChecksumResponse, error) {
+func (s *Service) Checksum(ctx context.Context, req *protocol.ChecksumRequest) (*protocol.ChecksumResponse, error) {
 	t, err := s.table(req.Table)
 	if err != nil {
 		return nil, err
 	}
 	sum := newSummer(t, req.Base)
 	scan := newScan(t, req.First, req.Last, quorum.EachQuorum)
-	scan.After = req.After
+	scan.After = coordinator.Position(req.After)
 	if req.Windows != nil && t.Windowed() {
-		scan.Spans = []record.Span{req.Windows.span(&t.Shape)}
+		scan.Spans = []record.Span{spanOf(*req.Windows, &t.Shape)}
 	}
 	for start := time.Now(); time.Since(start) < checksumTime; {
 		page, err := s.Coordinator.Scan(ctx, scan)
@@ -54,7 +55,7 @@ func (s *Service) Checksum(ctx context.Context, req *ChecksumRequest) (*Checksum
 }
 
 // Probe reads one row back.
-func (s *Service) Probe(ctx context.Context, req *ProbeRequest) (*ChecksumResponse, error) {
+func (s *Service) Probe(ctx context.Context, req *protocol.ProbeRequest) (*protocol.ChecksumResponse, error) {
 	t, err := s.table(req.Table)
 	if err != nil {
 		return nil, err
@@ -146,12 +147,12 @@ func rowsOf(page *coordinator.ScanResult, after coordinator.Position) iter.Seq[*
 type summer struct {
 	table     *schema.TableView
 	converter *rowchunk.Converter
-	hasher    *Hasher
-	result    ChecksumResponse
+	hasher    *protocol.Hasher
+	result    protocol.ChecksumResponse
 }
 
 func newSummer(t *schema.TableView, base int64) *summer {
-	return &summer{table: t, converter: rowchunk.NewConverter(t.Table), hasher: NewHasher(t.Table, base)}
+	return &summer{table: t, converter: rowchunk.NewConverter(t.Table), hasher: protocol.NewHasher(t.Table, base)}
 }
 
 func (s *summer) add(row *rowchunk.Row) error {
@@ -170,8 +171,8 @@ func (s *summer) add(row *rowchunk.Row) error {
 	return err
 }
 
-func (s *summer) response(now time.Time, next *coordinator.Position) *ChecksumResponse {
+func (s *summer) response(now time.Time, next *coordinator.Position) *protocol.ChecksumResponse {
 	s.result.ReadAt = now.Unix()
-	s.result.Next = next
+	s.result.Next = (*protocol.Position)(next)
 	return &s.result
 }

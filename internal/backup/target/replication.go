@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -70,7 +71,7 @@ func (t topology) shortage(p ring.Placement) (text string, noQuorum bool) {
 	return text, false
 }
 
-// override applies Request.Replication to the placement that a keyspace had.
+// override applies RestoreRequest.Replication to the placement that a keyspace had.
 func (t topology) override(was ring.Placement, factors map[string]int) (ring.Placement, error) {
 	factor, anywhere := factors[""]
 	switch {
@@ -89,7 +90,7 @@ func (t topology) override(was ring.Placement, factors map[string]int) (ring.Pla
 
 // placeKeyspaces returns the keyspaces of a request that are missing, with the replication that
 // they get. It refuses any whose rows could not be written at a quorum.
-func placeKeyspaces(d *document.Document, req *Request) (missing []schema.Keyspace, notes []string, err error) {
+func placeKeyspaces(d *document.Document, req *protocol.RestoreRequest) (missing []schema.Keyspace, notes []string, err error) {
 	nodes := topologyOf(d)
 	for _, k := range req.Keyspaces {
 		wanted, err := nodes.override(k.Replication, req.Replication)

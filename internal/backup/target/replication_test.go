@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -34,7 +35,7 @@ func TestPlaceKeyspaces(t *testing.T) {
 		for _, dc := range strings.Fields(c.datacenters) {
 			d.Layout.Members = append(d.Layout.Members, ring.Member{Datacenter: dc, State: ring.Normal})
 		}
-		missing, notes, err := placeKeyspaces(&d, &Request{Keyspaces: []schema.Keyspace{{Name: "k", Replication: c.was}}, Replication: c.override})
+		missing, notes, err := placeKeyspaces(&d, &protocol.RestoreRequest{Keyspaces: []schema.Keyspace{{Name: "k", Replication: c.was}}, Replication: c.override})
 		got := fmt.Sprint(err)
 		if err == nil {
 			got = fmt.Sprintf("[%s] %v", missing[0].Replication, notes)

@@ -1,25 +1,16 @@
 package target
 
 import (
-	"math"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/types"
 )
 
-// Windows is a range of time windows, inclusive. A First of 0, or a Last of LastWindow, is open.
-type Windows struct {
-	First uint32 `json:"first"`
-	Last  uint32 `json:"last"`
-}
-
-// LastWindow is beyond all windows.
-const LastWindow = math.MaxUint32
-
-// span returns the clustering keys of the windows. Both of its ends lie inside them, so that a
+// spanOf returns the clustering keys of some windows. Both of its ends lie inside them, so that a
 // scan does not visit their neighbours.
-func (w Windows) span(shape *record.Shape) record.Span {
+func spanOf(w protocol.Windows, shape *record.Shape) record.Span {
 	column := shape.Clustering[0]
 	key := func(at time.Time, timeUUID func(millis int64) []byte) []byte {
 		value := types.FromInt64(types.Timestamp, at.UnixMilli())
@@ -32,7 +23,7 @@ func (w Windows) span(shape *record.Shape) record.Span {
 	if w.First != 0 {
 		first = key(shape.WindowStart(w.First), types.MinTimeUUID)
 	}
-	if w.Last != LastWindow {
+	if w.Last != protocol.LastWindow {
 		last = key(shape.WindowEnd(w.Last).Add(-time.Millisecond), types.MaxTimeUUID)
 	}
 	if column.Desc {

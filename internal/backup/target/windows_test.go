@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/types"
 )
@@ -29,8 +30,8 @@ func TestWindowsSpan(t *testing.T) {
 			t.Fatal(err)
 		}
 		window, _ := shape.WindowOf(suffix)
-		for _, w := range []Windows{{0, middle - 1}, {middle, middle}, {middle + 1, LastWindow}, {0, LastWindow}} {
-			span := w.span(shape)
+		for _, w := range []protocol.Windows{{Last: middle - 1}, {First: middle, Last: middle}, {First: middle + 1, Last: protocol.LastWindow}, {Last: protocol.LastWindow}} {
+			span := spanOf(w, shape)
 			inside := bytes.Compare(span.Start, suffix) <= 0 && (span.End == nil || bytes.Compare(suffix, span.End) < 0)
 			if inside != (w.First <= window && window <= w.Last) {
 				t.Fatalf("a row of window %d is inside %v: %t", window, w, inside)

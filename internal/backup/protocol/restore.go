@@ -1,13 +1,11 @@
-package target
+package protocol
 
 import (
-	"crypto/sha256"
-	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
-	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -15,7 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-// The routes of the admin port. All take POST, and the cluster's id as the parameter cluster.
+// The routes of a restore. All take POST, and the cluster's id as the parameter cluster.
 // RowsPath takes a batch, with the parameters table and base, and the others JSON.
 const (
 	PlanPath     = "/v1/restore/plan"
@@ -27,14 +25,14 @@ const (
 	AbortPath    = "/v1/restore/abort"
 )
 
-// Limits of request bodies.
+// Limits of the bodies of a restore's requests.
 const (
-	MaxRequestBytes = 4 * schema.BytesMax // a schema, and the users
+	MaxRestoreBytes = 4 * schema.BytesMax // a schema, and the users
 	MaxBatchBytes   = bulk.MutationMax + 2<<20
 )
 
-// Request describes a restore. It is the same for Plan, Begin and Finish.
-type Request struct {
+// RestoreRequest describes a restore. It is the same for Plan, Begin and Finish.
+type RestoreRequest struct {
 	Backup string `json:"backup"` // its id
 	// Keyspaces are created if they are missing.
 	Keyspaces []schema.Keyspace `json:"keyspaces"`
@@ -42,22 +40,22 @@ type Request struct {
 	// empty name stands for the only datacenter of the cluster.
 	Replication map[string]int `json:"replication,omitempty"`
 	// Types are created if they are missing. Those that the tables use need not be listed.
-	Types   []*types.Type `json:"types,omitempty"`
-	Tables  []Table       `json:"tables"`
-	Users   []access.User `json:"users,omitempty"`
-	Replace bool          `json:"replace,omitempty"` // tables that have rows may be displaced
+	Types   []*types.Type  `json:"types,omitempty"`
+	Tables  []RestoreTable `json:"tables"`
+	Users   []access.User  `json:"users,omitempty"`
+	Replace bool           `json:"replace,omitempty"` // tables that have rows may be displaced
 	// RequireUndo refuses to displace rows without an undo window. The restore itself may fill a
 	// disk, and so end the window that its plan has promised.
 	RequireUndo bool `json:"require_undo,omitempty"`
 }
 
-// Table is a table to restore.
-type Table struct {
+// RestoreTable is a table to restore.
+type RestoreTable struct {
 	Source     string       `json:"source"`     // its name in the backup
 	Definition schema.Table `json:"definition"` // under the name that it is to get
 	Rows       int64        `json:"rows"`       // in the backup
 
-	// Keep leaves a table that was restored before as it is, even with Request.Replace.
+	// Keep leaves a table that was restored before as it is, even with RestoreRequest.Replace.
 	Keep bool `json:"keep,omitempty"`
 	// Verified is the id of the table whose checksum has matched. Finish names no other.
 	Verified uint32 `json:"verified,omitempty"`
@@ -66,7 +64,7 @@ type Table struct {
 }
 
 // String describes a request for the audit log, without the hashes of passwords.
-func (r *Request) String() string {
+func (r *RestoreRequest) String() string {
 	var tables, users []string
 	for i := range r.Tables {
 		tables = append(tables, r.Tables[i].Definition.FullName())
@@ -77,18 +75,8 @@ func (r *Request) String() string {
 	return fmt.Sprintf("backup %s, tables %v, users %v, replace %t", r.Backup, tables, users, r.Replace)
 }
 
-// label identifies the restore of one table of one backup under one name.
-func (r *Request) label(t *Table) string {
-	label := r.Backup + " " + t.Source
-	if name := t.Definition.FullName(); name != t.Source {
-		hash := sha256.Sum256([]byte(name)) // two of the longest names would not fit
-		label += fmt.Sprintf(" %x", hash[:8])
-	}
-	return label
-}
-
-// Plan says what a restore does to a cluster.
-type Plan struct {
+// RestorePlan says what a restore does to a cluster.
+type RestorePlan struct {
 	Now time.Time `json:"now"` // by most clocks of the cluster
 	// UndoSeconds is for how long a replaced table can be undropped.
 	UndoSeconds  int64          `json:"undo_seconds"`
@@ -108,7 +96,7 @@ type KeyspacePlan struct {
 // State is how far the restore of a table has come.
 type State string
 
-// The states. The package comment explains them.
+// The states. Package target explains them.
 const (
 	Absent   State = "absent"
 	Filling  State = "filling"
@@ -126,8 +114,8 @@ type TablePlan struct {
 	Earlier uint32 `json:"earlier,omitempty"`
 }
 
-// Result is what Finish has left in the cluster.
-type Result struct {
+// RestoreResult is what Finish has left in the cluster.
+type RestoreResult struct {
 	Tables []TableResult `json:"tables"` // in the order of the request
 	Notes  []string      `json:"notes,omitempty"`
 }
@@ -161,8 +149,24 @@ type ChecksumRequest struct {
 	First token.Token `json:"first"`
 	Last  token.Token `json:"last"`
 	// Windows narrows a table with time windows down to some of them; nil: all.
-	Windows *Windows             `json:"windows,omitempty"`
-	After   coordinator.Position `json:"after"`
+	Windows *Windows `json:"windows,omitempty"`
+	After   Position `json:"after"`
+}
+
+// Windows is a range of time windows, inclusive. A First of 0, or a Last of LastWindow, is open.
+type Windows struct {
+	First uint32 `json:"first"`
+	Last  uint32 `json:"last"`
+}
+
+// LastWindow is beyond all windows.
+const LastWindow = math.MaxUint32
+
+// Position is where a scan continues: a coordinator.Position, which only nodes interpret.
+type Position struct {
+	Partition []byte
+	Suffix    []byte
+	Bare      bool
 }
 
 // ChecksumResponse covers some rows, as they were read at each_quorum.
@@ -172,17 +176,5 @@ type ChecksumResponse struct {
 	ReadAt       int64   `json:"read_at"`
 	OldestWindow *uint32 `json:"oldest_window,omitempty"`
 	// Next is the request's After for the remaining rows; nil: there are none.
-	Next *coordinator.Position `json:"next,omitempty"`
+	Next *Position `json:"next,omitempty"`
 }
-
-// RefusedError is a request that will fail again as long as nobody changes it, or the cluster.
-// Any other error of this package may pass.
-type RefusedError struct{ Err error }
-
-func (e *RefusedError) Error() string { return e.Err.Error() }
-func (e *RefusedError) Unwrap() error { return e.Err }
-
-func refusef(format string, args ...any) error { return &RefusedError{fmt.Errorf(format, args...)} }
-
-// Refused reports whether an error is a *RefusedError.
-func Refused(err error) bool { return errors.As(err, new(*RefusedError)) }
