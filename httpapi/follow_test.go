@@ -2,11 +2,14 @@ package httpapi
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -127,6 +130,34 @@ func TestFollowersDoNotHoldUpTheEnd(t *testing.T) {
 		data, mark := readTail(t, text.String())
 		if lines := strings.Count(text.String(), "\n"); len(data) != 1 || lines < 720 || mark.After == "" {
 			t.Errorf("%q, %d lines, %+v", data, lines, mark)
+		}
+	})
+}
+
+// failingListener fails once it is closed, and may be closed again.
+type failingListener struct{ *pipeListener }
+
+func (failingListener) Close() error { return nil }
+
+// TestTailsEndWhenTheListenerFails: Run must not leave them reading from a node that is stopping.
+func TestTailsEndWhenTheListenerFails(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, l := newAPI(t, newFakeStore(t), nil), newPipeListener()
+		client := &http.Client{Transport: &http.Transport{DialContext: l.dial}, Timeout: time.Minute}
+		defer client.CloseIdleConnections()
+		stopped := make(chan error, 1)
+		go func() { stopped <- f.api.Run(t.Context(), failingListener{l}) }()
+		r, err := client.Get("http://127.0.0.1/v1/stream/tail?stream=s")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Body.Close()
+		l.Close()
+		if _, err := io.ReadAll(r.Body); err != nil || r.StatusCode != http.StatusOK {
+			t.Errorf("the tail has not ended by itself: %s, %v", r.Status, err)
+		}
+		if err := <-stopped; !errors.Is(err, net.ErrClosed) {
+			t.Errorf("Run: %v", err)
 		}
 	})
 }

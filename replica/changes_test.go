@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -226,5 +227,51 @@ func TestFollowersLeaveRoom(t *testing.T) {
 			t.Errorf("when all have gone: %v", code)
 		}
 		a.stop(t)
+	})
+}
+
+// brimming is a disk that can be left with too little room even for deletes.
+type brimming struct {
+	vfs.FS
+	full atomic.Bool
+}
+
+func (b *brimming) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
+	if b.full.Load() {
+		return vfs.DiskUsage{AvailBytes: 1 << 20}, nil
+	}
+	return b.FS.GetDiskUsage(dir)
+}
+
+// TestStartAndTailWithoutRoom: a node starts without a write, with or without a stored fence and a
+// complete index of names, and raises its watermark for tails.
+func TestStartAndTailWithoutRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &brimming{FS: vfs.NewMem()}
+		k := &keeper{fs: disk, view: kit.Cluster(t, kit.Members(3), 3, kit.Rows).View()}
+		k.start(t, 0)
+		fence := hlc.FromTime(time.Now())
+		if err := errors.Join(k.RaiseFence(t.Context(), fence), k.forgetNames(t.Context())); err != nil {
+			t.Fatal(err)
+		}
+		k.stop(t)
+
+		disk.full.Store(true)
+		time.Sleep(time.Minute)
+		k.start(t, fence+1)
+		defer k.stop(t)
+		to := fence + 1e6
+		k.clock.Raise(to)
+		if mark := k.ask(t, to); mark != to || k.directory.complete.Load() {
+			t.Errorf("the watermark is %d, want %d; the index of names is complete: %v", mark, to, k.directory.complete.Load())
+		}
+
+		disk.full.Store(false)
+		time.Sleep(time.Minute)
+		heard := make(wire.Verdicts, 1)
+		k.Apply(kit.Node(2), wire.Group{Version: 1, Born: fence, Count: 1, Entries: kit.Rows.Entry("p", 1, 1, "v")}, time.Time{}, heard, 0)
+		if v := <-heard; v.Code != wire.Fenced {
+			t.Errorf("a write at the fence: %+v", v)
+		}
 	})
 }
