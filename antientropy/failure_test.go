@@ -58,13 +58,14 @@ func TestGravestReason(t *testing.T) {
 type filling struct {
 	vfs.FS
 	full atomic.Bool
+	used uint64 // of the reserve while it is full; beyond half of that, deletions are refused too
 }
 
 func (f *filling) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	if !f.full.Load() {
 		return f.FS.GetDiskUsage(dir)
 	}
-	return vfs.DiskUsage{AvailBytes: uint64(kit.Store().DiskReserve) - 1}, nil
+	return vfs.DiskUsage{AvailBytes: uint64(kit.Store().DiskReserve) - 1 - f.used}, nil
 }
 
 // TestFullDiskTakesDeletions: they must not wait for rows that have no room until they have come.
@@ -86,4 +87,32 @@ func TestFullDiskTakesDeletions(t *testing.T) {
 			t.Error("the deletion has not come")
 		}
 	})
+}
+
+// TestShadowedRowsAreNotStoredAgain: a replica whose disk refuses even a tombstone offers the deleted
+// rows in every session. Its peer must take only the rows that the tombstone leaves.
+func TestShadowedRowsAreNotStoredAgain(t *testing.T) {
+	for _, table := range []kit.Table{kit.Rows, kit.Days} {
+		bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
+			disk := &filling{FS: a.fs, used: uint64(kit.Store().DiskReserve) - 1<<20}
+			a.close(t)
+			a.fs = disk
+			c.open(t, a)
+			for i := range 20 {
+				a.apply(t, table.Entry("p", i, 1, "deleted"))
+			}
+			a.apply(t, table.Entry("p", 20, 3, "newer"), table.Entry(inOneRange(1)[0], 1, 1, "beside"))
+			b.apply(t, table.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 2, Seconds: time.Now().Unix()}}))
+			disk.full.Store(true)
+			time.Sleep(time.Minute)
+			for range 3 {
+				if a.session(t, b) == nil || b.session(t, a) == nil {
+					t.Fatal("the full disk has taken the tombstone")
+				}
+			}
+			if pulled, stored := b.counter(b.ae.metrics.rowsPulled), len(b.stored(t, rangeOf("p"))); pulled != 2 || stored != 3 {
+				t.Errorf("table %d: %d rows were pulled and %d keys are stored, want 2 rows and the header", table.ID, pulled, stored)
+			}
+		})
+	}
 }

@@ -3,6 +3,7 @@ package tree
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -60,4 +61,46 @@ func includes(cursor *storage.Cursor, space record.Space, key, fragment []byte) 
 	merger.Add(stored)
 	merger.Add(fragment)
 	return bytes.Equal(merger.Finish(nil), stored), nil
+}
+
+// WithoutShadowed returns a peer's entries without the rows that a partition or range tombstone here
+// shadows entirely. Tombstones up to the GC horizon do not count: the peer may have dropped them.
+// An entry stays if it or its partition header cannot be read.
+func WithoutShadowed(e *storage.Engine, rows []byte, horizon int64) (visible []byte) {
+	var headKey, wanted []byte
+	var head record.Head
+	var row record.Row
+	for len(rows) > 0 {
+		key, fragment, next, err := record.NextEntry(rows)
+		if err != nil {
+			return append(visible, rows...)
+		}
+		shadow := int64(record.NoShadow)
+		if k, err := record.ParseKey(key); err == nil && (k.Space == record.SpaceRows || k.Space == record.SpaceWindows) {
+			wanted = record.AppendHeadOf(wanted[:0], k.Table, record.PartitionOf(key, k.Suffix))
+			if !bytes.Equal(wanted, headKey) {
+				headKey, wanted = wanted, headKey
+				head = tombstonesAfter(e, headKey, horizon)
+			}
+			shadow = head.ShadowAt(k.Suffix)
+		}
+		if shadow == record.NoShadow || record.DecodeRow(fragment, &row) != nil || !row.HiddenBy(shadow) {
+			visible = append(visible, rows[:len(rows)-len(next)]...)
+		}
+		rows = next
+	}
+	return visible
+}
+
+// tombstonesAfter returns a stored partition header without the tombstones up to a horizon.
+func tombstonesAfter(e *storage.Engine, key []byte, horizon int64) (head record.Head) {
+	stored, err := e.Get(key)
+	if err != nil || len(stored) == 0 || record.DecodeHead(stored, &head) != nil {
+		return record.Head{}
+	}
+	if head.Deletion.Seconds <= horizon {
+		head.Deletion = record.Deletion{}
+	}
+	head.Ranges = slices.DeleteFunc(head.Ranges, func(r record.RangeTombstone) bool { return r.Deletion.Seconds <= horizon })
+	return head
 }
