@@ -2,6 +2,8 @@ package antientropy
 
 import (
 	"errors"
+	"log/slog"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -51,6 +53,19 @@ func TestGravestReason(t *testing.T) {
 				t.Errorf("%+v: %s", c, got)
 			}
 		})
+	}
+}
+
+// TestUnreadableRowsAreLoggedHourly, although each round's session meets them.
+func TestUnreadableRowsAreLoggedHourly(t *testing.T) {
+	var log strings.Builder
+	a := &AntiEntropy{env: Env{Logger: slog.New(slog.NewTextHandler(&log, nil))}}
+	p, began := &peer{}, time.Now()
+	for passed := time.Duration(0); passed < 90*time.Minute; passed += 10 * time.Second {
+		a.failed(nil, began.Add(passed), p, "session", refusal(reasonCorrupt, "a row cannot be decoded"))
+	}
+	if n := strings.Count(log.String(), "level=ERROR"); n != 2 {
+		t.Errorf("%d errors in 90 minutes", n)
 	}
 }
 

@@ -129,7 +129,10 @@ func (a *AntiEntropy) failed(plan *schedule, now time.Time, p *peer, op string, 
 	case reasonBusy, reasonMoved, reasonPartly, reasonStale:
 		return
 	case reasonCorrupt:
-		a.env.Logger.Error("anti-entropy: skipped unreadable rows", "peer", p.id, "error", err)
+		if now.Sub(p.skipped) >= time.Hour { // every session of the range meets them again
+			p.skipped = now
+			a.env.Logger.Error("anti-entropy: skipped unreadable rows", "peer", p.id, "error", err)
+		}
 		return
 	}
 	first := p.failures == 0

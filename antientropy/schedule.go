@@ -39,7 +39,8 @@ type peer struct {
 	asking   bool      // roots are being compared
 	after    time.Time // nothing is asked before: it has failed
 	failures int
-	queue    []shared // that want a session
+	skipped  time.Time // when unreadable rows of a session were last logged
+	queue    []shared  // that want a session
 	deferred map[shared]int
 	urgent   map[shared]struct{}
 	full     map[shared]struct{} // of those: Scope.Full

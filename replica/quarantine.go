@@ -181,24 +181,36 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	if !isNews(r.Gaps(), g) { // many reads may fail at once, and a change costs the whole list
 		return
 	}
-	added := false
+	first := false // the log has one line for each range that enters quarantine, however many reads fail
 	err := r.changeGaps(func(gaps []storage.Gap) []storage.Gap {
-		added = isNews(gaps, g)
-		if added {
-			return append(gaps, g)
+		if !isNews(gaps, g) {
+			return gaps
 		}
-		return gaps
+		first = !slices.ContainsFunc(gaps, func(o storage.Gap) bool { return sameTrouble(o, g) })
+		return append(gaps, g)
 	})
 	if err != nil {
 		r.env.Logger.Error("cannot persist the quarantine", "range", id, "error", err)
 	}
 	switch {
-	case added && g.Ranges == nil:
+	case first && g.Ranges == nil:
 		r.env.Logger.Error("part of a secondary index is unreadable: queries scan its table until it is rebuilt", "error", cause)
-	case added:
+	case first:
 		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until it is restored from other replicas",
 			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
 	}
+}
+
+// sameTrouble reports whether a known gap and a new one are both damaged or both undecodable, and are
+// in one range or both in the secondary indexes.
+func sameTrouble(known, g storage.Gap) bool {
+	if (known.Stage == storage.Undecodable) != (g.Stage == storage.Undecodable) {
+		return false
+	}
+	if len(g.Ranges) == 0 {
+		return len(known.Ranges) == 0
+	}
+	return slices.Contains(known.Ranges, g.Ranges[0])
 }
 
 // isNews reports whether a gap that was Met or is Undecodable adds to a list, which has room for it.

@@ -2,8 +2,12 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -127,4 +131,39 @@ func TestDrop(t *testing.T) {
 			t.Errorf("%d rows and %d days of %s", rows, days, p)
 		}
 	}
+}
+
+// TestQuarantineIsLoggedOnce for a range and a kind of trouble, however many reads fail, and again
+// after it has ended.
+func TestQuarantineIsLoggedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		x := newIndexed(t, newFixture(t, fs, 1, nil), kit.Rows)
+		defer x.stop(t)
+		x.create()
+		x.settle()
+		x.damageAnEntry(t, fs)
+		damage, ok := errors.AsType[*storage.CorruptError](x.readAll(x.keys()))
+		if !ok {
+			t.Fatal("the damage was not met")
+		}
+		var log strings.Builder
+		x.env.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		id := token.Of([]byte("bad")).Range()
+		for round := 1; round <= 2; round++ {
+			for n := range 5 {
+				damage.At = kit.Rows.Key("bad", n)
+				x.failure("read", kit.Rows.ID, id, damage)
+				x.failure("read", kit.Rows.ID, id, record.ErrPoison)
+			}
+			for _, text := range []string{"refused to serve", "undecodable=false", "undecodable=true"} {
+				if n := strings.Count(log.String(), text); n != round {
+					t.Errorf("round %d: %q is logged %d times", round, text, n)
+				}
+			}
+			if err := x.Advance(x.Gaps()); err != nil {
+				t.Fatal(err)
+			}
+		}
+	})
 }

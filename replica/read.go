@@ -136,7 +136,9 @@ func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) 
 	}
 	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, record.ErrCorrupt) || errors.Is(err, record.ErrPoison) {
 		r.metrics.corrupt.Inc()
-		r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
+		if !r.InQuarantine(id) { // a row that cannot be decoded fails every read of it
+			r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
+		}
 		r.Quarantine(id, err)
 		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + err.Error() + lossAdvice}
 	}
