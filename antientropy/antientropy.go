@@ -134,6 +134,7 @@ type AntiEntropy struct {
 	serving   chan struct{}       // slots of answers that read rows
 	kept      atomic.Int64        // bytes in all intakes
 	lost      atomic.Int64        // Status.LostRanges
+	atRisk    atomic.Int64        // Status.PossiblyLostRanges
 	large     chan struct{}       // slots of intakes that keep much
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks

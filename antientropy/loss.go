@@ -63,6 +63,8 @@ func (p *pass) drop(ctx context.Context, g storage.Gap) error {
 	if dropped && seen[allDamaged] {
 		p.a.env.Logger.Error("all replicas are damaged among the same keys, and exchange what they can read: "+
 			"a row that was damaged on all of them is lost", "ranges", g.Ranges, "error", g.Reason)
+		p.a.atRisk.Add(int64(len(g.Ranges)))
+		p.a.metrics.atRisk.Add(float64(len(g.Ranges)))
 	}
 	if dropped && seen[noReplica] {
 		p.reportLoss(g)

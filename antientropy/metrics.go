@@ -27,6 +27,7 @@ type metrics struct {
 	waiting    prometheus.Gauge
 	rebuilt    prometheus.Counter
 	lost       prometheus.Counter
+	atRisk     prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
@@ -66,5 +67,6 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		}),
 		rebuilt: counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
 		lost:    counter("lost_ranges_total", "Damaged ranges with data that no replica can read. That data is lost."),
+		atRisk:  counter("possibly_lost_ranges_total", "Ranges in which all replicas were damaged among the same keys, and exchanged what they could read. A row that was damaged on all of them is lost."),
 	}
 }

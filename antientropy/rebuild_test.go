@@ -175,6 +175,10 @@ func testRebuild(t *testing.T) {
 		if a.Lost(g) != c.waits {
 			t.Errorf("%s: it waits for the operator: %v", name, a.Lost(g))
 		}
+		unwitnessed := c.damaged && c.dropped > 0
+		if n := testutil.ToFloat64(a.metrics.atRisk); n > 0 != unwitnessed || int64(n) != a.atRisk.Load() {
+			t.Errorf("%s: %v ranges may have lost rows, and %d by the status", name, n, a.atRisk.Load())
+		}
 		if f.located > 1 {
 			t.Errorf("%s: the same damage was located %d times", name, f.located)
 		}

@@ -28,6 +28,9 @@ type Status struct {
 	Waiting time.Time
 	// LostRanges counts, since the start, the ranges with damaged data that no replica could read.
 	LostRanges int
+	// PossiblyLostRanges counts, since the start, the ranges in which all replicas were damaged among
+	// the same keys. Nobody can tell whether some row was damaged on all of them.
+	PossiblyLostRanges int
 }
 
 // TableStatus is one table's part. What was verified is known by placement.
@@ -111,6 +114,7 @@ func (a *AntiEntropy) Status() Status {
 	}
 	by, all := a.counts(v)
 	s := Status{Purge: a.purge.Status(), Verified: all.Round, Ranges: all.Ranges, LostRanges: int(a.lost.Load())}
+	s.PossiblyLostRanges = int(a.atRisk.Load())
 	s.Round, s.Started = a.ledger.Round()
 	if all.Round > 0 {
 		s.Remaining = time.Since(s.Started) * time.Duration(all.Ranges-all.Round) / time.Duration(all.Round)

@@ -129,6 +129,7 @@ func (n *Node) repairReport() doctor.Repair {
 	}
 	status := n.antientropy.Status()
 	r.LostRanges = status.LostRanges
+	r.PossiblyLostRanges = status.PossiblyLostRanges
 	for _, t := range status.Tables {
 		r.Unverified = max(r.Unverified, t.OldestUnverified)
 	}

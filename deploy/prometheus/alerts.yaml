@@ -216,6 +216,17 @@ groups:
           description: "{{ $labels.instance }} found no intact copy of some rows in {{ $value }} of its ranges."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatalost
 
+      - alert: DunlinDataPossiblyLost
+        expr: |
+          (dunlin_antientropy_possibly_lost_ranges_total > 0)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: All replicas were damaged among the same keys.
+          description: "{{ $labels.instance }} may have lost rows in {{ $value }} of its ranges."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatapossiblylost
+
       - alert: DunlinStorageErrors
         expr: |
           (increase(dunlin_storage_background_errors_total[1h]) > 0)

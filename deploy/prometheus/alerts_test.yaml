@@ -337,6 +337,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatalost
       - {alertname: DunlinDataLost, eval_time: 11m}
 
+  - name: DunlinDataPossiblyLost
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_antientropy_possibly_lost_ranges_total{namespace="a",instance="n1"}', values: 0x4 2x4 0x9}
+      - {series: 'dunlin_antientropy_possibly_lost_ranges_total{namespace="b",instance="n1"}', values: 0x20}
+    alert_rule_test:
+      - {alertname: DunlinDataPossiblyLost, eval_time: 4m}
+      - alertname: DunlinDataPossiblyLost
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: All replicas were damaged among the same keys.
+              description: "n1 may have lost rows in 2 of its ranges."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatapossiblylost
+      - {alertname: DunlinDataPossiblyLost, eval_time: 11m}
+
   - name: DunlinStorageErrors
     interval: 1m
     input_series:

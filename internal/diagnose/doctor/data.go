@@ -12,16 +12,23 @@ import (
 
 func (e *exam) checkLostData() {
 	for _, m := range e.reporting() {
-		lost := m.Report.Repair.LostRanges
-		if lost == 0 {
+		f := client.Finding{
+			Check: "data-lost", Nodes: ids([]*Member{m}),
+			Fixes: []client.Fix{{Description: "Find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()}},
+		}
+		switch r := m.Report.Repair; {
+		case r.LostRanges > 0:
+			f.Severity = client.SeverityCritical
+			f.Summary = fmt.Sprintf("Node %s has lost data in %s", m.name(), count(r.LostRanges, "range"))
+			f.Detail = `Blocks were damaged, and no other replica had their rows. Its log has the details, under "damaged data is lost". This is shown until the node restarts.`
+		case r.PossiblyLostRanges > 0:
+			f.Severity = client.SeverityWarning
+			f.Summary = fmt.Sprintf("Node %s may have lost data in %s", m.name(), count(r.PossiblyLostRanges, "range"))
+			f.Detail = `A row that was damaged on all replicas is gone. The log names the ranges, under "all replicas are damaged among the same keys". This is shown until the node restarts.`
+		default:
 			continue
 		}
-		e.add(client.Finding{
-			Check: "data-lost", Severity: client.SeverityCritical, Nodes: ids([]*Member{m}),
-			Summary: fmt.Sprintf("Node %s has lost data in %s", m.name(), count(lost, "range")),
-			Detail:  `Blocks were damaged, and no other replica had their rows. Its log has the details, under "damaged data is lost". This is shown until the node restarts.`,
-			Fixes:   []client.Fix{{Description: "Find a backup to restore the rows from", Command: "dunlin backup list " + e.backupDestination()}},
-		})
+		e.add(f)
 	}
 }
 
@@ -57,7 +64,7 @@ func (e *exam) checkDamage() {
 // checkCorruptReads finds damage that needed no quarantine, or has left it.
 func (e *exam) checkCorruptReads(m *Member) {
 	r := m.Report.Repair
-	if r.CorruptReads == 0 || r.LostRanges > 0 {
+	if r.CorruptReads == 0 || r.LostRanges+r.PossiblyLostRanges > 0 {
 		return
 	}
 	e.add(client.Finding{

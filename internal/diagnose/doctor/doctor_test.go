@@ -190,6 +190,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Repair.CorruptReads = f.number(2)
 	case "lost":
 		r.Repair.LostRanges = f.number(2)
+	case "possibly-lost":
+		r.Repair.PossiblyLostRanges = f.number(2)
 	case "blocks-gc": // AGE REASON
 		s.GCBlockers = append(s.GCBlockers, GCBlocker{Node: m.ID, Age: f.duration(2), Reason: f.rest(3)})
 	case "certificate": // TIME LEFT

@@ -71,6 +71,8 @@ type Repair struct {
 	Unreadable  int           `json:"unreadable,omitempty"`  // and the ones that no replica can restore
 	Nonvoting   []int         `json:"nonvoting,omitempty"`   // ranges that take no conditional writes after damage, in order
 	LostRanges  int           `json:"lost_ranges,omitempty"` // since the node started
+	// PossiblyLostRanges counts the ranges in which all replicas were damaged, since the node started.
+	PossiblyLostRanges int `json:"possibly_lost_ranges,omitempty"`
 	// CorruptReads counts the reads that have met a damaged block since the node started.
 	CorruptReads int `json:"corrupt_reads,omitempty"`
 }
