@@ -3,7 +3,7 @@
 #
 #   check.sh [api] [surface] [upgrade]     all three by default
 #
-#   api      apidiff finds no incompatible change in any package outside internal/
+#   api      no incompatible change in any public package, or in the internal types that they expose
 #   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
 #   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
 #
@@ -26,18 +26,10 @@ unpack() {
   git archive "$1" | tar -x -C "$2"
 }
 
-# apidiff is pinned in a module of its own, where it cannot raise the versions that Dunlin is built with.
+# The comparison is a module of its own, where apidiff cannot raise the versions that Dunlin is built with.
 check_api() {
-  local release=$1 changes
-  go build -C scripts/compat -o "$out/apidiff" golang.org/x/exp/cmd/apidiff
-  (cd "$release" && "$out/apidiff" -m -w "$release.api" "$module")
-  # It exits with 0 whatever it finds.
-  changes=$("$out/apidiff" -m -incompatible "$release.api" "$module" 2> >(grep -v '^Ignoring internal package' >&2))
-  if [[ -n $changes ]]; then
-    printf 'incompatible changes of the Go API:\n%s\n' "$changes"
-    return 1
-  fi
-  echo "no incompatible change of the Go API"
+  go test -C scripts/compat ./api
+  go run -C scripts/compat ./api "$1" "$root"
 }
 
 # The tests with the build tag "surface" list what their package offers. They have to be inside

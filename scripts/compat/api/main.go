@@ -1,0 +1,98 @@
+// Command api prints the changes of a module's Go API that can break a program, and then exits with 1.
+//
+//	api OLD_TREE NEW_TREE
+//
+// apidiff does most of the work, but misjudges the internal types that public declarations name.
+// A program cannot name such a type, so moving or renaming the type breaks nothing, although
+// apidiff says so. A program can use the type's fields and methods, which apidiff does not compare.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"go/types"
+	"log"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+)
+
+func main() {
+	log.SetFlags(0)
+	if len(os.Args) != 3 {
+		log.Fatal("usage: api OLD_TREE NEW_TREE")
+	}
+	breaks, err := compare(os.Args[1], os.Args[2])
+	if err != nil {
+		log.Fatal(err)
+	}
+	if len(breaks) > 0 {
+		log.Fatalf("incompatible changes of the Go API:\n%s", strings.Join(breaks, "\n"))
+	}
+	fmt.Println("no incompatible change of the Go API")
+}
+
+func compare(oldTree, newTree string) (breaks []string, err error) {
+	before, err := loadPublic(oldTree)
+	if err != nil {
+		return nil, err
+	}
+	after, err := loadPublic(newTree)
+	if err != nil {
+		return nil, err
+	}
+	for _, change := range apidiff.ModuleChanges(before, after).Changes {
+		if !change.Compatible && !isMove(change.Message) {
+			breaks = append(breaks, change.Message)
+		}
+	}
+	offered := exposedFacts(after)
+	for fact := range exposedFacts(before) {
+		if !offered[fact] {
+			breaks = append(breaks, "no longer true: "+fact)
+		}
+	}
+	slices.Sort(breaks)
+	return breaks, nil
+}
+
+// loadPublic loads the packages of a module that other modules can import.
+func loadPublic(dir string) (*apidiff.Module, error) {
+	config := &packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}
+	loaded, err := packages.Load(config, "./...")
+	if err != nil {
+		return nil, err
+	}
+	if len(loaded) == 0 || packages.PrintErrors(loaded) > 0 {
+		return nil, errors.New(dir + " has no packages, or they do not compile")
+	}
+	module := &apidiff.Module{Path: loaded[0].Module.Path}
+	for _, p := range loaded {
+		if !isInternal(p.Types) {
+			module.Packages = append(module.Packages, p.Types)
+		}
+	}
+	return module, nil
+}
+
+func isInternal(p *types.Package) bool {
+	return p != nil && strings.Contains(p.Path()+"/", "/internal/")
+}
+
+var (
+	internalType = regexp.MustCompile(`(?:[\w.-]+/)*internal(?:/\w+)*\.\w+`)
+	typeChange   = regexp.MustCompile(`: changed from (.+) to (.+)$`)
+)
+
+// anonymous hides the paths and names of the internal types in the text of a type.
+func anonymous(text string) string { return internalType.ReplaceAllString(text, "internal") }
+
+// isMove reports whether a message of apidiff is only about the paths or names of internal types.
+func isMove(message string) bool {
+	sides := typeChange.FindStringSubmatch(message)
+	return sides != nil && sides[1] != sides[2] && anonymous(sides[1]) == anonymous(sides[2])
+}

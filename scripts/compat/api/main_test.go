@@ -1,0 +1,73 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const release = `
+-- go.mod
+module example.com/m
+go 1.26
+-- replica/replica.go
+package replica
+import "example.com/m/internal/cas"
+type Replica struct{ Notify func(cas.Listener) }
+func (*Replica) Vote(id int, v []*cas.Vote) error { return nil }
+-- internal/cas/cas.go
+package cas
+type Vote struct { Ballot Ballot; Next *Vote; hidden int }
+func (*Vote) Accepted(since int) bool { return true }
+type Ballot struct { Round int64; Node string }
+type Listener interface{ Heard() }
+type Unused struct{ Spare int }
+`
+
+func unpack(t *testing.T, tree string) string {
+	dir := t.TempDir()
+	for _, file := range strings.Split(tree, "\n-- ")[1:] {
+		name, text, _ := strings.Cut(file, "\n")
+		name = filepath.Join(dir, name)
+		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
+}
+
+// Each case also moves the internal package, which alone is no break.
+func TestCompare(t *testing.T) {
+	old := unpack(t, release)
+	moved := strings.ReplaceAll(release, "internal/cas", "internal/replication/cas")
+	for _, c := range []struct{ name, from, to, want string }{
+		{"only the move", "", "", ""},
+		{"a renamed type", "Listener", "Observer", ""},
+		{"a new field", "hidden int", "Added int", ""},
+		{"a renamed parameter", "since int", "after int", ""},
+		{"a type that no program reaches", "Spare int", "", ""},
+		{"a removed field", "Next *Vote;", "", "Replica.Vote(1).Next has type"},
+		{"a removed field further down", "; Node string", "", "Replica.Vote(1).Ballot.Node has type string"},
+		{"a field of another type", "Round int64", "Round int32", "Round has type int64"},
+		{"a removed method", "Accepted", "accepted", "Replica.Vote(1).Accepted has type func(int) bool"},
+		{"a further method to implement", "Heard()", "Heard(); Left()", "is an interface of 1 methods"},
+		{"no longer comparable", "hidden int", "hidden []int", "Replica.Vote(1) is comparable"},
+		{"a public parameter of another type", "id int", "id uint", "(*Replica).Vote: changed"},
+		{"a removed public method", "*Replica) Vote", "*Replica) vote", "(*Replica).Vote: removed"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			breaks, err := compare(old, unpack(t, strings.ReplaceAll(moved, c.from, c.to)))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := strings.Join(breaks, "\n")
+			if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
+	}
+}
