@@ -9,9 +9,16 @@ CHAOS   ?= 2m
 
 .DEFAULT_GOAL := help
 
+# -count=1: Go's cache of results does not see the sources of the binary that internal/test/e2e builds.
+GOTEST := $(GO) test -count=1 -vet=off
+# Go reports a skipped test only with -v.
+REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
+
 .PHONY: help
-help: ## list the targets
-	@awk -F':.*## ' '/^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+help:
+	@awk -F':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+
+##@ Build and run
 
 .PHONY: build
 build: ## build bin/dunlin
@@ -21,10 +28,25 @@ build: ## build bin/dunlin
 run: build ## run a three-node cluster on this machine, with sample events in it
 	$(BIN) dev --sample
 
-# -count=1: Go's cache of results does not see the sources of the binary that internal/test/e2e builds.
-GOTEST := $(GO) test -count=1 -vet=off
-# Go reports a skipped test only with -v.
-REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
+CONSOLE := internal/console/ui
+$(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
+	.ci/need npm
+	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
+	touch $@
+
+.PHONY: console console-lint console-test
+console: $(CONSOLE)/node_modules ## build the web console into internal/console/static, which is committed (needs Node 20)
+	npm run --silent --prefix $(CONSOLE) build
+
+.PHONY: dist
+dist: ## build archives, packages, the image and the chart into dist/: VERSION=0.3.0 PLATFORMS=linux/amd64
+	VERSION='$(if $(filter file,$(origin VERSION)),,$(VERSION))' PLATFORMS='$(PLATFORMS)' scripts/dist/build.sh
+
+.PHONY: clean
+clean: ## remove what was built and the development cluster's data
+	rm -rf bin dist dunlin-dev
+
+##@ Test
 
 # The two longest packages start first. One more runs than there are cores: real clusters mostly wait.
 .PHONY: test
@@ -56,27 +78,6 @@ vet: ## gofmt and go vet (the house rules are tests: internal/test/tidy)
 lint: vet ## vet and staticcheck
 	$(GO) tool staticcheck -tags surface ./...
 
-CONSOLE := internal/console/ui
-$(CONSOLE)/node_modules: $(CONSOLE)/package-lock.json
-	.ci/need npm
-	npm ci --prefix $(CONSOLE) --loglevel error --no-audit --no-fund --ignore-scripts
-	touch $@
-
-.PHONY: console console-lint console-test
-console: $(CONSOLE)/node_modules ## build the web console into internal/console/static, which is committed (needs Node 20)
-	npm run --silent --prefix $(CONSOLE) build
-
-console-lint: $(CONSOLE)/node_modules ## check the console's types and style, and that the committed files match its source
-	npm run --silent --prefix $(CONSOLE) check
-
-console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, against real nodes: SCREENSHOTS=DIR keeps pictures
-	[ -n "$$CHROMIUM" ] || .ci/need chromium
-	SCREENSHOTS='$(abspath $(SCREENSHOTS))' npm test --silent --prefix $(CONSOLE)
-
-.PHONY: compat
-compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
-	bash scripts/compat/check.sh
-
 # The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
@@ -91,26 +92,35 @@ race: ## the race detector: the tests of the packages with goroutines, and whole
 	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
 	$(GOTEST) ./internal/test/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../../bin/dunlin-race
 
+# CI gives a number of inputs: Go's fuzzer can report the end of its own time as a failure.
+.PHONY: fuzz
+fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks some, such as ONLY=^cql/
+	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|' | grep -E '$(or $(ONLY),.)') && \
+	for f in $$targets; do \
+	  echo "$$f"; $(GO) test -vet=off ./$${f%/*} -run '^$$' -fuzz "^$${f##*/}$$" -fuzztime $(or $(FUZZ),20s) -fuzzminimizetime 20x || exit 1; \
+	done
+
+.PHONY: chaos
+chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
+	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
+
+# Each seed has a process of its own, because a simulation runs on one core.
+SIM_faults := -test.run '^TestSeeds$$'
+SIM_layout := -test.run '^TestLayoutSeeds$$' -virtual 11m
+SIM_backup := -test.run '^TestBackupSeeds$$'
+SIM = bin/sim.test -test.v -test.timeout 60m $(or $(SIM_$(or $(KIND),faults)),$(error KIND is '$(KIND)': give faults, layout or backup))
+
 .PHONY: sim
-sim: ## simulate a cluster: SEEDS=n runs seeds 1..n, SEED=k repeats one and prints its faults
-	$(GO) test ./internal/test/sim -run TestSeeds -count=1 -timeout 30m $(if $(SEED),-v -seed $(SEED),-seeds $(SEEDS))
-
-.PHONY: sim-layout
-sim-layout: ## simulate nodes that join, leave, burn and are replaced under load: SEEDS=n or SEED=k as for sim
-	$(GO) test ./internal/test/sim -run TestLayoutSeeds -count=1 -timeout 30m -v -args -virtual 11m $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
-
-.PHONY: sim-backup
-sim-backup: ## simulate backups under faults and restore each: SEEDS=n or SEED=k as for sim
-	$(GO) test ./internal/test/sim -run TestBackupSeeds -count=1 -timeout 60m -v -args $(if $(SEED),-seed $(SEED),-seeds $(SEEDS))
-
-.PHONY: sim-long
-sim-long: ## simulate seeds 1..SEEDS=1000, each in a process of its own, JOBS=n at a time; prints the seeds that fail
-	$(GO) test -c -o bin/sim.test ./internal/test/sim
-	@mkdir -p bin/sim-long; rm -f bin/sim-long/*.log; seq 1 $(if $(filter file,$(origin SEEDS)),1000,$(SEEDS)) | xargs -P $(JOBS) -I{} sh -c \
-	  'if bin/sim.test -test.v -test.run TestSeeds -test.timeout 30m -seed {} >bin/sim-long/{}.log 2>&1; then \
-	     echo "seed {}: $$(tail -n 1 bin/sim-long/{}.log)"; rm bin/sim-long/{}.log; \
-	   else tail -n 40 bin/sim-long/{}.log; echo "seed {} failed: bin/sim-long/{}.log"; exit 1; fi' \
+sim: ## simulate a cluster under KIND=faults, layout or backup: SEEDS=20 runs seeds 1 to 20, SEED=k prints the faults of one
+	$(GO) test -c -vet=off -o bin/sim.test ./internal/test/sim
+ifdef SEED
+	$(SIM) -seed $(SEED)
+else
+	@mkdir -p bin/sim; rm -f bin/sim/*.log; seq 1 $(SEEDS) | xargs -P $(JOBS) -I{} sh -c \
+	  'if "$$@" -seed {} >bin/sim/{}.log 2>&1; then echo "seed {}: $$(tail -n 1 bin/sim/{}.log)"; rm bin/sim/{}.log; \
+	   else tail -n 40 bin/sim/{}.log; echo "seed {} failed: bin/sim/{}.log"; exit 1; fi' sh $(SIM) \
 	  && echo "no seed failed"
+endif
 
 .PHONY: soak
 soak: ## simulate lives of clusters with new seeds, FOR=10m long and JOBS=n at a time; bin/soak keeps the history of each that fails
@@ -121,15 +131,9 @@ soak: ## simulate lives of clusters with new seeds, FOR=10m long and JOBS=n at a
 planted: ## plant bugs into the nodes, one at a time: the simulator must find each (PART=1/3: every third)
 	PART=$(or $(PART),1/1) bash scripts/planted.sh
 
-.PHONY: chaos
-chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
-	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
-
-.PHONY: upgrade
-upgrade: ## upgrade a real cluster from the last commit without CQL, node by node, while clients write
-	rm -rf bin/before && mkdir -p bin/before && git archive 0b70c33 | tar -x -C bin/before
-	cd bin/before && $(GO) build -o ../dunlin-before ./cmd/dunlin && cd .. && rm -rf before
-	$(GO) test ./internal/test/e2e -run TestRollingUpgrade -count=1 -v -timeout 20m -args -before ../../../bin/dunlin-before
+.PHONY: compat
+compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade
+	bash scripts/compat/check.sh
 
 # The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
 .PHONY: migrate
@@ -143,21 +147,51 @@ migrate: ## back up directories that each release's binary has written, restore 
 	    $(if $(FIXTURES),-write-fixture ../../backup/datadir/testdata/$$name.tar.gz); \
 	done
 
+##@ Test with other programs
+
 .PHONY: senders
 senders: ## send events with real programs while nodes are killed: Telegraf, the OpenTelemetry collector, syslog-ng, rsyslog, SDKs
 	bash scripts/senders/get.sh
 	$(GO) test ./internal/test/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../../bin/senders
+
+.PHONY: drivers
+drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
+	bash scripts/drivers/get.sh
+	$(GO) test ./internal/test/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../../bin/drivers
+
+.PHONY: gocql
+gocql: ## gocql's own cluster tests: PROTOCOL=v5 has LZ4 and three nodes, v4 and v3 no compression and one node
+	$(if $(filter-out v3 v4 v5,$(PROTOCOL)),$(error PROTOCOL is '$(PROTOCOL)': give v3, v4 or v5))
+	bash scripts/drivers/get.sh gocql-tests
+	$(GO) test ./internal/test/e2e -run TestGocql/$(or $(PROTOCOL),v5) -count=1 -v -timeout 30m -args -drivers ../../../bin/drivers
+
+.PHONY: cassandra
+cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
+	bash scripts/drivers/get.sh cassandra
+	dir=$$(mktemp -d); bash scripts/drivers/cassandra/node.sh 127.0.78.1 $$dir >bin/cassandra.log 2>&1 & \
+	  trap "kill -9 $$!; wait; rm -rf $$dir" EXIT; trap exit INT TERM; \
+	  $(GO) test ./internal/test/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
+
+.PHONY: apps
+apps: ## run Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB: ONLY=regexp (needs Java 17)
+	bash scripts/drivers/get.sh apps
+	$(GOTEST) ./internal/test/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../../bin/drivers
+
+.PHONY: temporal
+temporal: ## Temporal's own tests of its Cassandra persistence: ONLY=regexp
+	bash scripts/drivers/get.sh temporal
+	$(GOTEST) ./internal/test/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
+
+.PHONY: spark
+spark: ## write and read a table with Spark's connector (needs Java 17)
+	bash scripts/drivers/get.sh spark
+	$(GO) test ./internal/test/e2e -run TestSpark -count=1 -v -args -drivers ../../../bin/drivers
 
 .PHONY: s3
 s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
 s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), and restore from it
 	scripts/dist/tools.sh weed
 	$(GOTEST) ./internal/test/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
-
-.PHONY: drivers
-drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
-	bash scripts/drivers/get.sh
-	$(GO) test ./internal/test/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../../bin/drivers
 
 .PHONY: monitoring
 monitoring: ## test the alert rules and the dashboard, with promtool and a real Prometheus
@@ -179,49 +213,47 @@ nat: ## use the four drivers through port forwarders, while nodes restart and jo
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/test/e2e -run TestThroughPortMappings -count=1 -v -timeout 20m -args -proxies ../../../bin/proxies -drivers ../../../bin/drivers
 
-.PHONY: gocql gocql-v4 gocql-v3
-gocql: ## gocql's own cluster tests: protocol v5 with LZ4, three nodes
-gocql-v4: ## the same with protocol v4, no compression, one node
-gocql-v3: ## the same with protocol v3
-gocql gocql-v4 gocql-v3:
-	bash scripts/drivers/get.sh gocql-tests
-	$(GO) test ./internal/test/e2e -run TestGocql/$(if $(filter gocql,$@),v5,$(@:gocql-%=%)) -count=1 -v -timeout 30m -args -drivers ../../../bin/drivers
+console-lint: $(CONSOLE)/node_modules ## check the console's types and style, and that the committed files match its source
+	npm run --silent --prefix $(CONSOLE) check
 
-.PHONY: spark
-spark: ## write and read a table with Spark's connector (needs Java 17)
-	bash scripts/drivers/get.sh spark
-	$(GO) test ./internal/test/e2e -run TestSpark -count=1 -v -args -drivers ../../../bin/drivers
+console-test: $(CONSOLE)/node_modules build ## test the console in Chromium, against real nodes: SCREENSHOTS=DIR keeps pictures
+	[ -n "$$CHROMIUM" ] || .ci/need chromium
+	SCREENSHOTS='$(abspath $(SCREENSHOTS))' npm test --silent --prefix $(CONSOLE)
 
-.PHONY: apps
-apps: ## run Pekko, JanusGraph, Spring Data, Flyway, cassandra-migration, cqlengine and ScalarDB: ONLY=regexp (needs Java 17)
-	bash scripts/drivers/get.sh apps
-	$(GOTEST) ./internal/test/e2e -run 'TestApps/($(ONLY))' -v -timeout 20m -args -drivers ../../../bin/drivers
+.PHONY: deploy-test deploy-files deploy-systemd deploy-image deploy-chart deploy-go
+deploy-%: export PATH := $(CURDIR)/bin/deploy:$(PATH)
+# Go does not look into a directory whose name begins with a dot.
+DEBIAN := $(CURDIR)/bin/deploy/.debian
+DEPLOYTEST := $(GOTEST) ./internal/test/e2e -v -timeout 30m -dist ../../../dist
+deploy-test: $(addprefix deploy-,$(or $(PART),files systemd image chart go)) ## test the artifacts in dist/, or one PART: files, systemd, image, chart, go (needs Debian and root)
 
-.PHONY: temporal
-temporal: ## Temporal's own tests of its Cassandra persistence: ONLY=regexp
-	bash scripts/drivers/get.sh temporal
-	$(GOTEST) ./internal/test/e2e -run TestTemporal -v -timeout 30m -args -drivers ../../../bin/drivers -temporal-tests '^TestCassandra.*($(ONLY))'
+# Checksums, static binaries of each platform, and the .rpm.
+deploy-files:
+	scripts/dist/tools.sh ip rpm skopeo umoci
+	scripts/dist/debian.sh $(DEBIAN)
+	scripts/dist/check-files.sh $(DEBIAN)
 
-.PHONY: cassandra
-cassandra: ## put the conformance files and random statements to a real Cassandra too, and compare (needs Java 17)
-	bash scripts/drivers/get.sh cassandra
-	dir=$$(mktemp -d); bash scripts/drivers/cassandra/node.sh 127.0.78.1 $$dir >bin/cassandra.log 2>&1 & \
-	  trap "kill -9 $$!; wait; rm -rf $$dir" EXIT; trap exit INT TERM; \
-	  $(GO) test ./internal/test/conformance -run TestCassandra -count=1 -v -timeout 30m -args -datadriven-quiet -cassandra 127.0.78.1:9042
+# Follow docs/install.md with the .deb, on three systems that systemd-nspawn boots.
+deploy-systemd:
+	scripts/dist/tools.sh ip
+	scripts/dist/debian.sh $(DEBIAN)
+	$(DEPLOYTEST) -run TestDeploySystemd -debian $(DEBIAN)
 
-.PHONY: fuzz
-fuzz: ## each fuzz target for FUZZ=20s, or for a number of inputs: FUZZ=2000x
-	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|') && [ -n "$$targets" ] && \
-	for f in $$targets; do \
-	  echo "$$f"; $(GO) test -vet=off ./$${f%/*} -run '^$$' -fuzz "^$${f##*/}$$" -fuzztime $(or $(FUZZ),20s) -fuzzminimizetime 20x || exit 1; \
-	done
+# Run the image's file system: alone, as the compose file does, and as the chart does.
+deploy-image:
+	scripts/dist/tools.sh ip skopeo umoci helm docker-compose
+	$(DEPLOYTEST) -run 'TestDeploy(Image|Compose|Chart)'
 
-# In inputs, not seconds: Go's fuzzer can report the end of its own time as a failure.
-.PHONY: fuzz-cql
-fuzz-cql: ## fuzz CQL's frames, segments, statements and paging states: FUZZ=200000x inputs each, or FUZZ=1h
-	@for f in wire/FuzzFrames wire/FuzzSegments plan/FuzzStatement exec/FuzzPaging; do \
-	  echo "$$f"; $(GO) test ./cql/$${f%/*} -run '^$$' -fuzz "^$${f#*/}$$" -fuzztime $(or $(FUZZ),200000x) -fuzzminimizetime 20x || exit 1; \
-	done
+# Give the chart to a real kube-apiserver.
+deploy-chart:
+	scripts/dist/tools.sh openssl helm etcd kube-apiserver kubectl
+	scripts/dist/check-chart.sh
+
+# go install from a git repository reports its version.
+deploy-go:
+	scripts/dist/check-go-install.sh
+
+##@ Measure
 
 .PHONY: bench
 bench: ## the Go benchmarks, with allocations
@@ -235,18 +267,6 @@ bench-growth: ## what each thing that users make many of costs at 1x and 10x: ON
 .PHONY: bench-backup
 bench-backup: ## increments, restore time, compression and memory of backups, with 4 and 100,000 streams: SIZE=1GB of JSON
 	$(GOTEST) ./internal/test/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
-
-.PHONY: marks
-marks: build ## measure the marks of docs/performance.md on this machine (ratios, interleaved)
-	bash scripts/marks.sh
-
-.PHONY: heal
-heal: build ## measure how fast a replica that was away becomes equal again
-	bash scripts/heal.sh
-
-.PHONY: grow-marks
-grow-marks: build ## measure what joins and replacements of nodes cost and how long they take
-	bash scripts/grow.sh
 
 .PHONY: bench-sustained
 bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h
@@ -262,42 +282,3 @@ compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and et
 .PHONY: charts
 charts: ## make the tables and charts of those two from their JSON files in DIR=docs/benchmarks
 	$(GO) run -C scripts/compare ./charts $(abspath $(or $(DIR),docs/benchmarks))
-
-.PHONY: dist
-dist: ## build archives, packages, the image and the chart into dist/: VERSION=0.3.0 PLATFORMS=linux/amd64
-	VERSION='$(if $(filter file,$(origin VERSION)),,$(VERSION))' PLATFORMS='$(PLATFORMS)' scripts/dist/build.sh
-
-.PHONY: deploy-test deploy-files deploy-systemd deploy-image deploy-chart deploy-go cgo-cost
-deploy-%: export PATH := $(CURDIR)/bin/deploy:$(PATH)
-# Go does not look into a directory whose name begins with a dot.
-DEBIAN := $(CURDIR)/bin/deploy/.debian
-DEPLOYTEST := $(GOTEST) ./internal/test/e2e -v -timeout 30m -dist ../../../dist
-deploy-test: deploy-files deploy-systemd deploy-image deploy-chart deploy-go ## test what "make dist" has built, with the five below; needs Debian and root
-
-deploy-files: ## checksums, static binaries of each platform, and the .rpm
-	scripts/dist/tools.sh ip rpm skopeo umoci
-	scripts/dist/debian.sh $(DEBIAN)
-	scripts/dist/check-files.sh $(DEBIAN)
-
-deploy-systemd: ## follow docs/install.md with the .deb, on three systems that systemd-nspawn boots
-	scripts/dist/tools.sh ip
-	scripts/dist/debian.sh $(DEBIAN)
-	$(DEPLOYTEST) -run TestDeploySystemd -debian $(DEBIAN)
-
-deploy-image: ## run the image's file system: alone, as the compose file does, and as the chart does
-	scripts/dist/tools.sh ip skopeo umoci helm docker-compose
-	$(DEPLOYTEST) -run 'TestDeploy(Image|Compose|Chart)'
-
-deploy-chart: ## give the chart to a real kube-apiserver
-	scripts/dist/tools.sh openssl helm etcd kube-apiserver kubectl
-	scripts/dist/check-chart.sh
-
-deploy-go: ## go install from a git repository reports its version
-	scripts/dist/check-go-install.sh
-
-cgo-cost: build ## measure what a build without cgo costs: TURNS=9
-	scripts/dist/cgo-cost.sh
-
-.PHONY: clean
-clean: ## remove what was built and the development cluster's data
-	rm -rf bin dist dunlin-dev

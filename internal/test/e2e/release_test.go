@@ -20,6 +20,8 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 )
 
+const upgradePatience = 3 * time.Minute
+
 var releaseDir = flag.String("release", "", "the source tree of a release, with its binary in bin/dunlin, for TestUpgradeFromRelease")
 
 // releaseCluster is a protected cluster that a release has founded, and what clients have stored in it.

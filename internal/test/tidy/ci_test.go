@@ -132,7 +132,7 @@ func TestCIRunsEverySuiteIfThereIsTime(t *testing.T) {
 			t.Errorf("the Makefile has no target %s", target)
 		}
 	}
-	// The third of the other suites is the third step after "make chaos" and "make upgrade".
+	// The third of the other suites is the third step after "make chaos" and "make sim".
 	const first = 3 + 3
 	want := slices.Concat(leadingSuites, all[first:], all[3:first])
 	if got := startCI(t, "", "COMMITS=2").finish(0); !slices.Equal(got, want) {
@@ -157,7 +157,7 @@ func TestCIStartsNoSuiteAfterAnHour(t *testing.T) {
 	r := startCI(t, "test) takes 59 ;; chaos*) takes 1 ;;")
 	got := r.finish(0, "passed +3540 s  make test", "left out +turn 5: make planted PART=1/4", "left out +turn .*: make temporal")
 	// A suite that has started runs its further steps.
-	if want := append(slices.Clone(leadingSuites), "chaos CHAOS=20s SEED=1", "upgrade"); !slices.Equal(got, want) {
+	if want := append(slices.Clone(leadingSuites), "chaos CHAOS=20s SEED=1", "sim SEEDS=4"); !slices.Equal(got, want) {
 		t.Errorf("ran %q, want %q", got, want)
 	}
 }
@@ -186,7 +186,7 @@ func TestCIEndsASuiteAtTheDeadline(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bystander.Wait() }) // the context kills it
 	r := startCI(t, "chaos*)"+stubbornTree+"takes 80; wait ;;")
-	got := r.finish(0, "not finished +4800 s  make chaos .*", "left out +make upgrade", "left out +turn 5: .*")
+	got := r.finish(0, "not finished +4800 s  make chaos .*", "left out +make sim SEEDS=4", "left out +turn 5: .*")
 	if len(got) != len(leadingSuites)+1 {
 		t.Errorf("ran %q", got)
 	}
