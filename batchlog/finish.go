@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
@@ -75,8 +76,8 @@ func (l *Log) try(ctx context.Context, b *batch) error {
 		l.end(b.name, givenUp)
 	default:
 		l.metrics.failures.Inc()
-		b.pause = min(max(2*b.pause, Grace), pauseMax)
-		b.due = time.Now().Add(b.pause)
+		b.due = time.Now().Add(conc.Backoff(Grace, pauseMax, b.failures))
+		b.failures++
 		return err
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
@@ -59,11 +60,11 @@ type Log struct {
 // batch is what is known of a batch without reading it.
 type batch struct {
 	name
-	bytes int
-	since time.Time     // when it arrived, or was found at the start
-	due   time.Time     // when it is to be finished; Step's to change
-	pause time.Duration // after the last try
-	state state
+	bytes    int
+	since    time.Time // when it arrived, or was found at the start
+	due      time.Time // when it is to be finished; Step's to change
+	failures int       // of its replays
+	state    state
 }
 
 type state uint8
@@ -128,7 +129,7 @@ func (l *Log) admit(a arrival) wire.Verdict {
 	}
 	l.add(a.batch)
 	l.arrived, l.buffered = append(l.arrived, a), l.buffered+bulk.Cost(a.bytes)
-	l.nudge()
+	conc.Signal(l.wake)
 	return wire.Verdict{}
 }
 
@@ -142,7 +143,7 @@ func (l *Log) end(n name, how outcome) {
 	if b := l.held[n]; b != nil && b.state == stored {
 		b.state, l.ended = ended, append(l.ended, b)
 		l.metrics.ended[how].Inc()
-		l.nudge()
+		conc.Signal(l.wake)
 	}
 }
 
@@ -152,13 +153,6 @@ func (l *Log) add(b *batch) { l.held[b.name], l.bytes = b, l.bytes+b.bytes }
 func (l *Log) drop(b *batch) {
 	delete(l.held, b.name)
 	l.bytes -= b.bytes
-}
-
-func (l *Log) nudge() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
 }
 
 // Held is the number of batches. A node must not leave with any.

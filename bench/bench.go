@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // Mode is what the workers do.
@@ -150,18 +152,7 @@ func (r *run) next(ctx context.Context) (due time.Time, ok bool) {
 	}
 	n := r.due.Add(1) - 1
 	due = r.start.Add(time.Duration(float64(n) / r.cfg.Rate * float64(time.Second)))
-	pause := time.Until(due)
-	if pause <= 0 {
-		return due, ctx.Err() == nil
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return due, false
-	case <-timer.C:
-		return due, true
-	}
+	return due, conc.Sleep(ctx, time.Until(due)) == nil
 }
 
 func (r *run) report(ctx context.Context, progress Progress) {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -175,7 +176,7 @@ func (c *Catalog) unknown(cur *decided, h wire.Hello) error {
 		return &document.GoneError{Kind: r.Kind, Version: r.Version}
 	}
 	if versionOf(h).After(cur.at()) {
-		signal(c.compare)
+		conc.Signal(c.compare)
 		return fmt.Errorf("catalog: node %s is %w, but claims to be a member in catalog version %s: checking with another member", h.Node, errNotKnownYet, versionOf(h))
 	}
 	return &document.RefusedError{Node: h.Node.String(), Reason: "unknown",

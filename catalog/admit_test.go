@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
 	"github.com/dunlindb/dunlin/wire"
@@ -207,7 +208,7 @@ func chaos(t *testing.T, seed uint64) (decided, refused int) {
 				c := f.at(n.address)
 				if c == nil {
 					cancel()
-					sleep(ctx, time.Second)
+					_ = conc.Sleep(ctx, time.Second)
 					continue
 				}
 				err := c.Propose(try, withColumn(name))
@@ -219,7 +220,7 @@ func chaos(t *testing.T, seed uint64) (decided, refused int) {
 					refused++
 				}
 				mu.Unlock()
-				sleep(ctx, 2*time.Second)
+				_ = conc.Sleep(ctx, 2*time.Second)
 			}
 		})
 	}
@@ -235,10 +236,10 @@ func chaos(t *testing.T, seed uint64) (decided, refused int) {
 		default:
 			n := nodes[random.IntN(5)]
 			n.crash()
-			sleep(ctx, time.Duration(random.IntN(5000))*time.Millisecond)
+			_ = conc.Sleep(ctx, time.Duration(random.IntN(5000))*time.Millisecond)
 			n.start()
 		}
-		sleep(ctx, time.Duration(random.IntN(8000))*time.Millisecond)
+		_ = conc.Sleep(ctx, time.Duration(random.IntN(8000))*time.Millisecond)
 	}
 	cancel()
 	wg.Wait()

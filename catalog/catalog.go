@@ -18,6 +18,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -443,7 +444,7 @@ func (c *Catalog) handle(ctx context.Context, from wire.Hello, kind string, body
 	case callReaches:
 		return c.handleReaches(ctx, from, body)
 	case callGone:
-		signal(c.doubted)
+		conc.Signal(c.doubted)
 		return nil, nil
 	case callRecover:
 		return nil, c.handleRecover(ctx, from, body)
@@ -459,33 +460,20 @@ func bounded(ctx context.Context, limit time.Duration) (context.Context, context
 	return context.WithTimeout(ctx, limit)
 }
 
-// backoff makes random pauses that grow.
-type backoff struct{ upper time.Duration }
+// backoff counts the pauses of one operation, each of which may be twice as long as the last.
+type backoff struct{ retries int }
+
+// manyRetries gives a pause the full range up to Config.BackoffMax.
+const manyRetries = 64
 
 // pause waits for a random while; false: ctx ended first.
 func (c *Catalog) pause(ctx context.Context, b *backoff) bool {
-	b.upper = min(max(2*b.upper, 2*c.cfg.BackoffMin), c.cfg.BackoffMax)
+	upper := conc.Backoff(2*c.cfg.BackoffMin, c.cfg.BackoffMax, b.retries)
+	b.retries++
 	c.randMu.Lock()
-	wait := c.cfg.BackoffMin + time.Duration(c.rand.Int64N(int64(b.upper)))
+	wait := c.cfg.BackoffMin + time.Duration(c.rand.Int64N(int64(upper)))
 	c.randMu.Unlock()
-	return sleep(ctx, wait)
+	return conc.Sleep(ctx, wait) == nil
 }
 
-func sleep(ctx context.Context, wait time.Duration) bool {
-	timer := time.NewTimer(wait)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// signal wakes who waits on a channel of one place.
-func signal(wake chan<- struct{}) {
-	select {
-	case wake <- struct{}{}:
-	default: // it is awake, or about to be
-	}
-}
+func signal(wake chan<- struct{}) { conc.Signal(wake) }

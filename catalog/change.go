@@ -152,7 +152,7 @@ func (c *Catalog) proposeAddresses(ctx context.Context) error {
 func (c *Catalog) runKeys(ctx context.Context) {
 	for c.await(ctx, (*document.Document).TookOut) {
 		// All members want that. Most find it done if they wait for a while.
-		if !c.pause(ctx, &backoff{upper: c.cfg.BackoffMax}) {
+		if !c.pause(ctx, &backoff{retries: manyRetries}) {
 			return
 		}
 		err := c.Propose(ctx, func(d document.Document) (document.Document, error) {

@@ -22,6 +22,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -79,7 +80,7 @@ func (f *fabric) travel(ctx context.Context, from, to, kind string) bool {
 	wait := time.Duration(f.rand.Int64N(int64(f.delay) + 1))
 	lost := f.rand.Float64() < f.loss || (f.drop != nil && f.drop(from, to, kind))
 	f.mu.Unlock()
-	return sleep(ctx, wait) && !lost
+	return conc.Sleep(ctx, wait) == nil && !lost
 }
 
 // adopted checks that history has one line: one content for each version, which

@@ -128,7 +128,7 @@ func (c *Catalog) joinInTurn(ctx context.Context, seed string, req *joinRequest)
 		// A member holds a queued request for a while; only a full queue answers at once.
 		wait := backoff{}
 		if time.Since(asked) < c.cfg.BackoffMax {
-			wait.upper = c.cfg.BackoffMax
+			wait.retries = manyRetries
 		}
 		if !c.pause(ctx, &wait) {
 			return err

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/paxos"
 	"github.com/dunlindb/dunlin/ring"
@@ -291,7 +292,7 @@ func (c *Catalog) conclude(ctx context.Context, proposal uuid.UUID, r *round) (b
 	if err := c.adopt(context.WithoutCancel(ctx), r.decided, r.from); err != nil {
 		return false, err
 	}
-	signal(c.announce)
+	conc.Signal(c.announce)
 	return c.current.Load().doc.Proposal == proposal, nil
 }
 

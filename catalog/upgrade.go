@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -42,7 +43,7 @@ func (c *Catalog) runUpgrade(ctx context.Context) {
 		logged time.Time
 		err    error
 	)
-	for c.FeatureLevel() < schema.NewestFeatureLevel() && sleep(ctx, upgradeEvery) {
+	for c.FeatureLevel() < schema.NewestFeatureLevel() && conc.Sleep(ctx, upgradeEvery) == nil {
 		behind, err = c.upgrade(ctx, behind)
 		switch {
 		case err == nil:

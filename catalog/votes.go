@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -10,7 +11,7 @@ import (
 // be decided by the next ballot, days later, and take all that was written meanwhile.
 func (c *Catalog) runVotes(ctx context.Context) {
 	var before schema.Version
-	for sleep(ctx, loneMax) {
+	for conc.Sleep(ctx, loneMax) == nil {
 		has, open := c.openVote(ctx)
 		if !open {
 			continue

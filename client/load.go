@@ -13,6 +13,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // LoadOptions say how lines are loaded.
@@ -79,7 +81,7 @@ func (c *Client) Load(ctx context.Context, next func() ([]byte, error), o LoadOp
 // run makes attempts until all lines are decided.
 func (l *loader) run(ctx context.Context) error {
 	c := l.c
-	pause, barren := c.cfg.PauseMin, 0
+	pauses, barren := 0, 0
 	for {
 		before := l.decided()
 		err := l.attempt(ctx)
@@ -92,15 +94,15 @@ func (l *loader) run(ctx context.Context) error {
 			return err
 		}
 		if l.decided() > before {
-			pause, barren = c.cfg.PauseMin, 0
+			pauses, barren = 0, 0
 		} else if barren++; barren >= c.cfg.Attempts {
 			return fmt.Errorf("client: no progress after %d attempts: %w", barren, l.reason(err))
 		}
 		if asked := max(retryAfter(err), retryAfter(l.refused)); barren > 0 || asked > 0 {
-			if err := c.sleep(ctx, max(pause, asked)); err != nil {
+			if err := c.pause(ctx, pauses, asked); err != nil {
 				return err
 			}
-			pause = min(2*pause, c.cfg.PauseMax)
+			pauses++
 		}
 	}
 }
@@ -426,11 +428,11 @@ func (l *loader) decide(p *Problem) bool {
 		l.again = append(l.again, ln)
 	}
 	l.mu.Unlock()
-	wake(l.room)
+	conc.Signal(l.room)
 	switch {
 	case retry:
 		l.refused = p
-		wake(l.turn)
+		conc.Signal(l.turn)
 	case p != nil:
 		l.result.Failed++
 		if len(l.result.Errors) < errorsMax {
@@ -440,12 +442,4 @@ func (l *loader) decide(p *Problem) bool {
 		l.result.Accepted++
 	}
 	return true
-}
-
-// wake fills a channel's one slot.
-func wake(slot chan struct{}) {
-	select {
-	case slot <- struct{}{}:
-	default:
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -92,13 +94,13 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 		return nil, err
 	}
 	var last error
-	pause, asked := c.cfg.PauseMin, time.Duration(0)
+	var asked time.Duration
 	for attempt := range c.cfg.Attempts {
 		if attempt > 0 && attempt%len(c.nodes) == 0 {
-			if err := c.sleep(ctx, max(pause, asked)); err != nil {
+			if err := c.pause(ctx, attempt/len(c.nodes)-1, asked); err != nil {
 				return nil, errors.Join(err, last)
 			}
-			pause, asked = min(2*pause, c.cfg.PauseMax), 0
+			asked = 0
 		}
 		a, err := c.attempt(ctx, r)
 		if err == nil {
@@ -258,18 +260,12 @@ func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-// sleep pauses for three quarters to five quarters of d, so that clients that
-// were refused together do not come back together.
-func (c *Client) sleep(ctx context.Context, d time.Duration) error {
+// pause backs off after so many earlier pauses, or waits as long as a node has asked. The time varies
+// by a quarter to either side, so that clients that were refused together do not come back together.
+func (c *Client) pause(ctx context.Context, earlier int, asked time.Duration) error {
+	d := max(conc.Backoff(c.cfg.PauseMin, c.cfg.PauseMax, earlier), asked)
 	c.mu.Lock()
 	d = d*3/4 + time.Duration(c.spread.Int64N(int64(d)/2+1))
 	c.mu.Unlock()
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-timer.C:
-		return nil
-	}
+	return conc.Sleep(ctx, d)
 }

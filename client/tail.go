@@ -74,7 +74,7 @@ type tail struct {
 var errEnough = errors.New("client: the caller wants no more events")
 
 func (t *tail) run(ctx context.Context) error {
-	pause := t.c.cfg.PauseMin
+	rounds := 0
 	for failures := 1; ; failures++ {
 		err := t.once(ctx)
 		switch {
@@ -86,13 +86,14 @@ func (t *tail) run(ctx context.Context) error {
 			return err
 		}
 		if t.news {
-			pause, t.news = t.c.cfg.PauseMin, false
+			rounds, t.news = 0, false
 		}
-		wait := t.c.cfg.PauseMin // the next node may be well
+		earlier, asked := 0, time.Duration(0) // the next node may be well
 		if failures%len(t.c.nodes) == 0 {
-			wait, pause = max(pause, retryAfter(err)), min(2*pause, t.c.cfg.PauseMax)
+			earlier, asked = rounds, retryAfter(err)
+			rounds++
 		}
-		if err := t.c.sleep(ctx, wait); err != nil {
+		if err := t.c.pause(ctx, earlier, asked); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
@@ -114,10 +115,7 @@ func (a *admission) AwaitWrite(ctx context.Context, bytes int64, now, deadline t
 		if err == nil || err == ErrStopping {
 			return true, err
 		}
-		select {
-		case <-q.freed:
-		case <-time.After(a.untilOverdue()): // only BeginWrite gives up stragglers
-		case <-ctx.Done():
+		if conc.SleepOrWake(ctx, a.untilOverdue(), q.freed) != nil { // only BeginWrite gives up stragglers
 			return true, err
 		}
 	}
@@ -127,10 +125,7 @@ func (a *admission) AwaitWrite(ctx context.Context, bytes int64, now, deadline t
 func (a *admission) wakeQueues() {
 	for _, q := range [...]*writeQueue{&a.smallQueue, &a.bulkQueue} {
 		if q.length.Load() > 0 {
-			select {
-			case q.freed <- struct{}{}:
-			default:
-			}
+			conc.Signal(q.freed)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
 
@@ -159,13 +160,7 @@ func (c *Coordinator) propose(ctx context.Context, u *update) (effect, error) {
 		c.workers.Go(p.run)
 	}
 
-	timer := time.NewTimer(time.Until(u.deadline))
-	defer timer.Stop()
-	select {
-	case <-u.done:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
+	_ = conc.SleepOrWake(ctx, time.Until(u.deadline), u.done) // either way, an open update times out
 	u.end(effect{}, &quorum.TimeoutError{Need: u.need})
 	return u.out, u.err
 }
@@ -226,7 +221,8 @@ func (u *update) sharesWith(other *update) bool {
 // winner has time for the rest of its attempt on any network.
 func (c *Coordinator) backoff(round time.Duration, failures int) time.Duration {
 	const roundMin, roundMax = 250 * time.Microsecond, 250 * time.Millisecond
-	most := min(max(round, roundMin), roundMax) * 4 << min(failures, 2)
+	round = min(max(round, roundMin), roundMax)
+	most := conc.Backoff(4*round, 16*round, failures)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return time.Duration(c.env.Rand.Int64N(int64(most)))

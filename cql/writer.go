@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
@@ -50,7 +51,7 @@ func (o *outbox) put(b *buffer) (behind bool) {
 		o.events += len(b.bytes) + bufferBytes
 	}
 	o.mu.Unlock()
-	o.wake()
+	conc.Signal(o.filled)
 	return behind
 }
 
@@ -59,14 +60,7 @@ func (o *outbox) close() {
 	o.mu.Lock()
 	o.closed = true
 	o.mu.Unlock()
-	o.wake()
-}
-
-func (o *outbox) wake() {
-	select {
-	case o.filled <- struct{}{}:
-	default: // it is told already
-	}
+	conc.Signal(o.filled)
 }
 
 // swap waits for the queue, and replaces it by an empty one.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -88,16 +89,8 @@ func (b *buffer) put(it item, g *wire.Group) (refused reason) {
 	if it.id.class == Counted {
 		n.born = min(n.born, g.Born)
 	}
-	b.nudge()
+	conc.Signal(b.wake)
 	return ""
-}
-
-// nudge wakes the writer.
-func (b *buffer) nudge() {
-	select {
-	case b.wake <- struct{}{}:
-	default:
-	}
 }
 
 // take returns what there is to write. written must follow.

@@ -32,8 +32,8 @@
 //   - Keep and Hold never block and take no I/O; what waits for the disk is bounded
 //     for each class.
 //
-// Which rows go where (route), what a chunk's verdicts mean (settle), what is over
-// a bound (pick) and the pace are plain values and functions apart from the I/O.
+// Which rows go where (route), what a chunk's verdicts mean (settle) and what is over
+// a bound (pick) are plain values and functions apart from the I/O.
 //
 // Goroutines: Run owns one that writes, one that schedules, and one for each queue
 // that is being replayed; it returns when all have ended. Callbacks of Env are

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -63,7 +64,7 @@ type Handoff struct {
 	store   *storage.Hints
 	metrics *metrics
 	buffer  *buffer
-	pace    *pace
+	pace    conc.Rate      // of all replays together
 	wake    chan struct{}  // one slot: the scheduler has something to look at
 	replays sync.WaitGroup // belongs to the scheduler
 
@@ -83,7 +84,7 @@ func New(cfg Config, env Env) (*Handoff, error) {
 	}
 	h := &Handoff{
 		cfg: cfg, env: env, store: env.Hints,
-		buffer: newBuffer(cfg.BufferBytes, env.Physical), pace: newPace(cfg.ReplayRate),
+		buffer: newBuffer(cfg.BufferBytes, env.Physical), pace: conc.Rate{Burst: replayBurst},
 		wake: make(chan struct{}, 1), promising: make(chan struct{}, 1),
 		queues: map[queueID]*queue{}, losses: newLosses(),
 	}
@@ -119,7 +120,7 @@ func (h *Handoff) Keep(target ring.NodeID, g *wire.Group) {
 	h.mu.Lock()
 	h.lose(target, refused, tally{hints: 1, rows: int64(g.Count), bytes: int64(len(g.Entries))}, &m)
 	h.mu.Unlock()
-	h.buffer.nudge()
+	conc.Signal(h.buffer.wake)
 }
 
 // Hold keeps a counted hint: sink hears OK once it is on disk. Without room, and
@@ -153,10 +154,7 @@ func (h *Handoff) room(g *wire.Group) bool {
 // Wake makes replay look at once whether targets are alive, instead of at the next
 // poll.
 func (h *Handoff) Wake() {
-	select {
-	case h.wake <- struct{}{}:
-	default:
-	}
+	conc.Signal(h.wake)
 }
 
 // Oldest returns a timestamp that no stored hint for a node was born before, of any

@@ -15,10 +15,10 @@ type queue struct {
 	lastSeq  uint64     // the last one given; belongs to the writer
 	progress progress
 
-	running   bool      // a goroutine replays it
-	alive     bool      // its target was, when last looked at
-	notBefore time.Time // the next replay begins
-	pause     time.Duration
+	running   bool           // a goroutine replays it
+	alive     bool           // its target was, when last looked at
+	notBefore time.Time      // the next replay begins
+	failures  int            // replays in a row that had to stop
 	attempts  map[uint64]int // by sequence: how often a hint of the head failed; belongs to the replay
 }
 

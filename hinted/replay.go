@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -168,12 +169,15 @@ func (r *replay) leave(i int) {
 	}
 }
 
+// replayBurst is how much of Config.ReplayRate may go at once after a rest.
+const replayBurst = 50 * time.Millisecond
+
 // sendOne sends a hint's parcels; it reports false when sending on is of no use.
 func (r *replay) sendOne(ctx context.Context, k *kept) bool {
 	h, c := r.h, r.chunk
 	for i := k.from; i < k.to; i++ {
 		p := &c.boxes[i]
-		if !h.pace.wait(ctx, len(p.Entries)) {
+		if conc.Sleep(ctx, h.pace.Spend(len(p.Entries), float64(h.cfg.ReplayRate))) != nil {
 			return false
 		}
 		tag, ok := c.sending()

@@ -1,10 +1,12 @@
 package hinted
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -13,25 +15,9 @@ import (
 // for the replays. While nothing is kept it has no timer.
 func (h *Handoff) schedule(ctx context.Context) {
 	defer h.replays.Wait()
-	for {
+	for ctx.Err() == nil {
 		pause := h.tick(ctx, time.Now())
-		var due <-chan time.Time
-		var timer *time.Timer
-		if pause > 0 {
-			timer = time.NewTimer(pause)
-			due = timer.C
-		}
-		select {
-		case <-ctx.Done():
-		case <-h.wake:
-		case <-due:
-		}
-		if timer != nil {
-			timer.Stop()
-		}
-		if ctx.Err() != nil {
-			return
-		}
+		_ = conc.SleepOrWake(ctx, cmp.Or(pause, conc.Forever), h.wake)
 	}
 }
 
@@ -94,7 +80,7 @@ func (h *Handoff) consider(ctx context.Context, now time.Time, view *schema.View
 	alive := h.reachable(view, q.id)
 	h.mu.Lock()
 	if alive && !q.alive { // it is back: what stopped an earlier replay is over
-		q.notBefore, q.pause = time.Time{}, 0
+		q.notBefore, q.failures = time.Time{}, 0
 	}
 	q.alive = alive
 	start := alive && !now.Before(q.notBefore)
@@ -127,11 +113,11 @@ func (r *replay) ended(start time.Time, err error) {
 	again := len(q.segments) > 0
 	switch {
 	case err == nil || errors.Is(err, errAway):
-		q.notBefore, q.pause = time.Time{}, 0
+		q.notBefore, q.failures = time.Time{}, 0
 		q.alive = err == nil
 	default:
-		q.pause = min(max(2*q.pause, h.cfg.BackoffMin), h.cfg.BackoffMax)
-		q.notBefore = now.Add(q.pause)
+		q.notBefore = now.Add(conc.Backoff(h.cfg.BackoffMin, h.cfg.BackoffMax, q.failures))
+		q.failures++
 		again = false
 		q.progress.err = err
 	}
@@ -153,6 +139,6 @@ func (r *replay) progressed(done tally) {
 	h, q := r.h, r.q
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	q.pause = 0
+	q.failures = 0
 	q.progress.add(done, time.Now())
 }

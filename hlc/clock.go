@@ -7,6 +7,8 @@ import (
 	"math"
 	"sync/atomic"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // Timestamp is a time in microseconds since the Unix epoch.
@@ -85,10 +87,7 @@ func (c *Clock) Now() (Timestamp, error) {
 		last := c.last.Load()
 		next := max(physical, last+1)
 		if next > c.ceiling.Load() {
-			select {
-			case c.needed <- struct{}{}:
-			default:
-			}
+			conc.Signal(c.needed)
 			return 0, ErrCeiling
 		}
 		if c.last.CompareAndSwap(last, next) {

@@ -69,7 +69,7 @@ func TestSchedule(t *testing.T) {
 	alive = true
 	s.due(now, peers, isAlive, 8)
 	alive = false
-	if len(s.due(now, peers, isAlive, 8)) != 1 || s.attempts[id].pause != 2*time.Second {
+	if len(s.due(now, peers, isAlive, 8)) != 1 || s.attempts[id].tries != 1 {
 		t.Error("a peer lost again is not tried at once, with short pauses")
 	}
 	if got := s.due(now.Add(time.Hour), nil, isAlive, 8); len(got) != 0 || len(s.attempts) != 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -99,7 +100,7 @@ func (k *keys) turn(oldest schema.Version, now time.Time) (more bool, err error)
 // SetKey sets the gossip key of a version of the catalog.
 func (m *Membership) SetKey(key []byte, since schema.Version) error {
 	err := m.keys.add(key, since)
-	signal(m.keySet)
+	conc.Signal(m.keySet)
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -124,7 +125,7 @@ func (m *Membership) SetNotice(f Notice) {
 	m.mu.Lock()
 	m.notice = f
 	m.mu.Unlock()
-	signal(m.noticeSet)
+	conc.Signal(m.noticeSet)
 }
 
 // SetPeers sets the nodes to be in touch with; those that are not alive are
@@ -133,7 +134,7 @@ func (m *Membership) SetPeers(peers []Peer) {
 	m.mu.Lock()
 	m.peers = append([]Peer(nil), peers...)
 	m.mu.Unlock()
-	signal(m.peersSet)
+	conc.Signal(m.peersSet)
 }
 
 // Status returns what is known of a node.
@@ -231,7 +232,7 @@ func (m *Membership) notify(ctx context.Context) {
 		}
 		liveness, notices := m.table.take()
 		if liveness {
-			signal(m.peersSet) // memberlist takes a new address only of a dead node: try it at once
+			conc.Signal(m.peersSet) // memberlist takes a new address only of a dead node: try it at once
 		}
 		if liveness && m.env.OnChange != nil {
 			m.env.OnChange()
@@ -258,13 +259,5 @@ func (m *Membership) spread(ctx context.Context, list *memberlist.Memberlist) {
 			// The error says only that the wait was too short.
 			_ = list.UpdateNode(updateWait)
 		}
-	}
-}
-
-// signal leaves a note in a channel of capacity 1, unless there is one already.
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
 	}
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/memberlist"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // rejoinParallel bounds how many peers are tried at once.
@@ -17,7 +19,7 @@ const rejoinParallel = 8
 // attempt is when a peer that is not alive is tried next.
 type attempt struct {
 	next  time.Time
-	pause time.Duration
+	tries int
 }
 
 // schedule decides which peers to try when. It is a value without clock or I/O.
@@ -47,15 +49,16 @@ func (s *schedule) due(now time.Time, peers []Peer, alive func(uuid.UUID) bool, 
 		}
 		a := s.attempts[p.ID]
 		if a == nil {
-			a = &attempt{next: now, pause: s.min}
+			a = &attempt{next: now}
 		}
 		wanted[p.ID] = a
 		if len(out) == limit || a.next.After(now) {
 			continue
 		}
 		// Full pauses would make nodes that started together meet for ever.
-		jittered := a.pause/2 + time.Duration(s.rand.Int64N(int64(a.pause)))
-		a.next, a.pause = now.Add(jittered), min(2*a.pause, s.max)
+		pause := conc.Backoff(s.min, s.max, a.tries)
+		a.next = now.Add(pause/2 + time.Duration(s.rand.Int64N(int64(pause))))
+		a.tries++
 		out = append(out, p)
 	}
 	s.attempts = wanted
@@ -75,20 +78,12 @@ func (s *schedule) wait(now time.Time) time.Duration {
 func (m *Membership) rejoin(ctx context.Context, list *memberlist.Memberlist) {
 	plan := newSchedule(m.env.Self, m.cfg.RejoinMin, m.cfg.RejoinMax)
 	alive := func(id uuid.UUID) bool { return id == m.env.Self || m.table.status(id).Alive }
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-m.peersSet:
-		case <-timer.C:
-		}
+	for pause := time.Duration(0); conc.SleepOrWake(ctx, pause, m.peersSet) == nil; {
 		m.mu.Lock()
 		peers := m.peers
 		m.mu.Unlock()
 		m.try(ctx, list, plan.due(time.Now(), peers, alive, rejoinParallel))
-		timer.Reset(plan.wait(time.Now()))
+		pause = plan.wait(time.Now())
 	}
 }
 

@@ -7,6 +7,8 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/memberlist"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // table is who is alive and what they told of themselves. memberlist calls its
@@ -141,7 +143,7 @@ func (t *table) note(n *memberlist.Node, alive bool) {
 		}
 		e.notice, e.known, e.fresh = f, true, id != t.self
 	}
-	signal(t.changed)
+	conc.Signal(t.changed)
 }
 
 func (t *table) countTransition(alive bool) {

@@ -14,6 +14,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -188,14 +189,7 @@ func (t *transport) again(err error) bool {
 		return false
 	}
 	t.log.warn("gossip socket error", "error", err)
-	timer := time.NewTimer(acceptPause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return true
-	case <-t.ctx.Done():
-		return false
-	}
+	return conc.Sleep(t.ctx, acceptPause) == nil
 }
 
 // admit hands a stream to memberlist once its first message has proved to be

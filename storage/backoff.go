@@ -1,11 +1,14 @@
 package storage
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -49,7 +52,7 @@ func (b *flushBackoff) failed(err error) bool {
 		return false
 	}
 	b.last = nil
-	b.due = time.Now().Add(min(pauseMin<<min(b.fails, 16), flushPauseMax))
+	b.due = time.Now().Add(conc.Backoff(pauseMin, flushPauseMax, b.fails))
 	b.fails++
 	return true
 }
@@ -59,13 +62,8 @@ func (b *flushBackoff) Create(name string, category vfs.DiskWriteCategory) (vfs.
 	b.mu.Lock()
 	pause := time.Until(b.due)
 	b.mu.Unlock()
-	if category == flushCategory && pause > 0 {
-		timer := time.NewTimer(pause)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-		case <-b.quit:
-		}
+	if category == flushCategory {
+		_ = conc.SleepOrWake(context.Background(), pause, b.quit)
 	}
 	return b.FS.Create(name, category)
 }

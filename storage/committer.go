@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // Item is work for a committer. Stage adds writes to the committer's batch, on
@@ -115,7 +117,7 @@ func (c *committer) submit(it Item, bounded bool) error {
 	c.count++
 	c.bytes += size
 	c.mu.Unlock()
-	signal(c.wake)
+	conc.Signal(c.wake)
 	return nil
 }
 
@@ -158,7 +160,7 @@ func (c *committer) close() {
 	c.mu.Lock()
 	c.closed = true
 	c.mu.Unlock()
-	signal(c.wake)
+	conc.Signal(c.wake)
 }
 
 // run commits until close, and then what is queued. What comes while it waits for the disk is

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -155,7 +156,7 @@ func (h *hotKeys) report(keys ...hotKey) {
 		k.cache = k.cache || earlier.cache
 		h.pending[k.key] = k
 	}
-	signal(h.wake)
+	conc.Signal(h.wake)
 }
 
 func (h *hotKeys) drain() (keys []hotKey) {

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"context"
 	"fmt"
 	"runtime"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -87,7 +89,7 @@ func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options
 		switch {
 		case flushes.failed(err):
 		case collectingStatistics():
-			pace.wait(statisticsPause)
+			_ = conc.SleepOrWake(context.Background(), statisticsPause, pace.quit)
 		default:
 			pace.hasFailed()
 		}

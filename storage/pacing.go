@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -84,10 +86,7 @@ func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 
 // UpdateGetAllowedWithoutPermission tells that more compactions may be allowed.
 func (s *scheduler) UpdateGetAllowedWithoutPermission() {
-	select {
-	case s.poke <- struct{}{}:
-	default:
-	}
+	conc.Signal(s.poke)
 }
 
 // grant lets waiting compactions run when more are allowed.
@@ -114,10 +113,9 @@ func (s *scheduler) pause() {
 		s.fails.Store(0)
 		return
 	}
-	timer := time.NewTimer(min(pauseMin<<min(s.fails.Add(1)-1, 16), pauseMax))
-	defer timer.Stop()
+	retries := int(s.fails.Add(1) - 1)
 	select {
-	case <-timer.C:
+	case <-time.After(conc.Backoff(pauseMin, pauseMax, retries)):
 	case <-s.resume:
 	case <-s.quit:
 	}

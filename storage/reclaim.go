@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -112,13 +114,13 @@ func (r *reclaimer) deleted(store int, spans ...Span) {
 	r.pending[store].add(spans...)
 	r.logs = true
 	r.mu.Unlock()
-	signal(r.wake)
+	conc.Signal(r.wake)
 }
 
 // diskFilled has everything swept at once: any garbage is worth it now, also that of overwrites.
 func (r *reclaimer) diskFilled() {
 	r.sweepAll()
-	signal(r.filled)
+	conc.Signal(r.filled)
 }
 
 func (r *reclaimer) sweepAll() {
@@ -127,15 +129,7 @@ func (r *reclaimer) sweepAll() {
 		r.pending[store].add(Span{Lower: []byte{0}, Upper: keysEnd})
 	}
 	r.mu.Unlock()
-	signal(r.wake)
-}
-
-// signal fills a channel of one slot.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
+	conc.Signal(r.wake)
 }
 
 func (r *reclaimer) run(ctx context.Context) {
@@ -148,7 +142,7 @@ func (r *reclaimer) run(ctx context.Context) {
 			if !failing {
 				e.env.Logger.Warn("storage: cannot reclaim the space of deleted data yet; will retry", "error", err)
 			}
-			sleep(ctx, reclaimDelay, nil)
+			_ = conc.Sleep(ctx, reclaimDelay)
 		}
 		failing = err != nil
 	}
@@ -173,7 +167,7 @@ func (r *reclaimer) cycle(ctx context.Context) error {
 	if r.policy() == reclaimFull {
 		delay = diskCheckEvery
 	}
-	sleep(ctx, delay, r.filled)
+	_ = conc.SleepOrWake(ctx, delay, r.filled)
 	return errors.Join(r.sweep(ctx, rowStore), r.sweep(ctx, hintStore), r.releaseLogs(ctx))
 }
 
@@ -307,7 +301,7 @@ func (r *reclaimer) step(ctx context.Context, store int, at Span, measure func()
 	if pebble.IsCorruptionError(err) {
 		err = nil // the listener has reported it, and the cut that mends it asks for a sweep
 	}
-	sleep(ctx, min(time.Since(began)*policy.rest, reclaimRestMax), r.filled)
+	_ = conc.SleepOrWake(ctx, min(time.Since(began)*policy.rest, reclaimRestMax), r.filled)
 	return errors.Join(err, ctx.Err())
 }
 
@@ -362,15 +356,4 @@ func (r *reclaimer) db(store int) *pebble.DB {
 		return r.engine.hints
 	}
 	return r.engine.rows
-}
-
-// sleep waits until a time has passed, ctx has ended, or there is a signal.
-func sleep(ctx context.Context, d time.Duration, interrupt <-chan struct{}) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-interrupt:
-	case <-ctx.Done():
-	}
 }

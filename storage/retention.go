@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -60,7 +61,7 @@ func (e *Engine) flushForEstimate(ctx context.Context) error {
 	}
 	flushed, err := e.rows.AsyncFlush()
 	if err == nil {
-		sleep(ctx, estimateFlushWait, flushed)
+		_ = conc.SleepOrWake(ctx, estimateFlushWait, flushed)
 	}
 	return err
 }

@@ -27,13 +27,3 @@ func calledBy(function string) bool {
 	}
 	return false
 }
-
-// wait returns after some time, or when the store closes.
-func (s *scheduler) wait(d time.Duration) {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-s.quit:
-	}
-}

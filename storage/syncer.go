@@ -1,6 +1,10 @@
 package storage
 
-import "time"
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
+)
 
 // syncer bounds what a crash can lose of writes that nobody waits for, such as the log's with periodic
 // durability: it syncs within an interval after the first write that it has not synced. It has no
@@ -22,10 +26,7 @@ func newSyncer(sync func() error, interval time.Duration) *syncer {
 
 // dirty says that something was written.
 func (s *syncer) dirty() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	conc.Signal(s.wake)
 }
 
 func (s *syncer) run() {

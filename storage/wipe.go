@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -144,12 +145,8 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 				return err
 			}
 		}
-		timer := time.NewTimer(wipeEvery)
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			timer.Stop()
-			return errors.Join(ctx.Err(), fmt.Errorf("%d files, such as %s", len(doomed), doomed[0]))
+		if err := conc.Sleep(ctx, wipeEvery); err != nil {
+			return errors.Join(err, fmt.Errorf("%d files, such as %s", len(doomed), doomed[0]))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/transport/slot"
@@ -313,7 +314,7 @@ func (s *asker) settle(id uint32, enqueue func(*wire.Queue)) {
 	s.mu.Unlock()
 	f.Release()
 	if wake {
-		poke(s.wake)
+		conc.Signal(s.wake)
 	}
 }
 

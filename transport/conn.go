@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -99,7 +100,7 @@ func (s *conns) tick() {
 		if c.silent >= silenceMax {
 			c.cancel(errSilent)
 		}
-		poke(c.beat)
+		conc.Signal(c.beat)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -38,11 +39,7 @@ func (l *line) keepOpen(ctx context.Context) {
 		} else {
 			l.to.tryNext()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pause):
-		case <-l.to.back:
-		}
+		_ = conc.SleepOrWake(ctx, pause, l.to.back)
 		failures++
 	}
 }
@@ -88,10 +85,7 @@ func (l *line) attempt(ctx context.Context) (admitted bool) {
 // backoff is the pause after a number of failures: doubling, between the
 // configured bounds, spread by a quarter to either side.
 func (t *Transport) backoff(failures int) time.Duration {
-	pause := t.cfg.BackoffMax
-	if failures < 20 {
-		pause = min(pause, t.cfg.BackoffMin<<failures)
-	}
+	pause := conc.Backoff(t.cfg.BackoffMin, t.cfg.BackoffMax, failures)
 	t.randMu.Lock()
 	defer t.randMu.Unlock()
 	return time.Duration(float64(pause) * (0.75 + 0.5*t.env.Rand.Float64()))

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -27,12 +28,12 @@ const (
 // accept welcomes connections until the listener is closed. Errors that pass, such as a
 // lack of file descriptors, are waited out.
 func (t *Transport) accept(ctx context.Context) error {
-	pause := time.Duration(0)
+	failures := 0
 	for {
 		c, err := t.env.Listener.Accept()
 		switch {
 		case err == nil:
-			pause = 0
+			failures = 0
 			v := t.desk.visit(c)
 			place := t.arriving.Enter(v)
 			t.accepted.Go(func() { t.welcome(ctx, v, place) })
@@ -40,7 +41,8 @@ func (t *Transport) accept(ctx context.Context) error {
 			return err
 		default:
 			t.refusedConnection(t.env.Listener.Addr(), refusedAccept, err)
-			pause = min(max(2*pause, 5*time.Millisecond), time.Second)
+			pause := conc.Backoff(5*time.Millisecond, time.Second, failures)
+			failures++
 			select {
 			case <-time.After(pause):
 			case <-t.stopping:
@@ -172,7 +174,7 @@ func (t *Transport) serveLine(c *conn, theirs wire.Hello, round int) {
 	defer t.askers.leave(theirs, c)
 	t.heard(theirs.Node, theirs.Addresses.Internode, theirs.Boot)
 	if p := t.peer(theirs.Node); p != nil {
-		poke(p.back)
+		conc.Signal(p.back)
 	}
 	t.seen(theirs.Node, theirs.Version)
 	t.conns.add(c)

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -87,7 +88,7 @@ func (p *peer) pickLane(turn *atomic.Uint32, from, to int) *line {
 	}
 	lane := p.lanes[number-1]
 	if !lane.connected.Load() {
-		poke(lane.demand)
+		conc.Signal(lane.demand)
 		return nil
 	}
 	return lane
@@ -116,12 +117,10 @@ func (l *line) openWhenWanted(ctx context.Context) {
 		if l.to.width() > 1 {
 			l.attempt(ctx)
 		}
-		select {
-		case <-ctx.Done():
+		if conc.Sleep(ctx, max(l.t.cfg.BackoffMax, l.t.handshakePause())) != nil {
 			return
-		case <-time.After(max(l.t.cfg.BackoffMax, l.t.handshakePause())):
-			drain(l.demand)
 		}
+		drain(l.demand)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/transport/slot"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -136,10 +137,10 @@ func (l *line) enterLending(kind wire.Kind, size int, deadline time.Time, o call
 	}
 	l.mu.Unlock()
 	if wakeSender {
-		poke(l.wake)
+		conc.Signal(l.wake)
 	}
 	if wakeSweeper {
-		poke(l.t.sweep)
+		conc.Signal(l.t.sweep)
 	}
 	return id, wire.Verdict{}
 }
@@ -192,7 +193,7 @@ func (l *line) answered(ids []uint32, want wire.Kind, v wire.Verdict, payload []
 		l.t.metrics.unknownAnswers.Add(float64(unknown))
 	}
 	if drained {
-		poke(l.t.drained)
+		conc.Signal(l.t.drained)
 	}
 	return dst, err
 }
@@ -255,7 +256,7 @@ func (l *line) expire(now int64, scratch []caller) (_ []caller, open bool) {
 	}
 	tellAll(scratch, wire.Verdict{Code: wire.Timeout})
 	if drained {
-		poke(l.t.drained)
+		conc.Signal(l.t.drained)
 	}
 	return scratch, open
 }
@@ -272,7 +273,7 @@ func (l *line) forget(id uint32, o caller) (waited bool) {
 	drained := l.closing && l.slots.Open() == 0
 	l.mu.Unlock()
 	if drained {
-		poke(l.t.drained)
+		conc.Signal(l.t.drained)
 	}
 	return waited
 }
@@ -291,7 +292,7 @@ func (l *line) abandon(id uint32, c *call) bool {
 			*f.Buf = wire.AppendItem(*f.Buf, wire.KindGiveUp, id, 0, 0)
 		}
 		l.mu.Unlock()
-		poke(l.wake)
+		conc.Signal(l.wake)
 	}
 	return true
 }
@@ -323,7 +324,7 @@ func (l *line) disconnected(reason error) {
 	l.owes.Store(0)
 	l.mu.Unlock()
 	tellAll(callers, wire.Verdict{Code: wire.Unreachable, Detail: reason.Error()})
-	poke(l.t.drained)
+	conc.Signal(l.t.drained)
 }
 
 // hasTried wakes who waits for the end of an attempt to connect. The caller holds mu.
@@ -352,7 +353,7 @@ func (l *line) connect(ctx context.Context) error {
 	if settled {
 		return nil // or the request is refused
 	}
-	poke(l.demand)
+	conc.Signal(l.demand)
 	select {
 	case <-tried:
 	case <-ctx.Done():
@@ -381,14 +382,6 @@ func tellAll(callers []caller, v wire.Verdict) {
 	for i, o := range callers {
 		o.tell(v, nil)
 		callers[i] = caller{}
-	}
-}
-
-// poke sends to a channel of capacity one unless a token lies there already.
-func poke(ch chan struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
 	}
 }
 

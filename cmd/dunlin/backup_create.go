@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
@@ -140,9 +141,7 @@ func repeatBackups(ctx context.Context, interval time.Duration, log io.Writer, c
 		}
 		wait := max(time.Until(next), 0)
 		fmt.Fprintf(log, "The next backup starts at %s.\n", time.Now().Add(wait).UTC().Format(time.RFC3339))
-		select {
-		case <-time.After(wait):
-		case <-ctx.Done():
+		if conc.Sleep(ctx, wait) != nil {
 			return nil
 		}
 	}

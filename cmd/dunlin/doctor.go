@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // doctorFlags are the flags of "dunlin doctor".
@@ -178,10 +179,7 @@ func (f *doctorFlags) repeat(cmd *cobra.Command, check func() (waitingFor string
 			fmt.Fprintln(cmd.ErrOrStderr(), "waiting:", text.Plain(waitingFor))
 			said = waitingFor
 		}
-		select {
-		case <-cmd.Context().Done():
-		case <-time.After(min(doctorRetry, time.Until(deadline))):
-		}
+		_ = conc.Sleep(cmd.Context(), min(doctorRetry, time.Until(deadline))) // the next request fails if the context has ended
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 func newHintsCommand() *cobra.Command {
@@ -82,10 +83,8 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.Ra
 			return fmt.Errorf("hints drain: the %d hints that are left are damaged and cannot be replayed; "+
 				"their writes are lost unless other replicas have them", damaged)
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("hints drain: %w; %d hints are left", ctx.Err(), hints)
-		case <-time.After(drainEvery):
+		if err := conc.Sleep(ctx, drainEvery); err != nil {
+			return fmt.Errorf("hints drain: %w; %d hints are left", err, hints)
 		}
 		var err error
 		if raw, err = c.Hints(ctx); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 func newStreamCommand() *cobra.Command {
@@ -235,12 +236,8 @@ func awaitErased(cmd *cobra.Command, c *client.Client, stream string, at int64) 
 			told = now
 			fmt.Fprint(cmd.ErrOrStderr(), now)
 		}
-		timer := time.NewTimer(eraseEvery)
-		select {
-		case <-timer.C:
-		case <-cmd.Context().Done():
-			timer.Stop()
-			return cmd.Context().Err()
+		if err := conc.Sleep(cmd.Context(), eraseEvery); err != nil {
+			return err
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"net"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -62,9 +64,7 @@ func reportState(ctx context.Context, socket string, n supervised, log *slog.Log
 		if serving {
 			pause = servingPoll
 		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
+		if conc.Sleep(ctx, pause) != nil {
 			_ = sendDatagram(socket, "STOPPING=1\nSTATUS=stopping") // systemd sees the exit in any case
 			return
 		}

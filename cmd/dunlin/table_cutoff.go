@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // How long "table set" waits for a retention cutoff to move back, and how often it looks.
@@ -29,10 +30,7 @@ func awaitCutoff(ctx context.Context, out io.Writer, c *client.Admin, table stri
 	fmt.Fprintln(out, reopeningText(t))
 	deadline := time.Now().Add(cutoffPatience)
 	for err == nil && t.Reopening && t.ReopeningWaitsFor == "" && time.Now().Before(deadline) {
-		select {
-		case <-time.After(cutoffPoll):
-		case <-ctx.Done():
-		}
+		_ = conc.Sleep(ctx, cutoffPoll) // the next request fails if the context has ended
 		t, err = tableStatus(ctx, c, table)
 	}
 	switch {

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
-	"time"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -82,13 +82,7 @@ func (r *reading) awaitProbe() {
 	if r.sizes.known.Load() || !r.sizes.probing.Swap(true) {
 		return
 	}
-	timer := time.NewTimer(min(r.env.Timeout, r.session.Timeout) / 2)
-	defer timer.Stop()
-	select {
-	case <-r.sizes.probed:
-	case <-timer.C:
-	case <-r.ctx.Done():
-	}
+	_ = conc.SleepOrWake(r.ctx, min(r.env.Timeout, r.session.Timeout)/2, r.sizes.probed) // the read reports an ended context
 }
 
 // noteRows looks at the sizes in a replica's response.

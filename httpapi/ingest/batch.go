@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -164,16 +165,16 @@ func (x *batch) fate(l *line) (result *coordinator.GroupResult, err error) {
 // node serves no writes, and ends one that gets nowhere.
 type trouble struct {
 	until  atomic.Int64 // Unix nanoseconds
-	pause  time.Duration
-	inARow int        // batches that failed
-	giveUp chan error // one, the last failure, when there were too many
+	pauses int          // since the last success
+	inARow int          // batches that failed
+	giveUp chan error   // one, the last failure, when there were too many
 }
 
 // note hears how a batch ended. patience is how many batches in a row may fail; 0
 // is any number.
 func (t *trouble) note(m *metrics, err error, patience int) {
 	if err == nil {
-		t.pause, t.inARow = 0, 0
+		t.pauses, t.inARow = 0, 0
 		return
 	}
 	p := problem.Of(err)
@@ -186,8 +187,8 @@ func (t *trouble) note(m *metrics, err error, patience int) {
 	if p.RetryAfter == 0 {
 		return // it is not for lack of room
 	}
-	t.pause = min(max(2*t.pause, 10*pauseMin), pauseMax)
-	t.until.Store(time.Now().Add(t.pause).UnixNano())
+	t.until.Store(time.Now().Add(conc.Backoff(10*pauseMin, pauseMax, t.pauses)).UnixNano())
+	t.pauses++
 	m.pauses.Inc()
 }
 
@@ -203,15 +204,8 @@ func (t *trouble) wait(b *bulk) error {
 		return nil
 	}
 	pause := time.Until(time.Unix(0, until))
-	if pause <= 0 {
-		return nil
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-b.reading.Done():
+	if pause > 0 && conc.Sleep(b.reading, pause) != nil {
 		return context.Cause(b.reading)
 	}
+	return nil
 }

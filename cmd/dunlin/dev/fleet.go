@@ -13,6 +13,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // fleet is the child processes of a development cluster. It owns one
@@ -120,10 +122,8 @@ func (f *fleet) waitReady(ctx context.Context, timeout time.Duration) (ready int
 			late := pending[0].node
 			return ready, fmt.Errorf("%s was not ready in time; the end of its log:\n%s", late.name, tail(late.dir+".log", 8))
 		}
-		select {
-		case <-ctx.Done():
-			return ready, ctx.Err()
-		case <-time.After(time.Duration(len(pending)) * pollPause):
+		if err := conc.Sleep(ctx, time.Duration(len(pending))*pollPause); err != nil {
+			return ready, err
 		}
 	}
 	return ready, nil

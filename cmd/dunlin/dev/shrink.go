@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // Remove takes a node out of a running cluster: it hands over what it holds, its
@@ -122,10 +123,8 @@ func (n node) setAside(ctx context.Context, out io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, endPatience)
 	defer cancel()
 	for checkPorts([]node{n}) != nil || locked(filepath.Join(n.dir, "meta", "LOCK")) {
-		select {
-		case <-ctx.Done():
+		if conc.Sleep(ctx, 100*time.Millisecond) != nil {
 			return fmt.Errorf("dev: %s has left the cluster but has not exited: stop it, and move %s aside", n.name, n.dir)
-		case <-time.After(100 * time.Millisecond):
 		}
 	}
 	if !exists(n.dir) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // Cluster is the admin ports of a cluster's members.
@@ -95,10 +96,8 @@ func (c *Cluster) Follow(ctx context.Context, id uint64, show Show) error {
 		case time.Since(since) > c.patience:
 			return err
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(c.every):
+		if err := conc.Sleep(ctx, c.every); err != nil {
+			return err
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -66,7 +67,7 @@ type job struct {
 	opts        Options
 	catalog     *protocol.Catalog // the newest that was fetched
 	segmentSize int
-	limiter     limiter
+	rate        conc.Rate
 	progress    progress
 
 	// indexed is up to which key the index has each table, by id. An empty key is its end.
@@ -95,8 +96,8 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	}
 	j := &job{
 		source: source, writer: writer, opts: opts, catalog: catalog, segmentSize: segmentSize(opts),
-		limiter: limiter{bytesPerSecond: opts.Rate}, progress: progress{report: opts.Progress},
-		indexed: map[uint32]segment.Key{}, began: time.Now(),
+		progress: progress{report: opts.Progress},
+		indexed:  map[uint32]segment.Key{}, began: time.Now(),
 	}
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
@@ -176,7 +177,7 @@ func (j *job) copyTables(ctx context.Context, names []string) error {
 				return err
 			}
 		}
-		if err := sleep(ctx, j.limiter.wait(time.Now())); err != nil {
+		if err := conc.Sleep(ctx, j.rate.Owed()); err != nil {
 			return err
 		}
 		catalog, err := j.source.Catalog(ctx)

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 const (
@@ -34,7 +36,7 @@ type node struct {
 	markDown context.CancelCauseFunc
 
 	inFlight  int
-	backoff   time.Duration
+	failures  int // in a row
 	notBefore time.Time
 	failure   error // of the last request
 }
@@ -77,7 +79,7 @@ func (p *pool) watch(ctx context.Context, n *node, check func(context.Context, s
 		}
 		p.mu.Unlock()
 
-		if sleep(ctx, probeInterval) != nil {
+		if conc.Sleep(ctx, probeInterval) != nil {
 			return
 		}
 	}
@@ -102,7 +104,7 @@ func (n *node) usable(now time.Time) bool { return n.up.Err() == nil && !now.Bef
 func (p *pool) use(ctx context.Context, request func(ctx context.Context, url string) error) error {
 	n, up, err := p.acquire()
 	if err != nil {
-		_ = sleep(ctx, firstBackoff) // the caller looks at ctx
+		_ = conc.Sleep(ctx, firstBackoff) // the caller looks at ctx
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -147,19 +149,10 @@ func (p *pool) release(n *node, err error) {
 	defer p.mu.Unlock()
 	n.inFlight--
 	if isFinal(err) || errors.Is(err, context.Canceled) {
-		n.backoff = 0
+		n.failures = 0
 		return
 	}
 	n.failure = err
-	n.backoff = min(max(2*n.backoff, firstBackoff), maxBackoff)
-	n.notBefore = time.Now().Add(n.backoff)
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	n.notBefore = time.Now().Add(conc.Backoff(firstBackoff, maxBackoff, n.failures))
+	n.failures++
 }

@@ -69,7 +69,7 @@ func (c *tableCopy) run(ctx context.Context) error {
 			return err
 		}
 		var allowed <-chan time.Time
-		if wait := c.limiter.wait(time.Now()); wait > 0 || c.running == 0 {
+		if wait := c.rate.Owed(); wait > 0 || c.running == 0 {
 			allowed = time.After(wait)
 		}
 		select {
@@ -87,7 +87,7 @@ func (c *tableCopy) run(ctx context.Context) error {
 
 // dispatch starts as many requests as the source, the rate and the window allow, first keys first.
 func (c *tableCopy) dispatch(ctx context.Context, requests *sync.WaitGroup) error {
-	for c.running < c.source.Concurrency() && c.limiter.wait(time.Now()) == 0 {
+	for c.running < c.source.Concurrency() && c.rate.Owed() == 0 {
 		i := slices.IndexFunc(c.queue, func(t *task) bool { return !t.started })
 		if i != 0 && len(c.queue) >= window || i < 0 && c.planner.done {
 			return nil
@@ -108,7 +108,7 @@ func (c *tableCopy) dispatch(ctx context.Context, requests *sync.WaitGroup) erro
 		t.started = true
 		c.running++
 		// The size is not known yet. Paying an estimate makes a limited backup start one request at a time.
-		c.limiter.spend(time.Now(), c.segmentSize)
+		c.rate.Spend(c.segmentSize, float64(c.opts.Rate))
 		request := c.request(t)
 		requests.Go(func() {
 			response, err := c.source.Segment(ctx, request)
@@ -143,7 +143,7 @@ func (c *tableCopy) receive(ctx context.Context, o outcome) error {
 	for _, l := range o.response.Layers {
 		read += l.Bytes
 	}
-	c.limiter.spend(time.Now(), read-c.segmentSize)
+	c.rate.Spend(read-c.segmentSize, float64(c.opts.Rate))
 	chunks, complete, err := c.store(ctx, t, o.response.Layers)
 	if err != nil || !complete {
 		t.started = false

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -195,12 +196,7 @@ func (r *Reader) pause(ctx context.Context, began time.Time) error {
 	if wait == 0 {
 		return nil
 	}
-	select {
-	case <-time.After(wait):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return conc.Sleep(ctx, wait)
 }
 
 func pauseAfter(work time.Duration, pace float64) time.Duration {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -115,10 +116,8 @@ func (p *prober) send(ctx context.Context, x *probe) error {
 		return fmt.Errorf("write at %s through %s: %w", x.w, p.nodes[x.writer].Address, err)
 	}
 	acknowledged := time.Now()
-	select {
-	case <-time.After(x.delay):
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := conc.Sleep(ctx, x.delay); err != nil {
+		return err
 	}
 	began := time.Now()
 	response, err := p.query(ctx, x.reader, p.lookup, x.r, key)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/cql/driver"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 )
 
@@ -109,9 +110,7 @@ func (r *run) probeFor(ctx context.Context, length time.Duration, report *stalen
 	// Not a ticker: that would drop probes whenever this process is late, and samples would be short.
 	due := time.Now()
 	for end := due.Add(length); time.Now().Before(end); due = due.Add(time.Second / time.Duration(r.Rate)) {
-		select {
-		case <-time.After(time.Until(due)):
-		case <-ctx.Done():
+		if conc.Sleep(ctx, time.Until(due)) != nil {
 			return
 		}
 		if r.failed.Load() > mayFail {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -74,10 +75,7 @@ func (s *Store) Wrote(entries int) {
 
 // Wake has Step called soon.
 func (s *Store) Wake() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
+	conc.Signal(s.wake)
 }
 
 // Woken receives after Wake.

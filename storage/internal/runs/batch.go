@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
@@ -149,7 +150,7 @@ func (s *Store) release(g *source) {
 	g.arrival.Store(s.env.Arrival())
 	g.writers--
 	if g != s.open && g.writers == 0 {
-		s.signal()
+		conc.Signal(s.wake)
 	}
 }
 
@@ -165,7 +166,7 @@ func (s *Store) note(g *source, rows *tally) {
 		s.open = nil
 	}
 	if now.Sub(s.written) >= s.cfg.IdleAfter {
-		s.signal() // a worker must watch for the store to be idle again
+		conc.Signal(s.wake) // a worker must watch for the store to be idle again
 	}
 	s.written = now
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -122,7 +123,7 @@ func (s *Store) excludes(src *source, partition []byte) bool {
 // loseFilter notes that a run's filters cannot be read. A job then copies the run, to make new ones.
 func (s *Store) loseFilter(src *source) {
 	src.noFilter.Store(true)
-	s.signal()
+	conc.Signal(s.wake)
 }
 
 // Read reads all keys and values of a span, masked or not.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
@@ -185,7 +186,7 @@ func (e *edit) announce() {
 			j.invalidate(c.span)
 		}
 	}
-	s.signal()
+	conc.Signal(s.wake)
 }
 
 // Cut removes a span from ordinary keys and from all sources, readable or not, while nobody
@@ -263,5 +264,5 @@ func (s *Store) retry(sources []*source) {
 	for _, src := range sources {
 		src.retryAt = time.Time{}
 	}
-	s.signal()
+	conc.Signal(s.wake)
 }

@@ -129,10 +129,3 @@ func (s *Store) restartReaders() {
 	same := s.list()
 	s.sources.Store(&same)
 }
-
-func (s *Store) signal() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}

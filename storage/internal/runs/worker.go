@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -45,28 +46,16 @@ func (s *Store) work(ctx context.Context) {
 		s.remeasure()
 		j, recheck := s.pick(time.Now())
 		if j == nil {
-			wait(ctx, recheck, s.wake)
+			if recheck <= 0 { // nothing falls due by itself
+				recheck = conc.Forever
+			}
+			_ = conc.SleepOrWake(ctx, recheck, s.wake)
 			continue
 		}
-		s.signal() // there may be another
+		conc.Signal(s.wake) // there may be another
 		if failed := s.ended(j, j.run(ctx)); failed {
-			wait(ctx, failurePause, nil)
+			_ = conc.Sleep(ctx, failurePause)
 		}
-	}
-}
-
-// wait returns when ctx ends, at a signal, or after a time if that is positive.
-func wait(ctx context.Context, d time.Duration, signal <-chan struct{}) {
-	var due <-chan time.Time
-	if d > 0 {
-		timer := time.NewTimer(d)
-		defer timer.Stop()
-		due = timer.C
-	}
-	select {
-	case <-ctx.Done():
-	case <-signal:
-	case <-due:
 	}
 }
 
