@@ -38,8 +38,7 @@ func newestLogHasHole(dir string) (bool, error) {
 	var newest uint64
 	var name string
 	for _, f := range files {
-		digits, isLog := strings.CutSuffix(f.Name(), ".log")
-		if number, _ := strconv.ParseUint(digits, 10, 64); isLog && number > newest {
+		if number := logNumber(f.Name()); number > newest {
 			newest = number
 			name = f.Name()
 		}
@@ -49,6 +48,16 @@ func newestLogHasHole(dir string) (bool, error) {
 	}
 	data, err := os.ReadFile(filepath.Join(dir, name))
 	return logFile{data, uint32(newest)}.hasHole(), err
+}
+
+// logNumber is 0 for a file that is no log.
+func logNumber(name string) uint64 {
+	digits, isLog := strings.CutSuffix(name, ".log")
+	if !isLog {
+		return 0
+	}
+	number, _ := strconv.ParseUint(digits, 10, 64)
+	return number
 }
 
 type logFile struct {
@@ -63,7 +72,7 @@ type logFile struct {
 // change only when a sync ends. The first change after the hole may be of a sync that began before the
 // hole was written. The sync of the second began after that one had ended, and so has covered the hole.
 func (l logFile) hasHole() bool {
-	end := l.readableEnd()
+	end, _ := l.readableEnd()
 	if end >= len(l.data) || l.closesAt(end) {
 		return false
 	}
@@ -80,10 +89,14 @@ func (l logFile) hasHole() bool {
 	return false
 }
 
-// readableEnd is the offset of the first chunk that is not valid.
-func (l logFile) readableEnd() (at int) {
+// readableEnd is the offset of the first chunk that is not valid, and the end of the last whole record
+// before that chunk.
+func (l logFile) readableEnd() (at, records int) {
 	for at < len(l.data) {
 		size, _ := l.chunkAt(at)
+		if size > 0 && endsRecord(l.data[at+6]) {
+			records = at + size
+		}
 		if rest := logBlockSize - at%logBlockSize; size == 0 && rest < logSyncedHeaderSize && !l.closesAt(at) {
 			size = rest // padding
 		}
@@ -92,7 +105,14 @@ func (l logFile) readableEnd() (at int) {
 		}
 		at += size
 	}
-	return at
+	return at, records
+}
+
+// endsRecord reports whether a chunk is a whole record, or its last part. Each header format has four
+// types: full, first, middle and last.
+func endsRecord(chunkType byte) bool {
+	position := (chunkType - logTypeFirst) % 4
+	return position == 0 || position == 3
 }
 
 // chunkAt returns the size of a valid chunk, or 0, and up to where the log was synced when it was

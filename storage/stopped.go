@@ -2,7 +2,6 @@ package storage
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -43,7 +42,7 @@ type Stopped struct {
 	RowReader
 	// Format is the directory's format version: an older one, or that of this release.
 	Format uint64
-	// LostRows and LostHints say that a log is damaged: the store lacks all that was written after that.
+	// LostRows and LostHints say that a log is damaged: the store lacks what that log had after the damage.
 	LostRows, LostHints bool
 
 	salvaged *[]string // behind a pointer, because a released type must stay comparable
@@ -64,7 +63,7 @@ func (w *Workspace) Open(dir string) (*Stopped, error) { return w.open(dir, fals
 
 // Rescue is Open for a directory whose rows or hints may be damaged. It reads all their table files
 // first, and leaves out the blocks that cannot be read, with any tombstones and newer versions in
-// them. The workspace needs room for a copy of each damaged file.
+// them. It reads a damaged log up to the damage. The workspace needs room for a copy of each damaged file.
 func (w *Workspace) Rescue(dir string) (*Stopped, error) { return w.open(dir, true) }
 
 func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
@@ -84,26 +83,24 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	e := w.newEngine(dir)
 	s := &Stopped{RowReader: RowReader{e}, salvaged: new([]string)}
 	// The meta store is never salvaged: nothing can be read without the right catalog.
-	if e.meta, err = w.openStore(s, metaDir, nil, false); err != nil {
+	var lostMeta bool
+	if e.meta, lostMeta, err = w.openStore(s, metaDir, nil, false); err != nil {
 		return nil, err
 	}
 	// An earlier state of the meta store would pass for the present one, with its catalog and horizons.
-	if hole, err := newestLogHasHole(filepath.Join(dir, metaDir)); err != nil || hole {
-		return nil, cmp.Or(err, fmt.Errorf("storage: the log of the store %s: %w", metaDir, ErrCorrupt))
+	if lostMeta {
+		return nil, fmt.Errorf("storage: the log of the store %s: %w", metaDir, ErrCorrupt)
 	}
 	if s.Format, err = e.storedFormat(); err != nil {
 		return nil, err
 	}
-	if e.hints, err = w.openStore(s, hintsDir, nil, salvage); err != nil {
+	if e.hints, s.LostHints, err = w.openStore(s, hintsDir, nil, salvage); err != nil {
 		return nil, err
 	}
-	if e.rows, err = w.openStore(s, rowsDir, e.merger(), salvage); err != nil {
+	if e.rows, s.LostRows, err = w.openStore(s, rowsDir, e.merger(), salvage); err != nil {
 		return nil, err
 	}
 	if err := e.openRunsToRead(); err != nil {
-		return nil, err
-	}
-	if s.LostRows, err = newestLogHasHole(filepath.Join(dir, rowsDir)); err != nil {
 		return nil, err
 	}
 	intact := len(s.Salvaged()) == 0 // else the store's own keys may be among the lost ones
@@ -112,30 +109,34 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 			return nil, err
 		}
 	}
-	if s.LostHints, err = newestLogHasHole(filepath.Join(dir, hintsDir)); err != nil {
-		return nil, err
+	if salvage && (s.LostRows || s.LostHints) {
+		intact = false // a young store has its id only in its log
 	}
 	return s, e.checkStoreIDs(intact)
 }
 
-// openStore opens a store through a temporary directory of links to its files.
+// openStore opens a store through a temporary directory of links to its files. lost says that a log
+// is damaged.
 //
 // Opened read-only in place, a store would keep its unflushed log in memory: up to 64 MiB for each
 // directory. So it is first opened for writing among the links. That flushes the log into new files
 // beside them, and whatever Pebble deletes is only a link.
-func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, salvage bool) (*pebble.DB, error) {
+func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, salvage bool) (db *pebble.DB, lost bool, err error) {
 	e := s.engine
 	source := filepath.Join(e.cfg.Dir, name)
 	files, err := os.ReadDir(source)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, &PartialError{Dir: e.cfg.Dir, Reason: "the store " + name + " is missing"}
+		return nil, false, &PartialError{Dir: e.cfg.Dir, Reason: "the store " + name + " is missing"}
 	}
 	if err != nil {
-		return nil, err
+		return nil, false, err
+	}
+	if lost, err = newestLogHasHole(source); err != nil {
+		return nil, false, err
 	}
 	links, err := linkFiles(w.dir, source, files)
 	if err != nil {
-		return nil, temporaryError(err)
+		return nil, false, temporaryError(err)
 	}
 	options := w.options(merger)
 	options.ErrorIfNotExists = true
@@ -144,6 +145,13 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	var tables []string
 	err = w.write(func() error {
 		db, err := pebble.Open(links, options)
+		// Only Pebble knows which logs it still needs, so its refusal tells that writes are lost.
+		if salvage && pebble.IsCorruptionError(err) {
+			lost = true
+			if err = cutLogs(links); err == nil {
+				db, err = pebble.Open(links, options)
+			}
+		}
 		if err != nil {
 			return e.openError(name, err)
 		}
@@ -151,23 +159,22 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 		return errors.Join(err, db.Close())
 	})
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	if salvage {
 		damaged, err := salvageTables(links, tables, options)
 		if err != nil {
-			return nil, err
+			return nil, false, err
 		}
 		for _, file := range damaged {
 			*s.salvaged = append(*s.salvaged, filepath.Join(name, file))
 		}
 	}
 	options.ReadOnly = true
-	db, err := pebble.Open(links, options)
-	if err != nil {
-		return nil, e.openError(name, err)
+	if db, err = pebble.Open(links, options); err != nil {
+		return nil, false, e.openError(name, err)
 	}
-	return db, nil
+	return db, lost, nil
 }
 
 // linkFiles makes a directory in parent with symbolic links to files of source.

@@ -90,7 +90,7 @@ func explain(path string, err error) error {
 			"from a stopped node, or with an atomic snapshot", path, partial.Reason)
 	case errors.Is(err, storage.ErrCorrupt):
 		return fmt.Errorf("%s is damaged: %w. Leave it out: other replicas may hold its ranges. "+
-			"If only table files of its rows or hints are damaged, --rescue reads the rest", path, err)
+			"If only table files or logs of its rows or hints are damaged, --rescue reads the rest", path, err)
 	}
 	return fmt.Errorf("cannot read %s: %w", path, err)
 }

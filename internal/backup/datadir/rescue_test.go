@@ -177,6 +177,49 @@ func TestRescueKeepsRangeDeletions(t *testing.T) {
 	}
 }
 
+// TestRescueOfADamagedLog: Pebble refuses the log, because a later one proves that it was complete.
+// Only the writes from the damage to the end of that log are lost.
+func TestRescueOfADamagedLog(t *testing.T) {
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
+	newestLog := func() string {
+		names, err := filepath.Glob(filepath.Join(d.path, "rows", "*.log"))
+		d.must(err)
+		return slices.Max(names)
+	}
+	kept := d.fill(kit.Rows, "flushed", 10, 1)
+	d.seal(t)
+	kept = append(kept, d.fill(kit.Rows, "before", 1000, 1)...) // a record of several chunks
+	hit := d.fill(kit.Rows, "hit", 2000, 1)
+	d.must(d.engine.Close())
+
+	// A start flushes the log. Its next log is put beside the store as it was before.
+	rows, saved, name := filepath.Join(d.path, "rows"), filepath.Join(t.TempDir(), "rows"), newestLog()
+	d.must(os.CopyFS(saved, os.DirFS(rows)))
+	d.reopen()
+	kept = append(kept, d.fill(kit.Rows, "later", 10, 1)...)
+	d.must(d.engine.Close())
+	later := newestLog()
+	d.must(os.Rename(later, filepath.Join(saved, filepath.Base(later))))
+	d.must(os.RemoveAll(rows))
+	d.must(os.Rename(saved, rows))
+
+	damaged, err := os.ReadFile(name)
+	d.must(err)
+	damaged[len(damaged)*9/10] ^= 0x10
+	d.must(os.WriteFile(name, damaged, 0o600))
+	_, err = tryOpen(t, levelOne(), d)
+	expectError(t, err, "replaying WAL", "--rescue")
+
+	r := open(t, rescuing(), d)
+	if lost, gone := r.missing(kit.Rows.ID, kept), r.missing(kit.Rows.ID, hit); lost > 0 || gone != len(hit) {
+		t.Errorf("%d readable rows are lost, and %d of the damaged batch's %d", lost, gone, len(hit))
+	}
+	r.expectWarning(rescueWarning, "that followed in that log are missing")
+	if after, _ := os.ReadFile(name); !slices.Equal(after, damaged) {
+		t.Error("the log was changed")
+	}
+}
+
 func TestRescueOfQuarantinedAndUndecodableRows(t *testing.T) {
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
 	d.write(kit.Rows.Entry("p", 1, 1, "before"), record.AppendEntry(nil, kit.Rows.Key("p", 2), []byte("garbage")),

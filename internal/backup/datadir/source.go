@@ -164,7 +164,8 @@ func (s *Source) add(d *directory) error {
 		s.warnOfRescue("%s has damaged files, of which only the readable blocks were used: %s", d.path, listSome(files))
 	}
 	if d.store.LostRows && s.opts.Rescue {
-		s.warnOfRescue("the log of %s is damaged, and was read up to the damage", d.path)
+		s.warnOfRescue("the log of %s is damaged, and was read up to the damage: the writes and deletes that followed in that log "+
+			"are missing, unless another replica has them. They are among the node's last before %s", d.path, formatTime(d.lastRun))
 	} else if d.store.LostRows {
 		s.warnf("the log of %s is damaged: its latest writes are missing, unless another replica has them", d.path)
 	}
