@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
@@ -244,30 +243,27 @@ func (c *Catalog) Tell(ctx context.Context) (unreached []ring.Member) {
 func (c *Catalog) tell(ctx context.Context, others []ring.Member, before *decided) (unreached []ring.Member) {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
-	var wg sync.WaitGroup
 	e := c.current.Load()
-	tell := func(m ring.Member, kind string, body []byte) bool {
-		_, err := c.control(ctx, m, kind, body)
-		if err != nil {
-			c.log.Debug("could not notify a node of the new catalog", "node", m.ID, "catalog_version", e.doc.Version, "error", err)
-		}
-		return err == nil
-	}
-	told := make([]bool, len(others))
-	for i, m := range others {
-		wg.Go(func() { told[i] = tell(m, callLearn, e.raw) })
-	}
+	var gone []ring.Member
 	if before != nil {
-		for _, m := range before.doc.Layout.Members {
-			if _, stays := e.doc.Member(m.ID); !stays { // it hears of that, but has no right to the document
-				wg.Go(func() { tell(m, callGone, nil) })
-			}
-		}
+		gone = slices.DeleteFunc(slices.Clone(before.doc.Layout.Members), func(m ring.Member) bool {
+			_, stays := e.doc.Member(m.ID)
+			return stays
+		})
 	}
-	wg.Wait()
-	for i, m := range others {
-		if !told[i] {
-			unreached = append(unreached, m)
+	tell := func(ctx context.Context, m ring.Member) ([]byte, error) {
+		if slices.Contains(gone, m) { // a former member has no right to the document
+			return c.control(ctx, m, callGone, nil)
+		}
+		return c.control(ctx, m, callLearn, e.raw)
+	}
+	for got := range askAll(ctx, slices.Concat(others, gone), tell) {
+		if got.err == nil {
+			continue
+		}
+		c.log.Debug("could not notify a node of the new catalog", "node", got.from.ID, "catalog_version", e.doc.Version, "error", got.err)
+		if !slices.Contains(gone, got.from) {
+			unreached = append(unreached, got.from)
 		}
 	}
 	return unreached

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -162,17 +161,15 @@ func (c *Catalog) spread(ctx context.Context, survivors []ring.NodeID) error {
 	ctx, cancel := context.WithTimeout(ctx, c.cfg.CallTimeout)
 	defer cancel()
 	e := c.current.Load()
-	errs := make([]error, len(survivors))
-	var wg sync.WaitGroup
-	for i, id := range survivors {
-		if m, ok := e.doc.Member(id); ok && id != c.self {
-			wg.Go(func() {
-				if _, err := c.control(ctx, m, callLearn, e.raw); err != nil {
-					errs[i] = fmt.Errorf("catalog: the cluster is recovered, but survivor %s could not be notified, and will catch up later: %w", id, err)
-				}
-			})
+	others := slices.DeleteFunc(slices.Clone(e.doc.Layout.Members), func(m ring.Member) bool {
+		return m.ID == c.self || !slices.Contains(survivors, m.ID)
+	})
+	tell := func(ctx context.Context, m ring.Member) ([]byte, error) { return c.control(ctx, m, callLearn, e.raw) }
+	var errs []error
+	for got := range askAll(ctx, others, tell) {
+		if got.err != nil {
+			errs = append(errs, fmt.Errorf("catalog: the cluster is recovered, but survivor %s could not be notified, and will catch up later: %w", got.from.ID, got.err))
 		}
 	}
-	wg.Wait()
 	return errors.Join(errs...)
 }

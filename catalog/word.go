@@ -66,30 +66,23 @@ func (c *Catalog) believe(ctx context.Context, next *decided) error {
 // anyKnows asks some members at once, until one knows the document. denied counts those that
 // do not.
 func (c *Catalog) anyKnows(ctx context.Context, members []ring.Member, body []byte) (known bool, denied int) {
-	ctx, cancel := context.WithCancel(ctx)
-	answers := make(chan knowsAnswer, len(members))
-	for _, m := range members {
-		go func() {
-			var answer knowsAnswer
-			text, err := c.control(ctx, m, callKnows, body)
-			if err != nil || parse(callKnows, text, &answer) != nil {
-				answer = knowsAnswer{Later: true} // nobody can tell
-			}
-			answers <- answer
-		}()
-	}
-	for range members {
-		a := <-answers
-		if a.Knows && !known {
-			known = true
-			cancel() // the others end at once
+	ask := func(ctx context.Context, m ring.Member) (answer knowsAnswer, err error) {
+		text, err := c.control(ctx, m, callKnows, body)
+		if err == nil {
+			err = parse(callKnows, text, &answer)
 		}
-		if !a.Knows && !a.Later {
+		return answer, err
+	}
+	for got := range askAll(ctx, members, ask) {
+		switch {
+		case got.err != nil: // a silent member neither confirms nor denies
+		case got.answer.Knows:
+			return true, denied
+		case !got.answer.Later:
 			denied++
 		}
 	}
-	cancel()
-	return known, denied
+	return false, denied
 }
 
 func (c *Catalog) handleKnows(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {

@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/google/uuid"
 
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
@@ -75,32 +77,26 @@ func (n *Node) tellingPort() func(context.Context) (idle bool, err error) {
 	told := map[ring.NodeID]uuid.UUID{}
 	return func(ctx context.Context) (idle bool, err error) {
 		peers := slices.DeleteFunc(n.transport.Status(), func(p transport.PeerStatus) bool { return told[p.ID] == p.Hello.Start })
-		for i, heard := range n.tellPort(ctx, callCQLAccepts, peers) {
-			if heard {
-				told[peers[i].ID] = peers[i].Hello.Start
+		for _, r := range n.tellPort(ctx, callCQLAccepts, peers) {
+			if start, err := r.Get(); err == nil {
+				told[r.Member] = start
 			}
 		}
 		return true, nil
 	}
 }
 
-// tellPort calls the peers that are connected, and returns which have heard.
-func (n *Node) tellPort(ctx context.Context, call string, peers []transport.PeerStatus) []bool {
-	if len(peers) == 0 || !n.catalog.Upgraded() {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, portCallTimeout)
-	defer cancel()
-	heard := make([]bool, len(peers))
-	var calls sync.WaitGroup
-	for i, p := range peers {
-		if p.Connected {
-			calls.Go(func() {
-				_, err := n.transport.ControlTo(ctx, p.ID, call, nil)
-				heard[i] = err == nil
-			})
+// tellPort calls those of some peers that are connected. A reply is the start of the peer that has heard.
+func (n *Node) tellPort(ctx context.Context, call string, peers []transport.PeerStatus) members.Replies[uuid.UUID] {
+	starts := map[ring.NodeID]uuid.UUID{}
+	for _, p := range peers {
+		if p.Connected && n.catalog.Upgraded() {
+			starts[p.ID] = p.Hello.Start
 		}
 	}
-	calls.Wait()
-	return heard
+	tell := func(ctx context.Context, id ring.NodeID) (uuid.UUID, error) {
+		_, err := n.transport.ControlTo(ctx, id, call, nil)
+		return starts[id], err
+	}
+	return members.Ask(ctx, members.Poll{Timeout: portCallTimeout}, slices.Collect(maps.Keys(starts)), tell)
 }

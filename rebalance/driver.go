@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -234,14 +235,7 @@ func (d *Driver) ask(ctx context.Context, id ring.NodeID) (State, error) {
 	case !d.env.Alive(id):
 		return State{}, errors.New("it is not alive")
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.cfg.CallTimeout)
-	defer cancel()
-	var s State
-	b, err := d.env.Ask(ctx, id, Call, nil)
-	if err == nil {
-		err = json.Unmarshal(b, &s)
-	}
-	return s, err
+	return members.Decode[State](d.env.Ask(ctx, id, Call, nil))
 }
 
 // Step takes the change on its way one step on, as far as that is this node's part.

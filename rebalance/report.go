@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -66,16 +66,16 @@ func (d *Driver) Members(ctx context.Context, v *schema.View) ([]MemberState, er
 // askAll asks the members that of names how far they are, all at once.
 func (d *Driver) askAll(ctx context.Context, v *schema.View, of func(*ring.Member) bool) ([]MemberState, error) {
 	var all []MemberState
+	var ids []ring.NodeID
 	for i := range v.Ring.Members() {
 		if m := v.Ring.Member(uint16(i)); of(m) {
 			all = append(all, MemberState{Member: *m})
+			ids = append(ids, m.ID)
 		}
 	}
-	var asking sync.WaitGroup
-	for i := range all {
-		asking.Go(func() { all[i].State, all[i].Err = d.ask(ctx, all[i].ID) })
+	for i, r := range members.Ask(ctx, members.Poll{Timeout: d.cfg.CallTimeout}, ids, d.ask) {
+		all[i].State, all[i].Err = r.Get()
 	}
-	asking.Wait()
 	return all, ctx.Err()
 }
 
@@ -156,7 +156,7 @@ func handsOver(c *ring.Change, m *ring.Member) bool {
 }
 
 // reasons are what keeps a change from its next phase, as far as the members tell.
-func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, members []MemberState) (all []reason) {
+func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, asked []MemberState) (all []reason) {
 	add := func(ordinary bool, format string, args ...any) {
 		all = append(all, reason{fmt.Sprintf(format, args...), ordinary})
 	}
@@ -165,16 +165,16 @@ func (d *Driver) reasons(v *schema.View, c *ring.Change, n needed, members []Mem
 	}
 	silent, states := map[ring.NodeID]error{}, map[ring.NodeID]State{}
 	wanted := map[string]int{} // ranges that have to come from a node
-	for i := range members {
-		m, s := &members[i].Member, &members[i].State
+	for i := range asked {
+		m, s := &asked[i].Member, &asked[i].State
 		leaves := handsOver(c, m)
 		if !n.complete[m.ID] && !n.informed[m.ID] && !leaves {
 			continue
 		}
 		states[m.ID] = *s
 		switch {
-		case members[i].Err != nil:
-			silent[m.ID] = members[i].Err
+		case asked[i].Err != nil:
+			silent[m.ID] = asked[i].Err
 		case s.Generation != v.Version.Generation || s.Number < max(c.ID, v.Ring.MaxChangedAt()):
 			add(false, "node %s has not applied catalog version %d yet", m.ID, max(c.ID, v.Ring.MaxChangedAt()))
 		case n.complete[m.ID] && (s.Done < s.Ranges || v.Version.After(s.Version)):

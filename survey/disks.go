@@ -19,5 +19,16 @@ type Disk struct {
 
 // Disks asks all members about some tables. Those that do not respond before ctx ends have nil.
 func (k *Surveyor) Disks(ctx context.Context, tables []uint32) (map[ring.NodeID]*Disk, error) {
-	return ask[Disk](ctx, k, question{Disk: &diskRequest{Tables: tables}})
+	replies, err := ask[Disk](ctx, k, question{Disk: &diskRequest{Tables: tables}})
+	if err != nil {
+		return nil, err
+	}
+	disks := map[ring.NodeID]*Disk{}
+	for _, r := range replies {
+		disks[r.Member] = nil
+		if disk, err := r.Get(); err == nil {
+			disks[r.Member] = &disk
+		}
+	}
+	return disks, nil
 }

@@ -46,16 +46,17 @@ const (
 // Erased asks all members, and lists those that may still have something; none: it is gone. The
 // error is that this node is no member.
 func (k *Surveyor) Erased(ctx context.Context, d Deleted) ([]Waiting, error) {
-	answers, err := ask[[]Waiting](ctx, k, question{Deleted: &d})
+	replies, err := ask[[]Waiting](ctx, k, question{Deleted: &d})
 	if err != nil {
 		return nil, err
 	}
 	var all []Waiting
-	for id, a := range answers {
-		if a == nil {
-			a = &[]Waiting{{Node: id, Why: "does not respond"}}
+	for _, r := range replies {
+		waiting, err := r.Get()
+		if err != nil { // the member may still have the rows
+			waiting = []Waiting{{Node: r.Member, Why: "does not respond"}}
 		}
-		all = append(all, *a...)
+		all = append(all, waiting...)
 	}
 	slices.SortFunc(all, func(a, b Waiting) int { return cmp.Or(bytes.Compare(a.Node[:], b.Node[:]), cmp.Compare(a.Why, b.Why)) })
 	return slices.Compact(all), nil

@@ -19,16 +19,14 @@ type Heavy struct {
 // Heaviest lists the heaviest partitions first, by their bytes, as far as members answer. All
 // figures are estimates. Each replica has all of a partition, so the largest figure counts.
 func (k *Surveyor) Heaviest(ctx context.Context, q Heavy) ([]wire.Weight, error) {
-	answers, err := ask[[]wire.Weight](ctx, k, question{Heavy: &q})
+	replies, err := ask[[]wire.Weight](ctx, k, question{Heavy: &q})
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]wire.Weight{}
-	for _, a := range answers {
-		if a == nil {
-			continue
-		}
-		for _, w := range *a {
+	for _, r := range replies {
+		weights, _ := r.Get() // an estimate can do without a member
+		for _, w := range weights {
 			if before, known := found[string(w.Partition)]; !known || w.Bytes > before.Bytes {
 				found[string(w.Partition)] = w
 			}

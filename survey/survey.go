@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -80,8 +81,8 @@ type question struct {
 	Disk    *diskRequest `json:"disk,omitempty"`
 }
 
-// ask puts a question to all members, this one too. Those that do not answer have nil.
-func ask[A any](ctx context.Context, k *Surveyor, q question) (map[ring.NodeID]*A, error) {
+// ask puts a question to all members, this one too.
+func ask[A any](ctx context.Context, k *Surveyor, q question) (members.Replies[A], error) {
 	v := k.env.View()
 	if v == nil {
 		return nil, errors.New("survey: this node is not a member of a cluster yet")
@@ -90,36 +91,13 @@ func ask[A any](ctx context.Context, k *Surveyor, q question) (map[ring.NodeID]*
 	if err != nil {
 		return nil, fmt.Errorf("survey: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
-	defer cancel()
-	answers := make([]*A, v.Ring.Members())
-	var asked sync.WaitGroup
-	for i := range answers {
-		asked.Go(func() {
-			var answer []byte
-			err := k.env.Panics.Do(panics.Admin, func() (err error) {
-				answer, err = k.askOne(ctx, v.Ring.Member(uint16(i)).ID, body)
-				return err
-			})
-			a := new(A)
-			if err == nil && json.Unmarshal(answer, a) == nil {
-				answers[i] = a
-			}
-		})
-	}
-	asked.Wait()
-	all := make(map[ring.NodeID]*A, len(answers))
-	for i, a := range answers {
-		all[v.Ring.Member(uint16(i)).ID] = a
-	}
-	return all, nil
-}
-
-func (k *Surveyor) askOne(ctx context.Context, id ring.NodeID, body []byte) ([]byte, error) {
-	if id == k.env.Self {
-		return k.Answer(ctx, body)
-	}
-	return k.env.Ask(ctx, id, Call, body)
+	poll := members.Poll{Timeout: askTimeout, Panics: k.env.Panics}
+	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (A, error) {
+		if id == k.env.Self {
+			return members.Decode[A](k.Answer(ctx, body))
+		}
+		return members.Decode[A](k.env.Ask(ctx, id, Call, body))
+	}), nil
 }
 
 // Answer answers a member.

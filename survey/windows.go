@@ -12,17 +12,18 @@ type oldWindows struct {
 // counted. missing is how many members are not in the sums: they have not responded, or are
 // of a release that does not know the request.
 func (k *Surveyor) WindowSizes(ctx context.Context, table, below uint32) (sizes map[uint32]uint64, missing int, err error) {
-	responses, err := ask[map[uint32]uint64](ctx, k, question{Windows: &oldWindows{Table: table, Below: below}})
+	replies, err := ask[map[uint32]uint64](ctx, k, question{Windows: &oldWindows{Table: table, Below: below}})
 	if err != nil {
 		return nil, 0, err
 	}
 	sizes = map[uint32]uint64{}
-	for _, r := range responses {
-		if r == nil {
+	for _, r := range replies {
+		stored, err := r.Get()
+		if err != nil {
 			missing++
 			continue
 		}
-		for window, bytes := range *r {
+		for window, bytes := range stored {
 			sizes[window] += bytes
 		}
 	}

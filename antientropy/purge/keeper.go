@@ -1,6 +1,7 @@
 package purge
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -175,15 +177,12 @@ func (k *Keeper) meet(v *schema.View) (others []ring.NodeID) {
 				m.Equal = 0
 			}
 		}
-		members := map[ring.NodeID]*member{}
-		for i := range v.Ring.Members() {
-			id := v.Ring.Member(uint16(i)).ID
-			if members[id] = k.members[id]; members[id] == nil {
-				members[id] = &member{heard: now, back: now}
-			}
+		next := map[ring.NodeID]*member{}
+		for _, id := range members.Of(v.Ring) {
+			next[id] = cmp.Or(k.members[id], &member{heard: now, back: now})
 		}
-		delete(members, k.env.Self)
-		k.view, k.members = v, members
+		delete(next, k.env.Self)
+		k.view, k.members = v, next
 	}
 	for id := range k.members {
 		others = append(others, id)
@@ -208,27 +207,23 @@ func (k *Keeper) keepNoOlderHints() (err error) {
 	return nil
 }
 
-// ask exchanges with members, all at once: those that hang hold up nobody.
-func (k *Keeper) ask(ctx context.Context, members []ring.NodeID) {
-	var asked sync.WaitGroup
-	for _, id := range members {
-		if k.env.Alive != nil && !k.env.Alive(id) {
-			continue
+// ask exchanges states with the members that are alive. A member that does not respond keeps its
+// last state, and so holds the horizon back.
+func (k *Keeper) ask(ctx context.Context, ids []ring.NodeID) {
+	ids = slices.DeleteFunc(ids, func(id ring.NodeID) bool { return k.env.Alive != nil && !k.env.Alive(id) })
+	members.Ask(ctx, members.Poll{}, ids, func(ctx context.Context, id ring.NodeID) (state message.PurgeState, err error) {
+		own := k.state(id)
+		body, err := k.env.Call(ctx, id, message.Purge, own.Encode())
+		if err == nil {
+			state, err = message.DecodePurgeState(body)
 		}
-		asked.Go(func() {
-			m := k.state(id)
-			body, err := k.env.Call(ctx, id, message.Purge, m.Encode())
-			if err == nil {
-				m, err = message.DecodePurgeState(body)
-			}
-			if err != nil {
-				k.env.Logger.Debug("tombstone GC: a member does not respond", "node", id, "error", err)
-				return
-			}
-			k.hear(id, m)
-		})
-	}
-	asked.Wait()
+		if err != nil {
+			k.env.Logger.Debug("tombstone GC: a member does not respond", "node", id, "error", err)
+			return state, err
+		}
+		k.hear(id, state) // at once: beside a member that hangs, this one would seem silent too
+		return state, nil
+	})
 }
 
 // Answer hears what a member says of itself, and answers it.

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
 )
@@ -191,17 +191,17 @@ func (g *Guard) step(ctx context.Context, connected []ring.NodeID) {
 		g.env.Logger.Warn("could not encode this node's start history", "error", err)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
-	defer cancel()
-	var wg sync.WaitGroup
+	var witnesses []ring.NodeID
 	for range min(stepWitnesses, len(connected)) {
-		id := connected[g.turn%len(connected)]
+		witnesses = append(witnesses, connected[g.turn%len(connected)])
 		g.turn++
-		wg.Go(func() {
-			if _, err := g.env.Transport.ControlTo(ctx, id, CallStep, body); err != nil {
-				g.env.Logger.Debug("could not send this node's start history to a peer", "peer", id, "error", err)
-			}
-		})
 	}
-	wg.Wait()
+	send := func(ctx context.Context, id ring.NodeID) ([]byte, error) {
+		return g.env.Transport.ControlTo(ctx, id, CallStep, body)
+	}
+	for _, r := range members.Ask(ctx, members.Poll{Timeout: stepTimeout}, witnesses, send) {
+		if _, err := r.Get(); err != nil {
+			g.env.Logger.Debug("could not send this node's start history to a peer", "peer", r.Member, "error", err)
+		}
+	}
 }

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -140,28 +140,13 @@ func (r *Reopener) askAll(ctx context.Context, v *schema.View, q request) ([]res
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	responses := make([]response, v.Ring.Members())
-	errs := make([]error, len(responses))
-	var calls sync.WaitGroup
-	for i := range responses {
-		calls.Go(func() { responses[i], errs[i] = r.ask(ctx, v.Ring.Member(uint16(i)).ID, body) })
+	ask := func(ctx context.Context, id ring.NodeID) (response, error) {
+		if id == r.env.Self {
+			return members.Decode[response](r.Respond(ctx, body))
+		}
+		return members.Decode[response](r.env.Call(ctx, id, Call, body))
 	}
-	calls.Wait()
-	return responses, errors.Join(errs...)
-}
-
-func (r *Reopener) ask(ctx context.Context, id ring.NodeID, body []byte) (state response, err error) {
-	if id == r.env.Self {
-		body, err = r.Respond(ctx, body)
-	} else {
-		body, err = r.env.Call(ctx, id, Call, body)
-	}
-	if err != nil {
-		return state, fmt.Errorf("node %s: %w", id, err)
-	}
-	return state, json.Unmarshal(body, &state)
+	return members.Ask(ctx, members.Poll{Timeout: callTimeout}, members.Of(v.Ring), ask).All()
 }
 
 // propose has the attempt's tables take their next step, unless they or the topology have changed
