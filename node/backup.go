@@ -19,7 +19,7 @@ type backupSource struct {
 
 func (n *Node) newBackupSource() *backupSource {
 	env := source.Env{
-		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault,
+		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault,
 	}
 	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), node: n}
 }
@@ -31,7 +31,7 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	if n.View() == nil {
 		return nil, catalog.ErrNoCatalog
 	}
-	if err := n.clockFault(); err != nil && !q.AllowStale {
+	if err := n.fitness.Fault(); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("this node cannot date a backup: %w", err)
 	}
 	if err := n.catalog.Refresh(ctx); err != nil && !q.AllowStale {

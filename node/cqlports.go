@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
@@ -52,12 +53,7 @@ func (p *cqlPorts) hear(from wire.Hello, closes bool) {
 	p.wake()
 }
 
-func (p *cqlPorts) wake() {
-	select {
-	case p.changed <- struct{}{}:
-	default: // it is told already
-	}
-}
+func (p *cqlPorts) wake() { conc.Signal(p.changed) }
 
 // accepting returns the starts of those peers whose ports accept. What an earlier start has said does not count.
 func (p *cqlPorts) accepting(peers []transport.PeerStatus) map[ring.NodeID]uuid.UUID {

@@ -2,12 +2,10 @@ package node
 
 import (
 	"errors"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
 
@@ -33,20 +31,4 @@ func (n *Node) recordCrashes() {
 	n.lastCrash = crash
 	lastCrash.Set(float64(crash.Time.Unix()))
 	n.log.Info("an earlier process of this node crashed", "crashed_at", crash.Time, "cause", crash.Cause, "trace", crash.File)
-}
-
-func (n *Node) crashReport() *doctor.Crash {
-	if n.lastCrash == nil {
-		return nil
-	}
-	// The file system has dated the crash, by the system clock.
-	return &doctor.Crash{Age: max(n.env.Physical().Sub(n.lastCrash.Time), 0), Cause: n.lastCrash.Cause, File: n.lastCrash.File}
-}
-
-func (n *Node) panicsReport() *doctor.Panics {
-	last, count := n.panics.Last()
-	if last == nil {
-		return nil
-	}
-	return &doctor.Panics{Count: count, Age: time.Since(last.Time), Cause: last.Cause, Place: last.Place}
 }

@@ -63,7 +63,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
 		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
-		Console: web, Traffic: trafficSource{n}, Panics: n.panics,
+		Console: web, Traffic: n.reporter, Panics: n.panics,
 	})
 	if err != nil {
 		return nil, err

@@ -85,18 +85,6 @@ func (n *Node) purgeBlocked() (all []survey.Waiting) {
 	return all
 }
 
-// answerSurvey answers a member that asks about streams.
-func (n *Node) answerSurvey(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
-	v := n.View()
-	if v == nil {
-		return nil, wire.Refuse("refused", "this node is not a member yet")
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	return n.survey.Answer(ctx, body)
-}
-
 // HeaviestStreams lists streams that are written most, or of which most is stored, first.
 func (n *Node) HeaviestStreams(ctx context.Context, written bool, most int) ([]client.HeavyStream, error) {
 	t, err := rows.Table(n.View(), schema.EventsTable)

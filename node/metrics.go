@@ -12,8 +12,6 @@ import (
 type metrics struct {
 	jobSteps    *prometheus.CounterVec
 	jobFailures *prometheus.CounterVec
-	skewed      prometheus.Gauge
-	clockJump   prometheus.Gauge
 	info        *prometheus.GaugeVec
 	tables      *tablemetrics.Set
 	traffic     *traffic.Meter
@@ -30,14 +28,6 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 			Name: "dunlin_node_job_failures_total",
 			Help: "Failed runs of background jobs, by job.",
 		}, []string{"job"}),
-		skewed: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_node_clock_skewed",
-			Help: "1 while this node coordinates no writes because its clock differs too much from most peers' clocks, else 0.",
-		}),
-		clockJump: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_node_clock_jump_seconds",
-			Help: "Size of a jump of the system clock that peers have not confirmed; 0 if there is none.",
-		}),
 		info: with.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "dunlin_node_info",
 			Help: "Always 1. The labels give the node's id, its cluster and its version.",
@@ -83,12 +73,4 @@ func (n *Node) newTableMetrics() *tablemetrics.Set {
 	})
 	n.env.Registry.MustRegister(set)
 	return set
-}
-
-func (m *metrics) setSkewed(is bool) {
-	value := 0.0
-	if is {
-		value = 1
-	}
-	m.skewed.Set(value)
 }

@@ -27,7 +27,10 @@ import (
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
+	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/ring"
@@ -55,6 +58,7 @@ type Node struct {
 	key         ed25519.PrivateKey
 	wall        *hlc.Wall
 	clock       *hlc.Clock
+	fitness     *fitness.Monitor
 	transport   *transport.Transport
 	catalog     *catalog.Catalog
 	admission   *copyguard.Guard
@@ -66,6 +70,8 @@ type Node struct {
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
 	reopener    *reopen.Reopener
+	undo        *undo.Policy
+	reporter    *report.Reporter
 	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
@@ -81,17 +87,12 @@ type Node struct {
 	peersMu   sync.Mutex // guards peersView, and orders the calls of setPeers
 	peersView *schema.View
 
-	gone       chan error    // one slot: why this node is no member any more
-	adopted    chan struct{} // one slot: the catalog has changed
-	republish  chan struct{} // the same, for the file of what clients trust
-	confirming *confirming
-	jumps      *jumps
-	history    history
-	skew       atomic.Pointer[skewError]  // why writes are refused; nil: they are not
-	lead       atomic.Pointer[aheadError] // nil: the clock stamps by the time
-	early      atomic.Bool                // that retention waits for voters' clocks was said
-	outcast    atomic.Pointer[error]      // why most peers refuse this node; nil: they do not
-	serving    atomic.Bool                // clients are served; /readyz adds what else must hold
+	gone      chan error            // one slot: why this node is no member any more
+	adopted   chan struct{}         // one slot: the catalog has changed
+	republish chan struct{}         // the same, for the file of what clients trust
+	early     atomic.Bool           // that retention waits for voters' clocks was said
+	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
+	serving   atomic.Bool           // clients are served; /readyz adds what else must hold
 }
 
 // keyCeiling is where the clock's ceiling is kept in Meta.
@@ -158,6 +159,8 @@ func (n *Node) build() error {
 	}
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
+	n.undo = n.newUndo()
+	n.reporter = n.newReporter()
 	n.watch()
 	if n.doors, err = n.openFrontDoors(); err != nil {
 		return err
@@ -200,11 +203,18 @@ func (n *Node) openClock() (found hlc.Timestamp, err error) {
 	}
 	n.wall = hlc.NewWall(n.env.Physical, n.cfg.Clock.MaxSkew)
 	n.clock = hlc.New(n.wall.Now, found, n.cfg.Clock.MaxSkew)
-	n.jumps = newJumps(n.wall, n.env.Slept, n.cfg.Clock.MaxSkew)
-	if n.confirming, err = newConfirming(n); err != nil {
-		return 0, err
-	}
-	return found, nil
+	// The transport and the replica do not exist yet, so their methods are looked up at each call.
+	n.fitness, err = fitness.New(fitness.Env{
+		Wall: n.wall, Clock: n.clock, MaxSkew: n.cfg.Clock.MaxSkew, Slept: n.env.Slept, Started: n.started, Meta: n.engine.Meta(),
+		Members: func() int { return n.View().Ring.Members() },
+		Peers:   func() []transport.PeerStatus { return n.transport.Status() },
+		Ping: func(ctx context.Context, id ring.NodeID) {
+			_, _ = n.transport.Read(ctx, id, &wire.ReadRequest{}) // a read of no table is refused at no cost
+		},
+		ReopenTails: func(ctx context.Context) error { return n.replica.Reopen(ctx) },
+		Logger:      n.log, Registerer: n.env.Registry,
+	})
+	return found, err
 }
 
 // reserveClock raises the clock's ceiling when that is due; it is a job.
@@ -302,15 +312,11 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 	case kind == rebalance.Call:
 		return s.node.move(from)
 	case kind == survey.Call:
-		return s.node.answerSurvey(ctx, from, body)
+		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
 	case kind == reopen.Call:
-		return s.node.answerReopen(ctx, from, body)
-	case kind == callTraffic:
-		return s.node.answerTraffic(from)
-	case kind == callReport:
-		return s.node.answerReport(from)
-	case kind == callStaleness:
-		return s.node.answerStaleness(from, body)
+		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
+	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic:
+		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
 	case kind == callCQLAccepts || kind == callCQLCloses:
 		s.node.cql.ports.hear(from, kind == callCQLCloses)
 		return nil, nil
@@ -318,6 +324,18 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.node.changes(ctx, from, body)
 	}
 	return s.node.catalog.Handle(ctx, from, kind, body)
+}
+
+// forMember responds to a call only if both this node and the caller are members.
+func (s *server) forMember(from wire.Hello, respond func() ([]byte, error)) ([]byte, error) {
+	v := s.node.View()
+	if v == nil {
+		return nil, wire.Refuse("refused", "this node is not a member yet")
+	}
+	if err := onlyMembers(v, from); err != nil {
+		return nil, err
+	}
+	return respond()
 }
 
 // Stranger answers calls of nodes that are no members: they may join.
@@ -416,12 +434,16 @@ func (l liveness) Reachable(id ring.NodeID) bool {
 	if !l.n.transport.Peer(id).Connected {
 		return false
 	}
-	m := l.n.gossip()
-	if m == nil {
-		return true
-	}
-	s := m.Status(id)
+	s := l.gossiped(id)
 	return s.Alive || !s.Dead(l.n.transport.StartOf(id))
+}
+
+// gossiped is what gossip knows of a peer. Before gossip has started, it has heard of none.
+func (l liveness) gossiped(id ring.NodeID) membership.Status {
+	if m := l.n.gossip(); m != nil {
+		return m.Status(id)
+	}
+	return membership.Status{}
 }
 
 // Coordinator is the node's coordinator, for callers in the same process.

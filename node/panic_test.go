@@ -72,7 +72,6 @@ func TestPanics(t *testing.T) {
 	n := restore.node
 	t.Run("statements", func(t *testing.T) { testPanicsOfStatements(t, n) })
 	t.Run("backups and restores", func(t *testing.T) { testPanicsOfBackups(t, restore) })
-	t.Run("calls to members", func(t *testing.T) { testPanicsOfCalls(t, n) })
 	t.Run("schema changes", func(t *testing.T) {
 		expectRecovered(t, n, panics.Catalog, 1)
 		_, err := n.catalog.Define(t.Context(), func(schema.Schema) (schema.Schema, error) { panic("planted") })
@@ -82,7 +81,7 @@ func TestPanics(t *testing.T) {
 		restore.createEmpty("next")
 	})
 	t.Run("the report", func(t *testing.T) {
-		p := n.report(n.View()).Panics
+		p := n.reporter.Local().Panics
 		if _, count := n.panics.Last(); p == nil || p.Count != count || p.Cause != "planted" || !strings.HasPrefix(p.Place, "node/panic_test.go:") {
 			t.Errorf("%+v", p)
 		}
@@ -139,7 +138,7 @@ func testPanicsOfStatements(t *testing.T, n *Node) {
 func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	n := restore.node
 	faulty := &faultyCoordinator{Coordinator: n.coordinator}
-	reads := source.Env{View: n.View, Refresh: n.catalog.Refresh, Scan: faulty.Scan, Pace: n.coordinator.Pace, ClockFault: n.clockFault}
+	reads := source.Env{View: n.View, Refresh: n.catalog.Refresh, Scan: faulty.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault}
 	memory := n.newRestoreMemory()
 	registry := prometheus.NewRegistry()
 	registry.MustRegister(bounds.Collector("restore", memory))
@@ -179,19 +178,4 @@ func testPanicsOfBackups(t *testing.T, restore *restoreTest) {
 	expect(500, path, rows)
 	service.Coordinator = n.coordinator
 	expect(200, path, rows)
-}
-
-// testPanicsOfCalls uses a node that lacks the parts which describe it, so that asking itself panics.
-func testPanicsOfCalls(t *testing.T, whole *Node) {
-	n := &Node{catalog: whole.catalog, wall: whole.wall, panics: whole.panics}
-	expectRecovered(t, whole, panics.Admin, 3)
-	if s, err := n.Examine(t.Context()); err != nil || s.Members[0].Err != panics.ErrRecovered.Error() {
-		t.Errorf("the diagnosis: %+v, %v", s, err)
-	}
-	if c, err := n.Staleness(t.Context(), "dunlin.events", time.Minute); err != nil || c.Members[0].Err != panics.ErrRecovered.Error() {
-		t.Errorf("staleness: %+v, %v", c, err)
-	}
-	if c, err := (trafficSource{n}).Traffic(t.Context()); err != nil || len(c.Silent) != 1 {
-		t.Errorf("traffic: %+v, %v", c, err)
-	}
 }

@@ -1,11 +1,8 @@
 package node
 
 import (
-	"context"
-
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
-	"github.com/dunlindb/dunlin/wire"
 )
 
 // newReopener builds what moves retention cutoffs back.
@@ -33,16 +30,4 @@ func (n *Node) promiseAll(limit hlc.Timestamp) (hlc.Timestamp, error) {
 	}
 	// A proposal that was inherited may have arrived after an earlier promise.
 	return n.replica.BeforePending(promised), nil
-}
-
-// answerReopen responds to the member that moves cutoffs back.
-func (n *Node) answerReopen(ctx context.Context, from wire.Hello, body []byte) ([]byte, error) {
-	v := n.View()
-	if v == nil {
-		return nil, wire.Refuse("refused", "this node is not a member yet")
-	}
-	if err := onlyMembers(v, from); err != nil {
-		return nil, err
-	}
-	return n.reopener.Respond(ctx, body)
 }

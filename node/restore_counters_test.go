@@ -49,7 +49,7 @@ func TestRestoredCountersCountOnce(test *testing.T) {
 	label := t.node.View().Table(id).Offline.Label
 	increment(10)
 	_, err = t.node.catalog.Define(t.Context(), func(s schema.Schema) (schema.Schema, error) {
-		s, err := schema.BringOnline(id, schema.Naming{Replaces: displaced, Undo: t.node.undo(t.Context())})(s)
+		s, err := schema.BringOnline(id, schema.Naming{Replaces: displaced, Undo: t.service.Undo(t.Context())})(s)
 		if err != nil {
 			return s, err
 		}

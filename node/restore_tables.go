@@ -14,8 +14,8 @@ const restoreWait = 30 * time.Second
 
 func (n *Node) newRestores() *target.Service {
 	undo := func(ctx context.Context) schema.Undo {
-		undo := n.undo(ctx)
-		undo.Now = medianTime(n.wall.Now(), n.offsets()) // expiry and retention need it even without a window
+		undo, _ := n.UndoFor(ctx, nil)
+		undo.Now = n.fitness.Median() // expiry and retention need it even without a window
 		return undo
 	}
 	return &target.Service{Catalog: n.catalog, Coordinator: n.coordinator, Undo: undo, Now: n.wall.Now}

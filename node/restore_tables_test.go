@@ -130,7 +130,7 @@ func TestRestoreFinishesAfterACrash(test *testing.T) {
 	label := t.node.View().Table(id).Offline.Label
 	t.must(t.insert("t", "late"))
 	_, err := t.node.catalog.Define(t.Context(), func(s schema.Schema) (schema.Schema, error) {
-		s, err := schema.BringOnline(id, schema.Naming{Replaces: displaced, Undo: t.node.undo(t.Context())})(s)
+		s, err := schema.BringOnline(id, schema.Naming{Replaces: displaced, Undo: t.service.Undo(t.Context())})(s)
 		if err != nil {
 			return s, err
 		}

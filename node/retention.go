@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/record"
@@ -55,4 +57,22 @@ func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settin
 		plan.Deletes.Bytes += lost.Bytes
 	}
 	return plan, nil
+}
+
+// advanceFloors proposes retention floors whose time has come; it is a job.
+func (n *Node) advanceFloors(ctx context.Context) (idle bool, err error) {
+	passed := n.fitness.Passed()
+	if passed.IsZero() {
+		return true, nil
+	}
+	err = n.catalog.AdvanceFloors(ctx, passed)
+	early := (*document.ClockError)(nil)
+	is := errors.As(err, &early)
+	if n.early.Swap(is) != is && is {
+		n.log.Warn("retention waits", "error", early)
+	}
+	if is {
+		err = nil // it is tried again
+	}
+	return true, err
 }

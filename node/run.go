@@ -12,7 +12,10 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
+	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -47,7 +50,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	}
 	g.start("admin", n.doors.runAdmin)
 	g.start("ca", n.job(job{name: "ca", every: time.Minute, wake: n.republish, step: n.publishingCA()}))
-	n.awaitReserve(ctx)
+	n.fitness.AwaitReserve(ctx)
 	g.start("batch log", n.batches.Run)
 	g.start("transport", n.transport.Run)
 	if err := n.awaitAdmission(ctx, g); err != nil {
@@ -68,7 +71,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if err := n.startGossip(g); err != nil {
 		return err
 	}
-	n.bootClock(ctx)
+	n.fitness.Boot(ctx)
 	if err := ctx.Err(); err != nil {
 		return err // it may have been found to be a copy meanwhile
 	}
@@ -77,9 +80,9 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		return err
 	}
 	g.start("clock", n.job(job{name: "clock", every: n.clock.ReserveAhead() / 8, wake: n.clock.Needed(), step: n.reserveClock}))
-	g.start("skew", n.job(job{name: "skew", every: skewEvery, wake: n.jumps.doubted, step: n.checkSkew}))
-	g.start("refused", n.job(job{name: "refused", every: skewEvery, step: n.checkRefused}))
-	g.start("confirmed time", n.job(job{name: "confirmed time", every: skewEvery, step: n.confirming.step}))
+	g.start("skew", n.job(job{name: "skew", every: fitness.Every, wake: n.fitness.Wake(), step: n.fitness.Check}))
+	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.checkRefused}))
+	g.start("confirmed time", n.job(job{name: "confirmed time", every: fitness.Every, step: n.fitness.Confirm}))
 	n.startRetention(g)
 	if n.hints != nil {
 		g.start("hints", n.hints.Run)
@@ -98,7 +101,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
 	g.start("indexes", n.job(n.indexJob()))
-	g.start("history", n.job(job{name: "history", every: historyEvery, step: n.sampleHistory}))
+	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.reporter.SampleHistory}))
 	n.startCoordinator(g)
 	g.start("http", n.doors.runHTTP)
 	g.start("console", n.doors.console.Open())
@@ -113,8 +116,8 @@ func (n *Node) start(ctx context.Context, g *group) error {
 func (n *Node) startRetention(g *group) {
 	g.start("floors", n.job(job{name: "floors", every: time.Minute, step: n.advanceFloors}))
 	g.start("reopen", n.job(job{name: "reopen", every: reopen.Every, step: n.reopener.Step}))
-	g.start("undo windows", n.job(job{name: "undo windows", every: undoEvery, step: (&expirer{n: n}).step}))
-	g.start("disk relief", n.job(job{name: "disk relief", every: undoEvery, step: (&diskRelief{n: n}).step}))
+	g.start("undo windows", n.job(job{name: "undo windows", every: undo.Every, step: n.undo.Expire}))
+	g.start("disk relief", n.job(job{name: "disk relief", every: undo.Every, step: n.undo.Relieve}))
 }
 
 // startCoordinator starts it, and the jobs that complete what other coordinators have left.

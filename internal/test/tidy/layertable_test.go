@@ -63,6 +63,7 @@ var layers = [][]string{
 		"coordinator/quorum",
 		"catalog/document",
 		"internal/replication/cas: Paxos for partitions",
+		"internal/replication/members: asks all members",
 		"internal/backup/rowchunk: rows in backups",
 		"internal/measure/tablemetrics",
 		"internal/console/loginstatus",

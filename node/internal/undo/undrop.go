@@ -1,4 +1,4 @@
-package node
+package undo
 
 import (
 	"cmp"
@@ -29,27 +29,27 @@ type undropping struct {
 
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace",
 // in one catalog version.
-func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOptions) (done client.Undropped, err error) {
-	v, err := n.newestView(ctx)
+func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropOptions) (done client.Undropped, err error) {
+	v, err := p.newestView(ctx)
 	if err != nil {
 		return done, err
 	}
-	tables, err := n.chooseUndrop(ctx, v, name, options.ID)
+	tables, err := p.chooseUndrop(ctx, v, name, options.ID)
 	if err != nil {
 		return done, err
 	}
 	plan := make([]undropping, len(tables))
 	for i, t := range tables {
-		if plan[i], err = n.planUndrop(ctx, v, t, name, options); err != nil {
+		if plan[i], err = p.planUndrop(ctx, v, t, name, options); err != nil {
 			return done, err
 		}
 	}
-	n.keepHolders(plan)
+	p.keepHolders(plan)
 	change := schema.BringOnline(plan[0].table.ID, plan[0].to)
 	for _, u := range plan[1:] {
 		change = change.Then(schema.BringOnline(u.table.ID, u.to))
 	}
-	_, err = n.catalog.Define(ctx, change)
+	_, err = p.env.Catalog.Define(ctx, change)
 	if errors.As(err, new(*schema.ExistsError)) {
 		return done, fmt.Errorf("%w: it was created or truncated just now, and nothing was changed: try again", err)
 	}
@@ -61,7 +61,7 @@ func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOpt
 	for _, u := range plan {
 		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
-			Replaced: n.replaced(ctx, u.holder),
+			Replaced: p.replaced(ctx, u.holder),
 		})
 	}
 	return done, nil
@@ -70,7 +70,7 @@ func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOpt
 // chooseUndrop finds the table that an undrop is about, or all that one DROP KEYSPACE has dropped.
 // Without an id it is the newest that has rows: a TRUNCATE that was sent twice, or a script that
 // has run twice, leaves an empty one on top.
-func (n *Node) chooseUndrop(ctx context.Context, v *schema.View, name string, id uint32) ([]*schema.TableView, error) {
+func (p *Policy) chooseUndrop(ctx context.Context, v *schema.View, name string, id uint32) ([]*schema.TableView, error) {
 	candidates, err := findOffline(v, name, id)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (n *Node) chooseUndrop(ctx context.Context, v *schema.View, name string, id
 			return nil, &admin.NotOfflineError{Detail: fmt.Sprintf("there is no DROP KEYSPACE %s to undo: name a table, such as %s", name, example)}
 		}
 	}
-	chosen := n.firstWithRows(ctx, candidates)
+	chosen := p.firstWithRows(ctx, candidates)
 	if !isKeyspace {
 		return []*schema.TableView{chosen}, nil
 	}
@@ -95,14 +95,14 @@ func (n *Node) chooseUndrop(ctx context.Context, v *schema.View, name string, id
 }
 
 // firstWithRows returns the first of some tables that is not known to be empty, or else the first.
-func (n *Node) firstWithRows(ctx context.Context, tables []*schema.TableView) *schema.TableView {
+func (p *Policy) firstWithRows(ctx context.Context, tables []*schema.TableView) *schema.TableView {
 	if len(tables) == 1 {
 		return tables[0]
 	}
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	for _, t := range tables {
-		if rows, err := n.hasRows(ctx, t); rows || err != nil {
+		if rows, err := p.hasRows(ctx, t); rows || err != nil {
 			return t
 		}
 	}
@@ -110,7 +110,7 @@ func (n *Node) firstWithRows(ctx context.Context, tables []*schema.TableView) *s
 }
 
 // planUndrop finds a table's name, and refuses to take it from a table with rows unless asked to.
-func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableView, name string, options client.UndropOptions) (undropping, error) {
+func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.TableView, name string, options client.UndropOptions) (undropping, error) {
 	keyspace, table, _ := strings.Cut(cmp.Or(options.As, name), ".")
 	u := undropping{table: t, to: schema.Naming{Keyspace: keyspace, Name: cmp.Or(table, t.Name)}}
 	u.holder = v.TableNamed(u.to.Keyspace, u.to.Name)
@@ -119,7 +119,7 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 	}
 	u.to.Replaces = u.holder.ID
 	if options.Replace {
-		if id, full := n.fullDisk(ctx, []uint32{u.holder.ID}); full {
+		if id, full := p.fullDisk(ctx, []uint32{u.holder.ID}); full {
 			return u, fmt.Errorf("the disk of node %s is full, so the present rows of %s could not be kept, and nothing was changed: undrop under another name with --as",
 				id, u.holder.FullName())
 		}
@@ -129,7 +129,7 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 	if u.holder.FullName() != t.ClientName() {
 		return u, fmt.Errorf("table %s already exists, and nothing was changed: %s", u.holder.FullName(), advice)
 	}
-	rows, err := n.hasRows(ctx, u.holder)
+	rows, err := p.hasRows(ctx, u.holder)
 	switch {
 	case err != nil:
 		return u, fmt.Errorf("cannot tell whether rows were written to %s since (%w), and nothing was changed: %s", u.holder.FullName(), err, advice)
@@ -137,7 +137,7 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 		return u, nil
 	}
 	// An undrop that is repeated finds the empty table that it has replaced. --replace would undo it.
-	if rows, err := n.hasRows(ctx, t); !rows && err == nil {
+	if rows, err := p.hasRows(ctx, t); !rows && err == nil {
 		return u, fmt.Errorf("table %s is online and has rows, while its offline copy (id %d) has none: there are no rows to bring back", u.holder.FullName(), t.ID)
 	}
 	return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
@@ -145,9 +145,9 @@ func (n *Node) planUndrop(ctx context.Context, v *schema.View, t *schema.TableVi
 
 // keepHolders gives the tables that lose their names an undo window, even where undo is turned
 // off: a table that was found empty may have got rows since.
-func (n *Node) keepHolders(plan []undropping) {
+func (p *Policy) keepHolders(plan []undropping) {
 	was := plan[0].table.Offline
-	undo := schema.Undo{Now: medianTime(n.wall.Now(), n.offsets()), Window: cmp.Or(n.cfg.UndoWindow, was.Until.Sub(was.Since))}
+	undo := schema.Undo{Now: p.env.Median(), Window: cmp.Or(p.env.Window, was.Until.Sub(was.Since))}
 	for i := range plan {
 		plan[i].to.Undo = undo
 	}
@@ -155,13 +155,13 @@ func (n *Node) keepHolders(plan []undropping) {
 
 // replaced describes a table after it has lost its name; nil for nil. It takes no more writes, so
 // what is read of it now is final.
-func (n *Node) replaced(ctx context.Context, holder *schema.TableView) *client.ReplacedTable {
+func (p *Policy) replaced(ctx context.Context, holder *schema.TableView) *client.ReplacedTable {
 	if holder == nil {
 		return nil
 	}
 	replaced := &client.ReplacedTable{ID: holder.ID}
-	if t := n.View().Table(holder.ID); t != nil && t.Offline != nil {
-		rows, err := n.hasRows(ctx, t)
+	if t := p.env.Catalog.View().Table(holder.ID); t != nil && t.Offline != nil {
+		rows, err := p.hasRows(ctx, t)
 		replaced.Empty = !rows && err == nil
 		replaced.Until = t.Offline.Until
 	}
@@ -169,10 +169,10 @@ func (n *Node) replaced(ctx context.Context, holder *schema.TableView) *client.R
 }
 
 // hasRows reports whether a read at quorum finds a row in a table.
-func (n *Node) hasRows(ctx context.Context, t *schema.TableView) (bool, error) {
+func (p *Policy) hasRows(ctx context.Context, t *schema.TableView) (bool, error) {
 	scan := coordinator.ScanRequest{Table: t, First: token.Min, Last: token.Max, MaxRows: 1, Options: coordinator.ReadOptions{Level: quorum.Quorum}}
 	for {
-		page, err := n.coordinator.Scan(ctx, &scan)
+		page, err := p.env.Scan(ctx, &scan)
 		if err != nil {
 			return false, err
 		}

@@ -1,4 +1,4 @@
-package node
+package fitness
 
 import (
 	"context"
@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // jumps keeps writes from being stamped by a time that may have passed long ago: a
@@ -39,10 +40,7 @@ func (j *jumps) doubt() error {
 	if jump == 0 || (jump-time.Duration(j.judged.Load())).Abs() <= j.max || j.settled() {
 		return nil
 	}
-	select {
-	case j.doubted <- struct{}{}:
-	default:
-	}
+	conc.Signal(j.doubted)
 	return fmt.Errorf("this node's clock jumped by %s; writes through it are refused until it has checked the time with its peers", jump)
 }
 
@@ -84,24 +82,26 @@ func peersAgree(jump time.Duration, offsets []time.Duration) bool {
 }
 
 // checkJump believes a jump of this node's clock when its peers confirm it.
-func (n *Node) checkJump(ctx context.Context) {
-	j := n.jumps
-	settled, jump := j.settled(), n.wall.Jump()
-	n.metrics.clockJump.Set(jump.Seconds())
+func (m *Monitor) checkJump(ctx context.Context) {
+	j := m.jumps
+	settled, jump := j.settled(), m.env.Wall.Jump()
+	m.jumped.Set(jump.Seconds())
 	if settled {
 		j.since = time.Time{}
 		return
 	}
 	if j.since.IsZero() {
 		j.since = time.Now()
-		n.log.Warn("this node's clock jumped; the new time is ignored until its peers confirm it", "by", jump)
+		m.env.Logger.Warn("this node's clock jumped; the new time is ignored until its peers confirm it", "by", jump)
 	}
-	n.measureOffsets(ctx)
-	offsets, alone, waited := n.offsets(), n.View().Ring.Members() == 1, time.Since(j.since) > aloneFor
+	m.measureOffsets(ctx)
+	offsets := m.offsets()
+	alone := m.env.Members() == 1
+	waited := time.Since(j.since) > aloneFor
 	switch {
 	case peersAgree(jump, offsets) || alone && waited:
-		n.wall.Believe()
-		n.log.Info("this node's clock is trusted again", "by", jump, "peers", len(offsets))
+		m.env.Wall.Believe()
+		m.env.Logger.Info("this node's clock is trusted again", "by", jump, "peers", len(offsets))
 	case len(offsets) > 0 || alone || waited:
 		j.judge()
 	}

@@ -1,4 +1,4 @@
-package node
+package undo
 
 import (
 	"cmp"
@@ -32,26 +32,26 @@ func offline(v *schema.View) (tables []*schema.TableView) {
 
 // newestView is the view after asking other members for a newer one. Without them it is this
 // node's own: a change that is made from it fails for lack of a majority.
-func (n *Node) newestView(ctx context.Context) (*schema.View, error) {
-	if n.View() == nil {
+func (p *Policy) newestView(ctx context.Context) (*schema.View, error) {
+	if p.env.Catalog.View() == nil {
 		return nil, coordinator.ErrNoCatalog
 	}
 	ctx, cancel := context.WithTimeout(ctx, sizesPatience)
 	defer cancel()
-	_ = n.catalog.Refresh(ctx)
-	return n.View(), nil
+	_ = p.env.Catalog.Refresh(ctx)
+	return p.env.Catalog.View(), nil
 }
 
 // OfflineTables lists the tables that can be undropped, and those that restores fill.
-func (n *Node) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
-	v, err := n.newestView(ctx)
+func (p *Policy) OfflineTables(ctx context.Context) (client.OfflineTables, error) {
+	v, err := p.newestView(ctx)
 	if err != nil {
 		return client.OfflineTables{}, err
 	}
-	return n.describeOffline(ctx, offline(v))
+	return p.describeOffline(ctx, offline(v))
 }
 
-func (n *Node) describeOffline(ctx context.Context, tables []*schema.TableView) (client.OfflineTables, error) {
+func (p *Policy) describeOffline(ctx context.Context, tables []*schema.TableView) (client.OfflineTables, error) {
 	list := client.OfflineTables{Tables: []client.OfflineTable{}}
 	if len(tables) == 0 {
 		return list, nil
@@ -63,7 +63,7 @@ func (n *Node) describeOffline(ctx context.Context, tables []*schema.TableView) 
 	}
 	ctx, cancel := context.WithTimeout(ctx, sizesPatience)
 	defer cancel()
-	disks, err := n.survey.Disks(ctx, tableIDs(tables))
+	disks, err := p.env.Disks(ctx, tableIDs(tables))
 	for _, disk := range disks {
 		if disk == nil {
 			list.MembersMissing++
@@ -77,8 +77,8 @@ func (n *Node) describeOffline(ctx context.Context, tables []*schema.TableView) 
 }
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.
-func (n *Node) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
-	v, err := n.newestView(ctx)
+func (p *Policy) Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error) {
+	v, err := p.newestView(ctx)
 	if err != nil {
 		return client.OfflineTables{}, err
 	}
@@ -86,11 +86,11 @@ func (n *Node) Forget(ctx context.Context, name string, options client.ForgetOpt
 	if err != nil {
 		return client.OfflineTables{}, err
 	}
-	list, err := n.describeOffline(ctx, tables)
+	list, err := p.describeOffline(ctx, tables)
 	if err != nil || options.DryRun {
 		return list, err
 	}
-	_, err = n.catalog.Define(ctx, schema.Forget(tableIDs(tables)...))
+	_, err = p.env.Catalog.Define(ctx, schema.Forget(tableIDs(tables)...))
 	return list, err
 }
 

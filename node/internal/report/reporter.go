@@ -1,0 +1,125 @@
+package report
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"time"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/antientropy"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
+	"github.com/dunlindb/dunlin/internal/measure/traffic"
+	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/replication/members"
+	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/rebalance"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/transport"
+)
+
+// The kinds of control calls that Respond serves. They need no feature level: release 0.2 refuses them.
+const (
+	CallDoctor    = "doctor.report"
+	CallStaleness = "staleness.report"
+	CallTraffic   = "traffic.counters"
+)
+
+// reportTimeout limits the wait for a member that is connected, but hangs.
+const reportTimeout = 3 * time.Second
+
+var errNoMember = errors.New("this node has not joined a cluster yet")
+
+// Disk is this node's volume: *storage.Engine.
+type Disk interface {
+	DiskUsage() (storage.DiskUsage, error)
+	CorruptReads() int
+}
+
+// Env is what a Reporter reads of the node around it.
+type Env struct {
+	Self             ring.NodeID
+	Version, DataDir string
+	Started          time.Time
+	MaxSkew          time.Duration
+	Physical         func() time.Time // the system time
+	Now              func() time.Time // the time that the node trusts
+	View             func() *schema.View
+	Document         func() *document.Document
+	Panics           *panics.Guard
+
+	// The other members.
+	Call             func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
+	Peers            func() []transport.PeerStatus
+	Gossip           func(ring.NodeID) membership.Status
+	Reachable, Alive func(ring.NodeID) bool
+	Progress         func(context.Context) (*client.ChangeProgress, error)
+
+	// This node.
+	Unready     func() []string
+	Insecurity  func() string
+	ClockFault  func() error
+	Certificate func() *doctor.Certificate
+	LastCrash   *panics.Crash // nil: none is known
+	Disk        Disk
+	Stored      func() uint64
+	Quarantined func() []admin.Quarantined
+	Abstains    func(token.RangeID) (time.Time, bool)
+	Samples     *staleness.Recorder
+	Traffic     *traffic.Meter
+
+	// These are nil if the part is turned off.
+	Hints       func() []hinted.TargetStatus
+	AntiEntropy func() antientropy.Status
+	Move        func() rebalance.State
+}
+
+// Reporter responds for this node, and asks the other members. It is safe for concurrent use.
+type Reporter struct {
+	env     Env
+	history history
+}
+
+// New makes a Reporter.
+func New(env Env) *Reporter { return &Reporter{env: env} }
+
+// Respond serves a member's call. This node must be a member too.
+func (r *Reporter) Respond(kind string, body []byte) (_ []byte, err error) {
+	var response any
+	switch kind {
+	case CallDoctor:
+		response = r.Local()
+	case CallStaleness:
+		response, err = r.localStaleness(body)
+	case CallTraffic:
+		response, err = r.env.Traffic.Read(time.Since(r.env.Started))
+	}
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(response)
+}
+
+func (r *Reporter) poll(timeout time.Duration) members.Poll {
+	return members.Poll{Timeout: timeout, Panics: r.env.Panics}
+}
+
+// ask has all members of a view respond to one call.
+func ask[T any](ctx context.Context, r *Reporter, v *schema.View, timeout time.Duration, kind string, body []byte) members.Replies[T] {
+	return members.Ask(ctx, r.poll(timeout), members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (none T, _ error) {
+		switch {
+		case id == r.env.Self:
+			return members.Decode[T](r.Respond(kind, body))
+		case !r.env.Reachable(id):
+			return none, errors.New("it is not reachable")
+		}
+		return members.Decode[T](r.env.Call(ctx, id, kind, body))
+	})
+}

@@ -1,0 +1,57 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/dunlindb/dunlin/internal/copyguard"
+	"github.com/dunlindb/dunlin/transport"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// refusedByMost says why most peers do not let this node in, such as that its directory
+// is an older copy of itself; nil if they do.
+func refusedByMost(peers []transport.PeerStatus) error {
+	count := 0
+	var reason *transport.RefusedError
+	for _, p := range peers {
+		if !p.Connected && wire.RefusalKind(p.Err) != copyguard.KindStarting && errors.As(p.Err, &reason) {
+			count++
+		}
+	}
+	if 2*count <= len(peers) {
+		return nil
+	}
+	return fmt.Errorf("%d of %d peers refuse this node: %w", count, len(peers), reason)
+}
+
+// unfit says why this node coordinates no writes; nil if it does.
+func (n *Node) unfit() error {
+	if err := n.fitness.Fault(); err != nil {
+		return err
+	}
+	if p := n.outcast.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// checkRefused is a job that keeps what unfit says, since asking costs a lock a
+// peer. It also acts on refusals that tell of a recovery.
+func (n *Node) checkRefused(context.Context) (idle bool, err error) {
+	peers := n.transport.Status()
+	n.learnOfRecovery(peers)
+	refused := refusedByMost(peers)
+	before := n.outcast.Load()
+	switch {
+	case refused == nil:
+		n.outcast.Store(nil)
+	default:
+		n.outcast.Store(&refused)
+		if before == nil {
+			n.log.Error("this node serves no requests", "error", refused)
+		}
+	}
+	return true, nil
+}
