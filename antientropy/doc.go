@@ -18,7 +18,7 @@
 //
 // A range that is being written has no root. It is verified by the sums of what both sides have
 // applied (package tally), which costs no read. If these differ, a session walks only the keys that
-// have arrived since the range was last verified. ADR 61 has the proof.
+// have arrived since the range was last verified. Package internal/verify chooses among these ways.
 //
 // Invariants:
 //   - Nobody pushes rows. A session pulls what this node lacks and asks the peer to

@@ -102,7 +102,7 @@ func (a *AntiEntropy) loadRests() rests {
 // saveRests stores them if enough rows were read since the last time.
 func (a *AntiEntropy) saveRests(v *schema.View) error {
 	h := &a.hashing
-	if !a.usesTallies(v) || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
+	if !a.usesSums(v) || len(h.rests) == 0 || h.unsaved < rowsPerSavedRest*uint64(len(h.rests)) {
 		return nil
 	}
 	h.unsaved = 0 // also after a failure, which must not hold up hashing
@@ -114,7 +114,7 @@ func (a *AntiEntropy) saveRests(v *schema.View) error {
 
 // worthReading reports whether a leaf that is dirty, or has something to purge, is to be read now.
 func (a *AntiEntropy) worthReading(v *schema.View, l *record.LeafState) bool {
-	if !a.usesTallies(v) {
+	if !a.usesSums(v) {
 		return true
 	}
 	last := a.hashing.rests[l.Leaf]

@@ -80,7 +80,7 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	case message.Roots:
 		return a.serveRoots(ctx, from, body)
 	case message.Tallies:
-		return a.serveTallies(ctx, from, body)
+		return a.serveSums(ctx, from, body)
 	case message.Leaves:
 		return a.serveLeaves(ctx, from, body)
 	case message.Pull:

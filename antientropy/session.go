@@ -40,8 +40,8 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
 	s.subject.Urgent, s.upgraded, s.whole = t.urgent, v.Upgraded, !a.awaits(v, t.of)
 	compared := true
-	if a.usesTallies(v) && s.whole {
-		compared, err = s.runTallied(ctx, v, t)
+	if a.usesSums(v) && s.whole {
+		compared, err = s.runWithSums(ctx, v, t)
 	} else {
 		err = s.run(ctx)
 	}

@@ -3,11 +3,11 @@ package antientropy
 import (
 	"context"
 	"fmt"
-	"math/bits"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/verify"
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/overlap"
 	"github.com/dunlindb/dunlin/internal/replication/tally"
@@ -33,36 +33,31 @@ type Tallies interface {
 // saveRounds is after how many rounds baselines are saved. A restart reads what arrived since.
 const saveRounds = 6
 
-// link is what is known of one range and one peer between their comparisons.
-type link struct {
-	placement string
-	peer      ring.NodeID
-	changed   schema.Version // the last change of the range's replicas
-	sums      tally.Pair
-	verified  bool // by the last sample
-	idle      bool // the roots were equal after the last sample: no other is needed until one changes
-	waited    uint // samples in a row for which only equal roots could have spared a full session
-	purged    purgedSpans
-}
-
-// links holds them, by range.
+// links holds what is known of each range and peer between their comparisons.
 type links struct {
 	mu  sync.Mutex // guards all, and the links in it
 	all [token.Ranges][]*link
 }
 
-// with calls f with the link of a range and a peer. Links from before the range's replicas changed
-// are dropped. If the view is from before that itself, what f does is dropped.
-func (ls *links) with(v *schema.View, r shared, peer ring.NodeID, f func(*link)) {
+type link struct {
+	verify.Link
+	placement string
+	peer      ring.NodeID
+	changed   schema.Version // the last change of the range's replicas
+}
+
+// lock returns the link of a range and a peer, which the caller may use until it calls unlock.
+//
+// A link describes one set of replicas, so a change of the range's replicas drops the range's links.
+// A caller whose view is older than that change gets a blank link that is not kept.
+func (ls *links) lock(v *schema.View, r shared, peer ring.NodeID) *verify.Link {
 	changed := schema.Version{Generation: v.Version.Generation, Number: v.Ring.ChangedAt(r.id)}
 	ls.mu.Lock()
-	defer ls.mu.Unlock()
 	all := ls.all[r.id]
 	if len(all) > 0 && all[0].changed != changed {
 		was := all[0].changed
 		if was.Generation > changed.Generation || was.Generation == changed.Generation && was.Number > changed.Number {
-			f(&link{})
-			return
+			return &verify.Link{}
 		}
 		all = nil
 	}
@@ -72,11 +67,13 @@ func (ls *links) with(v *schema.View, r shared, peer ring.NodeID, f func(*link))
 		all = append(all, &link{placement: r.placement, peer: peer, changed: changed})
 	}
 	ls.all[r.id] = all
-	f(all[at])
+	return &all[at].Link
 }
 
-// usesTallies reports whether all members can compare by sums.
-func (a *AntiEntropy) usesTallies(v *schema.View) bool {
+func (ls *links) unlock() { ls.mu.Unlock() }
+
+// usesSums reports whether all members can compare by sums.
+func (a *AntiEntropy) usesSums(v *schema.View) bool {
 	return a.env.Tallies != nil && v.Features >= schema.FeatureSustainedIngest
 }
 
@@ -86,13 +83,17 @@ func (a *AntiEntropy) queryOf(v *schema.View, ranges []shared) *tally.Query {
 	cut := a.env.Clock.Physical().Add(-a.cfg.Settle * 3 / 4)
 	q := &tally.Query{Generation: v.Version.Generation, Placement: ranges[0].placement, Cut: max(cut.Unix(), 0)}
 	for _, r := range ranges {
-		q.Ranges = append(q.Ranges, tally.Range{ID: r.id, Changed: v.Ring.ChangedAt(r.id)})
+		q.Ranges = append(q.Ranges, rangeAt(v, r.id))
 	}
 	return q
 }
 
+func rangeAt(v *schema.View, id token.RangeID) tally.Range {
+	return tally.Range{ID: id, Changed: v.Ring.ChangedAt(id)}
+}
+
 // sample reads the sums of a query's ranges, here and at a peer.
-func (a *AntiEntropy) sample(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Sample, error) {
+func (a *AntiEntropy) sample(ctx context.Context, peer ring.NodeID, q *tally.Query) (map[token.RangeID]*tally.Sample, error) {
 	began := time.Now()
 	own, err := a.readings(ctx, peer, q)
 	if err != nil {
@@ -106,9 +107,9 @@ func (a *AntiEntropy) sample(ctx context.Context, peer ring.NodeID, q *tally.Que
 	if err != nil || len(theirs) != len(own) {
 		return nil, fmt.Errorf("%w: %d readings of %d ranges", message.ErrMessage, len(theirs), len(own))
 	}
-	samples := make([]tally.Sample, len(own))
-	for i := range samples {
-		samples[i] = tally.Sample{Began: began, Cut: q.Cut, Own: own[i], Peer: theirs[i]}
+	samples := make(map[token.RangeID]*tally.Sample, len(own))
+	for i, r := range q.Ranges {
+		samples[r.ID] = &tally.Sample{Began: began, Cut: q.Cut, Own: own[i], Peer: theirs[i]}
 	}
 	return samples, nil
 }
@@ -137,7 +138,7 @@ func (a *AntiEntropy) readings(ctx context.Context, peer ring.NodeID, q *tally.Q
 	return readings, nil
 }
 
-func (a *AntiEntropy) serveTallies(ctx context.Context, from ring.NodeID, body []byte) ([]byte, error) {
+func (a *AntiEntropy) serveSums(ctx context.Context, from ring.NodeID, body []byte) ([]byte, error) {
 	q, err := message.DecodeTalliesRequest(body)
 	if err != nil {
 		return nil, err
@@ -155,7 +156,7 @@ func (a *AntiEntropy) serveTallies(ctx context.Context, from ring.NodeID, body [
 // compareRanges compares ranges with a peer without reading a row: by their roots, and by their sums
 // where the roots have not settled. The ranges of a placement follow each other.
 func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (alike []message.Likeness, err error) {
-	if !a.usesTallies(v) {
+	if !a.usesSums(v) {
 		return a.compareRoots(ctx, v, peer, ranges)
 	}
 	for len(ranges) > 0 {
@@ -172,15 +173,15 @@ func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ri
 	return alike, nil
 }
 
-// comparePlacement is compareRanges for one placement. The sums are read before the roots, so that
-// equal roots cover all that the sums have counted.
+// comparePlacement is compareRanges for one placement: a round of package verify for each range.
+// The sums must be read before the roots, as verify.Link.Compare explains.
 func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) ([]message.Likeness, error) {
 	active, err := a.active(ctx, v, peer, ranges)
 	if err != nil {
 		return nil, err
 	}
 	var q *tally.Query
-	var samples []tally.Sample
+	var samples map[token.RangeID]*tally.Sample
 	if len(active) > 0 {
 		q = a.queryOf(v, active)
 		if samples, err = a.sample(ctx, peer, q); err != nil {
@@ -195,83 +196,49 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 		return nil, err
 	}
 	var advances []tally.Advance
-	next := 0 // in active
 	for i, r := range ranges {
-		if next == len(active) || active[next] != r {
-			a.links.with(v, r, peer, func(l *link) { l.idle = l.idle && alike[i] == message.Alike })
-			continue
+		sample := samples[r.id]
+		link := a.links.lock(v, r, peer)
+		outcome := link.Compare(sample, alike[i])
+		a.links.unlock()
+
+		alike[i] = outcome.Likeness
+		if outcome.EndRests {
+			a.hashing.endRests[r.id].Store(true)
 		}
-		s := &samples[next]
-		var point tally.Point
-		a.links.with(v, r, peer, func(l *link) {
-			alike[i], point = l.judge(s, alike[i])
-			if l.wantsHashes() {
-				a.hashing.endRests[r.id].Store(true)
-			}
-		})
-		if point.Mark != 0 {
-			a.creditSums(v, r, peer, point, alike[i])
-			advances = append(advances, tally.Advance{Range: q.Ranges[next], Epoch: s.Own.Epoch, Mark: point.Mark})
+		if !outcome.BySums.IsZero() {
+			a.creditSums(v, r, peer, outcome.BySums)
 		}
-		next++
+		if outcome.Baseline != 0 {
+			advances = append(advances, tally.Advance{Range: rangeAt(v, r.id), Epoch: sample.Own.Epoch, Mark: outcome.Baseline})
+		}
 	}
 	return alike, a.env.Tallies.AdvanceBaselines(ctx, peer, q, advances)
 }
 
-// active lists the ranges whose sums are worth a request. An idle cluster exchanges only roots.
+// active lists the ranges that need a sample.
 func (a *AntiEntropy) active(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (active []shared, err error) {
 	for _, r := range ranges {
 		root, err := a.root(ctx, v, r)
 		if err != nil {
 			return nil, err
 		}
-		a.links.with(v, r, peer, func(l *link) {
-			if !l.idle || !root.settled {
-				active = append(active, r)
-			}
-		})
+		link := a.links.lock(v, r, peer)
+		if link.NeedsSample(root.settled) {
+			active = append(active, r)
+		}
+		a.links.unlock()
 	}
 	return active, nil
 }
 
-// creditSums enters into the ledger what the sums have verified. Equal roots are there already.
-func (a *AntiEntropy) creditSums(v *schema.View, r shared, peer ring.NodeID, point tally.Point, roots message.Likeness) {
-	if placement, ok := v.Ring.PlacementNamed(r.placement); ok && roots != message.Alike {
+// creditSums enters into the ledger that the sums have verified a range up to a time.
+func (a *AntiEntropy) creditSums(v *schema.View, r shared, peer ring.NodeID, upTo time.Time) {
+	if placement, ok := v.Ring.PlacementNamed(r.placement); ok {
 		a.metrics.tallied.Inc()
-		a.ledger.Credit(v, overlap.Range{Placement: placement, ID: r.id}, peer, point.Began)
+		a.ledger.Credit(v, overlap.Range{Placement: placement, ID: r.id}, peer, upTo)
 	}
 }
-
-// judge combines a sample with how the roots compared after it. It returns what the schedule is to
-// make of the range, and the point up to which it is verified, if any. Hashes of what is stored
-// overrule sums of what was applied.
-func (l *link) judge(s *tally.Sample, roots message.Likeness) (message.Likeness, tally.Point) {
-	waited := l.waited
-	l.verified, l.idle, l.waited = false, false, 0
-	switch {
-	case !s.Valid():
-	case roots == message.Alike:
-		l.sums.Rebase(s)
-		l.verified, l.idle, l.purged = true, true, nil
-		return roots, s.Point()
-	case roots == message.Unsettled:
-		verdict, point := l.sums.Observe(s)
-		l.verified = verdict == tally.Verified
-		if verdict != tally.Diverged {
-			return roots, point
-		}
-		if s.HasBaselines() {
-			return message.Different, point
-		}
-		l.waited = waited + 1 // a session would read all, and the range may yet settle
-	}
-	return roots, tally.Point{}
-}
-
-// wantsHashes reports whether the rests of the range's leaves are to end. A range that waits for
-// its roots cannot settle while a leaf rests, and tombstone GC on all nodes waits with it. The
-// intervals double, so that a leaf that is written again and again is read only a few times.
-func (l *link) wantsHashes() bool { return bits.OnesCount(l.waited) == 1 }
 
 // saveBaselines is a job of Run.
 func (a *AntiEntropy) saveBaselines(ctx context.Context) (idle time.Duration, err error) {
