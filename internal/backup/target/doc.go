@@ -10,9 +10,11 @@
 //	restored  Finish has also merged late rows, and added types and users
 //
 // A table that has the name is displaced only if it is empty, unless the request says Replace.
-// Writes take no lock, so a row may reach it between that check and the naming. Finish therefore
-// reads the displaced table once more, and copies what it finds: such a write takes effect as if
-// it had come a moment later.
+// The comment on situation.decide has the whole decision.
+//
+// Writes take no lock, so a row may reach the displaced table between the check and the naming.
+// Finish therefore reads that table once more, and copies the rows that it finds: such a write
+// takes effect as if it had come a moment later.
 //
 // The package keeps no state and starts no goroutine.
 package target

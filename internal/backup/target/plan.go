@@ -2,7 +2,6 @@ package target
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"strings"
@@ -118,62 +117,44 @@ func (s *Service) survey(ctx context.Context, req *protocol.RestoreRequest) (*su
 	}
 	var occupied, different []string
 	for i := range req.Tables {
-		st, hasRows, err := s.surveyTable(ctx, found.doc, req, &req.Tables[i])
+		table, err := s.surveyTable(ctx, &found.doc.Schema, req, &req.Tables[i])
 		if err != nil {
 			return nil, err
 		}
-		found.steps = append(found.steps, st)
-		switch name := st.table.Definition.FullName(); {
-		case !st.Replaces || req.Replace:
-		case hasRows:
-			occupied = append(occupied, name)
+		switch decision := table.decide(); decision {
+		case refuseRows:
+			occupied = append(occupied, table.holder.FullName())
+		case refuseColumns:
+			different = append(different, table.holder.FullName())
 		default:
-			different = append(different, name)
+			found.steps = append(found.steps, table.step(decision))
 		}
 	}
-	return found, refuseToReplace(occupied, different)
+	if err := refuseToReplace(occupied, different); err != nil {
+		return nil, err
+	}
+	return found, nil
 }
 
-// surveyTable finds out how far the restore of a table has come, and what has its name.
-func (s *Service) surveyTable(ctx context.Context, d *document.Document, req *protocol.RestoreRequest, t *protocol.RestoreTable) (st step, hasRows bool, err error) {
-	st = step{TablePlan: protocol.TablePlan{State: protocol.Absent}, table: t, label: labelOf(req.Backup, t)}
-	if filling := d.Schema.Restoring(st.label); filling != nil {
-		st.State = protocol.Filling
-		st.ID = filling.ID
+// surveyTable gathers the facts about one table of a request.
+func (s *Service) surveyTable(ctx context.Context, current *schema.Schema, req *protocol.RestoreRequest, t *protocol.RestoreTable) (*situation, error) {
+	label := labelOf(req.Backup, t)
+	found := &situation{
+		wanted:  t,
+		label:   label,
+		replace: req.Replace,
+		filling: current.Restoring(label),
+		holder:  current.TableNamed(t.Definition.Keyspace, t.Definition.Name),
 	}
-	holder := d.Schema.TableNamed(t.Definition.Keyspace, t.Definition.Name)
-	if holder == nil {
-		return st, false, nil
+	if !found.needsRows() {
+		return found, nil
 	}
-	st.holder = holder.ID
-	sameBackup := st.State == protocol.Absent && holder.Restored.Label == st.label
-	if sameBackup && holder.Restored.Pending {
-		st.TablePlan = protocol.TablePlan{State: protocol.Named, ID: holder.ID}
-		return st, false, nil
+	hasRows, err := s.hasRows(ctx, found.holder.ID)
+	if err != nil {
+		return nil, fmt.Errorf("look for rows in %s: %w", found.holder.FullName(), err)
 	}
-	if hasRows, err = s.hasRows(ctx, holder.ID); err != nil {
-		return st, false, fmt.Errorf("look for rows in %s: %w", holder.FullName(), err)
-	}
-	// A restored table that has lost all its rows since is worth restoring again.
-	if sameBackup && (t.Keep || t.Verified == holder.ID || !req.Replace && (hasRows || t.Rows == 0)) {
-		st.TablePlan = protocol.TablePlan{State: protocol.Restored, ID: holder.ID}
-		return st, hasRows, nil
-	}
-	if sameBackup && sameColumns(holder, &t.Definition) && sameSettings(holder, &t.Definition) && sameIndexes(holder, &t.Definition) {
-		st.Earlier = holder.ID
-	}
-	st.Replaces = hasRows || !sameColumns(holder, &t.Definition)
-	return st, hasRows, nil
-}
-
-// labelOf identifies the restore of one table of one backup under one name.
-func labelOf(backup string, t *protocol.RestoreTable) string {
-	label := backup + " " + t.Source
-	if name := t.Definition.FullName(); name != t.Source {
-		hash := sha256.Sum256([]byte(name)) // two of the longest names would not fit
-		label += fmt.Sprintf(" %x", hash[:8])
-	}
-	return label
+	found.hasRows = hasRows
+	return found, nil
 }
 
 func refuseToReplace(occupied, different []string) error {
