@@ -12,20 +12,12 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Bytes writes a size with a binary unit.
-func Bytes(n uint64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
-	value, unit := float64(n), 0
-	for value >= 1024 && unit < len(units)-1 {
-		value, unit = value/1024, unit+1
-	}
-	if unit == 0 {
-		return fmt.Sprintf("%d B", n)
-	}
-	return fmt.Sprintf("%.1f %s", value, units[unit])
-}
+func Bytes(n uint64) string { return units.Bytes(n) }
 
 // Seconds writes a length of time in whole seconds.
 func Seconds(seconds float64) string {
@@ -41,15 +33,10 @@ func Time(t *time.Time) string {
 }
 
 // Short is the beginning of an id, which is enough to tell members apart.
-func Short(id string) string { return id[:min(8, len(id))] }
+func Short(id string) string { return units.ShortID(id) }
 
 // Count writes a number with its noun, in the singular if it is one.
-func Count(n int, one, many string) string {
-	if n == 1 {
-		return "1 " + one
-	}
-	return fmt.Sprintf("%d %s", n, many)
-}
+func Count(n int, one, many string) string { return units.Count(n, one, many) }
 
 // Table aligns rows of cells under a header. What is in a cell is shown Plain.
 func Table(out io.Writer, header []string, rows [][]string) error {

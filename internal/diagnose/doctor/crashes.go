@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
 
@@ -63,7 +64,7 @@ func (e *exam) checkPanics() {
 			Check: "panic", Severity: bugSeverity(p.Age), Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("A request hit a bug on node %s %s ago", m.name(), about(p.Age)),
 			Detail: fmt.Sprintf("The node has recovered from %s since it started, and keeps serving. The last was %q at %s. Its log has the trace, in the line %q.",
-				count(p.Count, "panic"), p.Cause, p.Place, panics.LogMessage),
+				units.Count(p.Count, "panic", "panics"), p.Cause, p.Place, panics.LogMessage),
 			Fixes: []client.Fix{onMachine(m, "Please report it, with the trace. Under systemd, this prints it", "journalctl -u dunlin --grep "+Quote(panics.LogMessage))},
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 func (e *exam) checkLostData() {
@@ -19,11 +20,11 @@ func (e *exam) checkLostData() {
 		switch r := m.Report.Repair; {
 		case r.LostRanges > 0:
 			f.Severity = client.SeverityCritical
-			f.Summary = fmt.Sprintf("Node %s has lost data in %s", m.name(), count(r.LostRanges, "range"))
+			f.Summary = fmt.Sprintf("Node %s has lost data in %s", m.name(), units.Count(r.LostRanges, "range", "ranges"))
 			f.Detail = `Blocks were damaged, and no other replica had their rows. Its log has the details, under "damaged data is lost". This is shown until the node restarts.`
 		case r.PossiblyLostRanges > 0:
 			f.Severity = client.SeverityWarning
-			f.Summary = fmt.Sprintf("Node %s may have lost data in %s", m.name(), count(r.PossiblyLostRanges, "range"))
+			f.Summary = fmt.Sprintf("Node %s may have lost data in %s", m.name(), units.Count(r.PossiblyLostRanges, "range", "ranges"))
 			f.Detail = `A row that was damaged on all replicas is gone. The log names the ranges, under "all replicas are damaged among the same keys". This is shown until the node restarts.`
 		default:
 			continue
@@ -41,11 +42,11 @@ func (e *exam) checkDamage() {
 		}
 		f := client.Finding{
 			Check: "damaged-blocks", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
-			Summary: fmt.Sprintf("Node %s cannot read parts of %s", m.name(), count(len(r.Quarantined), "range")),
+			Summary: fmt.Sprintf("Node %s cannot read parts of %s", m.name(), units.Count(len(r.Quarantined), "range", "ranges")),
 			Detail:  "Its disk may be failing. Other replicas serve the damaged keys, and the node copies them back once all replicas are up.",
 			Fixes: []client.Fix{
 				e.at(m, "See what the repair is waiting for", "dunlin repair status"),
-				e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+short(m.ID)),
+				e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+m.shortID()),
 			},
 		}
 		if r.Undecodable == len(r.Quarantined) {
@@ -71,7 +72,7 @@ func (e *exam) checkCorruptReads(m *Member) {
 		Check: "disk-errors", Severity: client.SeverityNote, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s has read damaged blocks since it started", m.name()),
 		Detail:  "No rows are in quarantine now, but its disk may be failing. The log names the files. This finding stays until the node restarts.",
-		Fixes:   []client.Fix{e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+short(m.ID))},
+		Fixes:   []client.Fix{e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+m.shortID())},
 	})
 }
 
@@ -84,7 +85,7 @@ func (e *exam) checkVoting() {
 		}
 		e.add(client.Finding{
 			Check: "nonvoting", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
-			Summary: fmt.Sprintf("Node %s takes no part in conditional writes in %s", m.name(), count(len(r.Nonvoting), "range")),
+			Summary: fmt.Sprintf("Node %s takes no part in conditional writes in %s", m.name(), units.Count(len(r.Nonvoting), "range", "ranges")),
 			Detail:  "It has lost data to a damaged block or log: check its disk. It votes again once all other replicas are up and have verified those ranges.",
 			Fixes:   append(startAll(e.where(e.down)), e.at(m, "Compare the replicas now", "dunlin repair now")),
 		})
@@ -101,7 +102,7 @@ func (e *exam) checkHints() {
 			}
 			f := client.Finding{
 				Check: "old-hints", Severity: client.SeverityWarning, Nodes: ids([]*Member{holder, target}),
-				Summary: fmt.Sprintf("Node %s holds %s for node %s, which is up", holder.name(), count(h.Count, "hint"), target.name()),
+				Summary: fmt.Sprintf("Node %s holds %s for node %s, which is up", holder.name(), units.Count(h.Count, "hint", "hints"), target.name()),
 				Detail:  fmt.Sprintf("The oldest is %s old. Reads at consistency level ONE may miss those writes.", about(h.Age)),
 				Fixes:   []client.Fix{e.at(holder, "Replay them now", "dunlin hints drain --wait")},
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 func (e *exam) checkDisks() {
@@ -14,7 +15,7 @@ func (e *exam) checkDisks() {
 		f := client.Finding{
 			Check: "disk-filling", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Detail: fmt.Sprintf("%s of %s are free, and the node stores %s. It refuses writes while less than %s are free.",
-				size(d.Free), size(d.Total), size(d.Stored), size(d.Reserve)),
+				units.Bytes(d.Free), units.Bytes(d.Total), units.Bytes(d.Stored), units.Bytes(d.Reserve)),
 		}
 		switch {
 		case d.Total == 0:

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -20,7 +21,7 @@ import (
 const StartCommand = "sudo systemctl start dunlin"
 
 func start(m *Member) client.Fix {
-	return onMachine(m, "Start node "+short(m.ID)+", for example with systemd", StartCommand)
+	return onMachine(m, "Start node "+m.shortID()+", for example with systemd", StartCommand)
 }
 
 // startAll is start for the first few of some members.
@@ -74,7 +75,7 @@ func (e *exam) checkMajority() {
 	missing := e.where(func(m *Member) bool { return m.Voter && e.down(m) })
 	command := "dunlin recover --cluster " + Quote(e.Cluster) + " --reason 'the other nodes are lost'"
 	for _, m := range e.where(func(m *Member) bool { return !e.down(m) }) {
-		command += " --survivor " + short(m.ID)
+		command += " --survivor " + m.shortID()
 	}
 	self := e.member(e.Self)
 	// Recovery takes the key of a node, never credentials.
@@ -115,12 +116,12 @@ func (e *exam) nodeDown(m *Member) client.Finding {
 		f.Summary = fmt.Sprintf("Node %s has been down for at least %s", m.name(), about(m.DownFor))
 	}
 	if hints := e.HintsFor(m.ID); hints.Count > 0 {
-		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", count(hints.Count, "hint"))
+		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", units.Count(hints.Count, "hint", "hints"))
 	}
 	// A replacement is refused without a majority, and during another change.
 	up, voters := e.majority(func(i uint16) bool { return e.Members[i].responded() })
 	if 2*up > voters && e.Change == nil && e.Replacing == (ring.NodeID{}) {
-		f.Fixes = append(f.Fixes, e.anywhere("If it is lost for good, replace it", "dunlin node replace "+short(m.ID)))
+		f.Fixes = append(f.Fixes, e.anywhere("If it is lost for good, replace it", "dunlin node replace "+m.shortID()))
 	}
 	return f
 }
@@ -192,9 +193,9 @@ func (e *exam) checkShortages() {
 		}
 		f := client.Finding{
 			Check: "too-few-nodes", Severity: client.SeverityWarning,
-			Summary: fmt.Sprintf("Keyspace %s needs %s%s, but only %s can hold them", few.Keyspace, count(few.Factor, "replica"), where, count(few.Nodes, "node")),
+			Summary: fmt.Sprintf("Keyspace %s needs %s%s, but only %s can hold them", few.Keyspace, units.Count(few.Factor, "replica", "replicas"), where, units.Count(few.Nodes, "node", "nodes")),
 			Detail:  "Requests at consistency level ALL fail.",
-			Fixes:   []client.Fix{e.anywhere(fmt.Sprintf("Add %s%s", count(few.Factor-few.Nodes, "node"), where), "dunlin node invite")},
+			Fixes:   []client.Fix{e.anywhere(fmt.Sprintf("Add %s%s", units.Count(few.Factor-few.Nodes, "node", "nodes"), where), "dunlin node invite")},
 		}
 		if 2*few.Nodes <= few.Factor {
 			f.Severity = client.SeverityCritical
@@ -205,7 +206,7 @@ func (e *exam) checkShortages() {
 		switch {
 		case few.Unplaced:
 			f.Check = "unplaced-replicas"
-			f.Summary = fmt.Sprintf("Keyspace %s needs %s%s, but has %d, because nodes own no ranges", few.Keyspace, count(few.Factor, "replica"), where, few.Nodes)
+			f.Summary = fmt.Sprintf("Keyspace %s needs %s%s, but has %d, because nodes own no ranges", few.Keyspace, units.Count(few.Factor, "replica", "replicas"), where, few.Nodes)
 			f.Fixes = []client.Fix{e.anywhere("Give them ranges, and copy the rows there", command)}
 		case factors != "":
 			f.Fixes = append(f.Fixes, e.anywhere("Or lower the replication factor", command))
@@ -310,7 +311,7 @@ func (e *exam) checkVersions() {
 		Summary: fmt.Sprintf("The nodes run %d different versions", len(releases)),
 		Detail:  strings.Join(lines, " "),
 		Fixes: []client.Fix{
-			e.anywhere("Finish the upgrade, one node at a time. Check that the next one can be stopped", "dunlin doctor --safe-to-stop "+short(next.ID)),
+			e.anywhere("Finish the upgrade, one node at a time. Check that the next one can be stopped", "dunlin doctor --safe-to-stop "+next.shortID()),
 			onMachine(next, "Install the new release there, and restart it, for example with systemd", "sudo systemctl restart dunlin"),
 		},
 	})

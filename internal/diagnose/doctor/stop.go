@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -139,7 +140,7 @@ func (s *Snapshot) catchingUp(stops func(uint16) bool, doubts []string) []string
 		m := &s.Members[i]
 		hints := s.HintsFor(m.ID)
 		if pending := hints.Count - hints.Damaged; pending > 0 && !stops(i) && doubts[i] == "" {
-			reasons = append(reasons, fmt.Sprintf("node %s is still catching up: %s to go", m.name(), count(pending, "hint")))
+			reasons = append(reasons, fmt.Sprintf("node %s is still catching up: %s to go", m.name(), units.Count(pending, "hint", "hints")))
 		}
 	}
 	return reasons

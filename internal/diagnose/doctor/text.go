@@ -7,16 +7,14 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/ring"
 )
 
 // namesMax is how many members a sentence names.
 const namesMax = 4
 
-// short is the start of an id, as "dunlin status" shows it and commands take it.
-func short(id ring.NodeID) string { return id.String()[:8] }
+func (m *Member) shortID() string { return units.ShortID(m.ID.String()) }
 
-func (m *Member) name() string { return fmt.Sprintf("%s (%s)", short(m.ID), m.host()) }
+func (m *Member) name() string { return fmt.Sprintf("%s (%s)", m.shortID(), m.host()) }
 
 // names is "node A", or "nodes A, B, C, D and 7 more".
 func names(members []*Member) string {
@@ -42,14 +40,6 @@ func ids(members []*Member) []string {
 	return all
 }
 
-// count writes a number with a noun whose plural ends in s.
-func count[N int | int64](n N, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
-}
-
 // about writes a duration as exactly as a person needs it.
 func about(d time.Duration) string {
 	switch d = d.Abs(); {
@@ -61,16 +51,6 @@ func about(d time.Duration) string {
 		return units.FormatDuration(d.Round(time.Second))
 	}
 	return units.FormatDuration(d.Round(100 * time.Millisecond))
-}
-
-func size(bytes uint64) string {
-	switch {
-	case bytes < 1<<20:
-		return fmt.Sprintf("%d KiB", bytes>>10)
-	case bytes < 1<<30:
-		return fmt.Sprintf("%d MiB", bytes>>20)
-	}
-	return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
 }
 
 var shellWord = regexp.MustCompile(`^[\w@%+=:,./-]+$`)

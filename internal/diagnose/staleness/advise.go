@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -169,11 +170,11 @@ func (l *lags) curve() Curve {
 func (r *Report) whyRejected(p *Pair) string {
 	switch {
 	case p.WriteSurvives.Nodes < r.Survive:
-		return fmt.Sprintf("Writes can fail with %s down.", count(p.WriteSurvives.Nodes+1, "node"))
+		return fmt.Sprintf("Writes can fail with %s down.", units.Count(p.WriteSurvives.Nodes+1, "node", "nodes"))
 	case p.ReadSurvives.Nodes < r.Survive:
-		return fmt.Sprintf("Reads can fail with %s down.", count(p.ReadSurvives.Nodes+1, "node"))
+		return fmt.Sprintf("Reads can fail with %s down.", units.Count(p.ReadSurvives.Nodes+1, "node", "nodes"))
 	case p.Copies <= r.Survive:
-		return fmt.Sprintf("An acknowledged write can be lost with %s.", count(p.Copies, "disk"))
+		return fmt.Sprintf("An acknowledged write can be lost with %s.", units.Count(p.Copies, "disk", "disks"))
 	case !p.Available:
 		return "Too few replicas are up."
 	case p.Overlap == OverlapAlways:
@@ -201,7 +202,7 @@ func (r *Report) explain(sloppy bool) string {
 		goal = fmt.Sprintf("is stale for at most %s at p%s", FormatSeconds(r.StaleSeconds), strconv.FormatFloat(r.Percentile, 'f', -1, 64))
 	}
 	if r.Survive > 0 {
-		goal += " and survives the loss of " + count(r.Survive, "node")
+		goal += " and survives the loss of " + units.Count(r.Survive, "node", "nodes")
 	}
 	reason := "It is the fastest pair that " + goal + "."
 	if r.Advice.W == "" {
@@ -213,7 +214,7 @@ func (r *Report) explain(sloppy bool) string {
 	}
 	switch {
 	case r.Survive > most:
-		return reason + fmt.Sprintf(" These replicas can survive the loss of %s at most.", count(most, "node"))
+		return reason + fmt.Sprintf(" These replicas can survive the loss of %s at most.", units.Count(most, "node", "nodes"))
 	case r.StaleSeconds == 0 && sloppy:
 		return reason + " The table has sloppy quorums, which overlap with no read."
 	case r.StaleSeconds == 0:
@@ -238,13 +239,6 @@ func (c *Cluster) probe() Probe {
 		}
 	}
 	return p
-}
-
-func count(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }
 
 // FormatSeconds writes a duration with three digits, rounded up so that a bound stays one.
