@@ -82,7 +82,7 @@ lint: vet ## vet and staticcheck
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
-  ./internal/backup/objstore ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
+  ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
   ./internal/replication/members ./scrub ./storage ./survey ./transport
 

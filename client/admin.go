@@ -6,12 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Admin talks to one node's admin port.
@@ -29,8 +30,8 @@ func NewAdmin(base string, login Login, key string) (*Admin, error) {
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" {
 		return nil, fmt.Errorf("client: %q is not a valid admin address: give a URL such as http://127.0.0.1:7483", base)
 	}
-	if err := login.check(u); err != nil && key == "" {
-		return nil, err
+	if err := nodehttp.Login(login).Check(u); err != nil && key == "" {
+		return nil, fmt.Errorf("client: %w", err)
 	}
 	t, err := login.Transport()
 	if err != nil {
@@ -156,20 +157,17 @@ func (a *Admin) SetTable(ctx context.Context, table string, change TableSettings
 }
 
 func (a *Admin) call(ctx context.Context, method, path string, body []byte) (json.RawMessage, error) {
-	req, err := http.NewRequestWithContext(ctx, method, a.base+path, bytes.NewReader(body))
+	req, err := nodehttp.Login(a.login).NewRequest(ctx, a.key, method, a.base+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	req.Header.Set("Content-Type", "application/json")
-	if a.login.sign(req); a.key != "" {
-		req.Header.Set("Authorization", "Bearer "+a.key)
-	}
 	resp, err := a.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	defer resp.Body.Close()
-	data, err := io.ReadAll(io.LimitReader(resp.Body, answerMax))
+	data, err := nodehttp.ReadBody(resp, answerMax)
 	if err != nil {
 		return nil, fmt.Errorf("client: read the response: %w", err)
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Config is how a Client behaves. Only Nodes is required: other fields that are zero take the
@@ -162,8 +163,8 @@ func New(cfg Config) (*Client, error) {
 		if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Host == "" || (u.Path != "" && u.Path != "/") {
 			return nil, fmt.Errorf("client: %q is not a valid node address: give a URL such as http://127.0.0.1:7480", address)
 		}
-		if err := cfg.Login.check(u); err != nil {
-			return nil, err
+		if err := nodehttp.Login(cfg.Login).Check(u); err != nil {
+			return nil, fmt.Errorf("client: %w", err)
 		}
 		c.nodes = append(c.nodes, &node{url: strings.TrimSuffix(n, "/")})
 	}

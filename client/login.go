@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/charset"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Login is what a client needs for a protected cluster. The zero value does for an open one.
@@ -66,23 +66,7 @@ func (l *Login) Transport() (*http.Transport, error) {
 }
 
 // NeedsTLS reports whether there is a secret that must not go to a host in the clear.
-func (l *Login) NeedsTLS(host string) bool {
-	return l.User != "" && !l.Insecure && host != "localhost" && !net.ParseIP(host).IsLoopback()
-}
-
-// check refuses a URL by which the secret would cross the network in the clear.
-func (l *Login) check(u *url.URL) error {
-	if u.Scheme == "http" && l.NeedsTLS(u.Hostname()) {
-		return fmt.Errorf("client: the password would be sent to %[1]s without TLS: use https://%[1]s, or set DUNLIN_INSECURE=true to allow it", u.Host)
-	}
-	return nil
-}
-
-func (l *Login) sign(r *http.Request) {
-	if l.User != "" {
-		r.SetBasicAuth(l.User, l.Password)
-	}
-}
+func (l *Login) NeedsTLS(host string) bool { return nodehttp.Login(*l).NeedsTLS(host) }
 
 // Files that a node writes into its data directory.
 const (

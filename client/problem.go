@@ -2,13 +2,14 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Problem is an error that a node answered (RFC 9457).
@@ -58,15 +59,11 @@ func (p *Problem) Denied() bool {
 	return p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden
 }
 
-// detailMax bounds what is shown of an answer that is no problem.
-const detailMax = 500
-
 // newProblem reads the answer of a failed request.
 func newProblem(status int, h http.Header, body []byte) *Problem {
 	p := &Problem{}
-	if !strings.HasPrefix(h.Get("Content-Type"), "application/problem+json") || json.Unmarshal(body, p) != nil {
-		text := strings.ToValidUTF8(string(body[:min(len(body), detailMax)]), "\uFFFD")
-		p = &Problem{Detail: strings.TrimSpace(text), body: body}
+	if text, ok := nodehttp.DecodeProblem(h, body, p); !ok {
+		p = &Problem{Detail: text, body: body}
 	}
 	p.Status = status
 	if p.Title == "" {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 const (
@@ -212,10 +213,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		return nil, err
 	}
 	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, answerMax+1))
-	if err == nil && len(body) > answerMax {
-		err = fmt.Errorf("it is longer than %d bytes", answerMax)
-	}
+	body, err := nodehttp.ReadBody(resp, answerMax)
 	if err != nil {
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
@@ -232,11 +230,10 @@ func (c *Client) newRequest(ctx context.Context, n *node, r *request, body io.Re
 	if len(r.query) > 0 {
 		target += "?" + r.query.Encode()
 	}
-	req, err := http.NewRequestWithContext(ctx, r.method, target, body)
+	req, err := nodehttp.Login(c.cfg.Login).NewRequest(ctx, "", r.method, target, body)
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	c.cfg.Login.sign(req)
 	for name, value := range r.header {
 		req.Header.Set(name, value)
 	}

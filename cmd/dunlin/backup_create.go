@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
@@ -154,7 +155,7 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 		return &usageError{err}
 	}
 	cfg.AllowStale = !c.keepsPromise()
-	cluster, err := create.Connect(cmd.Context(), cfg)
+	cluster, err := remote.Connect(cmd.Context(), cfg)
 	if err != nil {
 		return fmt.Errorf("backup create: %w", err)
 	}
@@ -171,7 +172,7 @@ func (c *backupCreate) once(cmd *cobra.Command, repo *backup.Repository) error {
 
 // report records a backup in the cluster. One that was read below a quorum is left out, since it
 // would silence the alert on old backups.
-func (c *backupCreate) report(ctx context.Context, cluster *create.Cluster, repo *backup.Repository, result *create.Result) error {
+func (c *backupCreate) report(ctx context.Context, cluster *remote.Cluster, repo *backup.Repository, result *create.Result) error {
 	if !c.keepsPromise() && c.options.Level != quorum.Quorum.String() && c.options.Level != quorum.LocalQuorum.String() {
 		return nil
 	}
@@ -229,16 +230,16 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 }
 
 // cluster is client for a command that uses all nodes, and may repeat its requests.
-func (a *adminFlag) cluster() (create.Config, error) {
+func (a *adminFlag) cluster() (remote.Config, error) {
 	first, login, key, err := a.resolve()
 	if err != nil {
-		return create.Config{}, err
+		return remote.Config{}, err
 	}
 	if _, err := client.NewAdmin(first, login, key); err != nil { // it checks the URL and the CA
-		return create.Config{}, err
+		return remote.Config{}, err
 	}
 	named, _ := a.urls(login) // resolve has checked them
-	cfg := create.Config{URLs: []string{first}, Login: login}
+	cfg := remote.Config{URLs: []string{first}, Login: login}
 	for _, url := range named {
 		if !samePort(url, first) {
 			cfg.URLs = append(cfg.URLs, url)

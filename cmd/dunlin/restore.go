@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
-	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
@@ -145,7 +145,7 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return &usageError{err}
 	}
-	cluster, err := create.Connect(ctx, cfg)
+	cluster, err := remote.Connect(ctx, cfg)
 	if err != nil {
 		return err
 	}

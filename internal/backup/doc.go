@@ -3,7 +3,7 @@
 // # The path of a backup
 //
 // Only the command has the store's credentials, and nodes keep no state of a backup. The command
-// sends the messages of package protocol to the admin port of any node.
+// sends the messages of package protocol to the admin port of any node, which package remote chooses.
 //
 //	                         the command  |  a node
 //	                                      |

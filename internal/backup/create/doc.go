@@ -14,8 +14,7 @@
 //   - Memory does not depend on the size of the data: a fixed number of requests is in flight,
 //     and a fixed number of segments waits for its turn in the index.
 //
-// Cluster spreads the requests over the nodes, and repeats failed ones on others.
+// The Source of a running cluster is a remote.Cluster.
 //
-// Goroutines: Cluster has one health check for each node, until Close. Create has one for each
-// request in flight, and waits for them before it returns.
+// Goroutines: Create has one for each request in flight, and waits for them before it returns.
 package create

@@ -19,7 +19,7 @@ import (
 )
 
 // Cluster sends a request to the admin port of some node, and retries it while that may help:
-// *create.Cluster. A refusal is a *client.Problem with the status 400.
+// *remote.Cluster. A refusal is a *client.Problem with the status 400.
 type Cluster interface {
 	ID() uuid.UUID
 	Post(ctx context.Context, path, contentType string, body []byte) ([]byte, error)

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
+	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
 	"github.com/dunlindb/dunlin/node"
@@ -64,8 +65,8 @@ func newAdministrator(t *testing.T, c *Cluster) *administrator {
 	return &administrator{c: c, client: newClient(c.client(210), c.addresses()), login: login}
 }
 
-func (a *administrator) connect(ctx context.Context) (*create.Cluster, error) {
-	cfg := create.Config{Login: a.login, Transport: a.client.http.Transport}
+func (a *administrator) connect(ctx context.Context) (*remote.Cluster, error) {
+	cfg := remote.Config{Login: a.login, Transport: a.client.http.Transport}
 	for i, address := range a.c.addresses() {
 		if a.only == nil || slices.Contains(a.only, i) {
 			cfg.URLs = append(cfg.URLs, "http://"+netip.AddrPortFrom(address, adminPort).String())
@@ -79,7 +80,7 @@ func (a *administrator) connect(ctx context.Context) (*create.Cluster, error) {
 			return "a wrong key"
 		}
 	}
-	return create.Connect(ctx, cfg)
+	return remote.Connect(ctx, cfg)
 }
 
 // backups makes backups of one cluster, and restores them into another of a different size.

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/create"
 	"github.com/dunlindb/dunlin/internal/backup/export"
+	"github.com/dunlindb/dunlin/internal/backup/remote"
 	"github.com/dunlindb/dunlin/internal/backup/restore"
 	"github.com/dunlindb/dunlin/internal/test/sim"
 )
@@ -26,14 +27,14 @@ type savedBackup struct {
 }
 
 // command runs the code of a backup command. Its failure is a violation on a healthy cluster.
-func (w *world) command(name string, run func(context.Context, *create.Cluster) error) bool {
+func (w *world) command(name string, run func(context.Context, *remote.Cluster) error) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), commandPatience)
 	defer cancel()
 	to := w.connectedNode()
 	if to == nil {
 		return false
 	}
-	cluster, err := create.Connect(ctx, create.Config{
+	cluster, err := remote.Connect(ctx, remote.Config{
 		URLs:      []string{"http://" + w.address(to, sim.AdminPort)},
 		Login:     client.Login{User: operatorName, Password: w.secret, Insecure: true},
 		Transport: w.http.Transport,
@@ -53,7 +54,7 @@ func (w *world) backUp() {
 	options := create.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
 	began := w.now()
 	var made *create.Result
-	ok := w.command("backup", func(ctx context.Context, cluster *create.Cluster) (err error) {
+	ok := w.command("backup", func(ctx context.Context, cluster *remote.Cluster) (err error) {
 		made, err = create.Create(ctx, cluster, w.repo, options)
 		return err
 	})
@@ -123,7 +124,7 @@ func (w *world) restoreTable(saved *savedBackup, name string) {
 	}
 	var restored bool
 	w.displace(name, func() bool {
-		restored = w.command("restore "+name, func(ctx context.Context, cluster *create.Cluster) error {
+		restored = w.command("restore "+name, func(ctx context.Context, cluster *remote.Cluster) error {
 			planned, err := restore.Prepare(ctx, w.repo, saved.manifest, cluster, restore.Options{Tables: []string{name}, Replace: true})
 			if err == nil {
 				_, err = planned.Run(ctx)

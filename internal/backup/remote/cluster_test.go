@@ -1,4 +1,4 @@
-package create
+package remote
 
 import (
 	"bytes"
@@ -27,6 +27,15 @@ const (
 	release02   = "runs 0.2"
 	lacksQuorum = "lacks a quorum"
 )
+
+var modelCluster = uuid.MustParse("5f0c1a9e-0000-4000-8000-000000000001")
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
 
 // fakeNodes is the admin ports of the nodes a, b and c, as an http.RoundTripper.
 type fakeNodes struct {
@@ -63,6 +72,7 @@ func (f *fakeNodes) RoundTrip(r *http.Request) (*http.Response, error) {
 	case fault == foreign:
 		w.WriteHeader(http.StatusConflict)
 	case fault == lacksQuorum:
+		w.Header().Set("Content-Type", "application/problem+json")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		_ = json.NewEncoder(w).Encode(client.Problem{Detail: "need 2 replicas, 1 alive"})
 	case fault == cutsOff:
@@ -163,7 +173,7 @@ func TestGivingUpNamesTheCause(t *testing.T) {
 		nodes.set("c", hangs)
 		began := time.Now()
 		_, err := c.Segment(t.Context(), &protocol.Request{})
-		if took := time.Since(began); err == nil || !strings.Contains(err.Error(), "1 alive") || took < RetryTime || took > 2*RetryTime {
+		if took := time.Since(began); err == nil || !strings.Contains(err.Error(), ": need 2 replicas, 1 alive (503)") || took < RetryTime || took > 2*RetryTime {
 			t.Errorf("after %s: %v", took, err)
 		}
 	})

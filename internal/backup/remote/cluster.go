@@ -1,4 +1,11 @@
-package create
+// Package remote connects the backup and restore commands to the admin ports of a running cluster.
+//
+// A Cluster spreads requests over the nodes, and repeats a failed one on other nodes for RetryTime.
+// Package client fails over differently: its user names every node, and its requests are short. Here
+// an address may be unreachable and a request takes minutes, so health checks choose the nodes.
+//
+// Goroutines: a Cluster has one health check for each node, until Close.
+package remote
 
 import (
 	"bytes"
@@ -6,10 +13,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -18,6 +25,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Config says how to reach a cluster.
@@ -48,7 +56,7 @@ const (
 	maxRequests     = 8
 )
 
-// Cluster is the Source of a running cluster.
+// Cluster implements create.Source and restore.Cluster.
 type Cluster struct {
 	cfg  Config
 	http *http.Client
@@ -126,12 +134,12 @@ func (c *Cluster) Close() {
 	c.http.CloseIdleConnections()
 }
 
-// Concurrency implements Source.
+// Concurrency implements create.Source.
 func (c *Cluster) Concurrency() int {
 	return min(max(c.pool.available(), 1)*requestsPerNode, maxRequests)
 }
 
-// Catalog implements Source.
+// Catalog implements create.Source.
 func (c *Cluster) Catalog(ctx context.Context) (catalog *protocol.Catalog, err error) {
 	request := jsonMessage(protocol.CatalogPath, protocol.CatalogRequest{AllowStale: c.cfg.AllowStale})
 	err = c.call(ctx, request, func(body []byte) error {
@@ -147,7 +155,7 @@ func (c *Cluster) Catalog(ctx context.Context) (catalog *protocol.Catalog, err e
 	return catalog, err
 }
 
-// Segment implements Source.
+// Segment implements create.Source.
 func (c *Cluster) Segment(ctx context.Context, q *protocol.Request) (response *protocol.Response, err error) {
 	err = c.call(ctx, jsonMessage(protocol.SegmentsPath, q), func(body []byte) (err error) {
 		response, err = protocol.DecodeResponse(body, q)
@@ -247,20 +255,31 @@ func statusOf(err error) int {
 
 // post sends one request to one node, and returns the body of a successful response.
 func (c *Cluster) post(ctx context.Context, base string, request message) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, strings.TrimSuffix(base, "/")+request.path, bytes.NewReader(request.body))
+	target := strings.TrimSuffix(base, "/") + request.path
+	req, err := nodehttp.Login(c.cfg.Login).NewRequest(ctx, c.key(base), http.MethodPost, target, bytes.NewReader(request.body))
 	if err != nil {
 		return nil, err
 	}
 	req.Header.Set("Content-Type", request.contentType)
-	if err := c.authenticate(req, base); err != nil {
-		return nil, err
+	return c.send(base, req)
+}
+
+// healthy reports whether a node's process responds. The check needs no login.
+func (c *Cluster) healthy(ctx context.Context, base string) error {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(base, "/")+"/healthz", nil)
+	if err == nil {
+		_, err = c.send(base, req)
 	}
+	return err
+}
+
+func (c *Cluster) send(base string, req *http.Request) ([]byte, error) {
 	resp, err := c.http.Do(req)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", base, errors.Unwrap(err)) // without the method and the path
 	}
 	defer resp.Body.Close()
-	body, err := readBody(resp)
+	body, err := nodehttp.ReadBody(resp, responseLimit)
 	if err == nil && resp.StatusCode != http.StatusOK {
 		err = problemOf(resp, body)
 	}
@@ -270,54 +289,14 @@ func (c *Cluster) post(ctx context.Context, base string, request message) ([]byt
 	return body, nil
 }
 
-func (c *Cluster) authenticate(req *http.Request, base string) error {
-	login := &c.cfg.Login
-	switch key := c.key(base); {
-	case key != "":
-		req.Header.Set("Authorization", "Bearer "+key)
-	case req.URL.Scheme == "http" && login.NeedsTLS(req.URL.Hostname()):
-		return fmt.Errorf("the password would be sent to %[1]s without TLS: use https://%[1]s, or set DUNLIN_INSECURE=true to allow it", req.URL.Host)
-	case login.User != "":
-		req.SetBasicAuth(login.User, login.Password)
-	}
-	return nil
-}
-
-func readBody(resp *http.Response) ([]byte, error) {
-	if resp.ContentLength < 0 || resp.ContentLength > responseLimit {
-		return io.ReadAll(http.MaxBytesReader(nil, resp.Body, responseLimit))
-	}
-	body := make([]byte, resp.ContentLength)
-	_, err := io.ReadFull(resp.Body, body)
-	return body, err
-}
-
 func problemOf(resp *http.Response, body []byte) *client.Problem {
 	problem := &client.Problem{}
-	if json.Unmarshal(body, problem) != nil {
-		problem = &client.Problem{Detail: fmt.Sprintf("%.200q", bytes.TrimSpace(body))}
+	if text, ok := nodehttp.DecodeProblem(resp.Header, body, problem); !ok {
+		problem = &client.Problem{Detail: strconv.Quote(text)} // a foreign server must not write control characters to the terminal
 	}
 	problem.Status = resp.StatusCode
 	if problem.Status == http.StatusNotFound {
 		problem.Detail = "this node does not support backups: upgrade it if it runs release 0.2, or else check that this is its admin port"
 	}
 	return problem
-}
-
-// healthy reports whether a node's process responds.
-func (c *Cluster) healthy(ctx context.Context, base string) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimSuffix(base, "/")+"/healthz", nil)
-	if err != nil {
-		return err
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, 1<<10))
-	if err == nil && resp.StatusCode != http.StatusOK {
-		return fmt.Errorf("%s: %w", base, problemOf(resp, body))
-	}
-	return err
 }
