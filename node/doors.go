@@ -43,10 +43,6 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	cfg := n.cfg.httpapi()
 	short, _, _ := strings.Cut(n.env.Hostname, ".")
 	cfg.Hosts = append(cfg.Hosts, n.env.Hostname, short)
-	connections := bounds.New("connections", int64(places(1)), bounds.Patience)
-	if err := n.env.Registry.Register(bounds.Collector("dunlin_admin", connections)); err != nil {
-		return nil, fmt.Errorf("node: register metrics: %w", err)
-	}
 	keeper, err := n.openProtection(cfg.Hosts)
 	if err != nil {
 		return nil, err
@@ -58,11 +54,17 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	}
 	guard := httpapi.NewGuard(cfg.Hosts)
 	web := n.newConsole(api, guard)
+	connections := bounds.New("connections", int64(places(1)), bounds.Patience)
+	restoreMemory := n.newRestoreMemory()
+	limiters := bounds.Collector("dunlin_admin", connections, web.Statements, n.backups.Permits, restoreMemory)
+	if err := n.env.Registry.Register(limiters); err != nil {
+		return nil, fmt.Errorf("node: register metrics: %w", err)
+	}
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
 		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
-		Restores: n.newRestores(), RestoreMemory: n.newRestoreMemory(),
+		Restores: n.newRestores(), RestoreMemory: restoreMemory,
 		Console: web, Traffic: n.reporter, Panics: n.panics,
 	})
 	if err != nil {

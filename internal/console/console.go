@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/login"
@@ -35,14 +36,16 @@ type Guard interface {
 
 // Console implements admin.Console.
 type Console struct {
-	env        Env
-	gate       gate
-	statements chan struct{} // a permit for each CQL statement that runs, or whose result is being sent
+	// Statements has a permit for each CQL statement that runs, or whose result is being sent.
+	Statements *bounds.Bound
+
+	env  Env
+	gate gate
 }
 
 // New returns a Console that serves its page at once, and data after Open.
 func New(env Env) *Console {
-	return &Console{env: env, statements: make(chan struct{}, maxStatements)}
+	return &Console{env: env, Statements: bounds.NewStrict("console statements", maxStatements)}
 }
 
 // dataResources are the data API's path segments after /v1/.

@@ -15,8 +15,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/internal/test/kit"
@@ -151,6 +154,25 @@ func TestCQLChecksOriginAndLogin(t *testing.T) {
 			t.Errorf("%+v: %d %s", c, w.Code, w.Body)
 		}
 	}
+}
+
+func TestCQLWaitsForAPermit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		others := bounds.NewLease("")
+		f.Statements.Try(others, maxStatements)
+		began := time.Now()
+		if w := f.do(local, "POST /v1/cql", query); w.Code != 429 || f.reached || time.Since(began) != permitTimeout {
+			t.Errorf("without a permit: %d after %s: %s", w.Code, time.Since(began), w.Body)
+		}
+		time.AfterFunc(permitTimeout/2, others.Close)
+		if w := f.do(local, "POST /v1/cql", query); w.Code != 200 {
+			t.Errorf("with a permit that became free: %d: %s", w.Code, w.Body)
+		}
+		if load := f.Statements.Load(); load.Used != 0 || load.Refused != 1 {
+			t.Errorf("the metrics show %+v", load)
+		}
+	})
 }
 
 func TestCQLAfterItsUserWasDropped(t *testing.T) {

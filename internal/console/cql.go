@@ -73,10 +73,7 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	select {
-	case c.statements <- struct{}{}:
-		defer func() { <-c.statements }()
-	case <-time.After(permitTimeout):
+	if c.Statements.TakeBy(r.Context(), holder, 1, time.Now().Add(permitTimeout)) != nil {
 		w.Header().Set("Retry-After", "1")
 		fail(w, http.StatusTooManyRequests, fmt.Sprintf("this node already runs %d statements for the admin port: try again, or use the CQL port", maxStatements))
 		return

@@ -1,12 +1,14 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
@@ -65,9 +67,11 @@ func (e *RequestError) Error() string { return e.Field + ": " + e.Err.Error() }
 
 // Reader reads segments. It is safe for concurrent use.
 type Reader struct {
+	// Permits has one for each read that runs, or whose segment is being sent.
+	Permits *bounds.Bound
+
 	env     Env
 	size    int
-	permits chan struct{}
 	started atomic.Bool // a read has begun since the last call of Active
 }
 
@@ -76,12 +80,12 @@ func New(env Env, memoryBudget int64) *Reader {
 	return &Reader{
 		env:     env,
 		size:    int(min(segment.DefaultSize, memoryBudget/segmentsPerBudget)),
-		permits: make(chan struct{}, min(max(memoryBudget/budgetPerPermit, 1), maxPermits)),
+		Permits: bounds.NewStrict("backup reads", min(max(memoryBudget/budgetPerPermit, 1), maxPermits)),
 	}
 }
 
 // Active reports whether any read has run since the previous call.
-func (r *Reader) Active() bool { return r.started.Swap(false) || len(r.permits) > 0 }
+func (r *Reader) Active() bool { return r.started.Swap(false) || r.Permits.Load().Used > 0 }
 
 // Read reads the first segment of a span and passes it to send, which runs under the read's permit.
 func (r *Reader) Read(ctx context.Context, q *protocol.Request, send func(*protocol.Response)) error {
@@ -89,13 +93,10 @@ func (r *Reader) Read(ctx context.Context, q *protocol.Request, send func(*proto
 	if err != nil {
 		return err
 	}
-	select {
-	case r.permits <- struct{}{}:
-		defer func() { <-r.permits }()
-	case <-time.After(permitTimeout):
-		return ErrBusy
-	case <-ctx.Done():
-		return ctx.Err()
+	lease := bounds.NewLease("")
+	defer lease.Close()
+	if r.Permits.TakeBy(ctx, lease, 1, time.Now().Add(permitTimeout)) != nil {
+		return cmp.Or(ctx.Err(), ErrBusy)
 	}
 	r.started.Store(true)
 	response, err := r.read(ctx, q, level)

@@ -129,6 +129,9 @@ func TestPermitsFollowTheMemoryBudget(t *testing.T) {
 			if counts[nil] != permits || counts[ErrBusy] != 1 {
 				t.Errorf("a budget of %d MiB: %v", budget>>20, counts)
 			}
+			if load := r.Permits.Load(); load.Used != 0 || load.Refused != 1 {
+				t.Errorf("a budget of %d MiB: the metrics show %+v", budget>>20, load)
+			}
 		})
 	}
 }
