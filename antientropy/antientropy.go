@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/purge"
 	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -220,10 +221,7 @@ func (a *AntiEntropy) Urge(s Scope) {
 
 // Wake has Run look at once whether there is something to do, as after a new view.
 func (a *AntiEntropy) Wake() {
-	select {
-	case a.wake <- struct{}{}:
-	default:
-	}
+	conc.Signal(a.wake)
 }
 
 // begin claims a range for changes on behalf of a peer; end gives it back.

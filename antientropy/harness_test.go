@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica"
@@ -180,7 +181,7 @@ func (n *node) verified(id token.RangeID, peer int) time.Time {
 func (n *node) work(ctx context.Context, tb testing.TB) {
 	var purging sync.WaitGroup
 	purging.Go(func() {
-		for ; wait(ctx, time.Until(n.purge)) == nil; n.purge = time.Now().Add(n.ae.cfg.Purge.Every) {
+		for ; conc.Sleep(ctx, time.Until(n.purge)) == nil; n.purge = time.Now().Add(n.ae.cfg.Purge.Every) {
 			if _, err := n.ae.Purge(ctx); err != nil && ctx.Err() == nil {
 				tb.Errorf("node %d: %v", n.number, err)
 			}

@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/tally"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -135,7 +136,7 @@ func (s *session) awaitWrites(ctx context.Context) error {
 	if s.since == 0 || s.subject.Urgent {
 		return nil
 	}
-	return wait(ctx, s.a.cfg.Settle/40)
+	return conc.Sleep(ctx, s.a.cfg.Settle/40)
 }
 
 // withoutKnown drops the pulled rows that are here already. The two sides of an incremental session

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/order"
 	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -208,12 +209,13 @@ func (a *AntiEntropy) page(ctx context.Context, from ring.NodeID, about *message
 func (a *AntiEntropy) store(ctx context.Context, from ring.NodeID, groups []wire.Group) (stored func() error) {
 	done := a.apply(ctx, from, groups)
 	return func() error {
-		for pause := a.cfg.BackoffMin / 16; ; pause *= 2 {
+		for retries := 0; ; retries++ {
 			busy, err := done()
 			if len(busy) == 0 || err != nil {
 				return err
 			}
-			if pause > a.cfg.BackoffMin || wait(ctx, pause) != nil {
+			pause := conc.Backoff(a.cfg.BackoffMin/16, conc.Forever, retries)
+			if pause > a.cfg.BackoffMin || conc.Sleep(ctx, pause) != nil {
 				return fmt.Errorf("antientropy: no capacity to apply %d pulled batches", len(busy))
 			}
 			done = a.apply(ctx, from, busy)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/overlap"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -67,10 +68,10 @@ func (a *AntiEntropy) repeat(ctx context.Context, what string, piece func(contex
 		if failures++; err == nil {
 			failures = 0
 		} else if ctx.Err() == nil {
-			idle = min(a.cfg.BackoffMin<<min(failures-1, 16), a.cfg.BackoffMax)
+			idle = conc.Backoff(a.cfg.BackoffMin, a.cfg.BackoffMax, failures-1)
 			a.env.Logger.Warn("anti-entropy: a step failed", "step", what, "failures", failures, "error", err)
 		}
-		if idle > 0 && wait(ctx, idle) != nil {
+		if conc.Sleep(ctx, idle) != nil {
 			return
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -330,9 +331,7 @@ func (s *schedule) ended(now time.Time, t task, err error) {
 
 // failed leaves a peer alone for a while.
 func (s *schedule) failed(now time.Time, p *peer) (pause time.Duration) {
-	if pause = min(s.cfg.BackoffMin<<min(p.failures, 20), s.cfg.BackoffMax); pause <= 0 {
-		pause = s.cfg.BackoffMax
-	}
+	pause = conc.Backoff(s.cfg.BackoffMin, s.cfg.BackoffMax, p.failures)
 	p.failures++
 	p.after = now.Add(pause)
 	return pause

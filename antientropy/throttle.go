@@ -2,8 +2,9 @@ package antientropy
 
 import (
 	"context"
-	"sync"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // throttle is the one thing that holds this package's work back: each piece says how many
@@ -13,8 +14,7 @@ type throttle struct {
 	calm, urgent float64        // bytes a second
 	pace         func() float64 // which part of urgent clients allow
 
-	mu   sync.Mutex // guards the fields below
-	free [2]time.Time
+	calmDebt, urgentDebt conc.Rate
 }
 
 // Costs are in bytes that are read and hashed: of a row, beside its bytes, and of a byte that
@@ -37,38 +37,22 @@ func dueIn(ctx context.Context, d time.Duration) context.Context {
 
 // spend charges a piece of work, and returns when the next one may begin.
 func (t *throttle) spend(ctx context.Context, urgent bool, bytes int) error {
-	rate, which := t.calm, 0
+	rate, debt := t.calm, &t.calmDebt
 	if urgent {
-		rate, which = t.urgent*t.pace(), 1
+		rate, debt = t.urgent*t.pace(), &t.urgentDebt
 	}
 	for ; rate == 0; rate = t.urgent * t.pace() { // a price for the rest would be owed long after it
-		if err := wait(ctx, restLook); err != nil {
+		if err := conc.Sleep(ctx, restLook); err != nil {
 			return err
 		}
 	}
-	now := time.Now()
-	t.mu.Lock()
-	paid := later(t.free[which], now).Add(time.Duration(float64(bytes) / rate * float64(time.Second)))
-	if due, ok := ctx.Value(dueKey{}).(time.Time); ok && due.Before(paid) {
-		paid = due
+	limit := conc.Forever
+	if due, ok := ctx.Value(dueKey{}).(time.Time); ok {
+		limit = time.Until(due)
 	}
-	t.free[which] = later(t.free[which], paid)
-	t.mu.Unlock()
-	owed := paid.Sub(now)
+	owed := debt.SpendWithin(bytes, rate, limit)
 	if owed < time.Millisecond { // a timer would take as long
 		return ctx.Err()
 	}
-	return wait(ctx, owed)
-}
-
-// wait waits for some time, or until ctx ends.
-func wait(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return conc.Sleep(ctx, owed)
 }

@@ -475,5 +475,3 @@ func (c *Catalog) pause(ctx context.Context, b *backoff) bool {
 	c.randMu.Unlock()
 	return conc.Sleep(ctx, wait) == nil
 }
-
-func signal(wake chan<- struct{}) { conc.Signal(wake) }

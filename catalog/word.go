@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
@@ -114,7 +115,7 @@ func (c *Catalog) votedFor(ctx context.Context, at schema.Version, hash document
 func (c *Catalog) doubt(err error) {
 	switch wire.RefusalKind(err) {
 	case kindGone, kindUnknown:
-		signal(c.doubted)
+		conc.Signal(c.doubted)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"context"
 	"log/slog"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // job is background work: one bounded step at a time, under the one runner.
@@ -52,7 +54,7 @@ func runJob(ctx context.Context, j job, m *metrics, log *slog.Logger) error {
 				pause = min(pause, j.throttle())
 			}
 		}
-		if !wait(ctx, pause, j.wake) {
+		if conc.SleepOrWake(ctx, pause, j.wake) != nil {
 			return nil
 		}
 	}
@@ -67,26 +69,5 @@ func runStep(ctx context.Context, j job) (idle bool, err error) {
 
 // backoff is the pause after so many failures in a row.
 func backoff(base time.Duration, failures int) time.Duration {
-	pause := max(base, 100*time.Millisecond)
-	for range min(failures-1, 16) {
-		pause = min(2*pause, backoffMax)
-	}
-	return pause
-}
-
-// wait pauses, at most until wake receives; it reports false when ctx ended first.
-func wait(ctx context.Context, pause time.Duration, wake <-chan struct{}) bool {
-	if pause <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(pause)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	case <-wake:
-		return true
-	}
+	return conc.Backoff(max(base, 100*time.Millisecond), backoffMax, failures-1)
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/copyguard"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
@@ -376,10 +377,7 @@ func (n *Node) adopt(v *schema.View) error {
 		n.antientropy.Wake()
 	}
 	for _, job := range []chan struct{}{n.adopted, n.republish} {
-		select {
-		case job <- struct{}{}:
-		default: // it is told already
-		}
+		conc.Signal(job)
 	}
 	return nil
 }

@@ -37,12 +37,10 @@ func (s *syncer) run() {
 			return
 		case <-s.wake:
 		}
-		timer := time.NewTimer(s.interval)
 		select {
 		case <-s.quit:
-			timer.Stop()
 			return
-		case <-timer.C:
+		case <-time.After(s.interval):
 		}
 		if err := s.sync(); err != nil {
 			return

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -171,10 +172,7 @@ func (k *Surveyor) add(key string, spans []storage.Span) bool {
 	}
 	k.wipes[key] = w
 	k.held += w.size
-	select {
-	case k.wake <- struct{}{}:
-	default:
-	}
+	conc.Signal(k.wake)
 	return true
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
@@ -81,7 +82,7 @@ func (g *Guard) awaitVerdict(ctx context.Context) (evidence, error) {
 		if round == 0 {
 			g.env.Logger.Info("another process of this node may be running: waiting until it responds or is known to be gone")
 		}
-		if !sleep(ctx, retryEvery) {
+		if conc.Sleep(ctx, retryEvery) != nil {
 			return e, ctx.Err()
 		}
 	}
@@ -105,7 +106,7 @@ func (g *Guard) refuse(verdict *CopyError) error {
 // turns out to be a copy after all: it was cut off when it started, or was replaced meanwhile.
 func (g *Guard) Run(ctx context.Context) error {
 	var stepped time.Time
-	for sleep(ctx, watchEvery) {
+	for conc.Sleep(ctx, watchEvery) == nil {
 		peers := g.env.Transport.Status()
 		connected := connectedOf(peers)
 		for _, id := range connected {
