@@ -69,19 +69,21 @@ func (p *pool) watch(ctx context.Context, n *node, check func(context.Context, s
 		probe, cancel := context.WithTimeout(ctx, probeTimeout)
 		err := check(probe, n.url)
 		cancel()
-
-		p.mu.Lock()
-		switch {
-		case err != nil:
-			n.markDown(err)
-		case n.up.Err() != nil:
-			n.up, n.markDown = context.WithCancelCause(ctx)
-		}
-		p.mu.Unlock()
-
+		p.noteCheck(ctx, n, err)
 		if conc.Sleep(ctx, probeInterval) != nil {
 			return
 		}
+	}
+}
+
+func (p *pool) noteCheck(ctx context.Context, n *node, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case err != nil:
+		n.markDown(err)
+	case n.up.Err() != nil:
+		n.up, n.markDown = context.WithCancelCause(ctx)
 	}
 }
 
