@@ -74,11 +74,16 @@ type filling struct {
 	vfs.FS
 	full atomic.Bool
 	used uint64 // of the reserve while it is full; beyond half of that, deletions are refused too
+	// crowded has just over half of the reserve used, whatever used says.
+	crowded atomic.Bool
 }
 
 func (f *filling) GetDiskUsage(dir string) (vfs.DiskUsage, error) {
 	if !f.full.Load() {
 		return f.FS.GetDiskUsage(dir)
+	}
+	if f.crowded.Load() {
+		return vfs.DiskUsage{AvailBytes: uint64(kit.Store().DiskReserve)/2 - 1}, nil
 	}
 	return vfs.DiskUsage{AvailBytes: uint64(kit.Store().DiskReserve) - 1 - f.used}, nil
 }

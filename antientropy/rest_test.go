@@ -180,6 +180,7 @@ func TestFullDiskFreesDeletedPartition(t *testing.T) {
 			time.Sleep(30 * time.Second)
 			deletion := record.Deletion{Timestamp: time.Now().UnixMicro(), Seconds: time.Now().Unix()}
 			n.apply(t, kit.Days.HeadEntry(steadyPartition, record.Head{Deletion: deletion}))
+			disk.crowded.Store(backlog == 0) // the delete was the last that had room
 			time.Sleep(time.Minute)
 			if left := len(n.stored(t, id)); left > 3 {
 				t.Errorf("with a backlog of %d leaves, %d keys are still stored", backlog, left)

@@ -94,7 +94,11 @@ func (h *Handoff) tell(now time.Time) {
 		return
 	}
 	for why, t := range log {
-		h.env.Logger.Warn("hints were dropped", "reason", string(why), "hints", t.hints, "rows", t.rows, "bytes", t.bytes)
+		message := "hints were dropped"
+		if why == diskFull { // they were never stored, so none has counted toward a write
+			message = "hints were not stored, because the disk is full; no acknowledged write depends on them"
+		}
+		h.env.Logger.Warn(message, "reason", string(why), "hints", t.hints, "rows", t.rows, "bytes", t.bytes)
 	}
 }
 

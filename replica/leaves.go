@@ -193,8 +193,9 @@ type markItem struct {
 // Bytes is about the size of a few records.
 func (i *markItem) Bytes() int { return 1 << 10 }
 
-// Frees lets marks be written on a full disk: what frees space needs them.
-func (i *markItem) Frees() bool { return true }
+// Reclaims lets marks be written on a disk that refuses even deletes: deleted rows are dropped when
+// their leaf is hashed, which needs a mark.
+func (i *markItem) Reclaims() {}
 
 // Stage runs on the committer's goroutine.
 func (i *markItem) Stage(b *storage.Batch) {

@@ -245,13 +245,18 @@ func (c *committer) newBatch() *Batch {
 // asked only while the disk is full.
 type Freeing interface{ Frees() bool }
 
+// reclaiming is an Item without which the rows of accepted deletes cannot be dropped.
+type reclaiming interface{ Reclaims() }
+
 // refused says why an item is not taken: the disk is full.
 func (c *committer) refused(it Item) error {
 	err := c.full
 	if err == nil {
 		return nil
 	}
-	if f, ok := it.(Freeing); ok && f.Frees() {
+	if _, ok := it.(reclaiming); ok {
+		err = c.engine.disk.checkReclaiming()
+	} else if f, ok := it.(Freeing); ok && f.Frees() {
 		err = c.engine.disk.checkFreeing()
 	}
 	if err != nil {

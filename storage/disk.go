@@ -27,12 +27,22 @@ const (
 type DiskFullError struct {
 	Dir           string
 	Free, Reserve uint64 // bytes
+
+	deleteReserve uint64
 }
 
 // Error says how much is free and how much has to be. Coordinators recognise its first words
 // in a replica's response, whatever the replica's release: see wire.Verdict.DiskFull.
 func (e *DiskFullError) Error() string {
-	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are reserved for compactions (storage.disk_reserve); delete data or add space, and writes resume", e.Free>>20, e.Dir, e.Reserve>>20)
+	remedy := "delete data or add space, and writes resume"
+	switch {
+	case e.Free >= e.Reserve:
+		remedy = fmt.Sprintf("writes resume once the reserve has been free for %s", diskSettle)
+	case e.Free < e.deleteReserve:
+		remedy = fmt.Sprintf("deletes are refused too while less than %d MiB are free: first add at least %d MiB, "+
+			"by growing the volume or removing other files", e.deleteReserve>>20, (e.deleteReserve-e.Free-1)>>20+1)
+	}
+	return fmt.Sprintf("storage: the disk is full: %d MiB are free under %s, and %d MiB are reserved for compactions (storage.disk_reserve); %s", e.Free>>20, e.Dir, e.Reserve>>20, remedy)
 }
 
 // reserveFor is how many bytes must stay free on a volume whose stores have a given size.
@@ -47,6 +57,13 @@ func (c Config) reserveFor(stored, volume uint64) uint64 {
 // reserve is the present one, on a volume of a given size.
 func (e *Engine) reserve(volume uint64) uint64 {
 	return e.cfg.reserveFor(e.rows.Metrics().DiskSpaceUsage()+e.hints.Metrics().DiskSpaceUsage(), volume)
+}
+
+// deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes
+// may use half of the reserve, and of a large one all but half of what an empty store reserves: a node
+// that has filled its disk by itself must be able to delete its way out.
+func (e *Engine) deleteReserve(reserve uint64) uint64 {
+	return min(reserve, uint64(e.memory.scaled(defaultReserve))) / 2
 }
 
 // diskState is one measurement of the disk, and what follows from it. It is immutable.
@@ -102,13 +119,18 @@ func (g *diskGuard) measure(now time.Time) {
 	}
 	after := before.next(now, usage.AvailBytes, e.reserve(usage.TotalBytes))
 	g.state.Store(&after)
+	deletes := e.deleteReserve(after.reserve)
 	switch {
 	case after.full && !before.full:
-		e.env.Logger.Warn("storage: the disk is full: writes are refused, reads and deletes continue",
-			"free_bytes", after.free, "reserve_bytes", after.reserve)
+		e.env.Logger.Warn("storage: the disk is full: writes are refused; reads continue, and deletes while their smaller reserve is free",
+			"free_bytes", after.free, "reserve_bytes", after.reserve, "delete_reserve_bytes", deletes)
 		e.reclaimer.diskFilled()
 	case before.full && !after.full:
 		e.env.Logger.Info("storage: the disk has room again: writes are accepted", "free_bytes", after.free)
+	}
+	if after.free < deletes && before.free >= e.deleteReserve(before.reserve) {
+		e.env.Logger.Warn("storage: deletes are refused too: first grow the volume, or remove other files from it",
+			"free_bytes", after.free, "delete_reserve_bytes", deletes)
 	}
 }
 
@@ -121,18 +143,25 @@ func (g *diskGuard) check() error {
 	return nil
 }
 
-// checkFreeing is check for writes that lead to space being freed. They may use half of the
-// reserve, and of a large one all but half of what an empty store reserves: a node must always
-// be able to delete its way out.
+// checkFreeing is check for writes that lead to space being freed.
 func (g *diskGuard) checkFreeing() error {
-	if s := g.look(); s != nil && s.free < min(s.reserve, uint64(g.engine.memory.scaled(defaultReserve)))/2 {
+	if s := g.look(); s != nil && s.free < g.engine.deleteReserve(s.reserve) {
+		return g.refusal(s)
+	}
+	return nil
+}
+
+// checkReclaiming is check for the writes that carry out deletes. Their limit is lower, or a delete
+// that was accepted just above its own limit would use up the room for freeing its rows.
+func (g *diskGuard) checkReclaiming() error {
+	if s := g.look(); s != nil && s.free < g.engine.deleteReserve(s.reserve)/2 {
 		return g.refusal(s)
 	}
 	return nil
 }
 
 func (g *diskGuard) refusal(s *diskState) error {
-	return &DiskFullError{Dir: g.engine.cfg.Dir, Free: s.free, Reserve: s.reserve}
+	return &DiskFullError{Dir: g.engine.cfg.Dir, Free: s.free, Reserve: s.reserve, deleteReserve: g.engine.deleteReserve(s.reserve)}
 }
 
 // compactions is how many of at most limit compactions fit on the disk side by side. Pebble

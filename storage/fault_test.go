@@ -304,7 +304,7 @@ func TestFullDiskRefusesAndRecovers(t *testing.T) {
 		}
 		fs.free.Store(uint64(cfg.DiskReserve) + 1) // not enough to begin again
 		time.Sleep(2 * diskCheckEvery)
-		if err := submit(e, key, liveRow(3)); !errors.As(err, &full) {
+		if err := submit(e, key, liveRow(3)); !errors.As(err, &full) || !strings.Contains(err.Error(), "has been free for 30s") {
 			t.Errorf("a little space: %v", err)
 		}
 		fs.free.Store(1 << 40)
@@ -346,7 +346,7 @@ func TestFullDiskTakesDeletions(t *testing.T) {
 			fs.free.Store(uint64(free))
 			time.Sleep(2 * diskCheckEvery)
 			wedged := free < int64(cfg.DiskReserve)/2
-			if err := try(1, false); !errors.As(err, &full) {
+			if err := try(1, false); !errors.As(err, &full) || strings.Contains(err.Error(), "first add at least 1 MiB") != wedged {
 				t.Errorf("%d free: a write: %v", free, err)
 			}
 			if err := try(2, true); errors.As(err, &full) != wedged || !wedged && err != nil {

@@ -7,6 +7,8 @@ type DiskUsage struct {
 	Free, Total uint64
 	Reserve     uint64 // that must stay free
 	Full        bool   // writes are refused
+
+	DeleteReserve uint64 // deletes are refused too while less is free
 }
 
 // DiskUsage measures the volume. It fails on a file system that cannot tell.
@@ -19,8 +21,9 @@ func (e *Engine) DiskUsage() (DiskUsage, error) {
 	if err != nil {
 		return DiskUsage{}, fmt.Errorf("storage: measure the disk: %w", err)
 	}
+	reserve := e.reserve(usage.TotalBytes)
 	return DiskUsage{
 		Free: usage.AvailBytes, Total: usage.TotalBytes,
-		Reserve: e.reserve(usage.TotalBytes), Full: e.disk.check() != nil,
+		Reserve: reserve, DeleteReserve: e.deleteReserve(reserve), Full: e.disk.check() != nil,
 	}, nil
 }
