@@ -48,7 +48,7 @@ func (e *TooLargeError) Error() string {
 type RetiredError struct {
 	Table string
 	Floor time.Time // the earliest time that the table keeps
-	// Reopening says that the retention period was lengthened, and the cutoff has yet to move back.
+	// Reopening says that the retention period was lengthened, and the cutoff has yet to move back past the row.
 	Reopening bool
 }
 

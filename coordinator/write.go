@@ -273,7 +273,10 @@ func (w *Write) checkCutoff(t *schema.TableView, key []byte) error {
 		return fmt.Errorf("coordinator: add a row: %w", err)
 	}
 	if k.Space == record.SpaceWindows && k.Window < t.Cutoff() {
-		return &RetiredError{Table: t.FullName(), Floor: t.Shape.WindowStart(t.Cutoff()), Reopening: t.Reopening(w.born.Time())}
+		now := w.born.Time()
+		// A retry helps only if the new period keeps the row's window.
+		kept := t.Retention <= 0 || t.Shape.WindowStart(k.Window+1).Add(t.Retention.Duration()).After(now)
+		return &RetiredError{Table: t.FullName(), Floor: t.Shape.WindowStart(t.Cutoff()), Reopening: kept && t.Reopening(now)}
 	}
 	return nil
 }

@@ -471,6 +471,14 @@ func TestAddRefuses(t *testing.T) {
 			t.Errorf("a row of %d, floor 1990: error %v", year, err)
 		}
 	}
+	windowed.Retention = schema.Seconds(time.Since(time.Date(1985, 1, 1, 0, 0, 0, 0, time.UTC)))
+	for year, retry := range map[int]bool{1984: false, 1985: true} {
+		key, _ := windowed.Shape.AppendRowKey(nil, token.Of([]byte("s")), []byte("s"), day(year)) // as above
+		_, err = w.Add(windowed, token.Of([]byte("s")), key, nil)
+		if retired, ok := errors.AsType[*RetiredError](err); !ok || retired.Reopening != retry {
+			t.Errorf("a row of %d, with a period that reaches back to 1985: error %v", year, err)
+		}
+	}
 	w.Release()
 	w, err = cl.nodes[0].coordinator.NewWrite(t.Context(), WriteOptions{Level: quorum.Two})
 	if err != nil {

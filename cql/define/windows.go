@@ -63,7 +63,7 @@ func span(option map[string]string, key string, otherwise schema.Seconds) (schem
 	switch m := spanForm.FindStringSubmatch(strings.ToLower(text)); {
 	case !given:
 		return otherwise, nil
-	case text == "0":
+	case text == "0", key == "retention" && strings.EqualFold(text, "unlimited"):
 		return 0, nil
 	case m != nil:
 		n, _ := strconv.ParseInt(m[1], 10, 64) // digits, and few enough
