@@ -11,7 +11,9 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/config"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 func newServeCommand() *cobra.Command {
@@ -64,7 +66,7 @@ of precedence. "dunlin config" checks and shows them.`,
 			}
 			n, err := node.Open(cfg.Node, env)
 			if err != nil {
-				return err
+				return adviseOnDamage(err, cfg.Node.DataDir)
 			}
 			stopNotifying := notifySystemd(cmd.Context(), os.Getenv("NOTIFY_SOCKET"), n, env.Logger)
 			err = n.Run(cmd.Context())
@@ -74,13 +76,23 @@ of precedence. "dunlin config" checks and shows them.`,
 				return nil
 			}
 			if err != nil {
-				return fmt.Errorf("serve: %w", err)
+				return fmt.Errorf("serve: %w", adviseOnDamage(err, cfg.Node.DataDir))
 			}
 			return nil
 		},
 	}
 	config.AddFlags(cmd.Flags())
 	return cmd
+}
+
+// adviseOnDamage adds the next step to the error of a node that damage keeps from running.
+func adviseOnDamage(err error, dir string) error {
+	if !errors.Is(err, storage.ErrCorrupt) {
+		return err
+	}
+	return fmt.Errorf(`%w. The data directory is damaged. If other nodes have replicas of its data, replace this node ("dunlin node replace"). `+
+		`If it is the only replica, save all that is readable with "dunlin backup create LOCATION --from-data-dir %s --rescue", `+
+		"and restore that into a new cluster (docs/troubleshooting.md)", err, doctor.Quote(dir))
 }
 
 func setCrashOutput(file *os.File) error { return debug.SetCrashOutput(file, debug.CrashOptions{}) }
