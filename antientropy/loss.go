@@ -50,6 +50,10 @@ func (p *pass) drop(ctx context.Context, g storage.Gap) error {
 	stalemate := time.Since(progress.refused) >= stalematePasses*p.a.cfg.Rebuild
 	switch {
 	case seen[noReplica] && !p.accept:
+		if !p.a.Lost(g) {
+			p.a.env.Logger.Error(`this node is the only replica of damaged rows: reads of the rows in doubt fail `+
+				`until "dunlin repair accept-loss" gives them up`, "ranges", g.Ranges, "error", g.Reason)
+		}
 		p.lost[g.ID] = true
 		return p.reread(ctx, g, progress)
 	case seen[noReplica] && seen[undecided]:

@@ -232,7 +232,7 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 			parts[i].Stage, parts[i].Incomplete = storage.Doubted, true
 		}
 	}
-	r.env.Logger.Warn("dropped damaged data; restoring it from other replicas", "ranges", len(g.Ranges))
+	r.env.Logger.Warn("dropped the damaged blocks", "ranges", len(g.Ranges))
 	return true, r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(without(gaps, g), parts...) })
 }
 

@@ -196,7 +196,7 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	case first && g.Ranges == nil:
 		r.env.Logger.Error("part of a secondary index is unreadable: queries scan its table until it is rebuilt", "error", cause)
 	case first:
-		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until it is restored from other replicas",
+		r.env.Logger.Error("part of a range is unreadable: it is in quarantine until other replicas have restored it, or its loss is accepted",
 			"range", id, "undecodable", g.Stage == storage.Undecodable, "error", cause)
 	}
 }

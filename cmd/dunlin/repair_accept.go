@@ -5,11 +5,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
 const lossWarning = `The rows in the damaged blocks are dropped for good. Rows that those blocks had deleted
@@ -22,7 +24,8 @@ func newAcceptLossCommand() *cobra.Command {
 		Short: "Give up one node's damaged rows that no replica can read",
 		Long: `A node drops nothing by itself if no other replica can read its damaged rows. It fails reads of
 the rows that are in doubt, and "dunlin repair status" shows their ranges as lost. This command
-ends that, and the node serves all rows that it can read.
+ends that, and the node serves all rows that it can read. It fails while the ranges are only
+waiting, because the node is still locating the damage or asking other replicas.
 
 ` + lossWarning + `
 
@@ -40,15 +43,27 @@ On a terminal it asks first. Otherwise it needs --yes.`,
 			return nil, err
 		}
 		lost := lostRanges(r)
+		self, err := nodeStatus(ctx, c)
+		if err != nil {
+			return nil, err
+		}
+		name := text.Short(self.Node)
 		if len(lost) == 0 {
-			fmt.Fprintln(cmd.ErrOrStderr(), "This node has no lost rows: nothing was changed.")
+			if slices.ContainsFunc(r.Quarantined, func(q admin.Quarantined) bool { return q.Phase == "waiting" }) {
+				return nil, fmt.Errorf("nothing was changed: node %s is still locating the damage, or waits for another replica to read the rows. "+
+					`Try again when "dunlin repair status" shows ranges as lost; on a sole replica that can take a minute`, name)
+			}
+			fmt.Fprintf(cmd.ErrOrStderr(), "Node %s has no lost rows: nothing was changed.\n", name)
 			return status, nil
 		}
-		fmt.Fprintf(cmd.ErrOrStderr(), "Ranges with rows that no replica can read: %d.\n%s\n", len(lost), lossWarning)
+		fmt.Fprintf(cmd.ErrOrStderr(), "Node %s has rows that no replica can read, in %s.\n%s\n", name, text.Count(len(lost), "range", "ranges"), lossWarning)
 		if err := askToAcceptLoss(cmd, yes); err != nil {
 			return nil, err
 		}
-		return c.AcceptLoss(ctx)
+		if status, err = c.AcceptLoss(ctx); err == nil {
+			fmt.Fprintf(cmd.ErrOrStderr(), "The loss is accepted: node %s has given up those rows. Restore them from a backup.\n", name)
+		}
+		return status, err
 	}, printRepair)
 }
 

@@ -20,6 +20,8 @@ func TestAcceptLossNeedsConsent(t *testing.T) {
 	}{
 		{"lost", "--yes=false", "add --yes", 1, false},
 		{"lost", "--yes", "may reappear", 0, true},
+		{"lost", "--yes", "accepted: node 0a1b2c3d has", 0, true},
+		{"waiting", "--yes", "still locating the damage", 1, false},
 		{"filling", "--yes", "no lost rows", 0, false},
 	} {
 		var accepted atomic.Bool
@@ -27,7 +29,7 @@ func TestAcceptLossNeedsConsent(t *testing.T) {
 			if r.Method == http.MethodPost && r.URL.Path == "/v1/repair/accept-loss" {
 				accepted.Store(true)
 			}
-			fmt.Fprintf(w, `{"enabled":true,"quarantined":[{"range":7,"phase":%q}]}`, c.phase)
+			fmt.Fprintf(w, `{"node":"0a1b2c3d-0000-4000-8000-000000000000","enabled":true,"quarantined":[{"range":7,"phase":%q}]}`, c.phase)
 		}))
 		var loud bytes.Buffer
 		code := run(t.Context(), []string{"repair", "accept-loss", c.flag, "--admin", server.URL}, io.Discard, &loud)

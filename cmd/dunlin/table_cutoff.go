@@ -43,14 +43,19 @@ func awaitCutoff(ctx context.Context, out io.Writer, c *client.Admin, table stri
 	}
 }
 
+// nodeStatus asks a node for its status, for which it calls no other member.
+func nodeStatus(ctx context.Context, c *client.Admin) (s admin.Status, err error) {
+	raw, err := c.Status(ctx)
+	if err == nil {
+		err = json.Unmarshal(raw, &s)
+	}
+	return s, err
+}
+
 // tableStatus finds a table in a node's status.
 func tableStatus(ctx context.Context, c *client.Admin, table string) (admin.Table, error) {
-	raw, err := c.Status(ctx)
+	s, err := nodeStatus(ctx, c)
 	if err != nil {
-		return admin.Table{}, err
-	}
-	var s admin.Status
-	if err := json.Unmarshal(raw, &s); err != nil {
 		return admin.Table{}, err
 	}
 	for _, t := range s.Tables {
