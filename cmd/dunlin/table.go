@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -103,6 +104,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	err = show(cmd.OutOrStdout(), s.output, raw, &done, func(out io.Writer) error {
 		if !ask && done.Deletes != nil {
 			printLoss(cmd.ErrOrStderr(), done)
+			printDelay(cmd.Context(), cmd.ErrOrStderr(), c)
 		}
 		_, err := fmt.Fprintf(out, "%s: changed\n", table)
 		return err
@@ -141,6 +143,7 @@ func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) er
 		fmt.Fprintf(out, "%s: this change deletes nothing.\n", table)
 	} else {
 		printLoss(out, plan)
+		printDelay(cmd.Context(), out, c)
 	}
 	_, err = fmt.Fprintln(out, "Nothing was changed (--dry-run).")
 	return err
@@ -158,11 +161,24 @@ func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) e
 		return nil
 	default:
 		printLoss(loud, plan)
+		printDelay(cmd.Context(), loud, c)
 	}
 	if !confirm(cmd, "Set this retention?") {
 		return errors.New("not confirmed: nothing was changed")
 	}
 	return nil
+}
+
+const singleNodeDelay = `This cluster has one node, whose clock no other confirms. So the node drops each window a day
+later than the period says, and none until it has run for a day in total.
+`
+
+// printDelay says when a single node applies a shorter retention. The note is advice, so a failed
+// request only leaves it out.
+func printDelay(ctx context.Context, out io.Writer, c *client.Admin) {
+	if s, err := nodeStatus(ctx, c); err == nil && len(s.Members) == 1 {
+		fmt.Fprint(out, singleNodeDelay)
+	}
 }
 
 // windowsShown is how many windows are listed at each end of a long list.

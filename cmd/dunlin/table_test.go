@@ -21,6 +21,11 @@ import (
 type retained struct {
 	*fakeCluster
 	changes int
+	members int
+}
+
+func (r *retained) Status() (admin.Status, error) {
+	return admin.Status{Members: make([]admin.Member, r.members)}, nil
 }
 
 func (r *retained) SetTable(context.Context, string, schema.Settings) error {
@@ -63,6 +68,7 @@ func TestShorterRetention(t *testing.T) {
 		out, loud    string
 		changes      int
 		fails        bool
+		single       bool // the cluster has one node
 	}{
 		{flags: "--retention 30d", typed: "y\n", out: changed, loud: shownLoss + question, changes: 1},
 		{flags: "--retention 30d", typed: "\n", loud: shownLoss + question, fails: true},
@@ -70,13 +76,19 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--retention 30d --yes", out: changed, loud: shownLoss, changes: 1},
 		{flags: "--retention 30d", script: true, out: changed, loud: shownLoss, changes: 1},
 		{flags: "--retention 30d --dry-run --yes", out: shownLoss + dry},
+		{flags: "--retention 30d --dry-run", single: true, out: shownLoss + singleNodeDelay + dry},
+		{flags: "--retention 30d --yes", single: true, out: changed, loud: shownLoss + singleNodeDelay, changes: 1},
+		{flags: "--retention 30d", single: true, typed: "\n", loud: shownLoss + singleNodeDelay + question, fails: true},
 		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry},
 		{flags: "--retention 100d", out: changed, changes: 1},
 		{flags: "--retention unlimited", out: changed, changes: 1},
 		{flags: "--retention 30d --dry-run", old: true, fails: true},
 		{flags: "--retention 30d", old: true, typed: "yes\n", out: changed, loud: blind + question, changes: 1},
 	} {
-		cluster := &retained{fakeCluster: newFakeCluster()}
+		cluster := &retained{fakeCluster: newFakeCluster(), members: 3}
+		if c.single {
+			cluster.members = 1
+		}
 		server, err := admin.New(admin.Env{
 			Node: cluster, Tables: cluster, Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
 		})
