@@ -15,6 +15,8 @@ type fakeExaminer struct {
 	t     *testing.T
 	err   error
 	calls int
+	// troubled gives the first member a full disk, and the second one damage.
+	troubled bool
 }
 
 func (f *fakeExaminer) Examine(context.Context) (*doctor.Snapshot, error) {
@@ -30,7 +32,27 @@ func (f *fakeExaminer) Examine(context.Context) (*doctor.Snapshot, error) {
 		}
 		s.Members = append(s.Members, member)
 	}
+	if f.troubled {
+		s.Members[0].Report.Disk.Full = true
+		s.Members[1].Report.Repair.Quarantined = []int{7}
+	}
 	return s, f.err
+}
+
+func TestStatusPointsToTheDoctor(t *testing.T) {
+	s := newServer(t, &fakeNode{}, nil)
+	for troubled, want := range map[bool]string{
+		false: "",
+		true: `node 01000000 refuses writes, because its disk is full: run "dunlin doctor"; ` +
+			`node 02000000 cannot read some of its rows: run "dunlin doctor"`,
+	} {
+		s.env.Examiner = &fakeExaminer{t: t, troubled: troubled}
+		status := Status{Members: []Member{{ID: kit.Node(1).String()}, {ID: kit.Node(2).String()}}}
+		s.addReports(t.Context(), &status)
+		if got := strings.Join(status.Warnings, "; "); got != want {
+			t.Errorf("troubled: %t; the warnings are %q", troubled, got)
+		}
+	}
 }
 
 func TestDoctorRoutes(t *testing.T) {
