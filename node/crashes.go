@@ -2,6 +2,8 @@ package node
 
 import (
 	"errors"
+	"io/fs"
+	"os"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
@@ -12,9 +14,14 @@ import (
 // recordCrashes finds out whether an earlier process has crashed, and has the runtime record the crash
 // of this one. It follows the opening of the stores, whose lock keeps a second process away from the files.
 func (n *Node) recordCrashes() {
-	lastCrash := promauto.With(n.env.Registry).NewGauge(prometheus.GaugeOpts{
+	promauto.With(n.env.Registry).NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "dunlin_node_last_crash_timestamp_seconds",
 		Help: "Unix time of this node's last crash, whose trace is crash.log in its data directory; 0 if there is none.",
+	}, func() float64 {
+		if crash := n.reportedCrash(); crash != nil {
+			return float64(crash.Time.Unix())
+		}
+		return 0
 	})
 	if n.env.SetCrashOutput == nil {
 		return
@@ -29,6 +36,16 @@ func (n *Node) recordCrashes() {
 		return
 	}
 	n.lastCrash = crash
-	lastCrash.Set(float64(crash.Time.Unix()))
 	n.log.Info("an earlier process of this node crashed", "crashed_at", crash.Time, "cause", crash.Cause, "trace", crash.File)
+}
+
+// reportedCrash is the last crash, or nil once the operator has acknowledged it by removing its trace.
+func (n *Node) reportedCrash() *panics.Crash {
+	if n.lastCrash == nil {
+		return nil
+	}
+	if _, err := os.Stat(n.lastCrash.File); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return n.lastCrash
 }

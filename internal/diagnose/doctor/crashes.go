@@ -49,7 +49,10 @@ func (e *exam) checkCrashes() {
 			Check: "crash", Severity: bugSeverity(c.Age), Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s crashed %s ago", m.name(), about(c.Age)),
 			Detail:  fmt.Sprintf("The trace begins with %q. Unless somebody sent the node SIGQUIT or SIGABRT, this is a bug in Dunlin.", c.Cause),
-			Fixes:   []client.Fix{onMachine(m, "Please report it, with the trace", "cat "+Quote(c.File))},
+			Fixes: []client.Fix{
+				onMachine(m, "Please report it, with the trace", "cat "+Quote(c.File)),
+				onMachine(m, "Then remove the trace, which ends this finding", "rm "+Quote(c.File)),
+			},
 		})
 	}
 }

@@ -50,6 +50,8 @@ type Disk struct {
 	Reserve uint64        `json:"reserve"`
 	Full    bool          `json:"full,omitempty"`    // writes are refused
 	FullIn  time.Duration `json:"full_in,omitempty"` // see DiskTrend; 0: not soon
+	// DeleteReserve must be free for deletes. Release 0.3 does not send it.
+	DeleteReserve uint64 `json:"delete_reserve,omitempty"`
 }
 
 // Hints are the hints that a member holds for one target.
@@ -174,6 +176,9 @@ func (s *Snapshot) where(holds func(*Member) bool) []*Member {
 	}
 	return found
 }
+
+// alone reports whether the cluster has only one node.
+func (s *Snapshot) alone() bool { return len(s.Members) == 1 }
 
 // reporting lists the members that sent a report.
 func (s *Snapshot) reporting() []*Member {

@@ -33,4 +33,12 @@ func TestANodeRemembersItsCrash(t *testing.T) {
 	if trace, err := os.ReadFile(file); err != nil || !strings.Contains(string(trace), "node.(*Node).Run") {
 		t.Errorf("the trace: %v\n%.1000s", err, trace)
 	}
+
+	if err := os.Remove(file); err != nil {
+		t.Fatal(err)
+	}
+	_, diagnosis = cli(t, "doctor", "--data-dir", n.dir)
+	if _, metrics = get(n.admin() + "/metrics"); strings.Contains(diagnosis, "crashed") || !strings.Contains(metrics, noCrash) {
+		t.Errorf("the crash is reported without its trace:\n%s", diagnosis)
+	}
 }

@@ -50,6 +50,7 @@ func (r *Reporter) diskReport() doctor.Disk {
 	d.Free = usage.Free
 	d.Total = usage.Total
 	d.Reserve = usage.Reserve
+	d.DeleteReserve = usage.DeleteReserve
 	d.Full = usage.Full
 	if trend := r.history.disk.Load(); trend != nil && d.Free > d.Reserve {
 		d.FullIn = trend.FullIn(d.Free - d.Reserve)
@@ -110,11 +111,12 @@ func (r *Reporter) repairReport() doctor.Repair {
 }
 
 func (r *Reporter) crashReport() *doctor.Crash {
-	if r.env.LastCrash == nil {
+	last := r.env.LastCrash()
+	if last == nil {
 		return nil
 	}
 	// The file system has dated the crash, by the system clock.
-	return &doctor.Crash{Age: max(r.env.Physical().Sub(r.env.LastCrash.Time), 0), Cause: r.env.LastCrash.Cause, File: r.env.LastCrash.File}
+	return &doctor.Crash{Age: max(r.env.Physical().Sub(last.Time), 0), Cause: last.Cause, File: last.File}
 }
 
 func (r *Reporter) panicsReport() *doctor.Panics {

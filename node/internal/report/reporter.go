@@ -67,7 +67,7 @@ type Env struct {
 	Insecurity  func() string
 	ClockFault  func() error
 	Certificate func() *doctor.Certificate
-	LastCrash   *panics.Crash // nil: none is known
+	LastCrash   func() *panics.Crash // it returns nil if there is none to report
 	Disk        Disk
 	Stored      func() uint64
 	Quarantined func() []admin.Quarantined
