@@ -46,8 +46,12 @@ func (e *exam) checkDamage() {
 			Detail:  "Its disk may be failing. Other replicas serve the damaged keys, and the node copies them back once all replicas are up.",
 			Fixes: []client.Fix{
 				e.at(m, "See what the repair is waiting for", "dunlin repair status"),
-				e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+m.shortID()),
+				e.leaveDisk(m),
 			},
+		}
+		if e.alone() {
+			f.Detail = "Its disk may be failing, and there is no other replica. The node is still locating the damage, " +
+				`which can take a minute. The ranges then show as lost, and "dunlin repair accept-loss" gives up the damaged rows.`
 		}
 		if r.Undecodable == len(r.Quarantined) {
 			f.Detail = "The rows are intact, but this release cannot decode them. Run the release that wrote them."
@@ -62,6 +66,14 @@ func (e *exam) checkDamage() {
 	}
 }
 
+// leaveDisk is the fix for a disk that keeps failing. The only node of a cluster cannot be replaced.
+func (e *exam) leaveDisk(m *Member) client.Fix {
+	if e.alone() {
+		return e.anywhere("If damage recurs, take a backup, and restore it on another disk", "dunlin backup create "+e.backupDestination())
+	}
+	return e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+m.shortID())
+}
+
 // checkCorruptReads finds damage that needed no quarantine, or has left it.
 func (e *exam) checkCorruptReads(m *Member) {
 	r := m.Report.Repair
@@ -72,7 +84,7 @@ func (e *exam) checkCorruptReads(m *Member) {
 		Check: "disk-errors", Severity: client.SeverityNote, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s has read damaged blocks since it started", m.name()),
 		Detail:  "No rows are in quarantine now, but its disk may be failing. The log names the files. This finding stays until the node restarts.",
-		Fixes:   []client.Fix{e.anywhere("If damage recurs, stop the node and replace it", "dunlin node replace "+m.shortID())},
+		Fixes:   []client.Fix{e.leaveDisk(m)},
 	})
 }
 

@@ -168,6 +168,10 @@ func (f fact) applyToNode(s *Snapshot) bool {
 	case "disk": // STORED FREE RESERVE
 		r.Disk.Stored, r.Disk.Free, r.Disk.Reserve = f.size(2), f.size(3), f.size(4)
 		r.Disk.Full = r.Disk.Free < r.Disk.Reserve
+	case "delete-reserve":
+		r.Disk.DeleteReserve = f.size(2)
+	case "settling": // the reserve has only just become free
+		r.Disk.Full = true
 	case "full-in":
 		r.Disk.FullIn = f.duration(2)
 	case "hints": // TARGET COUNT DAMAGED AGE

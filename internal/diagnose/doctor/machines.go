@@ -31,10 +31,21 @@ func (e *exam) checkDisks() {
 		default:
 			continue
 		}
+		retention := "Or see what a shorter retention of events would free"
+		if e.alone() {
+			retention += "; a single node drops windows a day late, and none in its first day"
+		}
 		f.Fixes = []client.Fix{
 			onMachine(m, "Grow this volume, or delete other files from it", "df -h "+Quote(m.Report.DataDir)),
 			e.at(m, "Or find the largest tables, and drop what is not needed", "dunlin status"),
-			e.anywhere("Or see what a shorter retention of events would free", "dunlin table set dunlin.events --retention 30d --dry-run"),
+			e.anywhere(retention, "dunlin table set dunlin.events --retention 30d --dry-run"),
+		}
+		switch {
+		case d.Free < d.DeleteReserve:
+			f.Detail += fmt.Sprintf(" It refuses deletes too while less than %s are free: first add at least %s.",
+				units.Bytes(d.DeleteReserve), units.Bytes(d.DeleteReserve-d.Free))
+		case d.Full && d.Free >= d.Reserve:
+			f.Detail += " The reserve is free again, and writes resume once it has been free for 30 s."
 		}
 		e.add(f)
 	}
