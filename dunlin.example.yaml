@@ -150,7 +150,8 @@ storage:
   # --storage-committers, DUNLIN_STORAGE_COMMITTERS
   committers: 0
 
-  # Disk space reserved for compactions. While less is free, writes are refused; deletes continue.
+  # Disk space reserved for compactions. While less is free, writes are refused.
+  # Deletes continue down to half of it, or half of the minimum below if that is less.
   # 0 means 10% of the stored data, at most 5% of the volume, but never less than 256MiB.
   # That minimum follows memory.budget up to 4GiB, as far as 5% of the free space allows.
   # A fixed size, or a percentage of the volume, must be at least 16MiB. Below 256MiB, a compaction may not fit.

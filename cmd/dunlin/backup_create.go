@@ -67,7 +67,8 @@ node, of all nodes if you can: they must hold a quorum of every range, or one re
   dunlin backup create s3://backups/prod --rate 100MB --every 24h
   dunlin backup create s3://backups/orders --table shop.orders
   dunlin backup create /mnt/migration --from-data-dir /mnt/old/node*
-  dunlin backup create /mnt/rescue --from-data-dir /mnt/snapshot --table shop.orders --level one`,
+  dunlin backup create /mnt/rescue --from-data-dir /mnt/snapshot --table shop.orders --level one
+  dunlin backup create /mnt/rescued --from-data-dir /var/lib/dunlin --rescue`,
 		Args: c.from.checkArgs,
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
 	}
