@@ -162,7 +162,7 @@ func (s *session) takeAnd(ctx context.Context, parts []message.Part, see func(*p
 
 // offer has the peer pull parts. What is left after an error includes all that it may not have stored.
 func (s *session) offer(ctx context.Context, parts []message.Part) (rest []message.Part, err error) {
-	m := message.PullRequest{Whole: s.upgraded}
+	m := message.PullRequest{Whole: true}
 	m.Subject = s.subject
 	m.Since = s.since // the peer will ask this node
 	for len(parts) > 0 {

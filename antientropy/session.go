@@ -21,8 +21,7 @@ type session struct {
 	change  uint64 // schema.View.ChangeNumber
 	since   uint64 // the peer's baseline while only arrivals are compared; subject.Since is this node's
 
-	upgraded bool // the peer can store what it pulls of a partition at once
-	whole    bool // so does this node: clients may read the range here
+	whole bool // this node stores what it pulls of a partition at once, because clients may read the range here
 
 	copies          copies
 	partly          error // why something was left out
@@ -38,7 +37,8 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	defer a.end(claim)
 	began := time.Now()
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
-	s.subject.Urgent, s.upgraded, s.whole = t.urgent, v.Upgraded, !a.awaits(v, t.of)
+	s.subject.Urgent = t.urgent
+	s.whole = !a.awaits(v, t.of)
 	compared := true
 	if a.usesSums(v) && s.whole {
 		compared, err = s.runWithSums(ctx, v, t)

@@ -145,22 +145,3 @@ func TestRowsThatWereNotKept(t *testing.T) {
 		c.checkEqual(t)
 	})
 }
-
-// TestPullsBeforeTheUpgrade: nodes from before CQL read a pull as they do a request for rows.
-func TestPullsBeforeTheUpgrade(t *testing.T) {
-	bubble(t, smallPages, func(t *testing.T, c *cluster, a, b *node) {
-		c.catalog.Upgraded = false
-		a.view = c.catalog.View()
-		a.apply(t, mutation(kit.Rows, "p", 5, true, 40, 100)...)
-		c.intercept = func(_, _ int, kind string, body []byte) (err error) {
-			if kind == message.Pull {
-				_, err = message.DecodeRowsRequest(body)
-			}
-			return err
-		}
-		if err := a.session(t, b); err != nil {
-			t.Fatal(err)
-		}
-		c.checkEqual(t)
-	})
-}

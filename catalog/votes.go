@@ -33,7 +33,7 @@ func (c *Catalog) runVotes(ctx context.Context) {
 // openVote reports whether this node has taken part in a ballot for the version after its own.
 // A promise counts: the only node that has accepted something may be away for long.
 func (c *Catalog) openVote(ctx context.Context) (has schema.Version, open bool) {
-	if !c.Upgraded() || c.voting.acquire(ctx) != nil {
+	if c.voting.acquire(ctx) != nil {
 		return has, false
 	}
 	defer c.voting.release()

@@ -110,10 +110,7 @@ func (p *repair) groupFor(to repairTarget, tok token.Token, size int) *repairGro
 
 // partitionBytes is the size up to which a partition is repaired atomically: that of a mutation.
 func (p *repair) partitionBytes() int {
-	switch {
-	case !p.view.Upgraded:
-		return pieceBytes
-	case p.view.Features >= schema.FeatureLargeRows:
+	if p.view.Features >= schema.FeatureLargeRows {
 		return bulk.MutationMax
 	}
 	return p.c.cfg.MutationBytes

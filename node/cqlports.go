@@ -86,7 +86,7 @@ func (n *Node) tellingPort() func(context.Context) (idle bool, err error) {
 func (n *Node) tellPort(ctx context.Context, call string, peers []transport.PeerStatus) members.Replies[uuid.UUID] {
 	starts := map[ring.NodeID]uuid.UUID{}
 	for _, p := range peers {
-		if p.Connected && n.catalog.Upgraded() {
+		if p.Connected {
 			starts[p.ID] = p.Hello.Start
 		}
 	}
