@@ -28,19 +28,23 @@ require_pass() {
   passed[$*]=yes
 }
 
-# find_in_lives NAME: a random life must report a violation with the overlay, and its seed none without.
+# find_in_lives NAME VIOLATION: with the overlay, one of 40 lives must report a violation that matches
+# the expression, and its seed none without. A seed does not fix the goroutine schedule, so a life that
+# ends otherwise passes the turn to the next seed with the same size of cluster, which is the eighth.
 find_in_lives() {
-  go test -vet=off -overlay "$work/overlay.json" ./internal/test/sim/life -run '^TestRandomLives$' -count=1 -timeout 40m \
-    -args -lives 60 -history "$work/history" >"$work/out" 2>&1 || true
-  if ! grep -m 1 -a 'violation: ' "$work/out" | cut -c1-200; then
-    tail -n 40 "$work/out" >&2
-    echo "planted: no life has found '$1'" >&2
-    exit 1
-  fi
+  go test -vet=off -overlay "$work/overlay.json" -c -o "$work/life.test" ./internal/test/sim/life
   local seed
-  seed=$(sed -nE 's/^ *life_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out" | tail -n 1)
-  echo "seed $seed"
-  require_pass "$1" ./internal/test/sim/life -run '^TestSeed$' -args -seed "$seed" -eras 2
+  for ((seed = life; seed < life + 40 * 8; seed += 8)); do
+    "$work/life.test" -test.run '^TestSeed$' -test.timeout 10m -seed "$seed" -eras 2 -fault "$fault" -history "$work/history" >"$work/out" 2>&1 || true
+    if grep -m 1 -aE "violation: .*($2)" "$work/out" | cut -c1-200; then
+      echo "seed $seed"
+      require_pass "$1" ./internal/test/sim/life -run '^TestSeed$' -args -seed "$seed" -eras 2 -fault "$fault"
+      return
+    fi
+    echo "not with seed $seed $(grep -m 1 -a 'violation: ' "$work/out" | cut -c1-200)"
+  done
+  echo "planted: no life has found '$1'" >&2
+  exit 1
 }
 
 # plant NAME FILE PROMISES SED [CODE]: the bug in FILE must break one of PROMISES
@@ -50,9 +54,10 @@ layout=
 # scenario, if set, is the test that must find the bug, in place of random runs.
 scenario=
 package=./internal/test/sim
-# With life=yes, random seeds of the life simulation must find the bug. beside, if set, is a second
-# file and its change.
+# With life=SEED, the life simulation must find the bug from that seed on, and PROMISES matches the
+# violation. fault, if set, is the only fault of those lives. beside, if set, is a second file and its change.
 life=
+fault=
 beside=()
 plant() {
   local name=$1 file=$2 promises=$3 change=$4 code=${5:-}
@@ -78,7 +83,7 @@ plant() {
   printf '{"Replace": {"%s": "%s"%s}}\n' "$PWD/$file" "$work/bug.go" "$second" >"$work/overlay.json"
   echo "== $name"
   if [[ -n $life ]]; then
-    find_in_lives "$name"
+    find_in_lives "$name" "$promises"
     return
   fi
   if [[ -n $scenario ]]; then
@@ -741,20 +746,25 @@ plant 'runs: the index has shortened keys' storage/internal/runs/table.go '' \
   '/options.Comparer = withExactIndex/d'
 
 # Faults of release 0.3. No scenario is written for them.
-life=yes
-plant 'life: a line past retention panics' httpapi/ingest/bulk.go '' \
+life=1
+plant 'life: a line past retention panics' httpapi/ingest/bulk.go 'has recovered from a panic: .*kind=ingest' \
   's|return err // l.row stays noRow.*|l.row = row; return err|'
 
-plant 'life: a damaged block condemns all rows around it' replica/gaps.go '' \
-  's|if g.Damage == nil { // release 0.3|if true { // release 0.3|'
+life=2
+plant 'life: a damaged block condemns all rows around it' replica/gaps.go 'wrong rows, such as .* is missing at' \
+  's|return \(r.engine.DropDamage(.*)\)|return errors.Join(\1, r.engine.Cut(g.Lower, g.Upper))|'
 
+life=1
 beside=(replica/narrow.go 's/if !d.Filtered() ||/if true ||/')
-plant 'life: damaged replicas wait for each other' antientropy/loss.go '' \
+plant 'life: damaged replicas wait for each other' antientropy/loss.go 'ranges in quarantine, .*"phase":"waiting"' \
   's/return allDamaged$/return undecided/'
 beside=()
 
-plant 'life: a full node keeps a deleted stream' antientropy/hash.go '' \
+# A restart or damage excuses a full node, so with all faults hardly one life in thirty finds this bug.
+life=15 fault='fill a disk'
+plant 'life: a full node keeps a deleted stream' antientropy/hash.go 'the full machine [0-9]+ still has' \
   's/h.full = a.env.Engine.DiskShortfall() > 0/h.full = false/'
 
-plant 'life: a lifted retention period keeps its cutoff' node/internal/reopen/attempt.go '' \
+life=3 fault=
+plant 'life: a lifted retention period keeps its cutoff' node/internal/reopen/attempt.go 'the retention cutoff of .*, and its period asks for' \
   's/case len(due) > 0:/case false:/'

@@ -1,5 +1,7 @@
 package life
 
+import "slices"
+
 // action is one kind of step.
 type action struct {
 	name   string
@@ -75,7 +77,8 @@ func faults() []action {
 // drawEmphasis returns all actions, with weights for one era. Each era neglects some faults and
 // chores and dwells on others, so that rare pairs meet more often than with fixed weights.
 func (w *world) drawEmphasis() []action {
-	emphasized := append(operatorActions(), faults()...)
+	possible := slices.DeleteFunc(faults(), func(a action) bool { return w.OnlyFault != "" && a.name != w.OnlyFault })
+	emphasized := append(operatorActions(), possible...)
 	for i := range emphasized {
 		emphasized[i].weight *= oneOf(w.draw, 0, 1, 1, 3)
 	}

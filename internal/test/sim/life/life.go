@@ -26,6 +26,8 @@ type Options struct {
 	History io.Writer
 	// Observe, if set, is told each HTTP request that has succeeded.
 	Observe func(*http.Request)
+	// OnlyFault, if set, names the one fault that occurs. Other faults excuse many of its checks.
+	OnlyFault string
 }
 
 // Report is the result of a life.

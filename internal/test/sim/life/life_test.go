@@ -22,8 +22,8 @@ import (
 
 var (
 	seedFlag    = flag.Uint64("seed", 0, "the seed of TestSeed")
-	livesFlag   = flag.Uint64("lives", 0, "how many seeds TestRandomLives tries")
 	erasFlag    = flag.Int("eras", 4, "the eras of TestSeed's life")
+	faultFlag   = flag.String("fault", "", "the only fault of TestSeed's life, by its name in actions.go; by default all")
 	historyFlag = flag.String("history", "", "the file for a life's history; by default a temporary file, which is kept if the life fails")
 )
 
@@ -135,7 +135,7 @@ func TestSeed(t *testing.T) {
 	if *seedFlag == 0 {
 		t.Skip("give -seed; make soak does")
 	}
-	simulate(t, Options{Seed: *seedFlag, Eras: *erasFlag, Era: era}, Run)
+	simulate(t, Options{Seed: *seedFlag, Eras: *erasFlag, Era: era, OnlyFault: *faultFlag}, Run)
 }
 
 // checkNotIdle fails a life whose model has excused too much, or in which timers have not fired.
@@ -151,16 +151,6 @@ func checkNotIdle(t *testing.T, r Report) {
 		if r.Happened[event] == 0 {
 			t.Errorf("this life had no %s", event)
 		}
-	}
-}
-
-// TestRandomLives is how scripts/planted.sh looks for a planted bug. It ends at the first life that fails.
-func TestRandomLives(t *testing.T) {
-	if *livesFlag == 0 {
-		t.Skip("give -lives")
-	}
-	for seed := uint64(1); seed <= *livesFlag && !t.Failed(); seed++ {
-		simulate(t, Options{Seed: seed, Eras: 2, Era: era}, Run)
 	}
 }
 
