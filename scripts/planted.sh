@@ -435,6 +435,13 @@ package=./internal/backup/protocol scenario=TestChecksumFindsChanges
 plant 'restore: the checksum ignores values' internal/backup/protocol/checksum.go '' \
   '/h.addBytes(c.Value)/d'
 
+package=./internal/backup/target scenario=TestDecide
+plant 'restore: a table with rows gives way without --replace' internal/backup/target/decide.go '' \
+  's/case !s.hasRows && sameColumns/case sameColumns/'
+
+plant 'restore: a table that has lost all its rows is left alone' internal/backup/target/decide.go '' \
+  's/ && s.wanted.Rows == 0:/:/'
+
 package=./internal/test/e2e scenario=TestRestoreOverwritesOnlyWithReplace
 plant 'restore: rows that are read back are not compared' internal/backup/restore/table.go '' \
   's/; found != expected {/; false {/'
@@ -508,8 +515,8 @@ plant 'staleness: the ledger is believed after a start' node/staleness.go '' \
   's/r.NeverVerified = status.Never/r.NeverVerified = 0/'
 
 scenario=TestStalenessUnderSteadyWrites
-plant 'staleness: equal sums vouch for writes that their cut left out' antientropy/tallies.go '' \
-  's/peer, point.Began)/peer, time.Now())/'
+plant 'staleness: equal sums vouch for writes that their cut left out' antientropy/sums.go '' \
+  's/peer, outcome.BySums)/peer, time.Now())/'
 
 scenario=TestStalenessBoundIsTight
 plant 'staleness: a sample ends when its client has a response' coordinator/sample.go '' \
@@ -539,12 +546,12 @@ plant 'sums: they outlast dropped rows' replica/tenure.go '' \
   '/tallies.forget(b, id)/d'
 
 scenario=TestWriteBetweenTwoPurges
-plant 'sums: purged keys are not compared again' antientropy/incremental.go '' \
-  's/case wasPurged:/case wasPurged \&\& false:/'
+plant 'sums: purged keys are not compared again' antientropy/internal/verify/plan.go '' \
+  's/if !wasPurged {/if !wasPurged || true {/'
 
 scenario=TestStoredStateIsStillChecked
-plant 'sums: they overrule hashes' antientropy/incremental.go '' \
-  's/case d.hashed:/case false:/'
+plant 'sums: they overrule hashes' antientropy/internal/verify/plan.go '' \
+  's/if hashed {/if false {/'
 
 scenario=TestWritesOnTheirWayAreNotPulled
 plant 'sums: sessions pull writes in flight' antientropy/incremental.go '' \
@@ -553,6 +560,16 @@ plant 'sums: sessions pull writes in flight' antientropy/incremental.go '' \
 scenario=TestTombstonesUnderSteadyWrites
 plant 'sums: tombstones in a busy leaf go unnoticed' replica/marks.go '' \
   's/if !s.newGarbage.has(r) {/if false {/'
+
+scenario=TestScripts package=./antientropy/internal/verify
+plant 'verifying: sums verify a range whose roots differ' antientropy/internal/verify/link.go '' \
+  's/case s.Valid() && roots == message.Unsettled:/case s.Valid():/'
+
+plant 'verifying: an urgent session may end without a read' antientropy/internal/verify/plan.go '' \
+  's/verified && !urgent/verified/'
+
+plant 'verifying: a failed session forgets what was purged' antientropy/internal/verify/plan.go '' \
+  's/l.Purged(leaf, span.first, span.last)/_, _ = leaf, span/'
 
 scenario=TestAnOpenClusterServesDataOnlyToItsOwnMachine package=./internal/console
 plant 'console: an open cluster serves data to other machines' internal/console/access.go '' \
@@ -719,7 +736,7 @@ plant 'paxos handover: a session verifies a nonvoting source' antientropy/serve.
 plant 'paxos handover: equal roots verify a nonvoting source' antientropy/serve.go '' \
   's/ || a.withholds(v, t, from) {/ {/'
 
-plant 'paxos handover: equal sums verify a nonvoting source' antientropy/tallies.go '' \
+plant 'paxos handover: equal sums verify a nonvoting source' antientropy/sums.go '' \
   's/ || a.withholds(v, t, peer)//'
 
 plant 'paxos handover: source and new replica wait for each other' antientropy/ledger.go '' \
