@@ -52,12 +52,8 @@ func (a *Admin) At(address string, protected bool) (*Admin, error) {
 }
 
 // decoded reads the answer of a call.
-func decoded[T any](raw json.RawMessage, failed error) (v T, err error) {
-	if failed != nil {
-		return v, failed
-	}
-	err = (&answer{body: raw}).decode(&v)
-	return v, err
+func decoded[T any](raw json.RawMessage, failed error) (T, error) {
+	return parsed[T](&answer{body: raw}, failed)
 }
 
 // Status returns the node's status as JSON.
@@ -111,17 +107,11 @@ type HeavyStream struct {
 
 // TopStreams lists the heaviest streams, by "writes" or by "size".
 func (a *Admin) TopStreams(ctx context.Context, by string, limit int) ([]HeavyStream, error) {
-	body, err := a.call(ctx, http.MethodGet, "/v1/streams/top?by="+url.QueryEscape(by)+"&limit="+strconv.Itoa(limit), nil)
-	if err != nil {
-		return nil, err
-	}
-	var answer struct {
+	type list struct {
 		Streams []HeavyStream `json:"streams"`
 	}
-	if err := json.Unmarshal(body, &answer); err != nil {
-		return nil, fmt.Errorf("client: read the response: %w", err)
-	}
-	return answer.Streams, nil
+	top, err := decoded[list](a.call(ctx, http.MethodGet, "/v1/streams/top?by="+url.QueryEscape(by)+"&limit="+strconv.Itoa(limit), nil))
+	return top.Streams, err
 }
 
 // CPU returns the CPU time that the node has taken since its start.
@@ -153,8 +143,10 @@ func (a *Admin) SetTable(ctx context.Context, table string, change TableSettings
 	if err != nil {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	return a.call(ctx, http.MethodPut, "/v1/tables/"+url.PathEscape(table), body)
+	return a.call(ctx, http.MethodPut, tablePath(table), body)
 }
+
+func tablePath(name string) string { return "/v1/tables/" + url.PathEscape(name) }
 
 func (a *Admin) call(ctx context.Context, method, path string, body []byte) (json.RawMessage, error) {
 	req, err := nodehttp.Login(a.login).NewRequest(ctx, a.key, method, a.base+path, bytes.NewReader(body))

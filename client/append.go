@@ -59,12 +59,7 @@ func singleAppend(stream string, ev Event, level string) *request {
 }
 
 func (c *Client) appendAlone(ctx context.Context, r *request) (Appended, error) {
-	response, err := c.doAppend(ctx, r)
-	if err != nil {
-		return Appended{}, err
-	}
-	var a Appended
-	return a, response.decode(&a)
+	return parsed[Appended](c.doAppend(ctx, r))
 }
 
 // memberBytes is the most data of an event that shares a request. A larger one gains little.

@@ -210,30 +210,10 @@ type Page struct {
 
 // Events reads a stream, page after page, in order.
 func (c *Client) Events(ctx context.Context, stream string, o ReadOptions) iter.Seq2[Event, error] {
-	return func(yield func(Event, error) bool) {
-		cursor, left := "", o.Limit
-		for {
-			n := pageEvents
-			if o.Limit != 0 {
-				n = min(n, left)
-			}
-			page, err := c.Page(ctx, stream, o, n, cursor)
-			if err != nil {
-				yield(Event{}, err)
-				return
-			}
-			for _, ev := range page.Events {
-				if !yield(ev, nil) {
-					return
-				}
-			}
-			left -= len(page.Events)
-			if page.Next == nil || (o.Limit != 0 && left <= 0) {
-				return
-			}
-			cursor = *page.Next
-		}
-	}
+	return paged("", pageEvents, o.Limit, func(cursor string, n int) ([]Event, *string, error) {
+		page, err := c.Page(ctx, stream, o, n, cursor)
+		return page.Events, page.Next, err
+	})
 }
 
 // Page reads one page of a stream, after a cursor that an earlier one gave.
@@ -248,12 +228,7 @@ func (c *Client) Page(ctx context.Context, stream string, o ReadOptions, limit i
 	if o.Desc {
 		query.Set("order", "desc")
 	}
-	answer, err := c.do(ctx, &request{method: http.MethodGet, path: path, query: query})
-	if err != nil {
-		return Page{}, err
-	}
-	var p Page
-	return p, answer.decode(&p)
+	return parsed[Page](c.get(ctx, path, query))
 }
 
 // Event reads one event.
@@ -263,27 +238,20 @@ func (c *Client) Event(ctx context.Context, stream, id, level string) (Event, er
 		return Event{}, err
 	}
 	setLevel(query, "r", level)
-	answer, err := c.do(ctx, &request{method: http.MethodGet, path: path, query: query})
-	if err != nil {
-		return Event{}, err
-	}
-	var ev Event
-	return ev, answer.decode(&ev)
+	return parsed[Event](c.get(ctx, path, query))
 }
 
 // DeleteStream deletes a stream.
 func (c *Client) DeleteStream(ctx context.Context, stream, level string) error {
 	path, query := streamPath("", stream)
-	setLevel(query, "w", level)
-	return c.delete(ctx, path, query)
+	return c.delete(ctx, path, query, level)
 }
 
 // DeleteBefore deletes the events of a stream before a time. An empty one is refused.
 func (c *Client) DeleteBefore(ctx context.Context, stream, before, level string) error {
 	path, query := streamPath("", stream)
 	query.Set("before", before)
-	setLevel(query, "w", level)
-	return c.delete(ctx, path, query)
+	return c.delete(ctx, path, query, level)
 }
 
 // DeleteEvent deletes one event.
@@ -292,11 +260,15 @@ func (c *Client) DeleteEvent(ctx context.Context, stream, id, level string) erro
 	if err != nil {
 		return err
 	}
-	setLevel(query, "w", level)
-	return c.delete(ctx, path, query)
+	return c.delete(ctx, path, query, level)
 }
 
-func (c *Client) delete(ctx context.Context, path string, query url.Values) error {
+func (c *Client) get(ctx context.Context, path string, query url.Values) (*answer, error) {
+	return c.do(ctx, &request{method: http.MethodGet, path: path, query: query})
+}
+
+func (c *Client) delete(ctx context.Context, path string, query url.Values, level string) error {
+	setLevel(query, "w", level)
 	_, err := c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true})
 	return err
 }

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"net/http"
@@ -41,14 +42,10 @@ func (c *Client) Put(ctx context.Context, bucket, key string, v Value, ttl time.
 
 func putRequest(bucket, key string, v Value, ttl time.Duration) *request {
 	path, query := valuePath(bucket, key)
-	header := map[string]string{}
 	if ttl != 0 {
 		query.Set("ttl", ttl.String())
 	}
-	header["Content-Type"] = "application/octet-stream"
-	if v.ContentType != "" {
-		header["Content-Type"] = v.ContentType
-	}
+	header := contentType(cmp.Or(v.ContentType, "application/octet-stream"))
 	return &request{method: http.MethodPut, path: path, query: query, header: header, body: v.Data}
 }
 
@@ -57,7 +54,7 @@ func putRequest(bucket, key string, v Value, ttl time.Duration) *request {
 func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, error) {
 	path, query := valuePath(bucket, key)
 	setLevel(query, "r", level)
-	a, err := c.do(ctx, &request{method: http.MethodGet, path: path, query: query})
+	a, err := c.get(ctx, path, query)
 	if err != nil {
 		return Value{}, err
 	}
@@ -69,9 +66,7 @@ func (c *Client) Get(ctx context.Context, bucket, key, level string) (Value, err
 // Delete deletes a key.
 func (c *Client) Delete(ctx context.Context, bucket, key, level string) error {
 	path, query := valuePath(bucket, key)
-	setLevel(query, "w", level)
-	_, err := c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true})
-	return err
+	return c.delete(ctx, path, query, level)
 }
 
 // Key is a key in a list.
@@ -89,37 +84,18 @@ type KeyOptions struct {
 
 // Keys lists keys, page after page, in no useful order. It scans all buckets, whatever the options.
 func (c *Client) Keys(ctx context.Context, o KeyOptions) iter.Seq2[Key, error] {
-	return func(yield func(Key, error) bool) {
-		for cursor := new(""); cursor != nil; {
-			page, err := c.keys(ctx, o, *cursor)
-			if err != nil {
-				yield(Key{}, err)
-				return
-			}
-			for _, k := range page.Keys {
-				if !yield(k, nil) {
-					return
-				}
-			}
-			cursor = page.Next
-		}
-	}
+	return paged("", pageNames, 0, func(cursor string, n int) ([]Key, *string, error) {
+		query := url.Values{"limit": {strconv.Itoa(n)}}
+		set(query, "bucket", o.Bucket)
+		set(query, "prefix", o.Prefix)
+		set(query, "cursor", cursor)
+		setLevel(query, "r", o.Level)
+		page, err := parsed[keysPage](c.get(ctx, "/v1/keys", query))
+		return page.Keys, page.Next, err
+	})
 }
 
 type keysPage struct {
 	Keys []Key   `json:"keys"`
 	Next *string `json:"next"`
-}
-
-func (c *Client) keys(ctx context.Context, o KeyOptions, cursor string) (page keysPage, err error) {
-	query := url.Values{"limit": {strconv.Itoa(pageNames)}}
-	set(query, "bucket", o.Bucket)
-	set(query, "prefix", o.Prefix)
-	set(query, "cursor", cursor)
-	setLevel(query, "r", o.Level)
-	a, err := c.do(ctx, &request{method: http.MethodGet, path: "/v1/keys", query: query})
-	if err == nil {
-		err = a.decode(&page)
-	}
-	return page, err
 }

@@ -2,9 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
 	"time"
 )
 
@@ -36,9 +33,5 @@ type BackupRecorded struct {
 // It needs a majority of the members, and is safe to repeat. A node of release 0.2 responds with a
 // Problem of status 404.
 func (a *Admin) ReportBackup(ctx context.Context, report BackupReport) (BackupRecorded, error) {
-	body, err := json.Marshal(report)
-	if err != nil {
-		return BackupRecorded{}, fmt.Errorf("client: %w", err)
-	}
-	return decoded[BackupRecorded](a.call(ctx, http.MethodPost, "/v1/backups", body))
+	return decoded[BackupRecorded](a.send(ctx, "/v1/backups", report))
 }

@@ -219,22 +219,11 @@ func (l *loader) attempt(ctx context.Context) error {
 		helpers.Wait()
 	}()
 	n := l.c.pick()
-	req, err := l.c.newRequest(ctx, n, l.request(), pr)
+	resp, err := l.c.open(ctx, n, l.request(), pr)
 	if err != nil {
 		return err
 	}
-	resp, err := l.c.send(n, req)
-	if err != nil {
-		return silence(ctx, err)
-	}
 	defer resp.Body.Close()
-	if resp.StatusCode >= 400 {
-		body, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
-		if err != nil {
-			return fmt.Errorf("client: read the response from %s: %w", n.url, err)
-		}
-		return newProblem(resp.StatusCode, resp.Header, body)
-	}
 	err = l.answers(resp.Body)
 	l.c.clock.observe(readClock(resp.Trailer))
 	if err = silence(ctx, err); errors.Is(err, errSilent) {

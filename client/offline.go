@@ -2,10 +2,7 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -66,7 +63,7 @@ func (a *Admin) OfflineTables(ctx context.Context) (OfflineTables, error) {
 
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace".
 func (a *Admin) Undrop(ctx context.Context, name string, options UndropOptions) (Undropped, error) {
-	return decoded[Undropped](a.postTable(ctx, name, "undrop", options))
+	return decoded[Undropped](a.send(ctx, tablePath(name)+"/undrop", options))
 }
 
 // ForgetOptions say which offline tables of a name to drop for good.
@@ -79,13 +76,5 @@ type ForgetOptions struct {
 
 // Forget drops the offline tables of "keyspace.table" or "keyspace" for good, and lists them.
 func (a *Admin) Forget(ctx context.Context, name string, options ForgetOptions) (OfflineTables, error) {
-	return decoded[OfflineTables](a.postTable(ctx, name, "forget", options))
-}
-
-func (a *Admin) postTable(ctx context.Context, name, action string, request any) (json.RawMessage, error) {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return nil, fmt.Errorf("client: %w", err)
-	}
-	return a.call(ctx, http.MethodPost, "/v1/tables/"+url.PathEscape(name)+"/"+action, body)
+	return decoded[OfflineTables](a.send(ctx, tablePath(name)+"/forget", options))
 }

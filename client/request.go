@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -86,6 +87,44 @@ func (a *answer) decode(into any) error {
 		return fmt.Errorf("client: read the response: %w", err)
 	}
 	return nil
+}
+
+// parsed reads the JSON answer of a request, unless the request has failed.
+func parsed[T any](a *answer, failed error) (v T, err error) {
+	if failed != nil {
+		return v, failed
+	}
+	err = a.decode(&v)
+	return v, err
+}
+
+// paged yields the items of page after page, from a cursor on. read is asked for size items at a
+// time, and for no more than limit in all, unless limit is 0.
+func paged[T any](cursor string, size, limit int, read func(cursor string, n int) (items []T, next *string, err error)) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		for at, left := cursor, limit; ; {
+			n := size
+			if limit != 0 {
+				n = min(n, left)
+			}
+			items, next, err := read(at, n)
+			if err != nil {
+				var none T
+				yield(none, err)
+				return
+			}
+			for _, item := range items {
+				if !yield(item, nil) {
+					return
+				}
+			}
+			left -= len(items)
+			if next == nil || limit != 0 && left <= 0 {
+				return
+			}
+			at = *next
+		}
+	}
 }
 
 // do tries a request until a node has served it, or refused it for good. The
@@ -222,6 +261,28 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}
 	return &answer{header: resp.Header, body: body}, nil
+}
+
+// open sends a request whose response is read as it comes. The caller closes the response's body.
+// Statuses from 400 on become a *Problem.
+func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) (*http.Response, error) {
+	req, err := c.newRequest(ctx, n, r, body)
+	if err != nil {
+		return nil, err
+	}
+	resp, err := c.send(n, req)
+	if err != nil {
+		return nil, silence(ctx, err)
+	}
+	if resp.StatusCode < http.StatusBadRequest {
+		return resp, nil
+	}
+	defer resp.Body.Close()
+	refusal, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
+	if err != nil {
+		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
+	}
+	return nil, newProblem(resp.StatusCode, resp.Header, refusal)
 }
 
 // newRequest makes the request for one node.

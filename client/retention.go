@@ -2,10 +2,6 @@ package client
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
-	"net/http"
-	"net/url"
 	"time"
 )
 
@@ -38,9 +34,5 @@ type LostWindow struct {
 // PlanTable returns what SetTable would delete, and changes nothing. A node of release 0.2
 // responds with a Problem of status 404 that names no field.
 func (a *Admin) PlanTable(ctx context.Context, table string, change TableSettings) (TablePlan, error) {
-	body, err := json.Marshal(change)
-	if err != nil {
-		return TablePlan{}, fmt.Errorf("client: %w", err)
-	}
-	return decoded[TablePlan](a.call(ctx, http.MethodPost, "/v1/tables/"+url.PathEscape(table)+"/plan", body))
+	return decoded[TablePlan](a.send(ctx, tablePath(table)+"/plan", change))
 }

@@ -35,51 +35,28 @@ const (
 
 // Streams lists streams in order of name, page after page.
 func (c *Client) Streams(ctx context.Context, o ListOptions) iter.Seq2[Stream, error] {
-	return func(yield func(Stream, error) bool) {
-		for left := o.Limit; ; {
-			n := pageNames
-			if o.Details {
-				n = pageDetails
-			}
-			if o.Limit != 0 {
-				n = min(n, left)
-			}
-			page, next, err := c.streams(ctx, o, n)
-			if err != nil {
-				yield(Stream{}, err)
-				return
-			}
-			for _, s := range page {
-				if !yield(s, nil) {
-					return
-				}
-			}
-			if left -= len(page); next == nil || o.Limit != 0 && left <= 0 {
-				return
-			}
-			o.After = *next
-		}
+	size := pageNames
+	if o.Details {
+		size = pageDetails
 	}
+	return paged(o.After, size, o.Limit, func(after string, n int) ([]Stream, *string, error) { return c.streams(ctx, o, after, n) })
 }
 
 // streams reads one page.
-func (c *Client) streams(ctx context.Context, o ListOptions, limit int) (all []Stream, next *string, err error) {
+func (c *Client) streams(ctx context.Context, o ListOptions, after string, limit int) (all []Stream, next *string, err error) {
 	query := url.Values{"limit": {strconv.Itoa(limit)}}
 	set(query, "prefix", o.Prefix)
-	set(query, "after", o.After)
+	set(query, "after", after)
 	setLevel(query, "r", o.Level)
 	if o.Details {
 		query.Set("details", "1")
 	}
-	answer, err := c.do(ctx, &request{method: http.MethodGet, path: "/v1/streams", query: query})
-	if err != nil {
-		return nil, nil, err
-	}
-	var page struct {
+	type list struct {
 		Streams []json.RawMessage `json:"streams"`
 		Next    *string           `json:"next"`
 	}
-	if err := answer.decode(&page); err != nil {
+	page, err := parsed[list](c.get(ctx, "/v1/streams", query))
+	if err != nil {
 		return nil, nil, err
 	}
 	all = make([]Stream, len(page.Streams))
@@ -99,12 +76,8 @@ func (c *Client) streams(ctx context.Context, o ListOptions, limit int) (all []S
 func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int64, err error) {
 	path, query := streamPath("", stream)
 	setLevel(query, "w", level)
-	answer, err := c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true})
-	if err != nil {
-		return 0, err
-	}
-	var a Appended
-	return a.Timestamp, answer.decode(&a)
+	a, err := parsed[Appended](c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true}))
+	return a.Timestamp, err
 }
 
 // Waiting is a node that may still have something of a stream that was deleted, and why.
@@ -118,12 +91,9 @@ type Waiting struct {
 func (c *Client) Erased(ctx context.Context, stream string, at int64) ([]Waiting, error) {
 	path, query := streamPath("/erased", stream)
 	query.Set("at", strconv.FormatInt(at, 10))
-	answer, err := c.do(ctx, &request{method: http.MethodGet, path: path, query: query})
-	if err != nil {
-		return nil, err
-	}
-	var state struct {
+	type erasure struct {
 		Waiting []Waiting `json:"waiting"`
 	}
-	return state.Waiting, answer.decode(&state)
+	state, err := parsed[erasure](c.get(ctx, path, query))
+	return state.Waiting, err
 }

@@ -106,27 +106,16 @@ func (t *tail) once(ctx context.Context) error {
 	silent := time.AfterFunc(t.c.cfg.Timeout, func() { cancel(errSilent) })
 	defer silent.Stop()
 	n := t.c.pick()
-	req, err := t.c.newRequest(ctx, n, t.request(), http.NoBody)
-	if err != nil {
-		return err
-	}
 	defer func() {
 		if errors.Is(context.Cause(ctx), errSilent) {
 			n.shun()
 		}
 	}()
-	resp, err := t.c.send(n, req)
+	resp, err := t.c.open(ctx, n, t.request(), http.NoBody)
 	if err != nil {
-		return silence(ctx, err)
+		return err
 	}
 	defer resp.Body.Close()
-	if resp.StatusCode >= http.StatusBadRequest {
-		body, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
-		if err != nil {
-			return fmt.Errorf("client: read the response from %s: %w", n.url, err)
-		}
-		return newProblem(resp.StatusCode, resp.Header, body)
-	}
 	t.known = true
 	lines := bufio.NewReaderSize(resp.Body, 64<<10)
 	for {
