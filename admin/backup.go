@@ -28,11 +28,9 @@ func (s *Server) backupCatalog(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &q) || !s.hasBackupSource(w) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	catalog, err := s.env.BackupSource.Catalog(ctx, q)
+	catalog, err := s.env.BackupSource.Catalog(r.Context(), q)
 	if audit(w, "backup read", "schema and users", err) != nil {
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 		return
 	}
 	w.Header().Set("Cache-Control", "no-store")
@@ -99,7 +97,7 @@ func refuseSegment(w http.ResponseWriter, err error) {
 	case errors.Is(err, source.ErrBusy):
 		fail(w, http.StatusTooManyRequests, err.Error(), "")
 	default:
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 	}
 }
 

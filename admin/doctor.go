@@ -26,7 +26,7 @@ func (s *Server) examine(w http.ResponseWriter, r *http.Request) *doctor.Snapsho
 	}
 	snapshot, err := s.env.Examiner.Examine(r.Context())
 	if err != nil {
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 		return nil
 	}
 	return snapshot

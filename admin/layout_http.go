@@ -25,14 +25,8 @@ func (s *Server) plan(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &change) || !allowed(w, &change, true) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	plan, err := s.env.Node.Plan(ctx, change)
-	if err != nil {
-		refuse(w, err)
-		return
-	}
-	answer(w, plan)
+	plan, err := s.env.Node.Plan(r.Context(), change)
+	respond(w, plan, err, refuse)
 }
 
 func (s *Server) change(w http.ResponseWriter, r *http.Request) {
@@ -40,9 +34,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request) {
 	if !readBody(w, r, &change) || !allowed(w, &change, false) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	plan, err := s.env.Node.Change(ctx, change)
+	plan, err := s.env.Node.Change(r.Context(), change)
 	switch {
 	case audit(w, "layout change", asJSON(change), err) != nil:
 		refuse(w, err)
@@ -56,9 +48,7 @@ func (s *Server) change(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) progress(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	progress, err := s.env.Node.Progress(ctx)
+	progress, err := s.env.Node.Progress(r.Context())
 	switch {
 	case err != nil:
 		refuse(w, err)
@@ -91,9 +81,7 @@ func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	if err := audit(w, "recover", asJSON(request), s.env.Node.Recover(ctx, request)); err != nil {
+	if err := audit(w, "recover", asJSON(request), s.env.Node.Recover(r.Context(), request)); err != nil {
 		refuse(w, err)
 		return
 	}
@@ -111,19 +99,14 @@ func allowed(w http.ResponseWriter, change *client.ChangeRequest, planned bool) 
 
 // refuse answers with what kept a node from planning or changing the layout.
 func refuse(w http.ResponseWriter, err error) {
-	var (
-		conflict interface{ Conflict() bool }
-		gains    *ring.GainsError
-		majority *document.NoMajorityError
-		missing  *schema.NotFoundError
-	)
+	var conflict interface{ Conflict() bool }
 	status := http.StatusBadRequest
 	switch {
-	case errors.As(err, &majority), errors.Is(err, context.DeadlineExceeded), errors.Is(err, catalog.ErrNoCatalog):
+	case errors.As(err, new(*document.NoMajorityError)), errors.Is(err, context.DeadlineExceeded), errors.Is(err, catalog.ErrNoCatalog):
 		status = http.StatusServiceUnavailable
-	case errors.As(err, &conflict) && conflict.Conflict(), errors.Is(err, ring.ErrChanging), errors.As(err, &gains):
+	case errors.As(err, &conflict) && conflict.Conflict(), errors.Is(err, ring.ErrChanging), errors.As(err, new(*ring.GainsError)):
 		status = http.StatusConflict
-	case errors.As(err, &missing):
+	case errors.As(err, new(*schema.NotFoundError)):
 		status = http.StatusNotFound
 	case errors.Is(err, errors.ErrUnsupported):
 		status = http.StatusNotImplemented

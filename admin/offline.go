@@ -36,19 +36,13 @@ func (s *Server) undoing(handle http.HandlerFunc) http.HandlerFunc {
 			fail(w, http.StatusBadRequest, "this route takes no query parameters: options go into a JSON body", "")
 			return
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-		defer cancel()
-		handle(w, r.WithContext(ctx))
+		timed(handle)(w, r)
 	}
 }
 
 func (s *Server) offlineTables(w http.ResponseWriter, r *http.Request) {
 	tables, err := s.env.Undo.OfflineTables(r.Context())
-	if err != nil {
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
-		return
-	}
-	answer(w, tables)
+	respond(w, tables, err, unavailable)
 }
 
 func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
@@ -63,11 +57,7 @@ func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	done, err := s.env.Undo.Undrop(r.Context(), name, options)
-	if audit(w, "table undrop", name+" "+asJSON(options), err) != nil {
-		refuseUndo(w, err)
-		return
-	}
-	answer(w, done)
+	respond(w, done, audit(w, "table undrop", name+" "+asJSON(options), err), refuseUndo)
 }
 
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
@@ -77,11 +67,7 @@ func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	done, err := s.env.Undo.Forget(r.Context(), name, options)
-	if audit(w, "table forget", name+" "+asJSON(options), err) != nil {
-		refuseUndo(w, err)
-		return
-	}
-	answer(w, done)
+	respond(w, done, audit(w, "table forget", name+" "+asJSON(options), err), refuseUndo)
 }
 
 // NotOfflineError says that a name has no offline table that a request could be about.

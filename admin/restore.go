@@ -29,12 +29,12 @@ func (s *Server) restoreRoutes() []route {
 		return route{"POST " + path, administrators, s.restoring(handle)}
 	}
 	return []route{
-		step(protocol.PlanPath, s.planRestore),
-		step(protocol.BeginPath, s.beginRestore),
+		step(protocol.PlanPath, tablesStep("restore plan", s.env.Restores.Plan)),
+		step(protocol.BeginPath, tablesStep("restore begin", s.env.Restores.Begin)),
 		step(protocol.RowsPath, s.restoreRows),
 		step(protocol.ProbePath, s.probeRestore),
 		step(protocol.ChecksumPath, s.checksumRestore),
-		step(protocol.FinishPath, s.finishRestore),
+		step(protocol.FinishPath, tablesStep("restore finish", s.env.Restores.Finish)),
 		step(protocol.AbortPath, s.abortRestore),
 	}
 }
@@ -111,27 +111,14 @@ func (s *Server) restoring(handle http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func (s *Server) planRestore(w http.ResponseWriter, r *http.Request) {
-	var q protocol.RestoreRequest
-	if readBody(w, r, &q) {
-		plan, err := s.env.Restores.Plan(r.Context(), &q)
-		respondRestore(w, plan, audit(w, "restore plan", q.String(), err))
-	}
-}
-
-func (s *Server) beginRestore(w http.ResponseWriter, r *http.Request) {
-	var q protocol.RestoreRequest
-	if readBody(w, r, &q) {
-		plan, err := s.env.Restores.Begin(r.Context(), &q)
-		respondRestore(w, plan, audit(w, "restore begin", q.String(), err))
-	}
-}
-
-func (s *Server) finishRestore(w http.ResponseWriter, r *http.Request) {
-	var q protocol.RestoreRequest
-	if readBody(w, r, &q) {
-		result, err := s.env.Restores.Finish(r.Context(), &q)
-		respondRestore(w, result, audit(w, "restore finish", q.String(), err))
+// tablesStep is the handler of a step that takes the whole request of a restore.
+func tablesStep[T any](did string, do func(context.Context, *protocol.RestoreRequest) (T, error)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var q protocol.RestoreRequest
+		if readBody(w, r, &q) {
+			result, err := do(r.Context(), &q)
+			respondRestore(w, result, audit(w, did, q.String(), err))
+		}
 	}
 }
 
@@ -191,6 +178,6 @@ func respondRestore(w http.ResponseWriter, response any, err error) {
 	case target.Refused(err), errors.Is(err, quorum.ErrRowTooLarge):
 		fail(w, http.StatusBadRequest, err.Error(), "")
 	default:
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 	}
 }

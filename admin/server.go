@@ -151,23 +151,23 @@ func (s *Server) routes() []route {
 		{"GET /healthz", anybody, s.health},
 		{"GET /readyz", anybody, s.ready},
 		{"GET /metrics", anybody, metricsHandler(s.env.Gatherer).ServeHTTP},
-		{"GET /v1/status", onlookers, s.status},
+		{"GET /v1/status", onlookers, timed(s.status)},
 		{"GET /v1/doctor", onlookers, s.diagnose},
 		{"GET /v1/doctor/safe-to-stop", onlookers, s.safeToStop},
 		{"GET /v1/staleness", onlookers, s.staleness},
 		{"GET /v1/layout", onlookers, s.layout},
 		{"GET /v1/streams/top", onlookers, s.topStreams},
 		{"GET /v1/traffic", onlookers, s.traffic},
-		{"POST /v1/layout/plan", administrators, s.plan},
-		{"POST /v1/layout/changes", administrators, s.change},
-		{"GET /v1/layout/change", onlookers, s.progress},
+		{"POST /v1/layout/plan", administrators, timed(s.plan)},
+		{"POST /v1/layout/changes", administrators, timed(s.change)},
+		{"GET /v1/layout/change", onlookers, timed(s.progress)},
 		{"DELETE /v1/layout/change", administrators, s.abort},
 		{"POST /v1/init", keyHolders, s.init},
 		{"POST /v1/invitations", administrators, s.invite},
 		{"DELETE /v1/invitations", administrators, s.revokeInvitations},
-		{"POST /v1/recover", keyHolders, s.recoverCluster},
-		{"PUT /v1/tables/{table}", administrators, s.setTable},
-		{"POST /v1/tables/{table}/plan", administrators, s.planTable},
+		{"POST /v1/recover", keyHolders, timed(s.recoverCluster)},
+		{"PUT /v1/tables/{table}", administrators, timed(s.setTable)},
+		{"POST /v1/tables/{table}/plan", administrators, timed(s.planTable)},
 		{"GET /v1/offline-tables", onlookers, s.undoing(s.offlineTables)},
 		{"POST /v1/tables/{table}/undrop", administrators, s.undoing(s.undrop)},
 		{"POST /v1/tables/{table}/forget", administrators, s.undoing(s.forget)},
@@ -177,7 +177,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/repair", administrators, s.repairNow},
 		{"POST /v1/repair/accept-loss", administrators, s.acceptLoss},
 		{"POST /v1/backups", administrators, s.reportBackup},
-		{"POST /v1/backup/catalog", administrators, s.backupCatalog},
+		{"POST /v1/backup/catalog", administrators, timed(s.backupCatalog)},
 		{"POST /v1/backup/segments", administrators, s.backupSegment},
 		{"GET /v1/users", onlookers, s.users},
 		{"POST /v1/users", administrators, s.changeUser},
@@ -259,11 +259,9 @@ func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
 	status, err := s.env.Node.Status()
 	if err == nil {
-		status.Change, err = s.env.Node.Progress(ctx)
+		status.Change, err = s.env.Node.Progress(r.Context())
 	}
 	if err != nil {
 		fail(w, http.StatusInternalServerError, err.Error(), "")
@@ -274,7 +272,7 @@ func (s *Server) status(w http.ResponseWriter, r *http.Request) {
 	}
 	// Asking all members is optional, because commands poll this route.
 	if r.URL.Query().Get("members") == "all" {
-		s.addReports(ctx, &status)
+		s.addReports(r.Context(), &status)
 	}
 	answer(w, status)
 }
@@ -301,9 +299,8 @@ func (s *Server) replayHints(w http.ResponseWriter, _ *http.Request) {
 func (s *Server) repair(w http.ResponseWriter, _ *http.Request) { answer(w, s.env.Node.Repair()) }
 
 func (s *Server) repairNow(w http.ResponseWriter, r *http.Request) {
-	var missing *schema.NotFoundError
 	switch err := s.env.Node.RepairNow(r.URL.Query().Get("table")); {
-	case errors.As(err, &missing):
+	case errors.As(err, new(*schema.NotFoundError)):
 		fail(w, http.StatusNotFound, err.Error(), "table")
 	case err != nil:
 		fail(w, http.StatusConflict, err.Error(), "")
@@ -336,6 +333,29 @@ func operate[T any](w http.ResponseWriter, r *http.Request, did, on string, do f
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	answer(w, result)
+}
+
+// timed gives a handler's request the deadline of an operation.
+func timed(handle http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
+		defer cancel()
+		handle(w, r.WithContext(ctx))
+	}
+}
+
+// respond answers with the result of a call, or lets refuse answer with the call's error.
+func respond(w http.ResponseWriter, result any, err error, refuse func(http.ResponseWriter, error)) {
+	if err != nil {
+		refuse(w, err)
+		return
+	}
+	answer(w, result)
+}
+
+// unavailable answers with an error that another attempt may get past.
+func unavailable(w http.ResponseWriter, err error) {
+	fail(w, http.StatusServiceUnavailable, err.Error(), "")
 }
 
 func answer(w http.ResponseWriter, v any) {

@@ -40,7 +40,7 @@ func (s *Server) staleness(w http.ResponseWriter, r *http.Request) {
 	case errors.As(err, new(*schema.NotFoundError)):
 		fail(w, http.StatusNotFound, err.Error(), "table")
 	case err != nil:
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 	default:
 		answer(w, staleness.Advise(cluster, goal))
 	}

@@ -60,14 +60,8 @@ func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusNotImplemented, "this node does not support dry runs of table changes", "")
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
-	plan, err := s.env.Tables.PlanTable(ctx, r.PathValue("table"), settings)
-	if err != nil {
-		refuseTableChange(w, err)
-		return
-	}
-	answer(w, plan)
+	plan, err := s.env.Tables.PlanTable(r.Context(), r.PathValue("table"), settings)
+	respond(w, plan, err, refuseTableChange)
 }
 
 func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
@@ -79,8 +73,7 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), operationTimeout)
-	defer cancel()
+	ctx := r.Context()
 	table := r.PathValue("table")
 	var plan client.TablePlan
 	if s.env.Tables != nil {
@@ -102,7 +95,7 @@ func refuseTableChange(w http.ResponseWriter, err error) {
 	case errors.As(err, new(*schema.NotFoundError)):
 		fail(w, http.StatusNotFound, err.Error(), "table")
 	case errors.As(err, new(*document.NoMajorityError)), errors.Is(err, context.DeadlineExceeded):
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
+		unavailable(w, err)
 	default:
 		fail(w, http.StatusConflict, err.Error(), "")
 	}

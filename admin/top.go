@@ -26,11 +26,7 @@ func (s *Server) topStreams(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	all, err := s.env.Node.HeaviestStreams(r.Context(), by == "writes", most)
-	if err != nil {
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
-		return
-	}
-	answer(w, struct {
+	respond(w, struct {
 		Streams []client.HeavyStream `json:"streams"`
-	}{all})
+	}{all}, err, unavailable)
 }

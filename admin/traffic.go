@@ -19,9 +19,5 @@ func (s *Server) traffic(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	counters, err := s.env.Traffic.Traffic(r.Context())
-	if err != nil {
-		fail(w, http.StatusServiceUnavailable, err.Error(), "")
-		return
-	}
-	answer(w, counters)
+	respond(w, counters, err, unavailable)
 }

@@ -40,11 +40,7 @@ func (s *Server) protect(w http.ResponseWriter, r *http.Request) {
 
 func (s *Server) authority(w http.ResponseWriter, _ *http.Request) {
 	a, err := s.env.Access.Authority()
-	if err != nil {
-		refuse(w, err)
-		return
-	}
-	answer(w, a)
+	respond(w, a, err, refuse)
 }
 
 func (s *Server) rotateAuthority(w http.ResponseWriter, r *http.Request) {
