@@ -2,9 +2,9 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/stalecheck"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // adviseFlags are the flags of "dunlin advise".
@@ -136,11 +137,7 @@ func (f *adviseFlags) run(cmd *cobra.Command, table string) error {
 			return wrap("advise", err)
 		}
 	}
-	if f.output.json() {
-		err = printJSON(cmd.OutOrStdout(), a)
-	} else {
-		err = printAdvice(cmd.OutOrStdout(), a)
-	}
+	err = f.output.print(cmd, a, func(out io.Writer) error { return printAdvice(out, a) })
 	switch {
 	case err != nil:
 		return err
@@ -157,14 +154,8 @@ func fetchStaleness(ctx context.Context, admin *client.Admin, table string, o cl
 	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
 		return nil, fmt.Errorf("this node does not measure staleness: give the admin port of a node that is newer than release 0.2 (%w)", err)
 	}
-	if err != nil {
-		return nil, err
-	}
-	var report staleness.Report
-	if err := json.Unmarshal(raw, &report); err != nil {
-		return nil, fmt.Errorf("read the response: %w", err)
-	}
-	return &report, nil
+	report, err := nodehttp.Decode[staleness.Report](raw, err)
+	return &report, err
 }
 
 // runCheck connects to the nodes, and completes the options.
@@ -194,9 +185,7 @@ func (f *adviseFlags) runCheck(ctx context.Context, before *staleness.Report, o 
 		defer conn.Close()
 		o.Nodes = append(o.Nodes, stalecheck.Node{Address: host, Conn: conn})
 	}
-	if o.Rand, err = newRandom(); err != nil {
-		return nil, err
-	}
+	o.Rand = newRandom()
 	o.Duration = f.check
 	o.Rate = stalecheck.Rate
 	return stalecheck.Run(ctx, before, o)

@@ -52,11 +52,7 @@ ADDED is the part that earlier backups did not have. No cluster is needed.
 		if len(all) == 0 {
 			return repo.NoBackupsError()
 		}
-		if form.json() {
-			err = printJSON(cmd.OutOrStdout(), map[string]any{"backups": all})
-		} else {
-			err = printBackups(cmd.OutOrStdout(), all)
-		}
+		err = form.print(cmd, map[string]any{"backups": all}, func(out io.Writer) error { return printBackups(out, all) })
 		if err != nil {
 			return err
 		}

@@ -54,11 +54,7 @@ are not retried unless --attempts is above 1.`,
 			if err != nil {
 				return err
 			}
-			if output.json() {
-				err = printJSON(cmd.OutOrStdout(), result)
-			} else {
-				err = result.Print(cmd.OutOrStdout())
-			}
+			err = output.print(cmd, result, result.Print)
 			if err == nil && result.InVain() {
 				err = errors.New("bench: every operation failed")
 			}
@@ -102,15 +98,11 @@ func (t *benchTarget) connect(nodes *httpFlag, ports []string, clients int) (err
 		}
 		t.ports = append(t.ports, port)
 	}
-	random, err := newRandom()
-	if err != nil {
-		return err
-	}
 	urls, err := nodes.urls(t.Login)
 	if err != nil {
 		return err
 	}
-	return t.Connect(urls, clients, t.attempts, random)
+	return t.Connect(urls, clients, t.attempts, newRandom())
 }
 
 // CPU adds up what the nodes whose admin ports are known have taken.

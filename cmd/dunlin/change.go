@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"reflect"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -16,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // changeFlags are the flags of the commands that change the layout.
@@ -56,7 +56,7 @@ type operation struct {
 
 // run plans a change, begins it, and waits for it, as the flags say.
 func (f *changeFlags) run(cmd *cobra.Command, op operation) error {
-	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	name := commandName(cmd)
 	c, err := f.port.client()
 	if err != nil {
 		return &usageError{err}
@@ -134,7 +134,7 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 	if f.output.json() { // standard output is for one document
 		preview, result = cmd.ErrOrStderr(), out
 	}
-	_, shown, err := askPlan(ctx, c.Plan, r)
+	shown, err := nodehttp.Decode[client.LayoutPlan](c.Plan(ctx, r))
 	if err != nil {
 		return shown, err
 	}
@@ -144,10 +144,10 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 	switch {
 	case f.yes || shown.Done:
 	case len(shown.Losses) > 0 && onTerminal(cmd):
-		if !confirm(cmd, "Lose this data permanently?") {
+		if confirm(cmd, "Lose this data permanently?") != nil {
 			return shown, errors.New("nothing was changed")
 		}
-		_, current, err := askPlan(ctx, c.Plan, r) // the answer may have taken long
+		current, err := nodehttp.Decode[client.LayoutPlan](c.Plan(ctx, r)) // the answer may have taken long
 		if err != nil {
 			return shown, err
 		}
@@ -163,23 +163,14 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 // planRequest is client.Admin's Plan or Change.
 type planRequest func(context.Context, client.ChangeRequest) (json.RawMessage, error)
 
-func askPlan(ctx context.Context, ask planRequest, r client.ChangeRequest) (raw json.RawMessage, plan client.LayoutPlan, err error) {
-	if raw, err = ask(ctx, r); err != nil {
-		return nil, plan, err
-	}
-	if err := json.Unmarshal(raw, &plan); err != nil {
-		return nil, plan, fmt.Errorf("read the response: %w", err)
-	}
-	return raw, plan, nil
-}
-
 // show asks for a plan, or a change, and prints it.
 func (f *changeFlags) show(ctx context.Context, out io.Writer, ask planRequest, r client.ChangeRequest) (client.LayoutPlan, error) {
-	raw, plan, err := askPlan(ctx, ask, r)
+	raw, err := ask(ctx, r)
+	plan, err := nodehttp.Decode[client.LayoutPlan](raw, err)
 	if err != nil {
 		return plan, err
 	}
-	return plan, show(out, f.output, raw, &plan, func(out io.Writer) error { return moves.PrintPlan(out, plan) })
+	return plan, show(out, f.output, raw, moves.PrintPlan)
 }
 
 // printBegun says what can be done about a change on its way.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -16,8 +17,8 @@ func onTerminal(cmd *cobra.Command) bool {
 	return ok && term.IsTerminal(int(in.Fd()))
 }
 
-// confirm asks a question on standard error. Anything but yes is no, and so is Ctrl-C.
-func confirm(cmd *cobra.Command, question string) bool {
+// confirm asks a question on standard error, and returns nil for yes. Anything else is no, and so is Ctrl-C.
+func confirm(cmd *cobra.Command, question string) error {
 	fmt.Fprintf(cmd.ErrOrStderr(), "\n%s [y/N] ", question)
 	answers := make(chan string, 1)
 	go func() { // a read cannot be interrupted: after Ctrl-C this ends with the process
@@ -26,8 +27,10 @@ func confirm(cmd *cobra.Command, question string) bool {
 	}()
 	select {
 	case answer := <-answers:
-		return answer == "y" || answer == "yes"
+		if answer == "y" || answer == "yes" {
+			return nil
+		}
 	case <-cmd.Context().Done():
-		return false
 	}
+	return errors.New("not confirmed: nothing was changed")
 }

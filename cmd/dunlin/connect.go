@@ -2,10 +2,9 @@ package main
 
 import (
 	"cmp"
-	crand "crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -44,9 +43,6 @@ func (h *httpFlag) urls(login client.Login) ([]string, error) {
 
 func (h *httpFlag) client() (c *client.Client, err error) {
 	var cfg client.Config
-	if cfg.Rand, err = newRandom(); err != nil {
-		return nil, err
-	}
 	if cfg.Login, err = loginFromEnvironment(); err != nil {
 		return nil, err
 	}
@@ -56,14 +52,22 @@ func (h *httpFlag) client() (c *client.Client, err error) {
 	return client.New(cfg)
 }
 
-// newRandom is a source of randomness of its own for each run.
-func newRandom() (*rand.Rand, error) {
-	var seed [16]byte
-	if _, err := crand.Read(seed[:]); err != nil {
-		return nil, fmt.Errorf("generate a random seed: %w", err)
+// with does a command's work with a client of the nodes, and names the command in the work's error.
+func (h *httpFlag) with(cmd *cobra.Command, work func(*client.Client) error) error {
+	c, err := h.client()
+	if err != nil {
+		return &usageError{err}
 	}
-	return rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:8]), binary.LittleEndian.Uint64(seed[8:]))), nil
+	return wrap(commandName(cmd), work(c))
 }
+
+// commandName is a command's path without "dunlin", such as "kv put".
+func commandName(cmd *cobra.Command) string {
+	return strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+}
+
+// newRandom is a source of randomness of its own for each run.
+func newRandom() *rand.Rand { return rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())) }
 
 // adminFlag is --node, --admin and --data-dir: whose admin port a command talks to, and with which key.
 type adminFlag struct {
@@ -100,6 +104,15 @@ func (a *adminFlag) client() (*client.Admin, error) {
 		return nil, err
 	}
 	return client.NewAdmin(url, login, key)
+}
+
+// with does a command's work with a client of the port, and names the command in the work's error.
+func (a *adminFlag) with(cmd *cobra.Command, work func(*client.Admin) error) error {
+	c, err := a.client()
+	if err != nil {
+		return &usageError{err}
+	}
+	return wrap(commandName(cmd), work(c))
 }
 
 // resolve picks a node, and how to authenticate there.
@@ -190,25 +203,21 @@ func samePort(a, b string) bool {
 	return port(strings.TrimSuffix(a, "/")) == port(strings.TrimSuffix(b, "/"))
 }
 
-// asking makes a command of one question to an admin port, and of how people are shown the answer.
-func asking[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) (T, error), show func(T) error) *cobra.Command {
+// asking makes a command of one question to an admin port. With -o json it prints the answer as
+// JSON, and else by show. form is what -o calls the output of show: "text" or "table".
+func asking[T any](cmd *cobra.Command, form string, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
 	var port adminFlag
-	var form outputFlag
+	var output outputFlag
 	port.add(cmd)
-	form.add(cmd, "text", "json")
+	output.add(cmd, form, "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		c, err := port.client()
-		if err != nil {
-			return &usageError{err}
-		}
-		answer, err := ask(c, args)
-		switch {
-		case err != nil:
-			return fmt.Errorf("%s: %w", strings.TrimPrefix(cmd.CommandPath(), "dunlin "), err)
-		case form.json():
-			return printJSON(cmd.OutOrStdout(), answer)
-		}
-		return show(answer)
+		return port.with(cmd, func(c *client.Admin) error {
+			answer, err := ask(c, args)
+			if err != nil {
+				return err
+			}
+			return output.print(cmd, answer, func(out io.Writer) error { return show(out, answer) })
+		})
 	}
 	return cmd
 }

@@ -68,11 +68,7 @@ new events, use "dunlin event tail".`,
 			if err := cmp.Or(times.resolve("--from", &o.From), times.resolve("--to", &o.To)); err != nil {
 				return err
 			}
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			return wrap("event read", readEvents(cmd, c, args, prefix, o, output))
+			return nodes.with(cmd, func(c *client.Client) error { return readEvents(cmd, c, args, prefix, o, output) })
 		},
 	}
 	nodes.add(cmd)

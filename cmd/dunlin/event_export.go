@@ -53,11 +53,7 @@ Write timestamps and TTLs are not exported: "dunlin backup create" keeps those.
 			if err := cmp.Or(times.resolve("--from", &o.From), times.resolve("--to", &o.To)); err != nil {
 				return err
 			}
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			return wrap("event export", exportLive(cmd, c, args, prefix, o))
+			return nodes.with(cmd, func(c *client.Client) error { return exportLive(cmd, c, args, prefix, o) })
 		},
 	}
 	nodes.add(cmd)

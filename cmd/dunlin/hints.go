@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strconv"
@@ -14,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 func newHintsCommand() *cobra.Command {
@@ -41,15 +41,7 @@ func newDrainCommand() *cobra.Command {
 		Example: "  dunlin hints drain\n  dunlin hints drain --wait   # until no hints are left",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := port.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			raw, err := c.ReplayHints(cmd.Context())
-			if err != nil {
-				return fmt.Errorf("hints drain: %w", err)
-			}
-			return drainHints(cmd.Context(), cmd.OutOrStdout(), c, raw, wait)
+			return port.with(cmd, func(c *client.Admin) error { return drainHints(cmd.Context(), cmd.OutOrStdout(), c, wait) })
 		},
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until no hints are left")
@@ -60,12 +52,13 @@ func newDrainCommand() *cobra.Command {
 // drainEvery is how often a node is asked what it still keeps.
 const drainEvery = time.Second
 
-// drainHints says what is kept, and with wait goes on until nothing is.
-func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.RawMessage, wait bool) error {
-	for last := int64(-1); ; {
-		var h admin.Hints
-		if err := json.Unmarshal(raw, &h); err != nil {
-			return fmt.Errorf("hints drain: read the response: %w", err)
+// drainHints starts a replay, says what is kept, and with wait goes on until nothing is.
+func drainHints(ctx context.Context, out io.Writer, c *client.Admin, wait bool) error {
+	ask := c.ReplayHints
+	for last := int64(-1); ; ask = c.Hints {
+		h, err := nodehttp.Decode[admin.Hints](ask(ctx))
+		if err != nil {
+			return err
 		}
 		hints, damaged, bytes := int64(0), int64(0), int64(0)
 		for _, t := range h.Targets {
@@ -80,15 +73,11 @@ func drainHints(ctx context.Context, out io.Writer, c *client.Admin, raw json.Ra
 			return nil
 		}
 		if hints == damaged {
-			return fmt.Errorf("hints drain: the %d hints that are left are damaged and cannot be replayed; "+
+			return fmt.Errorf("the %d hints that are left are damaged and cannot be replayed; "+
 				"their writes are lost unless other replicas have them", damaged)
 		}
 		if err := conc.Sleep(ctx, drainEvery); err != nil {
-			return fmt.Errorf("hints drain: %w; %d hints are left", err, hints)
-		}
-		var err error
-		if raw, err = c.Hints(ctx); err != nil {
-			return fmt.Errorf("hints drain: %w", err)
+			return fmt.Errorf("%w; %d hints are left", err, hints)
 		}
 	}
 }

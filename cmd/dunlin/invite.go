@@ -24,17 +24,17 @@ not need it afterwards. Pass it in the environment, as printed, or in a file
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", ttl, "how long the token is valid, 10s to 720h")
 	revoke := cmd.Flags().Bool("revoke", false, "revoke all tokens instead of creating one")
-	return asking(cmd, func(c *client.Admin, _ []string) (client.Invitation, error) {
+	return asking(cmd, "text", func(c *client.Admin, _ []string) (client.Invitation, error) {
 		if *revoke {
 			return client.Invitation{}, c.RevokeInvitations(cmd.Context())
 		}
 		return c.Invite(cmd.Context(), ttl)
-	}, func(i client.Invitation) error {
+	}, func(out io.Writer, i client.Invitation) error {
 		if *revoke {
-			fmt.Fprintln(cmd.OutOrStdout(), "All join tokens are revoked. A token in the members' join_token_file stays valid.")
+			fmt.Fprintln(out, "All join tokens are revoked. A token in the members' join_token_file stays valid.")
 			return nil
 		}
-		return showInvitation(cmd)(i)
+		return showInvitation(out, i)
 	})
 }
 
@@ -53,12 +53,10 @@ cluster. To start a first node by hand, use "dunlin serve --bootstrap" instead.`
 		Example: "  dunlin init\n  kubectl exec dunlin-0 -- dunlin init --data-dir /data/dunlin",
 		Args:    cobra.NoArgs,
 	}
-	return asking(cmd, func(c *client.Admin, _ []string) (client.Invitation, error) { return c.Init(cmd.Context()) }, showInvitation(cmd))
+	return asking(cmd, "text", func(c *client.Admin, _ []string) (client.Invitation, error) { return c.Init(cmd.Context()) }, showInvitation)
 }
 
-func showInvitation(cmd *cobra.Command) func(client.Invitation) error {
-	return func(i client.Invitation) error {
-		_, err := io.WriteString(cmd.OutOrStdout(), i.Text())
-		return err
-	}
+func showInvitation(out io.Writer, i client.Invitation) error {
+	_, err := io.WriteString(out, i.Text())
+	return err
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -61,13 +61,9 @@ replicas then fail until more nodes join.`,
 // placesOf lists the datacenters that a keyspace can have replicas in; the only one
 // is "" if it does not look at them.
 func placesOf(ctx context.Context, c *client.Admin, s admin.Status, keyspace string) ([]string, error) {
-	raw, err := c.Layout(ctx)
+	layout, err := nodehttp.Decode[admin.Layout](c.Layout(ctx))
 	if err != nil {
 		return nil, err
-	}
-	var layout admin.Layout
-	if err := json.Unmarshal(raw, &layout); err != nil {
-		return nil, fmt.Errorf("read the response: %w", err)
 	}
 	var names []string
 	for _, k := range layout.Keyspaces {

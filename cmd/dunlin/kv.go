@@ -38,28 +38,26 @@ shows the current one.
   dunlin kv put leases backup host-1 --ttl 30s --if-none-match`,
 		Args: cobra.ExactArgs(3), // a value that was forgotten must not become an empty one
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
 			condition, err := conditions.condition(cmd, level)
 			if err != nil {
 				return err
 			}
-			v := client.Value{ContentType: contentType}
-			if args[2] != "-" {
-				v.Data = []byte(args[2])
-			} else if v.Data, err = io.ReadAll(cmd.InOrStdin()); err != nil {
-				return fmt.Errorf("kv put: %w", err)
-			}
-			if condition == nil {
-				return wrap("kv put", c.Put(cmd.Context(), args[0], args[1], v, ttl, level))
-			}
-			if v, err = c.PutIf(cmd.Context(), args[0], args[1], v, ttl, *condition); err != nil {
-				return fmt.Errorf("kv put: %w", err)
-			}
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), v.Version)
-			return err
+			return nodes.with(cmd, func(c *client.Client) (err error) {
+				v := client.Value{ContentType: contentType}
+				if args[2] != "-" {
+					v.Data = []byte(args[2])
+				} else if v.Data, err = io.ReadAll(cmd.InOrStdin()); err != nil {
+					return err
+				}
+				if condition == nil {
+					return c.Put(cmd.Context(), args[0], args[1], v, ttl, level)
+				}
+				if v, err = c.PutIf(cmd.Context(), args[0], args[1], v, ttl, *condition); err != nil {
+					return err
+				}
+				_, err = fmt.Fprintln(cmd.OutOrStdout(), v.Version)
+				return err
+			})
 		},
 	}
 	nodes.add(cmd)
@@ -81,30 +79,28 @@ func newKVGet() *cobra.Command {
 		Example: "  dunlin kv get settings colour\n  dunlin kv get pages index --r all > index.html\n  dunlin kv get leases backup --r serial -o json",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			v, err := c.Get(cmd.Context(), args[0], args[1], level)
-			if err != nil {
-				return fmt.Errorf("kv get: %w", err)
-			}
-			out := cmd.OutOrStdout()
-			if output.json() {
-				return printJSON(out, struct {
-					Value       []byte `json:"value"` // base64
-					ContentType string `json:"content_type"`
-					Timestamp   int64  `json:"timestamp"`
-					Version     string `json:"version"`
-				}{v.Data, v.ContentType, v.Timestamp, v.Version})
-			}
-			if _, err := out.Write(v.Data); err != nil {
-				return err
-			}
-			if n := len(v.Data); outIsTerminal() && n > 0 && v.Data[n-1] != '\n' {
-				fmt.Fprintln(out)
-			}
-			return nil
+			return nodes.with(cmd, func(c *client.Client) error {
+				v, err := c.Get(cmd.Context(), args[0], args[1], level)
+				if err != nil {
+					return err
+				}
+				out := cmd.OutOrStdout()
+				if output.json() {
+					return printJSON(out, struct {
+						Value       []byte `json:"value"` // base64
+						ContentType string `json:"content_type"`
+						Timestamp   int64  `json:"timestamp"`
+						Version     string `json:"version"`
+					}{v.Data, v.ContentType, v.Timestamp, v.Version})
+				}
+				if _, err := out.Write(v.Data); err != nil {
+					return err
+				}
+				if n := len(v.Data); outIsTerminal() && n > 0 && v.Data[n-1] != '\n' {
+					fmt.Fprintln(out)
+				}
+				return nil
+			})
 		},
 	}
 	nodes.add(cmd)
@@ -128,18 +124,16 @@ can be erased with a confirmation, by "dunlin stream erase --wait".
 		Example: "  dunlin kv delete settings colour",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
 			condition, err := conditions.condition(cmd, level)
 			if err != nil {
 				return err
 			}
-			if condition == nil {
-				return wrap("kv delete", c.Delete(cmd.Context(), args[0], args[1], level))
-			}
-			return wrap("kv delete", c.DeleteIf(cmd.Context(), args[0], args[1], *condition))
+			return nodes.with(cmd, func(c *client.Client) error {
+				if condition == nil {
+					return c.Delete(cmd.Context(), args[0], args[1], level)
+				}
+				return c.DeleteIf(cmd.Context(), args[0], args[1], *condition)
+			})
 		},
 	}
 	conditions.addMatch(cmd, "delete only if the current value has this `VERSION`; * is any")

@@ -38,11 +38,7 @@ arrive, unsorted.`,
 				}
 				o.Bucket, o.Prefix = args[0], strings.Join(args[1:], "")
 			}
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			return wrap("kv list", listKeys(cmd, c, o, output))
+			return nodes.with(cmd, func(c *client.Client) error { return listKeys(cmd, c, o, output) })
 		},
 	}
 	nodes.add(cmd)

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -85,14 +86,7 @@ on a terminal, lines otherwise, or one JSON object per second.`,
 		Example: "  dunlin layout status\n  dunlin layout status --watch\n  dunlin layout status -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := port.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			if err := layoutStatus(cmd.Context(), cmd.OutOrStdout(), c, output, watch); err != nil {
-				return fmt.Errorf("layout status: %w", err)
-			}
-			return nil
+			return port.with(cmd, func(c *client.Admin) error { return layoutStatus(cmd.Context(), cmd.OutOrStdout(), c, output, watch) })
 		},
 	}
 	cmd.Flags().BoolVar(&watch, "watch", false, "keep watching until no change is in progress")
@@ -137,8 +131,6 @@ func layoutStatus(ctx context.Context, out io.Writer, c *client.Admin, output ou
 }
 
 func newLayoutAbortCommand() *cobra.Command {
-	var port adminFlag
-	var output outputFlag
 	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "abort",
@@ -152,35 +144,17 @@ replicas. Let the change finish, then make the opposite change. If there is noth
 to abort, the command succeeds.`,
 		Example: "  dunlin layout abort --dry-run\n  dunlin layout abort",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := port.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			answer, err := abort(cmd.Context(), c, dryRun)
-			if err != nil {
-				return fmt.Errorf("layout abort: %w", err)
-			}
-			if output.json() {
-				return printJSON(cmd.OutOrStdout(), answer)
-			}
-			return printAborted(cmd.OutOrStdout(), answer)
-		},
 	}
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be aborted, and change nothing")
-	port.add(cmd)
-	output.add(cmd, "table", "json")
-	return cmd
+	return asking(cmd, "table", func(c *client.Admin, _ []string) (client.Aborted, error) {
+		return abort(cmd.Context(), c, dryRun)
+	}, printAborted)
 }
 
 // abort drops the change on its way, or says what it would drop.
 func abort(ctx context.Context, c *client.Admin, dryRun bool) (a client.Aborted, err error) {
 	if !dryRun {
-		raw, err := c.Abort(ctx)
-		if err == nil {
-			err = json.Unmarshal(raw, &a)
-		}
-		return a, err
+		return nodehttp.Decode[client.Aborted](c.Abort(ctx))
 	}
 	_, s, err := moves.Connect(ctx, c)
 	switch {

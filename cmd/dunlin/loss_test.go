@@ -36,7 +36,7 @@ func TestOnlyYesConfirms(t *testing.T) {
 		cmd.SetContext(t.Context())
 		cmd.SetIn(strings.NewReader(typed))
 		cmd.SetErr(io.Discard)
-		if got := confirm(cmd, "Sure?"); got != want {
+		if got := confirm(cmd, "Sure?") == nil; got != want {
 			t.Errorf("%q confirms: %v", typed, got)
 		}
 	}

@@ -40,6 +40,14 @@ func (o *outputFlag) Set(s string) error {
 
 func (o *outputFlag) json() bool { return o.value == "json" }
 
+// print writes a command's result to standard output: as JSON with -o json, and else by asText.
+func (o *outputFlag) print(cmd *cobra.Command, result any, asText func(io.Writer) error) error {
+	if o.json() {
+		return printJSON(cmd.OutOrStdout(), result)
+	}
+	return asText(cmd.OutOrStdout())
+}
+
 func printJSON(out io.Writer, v any) error {
 	enc := json.NewEncoder(out)
 	enc.SetIndent("", "  ")

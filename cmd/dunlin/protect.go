@@ -21,10 +21,10 @@ administrator, one is created.`,
 		Example: "  dunlin auth on",
 		Args:    cobra.NoArgs,
 	}
-	asking(on, func(c *client.Admin, _ []string) (client.AccessChanged, error) { return c.Protect(on.Context()) }, func(done client.AccessChanged) error {
-		fmt.Fprintln(on.OutOrStdout(), `Authentication is on. Give clients the CA certificate that "dunlin ca" prints. Nodes with --insecure also accept credentials without TLS.`)
+	asking(on, "text", func(c *client.Admin, _ []string) (client.AccessChanged, error) { return c.Protect(on.Context()) }, func(out io.Writer, done client.AccessChanged) error {
+		fmt.Fprintln(out, `Authentication is on. Give clients the CA certificate that "dunlin ca" prints. Nodes with --insecure also accept credentials without TLS.`)
 		if done.User != nil {
-			fmt.Fprintf(on.OutOrStdout(), "Shown once:\n  administrator   %s  %s\n", done.User.Name, done.Secret)
+			fmt.Fprintf(out, "Shown once:\n  administrator   %s  %s\n", done.User.Name, done.Secret)
 		}
 		printUnreached(on.ErrOrStderr(), done.Unreached, "does not require authentication")
 		return nil
@@ -50,17 +50,17 @@ node and then rotate. A CA that is pending from an earlier rotation is discarded
 		Example: "  dunlin ca rotate > ca.pem\n  dunlin ca rotate --after 0s > ca.pem",
 		Args:    cobra.NoArgs,
 	}
-	show := func(a client.Authority) error {
+	show := func(out io.Writer, a client.Authority) error {
 		if !a.Next.IsZero() {
 			fmt.Fprintf(cmd.ErrOrStderr(), "The new CA takes over at %s: clients must trust it by then.\n", text.Time(&a.Next))
 		}
 		printUnreached(cmd.ErrOrStderr(), a.Unreached, "keeps using the old CA")
-		_, err := io.WriteString(cmd.OutOrStdout(), a.PEM)
+		_, err := io.WriteString(out, a.PEM)
 		return err
 	}
 	after := rotate.Flags().Duration("after", client.RotateAfter, "time until the new CA takes over")
-	cmd.AddCommand(asking(rotate, func(c *client.Admin, _ []string) (client.Authority, error) {
+	cmd.AddCommand(asking(rotate, "text", func(c *client.Admin, _ []string) (client.Authority, error) {
 		return c.RotateAuthority(rotate.Context(), *after)
 	}, show))
-	return asking(cmd, func(c *client.Admin, _ []string) (client.Authority, error) { return c.Authority(cmd.Context()) }, show)
+	return asking(cmd, "text", func(c *client.Admin, _ []string) (client.Authority, error) { return c.Authority(cmd.Context()) }, show)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 const lossWarning = `The rows in the damaged blocks are dropped for good. Rows that those blocks had deleted
@@ -35,11 +36,8 @@ On a terminal it asks first. Otherwise it needs --yes.`,
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask first")
 	return showAnswer(cmd, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
 		status, err := c.Repair(ctx)
+		r, err := nodehttp.Decode[admin.Repair](status, err)
 		if err != nil {
-			return nil, err
-		}
-		var r admin.Repair
-		if err := json.Unmarshal(status, &r); err != nil {
 			return nil, err
 		}
 		lost := lostRanges(r)
@@ -74,10 +72,8 @@ func askToAcceptLoss(cmd *cobra.Command, yes bool) error {
 		return nil
 	case !onTerminal(cmd):
 		return errors.New("nothing was changed: add --yes to accept the loss without being asked")
-	case !confirm(cmd, "Accept the loss?"):
-		return errors.New("not confirmed: nothing was changed")
 	}
-	return nil
+	return confirm(cmd, "Accept the loss?")
 }
 
 func lostRanges(r admin.Repair) (ranges []int) {

@@ -186,9 +186,7 @@ func (c *restoreCommand) confirm(cmd *cobra.Command, plan *restore.Report) error
 		if err := printRestorePlan(cmd.ErrOrStderr(), plan); err != nil {
 			return err
 		}
-		if !confirm(cmd, "Replace these tables?") {
-			return errors.New("not confirmed: nothing was changed")
-		}
+		return confirm(cmd, "Replace these tables?")
 	case plan.UndoSeconds == 0:
 		return errors.New("the replaced tables would be deleted at once, because tables.undo_window is 0 or a disk is full: add --yes to confirm")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -43,16 +44,13 @@ func showAnswer[T any](cmd *cobra.Command, ask func(*client.Admin, context.Conte
 	var output outputFlag
 	cmd.Args = cobra.NoArgs
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		c, err := port.client()
-		if err != nil {
-			return &usageError{err}
-		}
-		raw, err := ask(c, cmd.Context())
-		if err != nil {
-			return fmt.Errorf("%s: %w", strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" "), err)
-		}
-		var answer T
-		return show(cmd.OutOrStdout(), output, raw, &answer, func(out io.Writer) error { return table(out, answer) })
+		return port.with(cmd, func(c *client.Admin) error {
+			raw, err := ask(c, cmd.Context())
+			if err != nil {
+				return err
+			}
+			return show(cmd.OutOrStdout(), output, raw, table)
+		})
 	}
 	port.add(cmd)
 	output.add(cmd, "table", "json")
@@ -60,18 +58,19 @@ func showAnswer[T any](cmd *cobra.Command, ask func(*client.Admin, context.Conte
 }
 
 // show prints an answer as it came, or decodes it for a table.
-func show(out io.Writer, o outputFlag, raw json.RawMessage, into any, table func(io.Writer) error) error {
+func show[T any](out io.Writer, o outputFlag, raw json.RawMessage, table func(io.Writer, T) error) error {
 	if o.json() {
-		var any any
-		if err := json.Unmarshal(raw, &any); err != nil {
-			return fmt.Errorf("read the response: %w", err)
-		}
-		return printJSON(out, any)
+		return printDecoded(out, raw, printJSON)
 	}
-	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("read the response: %w", err)
+	return printDecoded(out, raw, table)
+}
+
+func printDecoded[T any](out io.Writer, raw json.RawMessage, write func(io.Writer, T) error) error {
+	answer, err := nodehttp.Decode[T](raw, nil)
+	if err != nil {
+		return err
 	}
-	return table(out)
+	return write(out, answer)
 }
 
 func printStatus(out io.Writer, s admin.Status) error {

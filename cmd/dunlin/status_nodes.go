@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -20,10 +21,8 @@ func printNodes(out io.Writer, members []admin.Member) error {
 	}
 	var rows [][]string
 	for _, m := range members {
-		version, uptime, ready, stored, free := notReported, notReported, notReported, notReported, notReported
-		if m.Version != "" {
-			version = m.Version
-		}
+		version := cmp.Or(m.Version, notReported)
+		uptime, ready, stored, free := notReported, notReported, notReported, notReported
 		if m.Ready != nil {
 			uptime = text.Seconds(m.UptimeSeconds)
 			ready = yesNo(*m.Ready)

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"time"
@@ -44,11 +45,7 @@ an estimate, for a stream that is too large to count.`,
 				return &usageError{fmt.Errorf("--limit is %d: give at least 1, or 0 for all", o.Limit)}
 			}
 			o.Prefix = strings.Join(args, "")
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			return wrap("stream list", listStreams(cmd, c, o, output))
+			return nodes.with(cmd, func(c *client.Client) error { return listStreams(cmd, c, o, output) })
 		},
 	}
 	nodes.add(cmd)
@@ -107,8 +104,6 @@ func streamRow(s client.Stream) []string {
 }
 
 func newStreamTop() *cobra.Command {
-	var node adminFlag
-	var output outputFlag
 	var by string
 	var limit int
 	cmd := &cobra.Command{
@@ -118,34 +113,22 @@ func newStreamTop() *cobra.Command {
 largest. All figures are estimates, from a sample of writes and from file sizes.`,
 		Example: "  dunlin stream top\n  dunlin stream top --by size --limit 5",
 		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := node.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			all, err := c.TopStreams(cmd.Context(), by, limit)
-			if err != nil {
-				return fmt.Errorf("stream top: %w", err)
-			}
-			if output.json() {
-				return printJSON(cmd.OutOrStdout(), all)
-			}
-			header, unit := []string{"STREAM", "ABOUT EVENTS", "SIZE"}, ""
-			if by == "writes" {
-				header, unit = []string{"STREAM", "ABOUT EVENTS/S", "BYTES/S"}, "/s"
-			}
-			rows := make([][]string, len(all))
-			for i, s := range all {
-				rows[i] = []string{s.Name, strconv.FormatFloat(s.Events, 'f', digits(s.Events), 64), text.Bytes(uint64(s.Bytes)) + unit}
-			}
-			return text.Table(cmd.OutOrStdout(), header, rows)
-		},
 	}
-	node.add(cmd)
-	output.add(cmd, "table", "json")
 	cmd.Flags().StringVar(&by, "by", "writes", "writes or size")
 	cmd.Flags().IntVar(&limit, "limit", 20, "number of streams to show")
-	return cmd
+	return asking(cmd, "table", func(c *client.Admin, _ []string) ([]client.HeavyStream, error) {
+		return c.TopStreams(cmd.Context(), by, limit)
+	}, func(out io.Writer, all []client.HeavyStream) error {
+		header, unit := []string{"STREAM", "ABOUT EVENTS", "SIZE"}, ""
+		if by == "writes" {
+			header, unit = []string{"STREAM", "ABOUT EVENTS/S", "BYTES/S"}, "/s"
+		}
+		rows := make([][]string, len(all))
+		for i, s := range all {
+			rows[i] = []string{s.Name, strconv.FormatFloat(s.Events, 'f', digits(s.Events), 64), text.Bytes(uint64(s.Bytes)) + unit}
+		}
+		return text.Table(out, header, rows)
+	})
 }
 
 // digits is how many digits after the point a figure deserves.
@@ -184,23 +167,21 @@ and storage manifests, or blocks that the file system has freed but not overwrit
 			if at != 0 && !wait {
 				return &usageError{errors.New("--at needs --wait: it resumes waiting for an earlier deletion")}
 			}
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
-			if at == 0 {
-				if at, err = c.EraseStream(cmd.Context(), args[0], level); err != nil {
-					return fmt.Errorf("stream erase: %w", err)
+			return nodes.with(cmd, func(c *client.Client) (err error) {
+				if at == 0 {
+					if at, err = c.EraseStream(cmd.Context(), args[0], level); err != nil {
+						return err
+					}
 				}
-			}
-			began := time.Now()
-			if wait {
-				fmt.Fprintf(cmd.ErrOrStderr(), "%s is deleted. To resume waiting later: --wait --at %d\n", args[0], at)
-				if err := awaitErased(cmd, c, args[0], at); err != nil {
-					return fmt.Errorf("stream erase: %w", err)
+				began := time.Now()
+				if wait {
+					fmt.Fprintf(cmd.ErrOrStderr(), "%s is deleted. To resume waiting later: --wait --at %d\n", args[0], at)
+					if err := awaitErased(cmd, c, args[0], at); err != nil {
+						return err
+					}
 				}
-			}
-			return printErased(cmd, args[0], at, wait, time.Since(began), output)
+				return printErased(cmd, args[0], at, wait, time.Since(began), output)
+			})
 		},
 	}
 	nodes.add(cmd)

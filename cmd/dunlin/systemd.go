@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
@@ -34,14 +35,11 @@ func notifySystemd(ctx context.Context, socket string, n supervised, log *slog.L
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		reportState(ctx, socket, n, log)
-	}()
+	var reporter sync.WaitGroup
+	reporter.Go(func() { reportState(ctx, socket, n, log) })
 	return func() {
 		cancel()
-		<-done
+		reporter.Wait()
 	}
 }
 

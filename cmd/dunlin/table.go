@@ -100,8 +100,7 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	if err != nil {
 		return wrap("table set", err)
 	}
-	var done client.TablePlan
-	err = show(cmd.OutOrStdout(), s.output, raw, &done, func(out io.Writer) error {
+	err = show(cmd.OutOrStdout(), s.output, raw, func(out io.Writer, done client.TablePlan) error {
 		if !ask && done.Deletes != nil {
 			printLoss(cmd.ErrOrStderr(), done)
 			printDelay(cmd.Context(), cmd.ErrOrStderr(), c)
@@ -163,10 +162,7 @@ func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) e
 		printLoss(loud, plan)
 		printDelay(cmd.Context(), loud, c)
 	}
-	if !confirm(cmd, "Set this retention?") {
-		return errors.New("not confirmed: nothing was changed")
-	}
-	return nil
+	return confirm(cmd, "Set this retention?")
 }
 
 const singleNodeDelay = `This cluster has one node, whose clock no other confirms. So the node drops each window a day

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // How long "table set" waits for a retention cutoff to move back, and how often it looks.
@@ -44,12 +44,8 @@ func awaitCutoff(ctx context.Context, out io.Writer, c *client.Admin, table stri
 }
 
 // nodeStatus asks a node for its status, for which it calls no other member.
-func nodeStatus(ctx context.Context, c *client.Admin) (s admin.Status, err error) {
-	raw, err := c.Status(ctx)
-	if err == nil {
-		err = json.Unmarshal(raw, &s)
-	}
-	return s, err
+func nodeStatus(ctx context.Context, c *client.Admin) (admin.Status, error) {
+	return nodehttp.Decode[admin.Status](c.Status(ctx))
 }
 
 // tableStatus finds a table in a node's status.

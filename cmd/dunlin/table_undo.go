@@ -13,38 +13,27 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
-// tableUndo is what the commands about offline tables share.
-type tableUndo struct {
-	port   adminFlag
-	output outputFlag
-}
-
-// runs gives a command its flags, and a function that gets a client.
-func (u *tableUndo) runs(cmd *cobra.Command, run func(c *client.Admin, args []string) error) *cobra.Command {
-	u.output.add(cmd, "table", "json")
-	u.port.add(cmd)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+// undoing makes a command about offline tables, as asking does. It checks the name and --id first.
+func undoing[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.Trim(args[0], ".") == "" { // it would vanish from the request's path
 			return &usageError{fmt.Errorf("the name is %q: give KEYSPACE.TABLE, or a KEYSPACE", args[0])}
 		}
 		if id := cmd.Flags().Lookup("id"); id != nil && id.Changed && id.Value.String() == "0" {
 			return &usageError{errors.New(`--id is 0: "dunlin table offline" lists the ids`)}
 		}
-		c, err := u.port.client()
-		if err != nil {
-			return &usageError{err}
-		}
-		err = run(c, args)
+		return nil
+	}
+	return asking(cmd, "table", func(c *client.Admin, args []string) (T, error) {
+		answer, err := ask(c, args)
 		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
 			err = errors.New("this node runs an older release, which keeps no dropped tables")
 		}
-		return wrap("table "+cmd.Name(), err)
-	}
-	return cmd
+		return answer, err
+	}, show)
 }
 
 func newTableOffline() *cobra.Command {
-	var u tableUndo
 	cmd := &cobra.Command{
 		Use:   "offline",
 		Short: "List dropped and truncated tables that can be undropped",
@@ -54,18 +43,14 @@ DROP, TRUNCATE, an undrop or a restore has taken offline for the undo window
 		Example: "  dunlin table offline\n  dunlin table offline -o json",
 		Args:    cobra.NoArgs,
 	}
-	return u.runs(cmd, func(c *client.Admin, _ []string) error {
-		list, err := c.OfflineTables(cmd.Context())
-		switch {
-		case err != nil:
-			return err
-		case u.output.json():
-			return printJSON(cmd.OutOrStdout(), list)
-		case len(list.Tables) == 0:
-			_, err = fmt.Fprintln(cmd.OutOrStdout(), "No table is offline: there is nothing to undrop.")
+	return undoing(cmd, func(c *client.Admin, _ []string) (client.OfflineTables, error) {
+		return c.OfflineTables(cmd.Context())
+	}, func(out io.Writer, list client.OfflineTables) error {
+		if len(list.Tables) == 0 {
+			_, err := fmt.Fprintln(out, "No table is offline: there is nothing to undrop.")
 			return err
 		}
-		return printOffline(cmd.OutOrStdout(), list)
+		return printOffline(out, list)
 	})
 }
 
@@ -86,7 +71,6 @@ func printOffline(out io.Writer, list client.OfflineTables) error {
 }
 
 func newTableUndrop() *cobra.Command {
-	var u tableUndo
 	var options client.UndropOptions
 	cmd := &cobra.Command{
 		Use:   "undrop KEYSPACE[.TABLE]",
@@ -105,15 +89,10 @@ If the name belongs to a table that has rows, nothing is changed: use --as, or
 	cmd.Flags().StringVar(&options.As, "as", "", "bring it back under this `NAME`")
 	cmd.Flags().Uint32Var(&options.ID, "id", 0, "the table with this `ID`, from \"dunlin table offline\"")
 	cmd.Flags().BoolVar(&options.Replace, "replace", false, "take the name from a table that has rows, which goes offline")
-	return u.runs(cmd, func(c *client.Admin, args []string) error {
-		done, err := c.Undrop(cmd.Context(), args[0], options)
-		if err != nil {
-			return err
-		}
-		if u.output.json() {
-			return printJSON(cmd.OutOrStdout(), done)
-		}
-		_, err = io.WriteString(cmd.OutOrStdout(), undroppedText(done))
+	return undoing(cmd, func(c *client.Admin, args []string) (client.Undropped, error) {
+		return c.Undrop(cmd.Context(), args[0], options)
+	}, func(out io.Writer, done client.Undropped) error {
+		_, err := io.WriteString(out, undroppedText(done))
 		return err
 	})
 }
@@ -135,7 +114,6 @@ func undroppedText(done client.Undropped) string {
 }
 
 func newTableForget(canAsk func() bool) *cobra.Command {
-	var u tableUndo
 	var options client.ForgetOptions
 	var yes bool
 	cmd := &cobra.Command{
@@ -152,20 +130,15 @@ On a terminal the command lists the tables and asks first, unless --yes is given
 	cmd.Flags().Uint32Var(&options.ID, "id", 0, "only the table with this `ID`, from \"dunlin table offline\"")
 	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "list what would be deleted, and change nothing")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask first")
-	return u.runs(cmd, func(c *client.Admin, args []string) error {
+	return undoing(cmd, func(c *client.Admin, args []string) (client.OfflineTables, error) {
 		if !yes && !options.DryRun && canAsk() {
 			if err := askToForget(cmd, c, args[0], options.ID); err != nil {
-				return err
+				return client.OfflineTables{}, err
 			}
 		}
-		list, err := c.Forget(cmd.Context(), args[0], options)
-		out := cmd.OutOrStdout()
-		switch {
-		case err != nil:
-			return err
-		case u.output.json():
-			return printJSON(out, list)
-		case options.DryRun:
+		return c.Forget(cmd.Context(), args[0], options)
+	}, func(out io.Writer, list client.OfflineTables) (err error) {
+		if options.DryRun {
 			defer fmt.Fprintln(out, "Nothing was changed (--dry-run).")
 			return printOffline(out, list)
 		}
@@ -185,8 +158,5 @@ func askToForget(cmd *cobra.Command, c *client.Admin, name string, id uint32) er
 	if err := printOffline(cmd.ErrOrStderr(), list); err != nil {
 		return err
 	}
-	if !confirm(cmd, "Delete their rows for good?") {
-		return errors.New("not confirmed: nothing was changed")
-	}
-	return nil
+	return confirm(cmd, "Delete their rows for good?")
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,12 +51,8 @@ A trailing star always means a prefix, which also covers a stream of that very n
 					return err
 				}
 			}
-			c, err := nodes.client()
-			if err != nil {
-				return &usageError{err}
-			}
 			f := &follower{out: bufio.NewWriter(cmd.OutOrStdout()), loud: cmd.ErrOrStderr(), lines: output.value == "ndjson"}
-			return wrap("event tail", f.follow(cmd.Context(), c, o))
+			return nodes.with(cmd, func(c *client.Client) error { return f.follow(cmd.Context(), c, o) })
 		},
 	}
 	nodes.add(cmd)
@@ -109,10 +106,7 @@ func (f *follower) print(ev client.Event) error {
 	if f.lines {
 		return writeEvent(f.out, ev)
 	}
-	kind := ev.Type
-	if kind == "" {
-		kind = "-"
-	}
+	kind := cmp.Or(ev.Type, "-")
 	_, err := fmt.Fprintf(f.out, "%s  %s  %s  %s\n", fullTime(ev.Time), ev.Stream, kind, oneLine(ev.Data))
 	return err
 }

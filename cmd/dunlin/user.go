@@ -66,12 +66,12 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		f.BoolVar(&flags.dropOld, "drop-old", false, "remove the older of the two passwords")
 	}
 	var change client.UserChange
-	return asking(cmd, func(c *client.Admin, args []string) (done client.AccessChanged, err error) {
+	return asking(cmd, "text", func(c *client.Admin, args []string) (done client.AccessChanged, err error) {
 		if change, err = flags.change(kind, args[0], cmd.InOrStdin()); err != nil {
 			return done, &usageError{err}
 		}
 		return c.ChangeUser(cmd.Context(), change)
-	}, func(done client.AccessChanged) error {
+	}, func(_ io.Writer, done client.AccessChanged) error {
 		printUserChange(cmd, &change, &done)
 		return nil
 	})
@@ -153,11 +153,11 @@ func printUnreached(out io.Writer, hosts []string, meanwhile string) {
 
 func newUserList() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List users and their permissions", Example: "  dunlin user list -o json", Args: cobra.NoArgs}
-	return asking(cmd, func(c *client.Admin, _ []string) ([]client.User, error) { return c.Users(cmd.Context()) }, func(all []client.User) error {
+	return asking(cmd, "text", func(c *client.Admin, _ []string) ([]client.User, error) { return c.Users(cmd.Context()) }, func(out io.Writer, all []client.User) error {
 		var rows [][]string
 		for _, u := range all {
 			rows = append(rows, []string{u.Name, strings.Join(u.Secrets, ", "), rights(&u)})
 		}
-		return text.Table(cmd.OutOrStdout(), []string{"USER", "PASSWORDS", "PERMISSIONS"}, rows)
+		return text.Table(out, []string{"USER", "PASSWORDS", "PERMISSIONS"}, rows)
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,13 +46,5 @@ func versionOf(linked string, build *debug.BuildInfo) string {
 // builtWithCgo tells whether Pebble's memory lives outside the Go heap.
 func builtWithCgo() bool {
 	build, ok := debug.ReadBuildInfo()
-	if !ok {
-		return false
-	}
-	for _, s := range build.Settings {
-		if s.Key == "CGO_ENABLED" {
-			return s.Value == "1"
-		}
-	}
-	return false
+	return ok && slices.Contains(build.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"})
 }

@@ -79,3 +79,14 @@ func DecodeProblem(h http.Header, body []byte, into any) (excerpt string, ok boo
 	}
 	return strings.TrimSpace(strings.ToValidUTF8(string(body[:min(len(body), excerptMax)]), "\uFFFD")), false
 }
+
+// Decode reads the JSON response of a call, unless the call has failed.
+func Decode[T any](body json.RawMessage, failed error) (v T, err error) {
+	if failed != nil {
+		return v, failed
+	}
+	if err := json.Unmarshal(body, &v); err != nil {
+		return v, fmt.Errorf("read the response: %w", err)
+	}
+	return v, nil
+}

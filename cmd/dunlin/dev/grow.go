@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"runtime"
-	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/admin"
@@ -60,17 +59,13 @@ func Add(ctx context.Context, out io.Writer, o Options, show moves.Show) error {
 func (o Options) running(ctx context.Context, avoid int) (n node, cluster *moves.Cluster, s admin.Status, err error) {
 	var numbers []int
 	for number := 1; o.fits(number); number++ {
-		numbers = append(numbers, number)
-	}
-	slices.SortStableFunc(numbers, func(a, b int) int {
-		switch {
-		case a == avoid:
-			return 1
-		case b == avoid:
-			return -1
+		if number != avoid {
+			numbers = append(numbers, number)
 		}
-		return 0
-	})
+	}
+	if avoid > 0 && o.fits(avoid) {
+		numbers = append(numbers, avoid)
+	}
 	for _, number := range numbers {
 		n = o.node(number, runtime.GOOS)
 		port, err := n.admin()

@@ -2,7 +2,6 @@ package dev
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -18,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Remove takes a node out of a running cluster: it hands over what it holds, its
@@ -50,13 +50,9 @@ func Remove(ctx context.Context, out io.Writer, o Options, which string, show mo
 		return err
 	}
 	request := client.ChangeRequest{Kind: client.KindDecommission, Node: id}
-	raw, err := port.Change(ctx, request)
+	plan, err := nodehttp.Decode[client.LayoutPlan](port.Change(ctx, request))
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
-	}
-	var plan client.LayoutPlan
-	if err := json.Unmarshal(raw, &plan); err != nil {
-		return fmt.Errorf("dev: read the response: %w", err)
 	}
 	if err := moves.PrintPlan(out, plan); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // Cluster is the admin ports of a cluster's members.
@@ -41,12 +42,8 @@ func Connect(ctx context.Context, c *client.Admin) (*Cluster, admin.Status, erro
 }
 
 // Status is the cluster as the port sees it that answers first.
-func (c *Cluster) Status(ctx context.Context) (s admin.Status, err error) {
-	raw, err := c.ask(ctx, (*client.Admin).Status)
-	if err != nil {
-		return s, err
-	}
-	return s, decode(raw, &s)
+func (c *Cluster) Status(ctx context.Context) (admin.Status, error) {
+	return nodehttp.Decode[admin.Status](c.ask(ctx, (*client.Admin).Status))
 }
 
 // Progress is how far the change on its way is; nil if there is none.
@@ -55,8 +52,7 @@ func (c *Cluster) Progress(ctx context.Context) (*client.ChangeProgress, error) 
 	if err != nil || raw == nil {
 		return nil, err
 	}
-	p := &client.ChangeProgress{}
-	return p, decode(raw, p)
+	return nodehttp.Decode[*client.ChangeProgress](raw, nil)
 }
 
 // ask goes round the ports until one answers, and stays with that one.
@@ -145,17 +141,6 @@ func (c *Cluster) done(ctx context.Context, r client.ChangeRequest, s admin.Stat
 		return m != nil && m.Zone == r.Zone, nil
 	}
 	raw, err := c.ask(ctx, func(a *client.Admin, ctx context.Context) (json.RawMessage, error) { return a.Plan(ctx, r) })
-	if err != nil {
-		return false, err
-	}
-	var plan client.LayoutPlan
-	err = decode(raw, &plan)
+	plan, err := nodehttp.Decode[client.LayoutPlan](raw, err)
 	return plan.Done, err
-}
-
-func decode(raw json.RawMessage, into any) error {
-	if err := json.Unmarshal(raw, into); err != nil {
-		return fmt.Errorf("read the response: %w", err)
-	}
-	return nil
 }
