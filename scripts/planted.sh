@@ -459,7 +459,7 @@ plant 'undo: a retry writes to the truncated table' coordinator/retry.go '' \
   's/t = view.Current(was)/_ = was/'
 
 scenario=TestUndoWindowRestsOnNoOneClock
-plant 'undo: the window begins by one clock' node/undo.go '' \
+plant 'undo: the window begins by one clock' node/internal/fitness/monitor.go '' \
   's/return now.Add(all\[len(all)\/2\])/return now/'
 
 scenario=TestEraseCoversTruncatedEvents
@@ -511,8 +511,8 @@ scenario=TestStalenessOfAReplicaThatWasAway
 plant 'staleness: replicas that missed a write are left out' internal/diagnose/staleness/lag.go '' \
   's/^\tlacking := read.Members()/\tvar lacking quorum.Replicas\n\tfor _, c := range t {\n\t\tlacking.Add(c.replica)\n\t}/'
 
-plant 'staleness: the ledger is believed after a start' node/staleness.go '' \
-  's/r.NeverVerified = status.Never/r.NeverVerified = 0/'
+plant 'staleness: the ledger is believed after a start' node/internal/report/staleness.go '' \
+  's/out.NeverVerified = status.Never/out.NeverVerified = 0/'
 
 scenario=TestStalenessUnderSteadyWrites
 plant 'staleness: equal sums vouch for writes that their cut left out' antientropy/sums.go '' \
