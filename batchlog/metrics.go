@@ -4,7 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // outcome is why a batch is held no more.
@@ -25,23 +26,18 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, l *Log) *metrics {
-	with := promauto.With(r)
+	set := metric.MustSet(r, "dunlin_batchlog_")
 	m := &metrics{
-		refused: with.NewCounterVec(prometheus.CounterOpts{
-			Name: "dunlin_batchlog_refused_batches_total", Help: "Logged batches that this node refused to store in its batchlog, by status code.",
-		}, []string{"code"}),
-		failures: with.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_batchlog_finish_failures_total", Help: "Failed attempts to replay a logged batch. The batch stays in the batchlog.",
-		}),
+		refused:  set.Counters("refused_batches_total", "Logged batches that this node refused to store in its batchlog, by status code.", "code"),
+		failures: set.Counter("finish_failures_total", "Failed attempts to replay a logged batch. The batch stays in the batchlog."),
 	}
-	all := with.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_batchlog_batches_total", Help: "Batches removed from this node's batchlog, by outcome: forgotten (its coordinator completed it), finished (replayed by this node) or given_up.",
-	}, []string{"outcome"})
+	all := set.Counters("batches_total",
+		"Batches removed from this node's batchlog, by outcome: forgotten (its coordinator completed it), finished (replayed by this node) or given_up.", "outcome")
 	for o, label := range [outcomes]string{forgotten: "forgotten", finished: "finished", givenUp: "given_up"} {
 		m.ended[o] = all.WithLabelValues(label)
 	}
 	gauge := func(name, help string, value func() float64) {
-		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_batchlog_" + name, Help: help}, func() float64 {
+		set.GaugeFunc(name, help, func() float64 {
 			l.mu.Lock()
 			defer l.mu.Unlock()
 			return value()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // Config says which certificate a node shows.
@@ -53,13 +54,10 @@ func New(cfg Config, env Env) (*Keeper, error) {
 	if _, err := k.Certificate(); err != nil && cfg.CertFile != "" {
 		return nil, err
 	}
-	k.handshakes = prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "dunlin_tls_handshakes_total", Help: "TLS handshakes with clients, by whether they succeeded.",
-	}, []string{"ok"})
-	expiry := prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_tls_certificate_expiry_seconds", Help: "Time until the certificate that this node presents to clients expires; +Inf if it has none.",
-	}, k.left)
-	return k, errors.Join(env.Registerer.Register(k.handshakes), env.Registerer.Register(expiry))
+	set := metric.NewSet(env.Registerer, "dunlin_tls_")
+	k.handshakes = set.Counters("handshakes_total", "TLS handshakes with clients, by whether they succeeded.", "ok")
+	set.GaugeFunc("certificate_expiry_seconds", "Time until the certificate that this node presents to clients expires; +Inf if it has none.", k.left)
+	return k, set.Err()
 }
 
 func (k *Keeper) left() float64 {

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -58,61 +59,47 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics, error) {
-	outcomes, outcomesErr := newOutcomeCounters(r)
-	paxos, paxosErr := newPaxosMetrics(r)
-	if err := errors.Join(outcomesErr, paxosErr); err != nil {
-		return nil, err
-	}
-	m := &metrics{pacer: p, outcomes: outcomes, paxos: paxos}
-	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+	set := metric.NewSet(r, "dunlin_coordinator_")
+	m := &metrics{pacer: p, outcomes: newOutcomeCounters(set), paxos: newPaxosMetrics(set)}
+	duration := metric.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name:                            "dunlin_coordinator_request_duration_seconds",
 		Help:                            "Latency of the requests that this node coordinates, by operation and consistency level.",
 		Buckets:                         []float64{.0002, .0005, .001, .002, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10},
 		NativeHistogramBucketFactor:     1.1,
 		NativeHistogramMaxBucketNumber:  100,
 		NativeHistogramMinResetDuration: time.Hour,
-	}, []string{"op", "level"})
-	m.errors = counters("request_errors_total", "Coordinated requests or mutation batches that failed, by operation and kind of error.", "op", "kind")
-	m.retries = counters("catalog_retries_total", "Coordinated requests retried with a newer catalog, by operation.", "op")
-	m.hedges = counters("hedges_total", "Speculative requests sent to another replica because one was slow or failed, by operation and reason.", "op", "reason")
-	missed := counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason. Hints or anti-entropy deliver them later.", "reason")
-	m.rowsWritten = counter("rows_written_total", "Rows that this node sent to replicas as coordinator, each counted once.")
-	m.lateGroups = counter("late_groups_total", "Batches of appends that were written again because they arrived behind the tail watermark.")
-	m.batches = counters("logged_batches_total", "Logged batches that this node coordinated, by outcome: done, left (for the batchlog replicas to replay) or not_logged.", "outcome")
-	m.deliveries = counter("deliveries_total", "Write batches sent to replica sets. Concurrent writes to the same replicas share one.")
-	m.rowsRead = counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
-	m.mismatches = counter("digest_mismatches_total", "Reads for which replicas returned different data.")
-	m.shortReads = counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
-	m.scanRounds = counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
-	m.rawRounds = counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
-	m.conflicts = counter("conflicts_total", "Rows read from append-only tables that have two different payloads under one id.")
-	m.repairs = counters("read_repairs_total", "Reads that found stale replicas and repaired them, by mode.", "mode")
-	m.repairFailures = counters("read_repair_failures_total", "Read repair batches that a replica did not acknowledge, by reason.", "reason")
-	m.repairedRows = counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
-	m.repairsShed = counter("read_repairs_shed_total", "Asynchronous read repairs skipped because too many were in progress. Anti-entropy repairs those rows.")
-	for _, c := range []prometheus.Collector{
-		m.batches, m.conflicts, m.repairs, m.repairFailures, m.repairedRows, m.repairsShed, m.scanRounds, m.rawRounds,
-		duration, m.errors, m.retries, m.hedges, missed, m.deliveries, m.lateGroups, m.rowsWritten, m.rowsRead, m.mismatches, m.shortReads,
-		gauge("writes_in_flight_bytes", "Bytes of writes whose clients are waiting for a response.", func() float64 {
-			n, _, _ := a.Load()
-			return float64(n)
-		}),
-		gauge("writes_straggling_bytes", "Bytes of acknowledged writes that still wait for their remaining replicas.", func() float64 {
-			_, n, _ := a.Load()
-			return float64(n)
-		}),
-		gauge("reads_in_flight", "Reads and listings that this node is coordinating.", func() float64 {
-			_, _, n := a.Load()
-			return float64(n)
-		}),
-	} {
-		if err := r.Register(c); err != nil {
-			return nil, err
-		}
-	}
-	if err := paceGauges(r, p); err != nil {
-		return nil, err
-	}
+	}, []string{"op", "level"}))
+	m.errors = set.Counters("request_errors_total", "Coordinated requests or mutation batches that failed, by operation and kind of error.", "op", "kind")
+	m.retries = set.Counters("catalog_retries_total", "Coordinated requests retried with a newer catalog, by operation.", "op")
+	m.hedges = set.Counters("hedges_total", "Speculative requests sent to another replica because one was slow or failed, by operation and reason.", "op", "reason")
+	missed := set.Counters("replica_writes_missed_total", "Rows that a replica did not acknowledge, by reason. Hints or anti-entropy deliver them later.", "reason")
+	m.rowsWritten = set.Counter("rows_written_total", "Rows that this node sent to replicas as coordinator, each counted once.")
+	m.lateGroups = set.Counter("late_groups_total", "Batches of appends that were written again because they arrived behind the tail watermark.")
+	m.batches = set.Counters("logged_batches_total", "Logged batches that this node coordinated, by outcome: done, left (for the batchlog replicas to replay) or not_logged.", "outcome")
+	m.deliveries = set.Counter("deliveries_total", "Write batches sent to replica sets. Concurrent writes to the same replicas share one.")
+	m.rowsRead = set.Counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
+	m.mismatches = set.Counter("digest_mismatches_total", "Reads for which replicas returned different data.")
+	m.shortReads = set.Counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
+	m.scanRounds = set.Counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
+	m.rawRounds = set.Counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
+	m.conflicts = set.Counter("conflicts_total", "Rows read from append-only tables that have two different payloads under one id.")
+	m.repairs = set.Counters("read_repairs_total", "Reads that found stale replicas and repaired them, by mode.", "mode")
+	m.repairFailures = set.Counters("read_repair_failures_total", "Read repair batches that a replica did not acknowledge, by reason.", "reason")
+	m.repairedRows = set.Counter("read_repair_rows_total", "Rows sent to replicas by read repair.")
+	m.repairsShed = set.Counter("read_repairs_shed_total", "Asynchronous read repairs skipped because too many were in progress. Anti-entropy repairs those rows.")
+	set.GaugeFunc("writes_in_flight_bytes", "Bytes of writes whose clients are waiting for a response.", func() float64 {
+		n, _, _ := a.Load()
+		return float64(n)
+	})
+	set.GaugeFunc("writes_straggling_bytes", "Bytes of acknowledged writes that still wait for their remaining replicas.", func() float64 {
+		_, n, _ := a.Load()
+		return float64(n)
+	})
+	set.GaugeFunc("reads_in_flight", "Reads and listings that this node is coordinating.", func() float64 {
+		_, _, n := a.Load()
+		return float64(n)
+	})
+	paceGauges(set, p)
 	m.missedCodes = []prometheus.Counter{nil} // wire.OK is no miss
 	for code := wire.OK + 1; code <= wire.Unreachable; code++ {
 		m.missedCodes = append(m.missedCodes, missed.WithLabelValues(code.String()))
@@ -123,12 +110,11 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 			m.duration[o][i] = duration.WithLabelValues(opNames[o], quorum.Level(i).String())
 		}
 	}
-	return m, nil
+	return m, set.Err()
 }
 
 // paceGauges show what the pace of moving data follows.
-func paceGauges(r prometheus.Registerer, p *pace.Pacer) error {
-	var errs error
+func paceGauges(set *metric.Set, p *pace.Pacer) {
 	for kind, requests := range []string{pace.Reads: "reads", pace.Writes: "writes"} {
 		for _, g := range []struct {
 			name, help string
@@ -137,24 +123,11 @@ func paceGauges(r prometheus.Registerer, p *pace.Pacer) error {
 			{"p99_moving_seconds", "99th percentile of request latency during rebalancing; 0 if no data is moving or there are too few requests.", p.Moving},
 			{"p99_usual_seconds", "99th percentile of request latency while no data is moving: the baseline for rebalance.latency_percent.", p.Usual},
 		} {
-			errs = errors.Join(errs, r.Register(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			metric.Add(set, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name: "dunlin_coordinator_" + g.name, Help: g.help, ConstLabels: prometheus.Labels{"requests": requests},
-			}, func() float64 { return g.value(pace.Kind(kind)) })))
+			}, func() float64 { return g.value(pace.Kind(kind)) }))
 		}
 	}
-	return errs
-}
-
-func counters(name, help string, labels ...string) *prometheus.CounterVec {
-	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_coordinator_" + name, Help: help}, labels)
-}
-
-func counter(name, help string) prometheus.Counter {
-	return prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_coordinator_" + name, Help: help})
-}
-
-func gauge(name, help string, f func() float64) prometheus.Collector {
-	return prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_coordinator_" + name, Help: help}, f)
 }
 
 // observe records how long a request took.

@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 )
 
@@ -19,11 +20,11 @@ type outcomeCounters struct {
 	failures *prometheus.CounterVec
 }
 
-func newOutcomeCounters(r prometheus.Registerer) (*outcomeCounters, error) {
+func newOutcomeCounters(set *metric.Set) *outcomeCounters {
 	o := &outcomeCounters{
-		requests: counters("requests_total", "Requests that this node coordinated, by operation and outcome: ok, failed, "+
+		requests: set.Counters("requests_total", "Requests that this node coordinated, by operation and outcome: ok, failed, "+
 			"invalid (the client's mistake), canceled (by the client) or throttled (by this node, which may retry it).", "op", "outcome"),
-		failures: counters("failed_requests_total",
+		failures: set.Counters("failed_requests_total",
 			"Coordinated requests whose outcome was not ok, by operation, consistency level and kind of error.", "op", "level", "kind"),
 	}
 	// rate() misses the increments with which a series first appears. So the series that alerts
@@ -40,7 +41,7 @@ func newOutcomeCounters(r prometheus.Registerer) (*outcomeCounters, error) {
 			o.failures.WithLabelValues(opNames[op], level.String(), "timeout")
 		}
 	}
-	return o, errors.Join(r.Register(o.requests), r.Register(o.failures))
+	return o
 }
 
 // count records how a request ended.

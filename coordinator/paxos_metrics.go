@@ -4,6 +4,8 @@ import (
 	"errors"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // paxosMetrics count the work of proposers.
@@ -14,21 +16,20 @@ type paxosMetrics struct {
 	recoveries                  prometheus.Counter
 }
 
-func newPaxosMetrics(r prometheus.Registerer) (*paxosMetrics, error) {
-	attempts := counters("paxos_attempts_total",
+func newPaxosMetrics(set *metric.Set) *paxosMetrics {
+	attempts := set.Counters("paxos_attempts_total",
 		"Paxos ballots for conditional writes and serial reads, by outcome: decided, preempted (by another coordinator) or failed.", "outcome")
-	reads := counters("serial_reads_total",
+	reads := set.Counters("serial_reads_total",
 		"Serial reads, by path: direct (one round, no write) or paxos (replicas differed, or a conditional write was in progress).", "path")
-	m := &paxosMetrics{
+	return &paxosMetrics{
 		decided:       attempts.WithLabelValues("decided"),
 		preempted:     attempts.WithLabelValues("preempted"),
 		failed:        attempts.WithLabelValues("failed"),
 		settledReads:  reads.WithLabelValues("direct"),
 		proposedReads: reads.WithLabelValues("paxos"),
-		updates:       counter("paxos_statements_total", "Conditional writes and serial reads in decided ballots. Concurrent ones on a partition share a ballot."),
-		recoveries:    counter("paxos_recoveries_total", "Proposals that this node completed because their coordinator had left them pending."),
+		updates:       set.Counter("paxos_statements_total", "Conditional writes and serial reads in decided ballots. Concurrent ones on a partition share a ballot."),
+		recoveries:    set.Counter("paxos_recoveries_total", "Proposals that this node completed because their coordinator had left them pending."),
 	}
-	return m, errors.Join(r.Register(attempts), r.Register(reads), r.Register(m.updates), r.Register(m.recoveries))
 }
 
 func (m *paxosMetrics) countAttempt(updates int, err error) {

@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // metrics are the package's counters, and gauges that look at the queues.
@@ -18,28 +20,23 @@ type metrics struct {
 }
 
 func newMetrics(r prometheus.Registerer, h *Handoff) (*metrics, error) {
+	set := metric.NewSet(r, "dunlin_hinted_")
 	m := &metrics{}
-	kept := counters("kept_rows_total", "Rows stored as hints, by class: counted (toward a write's consistency level) or plain (best effort).", "class")
-	replayed := counters("replayed_rows_total", "Hinted rows that their target replicas acknowledged, by class.", "class")
-	m.replayedBytes = counter("replayed_bytes_total", "Bytes of hints that their target replicas acknowledged.")
-	m.replayErrors = counters("replay_errors_total", "Hint replays that stopped at an error, by the replica's status code.", "code")
-	m.refused = counters("refused_rows_total", "Rows that this node refused to store as hints that count toward a consistency level, by reason.", "reason")
-	m.droppedRows = counters("dropped_rows_total", "Hinted rows that were dropped, by reason. Anti-entropy delivers them instead.", "reason")
-	m.droppedBytes = counters("dropped_bytes_total", "Bytes of hints that were dropped, by reason.", "reason")
-	m.damaged = counter("damaged_segments_total", "Segments of stored hints that could not be read.")
-	collectors := []prometheus.Collector{
-		kept, replayed, m.replayedBytes, m.replayErrors, m.refused, m.droppedRows, m.droppedBytes, m.damaged,
-	}
+	kept := set.Counters("kept_rows_total", "Rows stored as hints, by class: counted (toward a write's consistency level) or plain (best effort).", "class")
+	replayed := set.Counters("replayed_rows_total", "Hinted rows that their target replicas acknowledged, by class.", "class")
+	m.replayedBytes = set.Counter("replayed_bytes_total", "Bytes of hints that their target replicas acknowledged.")
+	m.replayErrors = set.Counters("replay_errors_total", "Hint replays that stopped at an error, by the replica's status code.", "code")
+	m.refused = set.Counters("refused_rows_total", "Rows that this node refused to store as hints that count toward a consistency level, by reason.", "reason")
+	m.droppedRows = set.Counters("dropped_rows_total", "Hinted rows that were dropped, by reason. Anti-entropy delivers them instead.", "reason")
+	m.droppedBytes = set.Counters("dropped_bytes_total", "Bytes of hints that were dropped, by reason.", "reason")
+	m.damaged = set.Counter("damaged_segments_total", "Segments of stored hints that could not be read.")
 	for class := Plain; class <= Counted; class++ {
 		m.kept[class], m.replayed[class] = kept.WithLabelValues(class.String()), replayed.WithLabelValues(class.String())
-		collectors = append(collectors, h.gauges(class)...)
-	}
-	for _, c := range collectors {
-		if err := r.Register(c); err != nil {
-			return nil, err
+		for _, g := range h.gauges(class) {
+			metric.Add(set, g)
 		}
 	}
-	return m, nil
+	return m, set.Err()
 }
 
 // gauges are those of one class.
@@ -93,12 +90,4 @@ func (h *Handoff) oldest(class Class) (queues int, at time.Time) {
 		}
 	}
 	return queues, at
-}
-
-func counters(name, help string, labels ...string) *prometheus.CounterVec {
-	return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_hinted_" + name, Help: help}, labels)
-}
-
-func counter(name, help string) prometheus.Counter {
-	return prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_hinted_" + name, Help: help})
 }

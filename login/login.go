@@ -16,6 +16,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // Why a caller is not known. One that is known and lacks a right gets an *access.DeniedError.
@@ -49,19 +50,17 @@ type chosen struct{ user, hash string }
 
 // New registers metrics.
 func New(env Env) (*Logins, error) {
+	set := metric.NewSet(env.Registerer, "dunlin_login_")
 	l := &Logins{
 		env: env, turns: bounds.NewTurns("password checks", runtime.GOMAXPROCS(0)),
-		refusals: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "dunlin_login_refusals_total", Help: "Requests refused by authentication or authorization, by reason: missing or wrong credentials, plain (sent without TLS), denied (no permission) or busy (too many password checks queued).",
-		}, []string{"reason"}),
-		slow: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_login_slow_hashes_total", Help: "Checks of user-chosen passwords with bcrypt.",
-		}),
+		refusals: set.Counters("refusals_total",
+			"Requests refused by authentication or authorization, by reason: missing or wrong credentials, plain (sent without TLS), denied (no permission) or busy (too many password checks queued).", "reason"),
+		slow: set.Counter("slow_hashes_total", "Checks of user-chosen passwords with bcrypt."),
 	}
 	for _, reason := range []string{"missing", "wrong", "plain", "denied", "busy"} {
 		l.refusals.WithLabelValues(reason)
 	}
-	return l, errors.Join(env.Registerer.Register(l.refusals), env.Registerer.Register(l.slow))
+	return l, set.Err()
 }
 
 // Protected reports whether clients have to log in.

@@ -2,6 +2,8 @@ package membership
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // metrics are the package's counters.
@@ -16,33 +18,16 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	var all []prometheus.Collector
-	counters := func(name, help string, labels ...string) *prometheus.CounterVec {
-		c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_membership_" + name, Help: help}, labels)
-		all = append(all, c)
-		return c
-	}
+	set := metric.NewSet(reg, "dunlin_membership_")
 	m := &metrics{
-		alive: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_membership_alive_nodes",
-			Help: "Nodes that are alive according to this node's gossip, including itself.",
-		}),
-		refused: counters("refused_total",
+		alive: set.Gauge("alive_nodes", "Nodes that are alive according to this node's gossip, including itself."),
+		refused: set.Counters("refused_total",
 			"Gossip packets, streams and nodes refused, by reason: malformed, wrong key, another cluster, or over a limit.", "kind", "reason"),
-		sentBytes:     counters("sent_bytes_total", "Gossip bytes sent.", "kind"),
-		receivedBytes: counters("received_bytes_total", "Gossip bytes received, including refused traffic.", "kind"),
-		joins:         counters("joins_total", "Attempts to reach a peer that gossip does not see as alive, by result.", "result"),
-		transitions:   counters("transitions_total", "Times that this node's gossip saw a peer become alive or dead.", "to"),
-		suppressed: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_membership_suppressed_log_lines_total",
-			Help: "Gossip log lines suppressed by rate limiting.",
-		}),
+		sentBytes:     set.Counters("sent_bytes_total", "Gossip bytes sent.", "kind"),
+		receivedBytes: set.Counters("received_bytes_total", "Gossip bytes received, including refused traffic.", "kind"),
+		joins:         set.Counters("joins_total", "Attempts to reach a peer that gossip does not see as alive, by result.", "result"),
+		transitions:   set.Counters("transitions_total", "Times that this node's gossip saw a peer become alive or dead.", "to"),
+		suppressed:    set.Counter("suppressed_log_lines_total", "Gossip log lines suppressed by rate limiting."),
 	}
-	all = append(all, m.alive, m.suppressed)
-	for _, c := range all {
-		if err := reg.Register(c); err != nil {
-			return nil, err
-		}
-	}
-	return m, nil
+	return m, set.Err()
 }

@@ -5,24 +5,20 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // recordCrashes finds out whether an earlier process has crashed, and has the runtime record the crash
 // of this one. It follows the opening of the stores, whose lock keeps a second process away from the files.
 func (n *Node) recordCrashes() {
-	promauto.With(n.env.Registry).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_node_last_crash_timestamp_seconds",
-		Help: "Unix time of this node's last crash, whose trace is crash.log in its data directory; 0 if there is none.",
-	}, func() float64 {
-		if crash := n.reportedCrash(); crash != nil {
-			return float64(crash.Time.Unix())
-		}
-		return 0
-	})
+	metric.MustSet(n.env.Registry, "dunlin_node_").GaugeFunc("last_crash_timestamp_seconds",
+		"Unix time of this node's last crash, whose trace is crash.log in its data directory; 0 if there is none.", func() float64 {
+			if crash := n.reportedCrash(); crash != nil {
+				return float64(crash.Time.Unix())
+			}
+			return 0
+		})
 	if n.env.SetCrashOutput == nil {
 		return
 	}

@@ -3,11 +3,9 @@ package node
 import (
 	"context"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // RecordBackup records in the catalog that a backup of the whole cluster has just finished.
@@ -32,14 +30,12 @@ func (n *Node) LastBackup() *client.LastBackup {
 }
 
 func (n *Node) exportLastBackup() {
-	promauto.With(n.env.Registry).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_backup_last_success_seconds",
-		Help: "Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.",
-	}, func() float64 {
-		last := n.LastBackup()
-		if last == nil {
-			return 0
-		}
-		return float64(last.Finished.Unix())
-	})
+	metric.MustSet(n.env.Registry, "dunlin_backup_").GaugeFunc("last_success_seconds",
+		"Unix time at which the last backup of the whole cluster finished; 0 if there has been none. It is the same on all nodes.", func() float64 {
+			last := n.LastBackup()
+			if last == nil {
+				return 0
+			}
+			return float64(last.Finished.Unix())
+		})
 }

@@ -2,19 +2,18 @@ package scrub
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // metrics are Scrub's counters.
 type metrics struct{ read, passes, damaged prometheus.Counter }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	counter := func(name, help string) prometheus.Counter {
-		return promauto.With(reg).NewCounter(prometheus.CounterOpts{Name: "dunlin_scrub_" + name, Help: help})
-	}
+	set := metric.MustSet(reg, "dunlin_scrub_")
 	return &metrics{
-		read:    counter("read_bytes_total", "Bytes that the background scrub read to detect corruption."),
-		passes:  counter("passes_total", "Completed scrubs of all data on this node."),
-		damaged: counter("damaged_leaves_total", "Merkle leaves in which the scrub found unreadable data."),
+		read:    set.Counter("read_bytes_total", "Bytes that the background scrub read to detect corruption."),
+		passes:  set.Counter("passes_total", "Completed scrubs of all data on this node."),
+		damaged: set.Counter("damaged_leaves_total", "Merkle leaves in which the scrub found unreadable data."),
 	}
 }

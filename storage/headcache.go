@@ -6,9 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
-
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -44,14 +42,12 @@ type cachedHead struct {
 
 func newHeadCache(e *Engine) *headCache {
 	c := &headCache{engine: e, limit: int(e.cfg.Memory / 4), heads: map[string]*cachedHead{}}
-	promauto.With(e.env.Registerer).NewGaugeFunc(prometheus.GaugeOpts{
-		Name: "dunlin_storage_range_tombstone_cache_bytes",
-		Help: "Memory used to cache the range tombstones of partitions that have many.",
-	}, func() float64 {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		return float64(c.bytes)
-	})
+	metric.MustSet(e.env.Registerer, "dunlin_storage_").GaugeFunc("range_tombstone_cache_bytes",
+		"Memory used to cache the range tombstones of partitions that have many.", func() float64 {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			return float64(c.bytes)
+		})
 	return c
 }
 

@@ -10,9 +10,9 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -113,10 +113,8 @@ func newHotKeys(e *Engine) *hotKeys {
 	return &hotKeys{
 		engine: e, wake: make(chan struct{}, 1), turn: make(chan struct{}, 1),
 		histories: map[uint32]keyHistory{}, pending: map[string]hotKey{},
-		collapsed: promauto.With(e.env.Registerer).NewCounter(prometheus.CounterOpts{
-			Name: "dunlin_storage_collapsed_keys_total",
-			Help: "Times that the versions of a frequently written key were merged into one, to keep its reads fast.",
-		}),
+		collapsed: metric.MustSet(e.env.Registerer, "dunlin_storage_").Counter("collapsed_keys_total",
+			"Times that the versions of a frequently written key were merged into one, to keep its reads fast."),
 	}
 }
 

@@ -7,7 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // metrics are the package's own counters, and a collector of Pebble's.
@@ -32,38 +33,33 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	with := promauto.With(reg)
-	counter := func(name, help string) prometheus.Counter {
-		return with.NewCounter(prometheus.CounterOpts{Name: "dunlin_storage_" + name, Help: help})
-	}
-	m := &metrics{
-		overloads:      counter("queue_overloads_total", "Writes refused because a commit queue was full or compactions were behind."),
-		lingerSeconds:  counter("linger_seconds_total", "Time that committers waited on a busy CPU so that more writes could share one fsync."),
-		commitFailures: counter("commit_failures_total", "Write batches that the storage engine failed to commit."),
-		poison:         counter("poisoned_merges_total", "Row merges that found a value in an unknown encoding, and kept all versions unmerged."),
-		stalls:         counter("write_stalls_total", "Times that the row store stalled writes because flushes or compactions were behind."),
-		slow:           counter("slow_disk_operations_total", "Disk operations that took unusually long."),
-		background:     counter("background_errors_total", "Flushes and compactions that failed. They are retried."),
-		corruption:     counter("corrupt_blocks_total", "Corrupt blocks found by reads or compactions, and damaged logs found at the start."),
-		diskFull:       counter("disk_full_refusals_total", "Write batches refused because free disk space was below the reserve."),
-		reclaims:       counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
-		reclaimedBytes: counter("reclaimed_bytes_total", "Estimated disk space freed by compactions that were started for deleted data."),
-		batchItems: with.NewHistogram(prometheus.HistogramOpts{
+	set := metric.MustSet(reg, "dunlin_storage_")
+	return &metrics{
+		overloads:      set.Counter("queue_overloads_total", "Writes refused because a commit queue was full or compactions were behind."),
+		lingerSeconds:  set.Counter("linger_seconds_total", "Time that committers waited on a busy CPU so that more writes could share one fsync."),
+		commitFailures: set.Counter("commit_failures_total", "Write batches that the storage engine failed to commit."),
+		poison:         set.Counter("poisoned_merges_total", "Row merges that found a value in an unknown encoding, and kept all versions unmerged."),
+		stalls:         set.Counter("write_stalls_total", "Times that the row store stalled writes because flushes or compactions were behind."),
+		slow:           set.Counter("slow_disk_operations_total", "Disk operations that took unusually long."),
+		background:     set.Counter("background_errors_total", "Flushes and compactions that failed. They are retried."),
+		corruption:     set.Counter("corrupt_blocks_total", "Corrupt blocks found by reads or compactions, and damaged logs found at the start."),
+		diskFull:       set.Counter("disk_full_refusals_total", "Write batches refused because free disk space was below the reserve."),
+		reclaims:       set.Counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
+		reclaimedBytes: set.Counter("reclaimed_bytes_total", "Estimated disk space freed by compactions that were started for deleted data."),
+		batchItems: metric.Add(set, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_batch_items", Help: "Number of items that a committer took from its queue at once.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 12), NativeHistogramBucketFactor: 1.1,
-		}),
-		batchBytes: with.NewHistogram(prometheus.HistogramOpts{
+		})),
+		batchBytes: metric.Add(set, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_batch_bytes", Help: "Size of each batch committed to the row store.",
 			Buckets: prometheus.ExponentialBuckets(256, 4, 8), NativeHistogramBucketFactor: 1.1,
-		}),
-		commitSeconds: with.NewHistogram(prometheus.HistogramOpts{
+		})),
+		commitSeconds: metric.Add(set, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_commit_seconds", Help: "Time to commit a batch with the configured durability. With sync durability, this is mostly the fsync.",
 			Buckets: prometheus.ExponentialBuckets(50e-6, 2, 21), NativeHistogramBucketFactor: 1.1,
-		}),
-		pebble: newPebbleCollector(),
+		})),
+		pebble: metric.Add(set, newPebbleCollector()),
 	}
-	reg.MustRegister(m.pebble)
-	return m
 }
 
 // watch lets the collector read an open engine; unwatch ends that before the

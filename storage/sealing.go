@@ -8,8 +8,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -70,14 +70,13 @@ func (e *Engine) startRuns() error {
 	if err := e.runs.Start(); err != nil {
 		return fmt.Errorf("storage: remove unfinished runs: %w", err)
 	}
-	with := promauto.With(e.env.Registerer)
+	set := metric.MustSet(e.env.Registerer, "dunlin_storage_")
 	gauge := func(name, help string, read func(runs.Stats) int64) {
-		with.NewGaugeFunc(prometheus.GaugeOpts{Name: "dunlin_storage_" + name, Help: help},
-			func() float64 { return float64(read(e.runs.Stats())) })
+		set.GaugeFunc(name, help, func() float64 { return float64(read(e.runs.Stats())) })
 	}
 	counter := func(name, help string, read func(runs.Stats) int64) {
-		with.NewCounterFunc(prometheus.CounterOpts{Name: "dunlin_storage_" + name, Help: help},
-			func() float64 { return float64(read(e.runs.Stats())) })
+		metric.Add(set, prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "dunlin_storage_" + name, Help: help},
+			func() float64 { return float64(read(e.runs.Stats())) }))
 	}
 	gauge("seal_pending_bytes", "Uncompressed bytes of rows that are due to be sealed or merged. It is 0 when that work is done.",
 		func(s runs.Stats) int64 { return s.Pending })

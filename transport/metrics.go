@@ -5,6 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -39,24 +40,12 @@ func (t *Transport) latencyOf(kind wire.Kind) prometheus.Observer {
 
 // newMetrics makes the metrics and registers them.
 func newMetrics(reg prometheus.Registerer) (*metrics, error) {
-	var all []prometheus.Collector
-	counter := func(name, help string) prometheus.Counter {
-		c := prometheus.NewCounter(prometheus.CounterOpts{Name: "dunlin_transport_" + name, Help: help})
-		all = append(all, c)
-		return c
-	}
-	counters := func(name, help, label string) *prometheus.CounterVec {
-		c := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "dunlin_transport_" + name, Help: help}, []string{label})
-		all = append(all, c)
-		return c
-	}
+	set := metric.NewSet(reg, "dunlin_transport_")
 	histogram := func(name, help, label string, buckets []float64) *prometheus.HistogramVec {
-		h := prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		return metric.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "dunlin_transport_" + name, Help: help, Buckets: buckets,
 			NativeHistogramBucketFactor: 1.1, NativeHistogramMaxBucketNumber: 100,
-		}, []string{label})
-		all = append(all, h)
-		return h
+		}, []string{label}))
 	}
 	answers := histogram("answer_seconds", "Time from queueing a request for a peer to its response, by operation.", "op",
 		prometheus.ExponentialBuckets(100e-6, 2, 16))
@@ -67,25 +56,23 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		answerSeconds:      answers,
 		requestItems:       items.WithLabelValues("request"),
 		answerItems:        items.WithLabelValues("answer"),
-		sentBytes:          counter("sent_bytes_total", "Bytes sent to peers, before encryption."),
-		receivedBytes:      counter("received_bytes_total", "Bytes received from peers, after decryption."),
-		timeouts:           counter("timeouts_total", "Requests to peers that timed out."),
-		overloads:          counter("overloads_total", "Requests not sent because too many requests or bytes were in flight to the peer."),
-		lateAnswers:        counter("late_answers_total", "Responses from peers that arrived after the request had timed out or been cancelled."),
-		unknownAnswers:     counter("unknown_answers_total", "Responses from peers that match no open request."),
-		expired:            counter("expired_requests_total", "Requests from peers dropped because their deadline had passed."),
-		shed:               counters("shed_requests_total", "Requests from peers refused because a limit was reached, by limit.", "bound"),
-		reconnects:         counter("reconnects_total", "Attempts to connect to a peer after the first."),
-		refusedConnections: counters("refused_connections_total", "Inbound internode connections closed before the handshake completed, by reason.", "reason"),
-		refusedHellos:      counters("refused_hellos_total", "Internode handshakes refused, by the end that refused: ours or theirs.", "end"),
-		refusedFrames:      counter("refused_frames_total", "Frames from peers that could not be decoded. Each closes its connection."),
-		sweeps:             counter("sweeps_total", "Checks of open internode requests for expired deadlines. None run while no request is open."),
-		skewedFrames:       counter("skewed_frames_total", "Frames from peers whose timestamp was ignored because it was too far ahead of this node's clock."),
+		sentBytes:          set.Counter("sent_bytes_total", "Bytes sent to peers, before encryption."),
+		receivedBytes:      set.Counter("received_bytes_total", "Bytes received from peers, after decryption."),
+		timeouts:           set.Counter("timeouts_total", "Requests to peers that timed out."),
+		overloads:          set.Counter("overloads_total", "Requests not sent because too many requests or bytes were in flight to the peer."),
+		lateAnswers:        set.Counter("late_answers_total", "Responses from peers that arrived after the request had timed out or been cancelled."),
+		unknownAnswers:     set.Counter("unknown_answers_total", "Responses from peers that match no open request."),
+		expired:            set.Counter("expired_requests_total", "Requests from peers dropped because their deadline had passed."),
+		shed:               set.Counters("shed_requests_total", "Requests from peers refused because a limit was reached, by limit.", "bound"),
+		reconnects:         set.Counter("reconnects_total", "Attempts to connect to a peer after the first."),
+		refusedConnections: set.Counters("refused_connections_total", "Inbound internode connections closed before the handshake completed, by reason.", "reason"),
+		refusedHellos:      set.Counters("refused_hellos_total", "Internode handshakes refused, by the end that refused: ours or theirs.", "end"),
+		refusedFrames:      set.Counter("refused_frames_total", "Frames from peers that could not be decoded. Each closes its connection."),
+		sweeps:             set.Counter("sweeps_total", "Checks of open internode requests for expired deadlines. None run while no request is open."),
+		skewedFrames:       set.Counter("skewed_frames_total", "Frames from peers whose timestamp was ignored because it was too far ahead of this node's clock."),
 	}
-	for _, c := range all {
-		if err := reg.Register(c); err != nil {
-			return nil, fmt.Errorf("transport: register metrics: %w", err)
-		}
+	if err := set.Err(); err != nil {
+		return nil, fmt.Errorf("transport: register metrics: %w", err)
 	}
 	return m, nil
 }

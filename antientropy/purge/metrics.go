@@ -2,7 +2,8 @@ package purge
 
 import (
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 )
 
 // metrics are the package's gauges.
@@ -13,16 +14,10 @@ type metrics struct {
 }
 
 func newMetrics(reg prometheus.Registerer) *metrics {
-	with := promauto.With(reg)
+	set := metric.MustSet(reg, "dunlin_purge_")
 	return &metrics{
-		horizon: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_purge_horizon_seconds", Help: "GC horizon, as a Unix time. Tombstones written and data expired at or before it can be removed.",
-		}),
-		blocked: with.NewGaugeVec(prometheus.GaugeOpts{
-			Name: "dunlin_purge_blocked_seconds", Help: "How long the node in the label has blocked tombstone GC.",
-		}, []string{"node"}),
-		longest: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_purge_longest_blocked_seconds", Help: "Longest time for which any node has blocked tombstone GC; 0 if none does.",
-		}),
+		horizon: set.Gauge("horizon_seconds", "GC horizon, as a Unix time. Tombstones written and data expired at or before it can be removed."),
+		blocked: set.Gauges("blocked_seconds", "How long the node in the label has blocked tombstone GC.", "node"),
+		longest: set.Gauge("longest_blocked_seconds", "Longest time for which any node has blocked tombstone GC; 0 if none does."),
 	}
 }

@@ -36,6 +36,7 @@ var layers = [][]string{
 		"internal/replication/shard: the parts of a counter",
 		"internal/backup/objstore: directories and S3",
 		"internal/measure/traffic: the console's counters",
+		"internal/measure/metric: makes and registers metrics",
 	},
 	2: {
 		"event",

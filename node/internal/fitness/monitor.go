@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -56,17 +56,11 @@ type Monitor struct {
 
 // New makes a Monitor. It calls none of the functions in env but Slept.
 func New(env Env) (*Monitor, error) {
-	with := promauto.With(env.Registerer)
+	set := metric.MustSet(env.Registerer, "dunlin_node_")
 	m := &Monitor{
 		env: env, jumps: newJumps(env.Wall, env.Slept, env.MaxSkew),
-		skewed: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_node_clock_skewed",
-			Help: "1 while this node coordinates no writes because its clock differs too much from most peers' clocks, else 0.",
-		}),
-		jumped: with.NewGauge(prometheus.GaugeOpts{
-			Name: "dunlin_node_clock_jump_seconds",
-			Help: "Size of a jump of the system clock that peers have not confirmed; 0 if there is none.",
-		}),
+		skewed: set.Gauge("clock_skewed", "1 while this node coordinates no writes because its clock differs too much from most peers' clocks, else 0."),
+		jumped: set.Gauge("clock_jump_seconds", "Size of a jump of the system clock that peers have not confirmed; 0 if there is none."),
 	}
 	return m, m.loadConfirmed()
 }
