@@ -17,7 +17,6 @@ type group struct {
 
 // part is one started component.
 type part struct {
-	name   string
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // valid after done is closed
@@ -32,7 +31,7 @@ func newGroup() *group {
 // that returns early with an error ends the whole group.
 func (g *group) start(name string, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &part{name: name, cancel: cancel, done: make(chan struct{})}
+	p := &part{cancel: cancel, done: make(chan struct{})}
 	g.parts = append(g.parts, p)
 	go func() {
 		defer close(p.done)

@@ -65,15 +65,6 @@ func (w *Writer) Previous(lineage string) *Previous {
 	return p
 }
 
-// Get returns the newest segment with a key, or nil. Keys must be asked for in ascending order.
-func (p *Previous) Get(ctx context.Context, key string) (*Segment, error) {
-	next, err := p.Seek(ctx, key)
-	if next == nil || next.Key != key {
-		return nil, err
-	}
-	return next, nil
-}
-
 // Seek returns the newest segment with the smallest key that is not below key, or nil. Keys
 // must be asked for in ascending order.
 func (p *Previous) Seek(ctx context.Context, key string) (*Segment, error) {

@@ -41,10 +41,10 @@ func backUp(ctx context.Context, r *Repository, o Options, values string) (*Mani
 	previous := w.Previous("kv")
 	for i := range values {
 		segment := Segment{Lineage: "kv", Key: fmt.Sprint(i), State: json.RawMessage(fmt.Sprint(values[i]))}
-		old, err := previous.Get(ctx, segment.Key)
+		old, err := previous.Seek(ctx, segment.Key)
 		var chunk Chunk
 		var reused bool
-		if err == nil && old != nil && bytes.Equal(old.State, segment.State) {
+		if err == nil && old != nil && old.Key == segment.Key && bytes.Equal(old.State, segment.State) {
 			chunk, reused, err = w.Reuse(ctx, old.Chunks[0])
 		}
 		if err == nil && !reused {

@@ -59,9 +59,6 @@ func (r *Repository) newWriter(ctx context.Context, h Header, all []Summary) (*W
 // Header is what the backup's started file says.
 func (w *Writer) Header() Header { return w.header }
 
-// StoredBytes is how much the backup has added so far.
-func (w *Writer) StoredBytes() int64 { return w.stored + int64(len(w.pack)) }
-
 // Store adds a chunk to the current pack, and does not refer to data afterwards. The chunk is
 // part of the backup once a segment names it.
 func (w *Writer) Store(ctx context.Context, data []byte, rows int64) (Chunk, error) {

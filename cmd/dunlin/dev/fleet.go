@@ -31,7 +31,6 @@ type fleet struct {
 type child struct {
 	node node
 	cmd  *exec.Cmd
-	log  *os.File
 	done chan struct{} // closed when the process has ended
 	err  error         // how it ended; valid after done
 }
@@ -76,7 +75,7 @@ func (f *fleet) start(n node) (*child, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
-	c := &child{node: n, cmd: cmd, log: log, done: make(chan struct{})}
+	c := &child{node: n, cmd: cmd, done: make(chan struct{})}
 	pidFile := n.dir + ".pid"
 	if err := os.WriteFile(pidFile, fmt.Appendln(nil, cmd.Process.Pid), 0o600); err != nil {
 		return nil, errors.Join(err, cmd.Process.Kill(), cmd.Wait(), log.Close())

@@ -1,9 +1,6 @@
 package loosejson
 
-import (
-	"bytes"
-	"io"
-)
+import "bytes"
 
 // HeadBytes is how much is kept of a record that is too long, to show what it was.
 const HeadBytes = 8 << 10
@@ -211,35 +208,4 @@ func (s *Splitter) rebase(window []byte) {
 	s.window = window
 	s.pos -= s.start
 	s.start = 0
-}
-
-// Scanner returns the records of a reader, as Values cuts them.
-type Scanner struct {
-	from  io.Reader
-	split Splitter
-	chunk []byte
-	err   error
-}
-
-// NewScanner makes a scanner whose records may have up to maxBytes.
-func NewScanner(from io.Reader, maxBytes int) *Scanner {
-	return &Scanner{from: from, split: Values(maxBytes), chunk: make([]byte, 32<<10)}
-}
-
-// Next returns the next record. The error is the reader's, or io.EOF after the last record.
-func (s *Scanner) Next() (Record, error) {
-	for {
-		if r, ok := s.split.Next(); ok {
-			return r, nil
-		}
-		if s.err != nil {
-			return Record{}, s.err
-		}
-		var n int
-		n, s.err = s.from.Read(s.chunk)
-		s.split.Feed(s.chunk[:n])
-		if s.err == io.EOF {
-			s.split.End()
-		}
-	}
 }

@@ -4,12 +4,10 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"testing/iotest"
 )
 
 // records cuts a text as it comes in chunks of a size, all in one buffer as a server has them.
@@ -223,18 +221,6 @@ func TestRandomTexts(t *testing.T) {
 	}
 }
 
-func TestScanner(t *testing.T) {
-	s := NewScanner(iotest.DataErrReader(strings.NewReader("{\"a\":1}\n\n\n{oops}")), 100)
-	for _, line := range []int{1, 4} {
-		if r, err := s.Next(); err != nil || r.Line != line {
-			t.Errorf("line %d (%v), want %d", r.Line, err, line)
-		}
-	}
-	if _, err := s.Next(); err != io.EOF {
-		t.Errorf("at the end: %v", err)
-	}
-}
-
 // FuzzLines: lines do not depend on how they come in chunks, and long ones take no memory.
 func FuzzLines(f *testing.F) {
 	f.Add("a\nbb\n\nccc", uint8(1), uint8(2))
@@ -275,9 +261,7 @@ func BenchmarkValues(b *testing.B) {
 			b.Run(fmt.Sprint(name, "/", lines), func(b *testing.B) {
 				b.SetBytes(int64(len(text)))
 				for b.Loop() {
-					s := NewScanner(strings.NewReader(text), 1<<20)
-					for _, err := s.Next(); err == nil; _, err = s.Next() {
-					}
+					records(Values(1<<20), text, 32<<10)
 				}
 			})
 		}

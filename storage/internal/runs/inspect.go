@@ -13,9 +13,9 @@ import (
 
 // Stats describes a Store. Bytes are raw unless they are called packed.
 type Stats struct {
-	Generations, Runs int
-	Unsealed          int64 // bytes in generations
-	Pending           int64 // bytes that running and due jobs have yet to read; 0 only if there are none
+	Runs     int
+	Unsealed int64 // bytes in generations
+	Pending  int64 // bytes that running and due jobs have yet to read; 0 only if there are none
 	// Behind says that writes outrun the jobs. It is false while these fail, since waiting
 	// would not help then.
 	Behind bool
@@ -50,7 +50,6 @@ func (s *Store) Stats() Stats {
 	stats := s.stats
 	for _, src := range s.list() {
 		if src.kind == generation {
-			stats.Generations++
 			stats.Unsealed += src.size
 		} else {
 			stats.Runs++
