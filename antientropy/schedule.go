@@ -2,6 +2,7 @@ package antientropy
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"time"
 
@@ -134,11 +135,7 @@ func (p *peer) forget(self ring.NodeID) {
 	}
 	gone := func(r shared) bool { _, ok := still[r]; return !ok }
 	p.queue = slices.DeleteFunc(p.queue, gone)
-	for r := range p.deferred {
-		if gone(r) {
-			delete(p.deferred, r)
-		}
-	}
+	maps.DeleteFunc(p.deferred, func(r shared, _ int) bool { return gone(r) })
 	for r := range p.urgent {
 		if gone(r) {
 			delete(p.urgent, r)

@@ -48,8 +48,7 @@ func (a *AntiEntropy) Handle(ctx context.Context, from ring.NodeID, kind string,
 
 // refused turns an error into one that crosses to the peer.
 func refused(err error) error {
-	var control *wire.ControlError
-	if errors.As(err, &control) {
+	if control, ok := errors.AsType[*wire.ControlError](err); ok {
 		return control
 	}
 	return refusal(reasonOf(err), "%v", err)
@@ -57,8 +56,7 @@ func refused(err error) error {
 
 // reasonOf is the reason of a refusal.
 func reasonOf(err error) string {
-	var control *wire.ControlError
-	if errors.As(err, &control) {
+	if control, ok := errors.AsType[*wire.ControlError](err); ok {
 		switch control.Kind {
 		case reasonStale, reasonMoved, reasonPartly, reasonBusy, reasonCorrupt, reasonMessage:
 			return control.Kind

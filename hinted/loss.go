@@ -3,6 +3,7 @@ package hinted
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -81,11 +82,7 @@ func (h *Handoff) tell(now time.Time) {
 		h.losses.log, h.losses.logged = map[reason]*tally{}, now
 	}
 	h.mu.Unlock()
-	var targets []ring.NodeID
-	for target := range lost {
-		targets = append(targets, target)
-	}
-	slices.SortFunc(targets, func(a, b ring.NodeID) int { return bytes.Compare(a[:], b[:]) })
+	targets := slices.SortedFunc(maps.Keys(lost), func(a, b ring.NodeID) int { return bytes.Compare(a[:], b[:]) })
 	for _, target := range targets {
 		ranges, tables := lost[target].List()
 		h.env.OnDrop(target, ranges, tables)

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -277,10 +279,7 @@ func (t *transport) close() {
 	_ = t.socket.Close()
 	t.mu.Lock()
 	t.gone = true
-	open := make([]*trackedConn, 0, len(t.conns))
-	for c := range t.conns {
-		open = append(open, c)
-	}
+	open := slices.Collect(maps.Keys(t.conns))
 	t.mu.Unlock()
 	for _, c := range open {
 		_ = c.Close()

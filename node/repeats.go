@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 )
@@ -87,11 +88,7 @@ func (r *repeats) pass(like likeness, now time.Time) (leftOut int, passes bool) 
 
 // forget removes what has not come again.
 func (r *repeats) forget(now time.Time) {
-	for like, old := range r.last {
-		if now.Sub(old.at) >= repeatAfter {
-			delete(r.last, like)
-		}
-	}
+	maps.DeleteFunc(r.last, func(_ likeness, old repeat) bool { return now.Sub(old.at) >= repeatAfter })
 }
 
 // WithAttrs implements slog.Handler.

@@ -94,8 +94,7 @@ func (r *Replica) siftStretch(ctx context.Context, t *schema.TableView, q *wire.
 
 // failedAt is the token at which a walk has failed: its cursors are ahead of what it has reached.
 func failedAt(err error, reached token.Token) token.Token {
-	var corrupt *storage.CorruptError
-	if errors.As(err, &corrupt) {
+	if corrupt, ok := errors.AsType[*storage.CorruptError](err); ok {
 		if t, ok := record.KeyToken(corrupt.At); ok {
 			return t
 		}

@@ -30,14 +30,14 @@ func nextRegion(levels [][]pebble.SSTableInfo, from []byte) (region Span, ok boo
 		deeper := floor
 		for i := range level {
 			file := fileSpan(&level[i])
-			file.Lower = laterKey(file.Lower, deeper)
+			file.Lower = later(deeper, file.Lower)
 			switch {
 			case bytes.Compare(file.Upper, from) <= 0:
-				floor = laterKey(floor, file.Upper)
+				floor = later(file.Upper, floor)
 			case !ok:
 				region = file
 				ok = true
-			case bytes.Compare(laterKey(from, file.Lower), region.Lower) < 0:
+			case bytes.Compare(later(file.Lower, from), region.Lower) < 0:
 				// The file has keys in the gap that deeper levels leave before their next file.
 				if bytes.Compare(region.Lower, file.Upper) < 0 {
 					file.Upper = region.Lower
@@ -47,13 +47,6 @@ func nextRegion(levels [][]pebble.SSTableInfo, from []byte) (region Span, ok boo
 		}
 	}
 	return region, ok
-}
-
-func laterKey(a, b []byte) []byte {
-	if bytes.Compare(a, b) < 0 {
-		return b
-	}
-	return a
 }
 
 // fileSpan contains all keys of a table file.

@@ -223,8 +223,7 @@ func asControlError(err error) *wire.ControlError {
 	if err == nil {
 		return nil
 	}
-	var typed *wire.ControlError
-	if errors.As(err, &typed) {
+	if typed, ok := errors.AsType[*wire.ControlError](err); ok {
 		return typed
 	}
 	return &wire.ControlError{Kind: kindFailed, Text: err.Error()}

@@ -41,8 +41,7 @@ const KindWrongPort = "wrong port"
 
 // RefusalKind is the kind of the ControlError in an error; empty if there is none.
 func RefusalKind(err error) string {
-	var refused *ControlError
-	if errors.As(err, &refused) {
+	if refused, ok := errors.AsType[*ControlError](err); ok {
 		return refused.Kind
 	}
 	return ""

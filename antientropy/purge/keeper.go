@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -184,10 +185,7 @@ func (k *Keeper) meet(v *schema.View) (others []ring.NodeID) {
 		delete(next, k.env.Self)
 		k.view, k.members = v, next
 	}
-	for id := range k.members {
-		others = append(others, id)
-	}
-	return others
+	return slices.AppendSeq(others, maps.Keys(k.members))
 }
 
 // keepNoOlderHints promises that no hint that counts will be from before Lag.

@@ -211,8 +211,7 @@ func (g *Guard) testify(ctx context.Context, from wire.Hello, m ring.Member, c c
 	t.Seen = g.seen(m.ID)
 	t.Horizon = g.horizonFor(m)
 	refused := g.checkDirectory(m, c)
-	var boot *document.RefusedError
-	if errors.As(g.env.Catalog.CheckIdentity(c.Identity), &boot) {
+	if boot, ok := errors.AsType[*document.RefusedError](g.env.Catalog.CheckIdentity(c.Identity)); ok {
 		t.Objection = boot.Detail
 		if refused == nil {
 			refused = boot
