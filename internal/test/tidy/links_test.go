@@ -92,3 +92,16 @@ func TestLinks(t *testing.T) {
 		t.Fatal(err)
 	}
 }
+
+func TestTheGuideToTheCodeNamesWhatExists(t *testing.T) {
+	_, guide, _ := strings.Cut(readText(t, "../../../CONTRIBUTING.md"), "\n## Where do I change")
+	paths := regexp.MustCompile("`([\\w.]+/[\\w./]*)`").FindAllStringSubmatch(guide, -1)
+	if len(paths) < 50 {
+		t.Fatalf("the guide has only %d paths", len(paths))
+	}
+	for _, path := range paths {
+		if _, err := os.Stat("../../../" + path[1]); err != nil {
+			t.Errorf("CONTRIBUTING.md names %s, which does not exist", path[1])
+		}
+	}
+}
