@@ -1,6 +1,7 @@
 package life
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"net/http"
@@ -218,6 +219,8 @@ func (w *world) undrop() {
 	switch {
 	case got.status == http.StatusNotFound && (old.endangered || w.now().After(old.until)):
 		w.happened("end of an undo")
+	case got.status == http.StatusConflict && old.endangered && bytes.Contains(got.body, []byte("is full")):
+		// A full disk could not keep the rows that would be replaced, so nothing has changed.
 	case w.expect(got, http.StatusOK) && w.learnSchema(got.request.to):
 		w.happened("undrop")
 		w.adopt(old.table)
