@@ -39,7 +39,7 @@ func TestDamagedBlockIsNotSearchedForItsBit(t *testing.T) {
 		t.Fatalf("found %d damaged spans: %v", len(found), err)
 	}
 	succeed(t, e.Close())
-	if n := strings.Count(log.String(), searched); n > 0 || e.CorruptReads() == 0 {
-		t.Errorf("Pebble has searched the block in %d of %d failed reads", n, e.CorruptReads())
+	if slow := strings.Contains(log.String(), searched); slow || e.CorruptReads() == 0 {
+		t.Errorf("%d reads have failed; Pebble has searched the block: %v", e.CorruptReads(), slow)
 	}
 }
