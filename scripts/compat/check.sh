@@ -12,7 +12,6 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 root=$PWD
 out=$root/bin/releases
-module=$(go list -m)
 export LC_ALL=C
 
 # unpack COMMIT DIR
