@@ -83,15 +83,14 @@ func (a *API) appendIf(w *answer, r *http.Request, media string) (err error) {
 
 // parseVersions refuses what is no id, and gives the others the spelling of responses.
 func (c *conditionalAppend) parseVersions() error {
-	for i, version := range c.precondition.versions {
-		if version == anyVersion {
-			continue
+	for _, cond := range c.precondition {
+		for i, version := range cond.versions {
+			id, err := event.ParseID(version)
+			if err != nil {
+				return problem.BadInput(cond.header, "must be the id of the stream's last event, but "+problem.Quoted(version)+" "+err.Error())
+			}
+			cond.versions[i] = id.String()
 		}
-		id, err := event.ParseID(version)
-		if err != nil {
-			return problem.BadInput(c.precondition.header, "must be the id of the stream's last event, but "+problem.Quoted(version)+" "+err.Error())
-		}
-		c.precondition.versions[i] = id.String()
 	}
 	return nil
 }
@@ -192,7 +191,7 @@ func (c *conditionalAppend) idAfter(last event.ID) event.ID {
 // refusal says why decide has written nothing.
 func (c *conditionalAppend) refusal(w *answer, version string) error {
 	if !c.precondition.holds(version) {
-		return w.failed(&c.precondition, version, "the stream has no events")
+		return w.failed(c.precondition, version, "the stream has no events")
 	}
 	return problem.BadInput("id", "or time of an event is not later than that of the event before it, in the stream or the request: "+
 		"a conditional append only adds to the end. Omit both, and keep the time of your own in data")

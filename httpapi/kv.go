@@ -51,7 +51,7 @@ func (a *API) putValue(w *answer, r *http.Request) error {
 		return err
 	}
 	opts, err := w.writeOptions(&q, r.Header)
-	if err := cmp.Or(err, refuseDates(r.Header)); err != nil {
+	if err != nil {
 		return err
 	}
 	partition, row, err := a.readValue(w, r, &q)
@@ -101,7 +101,7 @@ func (a *API) deleteValue(w *answer, r *http.Request) error {
 		return err
 	}
 	opts, err := w.writeOptions(&q, r.Header)
-	if err := cmp.Or(err, refuseDates(r.Header)); err != nil {
+	if err != nil {
 		return err
 	}
 	partition, err := a.valueKey(&q, r)
@@ -183,14 +183,19 @@ func (w *answer) value(r *http.Request, row *record.Row) error {
 	}
 	media = cmp.Or(media, typeBytes)
 	timestamp := row.Cell(schema.KVValue).Timestamp
-	tag := entityTag(versionOf(timestamp, value, media))
+	version := versionOf(timestamp, value, media)
+	conditions := parsePrecondition(r.Header)
+	failing := conditions.failing(version)
+	if failing == headerIfMatch {
+		return w.failed(conditions, version, "")
+	}
 	h := w.Header()
-	h.Set("ETag", tag)
+	h.Set("ETag", entityTag(version))
 	h.Set(headerTimestamp, strconv.FormatInt(timestamp, 10))
 	h.Set("Cache-Control", "no-cache")
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Content-Security-Policy", "sandbox; default-src 'none'")
-	if r.Header.Get("If-None-Match") == tag {
+	if failing == headerIfNoneMatch {
 		w.WriteHeader(http.StatusNotModified)
 		return nil
 	}

@@ -65,7 +65,7 @@ func (a *API) writeValueIf(w *answer, r *http.Request, q *conditionalRequest, pa
 	case err != nil:
 		return err
 	case !o.applied:
-		return w.failed(&q.precondition, o.version, "the key does not exist")
+		return w.failed(q.precondition, o.version, "the key does not exist")
 	}
 	return w.written(http.StatusOK, out)
 }

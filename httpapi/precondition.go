@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
@@ -14,19 +13,6 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/rows"
 )
-
-const (
-	headerIfMatch     = "If-Match"
-	headerIfNoneMatch = "If-None-Match"
-	anyVersion        = "*"
-)
-
-// precondition is what a write asks of the current version of a value or a stream (RFC 9110, 13.1).
-// A version is an entity tag without its quotes; the empty one says that nothing is stored.
-type precondition struct {
-	header   string   // headerIfMatch or headerIfNoneMatch
-	versions []string // or anyVersion alone
-}
 
 // conditionHeader names a header that makes a write conditional; it is empty if there is none.
 // An empty header counts: it may come from a variable that was not set.
@@ -46,55 +32,14 @@ func isConditional(r *http.Request) bool {
 	return conditionHeader(r.Header) != "" || parameter(r.URL.RawQuery, "conditional") == "1"
 }
 
-func parsePrecondition(h http.Header) (precondition, error) {
-	p := precondition{header: conditionHeader(h)}
-	switch {
-	case p.header == "":
-		return p, problem.BadInput("conditional", "is set, but the request has no If-Match or If-None-Match header: check whether a proxy removes them")
-	case h[headerIfMatch] != nil && h[headerIfNoneMatch] != nil:
-		return p, problem.BadInput(headerIfNoneMatch, "cannot be combined with If-Match: send only one of them")
-	}
-	text := strings.Join(h[p.header], ",")
-	if text == anyVersion {
-		p.versions = []string{anyVersion}
-		return p, nil
-	}
-	for tag := range strings.SplitSeq(text, ",") {
-		tag = strings.TrimSpace(tag)
-		version := strings.Trim(tag, `"`)
-		switch {
-		case tag == "": // a list may have empty elements (RFC 9110, 5.6.1)
-			continue
-		case strings.HasPrefix(tag, "W/"):
-			return p, problem.BadInput(p.header, "has a weak ETag, as from a proxy that compresses responses: remove the W/")
-		case version == "" || version == anyVersion:
-			return p, problem.BadInput(p.header, "must be * alone and without quotes, or versions in double quotes")
-		case tag != entityTag(version):
-			return p, problem.BadInput(p.header, "has a version that is not in double quotes: send "+problem.Quoted(version))
-		}
-		p.versions = append(p.versions, version)
-	}
-	if len(p.versions) == 0 {
-		return p, problem.BadInput(p.header, "is empty: use * or a version in double quotes")
-	}
-	return p, nil
-}
-
-func entityTag(version string) string { return `"` + version + `"` }
-
-func (p *precondition) holds(current string) bool {
-	matches := current != "" && (p.versions[0] == anyVersion || slices.Contains(p.versions, current))
-	return matches == (p.header == headerIfMatch)
-}
-
 // failed is the error of a precondition that does not hold. missing describes the empty version.
-func (w *answer) failed(p *precondition, current, missing string) error {
+func (w *answer) failed(p precondition, current, missing string) error {
 	detail := missing
 	if current != "" {
 		w.Header().Set("ETag", entityTag(current))
 		detail = "the current version is " + current
 	}
-	return &problem.PreconditionError{Header: p.header, Version: current, Detail: detail}
+	return &problem.PreconditionError{Header: p.failing(current), Version: current, Detail: detail}
 }
 
 // refuseConditions is for plain writes: a condition that is not honoured must not be ignored.
@@ -105,12 +50,11 @@ func refuseConditions(h http.Header) error {
 	return nil
 }
 
-// refuseDates refuses conditions by time, whose resolution of a second cannot tell versions apart.
+// refuseDates refuses a write that only a date guards, whose resolution of a second cannot tell versions
+// apart. If-Match overrides the date, and If-Modified-Since is only for reads (RFC 9110, 13.1.3 and 13.1.4).
 func refuseDates(h http.Header) error {
-	for _, name := range []string{"If-Unmodified-Since", "If-Modified-Since"} {
-		if h.Get(name) != "" {
-			return &problem.NotImplementedError{Detail: name + " is not supported on writes: use If-Match with the ETag"}
-		}
+	if h.Get("If-Unmodified-Since") != "" && h[headerIfMatch] == nil {
+		return &problem.NotImplementedError{Detail: "If-Unmodified-Since is not supported on writes: use If-Match with the ETag, or remove the header"}
 	}
 	return nil
 }
@@ -127,7 +71,8 @@ func (a *API) conditionalRequest(w *answer, r *http.Request, known ...string) (q
 	if q.request, err = a.request(r, append(known, "w", "sloppy", "conditional")...); err != nil {
 		return q, err
 	}
-	if q.precondition, err = parsePrecondition(r.Header); err != nil {
+	q.precondition = parsePrecondition(r.Header)
+	if err := q.precondition.checkForWrite(); err != nil {
 		return q, err
 	}
 	_, err = q.flag("conditional")

@@ -85,6 +85,71 @@ func TestConditionalValues(t *testing.T) {
 	store("b", "If-None-Match: "+third)
 }
 
+// TestConditionsOfValues follows RFC 9110, section 13. In the headers, V is the current version.
+func TestConditionsOfValues(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	const past, future = "Thu, 01 Jan 2015 00:00:00 GMT", "Sat, 01 Jan 2050 00:00:00 GMT"
+	for _, c := range []struct {
+		headers     []string
+		read, write int
+	}{
+		{[]string{`If-None-Match: "V"`}, 304, 412},
+		{[]string{`If-None-Match: W/"V"`}, 304, 412},
+		{[]string{`If-None-Match: "x,y",W/"V" ,`}, 304, 412},
+		{[]string{`If-None-Match: *`}, 304, 412},
+		{[]string{`If-None-Match: W/"x", "y"`}, 200, 200},
+		{[]string{`If-None-Match: V`}, 200, 400},
+		{[]string{`If-None-Match: "*"`}, 200, 400},
+		{[]string{`If-Match: *`}, 200, 200},
+		{[]string{`If-Match: W/"x", "V"`}, 200, 200},
+		{[]string{`If-Match: "x"`}, 412, 412},
+		{[]string{`If-Match: "x,V"`}, 412, 412},
+		{[]string{`If-Match: W/"V", "x"`}, 412, 412},
+		{[]string{`If-Match: W/"V"`}, 412, 400},
+		{[]string{`If-Match: V`}, 412, 400},
+		{[]string{`If-Match: "V"`, `If-None-Match: "x"`}, 200, 200},
+		{[]string{`If-Match: "V"`, `If-None-Match: "V"`}, 304, 412},
+		{[]string{`If-Match: "x"`, `If-None-Match: "V"`}, 412, 412},
+		{[]string{`If-Match: "V"`, "If-Unmodified-Since: " + past}, 200, 200},
+		{[]string{`If-Match: "x"`, "If-Unmodified-Since: " + future}, 412, 412},
+		{[]string{`If-None-Match: "x"`, "If-Modified-Since: " + future}, 200, 200},
+		{[]string{"If-Modified-Since: " + future}, 200, 200},
+		{[]string{"If-Unmodified-Since: " + past}, 200, 501},
+	} {
+		for method, want := range map[string]int{"GET": c.read, "HEAD": c.read, "PUT": c.write, "DELETE": c.write} {
+			f.want(f.do("PUT /v1/kv/b/k", "v"), 200)
+			tag := f.do("GET /v1/kv/b/k", "").Header.Get("ETag")
+			var headers []string
+			for _, h := range c.headers {
+				headers = append(headers, strings.ReplaceAll(h, "V", strings.Trim(tag, `"`)))
+			}
+			r := f.do(method+" /v1/kv/b/k", "", headers...)
+			if r.StatusCode != want || (want == 304 || want == 412) && r.Header.Get("ETag") != tag {
+				t.Errorf("%s %v: %d with ETag %s, want %d", method, c.headers, r.StatusCode, r.Header.Get("ETag"), want)
+			}
+			written := f.do("GET /v1/kv/b/k", "").Header.Get("ETag") != tag
+			if written != (want == 200 && (method == "PUT" || method == "DELETE")) {
+				t.Errorf("%s %v: written: %v", method, c.headers, written)
+			}
+		}
+	}
+	f.want(f.do("GET /v1/kv/b/missing", "", "If-Match: *"), 404)
+	f.want(f.do("GET /v1/kv/b/missing", "", ifAbsent), 404)
+}
+
+func TestNoWriteIgnoresADateThatGuardsIt(t *testing.T) {
+	store := newFakeStore(t)
+	f := start(t, store, nil)
+	const date = "If-Unmodified-Since: Thu, 01 Jan 2015 00:00:00 GMT"
+	f.want(f.do("DELETE /v1/streams/s", "", date), 501)
+	f.want(f.do("DELETE /v1/streams/s/events/5bb8c44c-e712-11f1-8080-80809253c8f0", "", date), 501)
+	f.want(f.do("POST /v1/streams/s/events", `{"data":1}`, jsonType, date), 501)
+	f.want(f.do("POST /v1/streams/s/events", `{"data":1}`, linesType, date), 501)
+	if len(store.commits) > 0 {
+		t.Errorf("%d writes were committed", len(store.commits))
+	}
+}
+
 func TestConditionalAppends(t *testing.T) {
 	f := start(t, newFakeStore(t), nil)
 	const post = "POST /v1/streams/s/events"
@@ -100,6 +165,7 @@ func TestConditionalAppends(t *testing.T) {
 	}
 	last := f.want(f.do(post, "{\"data\":2}\r\n\n{\"data\":3}", linesType, match(strings.ToUpper(ahead.String()))), 201)["id"]
 	f.want(f.do(post, `{"data":0}`, jsonType, match(ahead)), 412)
+	f.want(f.do(post, `{"data":0}`, jsonType, match(last), fmt.Sprintf(`If-None-Match: W/"%s"`, last)), 412)
 
 	// Nothing of these is stored.
 	f.want(f.do(post, "{\"data\":0}\n{\"date\":0}\n", linesType, match(last)), 400)

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"mime"
@@ -197,7 +198,7 @@ const farBehind = 5 * time.Second
 
 // writeOptions reads what a plain write may ask for.
 func (w *answer) writeOptions(q *request, h http.Header) (coordinator.WriteOptions, error) {
-	if err := refuseConditions(h); err != nil {
+	if err := cmp.Or(refuseConditions(h), refuseDates(h)); err != nil {
 		return coordinator.WriteOptions{}, err
 	}
 	opts, err := q.writeOptions(h)
