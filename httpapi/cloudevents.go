@@ -35,7 +35,7 @@ func isCloudEvent(h http.Header) bool {
 // postCloudEvents stores CloudEvents in their JSON form, whichever they came in. Source and
 // id tell each from all others, by the standard.
 func (a *API) postCloudEvents(w *answer, r *http.Request) error {
-	q, err := a.request(r, "w", "sloppy", "time_format", "tz")
+	q, err := a.shipperRequest(r, "w", "sloppy", "time_format", "tz")
 	if err != nil {
 		return err
 	}

@@ -21,7 +21,7 @@ const (
 // postLogs takes log records as OpenTelemetry sends them. The request is read whole first: its
 // fields come in any order, and one that is refused must have stored nothing.
 func (a *API) postLogs(w *answer, r *http.Request) error {
-	q, err := a.request(r, "sender", "w", "sloppy", "time_format", "tz")
+	q, err := a.shipperRequest(r, "sender", "w", "sloppy", "time_format", "tz")
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,24 @@ func ships(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions {
 		return false
 	}
+	if asksForReceipt(r) { // a shipper reads no receipt, and a retry could not get one
+		return false
+	}
 	return r.URL.Path == "/v1/ingest" || r.URL.Path == logsPath || isCloudEvent(r.Header)
+}
+
+func asksForReceipt(r *http.Request) bool {
+	value := parameter(r.URL.RawQuery, "receipt")
+	return value != "" && value != "0"
+}
+
+// shipperRequest is request for the routes of shippers, whose responses have no place for receipts.
+func (a *API) shipperRequest(r *http.Request, known ...string) (request, error) {
+	if asksForReceipt(r) {
+		return request{}, problem.BadInput("receipt", "is not available for /v1/ingest, OTLP and CloudEvents: "+
+			"remove it, or append JSON or NDJSON to /v1/streams/{stream}/events")
+	}
+	return a.request(r, append(known, "receipt")...)
 }
 
 // forSender gives the problem of an error the status that its sender should act on.
@@ -33,7 +50,7 @@ func forSender(r *http.Request, p client.Problem, err error) client.Problem {
 
 // postIngest takes any JSON.
 func (a *API) postIngest(w *answer, r *http.Request) error {
-	q, err := a.request(r, "stream", "stream_field", "time", "time_format", "tz", "type", "key", "sender", "w", "sloppy")
+	q, err := a.shipperRequest(r, "stream", "stream_field", "time", "time_format", "tz", "type", "key", "sender", "w", "sloppy")
 	if err != nil {
 		return err
 	}
