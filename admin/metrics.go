@@ -19,6 +19,9 @@ func metricsHandler(from prometheus.Gatherer) http.Handler {
 		families, err := from.Gather()
 		for _, family := range families {
 			family.Metric = slices.DeleteFunc(family.Metric, isEmptyHistogram)
+			for _, m := range family.Metric {
+				m.Histogram = classic(m.Histogram)
+			}
 		}
 		return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 }), err
 	})
@@ -27,4 +30,14 @@ func metricsHandler(from prometheus.Gatherer) http.Handler {
 
 func isEmptyHistogram(m *dto.Metric) bool {
 	return m.Histogram != nil && m.Histogram.GetSampleCount() == 0
+}
+
+// classic drops the native buckets of a histogram. A Prometheus that finds both kinds stores only the
+// native ones, and then has no _bucket and _count series for the dashboard and the alerts.
+// The console's percentiles read the native buckets from the registry.
+func classic(h *dto.Histogram) *dto.Histogram {
+	if h == nil {
+		return nil
+	}
+	return &dto.Histogram{SampleCount: h.SampleCount, SampleSum: h.SampleSum, Bucket: h.Bucket, CreatedTimestamp: h.CreatedTimestamp}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
+	dto "github.com/prometheus/client_model/go"
+	"google.golang.org/protobuf/encoding/protodelim"
 )
 
 func TestHistogramsAppearWhenFirstUsed(t *testing.T) {
@@ -27,5 +29,25 @@ func TestHistogramsAppearWhenFirstUsed(t *testing.T) {
 	write.Observe(0)
 	if page := scrape(); !strings.Contains(page, `latency_seconds_count{op="write"} 1`) || strings.Contains(page, "read") {
 		t.Errorf("want only the histogram of writes, got:\n%s", page)
+	}
+}
+
+func TestAScraperOfNativeHistogramsGetsClassicOnes(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	options := prometheus.HistogramOpts{Name: "latency_seconds", Buckets: []float64{1, 2}, NativeHistogramBucketFactor: 1.1}
+	promauto.With(registry).NewHistogram(options).Observe(1.5)
+	r := httptest.NewRequest("GET", "/metrics", nil)
+	r.Header.Set("Accept", "application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited")
+	w := httptest.NewRecorder()
+	metricsHandler(registry).ServeHTTP(w, r)
+
+	var family dto.MetricFamily
+	if err := protodelim.UnmarshalFrom(w.Body, &family); err != nil {
+		t.Fatal(err)
+	}
+	h := family.Metric[0].Histogram
+	native := h.Schema != nil || h.ZeroThreshold != nil || len(h.PositiveSpan) > 0
+	if native || len(h.Bucket) != 2 || h.GetSampleCount() != 1 || h.GetSampleSum() != 1.5 {
+		t.Errorf("got %v", h)
 	}
 }
