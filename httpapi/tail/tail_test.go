@@ -38,6 +38,8 @@ func (w *world) check(l *listener, began hlc.Timestamp) {
 	if lag := time.Since(complete); lag > 15*time.Second {
 		w.t.Errorf("%+v is %s behind", l.q, lag)
 	}
+	w.s.mu.Lock() // the writer may still repeat its last event
+	defer w.s.mu.Unlock()
 	for _, e := range w.s.rows {
 		times := 0
 		for _, p := range e.places {
