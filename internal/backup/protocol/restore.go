@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -149,8 +150,8 @@ type ChecksumRequest struct {
 	First token.Token `json:"first"`
 	Last  token.Token `json:"last"`
 	// Windows narrows a table with time windows down to some of them; nil: all.
-	Windows *Windows `json:"windows,omitempty"`
-	After   Position `json:"after"`
+	Windows *Windows             `json:"windows,omitempty"`
+	After   coordinator.Position `json:"after"`
 }
 
 // Windows is a range of time windows, inclusive. A First of 0, or a Last of LastWindow, is open.
@@ -162,13 +163,6 @@ type Windows struct {
 // LastWindow is beyond all windows.
 const LastWindow = math.MaxUint32
 
-// Position is where a scan continues: a coordinator.Position, which only nodes interpret.
-type Position struct {
-	Partition []byte
-	Suffix    []byte
-	Bare      bool
-}
-
 // ChecksumResponse covers some rows, as they were read at each_quorum.
 type ChecksumResponse struct {
 	Checksum Checksum `json:"checksum"`
@@ -176,5 +170,5 @@ type ChecksumResponse struct {
 	ReadAt       int64   `json:"read_at"`
 	OldestWindow *uint32 `json:"oldest_window,omitempty"`
 	// Next is the request's After for the remaining rows; nil: there are none.
-	Next *Position `json:"next,omitempty"`
+	Next *coordinator.Position `json:"next,omitempty"`
 }

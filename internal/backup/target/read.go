@@ -32,7 +32,7 @@ func (s *Service) Checksum(ctx context.Context, req *protocol.ChecksumRequest) (
 	}
 	sum := newSummer(t, req.Base)
 	scan := newScan(t, req.First, req.Last, quorum.EachQuorum)
-	scan.After = coordinator.Position(req.After)
+	scan.After = req.After
 	if req.Windows != nil && t.Windowed() {
 		scan.Spans = []record.Span{spanOf(*req.Windows, &t.Shape)}
 	}
@@ -173,6 +173,6 @@ func (s *summer) add(row *rowchunk.Row) error {
 
 func (s *summer) response(now time.Time, next *coordinator.Position) *protocol.ChecksumResponse {
 	s.result.ReadAt = now.Unix()
-	s.result.Next = (*protocol.Position)(next)
+	s.result.Next = next
 	return &s.result
 }

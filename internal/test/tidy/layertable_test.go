@@ -81,7 +81,6 @@ var layers = [][]string{
 		"rebalance",
 		"survey: cluster-wide queries",
 		"internal/backup: the files of backups",
-		"internal/backup/protocol",
 		"internal/diagnose/staleness: bounds and advice",
 	},
 	6: {
@@ -91,13 +90,16 @@ var layers = [][]string{
 		"node/internal/reopen: moves retention cutoffs back",
 		"internal/copyguard: detects copied directories",
 		"internal/diagnose/doctor",
+		"internal/backup/protocol",
+	},
+	7: {
 		"internal/backup/create",
 		"internal/backup/remote: the commands' connection to a cluster",
 		"internal/backup/restore",
 		"internal/backup/source: a node's side of a backup",
 		"internal/backup/target: a node's side of a restore",
 	},
-	7: {
+	8: {
 		"httpapi",
 		"cql",
 		"admin",
@@ -106,9 +108,9 @@ var layers = [][]string{
 		"internal/backup/datadir: reads stopped nodes",
 		"internal/diagnose/stalecheck",
 	},
-	8:  {"node: wiring", "bench"},
-	9:  {"config"},
-	10: {"cmd/dunlin"},
+	9:  {"node: wiring", "bench"},
+	10: {"config"},
+	11: {"cmd/dunlin"},
 }
 
 // testLayer is the layer of internal/test. It is the highest, so the product cannot import it.
