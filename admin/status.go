@@ -29,6 +29,8 @@ type Status struct {
 	// more replicas than there are nodes, each with what can be done.
 	Warnings []string `json:"warnings,omitempty"`
 	Members  []Member `json:"members"`
+	// Keyspaces is missing from the response of release 0.3.
+	Keyspaces []Keyspace `json:"keyspaces,omitempty"`
 	// Change is the change of the layout on its way.
 	Change *client.ChangeProgress `json:"change,omitempty"`
 	// Replacing is the member whose ranges the next node that joins takes.
@@ -39,6 +41,21 @@ type Status struct {
 	Tables     []Table    `json:"tables"`
 	// LastBackup is the last backup of the whole cluster, if one was recorded.
 	LastBackup *client.LastBackup `json:"last_backup,omitempty"`
+}
+
+// Keyspace says where the replicas of a keyspace are now. Replicas that are still being copied do not count.
+type Keyspace struct {
+	Name     string               `json:"name"`
+	Strategy string               `json:"strategy"`
+	Replicas []DatacenterReplicas `json:"replicas"` // for every datacenter, by name
+}
+
+// DatacenterReplicas is how many replicas of a range a datacenter holds. Min and Max differ under
+// SimpleStrategy, which places replicas without regard to datacenters.
+type DatacenterReplicas struct {
+	Datacenter string `json:"datacenter"`
+	Min        int    `json:"min"`
+	Max        int    `json:"max"`
 }
 
 // Removed is a node that was a member.
@@ -72,8 +89,7 @@ type Member struct {
 	Alive      bool       `json:"alive"`
 	Since      *time.Time `json:"since,omitempty"` // of the last change of Alive, as gossip saw it
 	Detail     string     `json:"detail,omitempty"`
-	// Ranges that the member owns, and replicas that it holds of all ranges, for
-	// the built-in keyspace.
+	// The ranges that the member owns, and the ranges of which it holds a replica in any keyspace.
 	RangesOwned  int `json:"ranges_owned"`
 	ReplicasHeld int `json:"replicas_held"`
 
@@ -238,7 +254,7 @@ type KeyspaceLayout struct {
 	Strategy          string       `json:"strategy"`
 	ReplicationFactor int          `json:"replication_factor"`
 	ReplicaSets       int          `json:"replica_sets"` // distinct ones
-	Balance           float64      `json:"balance"`      // most replicas on a node ÷ the mean
+	Balance           float64      `json:"balance"`      // most replicas on a node ÷ the mean, in the least even datacenter
 	Nodes             []NodeLayout `json:"nodes"`
 }
 
@@ -246,6 +262,7 @@ type KeyspaceLayout struct {
 type NodeLayout struct {
 	ID           string `json:"id"`
 	Zone         string `json:"zone"`
+	Datacenter   string `json:"datacenter"`
 	RangesOwned  int    `json:"ranges_owned"`
 	ReplicasHeld int    `json:"replicas_held"`
 }

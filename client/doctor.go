@@ -26,7 +26,8 @@ type Diagnosis struct {
 type Finding struct {
 	Check    string   `json:"check"` // such as node-down
 	Severity string   `json:"severity"`
-	Nodes    []string `json:"nodes,omitempty"` // the ids of the members concerned
+	Nodes    []string `json:"nodes,omitempty"`    // the ids of the members concerned
+	Keyspace string   `json:"keyspace,omitempty"` // that lacks replicas in a datacenter
 	Summary  string   `json:"summary"`
 	Detail   string   `json:"detail,omitempty"`
 	Fixes    []Fix    `json:"fixes,omitempty"`

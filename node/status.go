@@ -7,9 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/catalog/document"
-	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // Status is what the admin port shows of this node and its cluster.
@@ -40,7 +38,9 @@ func (n *Node) Status() (admin.Status, error) {
 		s.Warnings = append(s.Warnings, lost)
 	}
 	s.RangesWithoutQuorum = n.rangesWithoutQuorum()
-	s.Members = n.memberStatus(v)
+	keyspaces, placements := keyspaceStatus(doc, v)
+	s.Keyspaces = keyspaces
+	s.Members = n.memberStatus(v, placements)
 	s.Tables, err = n.tableStatus(v)
 	return s, err
 }
@@ -71,8 +71,8 @@ func (n *Node) storageStatus() (admin.Storage, error) {
 	return admin.Storage{Bytes: stats.Bytes, RowsEstimate: rows}, err
 }
 
-func (n *Node) memberStatus(v *schema.View) []admin.Member {
-	owned, held := shares(v.Ring, v.TableNamed(schema.BuiltinKeyspace, "events").Placement)
+func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
+	owned, held := shares(v.Ring, placements...)
 	alive := liveness{n}
 	var all []admin.Member
 	for i := range v.Ring.Members() {
@@ -102,18 +102,6 @@ func (n *Node) memberStatus(v *schema.View) []admin.Member {
 		}
 	}
 	return all
-}
-
-// shares counts the ranges that each member owns and the replicas that it holds.
-func shares(r *ring.Ring, placement int) (owned, held []int) {
-	owned, held = make([]int, r.Members()), make([]int, r.Members())
-	for rng := range token.RangeID(token.Ranges) {
-		owned[r.Owner(rng)]++
-		for _, m := range r.Replicas(placement, rng) {
-			held[m]++
-		}
-	}
-	return owned, held
 }
 
 func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
@@ -147,36 +135,6 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 		all = append(all, row)
 	}
 	return all, nil
-}
-
-// Layout sums up the owner table; nil before this node is a member.
-func (n *Node) Layout() *admin.Layout {
-	doc, v := n.catalog.Document(), n.View()
-	if doc == nil || v == nil {
-		return nil
-	}
-	l := &admin.Layout{CatalogVersion: v.Version.Number, Ranges: token.Ranges}
-	for _, k := range doc.Schema.Keyspaces {
-		if placement, ok := v.PlacementOf(k.Name); ok && !k.Offline() { // the view may be a version behind
-			row := keyspaceLayout(v.Ring, placement)
-			row.Keyspace, row.Strategy, row.ReplicationFactor = k.Name, k.Replication.Strategy, k.Replication.Factor()
-			l.Keyspaces = append(l.Keyspaces, row)
-		}
-	}
-	return l
-}
-
-func keyspaceLayout(r *ring.Ring, placement int) admin.KeyspaceLayout {
-	owned, held := shares(r, placement)
-	row := admin.KeyspaceLayout{ReplicaSets: r.Sets(placement)}
-	most, sum := 0, 0
-	for i := range owned {
-		m := r.Member(uint16(i))
-		row.Nodes = append(row.Nodes, admin.NodeLayout{ID: m.ID.String(), Zone: m.Zone, RangesOwned: owned[i], ReplicasHeld: held[i]})
-		most, sum = max(most, held[i]), sum+held[i]
-	}
-	row.Balance = float64(most) * float64(len(held)) / float64(sum)
-	return row
 }
 
 // ChangeSchema has a change of keyspaces or tables decided.

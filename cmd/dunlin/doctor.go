@@ -62,7 +62,7 @@ or as "self" for the node that is asked.`,
 	flags := cmd.Flags()
 	flags.DurationVar(&f.backupMaxAge, "backup-max-age", 0, "how old the last backup may be; 0 turns the check off (default 26h, and a new or local cluster needs none)")
 	flags.StringSliceVar(&f.stop.Nodes, "safe-to-stop", nil, "check only that these `NODES`, with commas, can be stopped together")
-	flags.StringSliceVar(&f.stop.IgnoreKeyspaces, "ignore-keyspace", nil, "with --safe-to-stop: `KEYSPACES` that may lose their quorum, such as those with one replica")
+	flags.StringSliceVar(&f.stop.IgnoreKeyspaces, "ignore-keyspace", nil, "`KEYSPACES` that need no replicas in every datacenter; with --safe-to-stop, that may lose their quorum")
 	flags.DurationVar(&f.wait, "wait", 0, "check again for up to this long, until the cluster is healthy or it is safe to stop")
 	f.port.add(cmd)
 	f.output.add(cmd, "text", "json")
@@ -78,8 +78,6 @@ func (f *doctorFlags) check(cmd *cobra.Command) error {
 		return errors.New("--safe-to-stop is empty: give the start of a node's id, its address, or self")
 	case stopping && cmd.Flags().Changed("backup-max-age"):
 		return errors.New("--backup-max-age cannot be combined with --safe-to-stop")
-	case !stopping && cmd.Flags().Changed("ignore-keyspace"):
-		return errors.New("--ignore-keyspace needs --safe-to-stop")
 	case slices.ContainsFunc(f.stop.Nodes, isSelf) && f.namesSeveralNodes():
 		// The verdict would be about the first that responds, and a script would stop another.
 		return errors.New("--safe-to-stop self is ambiguous, because --node or DUNLIN_NODE names several nodes: " +
@@ -111,6 +109,7 @@ func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
 			d = client.Diagnosis{Findings: []client.Finding{finding}}
 			err = nil
 		}
+		d = ignoreKeyspaces(d, f.stop.IgnoreKeyspaces)
 		if err != nil || d.Healthy {
 			return "", err
 		}
@@ -123,6 +122,15 @@ func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
 		return err
 	}
 	return reportedError{fmt.Errorf("doctor: %s", countFindings(d))}
+}
+
+// ignoreKeyspaces removes the findings that some keyspaces lack replicas in a datacenter.
+func ignoreKeyspaces(d client.Diagnosis, keyspaces []string) client.Diagnosis {
+	d.Findings = slices.DeleteFunc(d.Findings, func(f client.Finding) bool {
+		return f.Keyspace != "" && slices.Contains(keyspaces, f.Keyspace)
+	})
+	d.Healthy = !slices.ContainsFunc(d.Findings, func(f client.Finding) bool { return f.Severity != client.SeverityNote })
+	return d
 }
 
 func (f *doctorFlags) runSafeToStop(cmd *cobra.Command) error {

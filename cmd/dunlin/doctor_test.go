@@ -29,3 +29,20 @@ func TestSafeToStopSelfNeedsOneNode(t *testing.T) {
 		}
 	}
 }
+
+func TestDoctorIgnoresOnlyTheNamedKeyspaces(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"members": 6, "findings": [
+			{"check": "datacenter-replicas", "severity": "warning", "keyspace": "shop", "summary": "shop lacks replicas"},
+			{"check": "datacenter-replicas", "severity": "warning", "keyspace": "cache", "summary": "cache lacks replicas"},
+			{"check": "insecure", "severity": "note", "summary": "a note"}]}`)
+	}))
+	defer node.Close()
+	for ignored, want := range map[string]int{"cache": 1, "cache,shop": 0} {
+		var out strings.Builder
+		code := run(t.Context(), []string{"doctor", "--node", node.URL, "--ignore-keyspace", ignored}, &out, &out)
+		if code != want || strings.Contains(out.String(), "cache lacks") || !strings.Contains(out.String(), "a note") {
+			t.Errorf("%s: exit code %d, want %d\n%s", ignored, code, want, &out)
+		}
+	}
+}

@@ -34,10 +34,12 @@ func printLayout(out io.Writer, l admin.Layout) error {
 	for _, k := range l.Keyspaces {
 		fmt.Fprintf(out, "\nkeyspace %s: %s, %d replicas, %s, balance %.3f (max ÷ mean)\n", k.Keyspace, k.Strategy, k.ReplicationFactor, text.Count(k.ReplicaSets, "replica set", "replica sets"), k.Balance)
 		var rows [][]string
+		var datacenters []string
 		for _, n := range k.Nodes {
+			datacenters = append(datacenters, n.Datacenter)
 			rows = append(rows, []string{text.Short(n.ID), n.Zone, strconv.Itoa(n.RangesOwned), strconv.Itoa(n.ReplicasHeld)})
 		}
-		if err := text.Table(out, []string{"MEMBER", "ZONE", "RANGES OWNED", "REPLICAS HELD"}, rows); err != nil {
+		if err := printMembers(out, []string{"MEMBER", "ZONE", "RANGES OWNED", "REPLICAS HELD"}, rows, datacenters); err != nil {
 			return err
 		}
 	}

@@ -28,6 +28,10 @@ many ranges and replicas each has. That node asks the others for their version, 
 and hints. HINTS PENDING wait on other nodes for this member; HINTS HELD wait on this
 member for others. A member that is down, or runs release 0.2, shows "?".
 
+REPLICAS HELD counts the ranges that a member holds in any keyspace. The table of
+keyspaces has the replicas of a range in each datacenter, without those that are still
+being copied.
+
 The sizes of tables are estimates for the asked node only. Recent writes count
 uncompressed, so a table's size can drop when the memtable is flushed. ROWS WRITTEN
 and ROWS READ count what that node has coordinated since it started.
@@ -112,16 +116,22 @@ func printStatus(out io.Writer, s admin.Status) error {
 	}
 	fmt.Fprintln(out)
 	var rows [][]string
+	var datacenters []string
 	for _, m := range s.Members {
+		datacenters = append(datacenters, m.Datacenter)
 		rows = append(rows, []string{
 			text.Short(m.ID), m.HTTP, m.Zone, m.State, aliveText(m), text.Time(m.Since), strconv.Itoa(m.RangesOwned), strconv.Itoa(m.ReplicasHeld), m.Detail,
 		})
 	}
-	if err := text.Table(out, []string{"MEMBER", "HTTP", "ZONE", "STATE", "ALIVE", "SINCE", "RANGES OWNED", "REPLICAS HELD", ""}, rows); err != nil {
+	header := []string{"MEMBER", "HTTP", "ZONE", "STATE", "ALIVE", "SINCE", "RANGES OWNED", "REPLICAS HELD", ""}
+	if err := printMembers(out, header, rows, datacenters); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)
 	if err := printNodes(out, s.Members); err != nil {
+		return err
+	}
+	if err := printKeyspaces(out, s.Keyspaces); err != nil {
 		return err
 	}
 	fmt.Fprintln(out)

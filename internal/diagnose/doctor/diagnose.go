@@ -46,6 +46,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkCrashes()
 	e.checkPanics()
 	e.checkShortages()
+	e.checkDatacenters()
 	e.checkDisks()
 	e.checkClocks()
 	e.checkReadiness()

@@ -20,7 +20,7 @@ import (
 
 // TestFiles runs the files in testdata. The commands are:
 //
-//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R)] [idle=N] [loopback]
+//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R[,DATACENTER])] [idle=N] [unused=N] [loopback]
 //	diagnose [backup-max-age=D] [logged-in] [brief]
 //	stop nodes=(NAME,...) [ignore=(KEYSPACE,...)]
 //
@@ -50,7 +50,7 @@ func TestFiles(t *testing.T) {
 }
 
 func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
-	var nodes, replicas, idle int
+	var nodes, replicas, idle, unused int
 	datacenters := 1
 	d.ScanArgs(t, "nodes", &nodes)
 	d.ScanArgs(t, "replicas", &replicas)
@@ -63,6 +63,13 @@ func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
 		}
 	}
 	c := kit.Cluster(t, members, replicas)
+	if d.MaybeScanArgs(t, "unused", &unused) { // more nodes, in a datacenter that no keyspace names
+		joiners := kit.Members(nodes + unused)[nodes:]
+		for i := range joiners {
+			joiners[i].Datacenter = "unused"
+		}
+		c = c.WithLayout(c.Layout.Join(c.Version.Number+1, joiners, c.Schema.Placements()))
+	}
 	if d.MaybeScanArgs(t, "idle", &idle) { // more nodes, in a datacenter that keyspace "wide" names, but without ranges
 		joiners := kit.Members(nodes + idle)[nodes:]
 		for i := range joiners {
@@ -77,6 +84,9 @@ func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
 		arg.Scan(t, 1, &factor)
 		c.Schema = c.Schema.Clone()
 		placement := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": factor}}
+		if len(arg.Vals) > 2 {
+			placement = ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{arg.Vals[2]: factor}}
+		}
 		c.Schema.Keyspaces = append(c.Schema.Keyspaces, schema.Keyspace{Name: arg.Vals[0], Replication: placement})
 		table := kit.Days.Table
 		table.Keyspace = arg.Vals[0]

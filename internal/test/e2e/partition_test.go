@@ -149,7 +149,7 @@ type apart struct {
 }
 
 // start founds or joins the cluster, in the node's namespace.
-func (w *network) start(i int) *apart {
+func (w *network) start(i int, extra ...string) *apart {
 	w.t.Helper()
 	n := &node{t: w.t, host: w.host(i), dir: filepath.Join(w.t.TempDir(), "data")}
 	n.args = []string{"serve", "--listen-host", n.host, "--data-dir", n.dir, "--insecure", "--zone", fmt.Sprintf("z%d", (i-1)%3+1)}
@@ -158,6 +158,7 @@ func (w *network) start(i int) *apart {
 	} else {
 		n.args = append(n.args, "--join", w.host(1))
 	}
+	n.args = append(n.args, extra...)
 	a := &apart{node: n, i: i, http: w.http(i)}
 	if err := w.inside(i, n.start); err != nil {
 		w.t.Fatal(err)

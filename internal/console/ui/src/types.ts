@@ -17,6 +17,7 @@ export interface Grant {
 export interface Status {
   version: string;
   members: Member[] | null;
+  keyspaces?: Keyspace[];
   tables: Table[] | null;
   change?: Change;
   last_backup?: { id: string; destination: string; finished: string };
@@ -38,6 +39,12 @@ export interface Member {
   ready?: boolean;
   disk?: { stored_bytes: number; free_bytes: number; total_bytes: number };
   hints_pending?: { hints: number; bytes: number };
+}
+
+export interface Keyspace {
+  name: string;
+  strategy: string;
+  replicas: { datacenter: string; min: number; max: number }[];
 }
 
 export interface Table {

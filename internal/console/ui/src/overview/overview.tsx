@@ -8,6 +8,7 @@ import type { Params } from "../router";
 import type { Change, Diagnosis, Staleness, Status } from "../types";
 import { assess, consoleUrl, type Node } from "./condition";
 import { Health } from "./health";
+import { Keyspaces } from "./keyspaces";
 import { Nodes } from "./nodes";
 import { Rings } from "./ring";
 import { type History, TrafficCharts } from "./traffic";
@@ -57,6 +58,7 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
           <Rings nodes={data.nodes} />
           <Nodes nodes={data.nodes} filter={params.node} />
         </div>
+        <Keyspaces keyspaces={data.status.keyspaces ?? []} />
       </div>
     </>
   );
