@@ -60,14 +60,16 @@ func decodeIndex(name string, data []byte) ([]Segment, error) {
 // readIndex reads an index file. Those of an unfinished backup have no SHA-256, and are
 // checked by zstd's checksum alone.
 func (r *Repository) readIndex(ctx context.Context, f File) ([]Segment, error) {
-	data, err := r.store.Get(ctx, f.Name)
-	if err != nil {
-		return nil, asDamage(f.Name, err)
-	}
-	if f.SHA256 != (Sum{}) && f.SHA256 != sha256.Sum256(data) {
-		return nil, &DamageError{f.Name, "its checksum does not match"}
-	}
-	return decodeIndex(f.Name, data)
+	return readTwice(func() ([]Segment, error) {
+		data, err := r.store.Get(ctx, f.Name)
+		if err != nil {
+			return nil, asDamage(f.Name, err)
+		}
+		if f.SHA256 != (Sum{}) && f.SHA256 != sha256.Sum256(data) {
+			return nil, &DamageError{f.Name, "its checksum does not match"}
+		}
+		return decodeIndex(f.Name, data)
+	})
 }
 
 // indexFiles returns the index files of a backup, also of one without a readable manifest.
@@ -80,7 +82,7 @@ func (r *Repository) indexFiles(ctx context.Context, b *Summary) ([]File, error)
 		return m.Index, nil
 	}
 	folder := b.ID + "/" + indexFolder
-	entries, err := r.store.List(ctx, folder)
+	entries, err := listTwice(ctx, r.store, folder)
 	var files []File
 	for _, e := range entries {
 		if numbered.MatchString(e.Name) {
@@ -121,14 +123,16 @@ func (r *Repository) Chunks(ctx context.Context, m *Manifest, t *Table) iter.Seq
 
 // ReadChunk returns a chunk for rowchunk.Decoder, once its checksum has matched.
 func (r *Repository) ReadChunk(ctx context.Context, c Chunk) ([]byte, error) {
-	data, err := r.store.GetRange(ctx, c.Pack, c.Offset, c.Length)
-	if err != nil {
-		return nil, asDamage(c.Pack, err)
-	}
-	if sha256.Sum256(data) != c.SHA256 {
-		return nil, &DamageError{c.Pack, fmt.Sprintf("the checksum of the chunk at offset %d does not match", c.Offset)}
-	}
-	return data, nil
+	return readTwice(func() ([]byte, error) {
+		data, err := r.store.GetRange(ctx, c.Pack, c.Offset, c.Length)
+		if err != nil {
+			return nil, asDamage(c.Pack, err)
+		}
+		if sha256.Sum256(data) != c.SHA256 {
+			return nil, &DamageError{c.Pack, fmt.Sprintf("the checksum of the chunk at offset %d does not match", c.Offset)}
+		}
+		return data, nil
+	})
 }
 
 // asDamage tells a file that is missing or cut off from a store that cannot be reached.
@@ -166,30 +170,30 @@ func isDamage(err error) bool { return errors.As(err, new(*DamageError)) }
 
 // packSizes remembers which packs exist. It lists the packs of a backup when one is first asked for.
 type packSizes struct {
-	store   objstore.Store
-	folders map[string]map[string]int64
+	store    objstore.Store
+	sizes    map[string]int64 // by the pack's full name
+	listings map[string]int   // how often each folder was listed
 }
 
-// size returns the size of a pack, or -1 if it is missing.
+// size returns the size of a pack, or -1 if two listings lack it.
 func (p *packSizes) size(ctx context.Context, pack string) (int64, error) {
-	folder, name := splitName(pack)
-	sizes, listed := p.folders[folder]
-	if !listed {
+	folder, _ := splitName(pack)
+	for {
+		if size, exists := p.sizes[pack]; exists {
+			return size, nil
+		}
+		if p.listings[folder] == 2 {
+			return -1, nil
+		}
 		entries, err := p.store.List(ctx, folder)
 		if err != nil {
 			return 0, err
 		}
-		sizes = make(map[string]int64, len(entries))
+		p.listings[folder]++
 		for _, e := range entries {
-			sizes[e.Name] = e.Size
+			p.sizes[folder+"/"+e.Name] = e.Size
 		}
-		p.folders[folder] = sizes
 	}
-	size, exists := sizes[name]
-	if !exists {
-		return -1, nil
-	}
-	return size, nil
 }
 
 // check returns a *DamageError unless a pack exists and reaches to end.
@@ -207,7 +211,7 @@ func (p *packSizes) check(ctx context.Context, pack string, end int64) error {
 }
 
 func (r *Repository) newPackSizes() *packSizes {
-	return &packSizes{store: r.store, folders: map[string]map[string]int64{}}
+	return &packSizes{store: r.store, sizes: map[string]int64{}, listings: map[string]int{}}
 }
 
 func chunksOf(segments []Segment) iter.Seq[Chunk] {

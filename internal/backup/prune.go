@@ -24,6 +24,8 @@ type Pruned struct {
 	Kept       []Kept   `json:"kept"`
 	Removed    []string `json:"removed"`
 	FreedBytes int64    `json:"freed_bytes"`
+	// VersionedBytes were deleted but not freed, because the bucket keeps them as old versions.
+	VersionedBytes int64 `json:"versioned_bytes,omitempty"`
 }
 
 // Kept is a backup that Prune has kept.
@@ -47,6 +49,7 @@ type Kept struct {
 // unfinished, or it has itself started after step 3, and the same argument holds for its base.
 //
 // Manifests are deleted before packs, so an interrupted prune leaves no backup with holes.
+// No single response of the store decides a deletion (witness.go), nor does one clock (retain).
 func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) {
 	first, err := r.scan(ctx)
 	if err != nil {
@@ -73,22 +76,47 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 	}
 
 	result, doomed := planDeletion(all, kept, files, needed)
-	result.DryRun = o.DryRun
-	if o.DryRun {
-		return result, nil
+	if name := unreadManifest(all, doomed); name != "" {
+		return Pruned{}, fmt.Errorf("nothing was deleted, because %w", r.disagreement(name))
 	}
-	progress := Progress{Step: "deleting", Total: int64(len(doomed))}
-	for _, f := range doomed {
-		if err := r.store.Delete(ctx, f.Name); err != nil {
+	result.DryRun = o.DryRun
+	if !o.DryRun {
+		if err := r.deleteFiles(ctx, doomed, o.Report); err != nil {
 			return Pruned{}, err
+		}
+	}
+	if bucket, ok := r.store.(objstore.Bucket); ok && len(doomed) > 0 && bucket.Versioned(ctx) {
+		result.VersionedBytes = result.FreedBytes
+		result.FreedBytes = 0
+	}
+	return result, nil
+}
+
+func (r *Repository) deleteFiles(ctx context.Context, files []objstore.Entry, report func(Progress)) error {
+	progress := Progress{Step: "deleting", Total: int64(len(files))}
+	for _, f := range files {
+		if err := r.store.Delete(ctx, f.Name); err != nil {
+			return err
 		}
 		progress.Done++
 		progress.Bytes += f.Size
-		if o.Report != nil {
-			o.Report(progress)
+		if report != nil {
+			report(progress)
 		}
 	}
-	return result, nil
+	return nil
+}
+
+// unreadManifest returns a doomed manifest of a backup that was judged to have none, or "".
+func unreadManifest(all []Summary, doomed []objstore.Entry) string {
+	for _, f := range doomed {
+		id, name := splitName(f.Name)
+		judgedWithout := func(b Summary) bool { return b.ID == id && (b.State == Unfinished || b.State == leftover) }
+		if name == manifestFile && slices.ContainsFunc(all, judgedWithout) {
+			return f.Name
+		}
+	}
+	return ""
 }
 
 // listFiles returns the files of the backups that are not kept, with their full names.
@@ -98,19 +126,31 @@ func (r *Repository) listFiles(ctx context.Context, all []Summary, kept map[stri
 		if kept[b.ID] != "" {
 			continue
 		}
-		for _, folder := range []string{b.ID, b.ID + "/" + indexFolder, b.ID + "/" + packsFolder} {
+		// A manifest that a listing leaves out would outlive its packs. Any other file that is
+		// left out only waits for the next prune.
+		entries, err := listTwice(ctx, r.store, b.ID)
+		if err != nil {
+			return nil, err
+		}
+		files = appendOurs(files, b.ID, entries, b.State)
+		for _, folder := range []string{b.ID + "/" + indexFolder, b.ID + "/" + packsFolder} {
 			entries, err := r.store.List(ctx, folder)
 			if err != nil {
 				return nil, err
 			}
-			for _, e := range entries {
-				if !e.Folder && ours(e.Name, b.State) {
-					files = append(files, objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size})
-				}
-			}
+			files = appendOurs(files, folder, entries, b.State)
 		}
 	}
 	return files, nil
+}
+
+func appendOurs(files []objstore.Entry, folder string, entries []objstore.Entry, state State) []objstore.Entry {
+	for _, e := range entries {
+		if !e.Folder && ours(e.Name, state) {
+			files = append(files, objstore.Entry{Name: folder + "/" + e.Name, Size: e.Size})
+		}
+	}
+	return files
 }
 
 // ours reports whether Prune may delete a file. It leaves what people have put there, and the
@@ -127,7 +167,7 @@ func ours(name string, state State) bool {
 // lookAgain adds the backups that have started since the first look. They count as unfinished,
 // even if they have finished, because the writers that Prune cannot see may not have seen them.
 func (r *Repository) lookAgain(ctx context.Context, first []Summary) ([]Summary, error) {
-	entries, err := r.store.List(ctx, "")
+	entries, err := listTwice(ctx, r.store, "")
 	if err != nil {
 		return nil, err
 	}

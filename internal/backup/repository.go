@@ -63,7 +63,7 @@ func (r *Repository) List(ctx context.Context) ([]Summary, error) {
 
 // scan is List with the folders of which only packs remain.
 func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
-	entries, err := r.store.List(ctx, "")
+	entries, err := listTwice(ctx, r.store, "")
 	if err != nil {
 		return nil, err
 	}
@@ -81,8 +81,9 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 		}
 		all = append(all, s)
 	}
+	all, err = r.addUnlistedBases(ctx, all)
 	sortByAge(all)
-	return all, nil
+	return all, err
 }
 
 // sortByAge puts the oldest first. Backups that started side by side share a sequence number.
@@ -92,17 +93,23 @@ func sortByAge(backups []Summary) {
 	})
 }
 
-func (r *Repository) summarize(ctx context.Context, id string) (Summary, error) {
+// readSummary is summarize by reads alone. It also returns the files that the reads did not find.
+func (r *Repository) readSummary(ctx context.Context, id string) (_ Summary, absent []string, _ error) {
 	m, manifestErr := r.Manifest(ctx, id)
-	if manifestErr == nil {
-		return m.Summary(), nil
-	}
-	if !isDamage(manifestErr) && !errors.Is(manifestErr, objstore.ErrNotExist) {
-		return Summary{}, manifestErr
+	switch {
+	case manifestErr == nil:
+		return m.Summary(), nil, nil
+	case errors.Is(manifestErr, objstore.ErrNotExist):
+		absent = append(absent, manifestFile)
+	case !isDamage(manifestErr):
+		return Summary{}, nil, manifestErr
 	}
 	header, headerErr := r.header(ctx, id)
-	if headerErr != nil && !isDamage(headerErr) && !errors.Is(headerErr, objstore.ErrNotExist) {
-		return Summary{}, headerErr
+	switch {
+	case errors.Is(headerErr, objstore.ErrNotExist):
+		absent = append(absent, startedFile)
+	case headerErr != nil && !isDamage(headerErr):
+		return Summary{}, nil, headerErr
 	}
 	s := Summary{Header: header, State: Unfinished}
 	if headerErr != nil {
@@ -117,15 +124,18 @@ func (r *Repository) summarize(ctx context.Context, id string) (Summary, error) 
 	case headerErr != nil:
 		s.State = leftover
 	}
-	return s, nil
+	return s, absent, nil
 }
 
 func (r *Repository) readSealed(ctx context.Context, name string, into any) error {
-	data, err := r.store.Get(ctx, name)
-	if err != nil {
-		return err
-	}
-	return unseal(name, data, into)
+	_, err := readTwice(func() ([]byte, error) {
+		data, err := r.store.Get(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		return data, unseal(name, data, into)
+	})
+	return err
 }
 
 func (r *Repository) putSealed(ctx context.Context, name string, v any) error {
@@ -207,6 +217,13 @@ func (r *Repository) Find(ctx context.Context, id string, tables []string) (*Man
 		return nil, fmt.Errorf("no backup in %s has %s: the newest one has %s", r, strings.Join(tables, " and "), partial.tableNames())
 	}
 	return partial, nil
+}
+
+// NewerThan returns the backups that started after one, finished or not, the oldest first.
+func (r *Repository) NewerThan(ctx context.Context, m *Manifest) ([]Summary, error) {
+	all, err := r.List(ctx)
+	i := slices.IndexFunc(all, func(b Summary) bool { return b.ID == m.ID })
+	return all[i+1:], err
 }
 
 // damagedAfter returns a damaged backup that is b, or may be newer than b. One whose header is

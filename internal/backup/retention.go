@@ -28,11 +28,12 @@ const (
 func retain(all []Summary, keep time.Duration, now time.Time) map[string]Reason {
 	kept := map[string]Reason{}
 	var bases []string
-	for _, b := range all {
+	started := startTimes(all, now)
+	for i, b := range all {
 		newest := newestCovering(all, b.Only)
 		var age time.Duration
 		if newest != nil {
-			age = min(now.Sub(b.Started), newest.Started.Sub(b.Started))
+			age = min(now.Sub(started[i]), newest.Started.Sub(started[i]))
 		}
 		switch {
 		case b.State == leftover:
@@ -55,4 +56,33 @@ func retain(all []Summary, keep time.Duration, now time.Time) map[string]Reason 
 		}
 	}
 	return kept
+}
+
+// startTimes returns the times from which the ages of backups count.
+//
+// A backup's own date is the word of one clock, which may have been behind. The sequence is the
+// second witness: a backup that is dated before its predecessors counts as started with the next
+// backup that is not, or now.
+func startTimes(all []Summary, now time.Time) []time.Time {
+	const overlap = time.Hour // backups that start side by side take their numbers in any order
+	times := make([]time.Time, len(all))
+	var latest time.Time
+	var backdated []int
+	for i, b := range all {
+		times[i] = b.Started
+		switch {
+		case b.State == leftover, b.State == Damaged && b.Sequence == 0: // its place is unknown
+		case b.Started.After(now): // a clock that was ahead is no witness
+		case b.Started.Before(latest.Add(-overlap)):
+			times[i] = now
+			backdated = append(backdated, i)
+		default:
+			latest = b.Started
+			for _, earlier := range backdated {
+				times[earlier] = latest
+			}
+			backdated = nil
+		}
+	}
+	return times
 }
