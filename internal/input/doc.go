@@ -12,5 +12,6 @@
 // for files, and httpapi/ingest for requests.
 //
 // Flags, settings and query parameters go to package timeparse if they are times, and to package
-// units if they are sizes, durations or percentages.
+// units if they are sizes, durations or percentages. Package literal checks the names of files,
+// zones and hosts, and package cqlname reads the names of tables.
 package input

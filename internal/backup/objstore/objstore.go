@@ -10,7 +10,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
+
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // Store is a directory or a prefix in a bucket.
@@ -51,6 +54,8 @@ var (
 // CredentialsError says that Open has found no usable credentials for S3.
 type CredentialsError struct{ error }
 
+var urlScheme = regexp.MustCompile(`^[\w+.:-]*$`)
+
 // Open returns the store at a location: a directory, or s3://bucket/path. It creates nothing.
 func Open(location string, options S3Options) (Store, error) {
 	scheme, rest, isURL := strings.Cut(location, "://")
@@ -58,16 +63,35 @@ func Open(location string, options S3Options) (Store, error) {
 	case location == "":
 		return nil, errors.New("the location is empty: give a directory or s3://bucket/path")
 	case isURL && strings.EqualFold(scheme, "s3"):
+		if err := checkS3Path(rest); err != nil {
+			return nil, fmt.Errorf("the location %q %w", location, err)
+		}
 		return openS3(rest, options)
 	case isURL && scheme == "file" && strings.HasPrefix(rest, "/"):
 		location = rest
-	case isURL || strings.HasPrefix(strings.ToLower(location), "s3:"):
+	case isURL && urlScheme.MatchString(scheme), strings.HasPrefix(strings.ToLower(location), "s3:"):
 		return nil, fmt.Errorf("%q is neither a directory nor s3://bucket/path: for an S3 server other than Amazon's, add --endpoint URL", location)
-	case strings.HasPrefix(location, "~"):
-		return nil, fmt.Errorf("%q starts with a ~ that the shell did not expand: give the full path", location)
+	}
+	// A directory of this name proves nothing: an earlier release may have created it by mistake.
+	if err := literal.CheckPath(location); err != nil {
+		return nil, fmt.Errorf("the location %q %w", location, err)
 	}
 	if options.Endpoint != "" {
 		return nil, fmt.Errorf("--endpoint is for S3, but %q is a directory: write s3://bucket/path", location)
 	}
 	return Dir(location), nil
+}
+
+// checkS3Path refuses a bucket/path with a placeholder. Backups that are already under such a path
+// are reached as bucket/./path.
+func checkS3Path(location string) error {
+	bucket, path, _ := strings.Cut(location, "/")
+	err := literal.CheckValue(location)
+	switch {
+	case err == nil, strings.HasPrefix(path, "./"):
+		return nil
+	case literal.CheckValue(bucket) != nil:
+		return err
+	}
+	return fmt.Errorf("%w. If you mean exactly this path, put ./ after %s/", err, bucket)
 }

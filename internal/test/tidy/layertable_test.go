@@ -17,6 +17,8 @@ var update = flag.Bool("update", false, "rewrite the table of layers in docs/ARC
 var layers = [][]string{
 	0: {
 		"internal/input/charset",
+		"internal/input/literal: refuses placeholders in names",
+		"internal/input/cqlname: table names in commands",
 		"internal/conc: sleeping, signals, back-off and rates",
 	},
 	1: {
