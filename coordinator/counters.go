@@ -147,16 +147,18 @@ func (w *Write) increment(ctx context.Context, u *counterUpdate) error {
 	return nil
 }
 
-// deleteCounters writes deletions, and waits for all replicas if all are alive. A replica that has
-// not heard of a deletion adds later increments to a deleted shard, where they are lost.
+// deleteCounters writes deletions, and waits for all live replicas. A replica that has not heard of a
+// deletion adds later increments to a deleted shard, where they are lost. If a live replica fails or
+// is slow, a second attempt needs only the client's level.
 func (w *Write) deleteCounters(ctx context.Context, entries []byte) error {
-	attempt := func(level quorum.Level, deadline time.Time) error {
+	attempt := func(allLive bool, deadline time.Time) error {
 		p, err := w.part(w.terms.view, entries)
 		if err != nil {
 			return err
 		}
 		defer p.Release()
-		p.terms.level, p.terms.strict, p.deadline = level, level == quorum.All, deadline
+		p.terms.allLive, p.deadline = allLive, deadline
+		p.terms.strict = p.terms.level == quorum.All
 		if err := p.available(); err != nil {
 			return err
 		}
@@ -170,13 +172,13 @@ func (w *Write) deleteCounters(ctx context.Context, entries []byte) error {
 		return nil
 	}
 	if w.terms.level == quorum.All {
-		return attempt(quorum.All, w.deadline)
+		return attempt(true, w.deadline)
 	}
-	first := attempt(quorum.All, time.Now().Add(min(time.Until(w.deadline)/2, deletionWaitMax)))
+	first := attempt(true, time.Now().Add(min(time.Until(w.deadline)/2, deletionWaitMax)))
 	if first == nil {
 		return nil
 	}
-	err := attempt(w.terms.level, w.deadline)
+	err := attempt(false, w.deadline)
 	if err != nil && isTimeout(first) {
 		return mayBeApplied(err)
 	}

@@ -221,3 +221,27 @@ func TestCounterDeletionWaitsForLiveReplicas(t *testing.T) {
 		})
 	}
 }
+
+// The second replica is healthy, and the client's level does not need it.
+func TestCounterDeletionWaitsForAHealthyReplicaBesideAFailedOne(t *testing.T) {
+	const delay = 300 * time.Millisecond
+	deletion := kit.Rows.HeadEntry("p", record.Head{Deletion: record.Deletion{Timestamp: 10, Seconds: 1}})
+	for name, fail := range map[string]func(*node){
+		"dead":       func(n *node) { n.dead = true },
+		"overloaded": func(n *node) { n.refuses = &wire.Verdict{Code: wire.Overloaded} },
+	} {
+		for _, level := range []quorum.Level{quorum.One, quorum.LocalOne, quorum.Any} {
+			synctest.Test(t, func(t *testing.T) {
+				cl := newCounterCluster(t)
+				cl.nodes[1].behave(func(n *node) { n.delay = delay })
+				cl.nodes[2].behave(fail)
+				began := time.Now()
+				err := cl.commit(t, level, deletion)
+				if took := time.Since(began); err != nil || took != delay {
+					t.Errorf("at %s beside a %s replica: %v after %v, want %v", level, name, err, took, delay)
+				}
+				cl.settle(t)
+			})
+		}
+	}
+}

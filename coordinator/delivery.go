@@ -241,17 +241,22 @@ func (d *delivery) reach(g *group) (can quorum.Replicas, err error) {
 	if err != nil {
 		return 0, d.impossible(g, err)
 	}
+	var live quorum.Replicas
 	for tag, member := range g.members {
 		if d.alive(member) {
-			can.Add(tag)
+			live.Add(tag)
 		}
 	}
+	can = live
 	if !g.sets.Reached(can) {
 		can = d.chooseHintHosts(g, can)
 	}
 	if err := g.sets.Unavailable(can); err != nil {
 		err.Sent = d.terms.retried
 		return 0, err
+	}
+	if d.terms.allLive {
+		g.sets = append(g.sets, quorum.Set{Members: live, Need: live.Len()})
 	}
 	return can, nil
 }

@@ -37,6 +37,7 @@ type group struct {
 	detail  string
 	full    bool // detail is that of a full disk, and stays
 	stale   staleCatalog
+	decided bool // its writes were told
 
 	responded []time.Time  // by replica; nil unless a write wants a receipt
 	sample    *writeSample // nil unless the group is sampled
@@ -94,8 +95,7 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 	if g.responded != nil {
 		g.responded[tag] = time.Now()
 	}
-	before := g.tracker.Outcome()
-	after := g.count(tag, v)
+	outcome := g.count(tag, v)
 	if g.codes[tag] == codeHinting && v.Code == wire.OK {
 		g.codes[tag] = codeHinted
 	} else {
@@ -105,8 +105,11 @@ func (g *group) Done(tag uint32, v wire.Verdict) {
 		g.stale.note(g.replica(tag), v)
 	}
 	sample := g.timeResponse(tag)
+	waits := outcome == quorum.Open || d.terms.allLive && slices.Contains(g.codes, codePending)
+	decides := !waits && !g.decided
+	g.decided = g.decided || decides
 	g.mu.Unlock()
-	if before == quorum.Open && after != quorum.Open {
+	if decides {
 		g.decide()
 	}
 	if sample != nil {

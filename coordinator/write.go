@@ -91,6 +91,7 @@ type terms struct {
 	timeout time.Duration
 	sloppy  bool
 	strict  bool // hints never count toward the level, even if the table is sloppy
+	allLive bool // beyond its level, it needs every live replica, and waits for all of them even if one fails
 	whole   bool
 	retried bool   // they were sent before: by an older catalog, or to the batch log
 	batch   uint64 // the id of a batch that a batchlog replica replays: it shares no group, or a fence could refuse it with an older one
