@@ -27,7 +27,7 @@ type Status struct {
 // Reasons why a node blocks purging.
 const (
 	silent    = "does not answer"
-	holding   = "has undelivered hints or unfinished logged batches"
+	holding   = "has undelivered hints, unfinished logged batches or a pending conditional write"
 	comparing = "has not verified all of its ranges with its peers"
 	apart     = "cannot reach node %s, although other nodes can: check the network between the two"
 )
