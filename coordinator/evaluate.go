@@ -145,6 +145,11 @@ func (a *attempt) current(ctx context.Context, u *update) (visibleRows, error) {
 		if err != nil || !v.short || u.decide == nil && v.End != nil {
 			return v, err
 		}
+		if a.slice.oneSlice {
+			if err := a.slice.shedDead(); err != nil {
+				return v, err
+			}
+		}
 		if most := snapshotPages * a.c.cfg.PageBytes; a.slice.bytes > most {
 			return v, &TooLargeError{What: "slice that the conditional write reads", Bytes: a.slice.bytes, Max: most}
 		}

@@ -16,7 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// snapshotPages is how many pages an attempt may read, tombstones included.
+// snapshotPages is how many pages of rows an attempt may hold.
 const snapshotPages = 4
 
 // snapshot is the rows that the updates of an attempt read: the merge of what a quorum stores, and of
@@ -28,37 +28,39 @@ type snapshot struct {
 	read   ReadRequest // covers the slices of all updates
 	now    int64       // Unix seconds
 
+	oneSlice bool   // all updates read the same slice
+	shed     traces // of what shedDead has removed from rows
+
 	rows     cas.Partition
-	end      []byte // a quorum has answered up to this suffix, inclusive; nil: for all of the slice
-	bytes    int
+	end      []byte        // a quorum has answered up to this suffix, inclusive; nil: for all of the slice
+	bytes    int           // of the rows
 	differs  bool          // replicas have sent different rows
 	replicas []ring.NodeID // that have sent the last ones
 }
 
 func (c *Coordinator) newSnapshot(v *voters, updates []*update, now int64) snapshot {
-	read := unionOf(updates)
+	read, oneSlice := unionOf(updates)
 	read.MaxRows = wire.AtMost(read.MaxRows, c.cfg.PageRows)
 	read.MaxBytes = wire.AtMost(read.MaxBytes, c.cfg.PageBytes)
-	return snapshot{c: c, voters: v, read: read, now: now}
+	return snapshot{c: c, voters: v, read: read, now: now, oneSlice: oneSlice}
 }
 
-// unionOf returns one read for the slices of updates that may share an attempt.
-func unionOf(updates []*update) ReadRequest {
-	union := updates[0].read
-	same := true
+// unionOf returns one read for the slices of updates that may share an attempt, and whether these are all the same.
+func unionOf(updates []*update) (union ReadRequest, same bool) {
+	union, same = updates[0].read, true
 	for _, u := range updates[1:] {
 		same = same && sameSlice(&union, &u.read)
 		union.MaxRows = wider(union.MaxRows, u.read.MaxRows)
 		union.MaxBytes = wider(union.MaxBytes, u.read.MaxBytes)
 	}
 	if same {
-		return union
+		return union, true
 	}
 	var spans []record.Span
 	for _, u := range updates {
 		spans = append(spans, spansOf(&u.read)...)
 	}
-	return ReadRequest{Table: union.Table, Partition: union.Partition, Spans: joinSpans(spans)}
+	return ReadRequest{Table: union.Table, Partition: union.Partition, Spans: joinSpans(spans)}, false
 }
 
 // wider is the larger of two limits, of which 0 is none.
@@ -147,7 +149,7 @@ func (s *snapshot) add(votes []vote) error {
 		}
 		if i == 0 {
 			first = rows
-			s.bytes += len(answer.Head) + len(answer.Rows)
+			s.bytes += len(answer.Rows)
 		} else if first.Equal(rows) {
 			continue
 		}
@@ -181,26 +183,82 @@ func (s *snapshot) coversAll(spans []record.Span) bool {
 // visibleRows is what one update sees of a snapshot.
 type visibleRows struct {
 	*ReadResult
-	short   bool  // the snapshot ends before the slice or its limits do
-	newest  int64 // timestamp of what was read, deletions too
-	expires bool  // something of it expires so near to now that nodes may disagree on it
+	traces
+	short bool // the snapshot ends before the slice or its limits do
+}
+
+// traces is what matters of rows that were read, whether they are visible or not.
+type traces struct {
+	newest  int64 // their largest timestamp, deletions too
+	expires bool  // something of them expires so near to now that nodes may disagree on it
+}
+
+// trace adds a row to t.
+func (s *snapshot) trace(t *traces, row *record.Row) {
+	t.newest = max(t.newest, row.Newest())
+	t.expires = t.expires || s.expiresSoon(row)
+}
+
+func (s *snapshot) decodeHead() (head record.Head, err error) {
+	if len(s.rows.Head) == 0 {
+		return head, nil
+	}
+	if err := record.DecodeHead(s.rows.Head, &head); err != nil {
+		return head, fmt.Errorf("coordinator: a partition header: %w", err)
+	}
+	s.voters.table.Dropped.Strip(&head.Static)
+	return head, nil
+}
+
+// decodeVisible decodes what is visible of a row, and reports whether the row exists. All of it goes into t.
+func (s *snapshot) decodeVisible(head *record.Head, suffix, fragment []byte, row *record.Row, t *traces) (exists bool, err error) {
+	if err := record.DecodeRow(fragment, row); err != nil {
+		return false, fmt.Errorf("coordinator: a row: %w", err)
+	}
+	s.voters.table.Dropped.Strip(row)
+	s.trace(t, row)
+	retired := retiredIn(s.voters.table)
+	return row.Visible(head.ShadowAt(suffix), s.now) && (retired == nil || !retired(suffix)), nil
+}
+
+// shedDead removes what is deleted or expired from the rows that a quorum has answered for, so that an
+// attempt can page through any amount of it.
+//
+// No tombstone among them has anything left to hide: the pending proposal is merged by now, and later
+// writes of the attempt get timestamps above s.shed. That would needlessly raise the timestamps of
+// updates that read other rows, so it is only for a snapshot of one slice.
+func (s *snapshot) shedDead() error {
+	head, err := s.decodeHead()
+	if err != nil {
+		return err
+	}
+	var row record.Row
+	s.bytes = 0
+	return s.rows.Rewrite(func(suffix, fragment []byte) ([]byte, error) {
+		if !s.covers(suffix) {
+			return fragment, nil // the next page has it again, and counts it
+		}
+		if exists, err := s.decodeVisible(&head, suffix, fragment, &row, &s.shed); !exists {
+			return nil, err
+		}
+		visible := row.Append(nil)
+		s.bytes += record.EntrySize(suffix, visible)
+		return visible, nil
+	})
 }
 
 // visible returns the live rows of a slice, which the snapshot's read covers.
 func (s *snapshot) visible(q *ReadRequest) (visibleRows, error) {
-	v := visibleRows{ReadResult: &ReadResult{Now: s.now}}
-	var head record.Head
-	if len(s.rows.Head) > 0 {
-		if err := record.DecodeHead(s.rows.Head, &head); err != nil {
-			return v, fmt.Errorf("coordinator: a partition header: %w", err)
-		}
+	v := visibleRows{ReadResult: &ReadResult{Now: s.now}, traces: s.shed}
+	head, err := s.decodeHead()
+	if err != nil {
+		return v, err
 	}
-	table := s.voters.table
-	table.Dropped.Strip(&head.Static)
-	v.newest, v.expires = head.Newest(), s.expiresSoon(&head.Static)
+	s.trace(&v.traces, &head.Static)
+	v.newest = max(v.newest, head.Newest())
 	v.Static, v.Deleted = head.StaticAt(s.now), head.Ranges
 
-	spans, retired, size := spansOf(q), retiredIn(table), 0
+	spans, size := spansOf(q), 0
 	full := func() bool { return q.MaxRows > 0 && len(v.Rows) >= q.MaxRows || q.MaxBytes > 0 && size >= q.MaxBytes }
 	for suffix, fragment := range s.rows.Rows(q.Reverse) {
 		if !s.covers(suffix) {
@@ -214,14 +272,12 @@ func (s *snapshot) visible(q *ReadRequest) (visibleRows, error) {
 			break
 		}
 		row := Row{Suffix: append([]byte{}, suffix...)}
-		if err := record.DecodeRow(fragment, &row.Row); err != nil {
-			return v, fmt.Errorf("coordinator: a row: %w", err)
+		exists, err := s.decodeVisible(&head, suffix, fragment, &row.Row, &v.traces)
+		if err != nil {
+			return v, err
 		}
-		table.Dropped.Strip(&row.Row)
 		v.End = row.Suffix
-		v.newest = max(v.newest, row.Row.Newest())
-		v.expires = v.expires || s.expiresSoon(&row.Row)
-		if row.Row.Visible(head.ShadowAt(suffix), s.now) && (retired == nil || !retired(suffix)) {
+		if exists {
 			v.Rows = append(v.Rows, row)
 			size += page.SizeOf(&row)
 		}

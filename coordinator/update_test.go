@@ -146,6 +146,59 @@ func TestUpdateReadsOnBehindDeletedRows(t *testing.T) {
 	})
 }
 
+// An update passes far more dead rows than an attempt may hold, and writes above all of them.
+func TestUpdatePassesAnyAmountOfDeadRows(t *testing.T) {
+	const dead = 100 * snapshotPages
+	for name, kill := range map[string]func(timestamp, now int64) *record.Row{
+		"deleted": func(timestamp, now int64) *record.Row {
+			return &record.Row{Deletion: record.Deletion{Timestamp: timestamp, Seconds: now}}
+		},
+		"expired": func(timestamp, now int64) *record.Row {
+			return &record.Row{Cells: []record.Cell{{Column: kit.Column, Timestamp: timestamp, TTL: 1, Expiry: now, Value: make([]byte, 100)}}}
+		},
+	} {
+		paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+			p.nodes[0].coordinator.cfg.PageBytes = 300
+			ahead := int64(hlc.FromTime(time.Now().Add(4 * time.Second)))
+			p.plain(WriteOptions{Level: quorum.All}, func(w *Write) {
+				put(t, w, "p", 0, "live")
+				for i := 1; i < dead; i++ {
+					addRow(t, w, "p", i, kill(int64(w.Timestamp()), w.Born().Seconds()))
+				}
+				addRow(t, w, "p", dead, kill(ahead, w.Born().Seconds()))
+			})
+			q := &UpdateRequest{Read: p.rows()}
+			q.Read.Reverse, q.Read.MaxRows = true, 1
+			q.Decide = func(current *ReadResult, w *Write) (any, error) {
+				put(t, w, "p", dead, name)
+				return fmt.Sprint(numbers(t, q.Read.Table, current.Rows)), nil
+			}
+			p.succeeds(0, q, "map[0:live]")
+			p.succeeds(0, q, fmt.Sprint(map[int]string{dead: name}))
+		})
+	}
+}
+
+// Live rows count toward the limit with their visible cells only, and survive the pages that follow.
+func TestUpdateKeepsLiveRowsAmongDeadCells(t *testing.T) {
+	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
+		const rows = 4 * snapshotPages
+		p.nodes[0].coordinator.cfg.PageBytes = 1000
+		p.plain(WriteOptions{Level: quorum.All}, func(w *Write) {
+			for i := range rows {
+				put(t, w, "p", i, "v")
+				expired := record.Cell{Column: kit.Column + 1, Timestamp: int64(w.Timestamp()), TTL: 1, Expiry: w.Born().Seconds(), Value: make([]byte, 600)}
+				addRow(t, w, "p", i, &record.Row{Cells: []record.Cell{expired}})
+			}
+		})
+		q := &UpdateRequest{Read: p.rows()}
+		q.Decide = func(current *ReadResult, _ *Write) (any, error) {
+			return strings.Count(fmt.Sprint(numbers(t, q.Read.Table, current.Rows)), ":v"), nil
+		}
+		p.succeeds(0, q, rows)
+	})
+}
+
 func TestSerialReadPages(t *testing.T) {
 	paxosTest(t, 3, func(t *testing.T, p *paxosCluster) {
 		p.follow(only(0, 1))

@@ -53,20 +53,21 @@ func (c *call) writeIf(all []bound) (wire.Result, error) {
 
 // verdict is the answer of one evaluation.
 type verdict struct {
-	applies bool
-	result  *wire.Rows
+	applies       bool
+	result        *wire.Rows
+	needsFirstRow bool // to show the failure as Cassandra does
 }
 
 // execute returns the result for the client.
 //
-// One read cannot have both the rows that are written and the partition's first one. If a failure
-// has to show that, the conditions are checked again by an update that never writes. Should they
-// hold by then, all begins anew: nothing was written so far.
+// The update does not read the partition's first live row, which may lie behind many dead ones. If a
+// failure has to show that row, the conditions are checked again by an update that never writes. Should
+// they hold by then, all begins anew: nothing was written so far.
 func (w *conditionalWrite) execute(request *coordinator.UpdateRequest, permit size) (*wire.Rows, error) {
 	request.Decide = w.decide
 	for {
 		v, err := w.update(request, permit)
-		if err != nil || v.applies || !w.transaction.NeedsFirstRow() {
+		if err != nil || !v.needsFirstRow {
 			return v.result, err
 		}
 		show := *request
@@ -164,6 +165,7 @@ func (w *conditionalWrite) check(current *coordinator.ReadResult, write *coordin
 	w.run.Now = write.Born().Seconds()
 	w.rowBytes = largestRow(&current.Static, current.Rows)
 	v.applies, v.result, err = w.transaction.Check(&w.run, &current.Static, current.Rows)
+	v.needsFirstRow = !v.applies && w.transaction.FailureNeedsFirstRow(&current.Static)
 	return v, err
 }
 

@@ -253,6 +253,34 @@ func BenchmarkInsert(b *testing.B) {
 	})
 }
 
+// A partition may begin with any number of dead rows, so a static condition reads a row only to show it.
+func TestStaticConditionsReadNoRows(t *testing.T) {
+	v := viewOf(t, `CREATE TABLE t (k int, c int, s int STATIC, PRIMARY KEY (k, c))`)
+	var stored oneRow
+	check(stored.run(must(planOf(v, `INSERT INTO t (k, s) VALUES (1, 1)`)), newRun(), 1))
+	for text, showsRow := range map[string]bool{
+		`UPDATE t SET s = 2 WHERE k = 1 IF s = 0`:                          false,
+		`DELETE s FROM t WHERE k = 1 IF s = 0`:                             false,
+		`INSERT INTO t (k, s) VALUES (1, 2) IF NOT EXISTS`:                 true,
+		`BEGIN BATCH UPDATE t SET s = 2 WHERE k = 1 IF s = 0; APPLY BATCH`: true,
+	} {
+		p := must(planOf(v, text))
+		transaction := Transaction{Batch: p.Batch}
+		check(transaction.Bind(newRun(), p.Writes[0]))
+		var read coordinator.ReadRequest
+		transaction.Narrow(&read)
+		if read.Spans == nil || len(read.Spans) > 0 {
+			t.Errorf("%s reads rows", text)
+		}
+		if got := transaction.FailureNeedsFirstRow(&stored.static); got != showsRow {
+			t.Errorf("%s: a failure needs the first row: %v", text, got)
+		}
+		if !transaction.FailureNeedsFirstRow(new(record.Row)) {
+			t.Errorf("%s: without static values, only a row tells whether nulls are shown", text)
+		}
+	}
+}
+
 // discard is a store that keeps nothing.
 type discard struct{ oneRow }
 

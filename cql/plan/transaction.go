@@ -163,14 +163,13 @@ func (t *Transaction) onlyStatic() bool {
 
 // Narrow says what to read: the static columns, and the rows that are compared or written. The
 // latter tell which timestamp the write needs to win.
-// If there are none, it is the partition's first row, which a failure shows.
 func (t *Transaction) Narrow(read *coordinator.ReadRequest) {
 	read.Table, read.Partition = t.table, t.partition
 	switch {
 	case len(t.table.Shape.Clustering) == 0:
 		return
 	case len(t.rows) == 0:
-		read.MaxRows = 1
+		read.Spans = []record.Span{}
 		return
 	}
 	var spans []record.Span
@@ -184,10 +183,16 @@ func (t *Transaction) Narrow(read *coordinator.ReadRequest) {
 	}
 }
 
-// NeedsFirstRow reports whether a failure shows a row that Narrow leaves out. If only static columns
+// NeedsFirstRow reports whether a failure may show a row that Narrow leaves out. If only static columns
 // are compared it shows the partition's first row, as in Cassandra, whichever rows are written.
 func (t *Transaction) NeedsFirstRow() bool {
-	return len(t.table.Shape.Clustering) > 0 && len(t.rows) > 0 && t.onlyStatic()
+	return len(t.table.Shape.Clustering) > 0 && t.onlyStatic()
+}
+
+// FailureNeedsFirstRow is NeedsFirstRow for a failure that has found these static columns. One that
+// shows only their values is the same with and without a row, which may lie behind many dead ones.
+func (t *Transaction) FailureNeedsFirstRow(static *record.Row) bool {
+	return t.NeedsFirstRow() && (t.allColumns || t.Batch || len(t.shownStatic(static).Cells) == 0)
 }
 
 // Check compares the visible rows that were read. All conditions see them as they were before any
@@ -274,15 +279,21 @@ func (t *Transaction) shownColumns() []*schema.Column {
 	return t.compared
 }
 
-// shownRows leaves out the cells that Cassandra would not have read, and shows as null: static
-// columns that are not compared, unless a statement with a condition writes some, and regular
-// ones unless a row is named.
-func (t *Transaction) shownRows(static *record.Row, found []coordinator.Row) (shown []source) {
-	if !t.writesStatics {
-		static = &record.Row{Cells: slices.DeleteFunc(slices.Clone(static.Cells), func(cell record.Cell) bool {
-			return !slices.ContainsFunc(t.compared, func(c *schema.Column) bool { return c.ID == cell.Column })
-		})}
+// shownStatic leaves out the static columns that are not compared, unless a statement with a
+// condition writes some.
+func (t *Transaction) shownStatic(static *record.Row) *record.Row {
+	if t.writesStatics {
+		return static
 	}
+	return &record.Row{Cells: slices.DeleteFunc(slices.Clone(static.Cells), func(cell record.Cell) bool {
+		return !slices.ContainsFunc(t.compared, func(c *schema.Column) bool { return c.ID == cell.Column })
+	})}
+}
+
+// shownRows leaves out the cells that Cassandra would not have read, and shows as null: some static
+// columns, and regular ones unless a row is named.
+func (t *Transaction) shownRows(static *record.Row, found []coordinator.Row) (shown []source) {
+	static = t.shownStatic(static)
 	composite := len(t.table.ColumnsOf(schema.Partition)) > 1
 	bare := source{table: t.table, composite: composite, key: t.partition, static: static, cells: new(record.Row)}
 	onlyStatic := t.onlyStatic()

@@ -137,6 +137,23 @@ func (p *Partition) Rows(reverse bool) iter.Seq2[[]byte, []byte] {
 	}
 }
 
+// Rewrite replaces each row's fragment by what a function returns for it, and removes the row if
+// that is empty. After an error p is unchanged.
+func (p *Partition) Rewrite(change func(suffix, fragment []byte) ([]byte, error)) error {
+	var kept []row
+	for _, r := range p.rows {
+		fragment, err := change(r.suffix, r.fragment)
+		if err != nil {
+			return err
+		}
+		if len(fragment) > 0 {
+			kept = append(kept, row{bytes.Clone(r.suffix), fragment}) // or the suffix would keep a replica's whole response in memory
+		}
+	}
+	p.rows = kept
+	return nil
+}
+
 // Last returns the suffix that Rows yields last; nil if there are no rows.
 func (p *Partition) Last(reverse bool) []byte {
 	for suffix := range p.Rows(!reverse) {

@@ -84,6 +84,28 @@ func TestStaticConditionWinsOverTheRowsItWrites(t *testing.T) {
 	})
 }
 
+// TestStaticConditionsBehindExpiredRows: these are more than a conditional write may hold in memory.
+func TestStaticConditionsBehindExpiredRows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		c.must(1, driver.Query("CREATE TABLE t (k int, c int, owner text STATIC, body blob, PRIMARY KEY (k, c))"))
+		c.must(1, driver.Query("INSERT INTO t (k, c, owner) VALUES (0, 99, 'a')"))
+		for i := range 24 {
+			c.must(1, driver.Query(fmt.Sprintf("INSERT INTO t (k, c, body) VALUES (0, %d, ?) USING TTL 1", i), make([]byte, 1<<20)))
+		}
+		time.Sleep(2 * time.Second)
+		for _, step := range [][2]string{
+			{"UPDATE t SET owner = 'b' WHERE k = 0 IF owner = 'a'", "true\n"},
+			{"UPDATE t SET owner = 'c' WHERE k = 0 IF owner = 'a'", "false | 'b'\n"},
+			{"INSERT INTO t (k, owner) VALUES (0, 'c') IF NOT EXISTS", "false | 0 | 99 | 'b' | null\n"},
+		} {
+			if got := showRows(c.must(1, driver.Query(step[0])).Result.(*wire.Rows)); got != step[1] {
+				t.Errorf("%s: %q, want %q", step[0], got, step[1])
+			}
+		}
+	})
+}
+
 // TestConditionalResultsAlwaysHaveMetadata: their columns change with the outcome.
 func TestConditionalResultsAlwaysHaveMetadata(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
