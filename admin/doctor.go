@@ -113,10 +113,10 @@ func (s *Server) addReports(ctx context.Context, status *Status) {
 		row.Ready = new(len(m.Report.Unready) == 0)
 		row.Disk = &Disk{StoredBytes: m.Report.Disk.Stored, FreeBytes: m.Report.Disk.Free, TotalBytes: m.Report.Disk.Total}
 		if m.Report.Disk.Full {
-			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %.8s refuses writes, because its disk is full: run "dunlin doctor"`, row.ID))
+			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %s refuses writes, because its disk is full: run "dunlin doctor"`, units.ShortID(row.ID)))
 		}
 		if len(m.Report.Repair.Quarantined) > 0 {
-			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %.8s cannot read some of its rows: run "dunlin doctor"`, row.ID))
+			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %s cannot read some of its rows: run "dunlin doctor"`, units.ShortID(row.ID)))
 		}
 		row.HintsHeld = &HintCount{}
 		for _, h := range m.Report.Hints {
