@@ -353,6 +353,16 @@ func TestJoinIsRefused(t *testing.T) {
 		}
 		thief.crash()
 
+		named := f.node(10)
+		named.config = func(c *Config) { c.Addresses.Internode = "stale.example:7481" }
+		named.start()
+		f.set(func() { f.nodes["stale.example:7481"] = nodes[1] })
+		err = named.catalog.Join(within(t, 20*time.Second), []string{nodes[0].address})
+		if !errors.Is(err, context.DeadlineExceeded) || permanent(err) || !strings.Contains(err.Error(), "wait for DNS") {
+			t.Errorf("a joiner whose name still has another node's address: %v", err)
+		}
+		named.crash()
+
 		far := f.node(7)
 		far.config = func(c *Config) { c.Addresses.Internode = "10.9.9.9:7481" }
 		far.start()

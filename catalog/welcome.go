@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net/netip"
 
 	"github.com/google/uuid"
 
@@ -193,8 +194,12 @@ func (c *Catalog) identify(ctx context.Context, joiner ring.Member) error {
 		return fmt.Errorf("catalog: node %s cannot be reached at its advertised address %s: %w", joiner.ID, joiner.Internode, err)
 	}
 	if h.Node != joiner.ID {
-		return &document.RefusedError{Node: joiner.ID.String(), Reason: "address",
-			Detail: fmt.Sprintf("at its advertised address %s, another node responds (%s): check advertise.host", joiner.Internode, h.Node)}
+		detail := fmt.Sprintf("at its advertised address %s, another node responds (%s): check advertise.host", joiner.Internode, h.Node)
+		if _, err := netip.ParseAddrPort(joiner.Internode); err != nil {
+			// A stale DNS record can lead to the next holder of the address, so the joiner asks again.
+			return fmt.Errorf("catalog: node %s: %s, or wait for DNS", joiner.ID, detail)
+		}
+		return &document.RefusedError{Node: joiner.ID.String(), Reason: "address", Detail: detail}
 	}
 	if d := c.Document(); h.Cluster != uuid.Nil && h.Cluster != d.Cluster {
 		return foreign("the node at "+joiner.Internode, h, d)

@@ -13,7 +13,7 @@ type Config struct {
 	// Listen is the address, "host:port", of the TCP and the UDP socket.
 	Listen string
 	// Advertise is the address that others use; empty means Listen. A host name
-	// is resolved when Run starts, since gossip carries IP addresses.
+	// is resolved while Run runs, since gossip carries IP addresses.
 	Advertise string
 	// LeaveTimeout bounds how long a stopping node waits for its farewell to
 	// be passed on.

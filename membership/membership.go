@@ -7,7 +7,9 @@ import (
 	"log"
 	"log/slog"
 	"net"
+	"net/netip"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -52,6 +54,8 @@ type Env struct {
 	Key     []byte         // gossip key of the catalog: 16, 24 or 32 bytes
 	Since   schema.Version // nodes that have this catalog have the key
 	Network Network
+	// Lookup finds the addresses of a host name. If it is nil, the system's resolver does.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 	// OnChange is called after nodes became alive or dead; several changes may
 	// share one call. It may be nil.
 	OnChange func()
@@ -72,6 +76,8 @@ type Membership struct {
 	transport *transport
 	table     *table
 	keys      *keys
+
+	unresolved atomic.Pointer[error] // nil: gossip has this node's address
 
 	mu     sync.Mutex // guards notice and peers
 	notice Notice
@@ -105,7 +111,10 @@ func New(cfg Config, env Env) (*Membership, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Membership{
+	if env.Lookup == nil {
+		env.Lookup = systemLookup
+	}
+	m := &Membership{
 		cfg:       cfg,
 		env:       env,
 		label:     string(env.Cluster[:]),
@@ -117,7 +126,11 @@ func New(cfg Config, env Env) (*Membership, error) {
 		noticeSet: make(chan struct{}, 1),
 		peersSet:  make(chan struct{}, 1),
 		keySet:    make(chan struct{}, 1),
-	}, nil
+	}
+	if m.advertisesName() {
+		m.setUnresolved(errors.New("there is no response yet"))
+	}
+	return m, nil
 }
 
 // SetNotice sets what this node tells of itself. It does not block.
@@ -141,14 +154,13 @@ func (m *Membership) SetPeers(peers []Peer) {
 func (m *Membership) Status(id uuid.UUID) Status { return m.table.status(id) }
 
 // Run gossips until ctx ends, then says farewell, so that the others need no
-// failure detection to notice, and closes the sockets.
+// failure detection to notice, and closes the sockets. It waits for an advertised
+// name to resolve, and follows the name to a new address.
 func (m *Membership) Run(ctx context.Context) error {
 	defer m.transport.close()
-	if ctx.Err() != nil {
+	address := m.awaitAddress(ctx)
+	if !address.IsValid() {
 		return nil
-	}
-	if err := m.transport.resolveAdvertised(ctx); err != nil {
-		return err
 	}
 	var owned sync.WaitGroup
 	defer owned.Wait()
@@ -158,36 +170,51 @@ func (m *Membership) Run(ctx context.Context) error {
 	owned.Go(func() { m.notify(inner) })
 
 	m.transport.start()
-	list, err := memberlist.Create(m.memberlistConfig())
-	if err != nil {
-		return fmt.Errorf("membership: start gossip: %w", err)
+	for {
+		next, err := m.gossipAt(ctx, address)
+		if err != nil || ctx.Err() != nil {
+			return err
+		}
+		address = next
+		m.table.forgetLiving()
 	}
-	rejoining, endRejoining := context.WithCancel(inner)
+}
+
+// gossipAt runs a memberlist until ctx ends, or this node has the next address. It leaves in both
+// cases, because peers take a new address only of a node that is gone.
+func (m *Membership) gossipAt(ctx context.Context, address netip.AddrPort) (next netip.AddrPort, _ error) {
+	m.log.leaving.Store(false)
+	s := newSession(m.transport, m.table, address)
+	list, err := memberlist.Create(m.memberlistConfig(s))
+	if err != nil {
+		return next, fmt.Errorf("membership: start gossip: %w", err)
+	}
+	rejoining, endRejoining := context.WithCancel(context.Background())
 	var joiner sync.WaitGroup
 	joiner.Go(func() { m.rejoin(rejoining, list) })
 	joiner.Go(func() { m.spread(rejoining, list) })
 
-	<-ctx.Done()
+	next = m.awaitMove(ctx, address)
 	m.log.leaving.Store(true)
-	m.table.stop()
+	s.mute()
 	endRejoining()
 	if err := list.Leave(m.cfg.LeaveTimeout); err != nil {
 		m.env.Logger.Info("left gossip without confirmation from a peer", "error", err)
 	}
-	err = list.Shutdown() // closes the transport, which ends pending joins
+	err = list.Shutdown() // ends pending joins
 	joiner.Wait()
 	if err != nil {
-		return fmt.Errorf("membership: stop gossip: %w", err)
+		return next, fmt.Errorf("membership: stop gossip: %w", err)
 	}
-	return nil
+	return next, nil
 }
 
 // memberlistConfig is memberlist's LAN profile with our transport.
-func (m *Membership) memberlistConfig() *memberlist.Config {
+func (m *Membership) memberlistConfig(s *session) *memberlist.Config {
 	c := memberlist.DefaultLANConfig()
 	c.Name = m.env.Self.String()
 	c.Label = m.label
-	c.Transport = m.transport
+	c.Transport = s
 	c.Keyring = m.keys.ring
 	c.GossipVerifyIncoming, c.GossipVerifyOutgoing = true, true
 	c.EnableCompression = false // twice the CPU for packets that fit a datagram anyway
@@ -195,7 +222,7 @@ func (m *Membership) memberlistConfig() *memberlist.Config {
 	c.DeadNodeReclaimTime = time.Millisecond // a dead node may come back at another address at once; 0 would be never
 	c.TCPTimeout = streamTimeout
 	c.Delegate = delegate{m}
-	c.Events = m.table
+	c.Events = s
 	c.Alive = m.table
 	c.Logger = log.New(m.log, "", 0)
 	return c

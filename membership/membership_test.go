@@ -74,6 +74,8 @@ type options struct {
 	cluster uuid.UUID
 	key     []byte
 	id      uuid.UUID
+	name    string // advertised in place of its address
+	lookup  func(context.Context, string) ([]netip.Addr, error)
 }
 
 func start(t *testing.T, n *network.Network, i int, o options) *node {
@@ -91,8 +93,11 @@ func start(t *testing.T, n *network.Network, i int, o options) *node {
 	}
 	cfg := membership.DefaultConfig()
 	cfg.Listen = x.address.String() + ":" + port
+	if o.name != "" {
+		cfg.Advertise = o.name + ":" + port
+	}
 	m, err := membership.New(cfg, membership.Env{
-		Self: x.id, Cluster: o.cluster, Key: o.key, Network: x.host,
+		Self: x.id, Cluster: o.cluster, Key: o.key, Network: x.host, Lookup: o.lookup,
 		OnChange: func() {
 			x.mu.Lock()
 			defer x.mu.Unlock()

@@ -104,7 +104,7 @@ func (m *Membership) try(ctx context.Context, list *memberlist.Memberlist, peers
 }
 
 func (m *Membership) join(ctx context.Context, list *memberlist.Memberlist, p Peer) error {
-	addrs, err := resolve(ctx, p.Address)
+	addrs, err := m.resolve(ctx, p.Address)
 	if err != nil {
 		return err
 	}

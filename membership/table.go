@@ -22,7 +22,6 @@ type table struct {
 	mu       sync.Mutex // guards the fields below
 	entries  map[uuid.UUID]*entry
 	liveness bool // an entry's Alive changed since the last take
-	stopped  bool
 }
 
 type entry struct {
@@ -70,12 +69,17 @@ func (t *table) status(id uuid.UUID) Status {
 	return Status{}
 }
 
-// stop freezes the view: a node that leaves would see itself and then all
-// others go.
-func (t *table) stop() {
+// forgetLiving makes the live nodes unknown, not dead. A new memberlist knows none of them, and only
+// peers that are not alive are joined.
+func (t *table) forgetLiving() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.stopped = true
+	for _, e := range t.entries {
+		if e.status.Alive {
+			e.status = Status{}
+			t.metrics.alive.Dec()
+		}
+	}
 }
 
 // take returns what changed since the last call.
@@ -121,9 +125,6 @@ func (t *table) note(n *memberlist.Node, alive bool) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stopped {
-		return
-	}
 	e := t.entries[id]
 	if e == nil {
 		e = &entry{}

@@ -39,11 +39,10 @@ const (
 // transport carries memberlist's packets and streams over a Network, and lets
 // in only what is sealed with the cluster's key.
 type transport struct {
-	network    Network
-	auth       *authenticator
-	metrics    *metrics
-	log        *limitedLog
-	advertised string // "host:port"
+	network Network
+	auth    *authenticator
+	metrics *metrics
+	log     *limitedLog
 
 	inbound  *bounds.Lobby // streams from outside
 	listener net.Listener
@@ -55,9 +54,7 @@ type transport struct {
 	cancel context.CancelFunc
 	owned  sync.WaitGroup
 
-	mu    sync.Mutex // guards the fields below
-	ip    net.IP     // resolved from advertised
-	port  int
+	mu    sync.Mutex                // guards the fields below
 	conns map[*trackedConn]struct{} // open streams, in and out
 	gone  bool                      // closed: no more conns
 }
@@ -74,7 +71,7 @@ func newTransport(cfg Config, network Network, auth *authenticator, m *metrics, 
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	made := &transport{
-		network: network, auth: auth, metrics: m, log: lines, advertised: cfg.advertise(),
+		network: network, auth: auth, metrics: m, log: lines,
 		listener: listener, socket: socket,
 		packets: make(chan *memberlist.Packet), streams: make(chan net.Conn),
 		ctx: ctx, cancel: cancel,
@@ -86,22 +83,9 @@ func newTransport(cfg Config, network Network, auth *authenticator, m *metrics, 
 	return made, nil
 }
 
-// resolveAdvertised finds the IP address that others are told.
-func (t *transport) resolveAdvertised(ctx context.Context) error {
-	addrs, err := resolve(ctx, t.advertised)
-	if err != nil {
-		return fmt.Errorf("membership: the advertised address: %w", err)
-	}
-	addr := addrs[0]
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.ip, t.port = net.IP(addr.Addr().AsSlice()), int(addr.Port())
-	return nil
-}
-
 // resolve turns "host:port" into IP addresses with the port, by DNS if it must;
 // IPv4 addresses come first.
-func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
+func (m *Membership) resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	if addr, err := netip.ParseAddrPort(address); err == nil {
 		return []netip.AddrPort{addr}, nil
 	}
@@ -115,7 +99,7 @@ func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	ips, err := m.env.Lookup(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -131,6 +115,10 @@ func resolve(ctx context.Context, address string) ([]netip.AddrPort, error) {
 		}
 	}
 	return append(v4, v6...), nil
+}
+
+func systemLookup(ctx context.Context, host string) ([]netip.Addr, error) {
+	return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 }
 
 // start begins to receive.
@@ -223,13 +211,6 @@ func (t *transport) refuse(kind string, from net.Addr, r *refusal) {
 	t.log.warn("refused a gossip "+kind, "from", from, "reason", r.detail)
 }
 
-// FinalAdvertiseAddr returns the address that others are told.
-func (t *transport) FinalAdvertiseAddr(string, int) (net.IP, int, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.ip, t.port, nil
-}
-
 // WriteTo sends a packet and returns when it was sent.
 func (t *transport) WriteTo(b []byte, address string) (time.Time, error) {
 	addr, err := netip.ParseAddrPort(address)
@@ -249,9 +230,9 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 // StreamCh returns the streams from outside.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
-// DialTimeout opens a stream.
-func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(t.ctx, min(timeout, dialTimeout))
+// dial opens a stream.
+func (t *transport) dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, min(timeout, dialTimeout))
 	defer cancel()
 	conn, err := t.network.Dial(ctx, address)
 	if err != nil {
@@ -265,12 +246,6 @@ func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn
 	return c, nil
 }
 
-// Shutdown is memberlist's way to close the transport.
-func (t *transport) Shutdown() error {
-	t.close()
-	return nil
-}
-
 // close ends all sockets and streams and waits for the receiving goroutines.
 // It may be called more than once.
 func (t *transport) close() {
@@ -279,12 +254,18 @@ func (t *transport) close() {
 	_ = t.socket.Close()
 	t.mu.Lock()
 	t.gone = true
+	t.mu.Unlock()
+	t.closeStreams()
+	t.owned.Wait()
+}
+
+func (t *transport) closeStreams() {
+	t.mu.Lock()
 	open := slices.Collect(maps.Keys(t.conns))
 	t.mu.Unlock()
 	for _, c := range open {
 		_ = c.Close()
 	}
-	t.owned.Wait()
 }
 
 // track remembers an open stream, so that close reaches it. It reports false

@@ -21,4 +21,6 @@ func (n *Node) drain(g *group) {
 }
 
 // LocallyReady reports whether the node would be ready if it reached a quorum.
-func (n *Node) LocallyReady() bool { return n.serving.Load() && n.unfit() == nil }
+func (n *Node) LocallyReady() bool {
+	return n.serving.Load() && n.unfit() == nil && n.unresolved() == nil
+}

@@ -210,8 +210,19 @@ func (n *Node) Unready() []string {
 	if err := n.unfit(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
+	if err := n.unresolved(); err != nil {
+		reasons = append(reasons, err.Error())
+	}
 	if r := n.reach(); r.ranges+r.local == 0 && r.need > 0 {
 		reasons = append(reasons, fmt.Sprintf("this node reaches at most %d of the %d replicas that a quorum needs, in every range", r.most, r.need))
 	}
 	return reasons
+}
+
+// unresolved says why other nodes and drivers cannot find this node by its advertised name; nil: they can.
+func (n *Node) unresolved() error {
+	if g := n.gossip(); g != nil {
+		return g.Unresolved()
+	}
+	return nil
 }

@@ -64,6 +64,9 @@ of precedence. "dunlin config" checks and shows them.`,
 			if outIsTerminal() { // else secrets would end in logs
 				env.Founded = func(i client.Invitation) { fmt.Fprint(cmd.OutOrStdout(), i.Text()) }
 			}
+			if awaitListenHost(cmd.Context(), cfg.Node.Listen.Host, env.Network.Listen, env.Logger) != nil {
+				return nil // stopped by a signal
+			}
 			n, err := node.Open(cfg.Node, env)
 			if err != nil {
 				return adviseOnDamage(err, cfg.Node.DataDir)
