@@ -115,6 +115,11 @@ http:
   hosts: []
 
 console:
+  # Serve the HTTP API and CQL on the admin port, for the web console. If false, that port refuses them to everyone,
+  # whatever console.remote_data says. Backups and restores, which always need an administrator, still work.
+  # --console-data, DUNLIN_CONSOLE_DATA
+  data: true
+
   # While authentication is off, let other machines read and write data through the admin port, as the web console does.
   # Anyone who can reach that port can then read, write and delete all data. With authentication on, this has no effect.
   # --console-remote-data, DUNLIN_CONSOLE_REMOTE_DATA

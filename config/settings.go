@@ -102,6 +102,8 @@ func clientSettings() []setting {
 	return []setting{
 		{key: "http.hosts", kind: kindList, help: "Host names that clients may use for this node, besides IP addresses, localhost, the advertised hosts and the\nmachine's name. Other names are refused, to prevent DNS rebinding.\nNames and IP addresses listed here are added to the node's certificate.",
 			field: func(c *Config) any { return &c.Node.HTTPHosts }},
+		{key: "console.data", kind: kindBool, help: "Serve the HTTP API and CQL on the admin port, for the web console. If false, that port refuses them to everyone,\nwhatever console.remote_data says. Backups and restores, which always need an administrator, still work.",
+			field: func(c *Config) any { return &c.Node.ConsoleData }},
 		{key: "console.remote_data", kind: kindBool, help: "While authentication is off, let other machines read and write data through the admin port, as the web console does.\nAnyone who can reach that port can then read, write and delete all data. With authentication on, this has no effect.",
 			field: func(c *Config) any { return &c.Node.ConsoleRemoteData }},
 		{key: "tls.cert_file", kind: kindText, help: "PEM file with the certificate chain to present to clients. It is reloaded when it changes.\nIf empty, the node issues and renews its own certificate from the cluster's CA (see \"dunlin ca\").",

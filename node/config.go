@@ -41,6 +41,8 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// ConsoleData serves the data API and CQL on the admin port.
+	ConsoleData bool
 	// ConsoleRemoteData lets other machines use the data API and CQL on the admin port of an open cluster.
 	ConsoleRemoteData bool
 
@@ -146,6 +148,7 @@ func DefaultConfig() Config {
 		ReplicationFactor: 3,
 		JoinCount:         1,
 		MetricsMaxTables:  50,
+		ConsoleData:       true,
 		UndoWindow:        24 * time.Hour,
 		StopTimeout:       15 * time.Second,
 		Listen: Listen{

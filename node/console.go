@@ -19,7 +19,7 @@ const consoleStatementTimeout = 30 * time.Second
 func (n *Node) newConsole(api *httpapi.API, guard *httpapi.Guard) *console.Console {
 	return console.New(console.Env{
 		Data: api, Execute: n.executeForConsole, Guard: guard, Logins: n.logins,
-		RemoteData: n.cfg.ConsoleRemoteData, Cluster: n.consoleCluster,
+		RemoteData: n.cfg.ConsoleRemoteData, NoData: !n.cfg.ConsoleData, Cluster: n.consoleCluster,
 	})
 }
 

@@ -15,12 +15,16 @@ import (
 var (
 	errRemote = errors.New(`authentication is off, so the admin port serves data only to the node's own machine: ` +
 		`connect through an SSH tunnel, run "dunlin auth on", or set console.remote_data`)
+	errNoData   = errors.New("console.data is off on this node, so its admin port serves no data and no CQL: use the HTTP or CQL port")
 	errEmbedded = errors.New("stored data cannot be loaded as part of a page on the admin port")
 )
 
 // checkReach keeps an open cluster's data from those who can reach only the admin port, such as a
 // monitoring network. Without logins, the firewall is all that protects the data ports.
 func (c *Console) checkReach(r *http.Request) error {
+	if c.env.NoData {
+		return errNoData
+	}
 	if c.env.Logins.Protected() || c.env.RemoteData || isLocal(r) {
 		return nil
 	}
@@ -38,7 +42,7 @@ func isLocal(r *http.Request) bool {
 	if err != nil {
 		return false
 	}
-	// Only this machine calls from the address that it calls.
+	// A TCP forwarder on this machine passes too, as it adds no header: Env.NoData is for that case.
 	source := from.Addr().Unmap()
 	return source.IsLoopback() || source == calledAddress(r)
 }
@@ -119,17 +123,16 @@ func (c *Console) serveSession(w http.ResponseWriter, r *http.Request) {
 		failLogin(w, r, err)
 		return
 	}
+	if err := c.checkReach(r); err != nil {
+		s.DataRefused = err.Error()
+	}
 	respond(w, http.StatusOK, "application/json", s)
 }
 
 func (c *Console) sessionOf(r *http.Request) (session, error) {
 	cluster, users := c.env.Cluster()
 	if !c.env.Logins.Protected() {
-		s := session{Cluster: cluster}
-		if err := c.checkReach(r); err != nil {
-			s.DataRefused = err.Error()
-		}
-		return s, nil
+		return session{Cluster: cluster}, nil
 	}
 	caller := c.env.Logins.Anonymous(r.RemoteAddr)
 	if r.Header.Get("Authorization") == "" {

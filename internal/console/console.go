@@ -26,6 +26,8 @@ type Env struct {
 	Cluster func() (name string, users access.Users)
 	// RemoteData lets other machines use Data and Execute while the cluster is open.
 	RemoteData bool
+	// NoData refuses Data and Execute to all callers, whatever RemoteData says.
+	NoData bool
 }
 
 // Guard refuses requests that a page of another site may have made: *httpapi.Guard.

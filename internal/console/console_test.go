@@ -132,6 +132,25 @@ func TestAnOpenClusterServesDataOnlyToItsOwnMachine(t *testing.T) {
 	}
 }
 
+func TestDataCanBeTurnedOff(t *testing.T) {
+	f := newFixture(t)
+	f.env.NoData = true
+	f.env.RemoteData = true
+	check := func(login string) {
+		t.Helper()
+		for _, resource := range append([]string{"cql"}, dataResources...) {
+			if w := f.do(local, "POST /v1/"+resource, query, login); w.Code != 403 || f.reached || !strings.Contains(w.Body.String(), "console.data is off") {
+				t.Errorf("%s: %d %s", resource, w.Code, w.Body)
+			}
+		}
+		if w := f.do(local, "GET /v1/session", "", login); !strings.Contains(w.Body.String(), `"data_refused":"console.data is off`) {
+			t.Errorf("the page is not told: %d %s", w.Code, w.Body)
+		}
+	}
+	check("")
+	check(f.users.Add("ali", "read a/*"))
+}
+
 func TestCQLChecksOriginAndLogin(t *testing.T) {
 	f := newFixture(t)
 	ali := f.users.Add("ali", "read a/*")

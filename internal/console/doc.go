@@ -7,6 +7,7 @@
 //   - The page is public, and says nothing about the cluster.
 //   - Data and CQL pass the same origin, host, login and permission checks as on their own ports.
 //   - In an open cluster, only the node's own machine gets at data here, unless Env.RemoteData is set.
+//   - With Env.NoData, nobody does.
 //   - Data and CQL are served only between Open and the end of the function that it returns.
 //
 // Handlers run on the admin server's goroutines.
