@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
-	"net/http"
 	"net/url"
 	"strconv"
 )
@@ -70,30 +69,4 @@ func (c *Client) streams(ctx context.Context, o ListOptions, after string, limit
 		}
 	}
 	return all, page.Next, nil
-}
-
-// EraseStream deletes a stream as DeleteStream does, and returns when that was, for Erased.
-func (c *Client) EraseStream(ctx context.Context, stream, level string) (at int64, err error) {
-	path, query := streamPath("", stream)
-	setLevel(query, "w", level)
-	a, err := parsed[Appended](c.do(ctx, &request{method: http.MethodDelete, path: path, query: query, stamped: true}))
-	return a.Timestamp, err
-}
-
-// Waiting is a node that may still have something of a stream that was deleted, and why.
-type Waiting struct {
-	Node string `json:"node"`
-	Why  string `json:"why"`
-}
-
-// Erased lists the nodes that may still have events on their disks that a stream had when it was
-// deleted; none: they are gone. Nodes rewrite their files only while somebody asks.
-func (c *Client) Erased(ctx context.Context, stream string, at int64) ([]Waiting, error) {
-	path, query := streamPath("/erased", stream)
-	query.Set("at", strconv.FormatInt(at, 10))
-	type erasure struct {
-		Waiting []Waiting `json:"waiting"`
-	}
-	state, err := parsed[erasure](c.get(ctx, path, query))
-	return state.Waiting, err
 }

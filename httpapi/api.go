@@ -24,12 +24,14 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Panics is needed.
+// Env is what the front door uses of the node around it. Every field but Prefixes and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
 	Erasure     Erasure
 	Logins      *login.Logins
+	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
+	Prefixes PrefixErasure
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
 	// Physical reads the wall clock, for events that name no time.
@@ -46,6 +48,12 @@ type Env struct {
 // Erasure tells who may still have on disk what was deleted: *survey.Surveyor.
 type Erasure interface {
 	Erased(ctx context.Context, d survey.Deleted) ([]survey.Waiting, error)
+}
+
+// PrefixErasure finds and checks all streams of a prefix: *survey.Surveyor.
+type PrefixErasure interface {
+	StoredNames(ctx context.Context, q survey.NameQuery) (survey.NamePage, error)
+	PrefixErased(ctx context.Context, d survey.DeletedPrefix) ([]survey.Waiting, error)
 }
 
 func (e *Env) validate() error {

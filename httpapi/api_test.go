@@ -55,7 +55,7 @@ func newAPIOn(t testing.TB, c rows.Coordinator, store *fakeStore, change func(*C
 	f := &front{t: t, store: store, registry: prometheus.NewPedanticRegistry(), log: &bytes.Buffer{}, users: kit.NewUsers(t)}
 	var err error
 	f.api, err = New(cfg, Env{
-		Erasure: keeping{}, Logins: f.users.Logins,
+		Erasure: keeping{}, Prefixes: keeping{}, Logins: f.users.Logins,
 		Coordinator: c, Changes: store, View: func() *schema.View { return store.view }, Physical: store.now,
 		IDs: event.NewIDs(7), Logger: slog.New(slog.NewTextHandler(f.log, nil)), Registerer: f.registry,
 	})
@@ -219,6 +219,31 @@ func (keeping) Erased(_ context.Context, d survey.Deleted) ([]survey.Waiting, er
 		return []survey.Waiting{{Node: kit.Node(2), Why: "does not answer"}}, nil
 	}
 	return nil, nil
+}
+
+func (keeping) StoredNames(_ context.Context, q survey.NameQuery) (survey.NamePage, error) {
+	if string(q.Prefix) == "down/" {
+		return survey.NamePage{}, &survey.UnaskedError{Node: kit.Node(2), Err: context.DeadlineExceeded}
+	}
+	return survey.NamePage{Names: [][]byte{[]byte("s1"), []byte("s2")}, More: q.Most == 2}, nil
+}
+
+func (keeping) PrefixErased(context.Context, survey.DeletedPrefix) ([]survey.Waiting, error) {
+	return []survey.Waiting{{Node: kit.Node(2), Why: "has events", Missed: "s3"}}, nil
+}
+
+func TestPrefixErasure(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	if v := f.want(f.do("GET /v1/prefix/streams?prefix=s&limit=2", ""), 200); v["next"] != "s2" || len(v["streams"].([]any)) != 2 {
+		t.Errorf("%v", v)
+	}
+	if v := f.want(f.do("GET /v1/prefix/erased?prefix=s&at=1", ""), 200); v["erased"] != false || v["waiting"].([]any)[0].(map[string]any)["missed"] != "s3" {
+		t.Errorf("%v", v)
+	}
+	f.want(f.do("GET /v1/prefix/streams?prefix=down/", ""), 503)
+	for _, incomplete := range []string{"streams", "streams?prefix=", "erased?at=1", "erased?prefix=s"} {
+		f.want(f.do("GET /v1/prefix/"+incomplete, ""), 400)
+	}
 }
 
 func TestErased(t *testing.T) {

@@ -225,7 +225,7 @@ paths:
       parameters:
         - {name: at, in: query, required: true, description: "the `timestamp` from the response to the delete", schema: {type: integer}}
         - {$ref: "#/components/parameters/timeout"}
-      responses:
+      responses: &waiting
         "200":
           description: The nodes that may still hold deleted events.
           content:
@@ -243,10 +243,44 @@ paths:
                       properties:
                         node: {type: string}
                         why: {type: string, description: a human-readable reason}
+                        missed: {type: string, description: "for a prefix, a stream that was not deleted: waiting does not help"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/stream/erased:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
     get: *erased
+  /v1/prefix/streams:
+    get:
+      summary: List the streams that the erasure of a prefix has to delete.
+      description: |
+        Lists every stream of which any member stores anything, in `dunlin.events` or in its copies that are kept for undo, including deleted streams.
+        The status is 503 unless all members respond. It needs `write` and `read` on the prefix.
+        To erase a prefix, take the `Dunlin-Clock` of a response, then list the streams, delete each with that value as `Dunlin-Timestamp`, and poll `/v1/prefix/erased`.
+      parameters:
+        - &erasePrefix {name: prefix, in: query, required: true, description: "must not be empty; a star is no wildcard", schema: {type: string}}
+        - {name: after, in: query, description: "`next` from the previous page", schema: {type: string}}
+        - {$ref: "#/components/parameters/limit"}
+      responses:
+        "200":
+          description: A page of names, in order.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [streams, next]
+                properties:
+                  streams: {type: array, items: {type: string}}
+                  next: {type: [string, "null"], description: "pass this as `after` for the next page"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/prefix/erased:
+    get:
+      summary: Check whether all events that were written under a prefix up to a time are gone from all disks.
+      description: |
+        Poll it like `/v1/stream/erased`. Each member finds the streams itself, so one that was not deleted is reported in `missed`.
+        At the end each member compacts all of `dunlin.events`. It needs `write` and `read` on the prefix.
+      parameters:
+        - *erasePrefix
+        - {name: at, in: query, required: true, description: "the `Dunlin-Timestamp` of the deletes", schema: {type: integer}}
+      responses: *waiting
   /v1/streams:
     get:
       summary: List streams in order of name.

@@ -26,6 +26,8 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	}
 	list := func(pattern, least, query string) { listed[pattern] = struct{ least, query string }{least, query} }
 	list("GET /v1/keys", "read"+kv, "bucket=s")
+	list("GET /v1/prefix/streams", "write s*,read s*", "prefix=s")
+	list("GET /v1/prefix/erased", "write s*,read s*", "prefix=s&at=1")
 	list("OPTIONS /v1/events", "append s", "stream=s")
 	for at, query := range map[string]string{"/v1/kv/{bucket}/{key}": "", "/v1/kv": "bucket=s&key=s"} {
 		list("GET "+at, "read"+kv, query)
@@ -47,6 +49,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	for i, grant := range []string{"read s", "read s*", "append s", "write s", "read other*", "write other*", "read" + kv, "append" + kv, "write" + kv} {
 		logins[grant] = f.users.Add(fmt.Sprint("u", i), grant)
 	}
+	for i, grants := range []string{"write s*", "write s*,read s*"} {
+		logins[grants] = f.users.Add(fmt.Sprint("p", i), strings.Split(grants, ",")...)
+	}
 	wider := map[string]string{"read s": "read s*", "append s": "write s"}
 	fill := strings.NewReplacer("{$}", "", "{stream}", "s", "{bucket}", "s", "{key}", "s", "{id}", "5bb8c44c-e712-11f1-8080-80809253c8f0").Replace
 	for _, rt := range f.api.routes() {
@@ -63,6 +68,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			media, refusals = typeJSON, []int{503}
 		}
 		for has, login := range logins {
+			if strings.HasPrefix(has, "write s*") && !strings.Contains(rt.pattern, "/prefix/") {
+				continue
+			}
 			r := f.do(fill(rt.pattern)+"?"+want.query, body, login, "Content-Type: "+media)
 			audited := f.users.Audited()
 			right := (r.StatusCode < 300 || r.StatusCode == 404) && len(audited) == 0

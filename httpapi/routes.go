@@ -33,6 +33,8 @@ func (a *API) routes() []route {
 		{"HEAD /v1/ingest", anybody, takesEvents},
 		{"POST /v1/logs", need{access.Append, eachLine}, a.postLogs},
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
+		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.getStoredStreams},
+		{"GET /v1/prefix/erased", need{access.Write, prefix}, a.getPrefixErased},
 		{"GET /v1/keys", need{access.Read, values}, a.getKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}

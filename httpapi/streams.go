@@ -6,18 +6,15 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
-	"github.com/dunlindb/dunlin/survey"
 )
 
 // streamsPage is a page of streams: names, or with details.
@@ -146,34 +143,6 @@ func (a *API) deleteStream(w *answer, r *http.Request) error {
 		return err
 	}
 	return w.written(http.StatusOK, out)
-}
-
-// getErased tells who may still have events on disk that a stream had when it was deleted.
-func (a *API) getErased(w *answer, r *http.Request) error {
-	q, err := a.request(r, "at")
-	if err != nil {
-		return err
-	}
-	at, err := strconv.ParseInt(q.query["at"], 10, 64)
-	if err != nil || at < 1 {
-		return problem.BadInput("at", "must be the timestamp from the response to the delete")
-	}
-	t, err := rows.Table(a.env.View(), schema.EventsTable)
-	if err != nil {
-		return err
-	}
-	waiting, err := a.env.Erasure.Erased(r.Context(), survey.Deleted{Table: t.ID, Partition: rows.StreamPartition(q.stream), At: hlc.Timestamp(at)})
-	if err != nil {
-		return err
-	}
-	state := struct {
-		Erased  bool             `json:"erased"`
-		Waiting []client.Waiting `json:"waiting"`
-	}{len(waiting) == 0, make([]client.Waiting, len(waiting))}
-	for i, one := range waiting {
-		state.Waiting[i] = client.Waiting{Node: one.Node.String(), Why: one.Why}
-	}
-	return w.json(http.StatusOK, state)
 }
 
 // deletionsMax bounds the deletions by time that a stream has side by side. Every read

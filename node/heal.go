@@ -68,7 +68,7 @@ func (n *Node) openScrub() (err error) {
 func (n *Node) openSurvey() (err error) {
 	n.survey, err = survey.New(survey.Env{
 		Panics: n.panics,
-		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
+		Self:   n.catalog.Self(), View: n.catalog.View, Store: n.replica, Names: n.replica, Wipe: n.engine.Wipe, Horizon: n.Horizon, Blocked: n.purgeBlocked, Ask: n.transport.ControlTo,
 		WindowSizes: n.engine.WindowSizes, Disk: n.disk,
 	})
 	return err

@@ -213,6 +213,7 @@ func TestListAgainstAModel(t *testing.T) {
 		defer func() { h.f.stop(t) }()
 		for range rapid.IntRange(1, 40).Draw(rt, "steps") {
 			h.act(rt, fs)
+			h.checkStoredNames(rt)
 		}
 		var want []string
 		for name, rows := range h.rows {

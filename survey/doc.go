@@ -9,6 +9,8 @@
 // that. All members are asked, not only replicas: one that had the range before may have files
 // of then. One that does not answer has not said so.
 //
+// For a prefix, each member finds the partitions itself, checks each, and then wipes the whole table.
+//
 // Who asks has to ask again until all are done: nodes wipe files only while somebody wants to know.
 //
 // Surveyor has no goroutine of its own: Step is a job, and questions wait for the calls that they make.

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -27,7 +28,18 @@ type Deleted struct {
 type Waiting struct {
 	Node ring.NodeID `json:"node"`
 	Why  string      `json:"why"`
+	// Missed is a partition that the erasure of a prefix has not deleted. Waiting does not help.
+	Missed string `json:"missed,omitempty"`
 }
+
+// Reasons for which a node waits.
+const (
+	whyHorizon = "keeps tombstones until no node can resurrect the deleted data"
+	whyRows    = "is about to drop its rows"
+	whyQueued  = "has many other erasures queued"
+	whyWiping  = "is rewriting its files"
+	whyUnknown = "cannot determine its state: "
+)
 
 // wipe is a partition of which nothing is stored any more, but in files.
 type wipe struct {
@@ -47,7 +59,11 @@ const (
 // Erased asks all members, and lists those that may still have something; none: it is gone. The
 // error is that this node is no member.
 func (k *Surveyor) Erased(ctx context.Context, d Deleted) ([]Waiting, error) {
-	replies, err := ask[[]Waiting](ctx, k, question{Deleted: &d})
+	return k.askWaiting(ctx, question{Deleted: &d})
+}
+
+func (k *Surveyor) askWaiting(ctx context.Context, q question) ([]Waiting, error) {
+	replies, err := ask[[]Waiting](ctx, k, q)
 	if err != nil {
 		return nil, err
 	}
@@ -65,86 +81,104 @@ func (k *Surveyor) Erased(ctx context.Context, d Deleted) ([]Waiting, error) {
 
 // look says what this node waits for; nothing: it has none of it any more.
 func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
-	here := func(why string) []Waiting { return []Waiting{{Node: k.env.Self, Why: why}} }
 	key := fmt.Sprintf("%d %d %s", d.Table, d.At, d.Partition)
 	if w, known := k.known(key); known {
-		switch {
-		case w.done:
-			return nil
-		case w.err != nil:
-			return here("cannot rewrite its files: " + w.err.Error())
-		}
-		return here("is rewriting its files")
+		return k.awaitWipe(w)
 	}
-	why, elsewhere := k.uncovered(ctx, d)
-	if why != "" {
-		return here(why)
-	}
-	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
-		return append(here("keeps tombstones until no node can resurrect the deleted data"), k.env.Blocked()...)
-	}
-	left, spans, err := k.left(ctx, d)
+	waiting, spans, err := k.check(ctx, d)
 	switch {
 	case err != nil:
-		return here("cannot determine its state: " + err.Error())
-	case left:
-		return here("is about to drop its rows")
+		return k.here(whyUnknown + err.Error())
+	case len(waiting) > 0:
+		return waiting
+	case !k.add(key, spans):
+		return k.here(whyQueued)
 	}
-	if !k.add(key, append(spans, elsewhere...)) {
-		return here("has many other erasures queued")
-	}
-	return here("is rewriting its files")
+	return k.here(whyWiping)
 }
 
-// uncovered looks into the copies of dunlin.events that the deletion of a stream does not reach.
-// why says what somebody has to do about one. If it is empty, spans are where the stream was in them.
-func (k *Surveyor) uncovered(ctx context.Context, d Deleted) (why string, spans []storage.Span) {
-	v := k.env.View()
-	if v == nil || v.Table(d.Table) == nil || !v.Table(d.Table).AppendOnly {
-		return "", nil
+func (k *Surveyor) here(why string) []Waiting { return []Waiting{{Node: k.env.Self, Why: why}} }
+
+// awaitWipe returns nothing if a wipe is done.
+func (k *Surveyor) awaitWipe(w wipe) []Waiting {
+	switch {
+	case w.done:
+		return nil
+	case w.err != nil:
+		return k.here("cannot rewrite its files: " + w.err.Error())
 	}
-	covered := v.Copies(v.Table(d.Table))
-	for _, t := range v.Tables() {
-		if !t.AppendOnly || t.ID == d.Table || slices.Contains(covered, t) {
-			continue
-		}
-		if t.Restoring() { // it may get the stream yet
-			return fmt.Sprintf("holds an unfinished restore of %s, which the erasure does not cover: finish it and erase again, or forget it", t.ClientName()), nil
+	return k.here(whyWiping)
+}
+
+// check returns what the erasure of a partition waits for, or else the spans to wipe.
+func (k *Surveyor) check(ctx context.Context, d Deleted) (waiting []Waiting, spans []storage.Span, err error) {
+	covered, uncovered, err := k.tablesOf(d.Table)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, t := range uncovered {
+		if t.Restoring() {
+			return k.here(whyUncovered(t, "")), nil, nil
 		}
 		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
-		switch {
-		case err != nil:
-			return "cannot determine its state: " + err.Error(), nil
-		case left && t.Undoable():
-			return fmt.Sprintf(`has events of the stream in an offline copy of dunlin.events: run "dunlin table forget %s --id %d"`, t.ClientName(), t.ID), nil
-		case left:
-			return fmt.Sprintf("has events of the stream in %s, a copy of dunlin.events: DELETE the stream there too, or drop and forget that table", t.ClientName()), nil
+		if left || err != nil {
+			return k.here(whyUncovered(t, "the stream")), nil, err
 		}
 		spans = append(spans, more...)
 	}
-	return "", spans
+	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
+		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
+	}
+	for _, t := range covered {
+		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
+		if left || err != nil {
+			return k.here(whyRows), nil, err
+		}
+		spans = append(spans, more...)
+	}
+	return nil, append(spans, droppedSpans(k.env.View())...), nil
 }
 
-// left is Store.Left for a table and all that it was before a TRUNCATE. Copies that are dropped
-// for good have no rows, but files may have their bytes still.
-func (k *Surveyor) left(ctx context.Context, d Deleted) (left bool, spans []storage.Span, err error) {
-	tables := []uint32{d.Table}
-	if v := k.env.View(); v != nil && v.Table(d.Table) != nil {
-		for _, t := range v.Copies(v.Table(d.Table)) {
-			tables = append(tables, t.ID)
-		}
-		for _, ids := range v.Dropped {
-			spans = append(spans, storage.Span{Lower: record.AppendSpacePrefix(nil, ids.First, 0), Upper: record.AppendSpacePrefix(nil, ids.Last+1, 0)})
+// whyUncovered says what somebody has to do about a copy of dunlin.events that deletions do not reach.
+func whyUncovered(t *schema.TableView, stream string) string {
+	switch {
+	case t.Restoring(): // it may get the stream yet
+		return fmt.Sprintf("holds an unfinished restore of %s, which the erasure does not cover: finish it and erase again, or forget it", t.ClientName())
+	case t.Undoable():
+		return fmt.Sprintf(`has events of %s in an offline copy of dunlin.events: run "dunlin table forget %s --id %d"`, stream, t.ClientName(), t.ID)
+	}
+	return fmt.Sprintf("has events of %s in %s, a copy of dunlin.events: DELETE the stream there too, or drop and forget that table", stream, t.ClientName())
+}
+
+// droppedSpans covers the tables that are dropped for good. They have no rows, but files may still
+// have their bytes.
+func droppedSpans(v *schema.View) (spans []storage.Span) {
+	for _, ids := range v.Dropped {
+		spans = append(spans, tablesSpan(ids.First, ids.Last))
+	}
+	return spans
+}
+
+// tablesSpan has all keys of the tables with the ids first to last.
+func tablesSpan(first, last uint32) storage.Span {
+	return storage.Span{Lower: record.AppendSpacePrefix(nil, first, 0), Upper: record.AppendSpacePrefix(nil, last+1, 0)}
+}
+
+// tablesOf returns the tables that the deletion of a whole partition of a table reaches, and the
+// other copies of dunlin.events.
+func (k *Surveyor) tablesOf(table uint32) (covered, uncovered []*schema.TableView, err error) {
+	v := k.env.View()
+	if v == nil || v.Table(table) == nil {
+		return nil, nil, fmt.Errorf("survey: there is no table %d", table)
+	}
+	of := v.Table(table)
+	covered = append([]*schema.TableView{of}, v.Copies(of)...)
+	for _, t := range v.Tables() {
+		if of.AppendOnly && t.AppendOnly && !slices.Contains(covered, t) {
+			uncovered = append(uncovered, t)
 		}
 	}
-	for _, table := range tables {
-		left, more, err := k.env.Store.Left(ctx, table, d.Partition, d.At)
-		if left || err != nil {
-			return left, nil, err
-		}
-		spans = append(spans, more...)
-	}
-	return false, spans, nil
+	return covered, uncovered, nil
 }
 
 func (k *Surveyor) known(key string) (w wipe, known bool) {
@@ -187,6 +221,7 @@ func (k *Surveyor) Wake() <-chan struct{} { return k.wake }
 
 // Step wipes files for all partitions that wait for it, together. It is a job.
 func (k *Surveyor) Step(ctx context.Context) (idle bool, err error) {
+	k.advanceSweeps(ctx)
 	todo, spans := k.todo()
 	if len(todo) == 0 {
 		return true, nil

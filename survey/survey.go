@@ -38,6 +38,8 @@ type Env struct {
 	Self  ring.NodeID
 	View  func() *schema.View // nil before this node is a member
 	Store Store
+	// Names serves the erasure of prefixes. Nil: this node takes no part, and so none succeeds.
+	Names NameStore
 	// Wipe returns when no file has what was deleted from some spans: storage.Engine's.
 	Wipe func(ctx context.Context, spans []storage.Span) error
 	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
@@ -60,9 +62,10 @@ type Surveyor struct {
 	env  Env
 	wake chan struct{} // one slot
 
-	mu    sync.Mutex // guards the fields below
-	wipes map[string]*wipe
-	held  int // the sizes of wipes
+	mu     sync.Mutex // guards the fields below
+	wipes  map[string]*wipe
+	sweeps map[string]*sweep
+	held   int // the sizes of wipes
 }
 
 // New makes a Surveyor.
@@ -70,7 +73,7 @@ func New(env Env) (*Surveyor, error) {
 	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
 		return nil, errors.New("survey: every field of Env is required")
 	}
-	return &Surveyor{env: env, wake: make(chan struct{}, 1), wipes: map[string]*wipe{}}, nil
+	return &Surveyor{env: env, wake: make(chan struct{}, 1), wipes: map[string]*wipe{}, sweeps: map[string]*sweep{}}, nil
 }
 
 // question is what members are asked: one of its fields.
@@ -79,6 +82,10 @@ type question struct {
 	Heavy   *Heavy       `json:"heavy,omitempty"`
 	Windows *oldWindows  `json:"windows,omitempty"`
 	Disk    *diskRequest `json:"disk,omitempty"`
+
+	// Release 0.3 refuses these, and so counts as a member that does not respond.
+	Names         *NameQuery     `json:"names,omitempty"`
+	DeletedPrefix *DeletedPrefix `json:"deleted_prefix,omitempty"`
 }
 
 // ask puts a question to all members, this one too.
@@ -109,6 +116,14 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return nil, fmt.Errorf("survey: the request cannot be read: %w", err)
 	case q.Deleted != nil:
 		return json.Marshal(k.look(ctx, *q.Deleted))
+	case q.DeletedPrefix != nil && k.env.Names != nil:
+		return json.Marshal(k.lookAtPrefix(*q.DeletedPrefix))
+	case q.Names != nil && k.env.Names != nil:
+		page, err := k.localNames(ctx, *q.Names)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(page)
 	case q.Heavy != nil:
 		all, err := k.env.Store.Heaviest(ctx, q.Heavy.Table, q.Heavy.Written, q.Heavy.Most)
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/survey"
 )
 
 // Of maps every error to what the client is told.
@@ -167,6 +168,8 @@ func clusterProblem(err error) (client.Problem, bool) {
 		}
 		p.Need, p.Alive, p.Datacenter = &unavailable.Need, &unavailable.Alive, unavailable.Datacenter
 		return p, true
+	case errors.As(err, new(*survey.UnaskedError)):
+		return New("unavailable", http.StatusServiceUnavailable, err.Error()), true
 	case errors.As(err, &timeout):
 		p := New("timeout", http.StatusGatewayTimeout, err.Error())
 		p.Need, p.Got, p.Datacenter, p.MayHaveApplied = &timeout.Need, &timeout.Got, timeout.Datacenter, timeout.Write

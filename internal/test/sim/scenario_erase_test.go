@@ -5,9 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -113,5 +115,91 @@ func TestErase(t *testing.T) {
 				t.Errorf("machine %d has events in %v", i, files)
 			}
 		}
+	})
+}
+
+// TestErasePrefix: the plan has streams that are visible, deleted, and only kept for undo. The
+// proof notices a stream that was left out, and covers one whose name no node remembers.
+func TestErasePrefix(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		s := newCQLStory(t, 3, 3, everyday)
+		defer s.end()
+		ctx, c := t.Context(), s.libraryClient(2)
+		check := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		var secrets [][]byte
+		write := func(stream string) {
+			t.Helper()
+			value := rotValue(len(secrets), 1)
+			secrets = append(secrets, []byte(value[200:212]))
+			_, err := c.Append(ctx, stream, goclient.Event{Data: strconv.AppendQuote(nil, value)}, "all")
+			check(err)
+		}
+		await := func(at int64) (missed string) {
+			t.Helper()
+			for began := time.Now(); ; time.Sleep(5 * time.Second) {
+				waiting, err := c.PrefixErased(ctx, "web/", at)
+				if err == nil && len(waiting) == 0 {
+					return ""
+				}
+				if i := slices.IndexFunc(waiting, func(w goclient.Waiting) bool { return w.Missed != "" }); i >= 0 {
+					return waiting[i].Missed
+				}
+				if time.Since(began) > time.Hour {
+					t.Fatal(waiting, err)
+				}
+			}
+		}
+		write("web/truncated")
+		s.warns(0, "TRUNCATE dunlin.events", "can be undone")
+		for _, stream := range []string{"web/*", "web/deleted", "web/left out", "web0"} {
+			write(stream)
+		}
+		secrets = secrets[:len(secrets)-1] // web0 stays
+		s.restart(0)
+		check(c.DeleteStream(ctx, "web/deleted", "all"))
+
+		s.c.Stop(2)
+		if plan, err := c.PlanErasure(ctx, "web/"); err == nil || !strings.Contains(err.Error(), "has not listed its streams") {
+			t.Errorf("a node is down: %v, %v", plan, err)
+		}
+		s.c.Start(2)
+		time.Sleep(time.Minute)
+		plan, err := c.PlanErasure(ctx, "web/")
+		check(err)
+		if got := fmt.Sprint(plan.Streams); got != "[web/* web/deleted web/left out web/truncated]" {
+			t.Fatalf("the plan has %s", got)
+		}
+		plan.Streams = slices.Delete(plan.Streams, 2, 3)
+		check(c.ErasePrefix(ctx, plan, "quorum"))
+		if missed := await(plan.At); missed != "web/left out" {
+			t.Fatalf("the proof reports %q as missed", missed)
+		}
+		time.Sleep(20 * time.Minute) // until all members have come as far
+		await(plan.At)
+		time.Sleep(time.Minute)
+
+		plan, err = c.PlanErasure(ctx, "web/")
+		check(err)
+		if slices.Contains(plan.Streams, "web/deleted") {
+			t.Errorf("web/deleted should have lost its name by now: the plan has %q", plan.Streams)
+		}
+		check(c.ErasePrefix(ctx, plan, "quorum"))
+		_, err = c.Append(ctx, "web/left out", goclient.Event{Data: []byte(`"later"`)}, "all")
+		check(err)
+		if missed := await(plan.At); missed != "" {
+			t.Fatalf("the proof reports %q as missed", missed)
+		}
+		for i := range 3 {
+			if files := s.filesWith(i, secrets); len(files) > 0 {
+				t.Errorf("machine %d has events in %v", i, files)
+			}
+		}
+		s.counts("dunlin.events", 2)
 	})
 }

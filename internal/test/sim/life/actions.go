@@ -53,6 +53,7 @@ func operatorActions() []action {
 		{"undrop", 4, (*world).undrop},
 		{"forget an offline table", 1, (*world).forget},
 		{"erase a stream", 3, (*world).erase},
+		{"erase a prefix", 2, (*world).erasePrefix},
 		{"back up", 3, (*world).backUp},
 		{"restore", 2, (*world).restore},
 		{"add or decommission a node", 1, (*world).resize},

@@ -4,14 +4,16 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
 )
 
-// erasure is a deleted stream whose bytes the operator waits to be gone.
+// erasure is a deleted stream, or a prefix, whose bytes the operator waits to be gone.
 type erasure struct {
 	stream  string
+	prefix  bool
 	at      int64
 	markers []string
 }
@@ -30,20 +32,90 @@ func (w *world) erase() {
 		return
 	}
 	e.at = written.Timestamp
+	w.awaitErasure(e)
+}
+
+// erasePrefix does what "stream erase --prefix" does.
+func (w *world) erasePrefix() {
+	if w.settings.Nodes == 1 {
+		return // as for one stream
+	}
+	e := &erasure{stream: oneOf(w.draw, "web/", "web/*", "web/1", "orders", "*", "none"), prefix: true, at: w.now().UnixMicro()}
+	streams, listed := w.storedStreams(e.stream)
+	if !listed {
+		return
+	}
+	for name, partition := range w.tables[eventsTable].partitions {
+		if strings.HasPrefix(name, e.stream) {
+			e.markers = append(e.markers, markersOf(partition)...)
+		}
+	}
+	for _, stream := range streams {
+		r := w.streamRequest(http.MethodDelete, stream, "")
+		r.query.Set("sloppy", "false")
+		r.header.Set("Dunlin-Timestamp", strconv.FormatInt(e.at, 10))
+		if w.deleteWholeStream(r, stream, promise{acknowledged: true, copies: w.settings.quorum()}).status != http.StatusOK {
+			return
+		}
+	}
+	w.awaitErasure(e)
+}
+
+// storedStreams lists what an erasure has to delete. A stream with an event that any replica must have is among them.
+func (w *world) storedStreams(prefix string) (names []string, ok bool) {
+	r := newRequest(http.MethodGet, "/v1/prefix/streams")
+	r.query.Set("prefix", prefix)
+	w.withPageSize(r, 4)
+	began := w.now()
+	for {
+		var page struct {
+			Streams []string
+			Next    string
+		}
+		r.to = nil
+		if !w.fetch(r, &page) {
+			return nil, false
+		}
+		names = append(names, page.Streams...)
+		if page.Next == "" {
+			break
+		}
+		r.query.Set("after", page.Next)
+	}
+	// A tombstone is enough to be listed, also that of a stream that was never written.
+	written := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		return strings.HasPrefix(name, prefix) && w.tables[eventsTable].partitions[name] == nil
+	})
+	w.checkStreamList(written, prefix, w.reader(w.settings.Replicas, began))
+	return names, true
+}
+
+func (w *world) awaitErasure(e *erasure) {
 	w.erasures = append(w.erasures, e)
 	w.later("erasing a stream", 0, func() bool { return !slices.Contains(w.erasures, e) || w.isErased(e) })
 }
 
-// isErased asks whether an erasure is complete, and then searches all files for the stream's events.
+// isErased asks whether an erasure is over. If it is complete, isErased searches all files for the stream's events.
 func (w *world) isErased(e *erasure) bool {
 	r := w.streamRequest(http.MethodGet, e.stream, "/erased")
+	if e.prefix {
+		r = newRequest(http.MethodGet, "/v1/prefix/erased")
+		r.query.Set("prefix", e.stream)
+	}
 	r.query.Set("at", strconv.FormatInt(e.at, 10))
 	if w.chance(2) {
 		r.query.Set("timeout", "5s")
 	}
-	var progress struct{ Erased bool }
-	if !w.fetch(r, &progress) || !progress.Erased {
+	var progress struct {
+		Erased  bool
+		Waiting []client.Waiting
+	}
+	if !w.fetch(r, &progress) {
 		return false
+	}
+	if !progress.Erased {
+		// A stream that was only in hints is missed. The command fails then, and promises nothing.
+		return slices.ContainsFunc(progress.Waiting, func(waiting client.Waiting) bool { return waiting.Missed != "" })
 	}
 	for _, m := range w.members() {
 		for _, file := range w.cluster.Disk(m.index).Files(dataDir) {

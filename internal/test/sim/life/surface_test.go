@@ -204,6 +204,7 @@ func (w *world) tour(done func() bool) {
 			w.forget()
 		case round%20 == 0:
 			w.erasures = nil
+			w.erasePrefix()
 			w.empty(eventsTable) // keeps reads short
 			w.erase()
 		}

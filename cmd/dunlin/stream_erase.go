@@ -1,0 +1,277 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/conc"
+)
+
+const (
+	// eraseEvery is how often nodes are asked whether a stream is gone.
+	eraseEvery = 5 * time.Second
+	// lookTimeout limits a read that only informs a command's messages.
+	lookTimeout = 15 * time.Second
+)
+
+const eraseHelp = `Delete a stream, or with --prefix all streams whose names start with PREFIX. A star is
+never a wildcard here. A tombstone hides the events at once. Tombstone GC drops them
+about 25 minutes later, and they may remain in files longer. With --wait, the nodes
+rewrite those files, and the command returns when no member's files hold any of the
+events. It prints what it is waiting for: a node that is down must return or be removed.
+To resume after an interruption, pass the --at value that was printed.
+
+--prefix asks all members for the streams, so all must be up. It lists the streams and
+asks before it deletes; a script needs --yes. An interrupted command can be repeated.
+With --wait, each node compacts all of dunlin.events.
+
+This covers what is kept of dunlin.events for undo. If a copy that was undropped or
+restored under another name has a stream, --wait names it, and waits until it is gone
+there too. It does not cover records in dunlin/refused, backups, the disks of removed
+nodes, stream names in logs and storage manifests, or blocks that the file system has
+freed but not overwritten.`
+
+// eraser is one run of "stream erase".
+type eraser struct {
+	cmd    *cobra.Command
+	client *client.Client
+	output outputFlag
+
+	prefix, level     string
+	wait, yes, dryRun bool
+	at                int64 // not 0: the deletion has happened before
+}
+
+func newStreamErase() *cobra.Command {
+	var nodes httpFlag
+	e := &eraser{}
+	e.cmd = &cobra.Command{
+		Use:   "erase STREAM",
+		Short: "Delete streams, and confirm when they are gone from all disks",
+		Long:  eraseHelp,
+		Example: `  dunlin stream erase harbour/tugs --wait
+  dunlin stream erase --prefix harbour/ --wait
+  dunlin stream erase harbour/tugs --wait --at 1773468031250114`,
+		Args: e.checkArguments,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return nodes.with(cmd, func(c *client.Client) error {
+				e.client = c
+				if len(args) == 0 {
+					return e.erasePrefix(cmd.Context())
+				}
+				return e.eraseStream(cmd.Context(), args[0])
+			})
+		},
+	}
+	nodes.add(e.cmd)
+	e.output.add(e.cmd, "text", "json")
+	levelFlag(e.cmd, "w", &e.level)
+	f := e.cmd.Flags()
+	f.StringVar(&e.prefix, "prefix", "", "erase all streams whose names start with `PREFIX`")
+	f.BoolVar(&e.yes, "yes", false, "with --prefix: do not ask")
+	f.BoolVar(&e.dryRun, "dry-run", false, "with --prefix: list the streams, and delete nothing")
+	f.BoolVar(&e.wait, "wait", false, "wait until the events are gone from all disks")
+	f.Int64Var(&e.at, "at", 0, "delete nothing, and wait for the earlier deletion with this `TIMESTAMP`")
+	return e.cmd
+}
+
+func (e *eraser) checkArguments(cmd *cobra.Command, args []string) error {
+	byPrefix := cmd.Flags().Changed("prefix")
+	switch {
+	case cmd.Flags().Changed("at") && e.at < 1:
+		return errors.New("--at needs the timestamp that the erasure has printed")
+	case e.at != 0 && !e.wait:
+		return errors.New("--at needs --wait: it resumes waiting for an earlier deletion")
+	case e.dryRun && (!byPrefix || e.at != 0):
+		return errors.New("--dry-run needs --prefix, and does not go with --at")
+	case !byPrefix:
+		return cobra.ExactArgs(1)(cmd, args)
+	case len(args) > 0:
+		return errors.New("give a stream or --prefix, not both")
+	case e.prefix == "":
+		return errors.New("--prefix is empty, which would erase all streams")
+	}
+	return nil
+}
+
+// erasedStream is the result for one name.
+type erasedStream struct {
+	Stream string `json:"stream"`
+	At     int64  `json:"at"` // of the deletion
+	Erased bool   `json:"erased"`
+	// Visible says whether the stream had visible events; nil: that is not known.
+	Visible *bool `json:"visible,omitempty"`
+}
+
+func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
+	result := erasedStream{Stream: name, At: e.at, Erased: e.wait}
+	if e.at == 0 {
+		result.Visible = e.hasEvents(ctx, name)
+	}
+	seen := result.Visible != nil && *result.Visible
+	if !seen {
+		if err := e.refuseStar(ctx, name); err != nil {
+			return err
+		}
+	}
+	if e.at == 0 {
+		if result.At, err = e.client.EraseStream(ctx, name, e.level); err != nil {
+			return err
+		}
+	}
+	began := time.Now()
+	if e.wait {
+		fmt.Fprintf(e.cmd.ErrOrStderr(), "%s. To resume waiting later: --wait --at %d\n", result.deleted(e.at != 0), result.At)
+		err := e.await(ctx, func() ([]client.Waiting, error) { return e.client.Erased(ctx, name, result.At) })
+		if err != nil {
+			return err
+		}
+	}
+	line := result.deleted(false) + "; use --wait to confirm that its events are gone from all disks"
+	if e.wait {
+		line = fmt.Sprintf("%s, after %s", result.gone(), time.Since(began).Round(time.Second))
+	}
+	return e.print(result, line)
+}
+
+// deleted says what the tombstone has achieved. Only a stream whose events were seen "is deleted":
+// any other name may be misspelt.
+func (r erasedStream) deleted(resumed bool) string {
+	switch {
+	case resumed:
+		return fmt.Sprintf("Checking exactly the name %q", r.Stream)
+	case r.Visible == nil:
+		return fmt.Sprintf("Wrote a tombstone for exactly the name %q, without knowing whether it had events", r.Stream)
+	case !*r.Visible:
+		return fmt.Sprintf("No events were visible under exactly the name %q. Wrote a tombstone for hidden copies", r.Stream)
+	}
+	return text.Plain(r.Stream) + " is deleted"
+}
+
+// gone is like deleted, for the end of the wait.
+func (r erasedStream) gone() string {
+	switch {
+	case r.Visible == nil:
+		return fmt.Sprintf("Any events under exactly the name %q up to the deletion are gone from all disks", r.Stream)
+	case !*r.Visible:
+		return fmt.Sprintf("No events were visible under exactly the name %q. No hidden copies remain on any disk", r.Stream)
+	}
+	return text.Plain(r.Stream) + " is gone from all disks"
+}
+
+// hasEvents returns nil if the read fails. That must not stop the deletion: a user may be allowed
+// to write but not to read, and --w any needs no replica.
+func (e *eraser) hasEvents(ctx context.Context, name string) *bool {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	level := e.level
+	if strings.EqualFold(level, "any") {
+		level = "one"
+	}
+	for _, err := range e.client.Events(ctx, name, client.ReadOptions{Limit: 1, Level: level}) {
+		if err != nil {
+			fmt.Fprintf(e.cmd.ErrOrStderr(), "Cannot check whether %q has events: %v\n", name, err)
+			return nil
+		}
+		return new(true)
+	}
+	return new(false)
+}
+
+// refuseStar fails if a name under which nothing was found looks like a pattern for other streams,
+// or if that cannot be ruled out.
+func (e *eraser) refuseStar(ctx context.Context, name string) error {
+	prefix, starred := strings.CutSuffix(name, "*")
+	if !starred {
+		return nil
+	}
+	other, err := e.otherStream(ctx, prefix, name)
+	if other == "" && err == nil {
+		return nil
+	}
+	found := fmt.Sprintf("other streams have the prefix, such as %q", other)
+	if err != nil {
+		found = fmt.Sprintf("other streams may have the prefix (%v)", err)
+	}
+	advice := "To erase them all: dunlin stream erase --prefix " + shellWord(prefix)
+	if prefix == "" {
+		advice = "--prefix erases many streams, but needs a prefix that is not empty"
+	}
+	if e.at != 0 {
+		advice += fmt.Sprintf("\nTo wait for a stream that had a star in its name: dunlin stream erase --prefix %s --wait --at %d", shellWord(name), e.at)
+	}
+	return fmt.Errorf("nothing was deleted: a star is no wildcard here. No events were found under exactly %q, but %s.\n%s", name, found, advice)
+}
+
+// otherStream finds a stream with a prefix that is not name; empty: there is none.
+func (e *eraser) otherStream(ctx context.Context, prefix, name string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	for s, err := range e.client.Streams(ctx, client.ListOptions{Prefix: prefix, Limit: 2}) {
+		if s.Name != name || err != nil {
+			return s.Name, err
+		}
+	}
+	if prefix == "" {
+		return "", nil
+	}
+	// Streams may be hidden, or kept for undo. Only all members together know those, and the
+	// deletion of one name does not wait for all.
+	stored, _ := e.client.PlanErasure(ctx, prefix)
+	for _, other := range stored.Streams {
+		if other != name {
+			return other, nil
+		}
+	}
+	return "", nil
+}
+
+// await asks until no node has anything any more, and says what it waits for when that changes.
+// That no node answers is something to wait for too.
+func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)) error {
+	told := ""
+	for {
+		waiting, err := ask()
+		var lines []string
+		for _, w := range waiting {
+			if w.Missed != "" {
+				return fmt.Errorf("the erasure is incomplete: node %s %s. Run the command again, without --at", w.Node, w.Why)
+			}
+			lines = append(lines, fmt.Sprintf("waiting: node %s %s\n", w.Node, w.Why))
+		}
+		var refused *client.Problem
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case errors.As(err, &refused) && refused.Status < http.StatusInternalServerError:
+			return err
+		case err != nil:
+			lines = []string{fmt.Sprintf("waiting: %v\n", err)}
+		case len(waiting) == 0:
+			return nil
+		}
+		if now := strings.Join(lines, ""); now != told {
+			told = now
+			fmt.Fprint(e.cmd.ErrOrStderr(), now)
+		}
+		if err := conc.Sleep(ctx, eraseEvery); err != nil {
+			return err
+		}
+	}
+}
+
+func (e *eraser) print(result any, line string) error {
+	return e.output.print(e.cmd, result, func(out io.Writer) error {
+		_, err := fmt.Fprintln(out, line)
+		return err
+	})
+}

@@ -1,0 +1,132 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// erasedPrefix is the result for a prefix. A resumed wait has no streams, and a dry run no timestamp.
+type erasedPrefix struct {
+	Prefix  string   `json:"prefix"`
+	Streams []string `json:"streams,omitzero"`
+	At      int64    `json:"at,omitempty"`
+	Erased  bool     `json:"erased"`
+}
+
+func (e *eraser) erasePrefix(ctx context.Context) error {
+	if e.at != 0 {
+		gone := fmt.Sprintf("All events under the prefix %q up to the deletion are gone from all disks", e.prefix)
+		return e.awaitPrefix(ctx, erasedPrefix{Prefix: e.prefix, At: e.at}, fmt.Sprintf("Checking the prefix %q", e.prefix), gone)
+	}
+	plan, err := e.plan(ctx)
+	if err != nil {
+		return err
+	}
+	if e.dryRun {
+		fmt.Fprintf(e.cmd.ErrOrStderr(), "Found %s. Nothing was deleted.\n", describeStreams(plan))
+		return e.output.print(e.cmd, erasedPrefix{Prefix: e.prefix, Streams: plan.Streams}, func(out io.Writer) error { return printNames(out, plan.Streams) })
+	}
+	if plan, err = e.approve(ctx, plan); err != nil {
+		return err
+	}
+	if err := e.client.ErasePrefix(ctx, plan, e.level); err != nil {
+		return fmt.Errorf("some streams may not be deleted, so repeat the command: %w", err)
+	}
+	deleted, gone := "Deleted "+describeStreams(plan), "Erased "+describeStreams(plan)+": the events are gone from all disks"
+	if len(plan.Streams) == 0 {
+		deleted = fmt.Sprintf("No stream has the prefix %q, so nothing was deleted", e.prefix)
+		gone = fmt.Sprintf("No stream had the prefix %q. No hidden copies remain on any disk", e.prefix)
+	}
+	result := erasedPrefix{Prefix: e.prefix, Streams: plan.Streams, At: plan.At}
+	if !e.wait {
+		return e.print(result, fmt.Sprintf("%s; to confirm that no disk holds their events, add --wait --at %d", deleted, plan.At))
+	}
+	return e.awaitPrefix(ctx, result, deleted, gone)
+}
+
+// plan finds the streams.
+func (e *eraser) plan(ctx context.Context) (client.PrefixErasure, error) {
+	plan, err := e.client.PlanErasure(ctx, e.prefix)
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+		return plan, errors.New("nothing was deleted: --prefix needs a release after 0.3 on all members")
+	}
+	if err != nil {
+		return plan, fmt.Errorf("nothing was deleted: %w", err)
+	}
+	if !strings.HasSuffix(e.prefix, "*") {
+		return plan, nil
+	}
+	// The star is meant literally only if it leads to events. The plan may have no more than the
+	// tombstone of an earlier mistake.
+	for _, err := range e.client.Streams(ctx, client.ListOptions{Prefix: e.prefix, Limit: 1, Level: "quorum"}) {
+		return plan, err
+	}
+	return plan, e.refuseStar(ctx, e.prefix)
+}
+
+// approve shows the streams, and returns the plan to carry out if the user agrees.
+func (e *eraser) approve(ctx context.Context, shown client.PrefixErasure) (client.PrefixErasure, error) {
+	loud := e.cmd.ErrOrStderr()
+	if err := printNames(loud, shown.Streams); err != nil {
+		return shown, err
+	}
+	switch {
+	case e.yes:
+		return shown, nil
+	case !onTerminal(e.cmd):
+		return shown, &usageError{fmt.Errorf("found %s, and deleted nothing: a script needs --yes", describeStreams(shown))}
+	case len(shown.Streams) == 0:
+		return shown, nil
+	}
+	if err := confirm(e.cmd, fmt.Sprintf("Erase %s, and any that are added meanwhile? This cannot be undone.", describeStreams(shown))); err != nil {
+		return shown, err
+	}
+	// The user may have taken long, and expects the erasure to cover all up to the answer.
+	plan, err := e.plan(ctx)
+	if err != nil {
+		return plan, err
+	}
+	added := slices.DeleteFunc(slices.Clone(plan.Streams), func(name string) bool {
+		_, known := slices.BinarySearch(shown.Streams, name)
+		return known
+	})
+	return plan, printNames(loud, added)
+}
+
+func (e *eraser) awaitPrefix(ctx context.Context, result erasedPrefix, begun, gone string) error {
+	fmt.Fprintf(e.cmd.ErrOrStderr(), "%s. To resume waiting later: --wait --at %d\n", begun, result.At)
+	began := time.Now()
+	err := e.await(ctx, func() ([]client.Waiting, error) { return e.client.PrefixErased(ctx, e.prefix, result.At) })
+	if err != nil {
+		return err
+	}
+	result.Erased = true
+	return e.print(result, fmt.Sprintf("%s, after %s", gone, time.Since(began).Round(time.Second)))
+}
+
+func describeStreams(plan client.PrefixErasure) string {
+	return fmt.Sprintf("%s with the prefix %q", text.Count(len(plan.Streams), "stream", "streams"), plan.Prefix)
+}
+
+func printNames(to io.Writer, names []string) error {
+	out := bufio.NewWriter(to)
+	for _, name := range names {
+		fmt.Fprintln(out, text.Plain(name))
+	}
+	return out.Flush()
+}
+
+// shellWord quotes a user's text for a command that is meant to be pasted.
+func shellWord(s string) string {
+	return "'" + strings.ReplaceAll(text.Plain(s), "'", `'\''`) + "'"
+}

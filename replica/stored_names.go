@@ -1,0 +1,141 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/names"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+var errNamesIncomplete = errors.New("the index of stream names is being built")
+
+// StoredNames lists the first partitions of a windowed table whose names have a prefix and follow
+// after. Unlike List, it includes those of which nothing is visible, and the ranges that this node
+// no longer holds. It fails if it may miss one.
+func (r *Replica) StoredNames(ctx context.Context, table uint32, prefix, after []byte, most int) ([][]byte, error) {
+	found, err := r.indexedNames(table, prefix, after, most)
+	if err != nil {
+		return nil, fmt.Errorf("replica: list stored names: %w", err)
+	}
+	// The index knows only partitions with rows. A tombstone or a proposal may be all there is.
+	for _, space := range []record.Space{record.SpaceHeads, record.SpacePaxos} {
+		err := r.eachPartition(ctx, table, space, func(name []byte) {
+			if !bytes.HasPrefix(name, prefix) || bytes.Compare(name, after) <= 0 {
+				return
+			}
+			found = append(found, bytes.Clone(name))
+			if len(found) > 2*most {
+				found = firstNames(found, most)
+			}
+		})
+		if err != nil {
+			return nil, fmt.Errorf("replica: list stored names: %w", err)
+		}
+	}
+	return firstNames(found, most), nil
+}
+
+// NamesSpan is where the index has the names with a prefix.
+func (r *Replica) NamesSpan(table uint32, prefix []byte) storage.Span {
+	lower, upper := names.Bounds(table, prefix, nil)
+	return storage.Span{Lower: lower, Upper: upper}
+}
+
+func firstNames(all [][]byte, most int) [][]byte {
+	slices.SortFunc(all, bytes.Compare)
+	all = slices.CompactFunc(all, bytes.Equal)
+	return all[:min(len(all), most)]
+}
+
+func (r *Replica) indexedNames(table uint32, prefix, after []byte, most int) (found [][]byte, err error) {
+	if !r.directory.complete.Load() {
+		return nil, errNamesIncomplete
+	}
+	lower, upper := names.Bounds(table, prefix, after)
+	if bytes.Compare(lower, upper) >= 0 {
+		return nil, nil
+	}
+	cursor, err := r.engine.Cursor(lower, upper)
+	if err != nil {
+		return nil, err
+	}
+	for at := lower; len(found) < most && cursor.Seek(at); {
+		var e names.Entry
+		if err = e.Parse(cursor.Key()); err != nil {
+			break
+		}
+		found = append(found, e.Name)
+		at = names.AppendBeyond(nil, table, e.Name)
+	}
+	damage := errors.Join(cursor.Err(), cursor.Close())
+	r.directory.unreadable(damage)
+	if err == nil && !r.directory.complete.Load() {
+		err = errNamesIncomplete
+	}
+	return found, errors.Join(err, damage)
+}
+
+// eachPartition visits the names in a space that has one key for each partition, in token order.
+func (r *Replica) eachPartition(ctx context.Context, table uint32, space record.Space, visit func(name []byte)) error {
+	span := storage.Span{Lower: record.AppendSpacePrefix(nil, table, space), Upper: record.AppendSpacePrefix(nil, table, space+1)}
+	if _, met := r.Before(span, false); met {
+		return storage.ErrGap
+	}
+	cursor, err := r.engine.Cursor(span.Lower, span.Upper)
+	if err != nil {
+		return err
+	}
+	for ok := cursor.Seek(span.Lower); ok && ctx.Err() == nil; ok = cursor.Next() {
+		var k record.Key
+		if k, err = record.ParseKey(cursor.Key()); err != nil {
+			break
+		}
+		visit(k.Partition)
+	}
+	return errors.Join(err, ctx.Err(), cursor.Err(), cursor.Close())
+}
+
+// Undeleted reports whether a partition of a windowed table has rows that were written up to a
+// time, and no tombstone of that time or later.
+func (r *Replica) Undeleted(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (undeleted bool, err error) {
+	v := r.adopted.Load()
+	if v == nil || v.Table(table) == nil {
+		return false, fmt.Errorf("replica: there is no table %d", table)
+	}
+	shape, tok := &v.Table(table).Shape, token.Of(partition)
+	// The head is read first: tombstone GC drops a tombstone after the rows that it hides.
+	head, err := r.storedHead(shape.AppendHeadKey(nil, tok, partition))
+	if err != nil || head.Deletion.Timestamp >= int64(until) {
+		return false, err
+	}
+	for _, w := range r.engine.Windows(table) {
+		lower := shape.AppendPartitionPrefix(nil, w, tok, partition)
+		undeleted, err = r.leftIn(ctx, storage.Span{Lower: lower, Upper: beyondPartition(lower, nil)}, int64(until))
+		if undeleted || err != nil {
+			break
+		}
+	}
+	return undeleted, err
+}
+
+// storedHead returns the zero Head if there is none.
+func (r *Replica) storedHead(key []byte) (head record.Head, err error) {
+	cursor, err := r.engine.Cursor(key, append(slices.Clip(key), 0))
+	if err != nil {
+		return head, err
+	}
+	if cursor.Seek(key) {
+		var fragment []byte
+		if fragment, err = cursor.Value(); err == nil {
+			err = record.DecodeHead(bytes.Clone(fragment), &head)
+		}
+	}
+	return head, errors.Join(err, cursor.Err(), cursor.Close())
+}

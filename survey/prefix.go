@@ -1,0 +1,190 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// DeletedPrefix is the partitions whose names have a prefix, and the one timestamp of their deletions.
+type DeletedPrefix struct {
+	Table  uint32        `json:"table"`
+	Prefix []byte        `json:"prefix"`
+	At     hlc.Timestamp `json:"at"`
+}
+
+// sweep checks all partitions of a prefix. That may take longer than a call, so Step does it.
+//
+// A sweep is not told which partitions were deleted. It finds them again, so it also notices a
+// partition that the erasure has missed.
+type sweep struct {
+	DeletedPrefix
+	// passed is, by table, the name up to which nothing is left. Once the horizon has passed the
+	// deletion, nothing older can arrive, so no name is checked twice. Only Step uses passed.
+	passed map[uint32][]byte
+
+	// Surveyor.mu guards the rest.
+	asked   time.Time // last
+	due     bool      // asked about since Step last ran
+	waiting []Waiting // never empty
+}
+
+const (
+	sweepsMax      = 100
+	sweepPageNames = 5000
+)
+
+// PrefixErased is Erased for all that was written up to a time to any partition with a prefix.
+func (k *Surveyor) PrefixErased(ctx context.Context, d DeletedPrefix) ([]Waiting, error) {
+	return k.askWaiting(ctx, question{DeletedPrefix: &d})
+}
+
+// lookAtPrefix says what this node waited for when Step last ran, and has Step run again.
+func (k *Surveyor) lookAtPrefix(d DeletedPrefix) []Waiting {
+	key := fmt.Sprintf("prefix %d %d %s", d.Table, d.At, d.Prefix)
+	if w, known := k.known(key); known {
+		return k.awaitWipe(w)
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	s := k.sweeps[key]
+	if s == nil {
+		if len(k.sweeps) >= sweepsMax {
+			return k.here(whyQueued)
+		}
+		s = &sweep{DeletedPrefix: d, passed: map[uint32][]byte{}, waiting: k.here("is checking its streams")}
+		k.sweeps[key] = s
+	}
+	s.asked, s.due = time.Now(), true
+	conc.Signal(k.wake)
+	return s.waiting
+}
+
+// advanceSweeps continues the sweeps that somebody has asked about. A finished one becomes a wipe.
+func (k *Surveyor) advanceSweeps(ctx context.Context) {
+	for key, s := range k.dueSweeps() {
+		waiting, spans, err := k.advance(ctx, s)
+		switch {
+		case err != nil:
+			waiting = k.here(whyUnknown + err.Error())
+		case len(waiting) == 0 && !k.add(key, spans):
+			waiting = k.here(whyQueued)
+		}
+		k.mu.Lock()
+		if len(waiting) == 0 {
+			delete(k.sweeps, key)
+		} else {
+			s.waiting = waiting
+		}
+		k.mu.Unlock()
+	}
+}
+
+// dueSweeps also forgets the sweeps that nobody has asked about for long.
+func (k *Surveyor) dueSweeps() map[string]*sweep {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	due := map[string]*sweep{}
+	for key, s := range k.sweeps {
+		switch {
+		case time.Since(s.asked) > wipesFor:
+			delete(k.sweeps, key)
+		case s.due:
+			s.due = false
+			due[key] = s
+		}
+	}
+	return due
+}
+
+// advance returns what a sweep waits for, or else the spans to wipe.
+func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, spans []storage.Span, err error) {
+	covered, uncovered, err := k.tablesOf(s.Table)
+	if err != nil {
+		return nil, nil, err
+	}
+	settled := k.settled(s.At)
+	for _, t := range uncovered {
+		if t.Restoring() {
+			return k.here(whyUncovered(t, "")), nil, nil
+		}
+		// These tables are checked before the horizon has passed too, because a person has to act.
+		name, _, err := k.firstLeft(ctx, t.ID, s.DeletedPrefix, nil)
+		if err != nil {
+			return nil, nil, err
+		}
+		if name != nil {
+			return k.here(whyUncovered(t, fmt.Sprintf("the stream %q", name))), nil, nil
+		}
+		spans = append(spans, k.spansOf(t.ID, s.Prefix)...)
+	}
+	if !settled {
+		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
+	}
+	for _, t := range covered {
+		if waiting, err := k.sweepTable(ctx, s, t.ID); len(waiting) > 0 || err != nil {
+			return waiting, nil, err
+		}
+		spans = append(spans, k.spansOf(t.ID, s.Prefix)...)
+	}
+	return nil, append(spans, droppedSpans(k.env.View())...), nil
+}
+
+// settled reports whether the horizon of every range has passed a timestamp.
+func (k *Surveyor) settled(at hlc.Timestamp) bool {
+	all := token.AllRanges()
+	for id := range all.All() {
+		if k.env.Horizon(id) < at.Seconds() {
+			return false
+		}
+	}
+	return true
+}
+
+// sweepTable returns nothing if nothing is left in a table that the deletions have reached.
+func (k *Surveyor) sweepTable(ctx context.Context, s *sweep, table uint32) ([]Waiting, error) {
+	name, passed, err := k.firstLeft(ctx, table, s.DeletedPrefix, s.passed[table])
+	s.passed[table] = passed
+	if name == nil || err != nil {
+		return nil, err
+	}
+	missed, err := k.env.Names.Undeleted(ctx, table, name, s.At)
+	if !missed || err != nil {
+		return k.here(whyRows), err
+	}
+	why := fmt.Sprintf("has events of the stream %q, which the erasure has not deleted", name)
+	return []Waiting{{Node: k.env.Self, Why: why, Missed: string(name)}}, nil
+}
+
+// firstLeft finds the first partition after a name of which something is left; nil: there is none.
+// passed is the last name of which nothing is.
+func (k *Surveyor) firstLeft(ctx context.Context, table uint32, d DeletedPrefix, after []byte) (name, passed []byte, err error) {
+	passed = after
+	for {
+		page, err := k.env.Names.StoredNames(ctx, table, d.Prefix, passed, sweepPageNames)
+		if err != nil {
+			return nil, passed, err
+		}
+		for _, name := range page {
+			left, _, err := k.env.Store.Left(ctx, table, name, d.At)
+			if left || err != nil {
+				return name, passed, err
+			}
+			passed = name
+		}
+		if len(page) < sweepPageNames {
+			return nil, passed, nil
+		}
+	}
+}
+
+// spansOf is where files may hold rows of the prefix: anywhere in the table. A partition's name is
+// forgotten with its last row, while the row's bytes are still in a file, and keys are in token order.
+func (k *Surveyor) spansOf(table uint32, prefix []byte) []storage.Span {
+	return []storage.Span{k.env.Names.NamesSpan(table, prefix), tablesSpan(table, table)}
+}
