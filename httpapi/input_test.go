@@ -165,6 +165,7 @@ func TestTimesOfParameters(t *testing.T) {
 	}
 	for request, says := range map[string]string{
 		"GET /v1/streams/s/events?to=20260315": "2026-03-15", "DELETE /v1/streams/s?before=20260314": "time_format=digits",
+		"GET /v1/streams/s/events?from=202603": "2026-03-01", "DELETE /v1/streams/s?before=2026": "time_format=digits",
 		"GET /v1/streams/s/tail?after=20260314": "time_format=digits", "GET /v1/streams/s/events?from=noon": "noon",
 		"GET /v1/streams/s/events?tz=Mars": "tz is", "GET /v1/streams/s/events?time_format=%25q": "time_format is",
 	} {

@@ -2,7 +2,7 @@
 // record, a file, a query parameter or a flag.
 //
 // It takes every spelling that names one instant, and never guesses. A value with
-// two plausible readings (01/02/2026, CST, 20260314) is refused with the option
+// two plausible readings (01/02/2026, CST, 20260314, 2026) is refused with the option
 // that decides: the format, or the zone. Where a value leaves something out, a
 // fixed rule fills it in:
 //

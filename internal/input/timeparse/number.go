@@ -22,7 +22,7 @@ const (
 	filetime    // Windows: 100 ns since 1601
 	spreadsheet // days since 1899-12-30, on a wall clock
 	julian      // days since noon of 4714-11-24 BC
-	dateDigits  // yyyyMMdd, then as much of HHmmss and a fraction as there is
+	dateDigits  // yyyy, then as much of MMddHHmmss and a fraction as there is
 )
 
 var numberForms = map[string]numberForm{
@@ -153,6 +153,9 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 
 // recent reports whether t, which is n in a form, is a plausible time for an event.
 func (p *Parser) recent(t time.Time, form numberForm, n decimal) bool {
+	if form == dateDigits {
+		return p.plausibleDigits(n)
+	}
 	if t.Unix() < recentFromUnix || t.Unix() >= recentEndUnix {
 		return false
 	}
@@ -163,6 +166,17 @@ func (p *Parser) recent(t time.Time, form numberForm, n decimal) bool {
 		return t.Sub(p.now()).Abs() <= wholeDaysAround
 	}
 	return t.Year() <= p.now().Year()+dayCountYearsAhead
+}
+
+// plausibleDigits reports whether a valid date in digits may well be meant as a date. People
+// write any year that an event may have, and 9999 for "no end".
+func (p *Parser) plausibleDigits(n decimal) bool {
+	// Test data counts in thousands. In a column of years, the other years are still refused.
+	if n.value == 2000 && n.fraction == "" && !p.isBound {
+		return false
+	}
+	year := n.whole[:len("yyyy")]
+	return year >= "1970" && year <= "2200" || year == "9999"
 }
 
 // inForm reads a number in one form. Only a date in digits can fail: the others
@@ -235,11 +249,14 @@ func (n *decimal) days(epoch int64) time.Time {
 	return time.Unix(min(n.value, daysMax)*daySeconds-epoch, 0).UTC().Add(withinDay.Round(time.Millisecond))
 }
 
-// date reads n as yyyyMMdd[HH[mm[ss[SSS…]]]], or as yyyyMMdd.HHmmss.
+// date reads n as yyyyMMdd[HH[mm[ss[SSS…]]]], as yyyyMMdd.HHmmss, or as a year or a month.
 func (n *decimal) date() (fields, bool) {
 	const dateLen, clockLen = len("yyyyMMdd"), len("HHmmss")
-	if n.negative || len(n.whole) < dateLen {
+	if n.negative {
 		return fields{}, false
+	}
+	if len(n.whole) < dateLen {
+		return n.yearOrMonth()
 	}
 	clock, fraction := n.whole[dateLen:], n.fraction
 	switch {
@@ -260,6 +277,23 @@ func (n *decimal) date() (fields, bool) {
 	rest := scanner{rest: clock}
 	rest.basicClock(&f)
 	return f, true
+}
+
+// yearOrMonth reads n as yyyy, yyyyMM or yyyy.MM, and returns the first day.
+func (n *decimal) yearOrMonth() (fields, bool) {
+	const yearLen, monthLen = len("yyyy"), len("yyyyMM")
+	whole := nanosOf(n.fraction) == 0 // a float may have added .0
+	year, month := int(n.value), 1
+	switch {
+	case len(n.whole) == yearLen && whole:
+	case len(n.whole) == yearLen && len(n.fraction) <= len("MM"):
+		month, _ = strconv.Atoi(n.fraction) // it has only digits
+	case len(n.whole) == monthLen && whole:
+		year, month = year/100, year%100
+	default:
+		return fields{}, false
+	}
+	return fields{hasYear: true, year: year, month: month, day: 1}, true
 }
 
 // nanosOf reads the digits after a decimal point as billionths.

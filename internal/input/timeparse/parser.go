@@ -29,6 +29,8 @@ type Parser struct {
 	form   numberForm
 	order  dateOrder
 	layout string // in strftime's notation
+
+	isBound bool // see parseBound
 }
 
 // OptionError is a format or a zone that New does not understand.
@@ -75,6 +77,18 @@ func (p *Parser) Parse(s string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
+	return checkRange(t, s)
+}
+
+// parseBound is Parse for a time that selects events, and is not stored with one.
+func (p *Parser) parseBound(s string) (time.Time, error) {
+	bound := *p
+	bound.isBound = true
+	return bound.Parse(s)
+}
+
+// checkRange brings t, which the user wrote as s, into the form that Parse returns.
+func checkRange(t time.Time, s string) (time.Time, error) {
 	t = t.UTC().Truncate(resolution)
 	if !inRange(t) {
 		return t, fmt.Errorf("must lie from 1970 to 2200, and %s does not", quote(s))
@@ -85,7 +99,7 @@ func (p *Parser) Parse(s string) (time.Time, error) {
 // ParseParameter is Parse for a value from a URL's query, where the + of an offset
 // arrives as a space unless the client has escaped it.
 func (p *Parser) ParseParameter(s string) (time.Time, error) {
-	t, err := p.Parse(s)
+	t, err := p.parseBound(s)
 	if err == nil || len(s) > shownMax {
 		return t, err
 	}

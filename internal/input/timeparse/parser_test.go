@@ -89,6 +89,12 @@ func TestRulesAndOptions(t *testing.T) {
 		{"spreadsheet", "+01:00", "46095.2708333333", "2026-03-14T05:30:00Z"},
 		{"julian", "", "2461113.75", "2026-03-14T06:00:00Z"},
 		{"digits", "", "20260314063000123", "2026-03-14T06:30:00.123Z"},
+		{"digits", "", "2026", "2026-01-01T00:00:00Z"},
+		{"digits", "+01:00", "202603", "2026-02-28T23:00:00Z"},
+		{"unix", "", "2026", "1970-01-01T00:33:46Z"},
+		{"", "", "2000", "1970-01-01T00:33:20Z"},
+		{"", "", "3600", "1970-01-01T01:00:00Z"},
+		{"", "", "202613", "1970-01-03T08:16:53Z"},
 		{"dmy", "", "01/02/26 03:04", "2026-02-01T03:04:00Z"},
 		{"mdy", "", "01/02/2026", "2026-01-02T00:00:00Z"},
 		{"%Y%m%d", "", "20260314", "2026-03-14T00:00:00Z"},
@@ -129,6 +135,15 @@ func TestRefusalsShowTheValueAndTheFix(t *testing.T) {
 		{"", "", "6.39090666E17", "time_format=ticks"},
 		{"", "", "134179434000000000", "2026-03-14T06:30:00Z as a Windows FILETIME"},
 		{"", "", "20260314", "1970-08-23T11:51:54Z as Unix time, but 2026-03-14T00:00:00Z"},
+		{"", "", "2026", "1970-01-01T00:33:46Z as Unix time, but 2026-01-01T00:00:00Z as a date in digits; give time_format=digits"},
+		{"", "", "2026.0", "2026-01-01T00:00:00Z as a date in digits"},
+		{"", "", "1999", "1999-01-01T00:00:00Z as a date in digits"},
+		{"", "", "2100", "2100-01-01T00:00:00Z as a date in digits"},
+		{"", "", "202603", "2026-03-01T00:00:00Z as a date in digits"},
+		{"", "", "2026.03", "2026-03-01T00:00:00Z as a date in digits"},
+		{"", "", "19991231", "1999-12-31T00:00:00Z as a date in digits"},
+		{"", "", "99991231", "9999-12-31T00:00:00Z as a date in digits"},
+		{"", "", "1h", "is no time"},
 		{"", "", "202603140630", "2026-03-14T06:30:00Z as a date in digits"},
 		{"", "", "20260314063000", "2026-03-14T06:30:00Z as a date in digits"},
 		{"", "", "20260314063000123456", "2026-03-14T06:30:00Z as a date in digits"},
@@ -165,6 +180,32 @@ func TestBadOptions(t *testing.T) {
 func TestParameterWithUnescapedPlus(t *testing.T) {
 	for _, s := range []string{"2026-03-14T07:30:00 01:00", "2026-03-14 07:30:00  0100 CET", "2026-03-14 06:30", "1.7734698e 9"} {
 		if got, err := new(Parser).ParseParameter(s); err != nil || got.Unix() != 1773469800 {
+			t.Errorf("%s: %v, %v", s, got, err)
+		}
+	}
+}
+
+func TestTheYear2000IsAmbiguousAsABound(t *testing.T) {
+	if got, err := new(Parser).ParseParameter("2000"); err == nil {
+		t.Errorf("a parameter: %v", got)
+	}
+	if got, err := new(Parser).ParseArgument("2000", time.ParseDuration); err == nil {
+		t.Errorf("an argument: %v", got)
+	}
+}
+
+func TestRelativeArguments(t *testing.T) {
+	p := parser(t, "", "Asia/Tokyo")
+	for s, want := range map[string]time.Duration{
+		"now": 0, " NOW ": 0, "1h": -time.Hour, "-1h": -time.Hour, "now-1h": -time.Hour, "now - 1h30m": -90 * time.Minute,
+		"15m ago": -15 * time.Minute, "now+1.5h": 90 * time.Minute, "+1s": time.Second, "2026-12-31T11:00:00Z": -time.Hour,
+	} {
+		if got, err := p.ParseArgument(s, time.ParseDuration); err != nil || got.Sub(p.Now()) != want {
+			t.Errorf("%s: %v, %v", s, got, err)
+		}
+	}
+	for _, s := range []string{"now-", "now-1", "now1h", "now--1h", "-1h ago", "1x", "-5", "nowhere", "now-600000h", "2026-13-01"} {
+		if got, err := p.ParseArgument(s, time.ParseDuration); err == nil || !strings.Contains(err.Error(), strconv.Quote(s)) {
 			t.Errorf("%s: %v, %v", s, got, err)
 		}
 	}
