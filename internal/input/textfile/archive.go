@@ -28,6 +28,14 @@ func (e *ArchiveError) Error() string {
 	if e.Cut() {
 		return fmt.Sprintf("the %s data is cut off after line %d (%d bytes unpacked): get a complete copy", e.Format, e.Lines, e.Bytes)
 	}
+	const unpackFirst = "pipe it through zstd -dc --long=31"
+	switch {
+	case errors.Is(e.Err, errLongWindow):
+		return fmt.Sprintf("the window of the zstd data is too large, more than %d MiB: %s", zstd.MaxWindowSize>>20, unpackFirst)
+	case errors.Is(e.Err, zstd.ErrWindowSizeExceeded), errors.Is(e.Err, zstd.ErrDecoderSizeExceeded):
+		// After the first frame, the decoder reports a long window and a damaged block alike.
+		return fmt.Sprintf("the zstd data after line %d has a window that is too large, or is damaged: %s", e.Lines, unpackFirst)
+	}
 	return fmt.Sprintf("the %s data is damaged, as was found after line %d (%d bytes unpacked): %v; get a sound copy",
 		e.Format, e.Lines, e.Bytes, e.Err)
 }
@@ -40,6 +48,9 @@ func unpack(in *bufio.Reader) io.Reader {
 	case bytes.HasPrefix(first, []byte("\x1f\x8b")):
 		return &archive{format: "gzip", in: &gzipMembers{in: in}}
 	case bytes.HasPrefix(first, []byte("\x28\xb5\x2f\xfd")) || skippableFrame:
+		if hasLongWindow(first) {
+			return &archive{format: "zstd", in: &stickyReader{err: errLongWindow}}
+		}
 		// Without concurrency the decoder has no goroutine to stop, and does not read ahead.
 		decoder, err := zstd.NewReader(in, zstd.WithDecoderConcurrency(1))
 		if err != nil {
@@ -48,6 +59,17 @@ func unpack(in *bufio.Reader) io.Reader {
 		return &archive{format: "zstd", in: decoder}
 	}
 	return nil
+}
+
+var errLongWindow = errors.New("the window is too large")
+
+// hasLongWindow reports whether a zstd frame needs more memory than the decoder allows itself.
+func hasLongWindow(frame []byte) bool {
+	var h zstd.Header
+	if h.Decode(frame) != nil {
+		return false
+	}
+	return h.WindowSize > zstd.MaxWindowSize || h.SingleSegment && h.FrameContentSize > zstd.MaxWindowSize
 }
 
 // archive adds to a decompressor's errors how far it got.
