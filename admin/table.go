@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -38,8 +40,12 @@ func (c *tableChange) settings() (change schema.Settings, field string, err erro
 }
 
 // readTableChange reads a request's change, or responds with what is wrong with it.
-func readTableChange(w http.ResponseWriter, r *http.Request) (change tableChange, settings schema.Settings, ok bool) {
+func (s *Server) readTableChange(w http.ResponseWriter, r *http.Request) (change tableChange, settings schema.Settings, ok bool) {
 	if !readBody(w, r, &change) {
+		return change, settings, false
+	}
+	if err := s.checkMonths(r.PathValue("table"), change.Retention); err != nil {
+		fail(w, http.StatusBadRequest, err.Error(), "retention")
 		return change, settings, false
 	}
 	settings, field, err := change.settings()
@@ -49,10 +55,28 @@ func readTableChange(w http.ResponseWriter, r *http.Request) (change tableChange
 	return change, settings, err == nil
 }
 
+// checkMonths refuses a retention period whose m may mean months, which depends on the table's windows.
+func (s *Server) checkMonths(table string, retention *string) error {
+	if retention == nil || units.CheckPeriod(*retention, 0) == nil {
+		return nil
+	}
+	var window time.Duration
+	status, _ := s.env.Node.Status() // without a status, the period stays ambiguous
+	for _, t := range status.Tables {
+		if t.Name == table {
+			window = time.Duration(t.WindowSeconds) * time.Second
+		}
+	}
+	if err := units.CheckPeriod(*retention, window); err != nil {
+		return fmt.Errorf("retention is %q: %w", *retention, err)
+	}
+	return nil
+}
+
 // planTable is a dry run of setTable. It has a path of its own, because a node of an older release
 // would ignore a parameter, and make the change.
 func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
-	_, settings, ok := readTableChange(w, r)
+	_, settings, ok := s.readTableChange(w, r)
 	if !ok {
 		return
 	}
@@ -69,7 +93,7 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 		fail(w, http.StatusBadRequest, "nothing was changed: for a dry run, POST the same body to /v1/tables/{table}/plan", "dry_run")
 		return
 	}
-	change, settings, ok := readTableChange(w, r)
+	change, settings, ok := s.readTableChange(w, r)
 	if !ok {
 		return
 	}
