@@ -122,13 +122,27 @@ func AddFlags(flags *pflag.FlagSet) {
 			continue
 		}
 		usage := strings.ReplaceAll(s.help, "\n", " ")
-		if s.kind == kindBool {
+		switch s.kind {
+		case kindBool:
 			flags.Bool(s.flag(), s.unset == "true", usage)
-			continue
+		case kindList:
+			flags.Var(new(listFlag), s.flag(), usage)
+		default:
+			flags.String(s.flag(), s.unset, usage)
 		}
-		flags.String(s.flag(), s.unset, usage)
 	}
 	for _, s := range retiredSettings() {
 		flags.String(s.flag(), "", "Has no effect: "+s.help+".")
 	}
+}
+
+// listFlag collects the values of a flag that may be repeated. It reads as one string, with commas.
+type listFlag []string
+
+func (l *listFlag) String() string { return strings.Join(*l, ",") }
+func (l *listFlag) Type() string   { return "string" }
+
+func (l *listFlag) Set(text string) error {
+	*l = append(*l, text)
+	return nil
 }

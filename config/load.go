@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/node"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // Value is the effective value of one setting.
@@ -69,6 +70,9 @@ func Explain(flags *pflag.FlagSet, environ []string) (Config, []Value, error) {
 		return Config{}, nil, err
 	}
 	c.keepFormerNames(in.file)
+	if err := c.checkLiterals(); err != nil {
+		return Config{}, nil, withOrigins(err, values)
+	}
 	if err := c.Validate(); err != nil {
 		return Config{}, nil, withOrigins(err, values)
 	}
@@ -87,6 +91,9 @@ func readInputs(flags *pflag.FlagSet, environ []string) (inputs, error) {
 	path, err := flags.GetString("config")
 	if err != nil {
 		return inputs{}, fmt.Errorf("config: %w", err)
+	}
+	if err := literal.CheckSource(path); err != nil {
+		return inputs{}, fmt.Errorf("config: the file is %q, which %w", path, err)
 	}
 	in := inputs{flags: flags, environ: environ, path: path, file: viper.New()}
 	if path != "" {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/invite"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // Ports are those of a node.
@@ -112,7 +113,8 @@ func (n node) left() string { return n.dir + ".left" }
 // args is the command line, after the binary's name, that runs the node. By it a node that
 // has lost its data joins, and never founds a second cluster.
 func (n node) args() []string {
-	args := []string{"serve", "--data-dir", n.dir, "--listen-host", n.host, "--join-token-file", tokenFile(filepath.Dir(n.dir))}
+	dir, token := literal.Escape(n.dir), literal.Escape(tokenFile(filepath.Dir(n.dir))) // joining paths has removed a ./
+	args := []string{"serve", "--data-dir", dir, "--listen-host", n.host, "--join-token-file", token}
 	if !n.usual {
 		args = append(args,
 			"--listen-http-port", strconv.Itoa(n.ports.HTTP), "--listen-internode-port", strconv.Itoa(n.ports.Internode),

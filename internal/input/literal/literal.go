@@ -14,7 +14,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
@@ -91,8 +90,8 @@ func checkInvisible(text string) error {
 	switch {
 	case strings.HasSuffix(text, "\r"):
 		return errors.New("ends in a carriage return: save the file that sets it with Unix line ends")
-	case strings.ContainsFunc(text, unicode.IsControl):
-		return errors.New("has a line break or another control character: remove it")
+	case strings.ContainsAny(text, "\r\n\t"):
+		return errors.New("has a line break or a tab: remove it")
 	case strings.TrimSpace(text) != text:
 		return errors.New("starts or ends with a space: remove it")
 	}
@@ -135,7 +134,7 @@ func checkVariables(text string) error {
 	if found == "" {
 		return nil
 	}
-	return fmt.Errorf("has the placeholder %s, which Dunlin does not expand: give its value", found)
+	return fmt.Errorf("has the placeholder %s: variables are not expanded, so give the value", found)
 }
 
 // isRemote recognizes URLs, Windows shares and drives, and the HOST:PATH of scp, rsync, NFS, restic
