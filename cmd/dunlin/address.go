@@ -16,6 +16,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // nodeFlag is --node and DUNLIN_NODE: the addresses of nodes, whichever port a command needs.
@@ -43,7 +44,12 @@ func (n *nodeFlag) addresses(service int, login client.Login) (all []address, er
 		}
 	}
 	for text := range strings.SplitSeq(list, ",") {
-		a, err := parseAddress(strings.TrimSpace(text), service, login)
+		text = strings.TrimSpace(text)
+		// An @ may follow a password, which parseAddress refuses without showing it.
+		if err := literal.CheckValue(text); err != nil && !strings.Contains(list, "@") {
+			return nil, misread(source, list, err)
+		}
+		a, err := parseAddress(text, service, login)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w: give HOST, HOST:PORT or a URL such as https://10.0.0.1:7480", source, err)
 		}

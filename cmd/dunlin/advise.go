@@ -119,6 +119,10 @@ func (f *adviseFlags) run(cmd *cobra.Command, table string) error {
 	if err != nil {
 		return &usageError{err}
 	}
+	table, err = resolveName(cmd.Context(), admin, table)
+	if err != nil {
+		return wrap("advise", err)
+	}
 	fetch := func(ctx context.Context, window time.Duration) (*staleness.Report, error) {
 		return fetchStaleness(ctx, admin, table, client.StalenessOptions{
 			Stale: f.goal.Stale, Percentile: f.goal.Percentile, Survive: &f.goal.Survive, Window: window,

@@ -73,7 +73,7 @@ node, of all nodes if you can: they must hold a quorum of every range, or one re
 		RunE: func(cmd *cobra.Command, args []string) error { return c.run(cmd, args[0]) },
 	}
 	flags := cmd.Flags()
-	flags.StringSliceVar(&c.options.Tables, "table", nil, "back up only this `KEYSPACE.TABLE`; may be repeated")
+	flags.Var((*tablesFlag)(&c.options.Tables), "table", "back up only this `KEYSPACE.TABLE`; may be repeated")
 	flags.BoolVar(&c.options.Full, "full", false, "store all rows again, and reuse nothing of finished backups")
 	flags.Var((*units.Rate)(&c.options.Rate), "rate", "read at most this `SIZE` of rows a second, before compression, such as 100MB")
 	flags.DurationVar(&c.every, "every", 0, "keep running, and start a backup at this `INTERVAL`, such as 24h")

@@ -71,6 +71,9 @@ func (f *dataDirsFlag) checkArgs(cmd *cobra.Command, args []string) error {
 			return fmt.Errorf("--%s is for a running cluster: it cannot be combined with --from-data-dir", other)
 		}
 	}
+	if err := checkPaths("from-data-dir", args[1:]); err != nil {
+		return err
+	}
 	f.dirs = append(f.dirs, args[1:]...)
 	if dir := enclosingDataDir(args[0]); dir != "" {
 		return fmt.Errorf("the backup would be written into the data directory %s: give another location, before --from-data-dir", dir)

@@ -64,7 +64,12 @@ keeps those. If a file is damaged, the output is incomplete and the exit code is
 
 func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o export.Options) error {
 	limitBackupHeap()
-	m, err := repo.Find(cmd.Context(), id, []string{o.Table})
+	tables, err := repo.ResolveTables(cmd.Context(), id, []string{o.Table})
+	if err != nil {
+		return err
+	}
+	o.Table = tables[0]
+	m, err := repo.Find(cmd.Context(), id, tables)
 	if err != nil {
 		return err
 	}

@@ -136,6 +136,10 @@ func (a *adminFlag) resolve() (url string, login client.Login, key string, err e
 			return "", login, "", fmt.Errorf("the key in %s is valid only for %s: give either --data-dir or an address (--node, --admin)", a.dir, local.URL)
 		}
 	} else {
+		// With an address, the variable only helps to find a key. Without one, it chooses the node.
+		if _, err := pathFromEnvironment(dataDirVariable); err != nil && urls == nil {
+			return "", login, "", err
+		}
 		url = firstReachable(urls)
 		local = findLocal(url)
 		if login.User != "" { // credentials take precedence over the key
@@ -169,6 +173,8 @@ func firstReachable(urls []string) string {
 	return urls[last]
 }
 
+const dataDirVariable = "DUNLIN_DATA_DIR"
+
 // packagedDataDir is the data directory of a node that a package has installed.
 const packagedDataDir = "/var/lib/dunlin"
 
@@ -186,7 +192,7 @@ func findLocal(url string) (found client.Local) {
 	here, _ := filepath.Glob("dunlin-dev/n*") // the pattern is valid
 	// Anybody may have put one into a directory such as /tmp, to be sent passwords.
 	here = slices.DeleteFunc(append([]string{"dunlin-data"}, here...), foreign)
-	if dir := os.Getenv("DUNLIN_DATA_DIR"); dir != "" {
+	if dir := os.Getenv(dataDirVariable); dir != "" {
 		here = []string{dir}
 	}
 	for _, dir := range append(here, packagedDataDir) {

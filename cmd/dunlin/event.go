@@ -77,7 +77,7 @@ new events, use "dunlin event tail".`,
 	times.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&prefix, "prefix", "", "read all streams whose names start with `PREFIX`")
-	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time or a common log format")
+	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time, a common log format, or 1h or now-1h for an hour ago")
 	f.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
 	f.StringVar(&o.After, "after", "", "continue after this event `ID`")
 	f.IntVar(&o.Limit, "limit", 0, "maximum number of events; 0 reads all")

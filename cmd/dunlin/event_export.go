@@ -61,7 +61,7 @@ Write timestamps and TTLs are not exported: "dunlin backup create" keeps those.
 	times.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&prefix, "prefix", "", "export all streams whose names start with `PREFIX`")
-	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time or a common log format")
+	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time, a common log format, or 1h or now-1h for an hour ago")
 	f.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
 	return cmd
 }

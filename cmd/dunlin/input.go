@@ -7,20 +7,26 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/text/encoding"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // openInput opens the named file, or standard input for "-" or nothing.
 func openInput(cmd *cobra.Command, args []string) (io.Reader, func(), error) {
 	if len(args) == 0 || args[0] == "-" {
 		return cmd.InOrStdin(), func() {}, nil
+	}
+	if err := literal.CheckSource(args[0]); err != nil {
+		return nil, nil, &usageError{misread("the file", args[0], err)}
 	}
 	f, err := os.Open(args[0])
 	if err != nil {
@@ -32,12 +38,21 @@ func openInput(cmd *cobra.Command, args []string) (io.Reader, func(), error) {
 // loginFromEnvironment reads DUNLIN_CA like any other file. The client alone does
 // not unpack it, since that would burden all programs with the decompressors.
 func loginFromEnvironment() (client.Login, error) {
+	if _, err := pathFromEnvironment(client.CAVariable); err != nil {
+		return client.Login{}, err
+	}
 	login, err := client.LoginFromEnvironment()
 	if err != nil || login.CA == nil {
 		return login, err
 	}
 	login.CA, err = textfile.ReadAll(bytes.NewReader(login.CA))
 	return login, wrap(client.CAVariable, err)
+}
+
+// pathFromEnvironment reads a variable that names an existing file or directory.
+func pathFromEnvironment(variable string) (string, error) {
+	path := os.Getenv(variable)
+	return path, misread(variable, path, literal.CheckSource(path))
 }
 
 // encodingFlag is --encoding. Its value is nil unless it is given.
@@ -84,10 +99,18 @@ func (t *timeFlags) resolve(flag string, value *string) error {
 	if err != nil || *value == "" {
 		return err
 	}
-	at, err := p.Parse(*value)
+	at, err := p.ParseArgument(*value, parseAge)
 	if err != nil {
 		return &usageError{fmt.Errorf("%s %w", flag, err)}
 	}
 	*value = string(event.AppendTime(nil, at))
 	return nil
+}
+
+// parseAge reads the length of a relative time. An m alone means minutes, as in other log viewers.
+func parseAge(text string) (time.Duration, error) {
+	if err := units.CheckPeriod(text, shortestWindow); err != nil {
+		return 0, err
+	}
+	return units.ParseDuration(text)
 }

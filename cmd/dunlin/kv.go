@@ -46,7 +46,7 @@ shows the current one.
 				v := client.Value{ContentType: contentType}
 				if args[2] != "-" {
 					v.Data = []byte(args[2])
-				} else if v.Data, err = io.ReadAll(cmd.InOrStdin()); err != nil {
+				} else if v.Data, err = readValue(cmd.InOrStdin()); err != nil {
 					return err
 				}
 				if condition == nil {
@@ -67,6 +67,18 @@ shows the current one.
 	cmd.Flags().DurationVar(&ttl, "ttl", 0, "delete the value after this time, such as 1h; 0 keeps it")
 	cmd.Flags().StringVar(&contentType, "content-type", "", "media type, stored and returned with the value")
 	return cmd
+}
+
+// valueBytesMax is the most that limits.value_bytes can be set to.
+const valueBytesMax = 16 << 20
+
+// readValue stops reading at a size that no node accepts.
+func readValue(in io.Reader) ([]byte, error) {
+	value, err := io.ReadAll(io.LimitReader(in, valueBytesMax+1))
+	if len(value) > valueBytesMax {
+		return nil, fmt.Errorf("nothing was stored: the value is larger than %d MiB, the most that limits.value_bytes can allow: split it", valueBytesMax>>20)
+	}
+	return value, err
 }
 
 func newKVGet() *cobra.Command {

@@ -122,6 +122,12 @@ ports, use --http, --admin and --host.
 With authentication on, set DUNLIN_USER, DUNLIN_PASSWORD, and DUNLIN_CA to a file
 with the output of "dunlin ca". An address without a scheme then uses TLS.
 
+Tables and keyspaces are named as in CQL, in lower case unless they are in double
+quotes ('"Shop"."Orders"'). But one that has exactly the name that you type comes first.
+
+A flag that names input or a selection is given once, unless its help says that it
+may be repeated. Of a repeated option such as --output or --limit, the last counts.
+
 The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 if
 --if-match or --if-none-match does not hold.`,
 		SilenceErrors: true,
@@ -144,6 +150,7 @@ The exit code is 0 on success, 1 on failure, 2 for a wrong command line, and 3 i
 	)
 	checkArguments(root)
 	extendDurations(root)
+	checkFlags(root, settingFlags())
 	return root
 }
 

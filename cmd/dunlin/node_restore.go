@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/node"
 )
 
@@ -40,6 +41,9 @@ nodes, or run the command on them again with --allow-deleted-rows.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(dirs) == 0 || opts.Name == "" {
 				return &usageError{errors.New("give --name NAME for the new cluster, and --data-dir DIR for each copy on this machine")}
+			}
+			if err := literal.CheckValue(opts.Name); err != nil {
+				return &usageError{misread("--name", opts.Name, err)}
 			}
 			for _, dir := range dirs {
 				if err := restoreDirectory(cmd.OutOrStdout(), cmd.ErrOrStderr(), dir, opts); err != nil {

@@ -43,7 +43,13 @@ func newRepairNowCommand() *cobra.Command {
 		Use:     "now",
 		Short:   "Compare one node's data with its peers now",
 		Example: "  dunlin repair now\n  dunlin repair now --table dunlin.events",
-	}, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) { return c.RepairNow(ctx, table) }, printRepair)
+	}, func(c *client.Admin, ctx context.Context) (json.RawMessage, error) {
+		name, err := resolveName(ctx, c, table)
+		if err != nil {
+			return nil, err
+		}
+		return c.RepairNow(ctx, name)
+	}, printRepair)
 	cmd.Flags().StringVar(&table, "table", "", "compare only the keyspace of this `KEYSPACE.TABLE` (default: all keyspaces)")
 	return cmd
 }

@@ -65,7 +65,7 @@ A table keeps its retention, unless that would delete restored rows at once.
 	c.output.add(cmd, "text", "json")
 	f := cmd.Flags()
 	f.StringVar(&c.backup, "backup", "", "`ID` of the backup, or its beginning (default: the newest)")
-	f.StringSliceVar(&c.options.Tables, "table", nil, "restore only this `KEYSPACE.TABLE`; may be repeated")
+	f.Var((*tablesFlag)(&c.options.Tables), "table", "restore only this `KEYSPACE.TABLE`; may be repeated")
 	f.StringVar(&c.options.As, "as", "", "restore the one --table under this `KEYSPACE.TABLE`")
 	f.BoolVar(&c.options.Replace, "replace", false, "replace tables that have rows, or another definition")
 	f.BoolVar(&c.options.Users, "users", false, "also add the users that the cluster lacks, with their passwords and permissions")
@@ -137,6 +137,10 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return err
 	}
+	c.options.Tables, err = repo.ResolveTables(ctx, c.backup, c.options.Tables)
+	if err != nil {
+		return err
+	}
 	manifest, err := repo.Find(ctx, c.backup, c.options.Tables)
 	if err != nil {
 		return err
@@ -150,6 +154,9 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 		return err
 	}
 	defer cluster.Close()
+	if err := c.resolveAs(cmd); err != nil {
+		return err
+	}
 
 	display := showProgress(cmd)
 	c.options.Progress = func(p backup.Progress) { display.report(p) }
@@ -174,6 +181,24 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 		return err
 	}
 	return c.print(cmd.OutOrStdout(), report)
+}
+
+// resolveAs reads --as, which names a table of the cluster, and not of the backup.
+func (c *restoreCommand) resolveAs(cmd *cobra.Command) error {
+	typed := c.options.As
+	if typed == "" {
+		return nil
+	}
+	port, err := c.port.client()
+	if err != nil {
+		return err
+	}
+	c.options.As, err = resolveName(cmd.Context(), port, typed)
+	if err != nil {
+		return err
+	}
+	noteLowerCase(cmd, typed, c.options.As)
+	return nil
 }
 
 // confirm asks before tables are replaced. A script needs --yes only if that cannot be undone.

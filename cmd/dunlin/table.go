@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // tableSet is the command "table set".
@@ -77,6 +79,9 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	}
 	limited := false
 	if s.change.Retention != "" {
+		if err := checkRetention(s.change.Retention, shortestWindow); err != nil {
+			return err
+		}
 		retention, err := admin.ParseRetention(s.change.Retention)
 		if err != nil {
 			return &usageError{err}
@@ -86,6 +91,16 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	c, err := s.port.client()
 	if err != nil {
 		return &usageError{err}
+	}
+	table, err = resolveName(cmd.Context(), c, table)
+	if err != nil {
+		return wrap("table set", err)
+	}
+	if units.CheckPeriod(s.change.Retention, 0) != nil { // a node of release 0.3 does not check
+		t, _ := tableStatus(cmd.Context(), c, table) // without the table's windows, the period stays ambiguous
+		if err := checkRetention(s.change.Retention, time.Duration(t.WindowSeconds)*time.Second); err != nil {
+			return err
+		}
 	}
 	if s.dryRun {
 		return wrap("table set", s.preview(cmd, c, table))
@@ -112,6 +127,14 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 		awaitCutoff(cmd.Context(), cmd.ErrOrStderr(), c, table)
 	}
 	return err
+}
+
+// checkRetention refuses a period whose m may mean months, for a table with windows of a width.
+func checkRetention(period string, window time.Duration) error {
+	if err := units.CheckPeriod(period, window); err != nil {
+		return &usageError{fmt.Errorf("--retention is %q: %w", period, err)}
+	}
+	return nil
 }
 
 // errCannotPlan stands for the 404 of a node that does not know the request.

@@ -60,7 +60,7 @@ A trailing star always means a prefix, which also covers a stream of that very n
 	levelFlag(cmd, "r", &o.Level)
 	times.add(cmd)
 	f := cmd.Flags()
-	f.StringVar(&o.After, "after", "now", "`POSITION` to start after: a watermark from an earlier run, a time, start or now")
+	f.StringVar(&o.After, "after", "now", "`POSITION` to start after: a watermark from an earlier run, a time, 1h for an hour ago, start or now")
 	f.StringVar(&o.Part, "part", "", "tail only one `PART` of the streams, such as 2/8 for the second of eight")
 	f.StringVar(&o.Type, "type", "", "only events of this type")
 	return cmd

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -9,10 +10,19 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
+// shortestWindow makes units.CheckPeriod accept any m that stands alone.
+const shortestWindow = time.Nanosecond
+
 // durationFlag is one of pflag's durations that also reads days, weeks and words.
-type durationFlag struct{ pflag.Value }
+type durationFlag struct {
+	pflag.Value
+	keepsData bool // older data is deleted, so months must not be taken for minutes
+}
 
 func (f durationFlag) Set(text string) error {
+	if err := units.CheckPeriod(text, 0); err != nil && f.keepsData {
+		return err
+	}
 	d, err := units.ParseDuration(text)
 	if err != nil {
 		return err
@@ -27,7 +37,7 @@ func extendDurations(cmd *cobra.Command) {
 		if f.Value.Type() != "duration" || err != nil {
 			return
 		}
-		f.Value = durationFlag{f.Value}
+		f.Value = durationFlag{Value: f.Value, keepsData: strings.HasPrefix(f.Name, "keep")}
 		f.DefValue = units.FormatDuration(unset)
 		if unset == 0 {
 			f.DefValue = "0" // which the help leaves out

@@ -2,9 +2,11 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -14,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
@@ -70,6 +73,9 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		if change, err = flags.change(kind, args[0], cmd.InOrStdin()); err != nil {
 			return done, &usageError{err}
 		}
+		if err := resolveGrants(cmd.Context(), c, &change); err != nil {
+			return done, err
+		}
 		return c.ChangeUser(cmd.Context(), change)
 	}, func(_ io.Writer, done client.AccessChanged) error {
 		printUserChange(cmd, &change, &done)
@@ -105,6 +111,49 @@ func (f *userFlags) change(kind access.Kind, name string, in io.Reader) (client.
 		}
 	}
 	return c, nil
+}
+
+// resolveGrants gives the tables and keyspaces of a change the catalog's spelling.
+func resolveGrants(ctx context.Context, c *client.Admin, change *client.UserChange) error {
+	var held []string // a permission can be revoked as it was granted, even if its table does not exist
+	if change.Kind == access.RevokeGrants && slices.ContainsFunc(change.Grants, func(g access.Grant) bool { return cqlname.Ambiguous(nameOf(g.On)) }) {
+		users, err := c.Users(ctx)
+		if err != nil {
+			return err
+		}
+		held = grantedNames(users, change.Name)
+	}
+	for i := range change.Grants {
+		on := &change.Grants[i].On
+		name, err := resolveName(ctx, c, nameOf(*on), held...)
+		if err != nil {
+			return err
+		}
+		if name != nameOf(*on) {
+			on.Keyspace, on.Table, _ = strings.Cut(name, ".")
+		}
+	}
+	return nil
+}
+
+// nameOf is the table of a scope, or its keyspace if it covers all tables.
+func nameOf(s access.Scope) string {
+	if s.Table == "" {
+		return s.Keyspace
+	}
+	return s.Keyspace + "." + s.Table
+}
+
+func grantedNames(users []client.User, user string) (names []string) {
+	for _, u := range users {
+		if u.Name != user {
+			continue
+		}
+		for _, g := range u.Grants {
+			names = append(names, nameOf(g.On))
+		}
+	}
+	return names
 }
 
 func printUserChange(cmd *cobra.Command, c *client.UserChange, done *client.AccessChanged) {

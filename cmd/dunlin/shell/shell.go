@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/types"
 )
 
@@ -27,6 +28,7 @@ type Shell struct {
 
 	conn     *driver.Conn
 	keyspace string
+	asTyped  bool // keyspace is still as the command line has it
 	level    wire.Consistency
 	serial   wire.Consistency // of conditions
 	page     int              // 0: PAGING OFF
@@ -34,7 +36,10 @@ type Shell struct {
 
 // New makes a Shell that is not connected yet.
 func New(dial func(context.Context) (*driver.Conn, error), keyspace string, out, loud io.Writer) *Shell {
-	return &Shell{dial: dial, out: out, loud: loud, more: func() bool { return true }, keyspace: keyspace, level: wire.Quorum, serial: wire.Serial}
+	return &Shell{
+		dial: dial, out: out, loud: loud, more: func() bool { return true },
+		keyspace: keyspace, asTyped: keyspace != "", level: wire.Quorum, serial: wire.Serial,
+	}
 }
 
 // Close ends the connection, if there is one.
@@ -57,9 +62,26 @@ func (s *Shell) connect(ctx context.Context) (err error) {
 	if s.conn, err = s.dial(ctx); err != nil || s.keyspace == "" {
 		return err
 	}
-	if _, err = s.conn.Do(ctx, driver.Query("USE "+types.Quote(s.keyspace))); err != nil {
+	if err = s.use(ctx); err != nil {
 		s.Close()
 		s.keyspace = ""
+	}
+	return err
+}
+
+// use enters the keyspace. The name from the command line is read as CQL reads it, unless a
+// keyspace has exactly that name.
+func (s *Shell) use(ctx context.Context) error {
+	typed := s.asTyped
+	s.asTyped = false
+	if typed && !cqlname.Ambiguous(s.keyspace) {
+		s.keyspace = cqlname.Read(s.keyspace)
+		typed = false
+	}
+	_, err := s.conn.Do(ctx, driver.Query("USE "+types.Quote(s.keyspace)))
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && typed && refusal.Code == wire.CodeInvalid {
+		s.keyspace = cqlname.Read(s.keyspace)
+		return s.use(ctx)
 	}
 	return err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -31,7 +32,7 @@ const DefaultLevel = "each_quorum"
 
 // Options say what to back up, and how.
 type Options struct {
-	Tables []string // with their keyspaces; empty: all
+	Tables []string // with their keyspaces, as they were typed; empty: all
 	Full   bool     // reuse nothing of finished backups
 	Level  string   // empty: DefaultLevel
 	Rate   int64    // bytes of rows that are read in a second, before compression; 0: no limit
@@ -86,6 +87,7 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the schema: %w", err)
 	}
+	opts.Tables = cqlname.ResolveAll(opts.Tables, tableNames(catalog))
 	names, err := selectTables(catalog, opts.Tables)
 	if err != nil {
 		return nil, err
@@ -139,13 +141,18 @@ func (e *UnknownTableError) Error() string {
 	return fmt.Sprintf("there is no table %q: give KEYSPACE.TABLE, one of %s", e.Name, known)
 }
 
+// tableNames returns the sorted names of all tables.
+func tableNames(catalog *protocol.Catalog) (names []string) {
+	for _, t := range catalog.Tables {
+		names = append(names, t.FullName())
+	}
+	slices.Sort(names)
+	return names
+}
+
 // selectTables returns the sorted names of the tables to back up.
 func selectTables(catalog *protocol.Catalog, only []string) ([]string, error) {
-	var all []string
-	for _, t := range catalog.Tables {
-		all = append(all, t.FullName())
-	}
-	slices.Sort(all)
+	all := tableNames(catalog)
 	if len(only) == 0 {
 		return all, nil
 	}

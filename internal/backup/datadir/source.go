@@ -12,6 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -180,6 +181,7 @@ func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }
 
 // selectTables finds the tables of the options in the newest catalog.
 func (s *Source) selectTables() error {
+	s.opts.Tables = cqlname.ResolveAll(s.opts.Tables, s.knownNames())
 	s.schema = s.newest.catalog.Schema
 	selected := s.newest.view.OnlineTables()
 	if len(s.opts.Tables) > 0 {
@@ -205,6 +207,16 @@ func (s *Source) selectTables() error {
 		s.tables = append(s.tables, s.newTable(t))
 	}
 	return nil
+}
+
+// knownNames lists the tables of all directories, with the dropped ones.
+func (s *Source) knownNames() (names []string) {
+	for _, d := range s.dirs {
+		for _, t := range d.view.Tables() {
+			names = append(names, t.ClientName())
+		}
+	}
+	return names
 }
 
 // findTable returns the online table with a name, or else the one that was dropped last.

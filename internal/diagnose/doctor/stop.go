@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -20,10 +21,9 @@ func SafeToStop(s *Snapshot, r client.StopRequest) (client.StopVerdict, error) {
 	if err != nil {
 		return client.StopVerdict{}, err
 	}
-	for _, name := range r.IgnoreKeyspaces {
-		if s.View.Keyspace(name) == nil {
-			return client.StopVerdict{}, fmt.Errorf("there is no keyspace %q", name)
-		}
+	r.IgnoreKeyspaces, err = s.resolveKeyspaces(r.IgnoreKeyspaces)
+	if err != nil {
+		return client.StopVerdict{}, err
 	}
 	stops := func(m uint16) bool { return slices.Contains(stopping, &s.Members[m]) }
 	v := client.StopVerdict{Nodes: ids(stopping), Reasons: []string{}}
@@ -199,4 +199,18 @@ func (m *Member) hasAddress(name string) bool {
 		}
 	}
 	return false
+}
+
+// resolveKeyspaces reads names as CQL does, unless a keyspace has exactly the name that was typed.
+func (s *Snapshot) resolveKeyspaces(typed []string) (names []string, err error) {
+	for _, name := range typed {
+		if s.View.Keyspace(name) == nil {
+			name = cqlname.Read(name)
+		}
+		if s.View.Keyspace(name) == nil {
+			return nil, fmt.Errorf("there is no keyspace %q", name)
+		}
+		names = append(names, name)
+	}
+	return names, nil
 }
