@@ -38,6 +38,18 @@ type Mark struct {
 	After string `json:"after"`
 	// Waiting says what stands still; nil: nothing does.
 	Waiting *Standing `json:"waiting,omitempty"`
+	// Uncovered lists the quorum writes that the tail can miss for good, because the events have
+	// replicas in several datacenters; nil: there are none.
+	Uncovered *Uncovered `json:"uncovered,omitempty"`
+}
+
+// Uncovered is the writes whose quorum need not overlap with that of a tail. A tail at each_quorum
+// has none. Writes below a quorum are not listed: only a tail at level all covers them.
+type Uncovered struct {
+	// Levels are some of each_quorum, quorum and local_quorum.
+	Levels []string `json:"levels"`
+	// Datacenters limit local_quorum to the writes through their nodes.
+	Datacenters []string `json:"datacenters,omitempty"`
 }
 
 // Standing is what is not complete because nodes are away.

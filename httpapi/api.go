@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/login"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -28,6 +29,7 @@ import (
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
+	Self        ring.NodeID // for what watermarks say of local levels
 	Erasure     Erasure
 	Logins      *login.Logins
 	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
@@ -123,7 +125,7 @@ func New(cfg Config, env Env) (*API, error) {
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: bulk: %w", err)
 	}
-	a.tails, err = tail.New(cfg.Tail, tail.Env{Source: env.Changes, View: env.View, Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics})
+	a.tails, err = tail.New(cfg.Tail, tail.Env{Source: env.Changes, View: env.View, Self: env.Self, Logger: env.Logger, Registerer: env.Registerer, Panics: env.Panics})
 	if err != nil {
 		return nil, fmt.Errorf("httpapi: tail: %w", err)
 	}

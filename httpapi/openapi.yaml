@@ -721,6 +721,15 @@ components:
           properties:
             nodes: {type: array, items: {type: string, format: uuid}, description: the nodes that do not respond}
             ranges: {type: integer, description: "how many of the 1,024 token ranges are stalled"}
+        uncovered:
+          description: >-
+            present if events have replicas in several datacenters, and some quorum writes need not overlap with the tail's level.
+            The tail can miss those events for good. `r=each_quorum` covers all quorum writes; only `r=all` covers lower levels, which are not listed
+          type: object
+          required: [levels]
+          properties:
+            levels: {type: array, items: {type: string, enum: [each_quorum, quorum, local_quorum]}, description: the write levels that `complete` does not cover}
+            datacenters: {type: array, items: {type: string}, description: "for local_quorum, the datacenters through whose nodes such writes are not covered"}
     Receipt:
       type: object
       properties:

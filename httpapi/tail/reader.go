@@ -213,7 +213,7 @@ func (d *reader) write(ctx context.Context, b *batch, isNew func(*line) bool) (e
 
 // mark tells the client how far it has come.
 func (d *reader) mark(ctx context.Context) error {
-	m := client.Mark{After: d.cursor.String(), Waiting: d.standing.waiting(d.ranges)}
+	m := client.Mark{After: d.cursor.String(), Waiting: d.standing.waiting(d.ranges), Uncovered: d.t.uncovered(d.q.Level)}
 	if d.closed > 0 {
 		m.Complete = string(event.AppendTime(nil, min(d.cursor.Low(), d.closed).Time()))
 	}

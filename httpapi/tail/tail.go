@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -24,10 +25,11 @@ type Source interface {
 	Clock() hlc.Timestamp
 }
 
-// Env is what readers use of the node around them. Every field but Panics is needed.
+// Env is what readers use of the node around them. Every field but Self and Panics is needed.
 type Env struct {
 	Source     Source
 	View       func() *schema.View
+	Self       ring.NodeID // local levels count the replicas of its datacenter
 	Logger     *slog.Logger
 	Registerer prometheus.Registerer
 	// Panics recovers the panics of requests. Nil: they are not recovered.
