@@ -3,6 +3,7 @@ package timeparse
 import (
 	"fmt"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -68,6 +69,9 @@ var rivals = [...]struct {
 	{spreadsheet, "spreadsheet", "a spreadsheet's days"},
 	{julian, "julian", "a Julian day"},
 }
+
+// yearLast matches MMyyyy, MM.yyyy, and a day and a month in either order before the year.
+var yearLast = regexp.MustCompile(`^((0[1-9]|1[0-2])\.?|[0-3]\d[0-3]\d)20\d\d$`)
 
 // decimal is a number as its digits, so that none is lost to floating point.
 type decimal struct {
@@ -147,6 +151,10 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 		}
 		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but %s as %s; give %[5]s%[6]s or %[5]sunix",
 			quote(s), asUnix, other.UTC().Format(time.RFC3339), rival.what, p.formatOption(), rival.name)
+	}
+	if p.isBound && yearLast.MatchString(strings.Clone(s)) { // a copy, so that s can stay on the caller's stack
+		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but may be a date that ends in its year; give a date such as 2026-01-02, or %sunix",
+			quote(s), t.UTC().Format(time.RFC3339), p.formatOption())
 	}
 	return t, nil
 }

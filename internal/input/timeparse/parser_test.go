@@ -185,12 +185,19 @@ func TestParameterWithUnescapedPlus(t *testing.T) {
 	}
 }
 
-func TestTheYear2000IsAmbiguousAsABound(t *testing.T) {
-	if got, err := new(Parser).ParseParameter("2000"); err == nil {
-		t.Errorf("a parameter: %v", got)
-	}
-	if got, err := new(Parser).ParseArgument("2000", time.ParseDuration); err == nil {
-		t.Errorf("an argument: %v", got)
+// TestNumbersThatAreAmbiguousOnlyAsBounds: people type bounds, while programs count in records.
+func TestNumbersThatAreAmbiguousOnlyAsBounds(t *testing.T) {
+	var p Parser
+	for _, s := range []string{"2000", "032026", "12.2026", "14032026"} {
+		if _, err := p.Parse(s); err != nil {
+			t.Errorf("%s in a record: %v", s, err)
+		}
+		if got, err := p.ParseParameter(s); err == nil {
+			t.Errorf("%s as a parameter: %v", s, got)
+		}
+		if got, err := p.ParseArgument(s, time.ParseDuration); err == nil {
+			t.Errorf("%s as an argument: %v", s, got)
+		}
 	}
 }
 
