@@ -11,7 +11,8 @@ for the web console.
 
 No credentials needed:
   GET /healthz            liveness: the process is running
-  GET /readyz             readiness: 200, or 503 with the reasons; ?quorum=false needs no quorum
+  GET /readyz             readiness: 200, or 503 with the reasons; ?quorum=false needs no quorum,
+                          and ?data=true also needs the node to hold its data
   GET /metrics            Prometheus metrics
 
 JSON, for administrators if authentication is on:
@@ -31,7 +32,7 @@ JSON, for administrators if authentication is on:
   GET /v1/users           users and permissions (dunlin user list)
   GET /v1/ca              the cluster's CA certificate (dunlin ca)
 
-For the console, with each user's own permissions:
+For the console, with each user's own permissions, unless console.data is off:
   GET /v1/session         who is logged in, and what they may do
   POST /v1/cql            run one CQL statement
   and the routes of the HTTP port, which /v1/openapi.yaml lists

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,8 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -69,6 +66,8 @@ type Env struct {
 	Connections *bounds.Bound
 	// Local answers /readyz?quorum=false. If it is nil, /readyz always needs the quorum.
 	Local LocalReadiness
+	// Data answers /readyz?data=true. If it is nil, the node lacks no data.
+	Data DataReadiness
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
 	// Undo manages offline tables. If it is nil, their routes are refused.
@@ -240,22 +239,6 @@ func (s *Server) Run(ctx context.Context, l net.Listener) error {
 
 func (s *Server) health(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, "ok\n") // a client that is gone hears nothing
-}
-
-// ready takes quorum=false from load balancers whose clients write at one or any.
-func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
-	needsQuorum, err := strconv.ParseBool(cmp.Or(r.URL.Query().Get("quorum"), "true"))
-	if err != nil {
-		http.Error(w, "quorum must be true or false", http.StatusBadRequest)
-		return
-	}
-	reasons := s.env.Node.Unready()
-	if len(reasons) == 0 || !needsQuorum && s.env.Local != nil && s.env.Local.LocallyReady() {
-		_, _ = io.WriteString(w, "ready\n")
-		return
-	}
-	w.WriteHeader(http.StatusServiceUnavailable)
-	_, _ = io.WriteString(w, strings.Join(reasons, "\n")+"\n")
 }
 
 func (s *Server) status(w http.ResponseWriter, r *http.Request) {

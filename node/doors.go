@@ -63,7 +63,7 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 	key, _ := access.Generate()
 	ops, err := admin.New(admin.Env{
 		Node: n, Access: n, Logins: n.logins, Key: key, Gatherer: n.env.Registry, Guard: guard, Connections: connections,
-		Local: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
+		Local: n, Data: n, Tables: n, Undo: n, BackupSource: n.backups, Backups: n, Examiner: n, Staleness: n,
 		Restores: n.newRestores(), RestoreMemory: restoreMemory,
 		Console: web, Traffic: n.reporter, Panics: n.panics,
 	})

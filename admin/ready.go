@@ -1,0 +1,44 @@
+package admin
+
+import (
+	"cmp"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+)
+
+// DataReadiness is whether a node holds the data that it should: *node.Node.
+type DataReadiness interface {
+	// Lacking lists why the node cannot stand in for another replica.
+	Lacking() []string
+}
+
+// ready takes quorum=false from load balancers whose clients write at one or any, and data=true from
+// supervisors that stop a node whenever the others are ready.
+func (s *Server) ready(w http.ResponseWriter, r *http.Request) {
+	query := r.URL.Query()
+	needsQuorum, err := strconv.ParseBool(cmp.Or(query.Get("quorum"), "true"))
+	if err != nil {
+		http.Error(w, "quorum must be true or false", http.StatusBadRequest)
+		return
+	}
+	needsData, err := strconv.ParseBool(query.Get("data"))
+	if err != nil && query.Has("data") {
+		http.Error(w, "data must be true or false", http.StatusBadRequest)
+		return
+	}
+	reasons := s.env.Node.Unready()
+	if !needsQuorum && s.env.Local != nil && s.env.Local.LocallyReady() {
+		reasons = nil
+	}
+	if needsData && s.env.Data != nil {
+		reasons = append(reasons, s.env.Data.Lacking()...)
+	}
+	if len(reasons) == 0 {
+		_, _ = io.WriteString(w, "ready\n")
+		return
+	}
+	w.WriteHeader(http.StatusServiceUnavailable)
+	_, _ = io.WriteString(w, strings.Join(reasons, "\n")+"\n")
+}
