@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -86,7 +87,7 @@ func (p *prober) prepare(ctx context.Context) error {
 		}
 		switch {
 		case hasCode(err, wire.CodeUnauthorized):
-			return fmt.Errorf("%w (dunlin user grant NAME --read table:%s --write table:%[2]s)", err, p.table)
+			return fmt.Errorf("%w (dunlin user grant NAME --read table:%s --write table:%[2]s)", err, cqlname.Argument(p.table))
 		case hasCode(err, wire.CodeInvalid):
 			return err
 		}

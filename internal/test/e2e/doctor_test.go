@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -57,7 +58,10 @@ func TestDoctor(t *testing.T) {
 	asked, lost := nodes[0], nodes[2]
 	expect := func(wantCode int, want string, args ...string) {
 		t.Helper()
-		code, out := cli(t, append([]string{"doctor", "--node", asked.host}, args...)...)
+		if !slices.Contains(args, "--node") {
+			args = append(args, "--node", asked.host)
+		}
+		code, out := cli(t, append([]string{"doctor"}, args...)...)
 		if code != wantCode || !strings.Contains(out, want) {
 			t.Fatalf("doctor %q: exit code %d, want %d and %q:\n%s", args, code, wantCode, want, out)
 		}

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -85,7 +86,7 @@ func TestJoinAtAClientPort(t *testing.T) {
 	join := func() {
 		t.Helper()
 		for _, port := range []string{":7480", ":7482", ":7483", ":9042", ":74810"} {
-			joiner.args = append(joiner.args, "--join", member.host+port)
+			joiner.args[slices.Index(joiner.args, "--join")+1] = member.host + port
 			joiner.start()
 			joiner.awaitEnd(readyDeadline)
 			if joiner.cmd.ProcessState.ExitCode() != 1 || !strings.Contains(joiner.log.String(), port+": that is not a node's internode port") {

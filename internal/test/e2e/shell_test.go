@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -27,7 +28,10 @@ func TestShell(t *testing.T) {
 	n := startNodes(t, 225, 1)[0]
 	says := func(code int, want string, args ...string) {
 		t.Helper()
-		if got, out := cli(t, append([]string{"cql", "--host", "127.0.77.226," + n.host}, args...)...); got != code || !strings.Contains(out, want) {
+		if !slices.Contains(args, "--host") {
+			args = append(args, "--host", "127.0.77.226,"+n.host)
+		}
+		if got, out := cli(t, append([]string{"cql"}, args...)...); got != code || !strings.Contains(out, want) {
 			t.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, got, code, want, out)
 		}
 	}
