@@ -203,6 +203,22 @@ func TestReturnsBlameNobody(t *testing.T) {
 	})
 }
 
+// TestRemovedNodeIsNoBrokenLink: the last reports of the peers still name the dead node.
+func TestRemovedNodeIsNoBrokenLink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		c.run(t, time.Hour)
+		c.nodes[2].silent = true
+		c.run(t, 30*time.Minute)
+		k := c.nodes[0]
+		k.view = nil // any view is newer
+		k.meet(kit.Cluster(t, kit.Members(2), 2).View())
+		if blockers := k.Status().Blockers; len(blockers) > 0 {
+			t.Errorf("%+v", blockers)
+		}
+	})
+}
+
 // TestBrokenLink: if two members do not hear each other, the horizon stands still, and every
 // node says why: each of the two names the other one, and the others name both.
 func TestBrokenLink(t *testing.T) {

@@ -51,6 +51,13 @@ func (k *Keeper) isBack(id ring.NodeID) bool {
 	return k.env.Clock.Physical().Sub(since) <= k.late()
 }
 
+// isReached reports whether a node that a member misses is this one, or has long been answering
+// this one. That member's report may name a node that has left since. k.mu is held.
+func (k *Keeper) isReached(id ring.NodeID) bool {
+	member := id == k.env.Self || k.members[id] != nil
+	return member && !k.isSilent(id) && !k.isBack(id)
+}
+
 // longestSilent is the member that has not answered for longest; zero: all do. k.mu is held.
 func (k *Keeper) longestSilent() (id ring.NodeID) {
 	var since time.Time
@@ -95,7 +102,7 @@ func (k *Keeper) blockers(now time.Time) (all []Blocker) {
 		switch {
 		case k.isSilent(id):
 			all = append(all, Blocker{Node: id, Since: m.heard, Why: silent})
-		case m.Silent != ring.NodeID{} && !k.isSilent(m.Silent) && !k.isBack(m.Silent):
+		case k.isReached(m.Silent):
 			all = append(all, Blocker{Node: id, Since: m.Fence.Time(), Why: fmt.Sprintf(apart, m.Silent)})
 		default:
 			add(id, m.Hints, m.Fence, m.Equal)
