@@ -29,7 +29,8 @@ const (
 	kindMember   = "not_a_member"
 	kindFounding = "founding"
 	kindClock    = "clock"
-	kindWait     = "wait" // to a joiner: it is welcome, but has to wait for its turn
+	kindWait     = "wait"     // to a joiner: it is welcome, but has to wait for its turn
+	kindConflict = "conflict" // to a joiner: it may ask again, but an operator has to act
 	kindFailed   = "failed"
 )
 

@@ -79,6 +79,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 	for c.current.Load() == nil { // it may found a cluster meanwhile
 		var errs []error
 		wrongPorts := 0
+		conflict := false
 		var refused *joinError // one member may be wrong: the others are asked too
 		for _, seed := range addresses {
 			err := c.joinInTurn(ctx, seed, req)
@@ -91,6 +92,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 			if permanent(err) {
 				refused = &joinError{seed, err}
 			}
+			conflict = conflict || wire.RefusalKind(err) == kindConflict
 			if wire.RefusalKind(err) == wire.KindWrongPort {
 				wrongPorts++
 				err = errWrongPort
@@ -104,7 +106,7 @@ func (c *Catalog) joinAtAny(ctx context.Context, addresses []string, req *joinRe
 			return fmt.Errorf("join: %w", errors.Join(errs...))
 		}
 		level := slog.LevelWarn
-		if time.Since(began) < seedGrace && wrongPorts == 0 {
+		if time.Since(began) < seedGrace && wrongPorts == 0 && !conflict {
 			level = slog.LevelInfo
 		}
 		c.log.Log(ctx, level, "could not join yet; retrying", "error", errors.Join(errs...))

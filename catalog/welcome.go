@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -24,6 +25,9 @@ func (c *Catalog) Stranger(ctx context.Context, from wire.Hello, kind string, bo
 		answer, err := c.handleJoin(ctx, from, body)
 		if err != nil && wire.RefusalKind(err) != kindWait {
 			c.refused(from, err)
+		}
+		if errors.As(err, new(*document.ConflictError)) {
+			return nil, &wire.ControlError{Kind: kindConflict, Text: err.Error()}
 		}
 		return answer, crossing(err)
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"net/http"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // InviteRequest asks for a join token.
@@ -26,8 +28,17 @@ type Invitation struct {
 	Expires   time.Time `json:"expires,omitzero"` // of Token
 	// Insecure: the cluster is open to its network, which a new node has to agree to.
 	Insecure bool `json:"insecure,omitempty"`
+	// Replaces is set while a dead member waits for its replacement, which the next new node is.
+	Replaces *ReplacedMember `json:"replaces,omitempty"`
 	// First is there if a protected cluster was founded.
 	First *FirstLogin `json:"first_login,omitempty"`
+}
+
+// ReplacedMember is a dead member. Its replacement must be in the same zone and datacenter.
+type ReplacedMember struct {
+	Node       string `json:"node"`
+	Zone       string `json:"zone"`
+	Datacenter string `json:"datacenter"`
 }
 
 // FirstLogin is the administrator that a protected cluster begins with.
@@ -45,6 +56,9 @@ func (i *Invitation) command() string {
 		join = host
 	}
 	command := "dunlin serve --join " + join + " --listen-host ADDRESS"
+	if r := i.Replaces; r != nil {
+		command += " --zone " + literal.ShellQuote(r.Zone) + " --datacenter " + literal.ShellQuote(r.Datacenter)
+	}
 	if i.Insecure {
 		command += " --insecure"
 	}
@@ -65,6 +79,8 @@ func (i *Invitation) Text() (text string) {
 			i.First.File, i.First.User, i.First.Secret, i.command(), i.First.CAFile)
 	case i.TokenFile != "":
 		text += "Other nodes join with the same token file:\n  " + i.command() + "\n"
+	case i.Replaces != nil:
+		text += "Start the replacement for node " + i.Replaces.Node + ", with an empty data directory, with\n  " + i.command() + "\n"
 	case i.Token != "":
 		text += "Start another node, on its own machine, with\n  " + i.command() + "\n"
 	default:

@@ -152,6 +152,10 @@ func (n *Node) Invite(ctx context.Context, ttl time.Duration) (client.Invitation
 	}
 	var i client.Invitation
 	n.address(&i)
+	if d := n.catalog.Document(); d.Replacing != nil {
+		dead, _ := d.Member(*d.Replacing)
+		i.Replaces = &client.ReplacedMember{Node: dead.ID.String(), Zone: dead.Zone, Datacenter: dead.Datacenter}
+	}
 	kept, err := n.invitation(&i, ttl)
 	if err != nil {
 		return i, err

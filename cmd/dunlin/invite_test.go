@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,4 +43,11 @@ The token is valid until 2026-01-02 04:04Z, and is not shown again.
 	check("init", `Cluster "flock" is bootstrapped. Other nodes join with the same token file:
   dunlin serve --join 10.0.0.1 --listen-host ADDRESS --insecure --join-token-file /etc/dunlin/token
 `)
+}
+
+func TestInvitationOfAReplacement(t *testing.T) {
+	i := client.Invitation{Join: "10.0.0.1:7481", Token: "dj-TEST", Replaces: &client.ReplacedMember{Node: "d3b8c4ef", Zone: "c", Datacenter: "dc1"}}
+	if text := i.Text(); !strings.Contains(text, "replacement for node d3b8c4ef") || !strings.Contains(text, "ADDRESS --zone 'c' --datacenter 'dc1'\n") {
+		t.Error(text)
+	}
 }
