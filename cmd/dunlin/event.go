@@ -41,7 +41,8 @@ func newEventRead() *cobra.Command {
 PREFIX* reads all streams whose names start with PREFIX, merged in that order. Quote
 it for the shell. If a stream has exactly that name, star included, only that stream
 is read: use --prefix in scripts. The streams are listed from one replica each, so a
-stream that was created just now may be missed.
+stream that was created just now may be missed. To search many streams, use
+"dunlin event export": it does not merge, and costs the nodes less.
 
 Polling with --after misses events that arrive late with an earlier time. To consume
 new events, use "dunlin event tail".`,
@@ -97,7 +98,23 @@ func readEvents(cmd *cobra.Command, c *client.Client, args []string, prefix stri
 	if !many {
 		events = c.Events(ctx, args[0], o)
 	}
-	out := bufio.NewWriter(cmd.OutOrStdout())
+	found := false
+	watched := func(yield func(client.Event, error) bool) {
+		for ev, err := range events {
+			found = true
+			if !yield(ev, err) {
+				return
+			}
+		}
+	}
+	err = printEvents(bufio.NewWriter(cmd.OutOrStdout()), watched, many, form)
+	if err == nil && !found && !many && o.After == "" { // with --after, the user knows the stream
+		explainNoEvents(ctx, c, args[0], cmd.ErrOrStderr())
+	}
+	return err
+}
+
+func printEvents(out *bufio.Writer, events iter.Seq2[client.Event, error], many bool, form outputFlag) error {
 	if form.value == "table" {
 		return eventTable(out, events, many)
 	}

@@ -90,6 +90,9 @@ func exportLive(cmd *cobra.Command, c *client.Client, args []string, prefix stri
 		return fmt.Errorf("the output is incomplete: %w", err)
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "Exported %s of %s.\n", text.Count(e.events, "event", "events"), text.Count(e.streams, "stream", "streams"))
+	if e.events == 0 && !many {
+		explainNoEvents(cmd.Context(), c, args[0], cmd.ErrOrStderr())
+	}
 	return nil
 }
 

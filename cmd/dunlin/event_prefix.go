@@ -3,9 +3,11 @@ package main
 import (
 	"container/heap"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
+	"net/http"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
@@ -23,12 +25,23 @@ func prefixOf(ctx context.Context, c *client.Client, name, level string, loud io
 		return "", false, nil
 	}
 	for _, err := range c.Events(ctx, name, client.ReadOptions{Limit: 1, Level: level}) {
+		if hasStatus(err, http.StatusForbidden) {
+			// A permission on the prefix would cover this name, so the read of the prefix is
+			// refused too. That refusal names the grant that helps with both meanings.
+			break
+		}
 		if err == nil {
 			fmt.Fprintf(loud, "Reading only the stream named %q. For all streams with the prefix, use --prefix %q.\n", name, prefix)
 		}
 		return "", false, err
 	}
 	return prefix, true, nil
+}
+
+// hasStatus reports whether a node has refused a request with a status.
+func hasStatus(err error, status int) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Status == status
 }
 
 // eventsWithPrefix reads all streams whose names start with a prefix, merged in id order.

@@ -78,6 +78,41 @@ func TestEventReadByPrefix(t *testing.T) {
 	}
 }
 
+func TestReadsThatFindNothingSayWhy(t *testing.T) {
+	t.Setenv(client.NodeVariable, fakeNode(t))
+	for line, want := range map[string]string{
+		"event read a/":           `such as "a/x": 'a/*' selects`,
+		"event read a/ -o table":  `'a/*' selects`,
+		"event export a/":         `'a/*' selects`,
+		"event read typo":         `No stream is named "typo"`,
+		"stream list typo*":       `No stream has the prefix "typo"`,
+		"event read a/z":          "",
+		"event read a/x":          "",
+		"event read a/ --after 1": "",
+	} {
+		var out, loud bytes.Buffer
+		code := run(t.Context(), strings.Fields(line), &out, &loud)
+		if code != 0 || !strings.Contains(loud.String(), want) || want == "" && loud.Len() > 0 {
+			t.Errorf("%s: %d %q", line, code, &loud)
+		}
+	}
+}
+
+// TestRefusedPrefixNamesTheGrantOfThePrefix: a grant on the stream named "pay*" would not help.
+func TestRefusedPrefixNamesTheGrantOfThePrefix(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		http.Error(w, "grant "+r.URL.Path, http.StatusForbidden)
+	}))
+	defer node.Close()
+	for _, command := range []string{"read", "export"} {
+		var out, loud bytes.Buffer
+		code := run(t.Context(), []string{"event", command, "pay*", "--http", node.URL}, &out, &loud)
+		if code != 1 || !strings.Contains(loud.String(), "grant /v1/streams") {
+			t.Errorf("%s: %d %q", command, code, &loud)
+		}
+	}
+}
+
 func TestListings(t *testing.T) {
 	t.Setenv(client.NodeVariable, fakeNode(t))
 	for line, want := range map[string]string{

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventfile"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
 // sampleEvents are a morning in a small harbour.
@@ -43,7 +44,7 @@ func writeSample(ctx context.Context, out io.Writer, urls []string) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(out, "  %s  %s  %s\n", ev.Time, ev.Type, ev.Data)
+		fmt.Fprintf(out, "  %s  %s  %s\n", ev.Time, text.Plain(ev.Type), text.Plain(string(ev.Data)))
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
 // erasedPrefix is the result for a prefix. A resumed wait has no streams, and a dry run no timestamp.
@@ -57,13 +58,14 @@ func (e *eraser) erasePrefix(ctx context.Context) error {
 // plan finds the streams.
 func (e *eraser) plan(ctx context.Context) (client.PrefixErasure, error) {
 	plan, err := e.client.PlanErasure(ctx, e.prefix)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+	switch {
+	case hasStatus(err, http.StatusNotFound):
 		return plan, errors.New("nothing was deleted: --prefix needs a release after 0.3 on all members")
-	}
-	if err != nil {
+	case hasStatus(err, http.StatusForbidden):
+		return plan, fmt.Errorf("nothing was deleted, and --prefix needs both --write and --read on the prefix: %w", err)
+	case err != nil:
 		return plan, fmt.Errorf("nothing was deleted: %w", err)
-	}
-	if !strings.HasSuffix(e.prefix, "*") {
+	case !strings.HasSuffix(e.prefix, "*"):
 		return plan, nil
 	}
 	// The star is meant literally only if it leads to events. The plan may have no more than the
@@ -127,6 +129,4 @@ func printNames(to io.Writer, names []string) error {
 }
 
 // shellWord quotes a user's text for a command that is meant to be pasted.
-func shellWord(s string) string {
-	return "'" + strings.ReplaceAll(text.Plain(s), "'", `'\''`) + "'"
-}
+func shellWord(s string) string { return literal.ShellQuote(text.Plain(s)) }

@@ -76,7 +76,11 @@ func newUserChange(kind access.Kind, short, example string) *cobra.Command {
 		if err := resolveGrants(cmd.Context(), c, &change); err != nil {
 			return done, err
 		}
-		return c.ChangeUser(cmd.Context(), change)
+		done, err = c.ChangeUser(cmd.Context(), change)
+		if err == nil && kind != access.RevokeGrants {
+			warnOfStreamScopes(cmd.Context(), c, slices.Concat(flags.on[:]...), cmd.ErrOrStderr())
+		}
+		return done, err
 	}, func(_ io.Writer, done client.AccessChanged) error {
 		printUserChange(cmd, &change, &done)
 		return nil
@@ -167,15 +171,10 @@ func printUserChange(cmd *cobra.Command, c *client.UserChange, done *client.Acce
 		fmt.Fprintf(out, "%s is dropped.\n", c.Name)
 		meanwhile = "still accepts the user"
 	default:
-		fmt.Fprintf(out, "%s has %s, and these permissions: %s\n", c.Name, text.Count(len(done.User.Secrets), "password", "passwords"), rights(done.User))
+		fmt.Fprintf(out, "%s has %s, and these permissions: %s\n", c.Name, text.Count(len(done.User.Secrets), "password", "passwords"), text.Plain(rights(done.User)))
 	}
 	if c.Kind == access.AddSecret {
 		fmt.Fprintf(loud, "The old password stays valid until you run: dunlin user secret %s --drop-old\n", c.Name)
-	}
-	for _, g := range c.Grants {
-		if s := g.On.Stream; c.Kind != access.RevokeGrants && (strings.ContainsAny(s, "*,") || strings.HasPrefix(s, "dunlin.")) {
-			fmt.Fprintf(loud, "%q is taken literally, as the name of one stream. Permissions apply to %s.\n", s, access.ScopeForms)
-		}
 	}
 	printUnreached(loud, done.Unreached, meanwhile)
 	if !done.Protected {
