@@ -8,30 +8,41 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/cursorfile"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 )
+
+const tailHelp = `Print the events of one stream, of all streams with a prefix, or of all streams, in
+ingest order. Ctrl-C stops it and prints a watermark. Pass that to --after to resume
+without missing an event. To share the work, give each consumer its own --part.
+
+With --cursor-file, the same command line resumes after a crash: the file, once it
+exists, overrides --after. Some events come again. Behind a pipe, a watermark is saved
+when the consumer has read the events after it, or has been idle for --cursor-idle. A
+consumer that has not finished earlier events by then loses them if it crashes.
+
+A trailing star always means a prefix, which also covers a stream of that very name.`
 
 func newEventTail() *cobra.Command {
 	var nodes httpFlag
 	var output outputFlag
 	var o client.TailOptions
 	var times timeFlags
+	var cursor cursorFlags
 	cmd := &cobra.Command{
 		Use:   "tail [STREAM|PREFIX*]",
 		Short: "Print events as they are written",
-		Long: `Print the events of one stream, of all streams with a prefix, or of all streams, in
-ingest order. Ctrl-C stops it and prints a watermark. Pass that to --after to resume
-without missing an event. To share the work, give each consumer its own --part.
-
-A trailing star always means a prefix, which also covers a stream of that very name.`,
+		Long:  tailHelp,
 		Example: `  dunlin event tail harbour/tugs
   dunlin event tail 'harbour/*' --after 2026-03-14T06:00:00Z
-  dunlin event tail --after start --part 2/8 -o ndjson | ./count`,
+  dunlin event tail --after start --part 2/8 --cursor-file part2.cursor -o ndjson | ./count`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 {
@@ -52,6 +63,9 @@ A trailing star always means a prefix, which also covers a stream of that very n
 				}
 			}
 			f := &follower{out: bufio.NewWriter(cmd.OutOrStdout()), loud: cmd.ErrOrStderr(), lines: output.value == "ndjson"}
+			if err := cursor.open(cmd, f, &o); err != nil {
+				return err
+			}
 			return nodes.with(cmd, func(c *client.Client) error { return f.follow(cmd.Context(), c, o) })
 		},
 	}
@@ -59,6 +73,7 @@ A trailing star always means a prefix, which also covers a stream of that very n
 	output.add(cmd, "text", "ndjson")
 	levelFlag(cmd, "r", &o.Level)
 	times.add(cmd)
+	cursor.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&o.After, "after", "now", "`POSITION` to start after: a watermark from an earlier run, a time, 1h for an hour ago, start or now")
 	f.StringVar(&o.Part, "part", "", "tail only one `PART` of the streams, such as 2/8 for the second of eight")
@@ -66,48 +81,109 @@ A trailing star always means a prefix, which also covers a stream of that very n
 	return cmd
 }
 
+// cursorFlags are --cursor-file and --cursor-idle.
+type cursorFlags struct {
+	path string
+	idle time.Duration
+}
+
+func (c *cursorFlags) add(cmd *cobra.Command) {
+	f := cmd.Flags()
+	f.StringVar(&c.path, "cursor-file", "", "keep the position in `FILE`, and resume from there")
+	f.DurationVar(&c.idle, "cursor-idle", 3*time.Second, "time after which the last events that were read from the pipe count as processed; 0: never")
+}
+
+// open gives the follower its cursor file, if any, and has the tail start there.
+func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOptions) (err error) {
+	switch {
+	case c.path == "" && (cmd.Flags().Changed("cursor-file") || cmd.Flags().Changed("cursor-idle")):
+		return &usageError{errors.New("--cursor-file needs the name of a file")}
+	case c.path == "":
+		return nil
+	case c.idle < 0:
+		return &usageError{errors.New("--cursor-idle is negative")}
+	}
+	if err := literal.CheckPath(c.path); err != nil {
+		return &usageError{fmt.Errorf("--cursor-file %w", err)}
+	}
+	if f.cursor, err = cursorfile.Open(c.path, cmd.OutOrStdout(), c.idle); err != nil {
+		return fmt.Errorf("--cursor-file: %w", err)
+	}
+	f.start = o.After
+	if o.After == "now" || o.After == "" {
+		// A node normally resolves "now" in a watermark before the first event. If an event comes
+		// first, only this machine's clock is known, and it may be ahead.
+		f.start = time.Now().Add(-time.Minute).UTC().Format(time.RFC3339)
+	}
+	if saved := f.cursor.Saved(); saved != "" {
+		o.After = saved
+		fmt.Fprintf(f.loud, "Resuming after %.200s, from %s.\n", saved, text.Plain(c.path))
+	}
+	return nil
+}
+
 // follower prints events as they come.
 type follower struct {
 	out     *bufio.Writer
 	loud    io.Writer
-	lines   bool // NDJSON
-	waiting int  // ranges that stand still, as was said last
+	lines   bool               // NDJSON
+	waiting int                // ranges that stand still, as was said last
+	cursor  *cursorfile.Keeper // nil: there is no cursor file
+	start   string             // a position that is no later than where the tail has begun
 }
 
 func (f *follower) follow(ctx context.Context, c *client.Client, o client.TailOptions) error {
 	after := ""
 	defer func() {
-		if after != "" {
+		if after != "" && f.cursor == nil { // a file's cursor is safer: it waits for the consumer
 			fmt.Fprintf(f.loud, "To resume from here: --after %s\n", after)
 		}
 	}()
+	explained := o.Stream == ""
 	for x, err := range c.Tail(ctx, o) {
 		switch {
-		case err != nil && ctx.Err() != nil:
+		case ctx.Err() != nil:
 			return f.out.Flush()
 		case err != nil:
 			return errors.Join(err, f.out.Flush())
 		case x.Mark == nil:
+			explained = true
 			err = f.print(x.Event)
 		default:
-			f.say(x.Mark.Waiting)
-			if err = f.out.Flush(); err == nil { // else its events may come again
+			if err = f.mark(ctx, x.Mark); err == nil { // else its events may come again
 				after = x.Mark.After
 			}
 		}
-		if err != nil {
+		if err != nil && !errors.Is(err, context.Canceled) {
 			return err
+		}
+		if !explained {
+			explained = true
+			explainEmptyTail(ctx, c, o.Stream, f.loud)
 		}
 	}
 	return nil
 }
 
+func (f *follower) mark(ctx context.Context, m *client.Mark) error {
+	f.say(m.Waiting)
+	if err := f.out.Flush(); err != nil || f.cursor == nil {
+		return err
+	}
+	return f.cursor.Mark(ctx, m.After)
+}
+
 func (f *follower) print(ev client.Event) error {
+	if f.cursor != nil {
+		if err := f.cursor.Printing(f.start); err != nil {
+			return err
+		}
+	}
 	if f.lines {
 		return writeEvent(f.out, ev)
 	}
 	kind := cmp.Or(ev.Type, "-")
-	_, err := fmt.Fprintf(f.out, "%s  %s  %s  %s\n", fullTime(ev.Time), ev.Stream, kind, oneLine(ev.Data))
+	_, err := fmt.Fprintf(f.out, "%s  %s  %s  %s\n", fullTime(ev.Time), text.Plain(ev.Stream), text.Plain(kind), text.Plain(string(oneLine(ev.Data))))
 	return err
 }
 

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -42,5 +43,44 @@ func TestWhereToGoOn(t *testing.T) {
 	f := &follower{out: bufio.NewWriter(&closedPipe{}), loud: &said}
 	if err := f.follow(t.Context(), c, client.TailOptions{}); err == nil || !strings.Contains(said.String(), "--after mark 1\n") {
 		t.Errorf("%v, %s", err, said.String())
+	}
+}
+
+// tailOnce runs a tail against a node that sends some lines, and then refuses to go on.
+func tailOnce(t *testing.T, lines string, args ...string) (out, after string) {
+	t.Helper()
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if after != "" {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		after = r.FormValue("after")
+		fmt.Fprintln(w, lines)
+	}))
+	var printed, loud bytes.Buffer
+	run(t.Context(), append([]string{"event", "tail", "--http", server.URL}, args...), &printed, &loud)
+	server.Close()
+	return printed.String(), after
+}
+
+func TestTailResumesFromItsCursorFile(t *testing.T) {
+	const event = `{"stream":"s","id":"1","time":"2026-03-14T07:05:10Z","data":1}`
+	args := []string{"--after", "start", "--cursor-file", filepath.Join(t.TempDir(), "cursor")}
+	for _, run := range []struct{ lines, after string }{
+		{event, "start"},
+		{event + "\n" + `{"after":"first"}` + "\n" + event, "start"},
+		{`{"after":"second"}`, "first"},
+		{event, "second"},
+	} {
+		if _, after := tailOnce(t, run.lines, args...); after != run.after {
+			t.Errorf("the tail starts after %q, want %q", after, run.after)
+		}
+	}
+}
+
+func TestTailEscapesText(t *testing.T) {
+	out, _ := tailOnce(t, `{"stream":"a\u001b[31m","id":"1","time":"2026-03-14T07:05:10Z","type":"x\ny","data":"`+"\u009b"+`"}`)
+	if want := `2026-03-14T07:05:10.000Z  a\x1b[31m  x\ny  "\u009b"` + "\n"; out != want {
+		t.Errorf("%q", out)
 	}
 }
