@@ -15,7 +15,8 @@ info:
     **Conditions.** A `PUT` or `DELETE` of a value, and an append to one stream, take `If-Match` or `If-None-Match`. The conditional writes of
     a key or stream are linearizable, together with reads at `r=serial`. They need a majority of the replicas, and `w` must be `quorum`,
     `each_quorum` or `all`; with `w=local_quorum` and `r=local_serial`, the majority and the guarantee are those of one datacenter.
-    A condition that does not hold gives 412 with the current version. Other writes refuse these headers.
+    A condition that does not hold gives 412 with the current version. Other writes refuse these headers. A read of a value takes them too.
+    Conditions by date are ignored, but a write with `If-Unmodified-Since` and no `If-Match` gets 501.
 
     **Times.** Requests may use any unambiguous spelling: RFC 3339, common log formats, a plain date, or Unix time. The size of a Unix time
     gives its unit: seconds below 10^11, milliseconds below 10^14, microseconds below 10^17, otherwise nanoseconds. Fractions are allowed.
@@ -422,7 +423,7 @@ paths:
 
         - 200: the whole body was read, and every object was stored or refused. Refused records are kept with the reason in the stream `dunlin/refused`
           for a week: up to 8 KiB of each malformed or oversized record, and 100 MiB per node per day. `cut` and `not_kept` count records beyond these limits.
-        - 503: send the whole request again. A wrong parameter also returns 503, and `detail` names it. With `key`, a retry stores no duplicates.
+        - 503: send the whole request again. A wrong parameter also returns 503, and `detail` names it; `receipt=1` returns 400. With `key`, a retry stores no duplicates.
         - 400: the compressed body is corrupt, so a retry would fail too. Events before the damage are stored and counted.
 
         Bodies may be compressed with gzip, zstd, deflate (with or without the zlib header) or snappy (up to 16 MiB unless framed). Beyond 64 MiB,
@@ -469,7 +470,7 @@ paths:
         time is invalid, or is recent only in a unit other than nanoseconds, is refused. So is a body with content but no records.
 
         `partial_success` counts the refused records, which go to `dunlin/refused`. Its message also counts those that were repaired, truncated or not kept.
-        400 means that the request cannot be decoded, and 413 that it is too large; nothing is stored in either case. Every other error is 503: retry.
+        400 means that the request cannot be decoded or has `receipt=1`, and 413 that it is too large; nothing is stored in either case. Every other error is 503: retry.
       parameters:
         - {$ref: "#/components/parameters/time_format"}
         - {$ref: "#/components/parameters/tz"}
@@ -535,7 +536,8 @@ paths:
         - {$ref: "#/components/parameters/timeout"}
         - {$ref: "#/components/parameters/receipt"}
         - {$ref: "#/components/parameters/clock"}
-        - {name: If-None-Match, in: header, schema: {type: string}}
+        - {name: If-Match, in: header, description: "`*`, or ETags; 412 unless one is the value's. Weak tags never match", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "`*`, or ETags, also weak ones; 304 if one is the value's", schema: {type: string}}
       responses:
         "200":
           description: The value, as it was stored.
@@ -544,6 +546,7 @@ paths:
             Dunlin-Timestamp: {description: "when it was written, in microseconds since 1970", schema: {type: integer}}
           content: {"*/*": {schema: {description: any bytes}}}
         "304": {description: The value's ETag matches If-None-Match.}
+        "412": {$ref: "#/components/responses/ConditionFailed"}
         default: {$ref: "#/components/responses/Problem"}
     delete: &deleteValue
       summary: Delete a key.

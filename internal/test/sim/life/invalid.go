@@ -26,7 +26,7 @@ func (w *world) sendInvalid() {
 	if r.method != http.MethodDelete {
 		r.setBody("application/x-ndjson", w.encode(d, r, true))
 	}
-	switch w.draw.IntN(9) {
+	switch w.draw.IntN(11) {
 	case 0:
 		r.query.Set("w", oneOf(w.draw, "most", "0", "-1", "serial"))
 	case 1:
@@ -46,6 +46,13 @@ func (w *world) sendInvalid() {
 	case 8:
 		r = w.valueRequest(http.MethodPut, bucket, key)
 		r.setBody("text/plain", d.marker+strings.Repeat(" ", w.settings.EventBytes+1-markerLength))
+	case 9:
+		r.header.Set("If-Unmodified-Since", w.now().UTC().Format(http.TimeFormat))
+		w.expect(w.send(r), http.StatusNotImplemented)
+		return
+	case 10:
+		r = newRequest(http.MethodPost, oneOf(w.draw, "/v1/ingest", "/v1/logs"))
+		r.query.Set("receipt", "1")
 	}
 	w.expect(w.send(r), http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusRequestEntityTooLarge,
 		http.StatusUnprocessableEntity)
@@ -83,5 +90,9 @@ func (w *world) probe() {
 		newRequest(http.MethodHead, "/v1/ingest"),
 		adminRequest(nil, http.MethodGet, "/v1/session", nil),
 		adminRequest(nil, http.MethodPost, "/v1/cql", map[string]string{"statement": "SELECT * FROM life.items LIMIT 3"}))
-	w.expect(w.send(r), http.StatusOK)
+	want := http.StatusOK
+	if !w.settings.ConsoleData && (r == console || r.path == "/v1/cql") {
+		want = http.StatusForbidden
+	}
+	w.expect(w.send(r), want)
 }

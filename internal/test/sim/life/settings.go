@@ -16,6 +16,7 @@ const (
 type settings struct {
 	Nodes, Replicas int
 	Protected       bool
+	ConsoleData     bool
 	Hints           bool
 	HintsMaxAge     time.Duration
 	UndoWindow      time.Duration
@@ -40,6 +41,7 @@ func drawSettings(seed uint64, draw *rand.Rand) settings {
 		Nodes:           shape.nodes,
 		Replicas:        shape.replicas,
 		Protected:       draw.IntN(3) == 0,
+		ConsoleData:     seed%5 != 4,
 		Hints:           draw.IntN(4) > 0,
 		HintsMaxAge:     oneOf(draw, 20*time.Second, 3*time.Hour),
 		UndoWindow:      oneOf(draw, 0, 2*time.Minute, 5*time.Minute, 5*time.Minute, day),
@@ -70,6 +72,7 @@ func (s *settings) apply(cfg *node.Config) {
 	cfg.Storage.Committers = s.Committers
 	cfg.Rebalance.GiveUp = node.DefaultConfig().Rebalance.GiveUp
 	cfg.ConsoleRemoteData = true
+	cfg.ConsoleData = s.ConsoleData
 }
 
 func (s *settings) quorum() int { return s.Replicas/2 + 1 }

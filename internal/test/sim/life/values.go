@@ -82,10 +82,34 @@ func (w *world) getValue() {
 	w.withTimeout(r)
 	w.withClock(r)
 	w.withReceipt(r)
-	if w.chance(5) {
-		r.header.Set("If-None-Match", `"another"`)
+	switch w.draw.IntN(10) {
+	case 0:
+		r.header.Set("If-None-Match", `W/"one", "another"`)
+	case 1:
+		r.header.Set("If-Match", "*")
+	case 2:
+		w.failCondition(r, bucket, key, asked)
+		return
 	}
 	w.checkValue(r, bucket, key, asked)
+}
+
+// failCondition reads with a condition that no value meets. The status then says whether there is one.
+func (w *world) failCondition(r *request, bucket, key string, asked int) {
+	exists := oneOf(w.draw, http.StatusNotModified, http.StatusPreconditionFailed)
+	if exists == http.StatusNotModified {
+		r.header.Set("If-None-Match", "*")
+	} else {
+		r.header.Set("If-Match", `"another"`)
+	}
+	got := w.send(r)
+	if !w.expect(got, exists, http.StatusNotFound) {
+		return
+	}
+	row, by := w.tables[valuesTable].row(bucket, key), w.reader(asked, got.began)
+	if got.status == exists && !row.mayExist(by) || got.status != exists && !row.mayShow("", by) {
+		w.violate("a conditional read at %d replicas contradicts the writes: %s; %s", asked, got, row)
+	}
 }
 
 // checkValue sends a read of a value, judges it, and returns what it has found; nil: it has failed.

@@ -1,0 +1,23 @@
+package life
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/ring"
+)
+
+// probeForData sends the chart's readiness probe. On a healthy cluster it must pass, or a rollout
+// would stall. It must not pass before a node has joined, or a drain would stop a second replica.
+func (w *world) probeForData(m *machine) {
+	r := adminRequest(m, http.MethodGet, "/readyz", nil)
+	r.query.Set("data", "true")
+	if !w.expect(w.send(r), http.StatusOK) {
+		return
+	}
+	joining := func(member admin.Member) bool { return member.Self && member.State == string(ring.Joining) }
+	if status := w.status(m); status != nil && slices.ContainsFunc(status.Members, joining) {
+		w.violate("machine %d passes the probe for data while it is joining", m.index)
+	}
+}
