@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -124,12 +125,13 @@ func (c *cursorFlags) open(cmd *cobra.Command, f *follower, o *client.TailOption
 
 // follower prints events as they come.
 type follower struct {
-	out     *bufio.Writer
-	loud    io.Writer
-	lines   bool               // NDJSON
-	waiting int                // ranges that stand still, as was said last
-	cursor  *cursorfile.Keeper // nil: there is no cursor file
-	start   string             // a position that is no later than where the tail has begun
+	out       *bufio.Writer
+	loud      io.Writer
+	lines     bool               // NDJSON
+	waiting   int                // ranges that stand still, as was said last
+	uncovered string             // the writes that the tail can miss, as was said last
+	cursor    *cursorfile.Keeper // nil: there is no cursor file
+	start     string             // a position that is no later than where the tail has begun
 }
 
 func (f *follower) follow(ctx context.Context, c *client.Client, o client.TailOptions) error {
@@ -167,6 +169,7 @@ func (f *follower) follow(ctx context.Context, c *client.Client, o client.TailOp
 
 func (f *follower) mark(ctx context.Context, m *client.Mark) error {
 	f.say(m.Waiting)
+	f.warnOfUncovered(m.Uncovered)
 	if err := f.out.Flush(); err != nil || f.cursor == nil {
 		return err
 	}
@@ -214,4 +217,20 @@ func (f *follower) say(w *client.Standing) {
 	default:
 		fmt.Fprintf(f.loud, "Events are delayed in %s of 1024, waiting for unreachable nodes: %s\n", text.Count(ranges, "range", "ranges"), nodes)
 	}
+}
+
+// warnOfUncovered tells which writes the tail can miss, when that changes.
+func (f *follower) warnOfUncovered(u *client.Uncovered) {
+	var levels []string
+	if u != nil {
+		levels = slices.Clone(u.Levels)
+	}
+	if i := slices.Index(levels, "local_quorum"); i >= 0 {
+		levels[i] += " in " + strings.Join(u.Datacenters, ", ")
+	}
+	writes := strings.Join(levels, ", or at ")
+	if writes != "" && writes != f.uncovered {
+		fmt.Fprintf(f.loud, "WARNING: this tail can miss events that are written at %s. --r each_quorum covers them.\n", text.Plain(writes))
+	}
+	f.uncovered = writes
 }

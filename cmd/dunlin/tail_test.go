@@ -84,3 +84,16 @@ func TestTailEscapesText(t *testing.T) {
 		t.Errorf("%q", out)
 	}
 }
+
+func TestTailWarnsOnceOfWritesThatItCanMiss(t *testing.T) {
+	var said bytes.Buffer
+	f := &follower{loud: &said}
+	uncovered := &client.Uncovered{Levels: []string{"quorum", "local_quorum"}, Datacenters: []string{"dc1", "dc3"}}
+	for _, u := range []*client.Uncovered{nil, uncovered, uncovered, nil} {
+		f.warnOfUncovered(u)
+	}
+	const want = "WARNING: this tail can miss events that are written at quorum, or at local_quorum in dc1, dc3. --r each_quorum covers them.\n"
+	if said.String() != want {
+		t.Errorf("%q, want %q", said.String(), want)
+	}
+}
