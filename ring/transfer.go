@@ -11,15 +11,19 @@ type Transfer struct {
 	Range        token.RangeID
 	Gained, Lost []uint16 // Lost: those that are waited for
 	Rest         []uint16 // current replicas that stay, and are waited for
+	// NewFactors says that the keyspace's replication changes. A gained replica then need not take
+	// the place of a lost one: it may be one for three, or in another datacenter.
+	NewFactors bool
 }
 
 // Transfers lists the ranges of a placement that change.
 func (r *Ring) Transfers(placement int) (all []Transfer) {
+	newFactors := !slices.Equal(r.Factors(placement), r.NextFactors(placement))
 	for id := range token.RangeID(token.Ranges) {
 		if !r.Changes(placement, id) {
 			continue
 		}
-		x := Transfer{Range: id}
+		x := Transfer{Range: id, NewFactors: newFactors}
 		current, next := r.Current(placement, id), r.Next(placement, id)
 		for _, m := range next {
 			if !slices.Contains(current, m) {
@@ -44,6 +48,9 @@ func (r *Ring) Transfers(placement int) (all []Transfer) {
 // come from: those that lose the range; or all that have it, if more come: then some
 // displace nobody, or one that is lost, and what that one had must be found elsewhere.
 func (x *Transfer) Outgoing() []uint16 {
+	if x.NewFactors && len(x.Gained) > 0 {
+		return slices.Concat(x.Lost, x.Rest)
+	}
 	if len(x.Lost) > 0 && len(x.Lost) >= len(x.Gained) {
 		return x.Lost
 	}
@@ -56,7 +63,7 @@ func (x *Transfer) Sources(me uint16) (all []uint16) {
 	switch {
 	case slices.Contains(x.Gained, me):
 		all = x.Outgoing()
-	case len(x.Gained) == 0 && slices.Contains(x.Rest, me):
+	case (len(x.Gained) == 0 || x.NewFactors) && slices.Contains(x.Rest, me):
 		all = x.Lost
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(m uint16) bool { return m == me })
