@@ -16,7 +16,7 @@
 // zones, and map keys without regard to token order.
 //
 // A plan is found by a search and checked by rules (CheckStep): whoever agrees to a step
-// need not find the same.
+// need not find the same. A change of replication that would break them is split (Layout.Steps).
 //
 // Everything here is pure: no I/O, no clock, no goroutine; the same input gives
 // the same table on every machine.

@@ -132,9 +132,14 @@ func (l *Layout) giveBack(owners, home []uint16, placements []Placement) {
 			}
 			current := replicaSets(newWalker(l.Members, l.Owners, p, l.holdsCurrent))
 			walk := newWalker(l.nextMembers(), owners, p.After(), l.holdsNext)
+			// A change of factors alone replaces nothing, so there the moves are to blame for any swap.
+			refactored := p.Next != nil && p.Next.Strategy == p.Strategy
+			breaksRule := func(current, next []uint16) bool {
+				return l.replacesTwo(current, next) || refactored && l.swapsTwo(current, next)
+			}
 			for rng := range current {
 				next, _ := walk.replicas(rng, nil)
-				for at, looked := rng, 0; l.replacesTwo(current[rng], next) && looked < len(owners); at, looked = (at+1)%len(owners), looked+1 {
+				for at, looked := rng, 0; breaksRule(current[rng], next) && looked < len(owners); at, looked = (at+1)%len(owners), looked+1 {
 					if owners[at] != home[at] {
 						owners[at], again = home[at], true
 						next, _ = walk.replicas(rng, next[:0])

@@ -56,6 +56,23 @@ func (l *Layout) replacesTwo(current, next []uint16) bool {
 	return len(next) <= len(current) && l.gainsTwice(current, next)
 }
 
+// swapsTwo reports whether a datacenter both loses and gains more than one of a range's replicas.
+// Voters allow that in a range that grows, but planners avoid it.
+func (l *Layout) swapsTwo(current, next []uint16) bool {
+	only := func(in, notIn []uint16, datacenter string) (n int) {
+		for _, m := range in {
+			if l.Members[m].Datacenter == datacenter && !slices.Contains(notIn, m) {
+				n++
+			}
+		}
+		return n
+	}
+	return slices.ContainsFunc(next, func(m uint16) bool {
+		datacenter := l.Members[m].Datacenter
+		return only(next, current, datacenter) > 1 && only(current, next, datacenter) > 1
+	})
+}
+
 // gainsTwice reports whether a datacenter gains more than one of a range's replicas.
 func (l *Layout) gainsTwice(current, next []uint16) bool {
 	var gained []string
