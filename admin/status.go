@@ -33,6 +33,8 @@ type Status struct {
 	Keyspaces []Keyspace `json:"keyspaces,omitempty"`
 	// Change is the change of the layout on its way.
 	Change *client.ChangeProgress `json:"change,omitempty"`
+	// ReplicationChanges are those that are copying, and then the queue in its order.
+	ReplicationChanges []client.ReplicationChange `json:"replication_changes,omitempty"`
 	// Replacing is the member whose ranges the next node that joins takes.
 	Replacing  string     `json:"replacing,omitempty"`
 	Removed    []Removed  `json:"removed,omitempty"` // they cannot come back
@@ -246,6 +248,8 @@ type Layout struct {
 	CatalogVersion uint64           `json:"catalog_version"`
 	Ranges         int              `json:"ranges"`
 	Keyspaces      []KeyspaceLayout `json:"keyspaces"`
+	// ReplicationChanges are as in Status.
+	ReplicationChanges []client.ReplicationChange `json:"replication_changes,omitempty"`
 }
 
 // KeyspaceLayout is how one keyspace's replicas are spread.

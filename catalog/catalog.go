@@ -408,11 +408,11 @@ func (c *Catalog) member() ring.Member {
 
 // Run learns newer documents, tells others of those decided here, keeps this node's
 // addresses up to date, takes back that it is to be replaced, has the gossip key changed
-// that a node knows which is gone, and finds out when all members are upgraded, until ctx ends.
-// It returns when its goroutines have.
+// that a node knows which is gone, finds out when all members are upgraded, and begins queued
+// changes of replication, until ctx ends. It returns when its goroutines have.
 func (c *Catalog) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
-	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade, c.runVotes} {
+	for _, loop := range []func(context.Context){c.runLearner, c.runAnnouncer, c.runAddresses, c.runReplaced, c.runKeys, c.runUpgrade, c.runVotes, c.runQueued} {
 		wg.Go(func() { loop(ctx) })
 	}
 	wg.Wait()

@@ -18,9 +18,9 @@ const publishMax = time.Second
 // nodes that are alive have adopted that, or after publishMax.
 //
 // A change that fails or finds nothing to do has seen all that was decided before the call, so
-// that needs a majority too. Another replication of a keyspace is only begun: rows move
-// afterwards. It waits for a change of the layout that is on its way, and if ctx ends first the
-// error is ring.ErrChanging.
+// that needs a majority too. Another replication of a keyspace is only begun or queued: rows move
+// afterwards. What cannot be queued waits for the topology change in progress, and if ctx ends
+// first the error is ring.ErrChanging.
 func (c *Catalog) Define(ctx context.Context, change schema.Change) (changed bool, err error) {
 	return c.Enact(ctx, func(d document.Document) (document.Document, error) { return d.Define(change) })
 }

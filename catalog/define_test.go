@@ -187,16 +187,10 @@ func TestDefineReplication(t *testing.T) {
 		}
 		n.defines(to(placed(2, 0)))
 		n.defines(schema.DropKeyspace("greedy").Then(schema.CreateKeyspace("meanwhile", placed(1, 0))))
-		if err := define(t.Context(), c, to(placed(3, 0))); !errors.Is(err, ring.ErrChanging) {
-			t.Errorf("a second one, while the first does not end: %v", err)
+		if took := n.defines(to(placed(3, 0))); took > time.Second {
+			t.Errorf("a second one, while the first does not end, took %s to be queued", took)
 		}
-		second := make(chan error, 1)
-		go func() { second <- define(t.Context(), c, to(placed(3, 0))) }()
-		time.Sleep(time.Second)
-		n.carry()
-		if err := <-second; err != nil {
-			t.Error(err)
-		}
+		n.drain()
 		becomes(`NetworkTopologyStrategy "datacenter1":3`)
 		n.defines(to(placed(1, 0)))
 		n.defines(schema.DropKeyspace("ks"))

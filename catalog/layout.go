@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
@@ -12,6 +13,13 @@ import (
 // Change begins a change of the layout that somebody asks for, or finds that it was begun
 // or is done. alive tells whether a member is.
 func (c *Catalog) Change(ctx context.Context, r *client.ChangeRequest, alive func(ring.NodeID) bool) error {
+	if r.Kind == client.KindReplace || r.Kind == client.KindRemove {
+		// One version cannot both end a change and announce another.
+		err := c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.MakeWay(r, alive) })
+		if err != nil {
+			return err
+		}
+	}
 	return c.Propose(ctx, func(d document.Document) (document.Document, error) { return d.Begin(r, alive) })
 }
 
@@ -48,22 +56,24 @@ func (c *Catalog) Abort(ctx context.Context, change uint64) error {
 	})
 }
 
-// AbortAny drops the change on its way, or what Replace prepared if there is none. It
-// returns what it dropped: its kind, empty if there was nothing, and its id, 0 if it was
-// only prepared.
+// AbortAny is AbortPending, for callers that need only the kind and the id of what was dropped.
 func (c *Catalog) AbortAny(ctx context.Context) (kind string, id uint64, err error) {
-	err = c.Propose(ctx, func(d document.Document) (document.Document, error) {
-		now := d.Layout.Change
-		switch {
-		case now != nil:
-			kind, id = now.Kind, now.ID
-			return d.Abort()
-		case d.Replacing != nil:
-			kind, id = client.KindReplace, 0
-			d.EndReplacing()
-			return d, nil
+	aborted, err := c.AbortPending(ctx)
+	return aborted.Kind, aborted.Change, err
+}
+
+// AbortPending drops what document.Document.AbortPending drops, and returns that.
+func (c *Catalog) AbortPending(ctx context.Context) (client.Aborted, error) {
+	var dropped atomic.Pointer[client.Aborted] // another proposal of this node may call the change
+	dropped.Store(&client.Aborted{})
+	err := c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		next, aborted, err := d.AbortPending()
+		if err == nil { // else an earlier try may have been decided: what it dropped is returned
+			dropped.Store(&aborted)
 		}
-		return d, document.ErrUnchanged // an earlier try may have been decided: what it dropped is returned
+		return next, err
 	})
-	return kind, id, err
+	aborted := *dropped.Load()
+	aborted.Aborted = err == nil && aborted.Kind != ""
+	return aborted, err
 }

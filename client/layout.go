@@ -33,6 +33,12 @@ type ChangeRequest struct {
 	Remove   []string       `json:"remove,omitempty"`  // ids of members that would leave
 	// AcceptDataLoss lets remove and replace give up ranges of which no replica survives.
 	AcceptDataLoss bool `json:"accept_data_loss,omitempty"`
+	// Strategy is the keyspace's new one, SimpleStrategy or NetworkTopologyStrategy; empty: it stays.
+	Strategy string `json:"strategy,omitempty"`
+	// Queue lets a change of replication wait for its turn, and take several topology changes. It is
+	// then complete when the status no longer lists it, not when LayoutPlan.Change ends. It has no
+	// effect below feature level 6. Release 0.3 refuses this field and Strategy.
+	Queue bool `json:"queue,omitempty"`
 }
 
 // LayoutPlan is what a change would move, or moves.
@@ -50,6 +56,10 @@ type LayoutPlan struct {
 	GivesUp bool `json:"gives_up,omitempty"`
 	// Losses is the data that goes with the nodes, if the request accepts that.
 	Losses []Loss `json:"losses,omitempty"`
+	// Steps are the replications that a keyspace is expected to pass through, if there are several.
+	Steps []Replication `json:"steps,omitempty"`
+	// Queued says that the change, or a later step of it, waits in the queue.
+	Queued bool `json:"queued,omitempty"`
 }
 
 // Loss is the part of a keyspace of which only lost nodes have replicas.
@@ -86,7 +96,9 @@ type NodePlan struct {
 type Aborted struct {
 	Aborted bool   `json:"aborted"` // false: there was nothing to drop
 	Kind    string `json:"kind,omitempty"`
-	Change  uint64 `json:"change,omitempty"` // 0: it was only prepared
+	Change  uint64 `json:"change,omitempty"` // 0: it was only prepared, or queued
+	// Replication lists the changes of replication that will not be completed.
+	Replication []ReplicationChange `json:"replication,omitempty"`
 }
 
 // ChangeProgress is how far the change on its way is.
@@ -132,6 +144,12 @@ func (r *ChangeRequest) Missing(planned bool) (field, detail string) {
 	}
 	if r.AcceptDataLoss && r.Kind != KindRemove && r.Kind != KindReplace {
 		return "accept_data_loss", "only remove and replace can lose data"
+	}
+	if r.Strategy != "" && r.Kind != KindReplication {
+		return "strategy", "only replication takes a strategy"
+	}
+	if r.Queue && r.Kind != KindReplication {
+		return "queue", "only replication can be queued"
 	}
 	switch r.Kind {
 	case KindDecommission, KindRemove, KindReplace, KindZone:

@@ -40,9 +40,10 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	view := n.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now,
-		Keyspaces: view.Keyspaces(), Users: n.catalog.Document().Users,
+		Users: n.catalog.Document().Users,
 	}
-	for _, k := range c.Keyspaces {
+	for _, k := range view.Keyspaces() {
+		c.AddKeyspace(k)
 		c.Types = append(c.Types, view.TypesOf(k.Name)...)
 	}
 	for _, t := range view.OnlineTables() {

@@ -25,7 +25,15 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		return client.LayoutPlan{}, catalog.ErrNoCatalog
 	}
 	plan := client.LayoutPlan{Kind: planned(r), Nodes: []client.NodePlan{}}
+	doc, err := n.madeWay(doc, &r, &plan)
+	if err != nil {
+		return plan, err
+	}
 	with := planning.Plan{Document: *doc, Self: n.Self(), Alive: n.alive}
+	if r.Queue {
+		err := n.planReplication(ctx, with, &r, &plan)
+		return plan, err
+	}
 	next, outline, err := with.Outline(&r)
 	switch c := doc.Layout.Change; {
 	case errors.Is(err, document.ErrUnderway):
@@ -58,6 +66,50 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		plan.Warnings = append(plan.Warnings, few.String())
 	}
 	return plan, n.fill(ctx, &plan, outline)
+}
+
+// madeWay is the document without a step of replication that a request would return to the queue.
+func (n *Node) madeWay(doc *document.Document, r *client.ChangeRequest, plan *client.LayoutPlan) (*document.Document, error) {
+	next, err := doc.MakeWay(r, n.alive)
+	if errors.Is(err, document.ErrUnchanged) {
+		return doc, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	plan.Warnings = append(plan.Warnings, fmt.Sprintf("topology change %d (replication) goes back to the queue, and begins again afterwards", doc.Layout.Change.ID))
+	return &next, nil
+}
+
+// planReplication fills in the plan of a change of replication that may be queued.
+func (n *Node) planReplication(ctx context.Context, with planning.Plan, r *client.ChangeRequest, plan *client.LayoutPlan) error {
+	forecast, err := with.Replication(r)
+	if errors.Is(err, document.ErrUnchanged) {
+		plan.Done = true
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	plan.Steps, plan.Queued, plan.Warnings = forecast.Steps, forecast.Queued, forecast.Warnings
+	if forecast.Known {
+		plan.Started, plan.Change = true, changeFor(&with.Document, r)
+	}
+	return n.fill(ctx, plan, forecast.Outline)
+}
+
+// changeFor is the id of the topology change that serves a request; 0 if none is in progress.
+func changeFor(d *document.Document, r *client.ChangeRequest) uint64 {
+	c := d.Layout.Change
+	if c == nil {
+		return 0
+	}
+	if k := d.Schema.Keyspace(r.Keyspace); r.Queue && k != nil && k.Replication.Next == nil {
+		if _, whole := d.Layout.Placeable(k.Replication); whole || k.Queued != nil {
+			return 0 // the change is another's
+		}
+	}
+	return c.ID
 }
 
 // losses is the data that goes with the members that are dead by the next document. If there
@@ -149,16 +201,13 @@ func (n *Node) Change(ctx context.Context, r client.ChangeRequest) (client.Layou
 		return plan, err
 	}
 	plan.Started = true
-	if c := n.catalog.Document().Layout.Change; c != nil {
-		plan.Change = c.ID
-	}
+	plan.Change = changeFor(n.catalog.Document(), &r)
 	return plan, nil
 }
 
-// Abort drops the change on its way, or what Replace prepared.
+// Abort drops the change on its way, what Replace prepared, or the queued changes of replication.
 func (n *Node) Abort(ctx context.Context) (client.Aborted, error) {
-	kind, id, err := n.catalog.AbortAny(ctx)
-	return client.Aborted{Aborted: err == nil && kind != "", Kind: kind, Change: id}, err
+	return n.catalog.AbortPending(ctx)
 }
 
 // Progress is what the change on its way has done, on all nodes; nil if there is none.

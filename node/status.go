@@ -28,6 +28,7 @@ func (n *Node) Status() (admin.Status, error) {
 	doc := n.catalog.Document()
 	s.Cluster, s.ClusterID, s.Generation = doc.Name, v.Cluster.String(), v.Version.Generation
 	addHistory(&s, doc)
+	s.ReplicationChanges = doc.ReplicationChanges(n.alive)
 	s.CatalogVersion, s.Protected = v.Version.Number, doc.Protected()
 	s.FeatureLevel = int(v.Features)
 	s.SupportedFeatureLevel = int(schema.NewestFeatureLevel())

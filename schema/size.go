@@ -15,6 +15,7 @@ const BytesMax = 4 << 20
 const (
 	keyspaceBytes = 200
 	factorBytes   = 4
+	queuedBytes   = 120 + 6*BlockedMax // with a reason of escapes only
 	tableBytes    = 400
 	columnBytes   = 46
 	keyBytes      = 40 // more, of a key column
@@ -54,6 +55,12 @@ func (s *Schema) bytes() (n size) {
 		}
 		for p := &k.Replication; p != nil; p = p.Next {
 			for datacenter := range p.Factors {
+				n.add(factorBytes, datacenter)
+			}
+		}
+		if k.Queued != nil {
+			n += queuedBytes
+			for datacenter := range k.Queued.To.Factors {
 				n.add(factorBytes, datacenter)
 			}
 		}

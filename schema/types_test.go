@@ -105,7 +105,7 @@ func TestDefinitionsThatAreRefused(t *testing.T) {
 		"give up to 630720000":           SetTable("ks", "notes", Settings{DefaultTTL: new(uint32(TTLMax + 1))}),
 		"reserved":                       CreateKeyspace("System_Auth", twice),
 		"replication factor 0":           replicas(0),
-		ring.ErrChanging.Error():         replicas(3).Then(replicas(4)),
+		"replication factor 16":          replicas(3).Then(replicas(16)),
 		"nothing to change":              replicas(2).Then(SetTable("ks", "notes", Settings{DefaultTTL: new(uint32)})),
 		"it cannot be dropped":           DropTable("dunlin", "kv"),
 		"defined by the HTTP API":        AlterTable("dunlin", "kv", Alteration{Drop: []string{"value"}}),
@@ -151,7 +151,10 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 		}
 		p := ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{text(): ring.FactorMax}}
 		p.Next = new(p)
-		k := Keyspace{text(), p, true, true, []*types.Type{of}}
+		k := Keyspace{text(), p, true, true, []*types.Type{of}, nil}
+		if rapid.Bool().Draw(t, "queued") {
+			k.Queued = &QueuedReplication{*p.Next, math.MinInt64, strings.Repeat("<", BlockedMax)}
+		}
 		for part, s := range map[any]Schema{table: {Tables: []*Table{table}}, of: {Types: []*types.Type{of}}, &k: {Keyspaces: []Keyspace{k}}} {
 			if raw, err := json.Marshal(part); err != nil || len(raw) > int(s.bytes()) {
 				t.Fatalf("%d bytes count as %d: %.500s %v", len(raw), s.bytes(), raw, err)

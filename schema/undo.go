@@ -88,6 +88,7 @@ func (u Undo) DropKeyspace(name string) Change {
 		k := next.Keyspace(name)
 		k.Name = s.offlineName(name)
 		k.Types = slices.Clone(s.TypesOf(name))
+		k.Queued = nil
 		for _, t := range next.Tables {
 			if t.Keyspace == name {
 				next.edit(t).moveTo(k.Name)

@@ -201,6 +201,7 @@ func (d *Document) Finish() error {
 	}
 	d.Layout = next
 	d.replicated(then)
+	d.unblock()
 	return nil
 }
 
@@ -245,6 +246,7 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 	if d.Layout, err = d.Layout.Recover(d.Number+1, client.KindRecover, r.Survivors, placements); err != nil {
 		return d, conflict(err)
 	}
+	d.requeue()
 	d.replicated(ring.Kept(placements))
 	r.Generation = d.Generation + 1
 	d.Recoveries = append(d.Recoveries, r)

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -22,8 +23,9 @@ func (e *DatacenterError) Error() string {
 }
 
 // Define is the document with a change of its schema. Another replication of a keyspace begins
-// a change of the layout: while one is on its way the error is ring.ErrChanging. So does a new
-// keyspace that needs members without ranges, unless the change in progress gives them some.
+// a topology change, or is queued. Below the queue's feature level the error is ring.ErrChanging
+// while a change is in progress. So it is for a new keyspace that needs members without ranges,
+// unless that change gives them some.
 func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if !d.Upgraded() {
 		return d, Conflictf("schema changes need all members to run this release of Dunlin: finish the upgrade first")
@@ -42,16 +44,62 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 		return d, Conflictf(`secondary indexes need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}
 	d.followGrants(&before)
+	if !d.queues() {
+		return d.beginDefined(&before)
+	}
+	targets := d.takeTargets(&before)
+	if d, err = d.beginDefined(&before); err != nil {
+		return d, err
+	}
+	for _, t := range targets {
+		if d, err = d.retarget(t.keyspace, t.to); err != nil && !errors.Is(err, ErrQueued) {
+			return d, err
+		}
+	}
+	return d, nil
+}
+
+// target is a replication that a change of the schema asks for.
+type target struct {
+	keyspace string
+	to       ring.Placement
+}
+
+// takeTargets undoes what a change of the schema has done to the replication of keyspaces that
+// existed before, and returns what the change asked for.
+func (d *Document) takeTargets(before *schema.Schema) (all []target) {
+	d.Schema.Keyspaces = slices.Clone(d.Schema.Keyspaces)
+	for i := range d.Schema.Keyspaces {
+		k := &d.Schema.Keyspaces[i]
+		was := before.Keyspace(k.Name)
+		if was == nil || k.Queued == was.Queued && k.Replication.Equal(was.Replication) {
+			continue
+		}
+		if !withoutNext(k.Replication).Equal(withoutNext(was.Replication)) {
+			continue // it was dropped and created again
+		}
+		all = append(all, target{k.Name, k.Target()})
+		k.Replication, k.Queued = was.Replication, was.Queued
+	}
+	return all
+}
+
+// beginDefined begins the one topology change that the keyspaces need which are new or have a new
+// next replication.
+func (d Document) beginDefined(before *schema.Schema) (Document, error) {
 	moves := false
 	for i, k := range d.Schema.Keyspaces {
 		was := before.Keyspace(k.Name)
+		if k.Queued != nil && !d.queues() {
+			return d, ring.ErrChanging
+		}
 		if k.Offline() || was != nil && was.Replication.Equal(k.Replication) {
 			continue
 		}
 		if err := d.checkDatacenters(k.Name, k.Replication.After()); err != nil {
 			return d, err
 		}
-		if was == nil && !d.undropped(k.Name, &before) {
+		if was == nil && !d.undropped(k.Name, before) {
 			if err := d.stage(i); err != nil {
 				return d, err
 			}
@@ -60,7 +108,7 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 		moves = moves || k.Replication.Next != nil || staged && d.Layout.Change == nil
 	}
 	if moves {
-		return d.begin(ring.Plan{Kind: client.KindReplication})
+		return d.beginReplication()
 	}
 	return d, nil
 }

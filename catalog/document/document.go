@@ -194,6 +194,9 @@ func (d *Document) validate() error {
 		if k.Replication.Next != nil && d.Layout.Change == nil {
 			return Invalidf("catalog version %s: the replication of keyspace %s is changing without a topology change", d.Version, k.Name)
 		}
+		if k.Queued != nil && (!d.queues() || k.Offline()) {
+			return Invalidf("catalog version %s: keyspace %s cannot have a queued change of its replication", d.Version, k.Name)
+		}
 	}
 	for rng, at := range d.Layout.ChangedAt {
 		if at > d.Number {

@@ -17,6 +17,9 @@ var ErrUnchanged = schema.ErrUnchanged
 // ErrUnderway is the ErrUnchanged of what the change on its way brings about.
 var ErrUnderway = fmt.Errorf("%w: the change is already in progress", ErrUnchanged)
 
+// ErrQueued is the ErrUnchanged of a replication that waits in the queue.
+var ErrQueued = fmt.Errorf("%w: the change is already queued", ErrUnchanged)
+
 // ErrPrepared is the ErrUnchanged of what happens when the next node joins.
 var ErrPrepared = fmt.Errorf("%w: the replacement is waiting for the next node to join", ErrUnchanged)
 

@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/google/uuid"
@@ -29,7 +30,7 @@ func (d Document) Begin(r *client.ChangeRequest, alive func(ring.NodeID) bool) (
 	case client.KindZone:
 		return d.moveZone(ids[0], r.Zone)
 	case client.KindReplication:
-		return d.replicate(r.Keyspace, r.Factors)
+		return d.replicate(r)
 	}
 	return d, Invalidf("cannot start a topology change of kind %q", r.Kind)
 }
@@ -199,25 +200,33 @@ func (d Document) moveZone(id ring.NodeID, zone string) (Document, error) {
 }
 
 // replicate changes a keyspace's replication factors, by datacenter.
-func (d Document) replicate(keyspace string, factors map[string]int) (Document, error) {
-	k := d.Schema.Keyspace(keyspace)
+func (d Document) replicate(r *client.ChangeRequest) (Document, error) {
+	k := d.Schema.Keyspace(r.Keyspace)
 	if k == nil {
-		return d, Conflictf("there is no keyspace %q", keyspace)
+		return d, Conflictf("there is no keyspace %q", r.Keyspace)
 	}
-	next, on := ring.Placement{Strategy: k.Replication.Strategy, Factors: factors}, k.Replication.Next
-	if next.Strategy == ring.SimpleStrategy && len(factors) == 1 { // it knows no datacenters
+	next := ring.Placement{Strategy: cmp.Or(r.Strategy, k.Target().Strategy), Factors: r.Factors}
+	if next.Strategy == ring.SimpleStrategy && len(r.Factors) == 1 { // it knows no datacenters
 		next.Factors = map[string]int{"": next.Factor()}
 	}
+	mayQueue := r.Queue && d.queues()
 	switch err := next.Validate(); {
 	case err != nil:
 		return d, Invalidf("%v", err)
-	case on == nil && next.Equal(k.Replication):
+	case k.Queued != nil && !mayQueue:
+		return d, Conflictf("keyspace %s has a queued change of its replication: wait for it, or abort it (dunlin layout abort)", k.Name)
+	case k.Queued == nil && next.Equal(k.Replication):
 		return d.placeMissing(next)
-	case on != nil && next.Equal(*on):
+	case k.Queued == nil && next.Equal(k.Target()):
 		return d, ErrUnderway
+	case mayQueue:
+		return d.retarget(k.Name, next)
+	}
+	if err := d.checkDatacenters(k.Name, next); err != nil {
+		return d, err
 	}
 	k.Replication.Next = &next
-	return d.begin(ring.Plan{Kind: client.KindReplication})
+	return d.beginReplication()
 }
 
 // placeMissing begins a change that gives a keyspace the replicas of its current replication, if
@@ -250,7 +259,7 @@ func (d *Document) canLeave(ids ...ring.NodeID) error {
 	if d.Layout.Change != nil {
 		return conflict(ring.ErrChanging)
 	}
-	if few := after.tooFewNodes(false); len(few) > 0 {
+	if few := slices.DeleteFunc(after.tooFewNodes(false), d.endsByQueue); len(few) > 0 {
 		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
 	}
 	// A dropped keyspace may have fewer replicas than it wants, but its rows must have somewhere to be.

@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,8 +13,10 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 func newKeyspaceCommand() *cobra.Command {
@@ -33,24 +37,29 @@ func newReplicationCommand() *cobra.Command {
 		Long: `Change a keyspace's replication factor: one number, or one for each datacenter. New
 replicas are filled before reads use them. When the factor is lowered, the remaining
 replicas are repaired from the others before those drop their data. Quorums use the
-new factor once the change is done.
+new factor once the change is done. Factors by datacenter also change a keyspace from
+SimpleStrategy to NetworkTopologyStrategy.
 
-Until reads switch to the new replicas, "dunlin layout abort" cancels the change.
-After that, run this command again with the old factors.
+The change is queued while another is in progress, and takes the place of one that is
+queued for the same keyspace. If it would replace several replicas of a range at once,
+the cluster goes through a higher factor first. --wait waits for the last step.
+
+Until reads switch to the new replicas, "dunlin layout abort" cancels the step in
+progress, and the queue. After that, run this command again with the old factors.
 
 The factor may exceed the number of nodes. Consistency levels that need the missing
 replicas then fail until more nodes join.`,
 		Example: "  dunlin keyspace replication dunlin 3 --dry-run\n  dunlin keyspace replication dunlin datacenter1=3,datacenter2=2 --wait",
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return flags.run(cmd, operation{request: func(ctx context.Context, c *client.Admin, s admin.Status) (client.ChangeRequest, error) {
-				datacenters, err := placesOf(ctx, c, s, args[0])
+			request := func(ctx context.Context, c *client.Admin, s admin.Status) (client.ChangeRequest, error) {
+				strategy, err := strategyOf(ctx, c, s, args[0])
 				if err != nil {
 					return client.ChangeRequest{}, err
 				}
-				factors, err := parseFactors(args[1], datacenters)
-				return client.ChangeRequest{Kind: client.KindReplication, Keyspace: args[0], Factors: factors}, err
-			}})
+				return replicationRequest(s, args[0], strategy, args[1])
+			}
+			return flags.run(cmd, operation{request: request, begun: printQueued})
 		},
 	}
 	flags.add(cmd)
@@ -58,24 +67,54 @@ replicas then fail until more nodes join.`,
 	return cmd
 }
 
-// placesOf lists the datacenters that a keyspace can have replicas in; the only one
-// is "" if it does not look at them.
-func placesOf(ctx context.Context, c *client.Admin, s admin.Status, keyspace string) ([]string, error) {
+// strategyOf is the strategy that a keyspace has, or is on its way to.
+func strategyOf(ctx context.Context, c *client.Admin, s admin.Status, keyspace string) (string, error) {
+	if change := moves.ReplicationOf(s, keyspace); change != nil && change.State != client.ReplicationBlocked {
+		return change.To.Strategy, nil
+	}
 	layout, err := nodehttp.Decode[admin.Layout](c.Layout(ctx))
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	var names []string
 	for _, k := range layout.Keyspaces {
 		if k.Keyspace == keyspace {
-			if k.Strategy == ring.SimpleStrategy {
-				return []string{""}, nil
-			}
-			return datacentersOf(s.Members), nil
+			return k.Strategy, nil
 		}
 		names = append(names, k.Keyspace)
 	}
-	return nil, fmt.Errorf("there is no keyspace %s; there are %s", keyspace, strings.Join(names, ", "))
+	return "", fmt.Errorf("there is no keyspace %s; there are %s", keyspace, strings.Join(names, ", "))
+}
+
+// replicationRequest reads the factors for a keyspace with a strategy. Factors by datacenter mean
+// NetworkTopologyStrategy.
+func replicationRequest(s admin.Status, keyspace, strategy, argument string) (r client.ChangeRequest, err error) {
+	r = client.ChangeRequest{Kind: client.KindReplication, Keyspace: keyspace}
+	wanted, datacenters := ring.NetworkTopologyStrategy, datacentersOf(s.Members)
+	if strategy == ring.SimpleStrategy && !strings.Contains(argument, "=") {
+		wanted, datacenters = strategy, []string{""}
+	}
+	if r.Factors, err = parseFactors(argument, datacenters); err != nil {
+		return r, err
+	}
+	switch {
+	case s.FeatureLevel >= int(schema.FeatureQueuedReplication):
+		r.Strategy, r.Queue = wanted, true
+	case wanted != strategy: // a member of release 0.3 would refuse those fields
+		return r, fmt.Errorf("keyspace %s has SimpleStrategy, which takes one number. This command changes the strategy once all members run "+
+			`this release ("dunlin status" shows the feature level); until then, use ALTER KEYSPACE`, keyspace)
+	}
+	return r, nil
+}
+
+// printQueued says what has become of a request that no topology change is serving. s is from before it.
+func printQueued(out io.Writer, s admin.Status, r client.ChangeRequest) {
+	was := moves.ReplicationOf(s, r.Keyspace)
+	if was != nil && was.From.Strategy == r.Strategy && maps.Equal(was.From.Factors, r.Factors) {
+		fmt.Fprintf(out, "The queued change is cancelled: keyspace %s keeps its replication.\n", r.Keyspace)
+		return
+	}
+	fmt.Fprint(out, "The change is accepted. Watch it:  dunlin layout status --watch\nAbort all changes of replication:  dunlin layout abort\n")
 }
 
 func datacentersOf(members []admin.Member) (all []string) {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +33,7 @@ func newLayoutCommand() *cobra.Command {
 
 func printLayout(out io.Writer, l admin.Layout) error {
 	fmt.Fprintf(out, "catalog version %d, %d ranges\n", l.CatalogVersion, l.Ranges)
+	moves.PrintReplication(out, l.ReplicationChanges)
 	for _, k := range l.Keyspaces {
 		fmt.Fprintf(out, "\nkeyspace %s: %s, %d replicas, %s, balance %.3f (max ÷ mean)\n", k.Keyspace, k.Strategy, k.ReplicationFactor, text.Count(k.ReplicaSets, "replica set", "replica sets"), k.Balance)
 		var rows [][]string
@@ -83,8 +86,10 @@ func newLayoutStatusCommand() *cobra.Command {
 		Use:   "status",
 		Short: "Show the progress of the current topology change",
 		Long: `Show the progress of the current topology change: how much each node has copied, and
-what the change is waiting for. --watch continues until it ends, with a progress bar
-on a terminal, lines otherwise, or one JSON object per second.`,
+what the change is waiting for. Changes of replication that are queued are listed too;
+with -o json, "dunlin layout" has those. --watch continues until the change and the
+queue have ended, with a progress bar on a terminal, lines otherwise, or one JSON
+object per second.`,
 		Example: "  dunlin layout status\n  dunlin layout status --watch\n  dunlin layout status -o json",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -105,30 +110,44 @@ func layoutStatus(ctx context.Context, out io.Writer, c *client.Admin, output ou
 	switch {
 	case !watch && output.json():
 		return printJSON(out, status.Change)
-	case !watch || status.Change == nil && !output.json():
-		err := moves.PrintProgress(out, status.Change)
-		moves.PrintReplacing(out, status)
-		return err
+	case !watch || !moves.Busy(status) && !output.json():
+		return printLayoutStatus(out, status)
 	}
 	display := moves.Lines(out)
 	switch {
 	case output.json():
 		lines := json.NewEncoder(out)
 		display = func(p *client.ChangeProgress) {
-			if p != nil {
+			if p != nil && p.Phase != client.ReplicationQueued {
 				_ = lines.Encode(p) // the types are ours; a reader that is gone reads nothing
 			}
 		}
 	case interactive():
 		display = progressShow()
 	}
-	err = cluster.Follow(ctx, 0, display)
+	if len(status.ReplicationChanges) == 0 {
+		err = cluster.Follow(ctx, 0, display)
+	}
+	if err == nil {
+		queued := func(s admin.Status) bool { return len(s.ReplicationChanges) > 0 && moves.Busy(s) }
+		status, err = cluster.FollowWhile(ctx, queued, display)
+	}
 	switch {
 	case ctx.Err() != nil:
 		return nil // Ctrl-C: enough was seen
 	case err == nil && !output.json():
 		fmt.Fprintln(out, "no change is in progress any more")
+		moves.PrintReplication(out, status.ReplicationChanges)
 	}
+	return err
+}
+
+func printLayoutStatus(out io.Writer, s admin.Status) (err error) {
+	if s.Change != nil || !moves.Busy(s) { // scripts take "no change is in progress" for the end
+		err = moves.PrintProgress(out, s.Change)
+	}
+	moves.PrintReplication(out, s.ReplicationChanges)
+	moves.PrintReplacing(out, s)
 	return err
 }
 
@@ -140,6 +159,11 @@ func newLayoutAbortCommand() *cobra.Command {
 		Long: `Abort the current topology change, or a pending "dunlin node replace". The layout
 stays as it was, copied data is deleted in the background, and a joining node exits.
 No acknowledged write is lost, because the old replicas kept receiving writes.
+
+Changes of replication are aborted together: the step in progress and the whole queue.
+Steps that have finished stay. The command lists what each keyspace is left with. If
+another kind of change is in progress or pending, only that is aborted. To cancel the
+queued change of one keyspace, set its present replication again.
 
 The command is refused after the cutover (phase flipped), when reads use the new
 replicas. Let the change finish, then make the opposite change. If there is nothing
@@ -159,16 +183,30 @@ func abort(ctx context.Context, c *client.Admin, dryRun bool) (a client.Aborted,
 		return nodehttp.Decode[client.Aborted](c.Abort(ctx))
 	}
 	_, s, err := moves.Connect(ctx, c)
-	switch {
-	case err != nil:
-	case s.Change != nil && s.Change.Phase == string(ring.Flipped):
-		err = errors.New("reads have already switched to the new replicas, so the change can no longer be aborted; it will finish")
-	case s.Change != nil:
-		a.Kind, a.Change = s.Change.Kind, s.Change.ID
-	case s.Replacing != "":
-		a.Kind = client.KindReplace
+	if err != nil {
+		return a, err
 	}
-	return a, err
+	return wouldAbort(s)
+}
+
+// wouldAbort is what the cluster of a status would abort.
+func wouldAbort(s admin.Status) (client.Aborted, error) {
+	c := s.Change
+	flipped := c != nil && c.Phase == string(ring.Flipped)
+	queue := slices.DeleteFunc(slices.Clone(s.ReplicationChanges), client.ReplicationChange.InLastStep)
+	switch {
+	case c == nil && s.Replacing != "":
+		return client.Aborted{Kind: client.KindReplace}, nil
+	case len(queue) > 0 && (c == nil || flipped && c.Kind == client.KindReplication):
+		return client.Aborted{Kind: client.KindReplication, Replication: queue}, nil
+	case c == nil:
+		return client.Aborted{}, nil
+	case flipped:
+		return client.Aborted{}, errors.New("reads have already switched to the new replicas, so the change can no longer be aborted; it will finish")
+	case c.Kind == client.KindReplication:
+		return client.Aborted{Kind: c.Kind, Change: c.ID, Replication: s.ReplicationChanges}, nil
+	}
+	return client.Aborted{Kind: c.Kind, Change: c.ID}, nil
 }
 
 func printAborted(out io.Writer, a client.Aborted) error {
@@ -181,10 +219,27 @@ func printAborted(out io.Writer, a client.Aborted) error {
 	case what == "":
 		line = "no change is in progress: there is nothing to abort"
 	case !a.Aborted:
-		line = "this would be aborted: " + what + "\nNothing was changed (--dry-run)."
+		line = "this would be aborted: " + what + leftWith(a) + "\nNothing was changed (--dry-run)."
+	case len(a.Replication) > 0 && a.Change == 0:
+		line = "cancelled: the queued changes of replication" + leftWith(a)
+	case len(a.Replication) > 0:
+		line = "aborted: " + what + leftWith(a)
 	case a.Change == 0:
 		line = "cancelled: the pending " + what + "; the next node that joins is added as a new member"
 	}
 	_, err := fmt.Fprintln(out, line)
 	return err
+}
+
+// leftWith says what replication each keyspace has after an abort, on further lines.
+func leftWith(a client.Aborted) string {
+	var lines strings.Builder
+	for _, c := range a.Replication {
+		left := "keeps " + c.From.String()
+		if a.Change == 0 && c.Step != nil {
+			left = fmt.Sprintf("finishes its step to %s, which has cut over,", c.Step)
+		}
+		fmt.Fprintf(&lines, "\n  keyspace %s %s and does not get %s", c.Keyspace, text.Plain(left), text.Plain(c.To.String()))
+	}
+	return lines.String()
 }

@@ -110,6 +110,7 @@ func printStatus(out io.Writer, s admin.Status) error {
 			fmt.Fprintf(out, "WAITING: %s\n", w)
 		}
 	}
+	moves.PrintReplication(out, s.ReplicationChanges)
 	moves.PrintReplacing(out, s)
 	for _, r := range s.Recoveries {
 		fmt.Fprintf(out, "RECOVERED by force at %s (generation %d, on node %s): %s\n", text.Time(&r.At), r.Generation, text.Short(r.By), r.Reason)

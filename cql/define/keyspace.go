@@ -39,14 +39,14 @@ func (p *planner) createKeyspace(stmt *parse.CreateKeyspace) schema.Change {
 func (p *planner) alterKeyspace(stmt *parse.AlterKeyspace) schema.Change {
 	name := p.about(wire.Updated, wire.TargetKeyspace, parse.Name{Keyspace: stmt.Keyspace}).Keyspace
 	if k := p.view.Keyspace(name); k != nil {
-		p.warnOfAltered(stmt.Properties, k.Replication.After())
+		p.warnOfAltered(stmt.Properties, k)
 	}
 	return func(s schema.Schema) (schema.Schema, error) {
 		k := s.Keyspace(name)
 		if k == nil {
 			return s, unless(stmt.IfExists, noKeyspace(name))
 		}
-		to, err := p.keyspaceSettings(stmt.Properties, k.Replication.After())
+		to, err := p.keyspaceSettings(stmt.Properties, k.Target())
 		if err != nil {
 			return s, err
 		}
@@ -57,6 +57,7 @@ func (p *planner) alterKeyspace(stmt *parse.AlterKeyspace) schema.Change {
 func (p *planner) dropKeyspace(stmt *parse.DropKeyspace) schema.Change {
 	name := p.about(wire.Dropped, wire.TargetKeyspace, parse.Name{Keyspace: stmt.Keyspace}).Keyspace
 	removal := p.removes(name, "")
+	p.warnOfDequeued(p.view.Keyspace(name))
 	return func(s schema.Schema) (schema.Schema, error) {
 		if s.Keyspace(name) == nil {
 			return s, unless(stmt.IfExists, noKeyspace(name))
@@ -112,7 +113,8 @@ func (p *planner) warnOfKeyspace(to schema.KeyspaceSettings) {
 	}
 }
 
-func (p *planner) warnOfAltered(all []parse.Property, was ring.Placement) {
+func (p *planner) warnOfAltered(all []parse.Property, k *schema.Keyspace) {
+	was := k.Target()
 	to, err := p.keyspaceSettings(all, was)
 	if err != nil {
 		return // the change tells
@@ -124,7 +126,10 @@ func (p *planner) warnOfAltered(all []parse.Property, was ring.Placement) {
 		p.warnf("Keyspace %s keeps its current replication factors: name a datacenter to change its factor", p.keyspace)
 	}
 	hasTables := slices.ContainsFunc(p.view.Tables(), func(t *schema.TableView) bool { return t.Keyspace == p.keyspace })
-	if hasTables && !to.Replication.Equal(was) {
+	if !to.Replication.Equal(was) {
+		p.warnOfDequeued(k)
+	}
+	if hasTables && !to.Replication.Equal(was) && !to.Replication.Equal(k.Replication.After()) {
 		p.warnf(`The rows of keyspace %s are moved automatically, and no repair is needed. The new replication is shown once reads use it: see "dunlin status"`, p.keyspace)
 	}
 }

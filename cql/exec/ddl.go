@@ -33,6 +33,9 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 		c.warnings = append(c.warnings, d.UndoWarnings(&step[0], &step[1])...)
 		c.warnIfStaged(d)
 	}
+	if err == nil {
+		c.warnings = append(c.warnings, d.QueueWarnings(c.env.Catalog.View())...)
+	}
 	return changed, err
 }
 

@@ -103,11 +103,14 @@ var ErrAborted = errors.New("the change was aborted; the layout is as it was bef
 
 // Wait follows a change until it is done.
 func (c *Cluster) Wait(ctx context.Context, r client.ChangeRequest, id uint64, show Show) error {
+	if r.Queue {
+		return c.waitReplication(ctx, r, id, show)
+	}
 	for {
 		err := c.Follow(ctx, id, show)
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("interrupted (%w); the change continues. Watch it with: dunlin layout status --watch", ctx.Err())
+			return errInterrupted(ctx)
 		case err != nil:
 			return err
 		}
@@ -124,6 +127,10 @@ func (c *Cluster) Wait(ctx context.Context, r client.ChangeRequest, id uint64, s
 		}
 		return err
 	}
+}
+
+func errInterrupted(ctx context.Context) error {
+	return fmt.Errorf("interrupted (%w); the change continues. Watch it with: dunlin layout status --watch", ctx.Err())
 }
 
 // done reports whether the cluster is as a request wanted it.

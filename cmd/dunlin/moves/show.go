@@ -100,6 +100,9 @@ func PrintReplacing(out io.Writer, s admin.Status) {
 
 // Line sums a change up in one line.
 func Line(p *client.ChangeProgress) string {
+	if p.Phase == client.ReplicationQueued { // see progressOf
+		return p.Kind + ": " + p.Phase
+	}
 	return fmt.Sprintf("%s (change %d), %s: %s", p.Kind, p.ID, p.Phase, strings.Join(facts(p), ", "))
 }
 

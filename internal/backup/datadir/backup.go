@@ -29,7 +29,7 @@ func (s *Source) Catalog(context.Context) (*protocol.Catalog, error) {
 	c.Time, _ = s.Times()
 	for _, k := range s.schema.Keyspaces {
 		if !k.Offline() {
-			c.Keyspaces = append(c.Keyspaces, k)
+			c.AddKeyspace(k)
 		}
 	}
 	for _, t := range s.tables {

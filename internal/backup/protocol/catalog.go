@@ -40,6 +40,16 @@ type Catalog struct {
 	Warnings []string `json:"-"`
 }
 
+// AddKeyspace adds a keyspace of the cluster. A backup has no queue: the replication that is queued
+// becomes the next one, which a restore uses, and not an intermediate step. A blocked one is left out.
+func (c *Catalog) AddKeyspace(k schema.Keyspace) {
+	if k.Queued != nil && k.Queued.Blocked == "" {
+		k.Replication.Next = &k.Queued.To
+	}
+	k.Queued = nil
+	c.Keyspaces = append(c.Keyspaces, k)
+}
+
 // Table finds a table by its name with its keyspace; nil if there is none.
 func (c *Catalog) Table(name string) *schema.Table {
 	i := slices.IndexFunc(c.Tables, func(t *schema.Table) bool { return t.FullName() == name })

@@ -54,6 +54,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkVoting()
 	e.checkCertificates()
 	e.checkChange()
+	e.checkQueue()
 	e.checkHints()
 	e.checkRepair()
 	e.checkTombstoneGC()

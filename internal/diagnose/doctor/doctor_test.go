@@ -136,6 +136,11 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		s.LastBackup = &Backup{ID: "b7", Age: f.duration(1), Destination: f.rest(2)}
 	case "endpoint": // of that backup
 		s.LastBackup.Endpoint = f.words[1]
+	case "replication": // KEYSPACE STATE [DETAIL]
+		from, to := map[string]int{"dc1": 3}, map[string]int{"dc1": 3, "dc2": 3}
+		s.Replication = append(s.Replication, client.ReplicationChange{
+			Keyspace: f.words[1], State: f.words[2], Detail: f.rest(3), From: client.Replication{Factors: from}, To: client.Replication{Factors: to},
+		})
 	case "change": // PHASE AGE [WHAT IT WAITS FOR]
 		s.Change = &Change{PhaseAge: f.duration(2)}
 		s.Change.ChangeProgress = client.ChangeProgress{ID: 9, Kind: "join", Phase: f.words[1], Done: 100, Ranges: 768}

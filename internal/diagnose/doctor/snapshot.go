@@ -97,7 +97,9 @@ type Snapshot struct {
 	Replacing  ring.NodeID // the dead member that the next joiner replaces, if any
 	Change     *Change     // nil: no topology change is in progress
 	GCBlockers []GCBlocker
-	LastBackup *Backup // nil: none was recorded
+
+	Replication []client.ReplicationChange // that are copying, queued or blocked
+	LastBackup  *Backup                    // nil: none was recorded
 }
 
 // Member is one member, and its response to the request for its report.

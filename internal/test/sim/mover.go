@@ -150,10 +150,11 @@ func (m *mover) change(ctx context.Context) {
 			return err
 		})
 	case draw < 16 || m.apart && draw < 50:
-		factors := map[string]int{"datacenter1": 3 + m.rand.IntN(2)}
-		if m.apart {
-			factors = m.otherDatacenters(n)
+		if !m.apart {
+			m.queueReplication(ctx, n)
+			return
 		}
+		factors := m.otherDatacenters(n)
 		m.do(ctx, fmt.Sprint("replication factors ", factors), func(ctx context.Context) error {
 			return replicate(ctx, n, factors)
 		})
@@ -173,6 +174,18 @@ func (m *mover) change(ctx context.Context) {
 		if leaver, ok := m.c.operated(i); ok {
 			m.do(ctx, fmt.Sprint("machine ", i, " leaves"), func(ctx context.Context) error { return decommission(ctx, n, leaver.Self()) })
 		}
+	}
+}
+
+// queueReplication asks for one to three replications in a row, of either strategy.
+func (m *mover) queueReplication(ctx context.Context, n operated) {
+	for range 1 + m.rand.IntN(3) {
+		r := api.ChangeRequest{Kind: api.KindReplication, Keyspace: schema.BuiltinKeyspace, Queue: true}
+		r.Strategy, r.Factors = ring.NetworkTopologyStrategy, map[string]int{"datacenter1": 3 + m.rand.IntN(2)}
+		if m.rand.IntN(3) == 0 {
+			r.Strategy, r.Factors = ring.SimpleStrategy, map[string]int{"": 3}
+		}
+		m.do(ctx, fmt.Sprint("replication ", r.Strategy, " ", r.Factors), func(ctx context.Context) error { return begin(ctx, n, r) })
 	}
 }
 
@@ -273,6 +286,9 @@ func (c *Cluster) awaitSettled(patience time.Duration) (left string) {
 				left = fmt.Sprintf("a change %s is still %s: %s", change.Kind, change.Phase, progressOf(h))
 			}
 			if left == "" {
+				left = queuedIn(v)
+			}
+			if left == "" {
 				left = c.unclean(h)
 			}
 		}
@@ -283,6 +299,16 @@ func (c *Cluster) awaitSettled(patience time.Duration) (left string) {
 			return left
 		}
 	}
+}
+
+// queuedIn names a change of replication that waits in the queue of a view.
+func queuedIn(v *schema.View) string {
+	for _, k := range v.Keyspaces() {
+		if k.Queued != nil {
+			return fmt.Sprintf("keyspace %s still has a queued change: %+v", k.Name, *k.Queued)
+		}
+	}
+	return ""
 }
 
 // progressOf is how far a change is, as a node tells.

@@ -3,6 +3,7 @@ package report
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -49,6 +50,9 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		m.Member = *v.Ring.Member(uint16(i))
 		s.Members = append(s.Members, m)
 	}
+	s.Replication = doc.ReplicationChanges(func(id ring.NodeID) bool {
+		return !slices.ContainsFunc(s.Members, func(m doctor.Member) bool { return m.ID == id && m.Err != "" })
+	})
 	return s, nil
 }
 
