@@ -53,11 +53,15 @@ replicas then fail until more nodes join.`,
 		Args:    cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			request := func(ctx context.Context, c *client.Admin, s admin.Status) (client.ChangeRequest, error) {
-				strategy, err := strategyOf(ctx, c, s, args[0])
+				keyspace, err := resolveName(ctx, c, args[0])
 				if err != nil {
 					return client.ChangeRequest{}, err
 				}
-				return replicationRequest(s, args[0], strategy, args[1])
+				strategy, err := strategyOf(ctx, c, s, keyspace)
+				if err != nil {
+					return client.ChangeRequest{}, err
+				}
+				return replicationRequest(s, keyspace, strategy, args[1])
 			}
 			return flags.run(cmd, operation{request: request, begun: printQueued})
 		},
