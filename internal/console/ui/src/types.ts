@@ -20,6 +20,7 @@ export interface Status {
   keyspaces?: Keyspace[];
   tables: Table[] | null;
   change?: Change;
+  replication_changes?: ReplicationChange[];
   last_backup?: { id: string; destination: string; finished: string };
 }
 
@@ -64,6 +65,20 @@ export interface Change {
   bytes_per_second?: number;
   remaining_seconds?: number;
   waiting?: string[];
+}
+
+export interface Replication {
+  strategy: string;
+  factors: Record<string, number>;
+}
+
+export interface ReplicationChange {
+  keyspace: string;
+  state: "copying" | "queued" | "blocked";
+  from: Replication;
+  to: Replication;
+  step?: Replication;
+  detail?: string;
 }
 
 export interface Diagnosis {

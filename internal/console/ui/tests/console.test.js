@@ -267,12 +267,16 @@ browserTest("the overview stays usable with 100 nodes and a join", async (page) 
     const change = { kind: "join", phase: "streaming", ranges: 40, done: 10, bytes_total: 8e10, bytes_done: 2e10, bytes_per_second: 9e7, remaining_seconds: 660 };
     const replicas = [{ datacenter: "eu-west", min: 3, max: 3 }, { datacenter: "us-east", min: 0, max: 0 }];
     const keyspaces = [{ name: "shop", strategy: "NetworkTopologyStrategy", replicas }];
-    await route.fulfill({ json: { ...status, members, change, keyspaces } });
+    const from = { strategy: "SimpleStrategy", factors: { "": 3 } };
+    const to = { strategy: "NetworkTopologyStrategy", factors: { "eu-west": 3, "us-east": 3 } };
+    const replication_changes = [{ keyspace: "shop", state: "queued", from, to, detail: "node 77 is down: restart, replace or remove it" }];
+    await route.fulfill({ json: { ...status, members, change, keyspaces, replication_changes } });
   });
   await open(page, "overview");
   await see(page, "1 of 100 nodes is down");
   await see(page, "about 11m left");
   assert.match(await rows(page, "Replicas").first().textContent(), /^shop.*3None$/);
+  assert.match(await rows(page, "Changes of replication").first().textContent(), /^shopSimpleStrategy 3eu-west=3, us-east=3QueuedNode 77 is down/);
   assert.match(await rows(page, "Nodes").first().textContent(), /10\.0\.1\.77.*Down/);
   assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 1366);
   await page.setViewportSize({ width: 1280, height: 1100 });

@@ -10,6 +10,7 @@ import { assess, consoleUrl, type Node } from "./condition";
 import { Health } from "./health";
 import { Keyspaces } from "./keyspaces";
 import { Nodes } from "./nodes";
+import { ReplicationChanges } from "./replication";
 import { Rings } from "./ring";
 import { type History, TrafficCharts } from "./traffic";
 
@@ -51,6 +52,7 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
       {error ? <Outdated error={error} at={data.at} nodes={data.nodes} /> : <Health diagnosis={data.diagnosis} nodes={data.nodes} />}
       <div class={error ? "stack outdated" : "stack"}>
         {data.status.change && <Progress change={data.status.change} />}
+        <ReplicationChanges changes={data.status.replication_changes ?? []} />
         <Figures status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.failed} />
         {!error && <ErrorNotice error={traffic.error} />}
         <TrafficCharts traffic={traffic} />
