@@ -128,6 +128,9 @@ func (e *eraser) eraseStream(ctx context.Context, name string) (err error) {
 			return err
 		}
 	}
+	if result.Visible != nil && !seen {
+		e.suggestPrefix(ctx, name)
+	}
 	began := time.Now()
 	if e.wait {
 		fmt.Fprintf(e.cmd.ErrOrStderr(), "%s. To resume waiting later: --wait --at %d\n", result.deleted(e.at != 0), result.At)
@@ -210,6 +213,13 @@ func (e *eraser) refuseStar(ctx context.Context, name string) error {
 		advice += fmt.Sprintf("\nTo wait for a stream that had a star in its name: dunlin stream erase --prefix %s --wait --at %d", shellWord(name), e.at)
 	}
 	return fmt.Errorf("nothing was deleted: a star is no wildcard here. No events were found under exactly %q, but %s.\n%s", name, found, advice)
+}
+
+// suggestPrefix says so if a name under which nothing was found is a prefix of other streams.
+func (e *eraser) suggestPrefix(ctx context.Context, name string) {
+	if other, _ := e.otherStream(ctx, name, name); other != "" {
+		fmt.Fprintf(e.cmd.ErrOrStderr(), "Streams such as %q are not erased. To erase them all: dunlin stream erase --prefix %s\n", other, shellWord(name))
+	}
 }
 
 // otherStream finds a stream with a prefix that is not name; empty: there is none.

@@ -70,6 +70,7 @@ func TestStreamErase(t *testing.T) {
 		{line: "web/a --wait --at 7", out: `Any events under exactly the name "web/a" up to the deletion are gone from all disks`},
 		{line: "s --wait --at 7 -ojson", out: "{\n  \"stream\": \"s\",\n  \"at\": 7,\n  \"erased\": true\n}\n"},
 		{line: "typo", deleted: "typo", out: `No events were visible under exactly the name "typo"`},
+		{line: "web/", deleted: "web/", out: "No events were visible", loud: "--prefix 'web/'"},
 		{line: "typo --wait", deleted: "typo", out: `No events were visible under exactly the name "typo"`, loud: "No events were visible"},
 		{line: "web/a", refuses: map[string]int{unreadable: 403}, deleted: "web/a", out: "Wrote a tombstone", loud: "Cannot check"},
 
