@@ -99,7 +99,7 @@ func (e *exam) checkVoting() {
 			Check: "nonvoting", Severity: client.SeverityWarning, Nodes: ids([]*Member{m}),
 			Summary: fmt.Sprintf("Node %s takes no part in conditional writes in %s", m.name(), units.Count(len(r.Nonvoting), "range", "ranges")),
 			Detail:  "It has lost data to a damaged block or log: check its disk. It votes again once all other replicas are up and have verified those ranges.",
-			Fixes:   append(startAll(e.where(e.down)), e.at(m, "Compare the replicas now", "dunlin repair now")),
+			Fixes:   append(e.reviveAll(e.where(e.down)), e.at(m, "Compare the replicas now", "dunlin repair now")),
 		})
 	}
 }
@@ -147,7 +147,7 @@ func (e *exam) checkRepair() {
 		Summary: "Repair lags on " + names(lagging),
 		Detail: fmt.Sprintf("Some ranges have not been compared with another replica for %s. If no node is down, raise antientropy.cpu_percent.",
 			about(worst.Report.Repair.Unverified)),
-		Fixes: startAll(e.where(e.down)),
+		Fixes: e.reviveAll(e.where(e.down)),
 	}
 	f.Fixes = append(f.Fixes, e.at(worst, "Compare the replicas now", "dunlin repair now"))
 	e.add(f)
@@ -181,7 +181,7 @@ func (e *exam) checkTombstoneGC() {
 	}
 	switch {
 	case e.down(m):
-		f.Fixes = []client.Fix{start(m)}
+		f.Fixes = []client.Fix{e.revive(m)}
 	case m.Report != nil:
 		f.Fixes = []client.Fix{e.at(m, "Replay its hints", "dunlin hints drain"), e.at(m, "Compare its replicas now", "dunlin repair now")}
 	default:

@@ -24,13 +24,32 @@ func start(m *Member) client.Fix {
 	return onMachine(m, "Start node "+m.shortID()+", for example with systemd", StartCommand)
 }
 
-// startAll is start for the first few of some members.
-func startAll(members []*Member) []client.Fix {
+// revive is the fix for a member that is down. Starting a member that is marked for replacement
+// cancels the replacement, and a member that is being removed cannot return.
+func (e *exam) revive(m *Member) client.Fix {
+	switch {
+	case m.State == ring.Dead:
+		return e.anywhere(fmt.Sprintf("Node %s is being removed: see the progress", m.shortID()), "dunlin layout status")
+	case m.ID != e.Replacing:
+		return start(m)
+	case e.canChangeCatalog():
+		return e.anywhere("Get the command that starts the replacement for node "+m.shortID(), "dunlin node invite")
+	}
+	return onMachine(m, fmt.Sprintf("No replacement can join without a majority. To cancel the replacement, start node %s", m.shortID()), StartCommand)
+}
+
+// reviveAll is revive for the first few of some members.
+func (e *exam) reviveAll(members []*Member) []client.Fix {
 	var fixes []client.Fix
 	for _, m := range members[:min(len(members), namesMax)] {
-		fixes = append(fixes, start(m))
+		fixes = append(fixes, e.revive(m))
 	}
 	return fixes
+}
+
+func (e *exam) canChangeCatalog() bool {
+	up, voters := e.majority(func(i uint16) bool { return e.Members[i].responded() })
+	return 2*up > voters
 }
 
 // downByIndex tells for each member whether it is down.
@@ -61,7 +80,7 @@ func (e *exam) checkQuorums() {
 			Check: "no-quorum", Severity: client.SeverityCritical, Nodes: ids(missing),
 			Summary: "There is " + lost.String(),
 			Detail:  fmt.Sprintf("Requests at %s fail for those ranges. Down: %s.", level, names(missing)),
-			Fixes:   startAll(missing),
+			Fixes:   e.reviveAll(missing),
 		})
 	}
 }
@@ -85,7 +104,7 @@ func (e *exam) checkMajority() {
 		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
 		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the view from node %s, which may itself be cut off: ask another node too.",
 			self.name()),
-		Fixes: append(startAll(missing), recovery),
+		Fixes: append(e.reviveAll(missing), recovery),
 	})
 }
 
@@ -119,8 +138,7 @@ func (e *exam) nodeDown(m *Member) client.Finding {
 		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", units.Count(hints.Count, "hint", "hints"))
 	}
 	// A replacement is refused without a majority, and during another change.
-	up, voters := e.majority(func(i uint16) bool { return e.Members[i].responded() })
-	if 2*up > voters && e.Change == nil && e.Replacing == (ring.NodeID{}) {
+	if e.canChangeCatalog() && e.Change == nil && e.Replacing == (ring.NodeID{}) {
 		f.Fixes = append(f.Fixes, e.anywhere("If it is lost for good, replace it", "dunlin node replace "+m.shortID()))
 	}
 	return f
