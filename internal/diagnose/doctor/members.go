@@ -226,6 +226,9 @@ func (e *exam) checkShortages() {
 			f.Check = "unplaced-replicas"
 			f.Summary = fmt.Sprintf("Keyspace %s needs %s%s, but has %d, because nodes own no ranges", few.Keyspace, units.Count(few.Factor, "replica", "replicas"), where, few.Nodes)
 			f.Fixes = []client.Fix{e.anywhere("Give them ranges, and copy the rows there", command)}
+			if factors == "" {
+				f.Fixes = []client.Fix{e.anywhere("See whether the topology change in progress places them", "dunlin layout status")}
+			}
 		case factors != "":
 			f.Fixes = append(f.Fixes, e.anywhere("Or lower the replication factor", command))
 		}
