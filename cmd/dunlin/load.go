@@ -184,7 +184,7 @@ func printLoaded(cmd *cobra.Command, result client.LoadResult, counts eventfile.
 	}
 	loud := cmd.ErrOrStderr()
 	for _, e := range report.Errors {
-		fmt.Fprintf(loud, "line %d: %s\n", e.Line, e.Detail)
+		fmt.Fprintf(loud, "line %d: %s\n", e.Line, text.Plain(e.Detail))
 	}
 	if more := report.Refused - len(report.Errors); more > 0 {
 		fmt.Fprintf(loud, "and %d more\n", more)

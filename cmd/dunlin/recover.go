@@ -105,7 +105,7 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 	}
 	if last := recovered(status, survivors); last != nil {
 		result.Recovered, result.Generation = true, last.Generation
-		fmt.Fprintf(loud, "Nothing to do: the cluster was already recovered at %s (generation %d, %s).\n", text.Time(&last.At), last.Generation, last.Reason)
+		fmt.Fprintf(loud, "Nothing to do: the cluster was already recovered at %s (generation %d, %s).\n", text.Time(&last.At), last.Generation, text.Plain(last.Reason))
 		return result, nil
 	}
 	printRecovery(loud, status, survivors)

@@ -113,7 +113,7 @@ func printStatus(out io.Writer, s admin.Status) error {
 	moves.PrintReplication(out, s.ReplicationChanges)
 	moves.PrintReplacing(out, s)
 	for _, r := range s.Recoveries {
-		fmt.Fprintf(out, "RECOVERED by force at %s (generation %d, on node %s): %s\n", text.Time(&r.At), r.Generation, text.Short(r.By), r.Reason)
+		fmt.Fprintf(out, "RECOVERED by force at %s (generation %d, on node %s): %s\n", text.Time(&r.At), r.Generation, text.Short(r.By), text.Plain(r.Reason))
 	}
 	fmt.Fprintln(out)
 	var rows [][]string
