@@ -56,6 +56,9 @@ type LayoutPlan struct {
 	GivesUp bool `json:"gives_up,omitempty"`
 	// Losses is the data that goes with the nodes, if the request accepts that.
 	Losses []Loss `json:"losses,omitempty"`
+	// QuorumLosses are the ranges in which the lost nodes alone can have acknowledged a quorum write.
+	// Warnings has their sum.
+	QuorumLosses []QuorumLoss `json:"quorum_losses,omitempty"`
 	// Steps are the replications that a keyspace is expected to pass through, if there are several.
 	Steps []Replication `json:"steps,omitempty"`
 	// Queued says that the change, or a later step of it, waits in the queue.
@@ -77,6 +80,13 @@ func (l Loss) String() string {
 		tables = "tables " + strings.Join(l.Tables, ", ")
 	}
 	return fmt.Sprintf("keyspace %s: %d ranges, %.1f %% of its partitions (%s)", l.Keyspace, l.Ranges, 100*l.Share, tables)
+}
+
+// QuorumLoss is the part of a keyspace in which lost nodes hold a quorum of the replicas.
+type QuorumLoss struct {
+	Keyspace   string `json:"keyspace"`
+	Datacenter string `json:"datacenter,omitempty"` // of a local quorum; empty: a majority of all replicas
+	Ranges     int    `json:"ranges"`               // of 1024
 }
 
 // NodePlan is a node's part of a plan. Replicas are of all keyspaces.

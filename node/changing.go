@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // Plan says what a change of the layout would move.
@@ -44,6 +45,9 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		plan.GivesUp = r.Kind == client.KindRemove && slices.ContainsFunc(outline.Members, func(m rebalance.MemberOutline) bool {
 			return m.ID.String() == r.Node && m.State != ring.Dead
 		})
+		if err := warnOfLostQuorums(&plan, doc, deadMembers(doc)); err != nil {
+			return plan, err
+		}
 		return plan, n.fill(ctx, &plan, outline)
 	case errors.Is(err, document.ErrUnchanged):
 		plan.Done = true
@@ -58,6 +62,9 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		if plan.Losses, err = n.losses(ctx, doc, &next); err != nil {
 			return plan, err
 		}
+	}
+	if err := warnOfLostQuorums(&plan, doc, deadMembers(&next)); err != nil {
+		return plan, err
 	}
 	if r.Kind == client.KindReplace {
 		plan.Warnings = append(plan.Warnings, "nothing moves until the new node is started with --join, in the same zone")
@@ -115,17 +122,37 @@ func changeFor(d *document.Document, r *client.ChangeRequest) uint64 {
 // losses is the data that goes with the members that are dead by the next document. If there
 // is any, they must be dead to all members, not only to this one.
 func (n *Node) losses(ctx context.Context, doc, next *document.Document) ([]client.Loss, error) {
-	var dead []ring.NodeID
-	for _, m := range next.Layout.Members {
-		if m.State == ring.Dead {
-			dead = append(dead, m.ID)
-		}
-	}
+	dead := deadMembers(next)
 	losses, err := doc.Losses(dead...)
 	if err != nil || len(losses) == 0 {
 		return nil, err
 	}
 	return losses, n.catalog.ConfirmDead(ctx, dead)
+}
+
+func deadMembers(d *document.Document) (dead []ring.NodeID) {
+	for _, m := range d.Layout.Members {
+		if m.State == ring.Dead {
+			dead = append(dead, m.ID)
+		}
+	}
+	return dead
+}
+
+// warnOfLostQuorums tells a plan that gives up dead members in which ranges these hold a quorum.
+func warnOfLostQuorums(plan *client.LayoutPlan, doc *document.Document, dead []ring.NodeID) error {
+	if plan.GivesUp || plan.Kind != client.KindRemove && plan.Kind != client.KindReplace {
+		return nil
+	}
+	losses, ranges, err := doc.QuorumLosses(dead...)
+	if err != nil || ranges == 0 {
+		return err
+	}
+	plan.QuorumLosses = losses
+	plan.Warnings = append(plan.Warnings, fmt.Sprintf("the dead nodes hold a quorum or a local quorum in %d of %d ranges. "+
+		"Writes that only they had are LOST, although a quorum acknowledged them. That includes conditional writes, so a lease may be granted twice. "+
+		"If a dead node's disk is still readable, start that node again instead", ranges, token.Ranges))
+	return nil
 }
 
 // planned names what is planned.

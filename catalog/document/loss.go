@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dunlindb/dunlin/catalog/internal/quorate"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -18,10 +20,7 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 	}
 	survives := func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }
 	for i, k := range d.Schema.Keyspaces {
-		loss := client.Loss{Keyspace: k.Name, Tables: []string{}}
-		if k.Offline() {
-			loss.Keyspace = k.ClientName() + " (dropped)"
-		}
+		loss := client.Loss{Keyspace: nameInLoss(&k), Tables: []string{}}
 		for id := range token.RangeID(token.Ranges) {
 			// A keyspace whose datacenter has no nodes has no replicas, and nothing to lose.
 			if replicas := r.Current(r.PlacementOf(i), id); len(replicas) > 0 && !slices.ContainsFunc(replicas, survives) {
@@ -44,6 +43,41 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 		losses = append(losses, loss)
 	}
 	return losses, nil
+}
+
+func nameInLoss(k *schema.Keyspace) string {
+	if k.Offline() {
+		return k.ClientName() + " (dropped)"
+	}
+	return k.Name
+}
+
+// QuorumLosses lists the keyspaces with ranges of which the given nodes hold a quorum or a local quorum,
+// and counts the ranges that are in any of them. A range whose replicas are all lost is left to Losses.
+func (d *Document) QuorumLosses(ids ...ring.NodeID) (losses []client.QuorumLoss, ranges int, err error) {
+	r, err := ring.New(&d.Layout, d.Number, d.Schema.Placements())
+	if err != nil {
+		return nil, 0, err
+	}
+	lost := func(id ring.NodeID) bool { return slices.Contains(ids, id) }
+	survives := func(m uint16) bool { return !lost(r.Member(m).ID) }
+	var all token.Set
+	for i, k := range d.Schema.Keyspaces {
+		placement := r.PlacementOf(i)
+		for _, q := range quorate.Held(r, placement, lost) {
+			loss := client.QuorumLoss{Keyspace: nameInLoss(&k), Datacenter: q.Datacenter}
+			for id := range q.Ranges.All() {
+				if slices.ContainsFunc(r.Current(placement, id), survives) {
+					loss.Ranges++
+					all.Add(id)
+				}
+			}
+			if loss.Ranges > 0 {
+				losses = append(losses, loss)
+			}
+		}
+	}
+	return losses, all.Len(), nil
 }
 
 // EndReplacing ends the order to replace a node, and with it the acceptance of a loss.

@@ -2,6 +2,7 @@ package document
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -66,5 +67,32 @@ func TestAcceptanceLiftsNoOtherRefusal(t *testing.T) {
 	}
 	if left := carried(t, begun(t, d, accepting(ask(client.KindRemove, 4))), "").Layout.Members; len(left) != 3 {
 		t.Errorf("%d members are left", len(left))
+	}
+}
+
+func TestQuorumLosses(t *testing.T) {
+	members := kit.Members(6)
+	for i := 3; i < 6; i++ {
+		members[i].Datacenter = "dc2"
+	}
+	c := kit.Cluster(t, members, 3)
+	d := withSingle(Document{Version: c.Version, Schema: c.Schema, Layout: c.Layout}, "single")
+	for _, c := range []struct {
+		lost []int
+		want string
+	}{
+		{[]int{1}, "[] 0"}, // the keyspace with one replica is a matter of Losses
+		{[]int{1, 4}, "[] 0"},
+		{[]int{4, 5}, "[{dunlin dc2 1024}] 1024"},
+		{[]int{1, 2, 4, 5}, "[{dunlin  1024} {dunlin dc1 1024} {dunlin dc2 1024}] 1024"},
+	} {
+		var ids []ring.NodeID
+		for _, number := range c.lost {
+			ids = append(ids, kit.Node(number))
+		}
+		losses, ranges, err := d.QuorumLosses(ids...)
+		if got := fmt.Sprint(losses, ranges); got != c.want || err != nil {
+			t.Errorf("without %v: %s, want %s: %v", c.lost, got, c.want, err)
+		}
 	}
 }

@@ -48,8 +48,8 @@ type operation struct {
 	// request makes the request, of what the cluster is like and how its port can be
 	// asked for more.
 	request func(context.Context, *client.Admin, admin.Status) (client.ChangeRequest, error)
-	// unconfirmed keeps the change from being begun, after its plan was shown.
-	unconfirmed error
+	// unconfirmed says why the change is not begun, after its plan was shown; nil: it is begun.
+	unconfirmed func(client.LayoutPlan) error
 	// begun says what comes next; nil: the usual.
 	begun func(io.Writer, admin.Status, client.ChangeRequest)
 }
@@ -122,7 +122,7 @@ func (f *changeFlags) begin(cmd *cobra.Command, c *client.Admin, r client.Change
 	}
 	plan, err := f.show(ctx, out, c.Plan, r)
 	if err == nil && !plan.Done {
-		err = &usageError{op.unconfirmed}
+		err = &usageError{op.unconfirmed(plan)}
 	}
 	return plan, err
 }
@@ -155,7 +155,7 @@ func (f *changeFlags) beginWithLoss(cmd *cobra.Command, c *client.Admin, r clien
 			return shown, errors.New("nothing was changed: the data that would be lost has changed since it was shown; run the command again")
 		}
 	case op.unconfirmed != nil:
-		return shown, &usageError{op.unconfirmed}
+		return shown, &usageError{op.unconfirmed(shown)}
 	}
 	return f.show(ctx, result, c.Change, r)
 }
@@ -211,6 +211,9 @@ const lost = `You lose the writes at w=one that reached only this node, and the 
 held for w=any and sloppy writes. If its disk is still readable, start the node again
 and use "dunlin node decommission" instead.
 
+Where the dead nodes hold a quorum of a range, or a local quorum, writes at that level
+may be lost too, also conditional ones. The plan counts those ranges.
+
 If a range has no other replica, as in a keyspace with replication factor 1, the
 command is refused and lists the keyspaces, tables and share of ranges that would be
 lost. --accept-data-loss continues anyway; on a terminal it asks first, unless --yes
@@ -218,5 +221,11 @@ is given. Those ranges start empty, and all others keep their rows. It is still
 refused if any member can reach the node.`
 
 // errUnconfirmed keeps a node from being removed by mistake.
-var errUnconfirmed = errors.New("nothing was changed: removing a node loses the data that only it had " +
-	"(writes at w=one, hints for acknowledged writes), and it can never rejoin with its data directory: confirm with --yes")
+func errUnconfirmed(plan client.LayoutPlan) error {
+	writes := "writes at w=one"
+	if len(plan.QuorumLosses)+len(plan.Losses) > 0 {
+		writes = "even writes that a quorum acknowledged, in the ranges above"
+	}
+	return fmt.Errorf("nothing was changed: removing a node loses the data that only it had "+
+		"(%s; hints for acknowledged writes), and it can never rejoin with its data directory: confirm with --yes", writes)
+}

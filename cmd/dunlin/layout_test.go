@@ -31,6 +31,7 @@ type fakeCluster struct {
 	prepared      bool // a replace of the third is
 	done          bool // all that is asked for
 	survivors     []string
+	quorumLosses  []client.QuorumLoss
 	tokenFile     string // that its nodes are given
 }
 
@@ -94,7 +95,7 @@ func (c *fakeCluster) plan(r client.ChangeRequest) client.LayoutPlan {
 		losses = []client.Loss{{Keyspace: "plain", Tables: []string{"a", "b"}, Ranges: 256, Share: 0.25}}
 	}
 	return client.LayoutPlan{
-		Kind: r.Kind, Losses: losses, Ranges: 12, BytesEstimate: 3 << 20,
+		Kind: r.Kind, Losses: losses, QuorumLosses: c.quorumLosses, Ranges: 12, BytesEstimate: 3 << 20,
 		Nodes: []client.NodePlan{{ID: c.members[1].ID, Zone: "z1", ReplicasBefore: 1012, ReplicasAfter: 1024, Gains: 12, BytesIn: 3 << 20}},
 	}
 }
@@ -190,6 +191,18 @@ func TestChangeCommands(t *testing.T) {
 		if asked.Kind != c.asks.Kind || asked.Node != c.asks.Node || asked.Zone != c.asks.Zone || asked.Keyspace != c.asks.Keyspace || !maps.Equal(asked.Factors, c.asks.Factors) {
 			t.Errorf("%s asked for %+v", c.line, asked)
 		}
+	}
+}
+
+func TestRemovalOfAQuorumIsNotConfirmedAsALossAtOne(t *testing.T) {
+	f := newFakeCluster()
+	f.quorumLosses = []client.QuorumLoss{{Keyspace: "dunlin", Ranges: 300}, {Keyspace: "shop", Datacenter: "dc2", Ranges: 1}}
+	out, _, err := f.command(t, "node remove 461")
+	if !strings.Contains(out, "  keyspace dunlin: 300 ranges, at quorum\n  keyspace shop: 1 range, at local quorum of dc2\n") {
+		t.Errorf("the plan:\n%s", out)
+	}
+	if err == nil || !strings.Contains(err.Error(), "a quorum acknowledged") || strings.Contains(err.Error(), "w=one") || len(f.asked) > 0 {
+		t.Errorf("%v; asked for %v", err, f.asked)
 	}
 }
 

@@ -39,6 +39,16 @@ func PrintPlan(out io.Writer, p client.LayoutPlan) error {
 	for _, w := range p.Warnings {
 		fmt.Fprintf(out, "WARNING: %s\n", w)
 	}
+	if len(p.QuorumLosses) > 0 {
+		fmt.Fprintln(out, "\nQUORUM LOSS: acknowledged writes may be missing from the surviving replicas of these ranges.")
+	}
+	for _, l := range p.QuorumLosses {
+		quorum := "quorum"
+		if l.Datacenter != "" {
+			quorum = "local quorum of " + l.Datacenter
+		}
+		fmt.Fprintf(out, "  %s\n", text.Plain(fmt.Sprintf("keyspace %s: %s, at %s", l.Keyspace, text.Count(l.Ranges, "range", "ranges"), quorum)))
+	}
 	if len(p.Losses) > 0 {
 		fmt.Fprintln(out, "\nDATA LOSS: no other node has these ranges. They start again empty; all other ranges keep their rows.")
 	}
