@@ -78,11 +78,9 @@ func (c *Catalog) awaitTurn(ctx context.Context) bool {
 }
 
 // publish has all nodes that are alive adopt what this one has. Who is too slow for that finds
-// out by Refresh. It takes a third of the time that is left at most: of its two seconds, the Java
-// driver needs more than one to read the schema afterwards.
+// out by Refresh.
 func (c *Catalog) publish(ctx context.Context) {
-	deadline, _ := ctx.Deadline()
-	ctx, cancel := context.WithTimeout(ctx, min(publishMax, time.Until(deadline)/3))
+	ctx, cancel := publishContext(ctx)
 	defer cancel()
 	err := c.publishing.do(ctx, func() error {
 		c.tell(ctx, slices.DeleteFunc(c.others(ring.NodeID{}), func(m ring.Member) bool { return !c.env.Alive(m.ID) }), nil)
@@ -91,4 +89,14 @@ func (c *Catalog) publish(ctx context.Context) {
 	if err != nil {
 		c.log.Debug("schema change acknowledged before all nodes have applied it", "catalog_version", c.Version(), "error", err)
 	}
+}
+
+// publishContext limits the wait for other nodes to a third of the time that is left: of its two
+// seconds, the Java driver needs more than one to read the schema afterwards.
+func publishContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	wait := publishMax
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)/3)
+	}
+	return context.WithTimeout(ctx, wait)
 }

@@ -10,12 +10,12 @@ import (
 
 // decide has the catalog make the change of a DDL statement, and sets the warnings for its client.
 func (c *call) decide(d *define.Definition) (changed bool, err error) {
+	view := c.env.Catalog.View()
+	removed := removedTables(view, d.Removal)
 	if r := d.Removal; r != nil && c.env.Undo != nil {
 		var tables []uint32
-		for _, t := range c.env.Catalog.View().Tables() {
-			if r.Covers(t.Table) {
-				tables = append(tables, t.ID)
-			}
+		for _, t := range removed {
+			tables = append(tables, t.ID)
 		}
 		r.Undo, r.WhyNot = c.env.Undo.UndoFor(c.ctx, tables)
 	}
@@ -30,6 +30,7 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 	})
 	c.warnings = d.Warnings
 	if step := last.Load(); changed && step != nil {
+		c.warnIfUntold(view, removed)
 		c.warnings = append(c.warnings, d.UndoWarnings(&step[0], &step[1])...)
 		c.warnIfStaged(d)
 	}
@@ -37,6 +38,28 @@ func (c *call) decide(d *define.Definition) (changed bool, err error) {
 		c.warnings = append(c.warnings, d.QueueWarnings(c.env.Catalog.View())...)
 	}
 	return changed, err
+}
+
+// removedTables lists the tables that a statement drops or truncates; r is nil for any other statement.
+func removedTables(v *schema.View, r *define.Removal) (removed []*schema.TableView) {
+	if r == nil {
+		return nil
+	}
+	for _, t := range v.Tables() {
+		if r.Covers(t.Table) {
+			removed = append(removed, t)
+		}
+	}
+	return removed
+}
+
+func (c *call) warnIfUntold(before *schema.View, removed []*schema.TableView) {
+	if c.env.Untold == nil {
+		return
+	}
+	if warning := c.env.Untold.UntoldWarning(c.ctx, before, removed); warning != "" {
+		c.warnings = append(c.warnings, warning)
+	}
 }
 
 // warnIfStaged tells the creator of a keyspace that it depends on a topology change, during which

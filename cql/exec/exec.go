@@ -48,7 +48,7 @@ type Catalog interface {
 	Refresh(context.Context) error
 }
 
-// Env is what an Executor uses of the node around it. Every field but MutationBytes, Undo and Panics is needed.
+// Env is what an Executor uses of the node around it. Every field but MutationBytes, Undo, Untold and Panics is needed.
 type Env struct {
 	// Timeout is how long replicas are waited for, each time that they are asked.
 	Timeout time.Duration
@@ -71,6 +71,8 @@ type Env struct {
 
 	// Undo keeps dropped and truncated tables. Nil: their rows go at once.
 	Undo UndoPolicy
+	// Untold finds the nodes that go on serving such tables. Nil: clients are not warned of them.
+	Untold UntoldFinder
 	// Panics recovers the panics of statements. Nil: they are recovered, and logged to Logger.
 	Panics *panics.Guard
 }
@@ -79,6 +81,12 @@ type Env struct {
 type UndoPolicy interface {
 	// UndoFor says for how long tables that are removed now are kept, or else why they are not.
 	UndoFor(ctx context.Context, tables []uint32) (_ schema.Undo, whyNot string)
+}
+
+// UntoldFinder warns of nodes that have not heard of a DROP or TRUNCATE: *catalog.Catalog.
+type UntoldFinder interface {
+	// UntoldWarning is empty unless such nodes hold a quorum of a range of the removed tables.
+	UntoldWarning(ctx context.Context, before *schema.View, removed []*schema.TableView) string
 }
 
 // Session is what a connection adds to its requests. It belongs to one goroutine.

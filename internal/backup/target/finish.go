@@ -24,6 +24,9 @@ func (s *Service) Finish(ctx context.Context, req *protocol.RestoreRequest) (*pr
 		return nil, err
 	}
 	result := &protocol.RestoreResult{}
+	if warning := s.untoldWarning(ctx, found.steps); warning != "" {
+		result.Notes = append(result.Notes, "WARNING: "+warning)
+	}
 	var empty []uint32
 	for _, st := range found.steps {
 		t := s.Catalog.View().Table(st.ID)
@@ -75,6 +78,19 @@ func (s *Service) name(ctx context.Context, req *protocol.RestoreRequest, found 
 		}
 		return next, err
 	})
+}
+
+// untoldWarning warns of members that may go on serving the tables that the restore has replaced. Those
+// may be gone from the catalog, but their successors have the same replicas.
+func (s *Service) untoldWarning(ctx context.Context, steps []step) string {
+	view := s.Catalog.View()
+	var successors []*schema.TableView
+	for _, st := range steps {
+		if t := view.Table(st.ID); t != nil && t.Restored.Pending && t.Restored.Replaced != 0 {
+			successors = append(successors, t)
+		}
+	}
+	return s.Catalog.UntoldWarning(ctx, view, successors)
 }
 
 // complete is the last change of a restore. It forgets the displaced tables that were empty.
