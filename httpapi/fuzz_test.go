@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/textfile"
 )
 
 // FuzzQuery: whatever a query string holds is either read as url.ParseQuery reads
@@ -71,15 +72,20 @@ func (r *raggedReader) Read(p []byte) (int, error) {
 // FuzzBulk: any body is answered with a summary that counts each line that is not
 // blank once, and stores exactly those that event.Scan takes.
 func FuzzBulk(f *testing.F) {
-	for _, seed := range []string{"", "{}\n", `{"data":1}` + "\n" + `{"data":2}`, "\xff\n{\"data\":{}}\r\n\n", `{"stream":"x","data":1}`,
+	for _, seed := range []string{"", "{}\n", `{"data":1}` + "\n" + `{"data":2}`, "\xff\n{\"data\":{}}\r\n\n", `{"stream":"x","data":1}`, "\x00\x00\r\x7f",
 		`{"key":"k","time":1,"data":[]}` + "\n" + `{"key":"k","time":1,"data":[]}` + "\n"} {
 		f.Add([]byte(seed), uint8(3))
 	}
 	null := newNullStore(f)
 	front := newAPIOn(f, null, newFakeStore(f), func(c *Config) { c.Bulk.BatchLines = 3; c.Bulk.ChunkBytes = 16; c.EventBytes = 200; c.Bulk.Linger = 1 })
 	f.Fuzz(func(t *testing.T, body []byte, size uint8) {
+		// The body may be in UTF-16, or end its lines with a lone CR.
+		text, err := io.ReadAll(textfile.NewBodyReader(&raggedReader{body, int(size)}, nil))
+		if err != nil {
+			t.Fatal(err)
+		}
 		lines := 0
-		for _, line := range bytes.Split(body, []byte("\n")) {
+		for _, line := range bytes.Split(text, []byte("\n")) {
 			if len(bytes.Trim(line, " \t\r")) > 0 {
 				lines++
 			}
