@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -302,7 +303,9 @@ func (s *Source) indexOf(node ring.NodeID) int {
 	return slices.IndexFunc(s.dirs, func(d *directory) bool { return d.node == node })
 }
 
-func describe(m *ring.Member) string { return fmt.Sprintf("node %.8s (%s)", m.ID, m.Internode) }
+func describe(m *ring.Member) string {
+	return fmt.Sprintf("node %s (%s)", units.ShortID(m.ID.String()), m.Internode)
+}
 
 // listSome joins the first few of some names.
 func listSome(names []string) string {
