@@ -100,6 +100,8 @@ func TestChangesThatMakeNoSense(t *testing.T) {
 		{"POST /v1/layout/changes", `{"kind":"replication","factors":{"dc1":1}}`, "keyspace", "keyspace"},
 		{"POST /v1/layout/changes", `{"kind":"replication","keyspace":"k"}`, "factors", "datacenter1"},
 		{"POST /v1/layout/changes", `{"kind":"replication","keyspace":"k","factors":{"dc1":0}}`, "factors", "at least 1"},
+		{"POST /v1/layout/changes", `{"kind":"remove","node":"a","queue":true}`, "queue", "only replication"},
+		{"POST /v1/layout/changes", `{"kind":"remove","node":"a","strategy":"SimpleStrategy"}`, "strategy", "only replication"},
 		{"POST /v1/layout/changes", `{"kind":"join","add":["z1"]}`, "kind", "--join"},
 		{"POST /v1/layout/plan", `{"kind":"join"}`, "add", "zones"},
 		{"POST /v1/layout/plan", `{"kind":"join","add":["z1",""]}`, "add", "empty"},

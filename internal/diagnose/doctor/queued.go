@@ -28,3 +28,8 @@ func (e *exam) checkQueue() {
 		e.add(f)
 	}
 }
+
+// aboutToBegin reports whether a change is queued, and waits for no node. It counts as in progress.
+func aboutToBegin(c client.ReplicationChange) bool {
+	return c.State == client.ReplicationQueued && c.Detail == ""
+}

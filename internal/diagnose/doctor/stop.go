@@ -35,6 +35,10 @@ func SafeToStop(s *Snapshot, r client.StopRequest) (client.StopVerdict, error) {
 		v.Reasons = append(v.Reasons, fmt.Sprintf("topology change %d (%s) is in progress", s.Change.ID, s.Change.Kind))
 		return v, nil
 	}
+	if i := slices.IndexFunc(s.Replication, aboutToBegin); i >= 0 {
+		v.Reasons = append(v.Reasons, fmt.Sprintf("a queued change of the replication of keyspace %s is about to begin", s.Replication[i].Keyspace))
+		return v, nil
+	}
 	if len(v.Reasons) > 0 {
 		v.Permanent = true
 		return v, nil
