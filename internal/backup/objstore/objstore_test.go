@@ -182,7 +182,7 @@ func TestOnlyTheFirstResponseMustBePrompt(t *testing.T) {
 			return false
 		})).(*s3Store)
 		list := func(timeout, serverDelay time.Duration) error {
-			store.contactTimeout = timeout
+			store.patience.contact = timeout
 			delay.Store(int64(serverDelay))
 			_, err := store.List(t.Context(), "")
 			return err

@@ -2,16 +2,10 @@ package objstore
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptrace"
-	"net/url"
-	"os"
 	"path"
 	"slices"
 	"strings"
@@ -19,103 +13,92 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 )
 
-// S3Options say how to reach a bucket. Everything else comes from the AWS_* variables.
+// S3Options say how to use a bucket. Everything else comes from the AWS_* variables and ~/.aws.
 type S3Options struct {
-	// Endpoint is the server's URL. The default is AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, the
-	// profile's endpoint_url, or Amazon's.
+	// Endpoint is the server's URL. The default is the one that the AWS tools would use.
 	Endpoint string
+	// SSE and SSEKeyID are the server-side encryption to ask for. Empty: the bucket's default.
+	SSE, SSEKeyID string
+	// Warn hears now and then why an operation is being retried, on any goroutine. It may be nil.
+	Warn func(message string)
 }
 
-const (
-	// s3Timeout limits one operation with its retries. It lets a pack through at 30 kB/s.
-	s3Timeout = 10 * time.Minute
-	// contactTimeout limits the wait for a server's first response. Silence from the start is more
-	// likely a wrong endpoint or a firewall than a slow server.
-	contactTimeout = 15 * time.Second
-)
-
 type s3Store struct {
-	client *minio.Core
 	bucket string
 	prefix string // empty, or with a slash at its end
 
-	contactTimeout time.Duration
-	responded      atomic.Bool
+	endpoint    endpoint
+	transport   *checkedTransport
+	credentials *credentials.Credentials
+	client      *minio.Core
+	encryption  encrypt.ServerSide // nil: the bucket's default
+
+	patience patience
+	warn     func(message string)
+	warned   atomic.Pointer[time.Time] // when warn was last called
 }
 
-func openS3(location string, options S3Options) (Store, error) {
-	bucket, prefix, _ := strings.Cut(location, "/")
+func openS3(location string, options S3Options) (_ Store, err error) {
+	s := &s3Store{patience: defaultPatience, warn: options.Warn}
+	if s.bucket, s.prefix, err = splitLocation(location); err != nil {
+		return nil, err
+	}
+	if s.encryption, err = newEncryption(options); err != nil {
+		return nil, err
+	}
+	if err := trimVariables(); err != nil {
+		return nil, err
+	}
+	profile, err := readProfile()
+	if err != nil {
+		return nil, err
+	}
+	if s.endpoint, err = findEndpoint(options.Endpoint, profile); err != nil {
+		return nil, err
+	}
+	transport, err := newTransport(s.endpoint.url.Scheme == "https", profile.setting("ca_bundle"))
+	if err != nil {
+		return nil, err
+	}
+	s.transport = &checkedTransport{next: transport}
+	if s.credentials, err = findCredentials(profile); err != nil {
+		return nil, CredentialsError{err}
+	}
+	if s.client, err = s.endpoint.newClient(s.bucket, s.credentials, s.transport); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// splitLocation splits what follows s3://.
+func splitLocation(location string) (bucket, prefix string, err error) {
+	bucket, prefix, _ = strings.Cut(location, "/")
+	if strings.Contains(location, "?") && !strings.HasPrefix(prefix, "./") {
+		return "", "", errors.New("an s3:// location takes no ?query: give the region with AWS_REGION, and the server with --endpoint. For a path that has a ? in its name, write s3://bucket/./path")
+	}
 	if err := s3utils.CheckValidBucketName(bucket); err != nil || strings.Contains(bucket, ":") {
-		return nil, fmt.Errorf("%q is not a bucket's name: write s3://bucket/path, and give the server with --endpoint", bucket)
+		return "", "", fmt.Errorf("%q is not a bucket's name: write s3://bucket/path, and give the server with --endpoint", bucket)
 	}
 	if prefix = strings.Trim(path.Clean("/"+prefix), "/"); prefix != "" {
 		prefix += "/"
 	}
-	profile := readProfile()
-	server, err := parseEndpoint(cmp.Or(options.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), profile.endpoint, "https://s3.amazonaws.com"))
-	if err != nil {
-		return nil, err
-	}
-	transport, err := newTransport(server.Scheme == "https")
-	if err != nil {
-		return nil, err
-	}
-	creds, err := findCredentials(profile)
-	if err != nil {
-		return nil, CredentialsError{err}
-	}
-	client, err := minio.NewCore(server.Host, &minio.Options{
-		Creds:     creds,
-		Secure:    server.Scheme == "https",
-		Transport: transport,
-		Region:    cmp.Or(os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), profile.region),
-	})
-	if err != nil {
-		return nil, fmt.Errorf("S3 endpoint %s: %w", server, err)
-	}
-	return &s3Store{client: client, bucket: bucket, prefix: prefix, contactTimeout: contactTimeout}, nil
-}
-
-func parseEndpoint(endpoint string) (*url.URL, error) {
-	if !strings.Contains(endpoint, "://") {
-		endpoint = "https://" + endpoint
-	}
-	u, err := url.Parse(endpoint)
-	if err != nil || u.Host == "" || u.User != nil || strings.Trim(u.Path, "/") != "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, errors.New("the S3 endpoint must be a URL without a path or a user, such as https://s3.example.com:9000")
-	}
-	return u, nil
-}
-
-func newTransport(secure bool) (*http.Transport, error) {
-	transport, err := minio.DefaultTransport(secure)
-	bundle := os.Getenv("AWS_CA_BUNDLE")
-	if err != nil || !secure || bundle == "" {
-		return transport, err
-	}
-	certificates, err := os.ReadFile(bundle)
-	if err != nil {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
-	}
-	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-	if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(certificates) {
-		return nil, fmt.Errorf("AWS_CA_BUNDLE: %s has no certificate in PEM form", bundle)
-	}
-	return transport, nil
+	return bucket, prefix, nil
 }
 
 func (s *s3Store) String() string { return strings.TrimSuffix("s3://"+s.bucket+"/"+s.prefix, "/") }
 
 // Put sends one request, so that no multipart upload can be left behind. The server checks the MD5.
 func (s *s3Store) Put(ctx context.Context, name string, data []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
-	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true}
-	_, err := s.client.Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)), options)
-	return s.explain("write", name, err)
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true, ServerSideEncryption: s.encryption}
+	return s.retry(ctx, "write", name, func(ctx context.Context) error {
+		_, err := s.client.Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(data), int64(len(data)), options)
+		return err
+	})
 }
 
 func (s *s3Store) Get(ctx context.Context, name string) ([]byte, error) {
@@ -125,39 +108,41 @@ func (s *s3Store) Get(ctx context.Context, name string) ([]byte, error) {
 func (s *s3Store) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	var options minio.GetObjectOptions
 	if err := options.SetRange(offset, offset+length-1); err != nil {
-		return nil, s.explain("read", name, err)
+		return nil, fmt.Errorf("read %s/%s: %w", s, name, err)
 	}
 	data, err := s.get(ctx, name, options)
 	if err == nil && int64(len(data)) < length {
-		return nil, s.explain("read", name, ErrShort)
+		return nil, fmt.Errorf("read %s/%s: %w", s, name, ErrShort)
 	}
 	return data, err
 }
 
-// get repeats a request whose body breaks off. The client library retries only up to the headers.
-func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectOptions) ([]byte, error) {
-	const attempts = 3
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
-	for attempt := 1; ; attempt++ {
+func (s *s3Store) get(ctx context.Context, name string, options minio.GetObjectOptions) (data []byte, err error) {
+	err = s.retry(ctx, "read", name, func(ctx context.Context) error {
 		body, info, _, err := s.client.GetObject(ctx, s.bucket, s.prefix+name, options)
 		if err != nil {
-			return nil, s.explain("read", name, err)
+			return err
 		}
-		data := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), 64<<20)+bytes.MinRead))
-		_, err = io.Copy(data, body)
-		_ = body.Close() // it was only read
-		if err == nil || attempt == attempts {
-			return data.Bytes(), s.explain("read", name, err)
+		defer body.Close()
+		buffer := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), 64<<20)+bytes.MinRead))
+		if _, err := io.Copy(buffer, body); err != nil {
+			return err
 		}
-	}
+		data = buffer.Bytes()
+		return nil
+	})
+	return data, err
 }
 
-func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
-	ctx, stop := s.awaitContact(ctx) // every command begins with a listing
-	defer stop()
+func (s *s3Store) List(ctx context.Context, folder string) (entries []Entry, err error) {
+	err = s.retry(ctx, "list", folder, func(ctx context.Context) (err error) {
+		entries, err = s.list(ctx, folder)
+		return err
+	})
+	return entries, err
+}
+
+func (s *s3Store) list(ctx context.Context, folder string) ([]Entry, error) {
 	prefix := s.prefix
 	if folder != "" {
 		prefix += folder + "/"
@@ -165,7 +150,7 @@ func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
 	var entries []Entry
 	for object := range s.client.ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: prefix}) {
 		if object.Err != nil {
-			return nil, s.explain("list", folder, cmp.Or(context.Cause(ctx), object.Err))
+			return nil, object.Err
 		}
 		name, isFolder := strings.CutSuffix(strings.TrimPrefix(object.Key, prefix), "/")
 		if name != "" { // some tools make an object for the folder itself
@@ -174,67 +159,42 @@ func (s *s3Store) List(ctx context.Context, folder string) ([]Entry, error) {
 	}
 	// The iterator ends without an error when the context does. A partial listing must never
 	// pass for a whole one, since prune deletes what no listed backup needs.
-	if err := context.Cause(ctx); err != nil {
-		return nil, s.explain("list", folder, err)
+	if err := ctx.Err(); err != nil {
+		return nil, err
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, nil
 }
 
-// awaitContact returns a context that ends early if the server has never responded.
-func (s *s3Store) awaitContact(ctx context.Context) (_ context.Context, stop func()) {
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: func() { s.responded.Store(true) }})
-	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(s.contactTimeout, func() {
-		if !s.responded.Load() {
-			cancel(fmt.Errorf("no response from %s for %s: check --endpoint and the network", s.client.EndpointURL(), s.contactTimeout))
-		}
-	})
-	return ctx, func() {
-		timer.Stop()
-		cancel(nil)
-	}
-}
-
 func (s *s3Store) Delete(ctx context.Context, name string) error {
-	ctx, cancel := context.WithTimeout(ctx, s3Timeout)
-	defer cancel()
-	err := s.explain("delete", name, s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
+	err := s.retry(ctx, "delete", name, func(ctx context.Context) error {
+		return s.client.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	})
 	if errors.Is(err, ErrNotExist) {
 		return nil
 	}
 	return err
 }
 
-// explain names the operation, and adds what to do about the errors that an operator can fix.
-func (s *s3Store) explain(operation, name string, err error) error {
-	if err == nil {
-		return nil
+// Versioned implements Bucket. The bucket's configuration needs a permission of its own, so the
+// headers of earlier responses count too.
+func (s *s3Store) Versioned(ctx context.Context) bool {
+	if s.transport.deleteMarker.Load() {
+		return true
 	}
-	server := s.client.EndpointURL()
-	response := minio.ToErrorResponse(err)
-	switch {
-	case response.Code == minio.NoSuchKey:
-		err = ErrNotExist
-	case response.Code == "InvalidRange":
-		err = ErrShort
-	case response.Code == minio.NoSuchBucket:
-		err = fmt.Errorf("the bucket %q does not exist at %s: check its name and --endpoint, or create it", s.bucket, server)
-	case response.Code == "InvalidAccessKeyId", response.Code == "SignatureDoesNotMatch", response.Code == "ExpiredToken":
-		err = fmt.Errorf("%s refuses the credentials (%s): check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN, or AWS_PROFILE", server, response.Code)
-	case response.Code == minio.AccessDenied:
-		err = fmt.Errorf("access denied by %s: check the bucket's name, and that the credentials may %s there", server, operation)
-	case response.Code == "AuthorizationHeaderMalformed", response.Code == "PermanentRedirect", response.StatusCode == http.StatusMovedPermanently:
-		err = fmt.Errorf("%w: set AWS_REGION to the bucket's region", err)
-	case response.Code == "InvalidObjectState":
-		err = fmt.Errorf("%w: the object is archived; keep backups in a storage class that can be read at once", err)
-	case errors.As(err, new(x509.UnknownAuthorityError)):
-		err = fmt.Errorf("%v: set AWS_CA_BUNDLE to a file with the certificate of the server's CA", err)
-	case errors.Is(err, http.ErrSchemeMismatch):
-		err = fmt.Errorf("%s does not use TLS: give the endpoint as http://%s", server, server.Host)
-	case errors.As(err, new(*url.Error)) && !errors.Is(err, context.Canceled):
-		// Not wrapped: the command's advice for a refused connection is about nodes.
-		err = fmt.Errorf("cannot reach the S3 server: %v: check --endpoint and the network", err)
+	ctx, cancel := context.WithTimeout(ctx, s.patience.contact)
+	defer cancel()
+	configuration, err := s.client.GetBucketVersioning(ctx, s.bucket)
+	if err != nil {
+		return s.transport.readVersion.Load()
 	}
-	return fmt.Errorf("%s %s: %w", operation, strings.TrimSuffix(s.String()+"/"+name, "/"), err)
+	// Suspending versioning keeps the versions that exist.
+	return configuration.Enabled() || configuration.Suspended() && s.transport.readVersion.Load()
+}
+
+// expireCredentials makes the next request fetch new credentials, and reports whether their source has any.
+func (s *s3Store) expireCredentials() bool {
+	value, err := s.credentials.GetWithContext(nil)
+	s.credentials.Expire()
+	return err != nil || !value.Expiration.IsZero()
 }
