@@ -119,7 +119,7 @@ func (a *API) readBinaryEvent(w *answer, r *http.Request) (ingest.Record, error)
 }
 
 // binaryEvent makes the JSON form of a CloudEvent from its headers and its body. The body is in data
-// if it is one JSON value or UTF-8 text, and says so or nothing; else it is in data_base64.
+// if it is one JSON value or UTF-8 text, and its media type says so or is missing; else it is in data_base64.
 func binaryEvent(h http.Header, body []byte, limit int) ingest.Record {
 	head, repaired := binaryAttributes(h)
 	with := func(member string, value []byte) ingest.Record {
@@ -135,7 +135,7 @@ func binaryEvent(h http.Header, body []byte, limit int) ingest.Record {
 			return record
 		}
 	}
-	if (media == "" || strings.HasPrefix(media, "text/")) && isUTF8(h, body) {
+	if (media == "" || declaresText(h)) && isUTF8(h, body) {
 		// Escapes can take more room than base64. Of a body that fits in no form, text shows more.
 		record := with(`,"data":`, event.AppendString(nil, body))
 		if len(record.Text) <= limit || len(body) > limit {
@@ -143,6 +143,24 @@ func binaryEvent(h http.Header, body []byte, limit int) ingest.Record {
 		}
 	}
 	return with(`,"data_base64":`, append(base64.StdEncoding.AppendEncode([]byte(`"`), body), '"'))
+}
+
+// textTypes are the media types of text that are not under text/.
+var textTypes = []string{
+	"application/xml", "application/yaml", "application/x-yaml", "application/toml", "application/sql", "application/graphql",
+	"application/javascript", "application/ecmascript", "application/x-www-form-urlencoded",
+	"application/x-ndjson", "application/ndjson", "application/jsonl", "application/csv",
+}
+
+// declaresText reports whether a body's media type is one of text. JSON's types are left out: the
+// format reads their data as a JSON value, so a string there would stand for another body.
+func declaresText(h http.Header) bool {
+	media, charset := mediaType(h)
+	if media == typeJSON || strings.HasSuffix(media, "+json") {
+		return false
+	}
+	return strings.HasPrefix(media, "text/") || strings.HasSuffix(media, "+xml") || strings.HasSuffix(media, "+yaml") ||
+		slices.Contains(textTypes, media) || strings.EqualFold(charset, "utf-8")
 }
 
 // isUTF8 reports whether a body is the same text in UTF-8 as in the charset that it declares.
