@@ -39,7 +39,7 @@ func (a *API) postStreamEvents(w *answer, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	body, err := a.readText(w, r, "event", a.cfg.EventBytes)
+	body, err := a.readEvent(w, r)
 	if err != nil {
 		return err
 	}

@@ -97,7 +97,7 @@ func (c *conditionalAppend) parseVersions() error {
 
 func (c *conditionalAppend) readEvents(w *answer, r *http.Request, media string) error {
 	if media != ingest.MediaType {
-		body, err := c.api.readText(w, r, "event", c.api.cfg.EventBytes)
+		body, err := c.api.readEvent(w, r)
 		if err != nil {
 			return err
 		}

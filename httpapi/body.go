@@ -195,6 +195,15 @@ func (a *API) readText(w *answer, r *http.Request, what string, limit int) ([]by
 	return w.readAll(r.Context(), text, whole{what: what, limit: limit}, int64(len(body)))
 }
 
+// readEvent reads the body of a single event, which may be as long as a line of an export.
+func (a *API) readEvent(w *answer, r *http.Request) ([]byte, error) {
+	body, err := a.readText(w, r, "event", a.limits.LineBytes())
+	if tooLarge, ok := errors.AsType[*rows.TooLargeError](err); ok {
+		tooLarge.Limit = a.cfg.EventBytes // the limit that users know
+	}
+	return body, err
+}
+
 // readWhole reads a body of limited size. Its deadline (ServeHTTP) is lifted only when it has
 // been read: net/http reads on what a refused body still has.
 func (a *API) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]byte, error) {

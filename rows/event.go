@@ -40,6 +40,8 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 	switch {
 	case ev.Data == nil:
 		return id, &event.FieldError{Field: "data", Reason: "is missing: it can be any JSON value"}
+	case !l.typeFits(ev.Type):
+		return id, &TooLargeError{Field: "event", Limit: l.EventBytes}
 	case ev.HasKey && ev.HasID:
 		return id, &event.FieldError{Field: "key", Reason: "cannot be combined with id: send only one of them"}
 	case ev.HasKey && !ev.HasTime:
@@ -78,8 +80,8 @@ func (l *Limits) CheckRow(t *schema.TableView, stream, suffix []byte, row *recor
 	if err != nil || uuid.UUID(id).Variant() != uuid.RFC4122 {
 		return &event.FieldError{Field: "id", Reason: "is not an RFC 4122 timeuuid"}
 	}
-	data := Cell(row, schema.EventsData)
-	if len(data)+len(Cell(row, schema.EventsType)) > l.EventBytes {
+	data, typ := Cell(row, schema.EventsData), Cell(row, schema.EventsType)
+	if len(data)+len(typ) > l.EventBytes || !l.typeFits(typ) {
 		return &TooLargeError{Field: "event", Limit: l.EventBytes}
 	}
 	return cmp.Or(event.CheckData(data), l.CheckName("stream", stream), l.checkAhead(id, now))
@@ -92,10 +94,44 @@ func (l *Limits) Scan(text []byte, ev *event.Event) error {
 
 // ScanWith is Scan with a parser for the event's time.
 func (l *Limits) ScanWith(text []byte, ev *event.Event, times *timeparse.Parser) error {
-	if len(text) > l.EventBytes {
+	if len(text) <= l.EventBytes {
+		return event.ScanWith(text, ev, times)
+	}
+	if len(text) > l.LineBytes() || event.ScanWith(text, ev, times) != nil || !l.mayBeExported(ev) {
 		return &TooLargeError{Field: "event", Limit: l.EventBytes}
 	}
-	return event.ScanWith(text, ev, times)
+	return nil
+}
+
+// RefusedStream has what shippers sent that is no event.
+const RefusedStream = "dunlin/refused"
+
+const (
+	// escapeBytes is the most that one byte takes in a JSON string.
+	escapeBytes = len(`\u0000`)
+	// refusalBytes is room for what an event of RefusedStream has beside the record that was refused.
+	refusalBytes = 64 << 10
+)
+
+// LineBytes limits the line of an event that has an id. Each stored event must load from its
+// export, whose line adds the stream, the id and the time. A shipper's event also has its type
+// twice, since its data is the whole record.
+func (l *Limits) LineBytes() int {
+	return 2*l.EventBytes + escapeBytes*l.KeyBytes + refusalBytes
+}
+
+// mayBeExported reports whether an event in a line beyond EventBytes can be from an export.
+func (l *Limits) mayBeExported(ev *event.Event) bool {
+	dataBytes := l.EventBytes
+	if string(ev.Stream) == RefusedStream {
+		dataBytes += refusalBytes
+	}
+	return ev.HasID && len(ev.Data) <= dataBytes && l.typeFits(ev.Type)
+}
+
+// typeFits reports whether a type is within EventBytes as an export spells it.
+func (l *Limits) typeFits(typ []byte) bool {
+	return escapeBytes*len(typ)+len(`""`) <= l.EventBytes || len(event.AppendString(nil, typ)) <= l.EventBytes
 }
 
 // CheckName checks a stream's name, a bucket, a key.

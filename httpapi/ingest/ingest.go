@@ -142,7 +142,7 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 	}
 	b := &bulk{
 		g: g, request: request, raw: r.Body, rc: http.NewResponseController(w), report: newReport(&request, w, r, g),
-		split:    loosejson.Lines(g.limits.EventBytes),
+		split:    loosejson.Lines(g.limits.LineBytes()),
 		queue:    make(chan *batch, g.cfg.Pipeline),
 		pipeline: make(chan struct{}, g.cfg.Pipeline),
 		trouble:  trouble{giveUp: make(chan error, 1)},

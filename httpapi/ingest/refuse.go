@@ -3,6 +3,7 @@ package ingest
 import (
 	"encoding/base64"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -12,10 +13,11 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
+	"github.com/dunlindb/dunlin/rows"
 )
 
 // RefusedStream has what shippers sent that is no event, for a week.
-const RefusedStream = "dunlin/refused"
+const RefusedStream = rows.RefusedStream
 
 const (
 	refusedFor   = 7 * 24 * time.Hour
@@ -86,7 +88,10 @@ func (b *bulk) refusal(reason string, r Record) (data []byte, cut bool) {
 	size := max(r.Size, len(r.Text))
 	data = strconv.AppendInt(append(data, `,"bytes":`...), int64(size), 10)
 	if size == len(r.Text) && size <= b.g.limits.EventBytes && event.Pick(r.Text, nil, nil) == nil {
-		return append(append(append(data, `,"event":`...), r.Text...), '}'), false
+		whole := slices.Concat(data, []byte(`,"event":`), r.Text, []byte("}"))
+		if event.CheckData(whole) == nil { // the refusal is one level deeper than the record
+			return whole, false
+		}
 	}
 	text := r.Text[:min(len(r.Text), loosejson.HeadBytes)]
 	cut = len(text) < size
