@@ -82,6 +82,25 @@ func fieldsOfJSON(text []byte, t *schema.TableView) map[string]json.RawMessage {
 	return fields
 }
 
+// isStaticRow reports whether an INSERT JSON has values only for the partition key and static
+// columns. That is how SELECT JSON and exports show a partition without rows. Cassandra refuses it.
+func isStaticRow(w *Write, r *Run) (static bool) {
+	if w.json.eval == nil || w.static == nil {
+		return false
+	}
+	for i := range w.Table.Columns {
+		c := &w.Table.Columns[i]
+		switch field := r.fields[c.Name]; {
+		case field == nil, string(field) == "null", c.Role == schema.Partition:
+		case c.Role == schema.Static:
+			static = true
+		default:
+			return false
+		}
+	}
+	return static
+}
+
 // fromJSON is a column's value in INSERT JSON.
 func fromJSON(c *schema.Column, defaultUnset bool) term {
 	unset := func(r *Run) bool { return defaultUnset && r.fields[c.Name] == nil }

@@ -69,7 +69,8 @@ func (w *Write) Mutate(r *Run, timestamp int64, to Store) (err error) {
 		return nil
 	}
 	r.partition = r.appendKey(r.partition[:0], r.only(w.where.partition))
-	if e.mutateHead(r.partition); w.rows {
+	e.mutateHead(r.partition)
+	if w.rows && !isStaticRow(w, r) {
 		r.suffix = r.appendSuffix(r.suffix[:0], &w.Table.Shape, r.only(w.where.prefix))
 		e.mutateRow(r.partition, r.suffix)
 	}

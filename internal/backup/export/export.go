@@ -1,6 +1,6 @@
 // Package export writes a table of a backup as NDJSON, without a cluster.
 //
-// A line is a row as SELECT JSON has it, or an event as "dunlin event load" takes it. Lines are in
+// A line is a row as INSERT JSON takes it, or an event as "dunlin event load" takes it. Lines are in
 // no particular order. What has expired is left out, as a read would.
 package export
 
@@ -35,7 +35,12 @@ type Counts struct {
 	Lines    int64
 	Expired  int64 // rows that were left out
 	Expiring int64 // lines with a TTL, which they do not show
+	Inexact  int64 // lines with a value that INSERT JSON refuses or changes
+	Long     int64 // rows that are too long for one INSERT JSON, at the default limits.cql_row_bytes
 }
+
+// statementBytes is the default of limits.cql_row_bytes.
+const statementBytes = 16 << 20
 
 // exporter writes one table.
 type exporter struct {
@@ -117,6 +122,12 @@ func (e *exporter) write(l line) error {
 		return err
 	}
 	e.counts.Lines++
+	if l.inexact {
+		e.counts.Inexact++
+	}
+	if len(text) > statementBytes && !hasEvents(e.table.Definition) {
+		e.counts.Long++
+	}
 	if hasTTL(l.row) || hasTTL(l.static) {
 		e.counts.Expiring++
 	}

@@ -15,6 +15,7 @@ type line struct {
 	partition   [][]byte
 	clustering  [][]byte // none: the partition has only its static row
 	row, static *record.Row
+	inexact     bool // set by the formatter: INSERT JSON refuses or changes one of its values
 }
 
 // formatter appends a line, with its line break.
@@ -51,20 +52,24 @@ func appendEvent(dst []byte, l *line) ([]byte, error) {
 	return event.AppendLine(dst, l.partition[0], id, rows.Cell(l.row, schema.EventsType), rows.Cell(l.row, schema.EventsData)), nil
 }
 
-// rowFormat writes what SELECT JSON * does. A value of dunlin.kv is followed by its
+// rowFormat writes the columns of SELECT JSON *. A value of dunlin.kv is followed by its
 // content_type, which CQL does not show.
 type rowFormat struct {
 	columns      []*schema.Column
 	keys         [][]byte // what precedes the value of each
 	contentTypes bool
+	values       valueWriter
 }
 
-func (f *rowFormat) append(dst []byte, l *line) ([]byte, error) {
+func (f *rowFormat) append(dst []byte, l *line) (_ []byte, err error) {
+	f.values.inexact = false
 	for i, c := range f.columns {
 		dst = append(dst, f.keys[i]...)
 		value := l.value(c)
 		if !f.contentTypes || c.ID != schema.KVValue || value == nil {
-			dst = c.Type.AppendJSON(dst, value)
+			if dst, err = f.values.append(dst, c.Type, value); err != nil {
+				return dst, err
+			}
 			continue
 		}
 		contentType, data, err := rows.Value(l.row)
@@ -74,6 +79,7 @@ func (f *rowFormat) append(dst []byte, l *line) ([]byte, error) {
 		dst = append(c.Type.AppendJSON(dst, data), `, "content_type": `...)
 		dst = event.AppendString(dst, []byte(contentType))
 	}
+	l.inexact = f.values.inexact
 	return append(dst, "}\n"...), nil
 }
 
