@@ -80,6 +80,7 @@ node, of all nodes if you can: they must hold a quorum of every range, or one re
 	flags.StringVar(&c.options.Level, "level", create.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
 	c.from.add(cmd)
 	c.location.add(cmd)
+	c.location.addEncryption(cmd)
 	c.port.add(cmd)
 	c.form.add(cmd, "text", "json")
 	return cmd

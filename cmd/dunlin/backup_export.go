@@ -3,6 +3,7 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/export"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 const eventsTable = "dunlin.events"
@@ -27,7 +29,7 @@ particular order. No cluster is needed.
 
   dunlin.events   events with stream and id, as "dunlin event load" takes them
   dunlin.kv       bucket, key, the value in hexadecimal after 0x, and its content_type
-  other tables    rows as SELECT JSON returns them, and INSERT JSON takes them
+  other tables    rows as INSERT JSON takes them; NaN and infinities are strings
 
 What has expired is left out. Write timestamps and TTLs are not exported: "dunlin restore"
 keeps those. If a file is damaged, the output is incomplete and the exit code is 1.
@@ -73,6 +75,9 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 	if err != nil {
 		return err
 	}
+	if err := notePassedOver(cmd, repo, m); err != nil {
+		return err
+	}
 	loud := cmd.ErrOrStderr()
 	for _, warning := range m.Warnings {
 		fmt.Fprintln(loud, "Warning:", warning)
@@ -99,5 +104,20 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 	if counts.Expiring > 0 {
 		fmt.Fprintf(loud, "%s a TTL, which the export does not keep.\n", text.Count(int(counts.Expiring), "row has", "rows have"))
 	}
+	warnOfUnloadable(loud, m.Table(o.Table).Definition, counts)
 	return nil
+}
+
+// warnOfUnloadable counts the rows that INSERT JSON does not bring back as they were.
+func warnOfUnloadable(loud io.Writer, table *schema.Table, counts export.Counts) {
+	warn := func(rows int64, what string) {
+		if rows > 0 {
+			fmt.Fprintf(loud, "Warning: %s %s. \"dunlin restore\" brings back every row.\n", text.Count(int(rows), "row has", "rows have"), what)
+		}
+	}
+	warn(counts.Inexact, "a time outside the day, which INSERT JSON refuses, or an IPv4-mapped address, which it reads as IPv4")
+	warn(counts.Long, "more JSON than one statement takes (limits.cql_row_bytes)")
+	if table.HasCounters() {
+		warn(counts.Lines, "counters, which INSERT JSON cannot set")
+	}
 }

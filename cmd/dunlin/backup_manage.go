@@ -193,8 +193,9 @@ func newBackupPruneCommand() *cobra.Command {
 		Short: "Delete old backups",
 		Long: `Delete the backups that started more than --keep before the newest one, and the files that
 no other backup needs. The newest backup always stays. An unfinished one stays for a week,
-with what it builds on. It is safe to prune while a backup runs. Pause it during a restore or
-an export, whose backup it may delete. No cluster is needed.
+with what it builds on. It is safe to prune while a backup runs; on NFS, only on the machine
+that makes the backup. Pause it during a restore or an export, whose backup it may delete.
+In a versioned bucket it frees nothing by itself. No cluster is needed.
 
 ` + locationHelp,
 		Example: `  dunlin backup prune s3://backups/prod --keep 30d --dry-run`,
@@ -242,5 +243,13 @@ func printPruned(out io.Writer, result backup.Pruned) {
 			fmt.Fprintf(out, "%s  kept: %s\n", kept.ID, kept.Reason)
 		}
 	}
-	fmt.Fprintf(out, summary, text.Count(len(result.Removed), "backup", "backups"), len(result.Kept), text.Bytes(uint64(result.FreedBytes)))
+	freed := text.Bytes(uint64(result.FreedBytes))
+	if result.VersionedBytes > 0 {
+		freed = "nothing"
+	}
+	fmt.Fprintf(out, summary, text.Count(len(result.Removed), "backup", "backups"), len(result.Kept), freed)
+	if result.VersionedBytes > 0 {
+		fmt.Fprintf(out, "The bucket is versioned: the deleted files (%s) stay as old versions, with any erased data, "+
+			"until a lifecycle rule with NoncurrentVersionExpiration removes them.\n", text.Bytes(uint64(result.VersionedBytes)))
+	}
 }

@@ -21,6 +21,9 @@ const (
 	lineInterval = 10 * time.Second
 )
 
+// clearLine erases the line of a terminal on which the cursor is.
+const clearLine = "\r\x1b[K"
+
 // progressDisplay shows long work on standard error: as a bar on a terminal, and otherwise as
 // a line now and then. Work that ends within the first interval shows nothing.
 type progressDisplay struct {
@@ -79,7 +82,6 @@ func (p *progressDisplay) printLines(out io.Writer, quit <-chan struct{}) {
 }
 
 func (p *progressDisplay) drawBars(terminal *os.File, quit <-chan struct{}) {
-	const clearLine = "\r\x1b[K"
 	defer fmt.Fprint(terminal, clearLine)
 	p.every(barInterval, quit, func(now backup.Progress, elapsed time.Duration) {
 		line := []rune(progressBar(now) + describeProgress(now, elapsed))

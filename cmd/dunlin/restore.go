@@ -145,6 +145,9 @@ func (c *restoreCommand) run(cmd *cobra.Command, location string) error {
 	if err != nil {
 		return err
 	}
+	if err := notePassedOver(cmd, repo, manifest); err != nil {
+		return err
+	}
 	cfg, err := c.port.cluster()
 	if err != nil {
 		return &usageError{err}

@@ -79,6 +79,9 @@ func Open(location string, options S3Options) (Store, error) {
 	if options.Endpoint != "" {
 		return nil, fmt.Errorf("--endpoint is for S3, but %q is a directory: write s3://bucket/path", location)
 	}
+	if options.SSE != "" || options.SSEKeyID != "" {
+		return nil, fmt.Errorf("--sse is for S3, but %q is a directory: use the disk's encryption", location)
+	}
 	return Dir(location), nil
 }
 

@@ -196,15 +196,23 @@ func TestS3(t *testing.T) {
 	source.expect(1, "does not use TLS", "backup", "create", location, "--endpoint", strings.TrimPrefix(endpoint, "http://"))
 	first := source.backUp(location)
 
-	// The server dies midway. The next run keeps what was stored.
+	// The server dies midway, and so does the command while it waits. The next run keeps what was stored.
 	source.load(80_000)
 	create := exec.Command(binary, "backup", "create", location, "--rate", "20MB", "--data-dir", source.node.dir)
+	log, err := os.Create(filepath.Join(t.TempDir(), "create.log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer log.Close()
+	create.Stderr = log
 	if err := create.Start(); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = create.Process.Kill() })
 	await(t, 2*time.Minute, "the first index file", func() bool { return countS3Files(t, endpoint, "/index/") > 1 })
 	server.kill()
+	await(t, 2*time.Minute, "the command to say that it waits", func() bool { return strings.Contains(contents(log.Name()), "retrying for up to 10 minutes") })
+	_ = create.Process.Signal(os.Interrupt) // Wait tells what became of it
 	if err := create.Wait(); err == nil {
 		t.Fatal("the backup succeeded without its server")
 	}
