@@ -253,7 +253,10 @@ func (a *AntiEntropy) walk(ctx context.Context, urgent bool, s tree.Span, f tree
 	if f.Expired > 0 {
 		limits.Purgeable = purgeableMax
 	}
-	f.Now, f.Dropped = a.env.Clock.Confirmed().Seconds(), droppedColumns(a.env.Replica.View(), s.Leaf)
+	v := a.env.Replica.View()
+	f.Now, f.Dropped = a.env.Clock.Confirmed().Seconds(), droppedColumns(v, s.Leaf)
+	// A hash must count whatever the purge beside it keeps, by the view in which the leaf was begun.
+	f.Kept = max(f.Kept, v.KeptTombstones(s.Leaf.Table, f.Horizon))
 	s.Gap = a.gap(s, f.Past)
 	read := 0
 	leave, err := a.bulkWalks.enter(ctx, s.Leaf.Table)

@@ -74,7 +74,8 @@ func (a *AntiEntropy) check(
 				return err
 			}
 		}
-		_, err := a.env.Purger.PurgeRows(ctx, g.Leaf.Range, keys, record.PurgeForm{Horizon: about.Horizon, Deleted: about.Horizon})
+		doubted := record.PurgeForm{Horizon: about.Horizon, Deleted: about.Horizon, Kept: v.KeptTombstones(g.Leaf.Table, about.Horizon)}
+		_, err := a.env.Purger.PurgeRows(ctx, g.Leaf.Range, keys, doubted)
 		return err
 	})
 	var refused *wire.ControlError // by the peer: what cannot be read here says nothing of it

@@ -25,7 +25,8 @@ type sweep struct {
 
 // purgeForm says what may go of a leaf at present.
 func (a *AntiEntropy) purgeForm(v *schema.View, l record.Leaf) record.PurgeForm {
-	return record.PurgeForm{Horizon: a.purge.Horizon(l.Range), Expired: a.purge.Expired(), Dropped: droppedColumns(v, l)}
+	horizon := a.purge.Horizon(l.Range)
+	return record.PurgeForm{Horizon: horizon, Expired: a.purge.Expired(), Dropped: droppedColumns(v, l), Kept: v.KeptTombstones(l.Table, horizon)}
 }
 
 // droppedColumns are those of a leaf's table, as far as a view knows.

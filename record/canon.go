@@ -8,6 +8,17 @@ import (
 // Never is later than every deletion and expiry.
 const Never int64 = math.MaxInt64
 
+// Kept says which tombstones and expired cells of a table outlast the GC horizon, because older rows
+// may yet be merged into the table (ADR 52). A larger value keeps more.
+type Kept uint8
+
+// The values of Kept.
+const (
+	KeptNone          Kept = iota
+	KeptButPartitions      // all but the tombstones of whole partitions
+	KeptAll
+)
+
 // Canon digests single keys in canonical form, as a Digester does a whole answer:
 // equal digests mean equal keys with equal content, however the fragments came to
 // be merged. Rows are seen through the head of their partition, so SetHead comes
@@ -17,6 +28,8 @@ type Canon struct {
 	// Horizon is the cluster's, in Unix seconds: deletions made and data expired at
 	// or before it do not count. 0: all count.
 	Horizon int64
+	// Kept is what counts although Horizon has passed it.
+	Kept Kept
 	// Expired lets values of cells go that expired at or before it, in Unix seconds,
 	// up to their hashes; 0: none. It changes no digest.
 	Expired int64
@@ -101,9 +114,14 @@ func (c *Canon) Row(key, suffix, fragment []byte) (sum Digest, ok bool, err erro
 
 // age lowers Oldest to a time, unless there is none.
 func (c *Canon) age(none bool, seconds int64) {
-	if !none {
-		c.Oldest = min(c.Oldest, seconds)
+	if none {
+		return
 	}
+	if c.Kept != KeptNone {
+		// Nothing announces the end of keeping, so each new horizon has the key looked at again.
+		seconds = max(seconds, c.Horizon+1)
+	}
+	c.Oldest = min(c.Oldest, seconds)
 }
 
 func (c *Canon) ageRow(r *Row) {

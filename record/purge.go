@@ -2,11 +2,12 @@ package record
 
 import "slices"
 
-// PurgeForm says what may go of stored data: Canon's Horizon, Expired and Dropped, and rows as if
-// their partitions had been deleted at Deleted, in Unix seconds; 0: they were not.
+// PurgeForm says what may go of stored data: Canon's Horizon, Expired, Dropped and Kept, and rows
+// as if their partitions had been deleted at Deleted, in Unix seconds; 0: they were not.
 type PurgeForm struct {
 	Horizon, Expired, Deleted int64
 	Dropped                   Columns
+	Kept                      Kept
 }
 
 // Purged counts what a purge has dropped.
@@ -94,21 +95,23 @@ func (c *Canon) reduceRow(suffix []byte, r *Row) {
 // purgeHead drops the deletions that the horizon has passed. They hide rows
 // all the same (SetHead), for as long as some replica has them.
 func (c *Canon) purgeHead() {
-	if c.Horizon <= 0 {
+	if c.Horizon <= 0 || c.Kept == KeptAll {
 		return
 	}
 	h := &c.digester.head
 	if h.Deletion.Seconds <= c.Horizon {
 		h.Deletion = Deletion{}
 	}
-	h.Ranges = slices.DeleteFunc(h.Ranges, func(r RangeTombstone) bool { return r.Deletion.Seconds <= c.Horizon })
+	if c.Kept == KeptNone {
+		h.Ranges = slices.DeleteFunc(h.Ranges, func(r RangeTombstone) bool { return r.Deletion.Seconds <= c.Horizon })
+	}
 }
 
 // purgeRow drops the deletions and the expired data that the horizon has passed, and the
 // cells of dropped columns.
 func (c *Canon) purgeRow(r *Row) {
 	c.Dropped.Strip(r)
-	if c.Horizon <= 0 {
+	if c.Horizon <= 0 || c.Kept != KeptNone {
 		return
 	}
 	if r.Deletion.Seconds <= c.Horizon {

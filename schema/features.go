@@ -35,6 +35,8 @@ const (
 	// FeatureReopenedWindows is the first level after release 0.3. It allows a table's retention
 	// cutoff to move back.
 	FeatureReopenedWindows FeatureLevel = 6
+	// FeatureMerges has tombstones kept for merging a truncated table's rows back. It is the same level.
+	FeatureMerges = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.
 	FeatureQueuedReplication = FeatureReopenedWindows
 )

@@ -17,6 +17,12 @@ type Offline struct {
 	Label  string        `json:"label,omitempty"` // of a restore, which finds the table again by it
 	Since  time.Time     `json:"since"`
 	Until  time.Time     `json:"until,omitzero"` // the end of the undo window; a restore has none
+
+	// Successor is the table that took the name, and has kept its tombstones since, so that this
+	// table's rows can be merged into it. 0: no table has.
+	Successor uint32 `json:"successor,omitempty"`
+	// SuccessorFloor is the highest retention cutoff from which the successor's has moved back.
+	SuccessorFloor uint32 `json:"successor_floor,omitempty"`
 }
 
 // OfflineReason is what took a table offline.
@@ -42,7 +48,8 @@ func (o *Offline) equal(other *Offline) bool {
 	if o == nil || other == nil {
 		return o == other
 	}
-	return o.Reason == other.Reason && o.Label == other.Label && o.Since.Equal(other.Since) && o.Until.Equal(other.Until)
+	return o.Reason == other.Reason && o.Label == other.Label && o.Since.Equal(other.Since) && o.Until.Equal(other.Until) &&
+		o.Successor == other.Successor && o.SuccessorFloor == other.SuccessorFloor
 }
 
 // Undoable reports whether the table is kept only so that its removal can be undone. Such a
@@ -99,6 +106,7 @@ func CreateOffline(t Table, label string, now time.Time) Change {
 		made.FirstID = 0
 		made.FirstKeyspace = ""
 		made.ChangedAt = 0
+		made.MergingUntil = 0
 		made.Columns = slices.Clone(t.Columns)
 		made.Options = maps.Clone(t.Options)
 		made.Offline = &Offline{Reason: ReasonRestore, Label: label, Since: wholeSeconds(now)}

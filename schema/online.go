@@ -52,6 +52,9 @@ func BringOnline(id uint32, to Naming) Change {
 		next.identify(t, was, holder)
 		if holder != nil {
 			to.Undo.retire(&next, holder, ReasonReplace)
+			if was.Undoable() && was.Identity() == holder.Identity() {
+				to.Undo.link(&next, holder.ID, t.ID)
+			}
 		}
 		next.adoptIndexes(t)
 		if err := next.adoptTypes(t); err != nil {

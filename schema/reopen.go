@@ -44,6 +44,7 @@ func (s Schema) Reopen(id uint32, now time.Time) (Schema, bool) {
 	if t.RefusedBelow > 0 {
 		t.RefusedBelow = 0
 	} else {
+		next.noteFloor(t)
 		t.RefusedBelow = t.Floor
 		t.Floor = t.firstRetained(now)
 	}

@@ -21,6 +21,8 @@ const (
 	keyBytes      = 40 // more, of a key column
 	offlineBytes  = 140
 	restoredBytes = 80
+	mergeBytes    = 60 // more, of an offline table with a successor
+	leaseBytes    = 40 // of a table that a merge has written to
 	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	indexBytes    = 80
 	typeBytes     = 64 // of one that has parts
@@ -72,6 +74,12 @@ func (s *Schema) bytes() (n size) {
 		n.add(tableBytes, t.Keyspace, t.Name)
 		if t.Offline != nil {
 			n.add(offlineBytes, t.Offline.Label)
+		}
+		if t.Offline != nil && t.Offline.Successor != 0 {
+			n += mergeBytes
+		}
+		if t.MergingUntil != 0 {
+			n += leaseBytes
 		}
 		if t.Restored.Label != "" {
 			n.add(restoredBytes, t.Restored.Label)

@@ -66,6 +66,10 @@ type Table struct {
 	// RefusedBelow is the previous Floor while the cutoff moves back: coordinators still refuse
 	// the windows below it. It is 0 otherwise.
 	RefusedBelow uint32 `json:"refused_below,omitempty"`
+
+	// MergingUntil is the Unix second before which a merge may write older rows. The table keeps its
+	// tombstones until the GC horizon has reached it.
+	MergingUntil int64 `json:"merging_until,omitempty"`
 }
 
 // Identity names a table for its whole life. ID names its rows, and changes when it is truncated.

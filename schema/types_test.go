@@ -139,13 +139,13 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 			math.MaxUint32, text(), text(), slices.Repeat([]Column{column}, rapid.IntRange(0, 200).Draw(t, "columns")), math.MaxUint16, math.MaxInt64, math.MaxInt64,
 			math.MaxUint32, true, true, RepairBlocking, math.MaxUint64, math.MaxUint32, TTLMax, map[string]string{text(): text()},
 			slices.Repeat([]Index{{text(), math.MaxUint16, IndexEntries, text(), map[string]string{text(): text()}}}, rapid.IntRange(0, indexesMax).Draw(t, "indexes")),
-			nil, "", false, Restored{}, math.MaxUint32,
+			nil, "", false, Restored{}, math.MaxUint32, rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "lease"),
 		}
 		if rapid.Bool().Draw(t, "restored") {
 			table.Restored = Restored{"x" + text(), math.MaxUint32, true, true}
 		}
 		if rapid.Bool().Draw(t, "offline") {
-			table.Offline = &Offline{ReasonDropKeyspace, text(), noon, noon}
+			table.Offline = &Offline{ReasonDropKeyspace, text(), noon, noon, math.MaxUint32, math.MaxUint32}
 			table.FirstKeyspace = text()
 			table.ContentTypes = true
 		}

@@ -13,6 +13,8 @@ import (
 type Undo struct {
 	Now    time.Time
 	Window time.Duration
+	// Mergeable has the table that takes a name keep its tombstones for a merge. It needs FeatureMerges.
+	Mergeable bool
 }
 
 // retire takes a table of a cloned schema offline, or drops it if there is no undo window.
@@ -61,8 +63,10 @@ func (u Undo) Truncate(keyspace, table string) Change {
 		empty.FirstID = t.Identity()
 		empty.FirstKeyspace = ""
 		empty.Restored = Restored{}
+		empty.MergingUntil = 0
 		next := s.Clone()
 		u.retire(&next, t, ReasonTruncate)
+		u.link(&next, t.ID, empty.ID)
 		next.Tables = append(next.Tables, &empty)
 		next.NextTable++
 		return kept(next)

@@ -30,12 +30,13 @@ type View struct {
 	Ring    *ring.Ring
 	Dropped Dropped // tables
 
-	keyspaces map[string]int // by name: where the schema has them
-	used      []int          // how many tables each placement has
-	tables    []*TableView   // by id, as the schema has them
-	byName    []*TableView   // the online ones, by keyspace and name
-	layout    *ring.Layout
-	schema    Schema
+	keyspaces  map[string]int // by name: where the schema has them
+	used       []int          // how many tables each placement has
+	tables     []*TableView   // by id, as the schema has them
+	byName     []*TableView   // the online ones, by keyspace and name
+	successors []uint32       // the tables that offline ones name as their successors, sorted
+	layout     *ring.Layout
+	schema     Schema
 
 	schemaVersion func() uuid.UUID
 }
@@ -111,6 +112,9 @@ func (v *View) Next(at Origin, l *ring.Layout, s *Schema) (next *View, err error
 		}
 	}
 	next.tables = slices.Concat(v.tables[:from], views, v.tables[from+len(gone):])
+	if len(next.byName) < len(next.tables) {
+		next.successors = s.successors()
+	}
 	return next, nil
 }
 

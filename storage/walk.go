@@ -48,8 +48,10 @@ func NewWalker(e *Engine) *Walker { return &Walker{engine: e} }
 func (w *Walker) Begin(q WalkRequest) (err error) {
 	w.q, w.rows, w.heads, w.began, w.err, w.partition = q, nil, headFinder{}, false, nil, w.partition[:0]
 	w.canon.Horizon, w.canon.Expired, w.canon.Now, w.canon.Dropped = q.Horizon, q.Expired, q.Now, q.Dropped
+	w.canon.Kept = q.Kept
 	if q.Leaf.Space == record.SpacePaxos {
-		w.canon.Dropped = nil // its columns are not the table's
+		w.canon.Dropped = nil          // its columns are not the table's
+		w.canon.Kept = record.KeptNone // and its tombstones hide no rows
 	}
 	w.canon.Oldest, w.canon.Expires = record.Never, record.Never
 	if q.Span.Lower == nil && q.Span.Upper == nil {

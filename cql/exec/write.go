@@ -222,7 +222,7 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 		return err
 	}
 	if f.Head != nil {
-		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, f.Partition), f.Head.Append(w.fragment[:0])
+		w.key, w.fragment = t.Shape.AppendHeadKey(w.key[:0], tok, f.Partition), w.lasting(t, f.Head).Append(w.fragment[:0])
 	} else if w.key, err = t.Shape.AppendRowKey(w.key[:0], tok, f.Partition, f.Suffix); err != nil {
 		return wire.Invalidf("Invalid clustering key for %s: %v", t.FullName(), err)
 	} else {
@@ -246,6 +246,16 @@ func (w *writer) Put(of *plan.Write, f *plan.Fragment) (err error) {
 		w.fragment = nil // the write has a copy
 	}
 	return w.checkRequest()
+}
+
+// lasting returns a header whose tombstones a merge of older rows will find. dunlin.events does not
+// keep the tombstone of a whole stream for that, because HTTP writes it to the offline copies too.
+// CQL leaves those alone, and so deletes the range of all events.
+func (w *writer) lasting(t *schema.TableView, head *record.Head) *record.Head {
+	if head.Deletion.IsZero() || !isEvents(t) || !w.write.View().IsSuccessor(t.ID) {
+		return head
+	}
+	return &record.Head{Ranges: append(slices.Clip(head.Ranges), record.RangeTombstone{Deletion: head.Deletion})}
 }
 
 // admit checks the caller's right. It makes of an event what HTTP would have.
