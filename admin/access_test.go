@@ -50,7 +50,7 @@ func TestEveryRouteHasItsAudience(t *testing.T) {
 			"POST /v1/restore/plan", "POST /v1/restore/begin", "POST /v1/restore/rows", "POST /v1/restore/probe",
 			"POST /v1/restore/checksum", "POST /v1/restore/finish", "POST /v1/restore/abort",
 			"POST /v1/backup/catalog", "POST /v1/backup/segments",
-			"POST /v1/tables/{table}/undrop", "POST /v1/tables/{table}/forget",
+			"POST /v1/tables/{table}/undrop", "POST /v1/tables/{table}/merge", "POST /v1/tables/{table}/forget",
 		},
 		keyHolders: {
 			"POST /v1/init", "POST /v1/recover", "GET /debug/pprof/", "GET /debug/pprof/cmdline", "GET /debug/pprof/profile", "GET /debug/pprof/symbol", "GET /debug/pprof/trace",

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,11 @@ type Undoer interface {
 	OfflineTables(ctx context.Context) (client.OfflineTables, error)
 	Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error)
 	Forget(ctx context.Context, name string, options client.ForgetOptions) (client.OfflineTables, error)
+}
+
+// Merger is an Undoer that also merges truncated tables: *node.Node.
+type Merger interface {
+	MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error)
 }
 
 var tableOrKeyspace = regexp.MustCompile(`^\w+(\.\w+)?$`)
@@ -60,6 +66,25 @@ func (s *Server) undrop(w http.ResponseWriter, r *http.Request) {
 	respond(w, done, audit(w, "table undrop", name+" "+asJSON(options), err), refuseUndo)
 }
 
+func (s *Server) merge(w http.ResponseWriter, r *http.Request) {
+	name := r.PathValue("table")
+	var options client.MergeOptions
+	if r.ContentLength != 0 && !readBody(w, r, &options) {
+		return
+	}
+	merger, ok := s.env.Undo.(Merger)
+	switch {
+	case !ok:
+		fail(w, http.StatusNotImplemented, "this node does not support merging tables", "")
+	case !strings.Contains(name, "."):
+		fail(w, http.StatusBadRequest, fmt.Sprintf("the name is %.300q: tables are merged one at a time, so give keyspace.table", name), "table")
+	default:
+		done, err := merger.MergeStep(r.Context(), name, options)
+		// The cursor has the key of a row, which does not belong in a log.
+		respond(w, done, audit(w, "table merge", name+" "+asJSON(client.MergeOptions{ID: cmp.Or(done.ID, options.ID)}), err), refuseUndo)
+	}
+}
+
 func (s *Server) forget(w http.ResponseWriter, r *http.Request) {
 	name := r.PathValue("table")
 	var options client.ForgetOptions
@@ -76,10 +101,21 @@ type NotOfflineError struct{ Detail string }
 // Error is the detail.
 func (e *NotOfflineError) Error() string { return e.Detail }
 
+// The errors of Merger that are no conflict. They are wrapped.
+var (
+	ErrMergeUnavailable = errors.New("a merge needs all members")
+	ErrMergeCursor      = errors.New(`"after" is not the "next" of a step of this merge`)
+)
+
 func refuseUndo(w http.ResponseWriter, err error) {
-	if errors.As(err, new(*NotOfflineError)) {
+	switch {
+	case errors.As(err, new(*NotOfflineError)):
 		fail(w, http.StatusNotFound, err.Error(), "table")
-		return
+	case errors.Is(err, ErrMergeUnavailable):
+		unavailable(w, err)
+	case errors.Is(err, ErrMergeCursor):
+		fail(w, http.StatusBadRequest, err.Error(), "after")
+	default:
+		refuseTableChange(w, err)
 	}
-	refuseTableChange(w, err)
 }

@@ -27,6 +27,17 @@ func (fakeUndoer) Forget(_ context.Context, name string, _ client.ForgetOptions)
 	return list, nil
 }
 
+func (u fakeUndoer) MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error) {
+	switch options.After {
+	case "wrong":
+		return client.Merged{}, ErrMergeCursor
+	case "down":
+		return client.Merged{}, ErrMergeUnavailable
+	}
+	_, err := u.Forget(ctx, name, client.ForgetOptions{})
+	return client.Merged{ID: 7}, err
+}
+
 func TestUndoRoutes(t *testing.T) {
 	n := &fakeNode{}
 	s := newServer(t, n, nil)
@@ -42,6 +53,11 @@ func TestUndoRoutes(t *testing.T) {
 		{"POST /v1/tables/ks.t/undrop", `{"as":"u"}`, 400, `ok=false`},
 		{"POST /v1/tables/ks/undrop", `{"as":"ks.u"}`, 400, `ok=false`},
 		{"POST /v1/tables/ks.u/undrop", `{}`, 404, `did="table undrop" on="ks.u {}" ok=false`},
+		{"POST /v1/tables/ks.t/merge", `{"after":"key"}`, 200, `did="table merge" on="ks.t {\"id\":7}" ok=true`},
+		{"POST /v1/tables/ks.t/merge", `{"after":"wrong"}`, 400, `ok=false`},
+		{"POST /v1/tables/ks.t/merge", `{"after":"down"}`, 503, `ok=false`},
+		{"POST /v1/tables/ks.t/merge", `{"as":"ks.u"}`, 400, `ok=false`},
+		{"POST /v1/tables/ks/merge", ``, 400, `ok=false`},
 		{"POST /v1/tables/ks.t/forget", `{"id":7}`, 200, `did="table forget" on="ks.t {\"id\":7}" ok=true`},
 		{"POST /v1/tables/ks.t/forget?id=7", ``, 400, `ok=false`},
 		{"POST /v1/tables/ks.t/forget", `{"ids":[7]}`, 400, `ok=false`},

@@ -169,6 +169,7 @@ func (s *Server) routes() []route {
 		{"POST /v1/tables/{table}/plan", administrators, timed(s.planTable)},
 		{"GET /v1/offline-tables", onlookers, s.undoing(s.offlineTables)},
 		{"POST /v1/tables/{table}/undrop", administrators, s.undoing(s.undrop)},
+		{"POST /v1/tables/{table}/merge", administrators, s.undoing(s.merge)},
 		{"POST /v1/tables/{table}/forget", administrators, s.undoing(s.forget)},
 		{"GET /v1/hints", onlookers, s.hints},
 		{"POST /v1/hints", administrators, s.replayHints},

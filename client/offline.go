@@ -2,8 +2,11 @@ package client
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
 )
 
 // OfflineTable is a table that clients do not see, and whose rows the cluster keeps.
@@ -54,6 +57,8 @@ type ReplacedTable struct {
 	ID    uint32    `json:"id"`
 	Empty bool      `json:"empty"`          // a read at quorum has found no rows in it
 	Until time.Time `json:"until,omitzero"` // it is offline until then; zero: it is dropped for good
+	// Mergeable says that Merge can copy its rows into the undropped table.
+	Mergeable bool `json:"mergeable,omitempty"`
 }
 
 // OfflineTables lists what can be undropped, and the tables that restores fill.
@@ -64,6 +69,69 @@ func (a *Admin) OfflineTables(ctx context.Context) (OfflineTables, error) {
 // Undrop undoes the DROP TABLE or TRUNCATE of "keyspace.table", or the DROP KEYSPACE of "keyspace".
 func (a *Admin) Undrop(ctx context.Context, name string, options UndropOptions) (Undropped, error) {
 	return decoded[Undropped](a.send(ctx, tablePath(name)+"/undrop", options))
+}
+
+// MergeOptions say which offline table to merge, and from where on.
+type MergeOptions struct {
+	// ID chooses among offline tables of one name; 0: the newest that has rows.
+	ID uint32 `json:"id,omitempty"`
+	// After is the Next of the previous step; empty: the merge begins.
+	After string `json:"after,omitempty"`
+}
+
+// Merged is the result of a merge, or of one of its steps.
+type Merged struct {
+	ID    uint32    `json:"id"` // of the offline table
+	Table string    `json:"table"`
+	Since time.Time `json:"since"` // when it went offline
+	Until time.Time `json:"until"` // it stays offline until then
+	// Rows were stored on all replicas. Later writes and deletes may hide some of them.
+	Rows int64 `json:"rows"`
+	// PastRetention counts the rows that were left out, because they are older than Cutoff.
+	PastRetention int64     `json:"past_retention,omitempty"`
+	Cutoff        time.Time `json:"cutoff,omitzero"`
+	// DroppedColumns were left out, because they have been dropped since.
+	DroppedColumns []string `json:"dropped_columns,omitempty"`
+	// Others are the ids of other offline tables of the name that can be merged.
+	Others []uint32 `json:"others,omitempty"`
+	// Next is empty when the merge is complete.
+	Next string `json:"next,omitempty"`
+}
+
+// mergeRetries is how often a step of a running merge is repeated, over about a minute.
+const mergeRetries = 10
+
+// Merge copies the rows of a truncated "keyspace.table" into the table that has its name, with their
+// timestamps and TTLs. Newer writes win, and what was deleted since stays deleted. progress, unless
+// nil, is called with the totals after each step but the last.
+//
+// After an error the result says how far the merge has come, and the call can be repeated.
+func (a *Admin) Merge(ctx context.Context, name string, options MergeOptions, progress func(Merged)) (total Merged, _ error) {
+	for retries := 0; ; {
+		step, err := decoded[Merged](a.send(ctx, tablePath(name)+"/merge", options))
+		if err != nil {
+			p, responded := errors.AsType[*Problem](err)
+			if total.ID == 0 || retries == mergeRetries || responded && !p.Retryable() {
+				return total, err
+			}
+			if conc.Sleep(ctx, conc.Backoff(time.Second, 8*time.Second, retries)) != nil {
+				return total, err
+			}
+			retries++
+			continue
+		}
+		step.Rows += total.Rows
+		step.PastRetention += total.PastRetention
+		total = step
+		if total.Next == "" {
+			return total, nil
+		}
+		if progress != nil {
+			progress(total)
+		}
+		options = MergeOptions{ID: step.ID, After: step.Next}
+		retries = 0
+	}
 }
 
 // ForgetOptions say which offline tables of a name to drop for good.

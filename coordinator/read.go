@@ -44,7 +44,8 @@ type ReadRequest struct {
 	MaxRows, MaxBytes int
 	Options           ReadOptions
 
-	among []ring.NodeID // the only replicas that may be asked; nil: all
+	among  []ring.NodeID // the only replicas that may be asked; nil: all
+	stored bool          // rows are wanted as they are stored, with tombstones
 }
 
 // Row is one visible row of a result.

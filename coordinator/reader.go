@@ -52,7 +52,7 @@ func newReader(ctx context.Context, e execution, req *ReadRequest) (_ *reader, e
 	r.page = page.New(page.Config{
 		Sets: set.Quorum, Sources: len(set.Replicas),
 		Reverse: req.Reverse, MaxRows: r.request.MaxRows, MaxBytes: r.request.MaxBytes, Now: r.request.Now,
-		Hidden: retiredIn(e.table), AppendOnly: e.table.AppendOnly, Memory: memory,
+		Hidden: retiredIn(e.table), AppendOnly: e.table.AppendOnly, Stored: req.stored, Memory: memory,
 	})
 	return r, nil
 }
@@ -63,7 +63,7 @@ func tombstoneScope(view *schema.View, req *ReadRequest, sets quorum.Sets) recor
 	switch {
 	case headOnly || view.Features < schema.FeatureLargeRows:
 		return record.AllTombstones
-	case sets.Single():
+	case sets.Single() && !req.stored:
 		return record.TombstonesOverRows
 	}
 	return record.TombstonesInSlice

@@ -92,6 +92,7 @@ func (w *Write) copyTo(again *Write, view *schema.View, stale *staleGroups) (num
 		if stale.groups[r.group] && t != nil {
 			key, fragment, _, _ := record.NextEntry(w.added[r.start:r.end]) // addRow has made it
 			again.addRow(t, r.token, key, fragment)
+			again.rows[len(again.rows)-1].appends = r.appends // see AddIngested
 			numbers = append(numbers, i)
 		}
 	}

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"math"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -13,18 +15,36 @@ func (n *Node) newUndo() *undo.Policy {
 	return undo.New(undo.Env{
 		Window: n.cfg.UndoWindow, MaxSkew: n.cfg.Clock.MaxSkew, Catalog: n.catalog,
 		Now: n.wall.Now, Median: n.fitness.Median, Passed: n.fitness.Passed,
-		Shortfall: n.engine.DiskShortfall, Disk: n.disk, Disks: n.survey.Disks, Scan: n.coordinator.Scan, Logger: n.log,
+		Shortfall: n.engine.DiskShortfall, Disk: n.disk, Disks: n.survey.Disks, Coordinator: n.coordinator,
+		Panics: n.panics, Logger: n.log,
 	})
 }
 
 // disk reports what this node stores of some tables.
 func (n *Node) disk(tables []uint32) (survey.Disk, error) {
 	stats, err := n.engine.Stats(tables)
-	disk := survey.Disk{Bytes: map[uint32]uint64{}, Full: n.engine.DiskShortfall() > 0}
+	disk := survey.Disk{Bytes: map[uint32]uint64{}, Full: n.engine.DiskShortfall() > 0, Undelivered: n.undelivered()}
 	for id, t := range stats.Tables {
 		disk.Bytes[id] = t.Bytes + t.Unflushed
 	}
 	return disk, err
+}
+
+// undelivered is survey.Disk.Undelivered.
+func (n *Node) undelivered() hlc.Timestamp {
+	const never = hlc.Timestamp(math.MaxInt64)
+	oldest := n.replica.BeforePending(never)
+	if n.hints != nil {
+		for _, s := range n.hints.Status() {
+			if born, ok := n.hints.Oldest(s.Target); ok {
+				oldest = min(oldest, born)
+			}
+		}
+	}
+	if oldest == never {
+		return 0
+	}
+	return max(oldest, 1) // a node that has just started does not know its proposals yet
 }
 
 // UndoFor says how long some tables are kept if they are removed now; no tables: they are not known.
@@ -42,6 +62,11 @@ func (n *Node) OfflineTables(ctx context.Context) (client.OfflineTables, error) 
 // in one catalog version.
 func (n *Node) Undrop(ctx context.Context, name string, options client.UndropOptions) (client.Undropped, error) {
 	return n.undo.Undrop(ctx, name, options)
+}
+
+// MergeStep copies the next rows of a truncated table into the table that has its name.
+func (n *Node) MergeStep(ctx context.Context, name string, options client.MergeOptions) (client.Merged, error) {
+	return n.undo.MergeStep(ctx, name, options)
 }
 
 // Forget drops offline tables of "keyspace.table" or "keyspace" for good.

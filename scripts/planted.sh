@@ -762,6 +762,21 @@ package=./storage/internal/runs scenario=TestSeekBetweenPacksReadsOneBlock
 plant 'runs: the index has shortened keys' storage/internal/runs/table.go '' \
   '/options.Comparer = withExactIndex/d'
 
+package=./internal/test/sim scenario=TestMergeKeepsDeletesAfterGC
+plant 'merge: a successor does not keep its tombstones' schema/merge.go '' \
+  's/case !v.IsSuccessor(id) && !replaced && /case !replaced \&\& /'
+
+plant 'merge: tombstones go while its writes may be on their way' schema/merge.go '' \
+  's/ && horizon >= t.MergingUntil:/:/'
+
+scenario=TestMergeAcrossTwoTruncates
+plant 'merge: deletes between two truncates do not count' node/internal/undo/copy.go '' \
+  's/for _, t := range l.Between() {/for _, t := range l.Between()[:0] {/'
+
+scenario=TestMergeOfEvents
+plant 'merge: a stream that CQL has deleted loses its tombstone' cql/exec/write.go '' \
+  's/if head.Deletion.IsZero() || !isEvents(t)/if true || !isEvents(t)/'
+
 # Faults of release 0.3. No scenario is written for them.
 life=1
 plant 'life: a line past retention panics' httpapi/ingest/bulk.go 'has recovered from a panic: .*kind=ingest' \

@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -15,6 +16,9 @@ type diskRequest struct {
 type Disk struct {
 	Bytes map[uint32]uint64 `json:"bytes"` // by table
 	Full  bool              `json:"full,omitempty"`
+	// Undelivered is a time before which no hint or pending proposal that the member holds was
+	// accepted, for any table. 0: it holds none.
+	Undelivered hlc.Timestamp `json:"undelivered,omitempty"`
 }
 
 // Disks asks all members about some tables. Those that do not respond before ctx ends have nil.

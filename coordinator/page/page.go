@@ -26,6 +26,8 @@ type Config struct {
 	Hidden func(suffix []byte) bool
 	// AppendOnly: two values of one cell are a conflict.
 	AppendOnly bool
+	// Stored asks for rows with their tombstones and expired cells, also if nothing else is left.
+	Stored bool
 	// Memory is what an earlier page has left, or nil.
 	Memory *Memory
 }
@@ -192,6 +194,9 @@ func (p *Page) End() []byte { return p.last }
 // Deleted returns the range tombstones that the replicas have sent.
 func (p *Page) Deleted() []record.RangeTombstone { return p.head.Ranges }
 
+// Head returns the partition's header, as far as the replicas have sent it.
+func (p *Page) Head() *record.Head { return &p.head }
+
 // Static returns the visible cells of the static row.
 func (p *Page) Static() record.Row { return p.head.StaticAt(p.cfg.Now) }
 
@@ -319,7 +324,7 @@ func (p *Page) pop(suffix []byte) (Row, bool) {
 		p.note(suffix, &merged.Row, found)
 	}
 	p.newest = max(p.newest, merged.Row.Newest())
-	return merged, merged.Row.Visible(p.head.ShadowAt(suffix), p.cfg.Now)
+	return merged, p.cfg.Stored || merged.Row.Visible(p.head.ShadowAt(suffix), p.cfg.Now)
 }
 
 // SizeOf is roughly what a row takes in a response.

@@ -34,6 +34,7 @@ func (p *planner) removes(keyspace, table string) *Removal {
 func (d *Definition) UndoWarnings(before, after *schema.Schema) (warnings []string) {
 	var kept, lost int
 	var evicted []string
+	mergeable := false
 	for _, t := range before.Tables {
 		removed := d.Removal != nil && d.Removal.Covers(t)
 		switch gone := after.Dropped.Has(t.ID); {
@@ -41,12 +42,13 @@ func (d *Definition) UndoWarnings(before, after *schema.Schema) (warnings []stri
 			lost++
 		case removed:
 			kept++
+			mergeable = after.Table(t.ID).Offline.Successor != 0
 		case gone:
 			evicted = append(evicted, t.ClientName())
 		}
 	}
 	if kept > 0 {
-		warnings = append(warnings, d.Removal.undoable())
+		warnings = append(warnings, d.Removal.undoable(mergeable))
 	}
 	switch {
 	case lost > 0 && d.Removal.Undo.Window > 0:
@@ -61,11 +63,15 @@ func (d *Definition) UndoWarnings(before, after *schema.Schema) (warnings []stri
 	return warnings
 }
 
-func (r *Removal) undoable() string {
+func (r *Removal) undoable(mergeable bool) string {
 	name := strings.TrimSuffix(r.Keyspace+"."+r.Table, ".")
 	window := units.FormatDuration(r.Undo.Window)
 	if r.Undo.Window == 24*time.Hour {
 		window = "24 hours"
 	}
-	return fmt.Sprintf(`This can be undone for %s with "dunlin table undrop %s". To free the disk at once, run "dunlin table forget %[2]s"`, window, name)
+	merge := ""
+	if mergeable {
+		merge = `, adding "--merge" once the table has new rows`
+	}
+	return fmt.Sprintf(`This can be undone for %s with "dunlin table undrop %s"%s. To free the disk at once, run "dunlin table forget %[2]s"`, window, name, merge)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/survey"
@@ -45,8 +46,10 @@ type Env struct {
 	Shortfall func() uint64 // the bytes that this node's disk lacks for writes
 	Disk      func(tables []uint32) (survey.Disk, error)
 	Disks     func(ctx context.Context, tables []uint32) (map[ring.NodeID]*survey.Disk, error)
-	Scan      func(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error)
-	Logger    *slog.Logger
+
+	Coordinator *coordinator.Coordinator
+	Panics      *panics.Guard
+	Logger      *slog.Logger
 }
 
 // Policy keeps removed tables, brings them back, and ends their undo windows.
@@ -72,8 +75,13 @@ func (p *Policy) For(ctx context.Context, tables []uint32) (_ schema.Undo, whyNo
 	if id, full := p.fullDisk(ctx, tables); full {
 		return schema.Undo{}, fmt.Sprintf("the disk of node %s is full, so the rows are deleted at once", id)
 	}
+	return p.undoFor(p.env.Window), ""
+}
+
+// undoFor returns an undo window that begins now.
+func (p *Policy) undoFor(window time.Duration) schema.Undo {
 	// A window that began by one slow clock would be over at once by the other clocks.
-	return schema.Undo{Now: p.env.Median(), Window: p.env.Window}, ""
+	return schema.Undo{Now: p.env.Median(), Window: window, Mergeable: p.env.Catalog.FeatureLevel() >= schema.FeatureMerges}
 }
 
 // fullDisk finds a member whose disk is full and has rows of some tables; without tables, any

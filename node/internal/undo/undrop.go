@@ -34,7 +34,7 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 	if err != nil {
 		return done, err
 	}
-	tables, err := p.chooseUndrop(ctx, v, name, options.ID)
+	tables, err := p.chooseUndrop(ctx, v, name, options.ID, quorum.Quorum)
 	if err != nil {
 		return done, err
 	}
@@ -70,7 +70,7 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 // chooseUndrop finds the table that an undrop is about, or all that one DROP KEYSPACE has dropped.
 // Without an id it is the newest that has rows: a TRUNCATE that was sent twice, or a script that
 // has run twice, leaves an empty one on top.
-func (p *Policy) chooseUndrop(ctx context.Context, v *schema.View, name string, id uint32) ([]*schema.TableView, error) {
+func (p *Policy) chooseUndrop(ctx context.Context, v *schema.View, name string, id uint32, level quorum.Level) ([]*schema.TableView, error) {
 	candidates, err := findOffline(v, name, id)
 	if err != nil {
 		return nil, err
@@ -87,7 +87,7 @@ func (p *Policy) chooseUndrop(ctx context.Context, v *schema.View, name string, 
 			return nil, &admin.NotOfflineError{Detail: fmt.Sprintf("there is no DROP KEYSPACE %s to undo: name a table, such as %s", name, example)}
 		}
 	}
-	chosen := p.firstWithRows(ctx, candidates)
+	chosen := p.firstWithRows(ctx, candidates, level)
 	if !isKeyspace {
 		return []*schema.TableView{chosen}, nil
 	}
@@ -95,14 +95,14 @@ func (p *Policy) chooseUndrop(ctx context.Context, v *schema.View, name string, 
 }
 
 // firstWithRows returns the first of some tables that is not known to be empty, or else the first.
-func (p *Policy) firstWithRows(ctx context.Context, tables []*schema.TableView) *schema.TableView {
+func (p *Policy) firstWithRows(ctx context.Context, tables []*schema.TableView, level quorum.Level) *schema.TableView {
 	if len(tables) == 1 {
 		return tables[0]
 	}
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	for _, t := range tables {
-		if rows, err := p.hasRows(ctx, t); rows || err != nil {
+		if rows, err := p.hasRows(ctx, t, level); rows || err != nil {
 			return t
 		}
 	}
@@ -125,11 +125,14 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 		}
 		return u, nil
 	}
-	const advice = "undrop under another name with --as, or add --replace, which takes the present table offline in turn"
+	advice := "undrop under another name with --as, or add --replace, which takes the present table offline in turn"
 	if u.holder.FullName() != t.ClientName() {
 		return u, fmt.Errorf("table %s already exists, and nothing was changed: %s", u.holder.FullName(), advice)
 	}
-	rows, err := p.hasRows(ctx, u.holder)
+	if v.Mergeable(t.ID) {
+		advice = "add --merge to have the old rows beside the new ones, " + advice
+	}
+	rows, err := p.hasRows(ctx, u.holder, quorum.Quorum)
 	switch {
 	case err != nil:
 		return u, fmt.Errorf("cannot tell whether rows were written to %s since (%w), and nothing was changed: %s", u.holder.FullName(), err, advice)
@@ -137,7 +140,7 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 		return u, nil
 	}
 	// An undrop that is repeated finds the empty table that it has replaced. --replace would undo it.
-	if rows, err := p.hasRows(ctx, t); !rows && err == nil {
+	if rows, err := p.hasRows(ctx, t, quorum.Quorum); !rows && err == nil {
 		return u, fmt.Errorf("table %s is online and has rows, while its offline copy (id %d) has none: there are no rows to bring back", u.holder.FullName(), t.ID)
 	}
 	return u, fmt.Errorf("table %s has rows that the undrop would hide, and nothing was changed: %s", u.holder.FullName(), advice)
@@ -147,7 +150,7 @@ func (p *Policy) planUndrop(ctx context.Context, v *schema.View, t *schema.Table
 // off: a table that was found empty may have got rows since.
 func (p *Policy) keepHolders(plan []undropping) {
 	was := plan[0].table.Offline
-	undo := schema.Undo{Now: p.env.Median(), Window: cmp.Or(p.env.Window, was.Until.Sub(was.Since))}
+	undo := p.undoFor(cmp.Or(p.env.Window, was.Until.Sub(was.Since)))
 	for i := range plan {
 		plan[i].to.Undo = undo
 	}
@@ -160,19 +163,21 @@ func (p *Policy) replaced(ctx context.Context, holder *schema.TableView) *client
 		return nil
 	}
 	replaced := &client.ReplacedTable{ID: holder.ID}
-	if t := p.env.Catalog.View().Table(holder.ID); t != nil && t.Offline != nil {
-		rows, err := p.hasRows(ctx, t)
+	v := p.env.Catalog.View()
+	if t := v.Table(holder.ID); t != nil && t.Offline != nil {
+		replaced.Mergeable = v.Mergeable(t.ID)
+		rows, err := p.hasRows(ctx, t, quorum.Quorum)
 		replaced.Empty = !rows && err == nil
 		replaced.Until = t.Offline.Until
 	}
 	return replaced
 }
 
-// hasRows reports whether a read at quorum finds a row in a table.
-func (p *Policy) hasRows(ctx context.Context, t *schema.TableView) (bool, error) {
-	scan := coordinator.ScanRequest{Table: t, First: token.Min, Last: token.Max, MaxRows: 1, Options: coordinator.ReadOptions{Level: quorum.Quorum}}
+// hasRows reports whether a read at a level finds a row in a table.
+func (p *Policy) hasRows(ctx context.Context, t *schema.TableView, level quorum.Level) (bool, error) {
+	scan := coordinator.ScanRequest{Table: t, First: token.Min, Last: token.Max, MaxRows: 1, Options: coordinator.ReadOptions{Level: level}}
 	for {
-		page, err := p.env.Scan(ctx, &scan)
+		page, err := p.env.Coordinator.Scan(ctx, &scan)
 		if err != nil {
 			return false, err
 		}

@@ -51,6 +51,7 @@ func operatorActions() []action {
 		{"change a table's definition", 2, (*world).alterTable},
 		{"truncate or drop", 3, (*world).truncate},
 		{"undrop", 4, (*world).undrop},
+		{"merge a truncated table", 4, (*world).merge},
 		{"forget an offline table", 1, (*world).forget},
 		{"erase a stream", 3, (*world).erase},
 		{"erase a prefix", 2, (*world).erasePrefix},

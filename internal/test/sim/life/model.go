@@ -19,6 +19,7 @@ type version struct {
 	harmed  uint8 // a bit for each machine that may have lost its copy
 	cutOff  bool  // the tombstone stands for a window that retention may have dropped
 	unnamed bool  // no marker tells which files hold the value, as with a counter's increment
+	merged  bool  // a merge has brought it from the table that was truncated
 }
 
 // promise is what a response has said about a write. The zero value is a timeout.
@@ -126,12 +127,18 @@ type table struct {
 	sloppy     bool
 	cutoff     time.Time // the latest retention cutoff that may be in force
 	partitions map[string]map[string]*row
+
+	// A merge of older rows needs these.
+	highestCutoff time.Time // that may ever have been in force
+	deletions     []deletion
 }
 
 // emptied returns a table with the same settings and no rows.
 func (t *table) emptied() *table {
 	empty := *t
 	empty.partitions = map[string]map[string]*row{}
+	empty.highestCutoff = t.cutoff
+	empty.deletions = nil
 	return &empty
 }
 
@@ -165,6 +172,9 @@ func (t *table) eachVersion(visit func(*version)) {
 			visit(&r.versions[i+1])
 		}
 	})
+	for i := range t.deletions {
+		visit(&t.deletions[i].tombstone)
+	}
 }
 
 // coverage says whether a read or a delete includes a row.
@@ -203,6 +213,7 @@ func between(from, before time.Time) func(string, *row) coverage {
 
 // delete adds a tombstone to rows of a partition.
 func (t *table) delete(partition string, covers func(string, *row) coverage, tombstone version) {
+	t.deletions = append(t.deletions, deletion{partition, covers, tombstone})
 	for key, r := range t.partitions[partition] {
 		switch covers(key, r) {
 		case inside:
@@ -230,6 +241,9 @@ func (t *table) age(now time.Time) {
 	}
 	if due.After(t.cutoff) {
 		t.cutoff = due
+	}
+	if due.After(t.highestCutoff) {
+		t.highestCutoff = due
 	}
 	t.eachRow(func(r *row) {
 		if r.at.from.Before(due) && !r.versions[len(r.versions)-1].cutOff {

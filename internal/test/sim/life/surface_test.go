@@ -200,6 +200,8 @@ func (w *world) tour(done func() bool) {
 			w.changeRetention()
 			w.backUp()
 			w.restore()
+			w.empty(valuesTable)
+			w.merge()
 			w.undrop()
 			w.forget()
 		case round%20 == 0:

@@ -21,6 +21,9 @@ type offlineTable struct {
 	*table
 	until      time.Time
 	endangered bool // a disk has been full, which may end the undo
+	// successor is the empty table that has taken its place, if one has; dropped: by DROP and CREATE.
+	successor *table
+	dropped   bool
 }
 
 // insist repeats a change until it succeeds, so that the model need not follow both outcomes. It
@@ -178,7 +181,17 @@ func (w *world) displace(name string, change func() (once bool)) {
 	}
 }
 
-func (w *world) truncate() { w.empty(oneOf(w.draw, allTables()...)) }
+// truncate is often a mistake, which the operator notices before or after tombstone GC has run.
+func (w *world) truncate() {
+	w.empty(oneOf(w.draw, allTables()...))
+	if w.chance(3) {
+		return
+	}
+	w.later("noticing a truncated table", oneOf(w.draw, 20*time.Second, 90*time.Second, 4*time.Minute), func() bool {
+		w.merge()
+		return true
+	})
+}
 
 // empty truncates a table, or drops it and creates it again.
 func (w *world) empty(name string) {
@@ -192,7 +205,14 @@ func (w *world) empty(name string) {
 	if drop {
 		w.define(definition(name))
 	}
-	w.adopt(w.tables[name].emptied())
+	previous := w.tables[name]
+	w.adopt(previous.emptied())
+	for _, kept := range w.offline {
+		if kept.table == previous {
+			kept.successor = w.tables[name]
+			kept.dropped = drop
+		}
+	}
 }
 
 // takeOffline draws an offline table, and removes it from the model; nil: there is none.

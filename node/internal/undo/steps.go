@@ -1,0 +1,63 @@
+package undo
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/types"
+)
+
+// stepsByHand tells how to get at the rows of an offline table that cannot be merged. Each
+// indented line is a shell command. Names of keyspaces and tables have only letters, digits and _.
+func stepsByHand(v *schema.View, source *schema.TableView) string {
+	keyspace, spare := source.ClientKeyspace(), spareName(v, source)
+	present := v.TableNamed(keyspace, source.Name)
+	inCQL := func(table string) string { return types.Quote(keyspace) + "." + types.Quote(table) }
+	selection := fmt.Sprintf("dunlin cql -e 'SELECT JSON * FROM %s'", inCQL(spare))
+
+	var b strings.Builder
+	fmt.Fprintf(&b, "Bring the old rows back under another name:\n  dunlin table undrop %s --id %d --as %s.%s\n", source.ClientName(), source.ID, keyspace, spare)
+	switch {
+	case present != nil && source.Identity() == schema.EventsTable:
+		fmt.Fprintf(&b, "Then append its events again. That also brings back those that were deleted since, and consumers get them anew:\n"+
+			"  dunlin backup create ./%[2]s --table %[1]s.%[2]s\n"+
+			"  dunlin backup export ./%[2]s --table %[1]s.%[2]s | dunlin event load -f -\n"+
+			"Delete the directory ./%[2]s afterwards: no erasure reaches it.\n", keyspace, spare)
+	case source.HasCounters():
+		fmt.Fprintf(&b, "Then list the old values, and add each to its counter in %s with an UPDATE, exactly once:\n  %s\n", source.ClientName(), selection)
+	case present != nil && takesRowsOf(present, source):
+		insert := strings.ReplaceAll(inCQL(source.Name), `"`, `\"`)
+		fmt.Fprintf(&b, "Then insert those that %s lacks. That also brings back rows that were deleted since, and loses timestamps and TTLs:\n"+
+			`  %s | sed "s/'/''/g; s/.*/INSERT INTO %s JSON '&' IF NOT EXISTS;/" | dunlin cql`+"\n", source.ClientName(), selection, insert)
+	default:
+		fmt.Fprintf(&b, "Then list them, and write those that you need to %s:\n  %s\n", source.ClientName(), selection)
+	}
+	fmt.Fprintf(&b, "Last, drop the copy:\n  dunlin cql -e 'DROP TABLE %s'\n", inCQL(spare))
+	fmt.Fprintf(&b, "Take the first step before %s", source.Offline.Until.Format(time.RFC3339))
+	return b.String()
+}
+
+// spareName finds a name for a copy of a table that no table in its keyspace has.
+func spareName(v *schema.View, t *schema.TableView) string {
+	const suffixMax = len("_old_4294967295_9999")
+	stem := strings.ToLower(t.Name[:min(len(t.Name), schema.TableNameMax-suffixMax)])
+	name := fmt.Sprintf("%s_old_%d", stem, t.ID)
+	for n := 2; v.TableNamed(t.ClientKeyspace(), name) != nil; n++ {
+		name = fmt.Sprintf("%s_old_%d_%d", stem, t.ID, n)
+	}
+	return name
+}
+
+// takesRowsOf reports whether INSERT JSON … IF NOT EXISTS copies rows from one table to another
+// without harm. It would overwrite a newer static value, and lose a value's content type.
+func takesRowsOf(to, from *schema.TableView) bool {
+	differs := func(c schema.Column) bool {
+		same := to.ColumnNamed(c.Name)
+		return c.Role == schema.Static || same == nil || same.Role != c.Role || !same.Type.Equal(c.Type)
+	}
+	lacked := func(c schema.Column) bool { return c.IsKey() && from.ColumnNamed(c.Name) == nil }
+	return !from.HasContentTypes() && !slices.ContainsFunc(from.Columns, differs) && !slices.ContainsFunc(to.Columns, lacked)
+}
