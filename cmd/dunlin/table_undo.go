@@ -72,6 +72,7 @@ func printOffline(out io.Writer, list client.OfflineTables) error {
 
 func newTableUndrop() *cobra.Command {
 	var options client.UndropOptions
+	var merge bool
 	cmd := &cobra.Command{
 		Use:   "undrop KEYSPACE[.TABLE]",
 		Short: "Undo a DROP TABLE, DROP KEYSPACE or TRUNCATE",
@@ -80,19 +81,33 @@ window (tables.undo_window). No rows are copied. A dropped keyspace, missing typ
 the grants that the DROP revoked come back too. Of several tables with one name, the
 newest that has rows comes back; --id chooses another.
 
-If the name belongs to a table that has rows, nothing is changed: use --as, or
---replace. A table that loses its name goes offline in turn, so its rows are not lost.`,
+If the name belongs to a table that has rows, nothing is changed: use --merge, --as or
+--replace. A table that loses its name goes offline in turn, so its rows are not lost.
+
+--merge copies a truncated table's rows beside those written since, with their timestamps
+and TTLs, while clients go on. Newer writes win, and what was deleted since stays deleted.
+It needs all members, and can be repeated if it is interrupted. A table with counters, or
+one that was dropped and created again, is refused with the steps to take instead.`,
 		Example: "  dunlin table undrop shop.orders\n  dunlin table undrop shop.orders --as shop.orders_old\n" +
-			"  dunlin table undrop dunlin.events --replace\n  dunlin table undrop shop",
+			"  dunlin table undrop dunlin.events --merge\n  dunlin table undrop shop",
 		Args: cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&options.As, "as", "", "bring it back under this `NAME`")
 	cmd.Flags().Uint32Var(&options.ID, "id", 0, "the table with this `ID`, from \"dunlin table offline\"")
 	cmd.Flags().BoolVar(&options.Replace, "replace", false, "take the name from a table that has rows, which goes offline")
-	return undoing(cmd, func(c *client.Admin, args []string) (client.Undropped, error) {
+	cmd.Flags().BoolVar(&merge, "merge", false, "copy the rows of a truncated table into the table that has its name")
+	return undoing(cmd, func(c *client.Admin, args []string) (any, error) {
+		if merge {
+			return mergeTable(cmd, c, args[0], options)
+		}
 		return c.Undrop(cmd.Context(), args[0], options)
-	}, func(out io.Writer, done client.Undropped) error {
-		_, err := io.WriteString(out, undroppedText(done))
+	}, func(out io.Writer, done any) (err error) {
+		switch done := done.(type) {
+		case client.Merged:
+			_, err = io.WriteString(out, mergedText(done))
+		case client.Undropped:
+			_, err = io.WriteString(out, undroppedText(done))
+		}
 		return err
 	})
 }
@@ -108,6 +123,9 @@ func undroppedText(done client.Undropped) string {
 		default:
 			fmt.Fprintf(&b, "The rows of the table that had this name are kept until %s. To get at them: dunlin table undrop %s --id %d --as %[2]s_replaced\n",
 				text.Time(&r.Until), t.Table, r.ID)
+			if r.Mergeable {
+				fmt.Fprintf(&b, "To have them beside the others: dunlin table undrop %s --id %d --merge\n", t.Table, r.ID)
+			}
 		}
 	}
 	return b.String()

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// mergeProgressEvery is the pause between two lines about a running merge.
+const mergeProgressEvery = 10 * time.Second
+
+// mergeTable is "table undrop --merge".
+func mergeTable(cmd *cobra.Command, c *client.Admin, name string, options client.UndropOptions) (client.Merged, error) {
+	if cmd.Flags().Changed("as") || options.Replace {
+		return client.Merged{}, &usageError{errors.New("--merge copies rows into the table that has the name: give neither --as nor --replace")}
+	}
+	shown := time.Now()
+	done, err := c.Merge(cmd.Context(), name, client.MergeOptions{ID: options.ID}, func(sofar client.Merged) {
+		if time.Since(shown) >= mergeProgressEvery {
+			shown = time.Now()
+			fmt.Fprintf(cmd.ErrOrStderr(), "Merging %s: %s so far.\n", sofar.Table, countRows(sofar.Rows))
+		}
+	})
+	p, refused := errors.AsType[*client.Problem](err)
+	switch {
+	case err == nil:
+		return done, nil
+	case refused && p.Status == http.StatusNotFound && p.Field == "":
+		return done, errors.New("this node runs an older release, which cannot merge: use --as")
+	case done.ID != 0:
+		return done, fmt.Errorf("%w\nThe merge is incomplete, after %s. To repeat it: dunlin table undrop %s --id %d --merge", err, countRows(done.Rows), done.Table, done.ID)
+	}
+	return done, err
+}
+
+func countRows(n int64) string { return text.Count(int(n), "row", "rows") }
+
+func mergedText(done client.Merged) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Merged %s that %s had at %s. Later writes and deletes take precedence.\n", countRows(done.Rows), done.Table, text.Time(&done.Since))
+	if done.PastRetention > 0 {
+		fmt.Fprintf(&b, "Left out %s from before the retention cutoff, %s.\n", countRows(done.PastRetention), text.Time(&done.Cutoff))
+	}
+	if len(done.DroppedColumns) > 0 {
+		fmt.Fprintf(&b, "Left out the columns that were dropped since: %s.\n", text.Plain(strings.Join(done.DroppedColumns, ", ")))
+	}
+	fmt.Fprintf(&b, "The offline copy (id %d) is kept until %s.\n", done.ID, text.Time(&done.Until))
+	if len(done.Others) > 0 { // and forgetting this one would keep an older one from being merged
+		fmt.Fprintf(&b, "%s of this name can be merged with --id: see \"dunlin table offline\".\n", text.Count(len(done.Others), "other copy", "other copies"))
+	} else {
+		fmt.Fprintf(&b, "To free its disk space now: dunlin table forget %s --id %d\n", done.Table, done.ID)
+	}
+	return b.String()
+}
