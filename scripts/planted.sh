@@ -412,6 +412,17 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
   's/if baseOf(all, o) != base {/if false {/'
 
+scenario=TestOneWrongResponse
+plant 'witness: one listing decides' internal/backup/witness.go '' \
+  's/both := slices.Concat(first, second)/both := slices.Concat(first, second[:0])/'
+
+plant 'witness: one read proves absence' internal/backup/witness.go '' \
+  's/if err != nil || len(absent) == 0 {/if err != nil || len(absent) >= 0 {/'
+
+package=./internal/backup/objstore scenario=TestOperationsOutlastFaults
+plant 'witness: any 404 proves absence' internal/backup/objstore/transport.go '' \
+  's/genuine = isErrorDocument(start)/genuine = true/'
+
 package=./internal/backup/rowchunk scenario=TestRowsSurviveAChunk
 plant 'rowchunk: restored cells never expire' internal/backup/rowchunk/convert.go '' \
   's/ TTL: from.TTL, Expiry: from.Expiry, Value: from.Value}/ Value: from.Value}/'
