@@ -412,10 +412,11 @@ plant 'prune: it looks only once' internal/backup/prune.go '' \
 plant 'prune: a writer does not check its base' internal/backup/begin.go '' \
   's/if baseOf(all, o) != base {/if false {/'
 
-scenario=TestOneWrongResponse
+scenario=TestOneWrongResponseMakesPruneDeleteNothingMore
 plant 'witness: one listing decides' internal/backup/witness.go '' \
   's/both := slices.Concat(first, second)/both := slices.Concat(first, second[:0])/'
 
+scenario=TestOneWrongResponseMisleadsNoRestore
 plant 'witness: one read proves absence' internal/backup/witness.go '' \
   's/if err != nil || len(absent) == 0 {/if err != nil || len(absent) >= 0 {/'
 

@@ -67,6 +67,7 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 		return Pruned{}, err
 	}
 	kept := retain(all, o.Keep, o.Now)
+	keepLatecomers(kept, first, all)
 	needed, err := r.neededPacks(ctx, all, kept)
 	if isDamage(err) {
 		return Pruned{}, fmt.Errorf(`nothing was deleted, because %w. Run "dunlin backup create --full". If that is not enough, give the damaged backup up: delete its %s and %s`, err, manifestFile, startedFile)
@@ -192,6 +193,17 @@ func (r *Repository) lookAgain(ctx context.Context, first []Summary) ([]Summary,
 	}
 	sortByAge(all)
 	return all, nil
+}
+
+// keepLatecomers keeps the backups that only the second look has found, whatever their age. An
+// old one was missing from the first listings, and may well be finished and within the period.
+func keepLatecomers(kept map[string]Reason, first, all []Summary) {
+	for _, b := range all {
+		seenFirst := slices.ContainsFunc(first, func(s Summary) bool { return s.ID == b.ID && s.State != leftover })
+		if !seenFirst && b.State != leftover && kept[b.ID] == "" {
+			kept[b.ID] = KeptRunning
+		}
+	}
 }
 
 // neededPacks returns the packs that the kept backups name. It fails if an index of a finished

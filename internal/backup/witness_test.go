@@ -175,6 +175,21 @@ func TestABackupThatNoListingShowsIsFoundByItsSuccessor(t *testing.T) {
 	wantValues(t, s, hidden, "aX")
 }
 
+func TestABackupThatOnlyTheSecondLookFindsIsKept(t *testing.T) {
+	s, ids, options := history(t)
+	listings := 0
+	r := Open(&liar{memStore: s, hides: func(e objstore.Entry) bool { return e.Name == ids[1] }, lies: func(_, name string) bool {
+		if name == "" {
+			listings++
+		}
+		return name == "" && listings <= 2
+	}})
+	if _, err := r.Prune(t.Context(), options); err != nil {
+		t.Fatal(err)
+	}
+	wantValues(t, s, ids[1], "aX")
+}
+
 func TestNewerThanShowsWhatFindPassesOver(t *testing.T) {
 	s, ids, _ := history(t)
 	m, err := Open(s).Find(t.Context(), "", nil)
