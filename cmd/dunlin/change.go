@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/internal/input/literal"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
@@ -198,6 +199,9 @@ func terminalWidth() int {
 // ofNode makes the request of a change that names a member, and maybe more.
 func ofNode(kind, id, zone string, more ...string) func(context.Context, *client.Admin, admin.Status) (client.ChangeRequest, error) {
 	return func(_ context.Context, _ *client.Admin, s admin.Status) (client.ChangeRequest, error) {
+		if err := literal.CheckValue(zone); err != nil {
+			return client.ChangeRequest{}, &usageError{misread("the zone", zone, err)}
+		}
 		all, err := moves.ResolveAll(s, append([]string{id}, more...))
 		if err != nil {
 			return client.ChangeRequest{}, err

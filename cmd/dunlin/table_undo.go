@@ -11,9 +11,11 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 )
 
-// undoing makes a command about offline tables, as asking does. It checks the name and --id first.
+// undoing makes a command about offline tables, as asking does. It checks the name and --id first,
+// and gives ask the name as the catalog spells it.
 func undoing[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
 	cmd.PreRunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) > 0 && strings.Trim(args[0], ".") == "" { // it would vanish from the request's path
@@ -25,12 +27,23 @@ func undoing[T any](cmd *cobra.Command, ask func(c *client.Admin, args []string)
 		return nil
 	}
 	return asking(cmd, "table", func(c *client.Admin, args []string) (T, error) {
-		answer, err := ask(c, args)
+		answer, err := askByName(cmd, c, args, ask)
 		if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
 			err = errors.New("this node runs an older release, which keeps no dropped tables")
 		}
 		return answer, err
 	}, show)
+}
+
+func askByName[T any](cmd *cobra.Command, c *client.Admin, args []string, ask func(*client.Admin, []string) (T, error)) (none T, _ error) {
+	if len(args) == 0 {
+		return ask(c, nil)
+	}
+	name, err := resolveKeptName(cmd.Context(), c, args[0])
+	if err != nil {
+		return none, err
+	}
+	return ask(c, []string{name})
 }
 
 func newTableOffline() *cobra.Command {
@@ -100,6 +113,12 @@ one that was dropped and created again, is refused with the steps to take instea
 		if merge {
 			return mergeTable(cmd, c, args[0], options)
 		}
+		as, err := resolveKeptName(cmd.Context(), c, options.As)
+		if err != nil {
+			return nil, err
+		}
+		noteLowerCase(cmd, options.As, as)
+		options.As = as
 		return c.Undrop(cmd.Context(), args[0], options)
 	}, func(out io.Writer, done any) (err error) {
 		switch done := done.(type) {
@@ -121,8 +140,8 @@ func undroppedText(done client.Undropped) string {
 		case r.Until.IsZero():
 			fmt.Fprintln(&b, "The table that had this name could not be kept, and is dropped for good.")
 		default:
-			fmt.Fprintf(&b, "The rows of the table that had this name are kept until %s. To get at them: dunlin table undrop %s --id %d --as %[2]s_replaced\n",
-				text.Time(&r.Until), t.Table, r.ID)
+			fmt.Fprintf(&b, "The rows of the table that had this name are kept until %s. To get at them: dunlin table undrop %s --id %d --as %s\n",
+				text.Time(&r.Until), t.Table, r.ID, cqlname.Argument(t.Table+"_replaced"))
 			if r.Mergeable {
 				fmt.Fprintf(&b, "To have them beside the others: dunlin table undrop %s --id %d --merge\n", t.Table, r.ID)
 			}

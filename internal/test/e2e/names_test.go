@@ -59,6 +59,16 @@ func TestNamesAndPeriodsInCommands(t *testing.T) {
 	admin(0, "table:depot.stockitems", "user", "revoke", "ada", "--write", "keyspace:Shop")
 	admin(1, "catalog", "doctor", "--safe-to-stop", "self", "--ignore-keyspace", "Depot")
 
+	admin(0, "", "keyspace", "replication", "Depot", "2", "--dry-run")
+	admin(2, "placeholder $ZONE", "node", "zone", "0", "$ZONE")
+
+	// The table in lower case is no copy of the one that has exactly this name.
+	o.cql(0, "DROP TABLE shop.orders", "")
+	o.table(1, "nothing is kept under the name Shop.Orders", "forget", "Shop.Orders", "--yes")
+	o.table(0, "depot.back is online", "undrop", "SHOP.Orders", "--as", "Depot.Back")
+	o.cql(0, `DROP TABLE "Shop"."Orders"`, "")
+	o.table(0, "Shop.Back is online", "undrop", "Shop.Orders", "--as", `"Shop"."Back"`)
+
 	o.table(2, "write 6min for minutes, or 180d for months", "set", "dunlin.events", "--retention", "6m")
 	o.table(2, "545d", "set", "depot.readings", "--retention", "1y6m")
 	o.table(0, "changed", "set", "Depot.Readings", "--retention", "90m")

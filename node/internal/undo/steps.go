@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
 )
@@ -19,7 +20,8 @@ func stepsByHand(v *schema.View, source *schema.TableView) string {
 	selection := fmt.Sprintf("dunlin cql -e 'SELECT JSON * FROM %s'", inCQL(spare))
 
 	var b strings.Builder
-	fmt.Fprintf(&b, "Bring the old rows back under another name:\n  dunlin table undrop %s --id %d --as %s.%s\n", source.ClientName(), source.ID, keyspace, spare)
+	fmt.Fprintf(&b, "Bring the old rows back under another name:\n  dunlin table undrop %s --id %d --as %s\n",
+		source.ClientName(), source.ID, cqlname.Argument(keyspace+"."+spare))
 	switch {
 	case present != nil && source.Identity() == schema.EventsTable:
 		fmt.Fprintf(&b, "Then append its events again. That also brings back those that were deleted since, and consumers get them anew:\n"+
