@@ -101,15 +101,19 @@ func (f *doctorFlags) runDiagnosis(cmd *cobra.Command) error {
 	ctx := cmd.Context()
 	var d client.Diagnosis
 	err := f.repeat(cmd, func() (waitingFor string, err error) {
+		var ignored []string
 		err = f.ask(ctx, func(c *client.Admin, _ string) (err error) {
-			d, err = c.Diagnose(ctx, options)
+			if d, err = c.Diagnose(ctx, options); err != nil {
+				return err
+			}
+			ignored, err = resolveNames(ctx, c, f.stop.IgnoreKeyspaces)
 			return err
 		})
 		if finding, ok := findingOf(err); ok {
 			d = client.Diagnosis{Findings: []client.Finding{finding}}
 			err = nil
 		}
-		d = ignoreKeyspaces(d, f.stop.IgnoreKeyspaces)
+		d = ignoreKeyspaces(d, ignored)
 		if err != nil || d.Healthy {
 			return "", err
 		}

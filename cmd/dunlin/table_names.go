@@ -27,6 +27,18 @@ func resolveName(ctx context.Context, c *client.Admin, typed string, also ...str
 	return cqlname.Resolve(typed, slices.Concat(known, also)), nil
 }
 
+// resolveNames is resolveName for several names.
+func resolveNames(ctx context.Context, c *client.Admin, typed []string) (names []string, err error) {
+	for _, text := range typed {
+		name, err := resolveName(ctx, c, text)
+		if err != nil {
+			return nil, err
+		}
+		names = append(names, name)
+	}
+	return names, nil
+}
+
 // resolveKeptName is resolveName for the commands that also see dropped tables.
 func resolveKeptName(ctx context.Context, c *client.Admin, typed string) (string, error) {
 	if !cqlname.Ambiguous(typed) {
