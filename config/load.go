@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/viper"
 
 	"github.com/dunlindb/dunlin/client"
-	"github.com/dunlindb/dunlin/node"
 	"github.com/dunlindb/dunlin/internal/input/literal"
+	"github.com/dunlindb/dunlin/node"
 )
 
 // Value is the effective value of one setting.
