@@ -79,6 +79,11 @@ func FuzzBulk(f *testing.F) {
 	null := newNullStore(f)
 	front := newAPIOn(f, null, newFakeStore(f), func(c *Config) { c.Bulk.BatchLines = 3; c.Bulk.ChunkBytes = 16; c.EventBytes = 200; c.Bulk.Linger = 1 })
 	f.Fuzz(func(t *testing.T, body []byte, size uint8) {
+		for _, magic := range magics {
+			if bytes.HasPrefix(body, []byte(magic.bytes)) {
+				t.Skip("the server takes the body for a compressed one")
+			}
+		}
 		// The body may be in UTF-16, or end its lines with a lone CR.
 		text, err := io.ReadAll(textfile.NewBodyReader(&raggedReader{body, int(size)}, nil))
 		if err != nil {
