@@ -41,6 +41,8 @@ type UndropOptions struct {
 // Undropped is the result of Undrop.
 type Undropped struct {
 	Tables []UndroppedTable `json:"tables"`
+	// Warnings name the nodes that may go on serving a replaced table, because they did not respond.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // UndroppedTable is a table that has come back.

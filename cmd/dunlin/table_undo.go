@@ -147,6 +147,9 @@ func undroppedText(done client.Undropped) string {
 			}
 		}
 	}
+	for _, w := range done.Warnings {
+		fmt.Fprintf(&b, "WARNING: %s\n", text.Plain(w))
+	}
 	return b.String()
 }
 

@@ -31,6 +31,7 @@ type Catalog interface {
 	Refresh(ctx context.Context) error
 	Define(ctx context.Context, change schema.Change) (changed bool, err error)
 	Expire(ctx context.Context, ids []uint32, now time.Time) error
+	UntoldWarning(ctx context.Context, before *schema.View, replaced []*schema.TableView) string
 }
 
 // Env is what a Policy uses of the node around it. Every field is needed.

@@ -56,6 +56,9 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 	if err != nil {
 		return done, err
 	}
+	if warning := p.env.Catalog.UntoldWarning(ctx, v, holdersOf(plan)); warning != "" {
+		done.Warnings = append(done.Warnings, warning)
+	}
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	for _, u := range plan {
@@ -65,6 +68,16 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 		})
 	}
 	return done, nil
+}
+
+// holdersOf lists the tables that lose their names.
+func holdersOf(plan []undropping) (holders []*schema.TableView) {
+	for _, u := range plan {
+		if u.holder != nil {
+			holders = append(holders, u.holder)
+		}
+	}
+	return holders
 }
 
 // chooseUndrop finds the table that an undrop is about, or all that one DROP KEYSPACE has dropped.
