@@ -630,6 +630,10 @@ scenario=TestIncrementFailsAsATimeoutOnceItIsLed
 plant 'counters: a counted increment is reported as refused' coordinator/counters.go '' \
   's/^\tif isTimeout(cause) {/\tif true {/'
 
+scenario=TestCounterDeletionWaitsForAHealthyReplicaBesideAFailedOne
+plant 'counters: a deletion stops waiting when one replica fails' coordinator/group.go '' \
+  's/ || d.terms.allLive && slices.Contains(g.codes, codePending)//'
+
 scenario=TestShardsEndWithTheirRows package=./replica
 plant 'counters: a shard id outlives its rows' replica/tenure.go '' \
   '/r.shardIDs.forget(id)/d'
@@ -706,6 +710,10 @@ plant 'paxos: next replicas do not vote' coordinator/voters.go '' \
 scenario=TestPaxosWritesAboveWhatItHasRead
 plant 'paxos: the ballot is the timestamp' coordinator/evaluate.go '' \
   's/max(a.ballot, newest+1)/a.ballot/'
+
+scenario=TestUpdatePassesAnyAmountOfDeadRows
+plant 'paxos: a write is not above the dead rows that it has passed' coordinator/snapshot.go '' \
+  's/, traces: s.shed}/}/'
 
 package=./replica scenario=TestAcceptorKeepsItsPromises
 plant 'paxos: a ballot is promised twice' internal/replication/cas/state.go '' \
