@@ -36,56 +36,58 @@ of precedence. "dunlin config" checks and shows them.`,
   DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 127.0.0.1 --listen-host 127.0.0.2 --data-dir /var/lib/dunlin2
   DUNLIN_ZONE=b dunlin serve --config dunlin.yaml`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			cfg, err := config.Load(cmd.Flags(), os.Environ())
-			if err != nil {
-				return &usageError{err}
-			}
-			cfg.Node.Version = version
-			if os.Getenv("GOMEMLIMIT") == "" {
-				limitHeap(cfg.Node.HeapLimit())
-			}
-			reloader := config.NewReloader(cfg, cmd.Flags(), os.Environ(), os.Stderr)
-			env, err := node.SystemEnv(reloader.Logger())
-			if err != nil {
-				return err
-			}
-			secondSignal, stopWatching := watchSignals(reloader.Reload)
-			defer stopWatching()
-			env.SkipDelay = secondSignal
-			env.SetCrashOutput = setCrashOutput
-			for _, warning := range cfg.Warnings {
-				env.Logger.Warn(warning)
-			}
-			cfg.LogMemory(env.Logger)
-			if env.Audit, err = cfg.Log.Audit(os.Stderr); err != nil {
-				return err
-			}
-			if outIsTerminal() { // else secrets would end in logs
-				env.Founded = func(i client.Invitation) { fmt.Fprint(cmd.OutOrStdout(), i.Text()) }
-			}
-			if awaitListenHost(cmd.Context(), cfg.Node.Listen.Host, env.Network.Listen, env.Logger) != nil {
-				return nil // stopped by a signal
-			}
-			n, err := node.Open(cfg.Node, env)
-			if err != nil {
-				return adviseOnDamage(err, cfg.Node.DataDir)
-			}
-			stopNotifying := notifySystemd(cmd.Context(), os.Getenv("NOTIFY_SOCKET"), n, env.Logger)
-			err = n.Run(cmd.Context())
-			stopNotifying()
-			if gone := (*document.GoneError)(nil); errors.As(err, &gone) && gone.Wanted() {
-				fmt.Fprintln(cmd.ErrOrStderr(), "dunlin: "+gone.Error())
-				return nil
-			}
-			if err != nil {
-				return fmt.Errorf("serve: %w", adviseOnDamage(err, cfg.Node.DataDir))
-			}
-			return nil
-		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return serve(cmd) },
 	}
 	config.AddFlags(cmd.Flags())
 	return cmd
+}
+
+func serve(cmd *cobra.Command) error {
+	cfg, err := config.Load(cmd.Flags(), os.Environ())
+	if err != nil {
+		return &usageError{err}
+	}
+	cfg.Node.Version = version
+	if os.Getenv("GOMEMLIMIT") == "" {
+		limitHeap(cfg.Node.HeapLimit())
+	}
+	reloader := config.NewReloader(cfg, cmd.Flags(), os.Environ(), os.Stderr)
+	env, err := node.SystemEnv(reloader.Logger())
+	if err != nil {
+		return err
+	}
+	secondSignal, stopWatching := watchSignals(reloader.Reload)
+	defer stopWatching()
+	env.SkipDelay = secondSignal
+	env.SetCrashOutput = setCrashOutput
+	for _, warning := range cfg.Warnings {
+		env.Logger.Warn(warning)
+	}
+	cfg.LogMemory(env.Logger)
+	if env.Audit, err = cfg.Log.Audit(os.Stderr); err != nil {
+		return err
+	}
+	if outIsTerminal() { // else secrets would end in logs
+		env.Founded = func(i client.Invitation) { fmt.Fprint(cmd.OutOrStdout(), i.Text()) }
+	}
+	if awaitListenHost(cmd.Context(), cfg.Node.Listen.Host, env.Network.Listen, env.Logger) != nil {
+		return nil // stopped by a signal
+	}
+	n, err := node.Open(cfg.Node, env)
+	if err != nil {
+		return adviseOnDamage(err, cfg.Node.DataDir)
+	}
+	stopNotifying := notifySystemd(cmd.Context(), os.Getenv("NOTIFY_SOCKET"), n, env.Logger)
+	err = n.Run(cmd.Context())
+	stopNotifying()
+	if gone := (*document.GoneError)(nil); errors.As(err, &gone) && gone.Wanted() {
+		fmt.Fprintln(cmd.ErrOrStderr(), "dunlin: "+gone.Error())
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("serve: %w", adviseOnDamage(err, cfg.Node.DataDir))
+	}
+	return nil
 }
 
 // adviseOnDamage adds the next step to the error of a node that damage keeps from running.
