@@ -58,6 +58,7 @@ func operatorActions() []action {
 		{"back up", 3, (*world).backUp},
 		{"restore", 2, (*world).restore},
 		{"add or decommission a node", 1, (*world).resize},
+		{"alter keyspaces", 2, (*world).alterKeyspaces},
 		{"load a large stream", 2, (*world).loadLargeStream},
 		{"restart a node", 4, (*world).restart},
 	}

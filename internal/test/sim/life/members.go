@@ -92,7 +92,7 @@ func (w *world) unsettledMembers() string {
 			return ready.String()
 		}
 		status := w.status(m)
-		if status == nil || status.Change != nil || len(status.Members) != len(w.members()) {
+		if status == nil || status.Change != nil || len(status.ReplicationChanges) > 0 || len(status.Members) != len(w.members()) {
 			return "the topology is changing: " + mustJSON(status)
 		}
 		if slices.ContainsFunc(status.Members, func(other admin.Member) bool { return !other.Alive }) {

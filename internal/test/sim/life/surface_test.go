@@ -190,11 +190,13 @@ func (w *world) tour(done func() bool) {
 		w.hurry()
 		switch {
 		case round == 0:
-			w.resize()
-			w.await(time.Hour, time.Second, func() string {
-				w.tend()
-				return w.unfinishedChores()
-			})
+			for _, change := range []func(){w.alterKeyspaces, w.resize} {
+				change()
+				w.await(time.Hour, time.Second, func() string {
+					w.tend()
+					return w.unfinishedChores()
+				})
+			}
 			w.resize()
 		case round < 4:
 			w.changeRetention()
