@@ -22,7 +22,7 @@ One topology change runs at a time: watch it with "dunlin layout status".
 Name a node by the start of its id, as "dunlin status" shows it.`,
 		Example: "  dunlin node decommission 461eee54 --dry-run\n  dunlin node decommission 461eee54 --wait",
 	}
-	cmd.AddCommand(newInviteCommand(), newDecommissionCommand(), newRemoveCommand(), newReplaceCommand(), newZoneCommand(), newNodeRestoreCommand())
+	cmd.AddCommand(newInviteCommand(), newDecommissionCommand(), newRemoveCommand(), newReplaceCommand(), newZoneCommand(), newNodeRestoreCommand(), newCheckRolloutCommand())
 	return cmd
 }
 

@@ -56,6 +56,7 @@ image=image.repository=registry.example/dunlin
 render() { helm template "${release:-dunlin}" "$chart" --namespace harbour --set $image "$@"; }
 refused "No Dunlin image is published" helm template dunlin "$chart"
 refused "replicaCount" render --set replicaCount=5
+refused "/updateStrategy" render --set updateStrategy=Recreate
 refused "raise replicas" render --set replicas=1
 refused "the chart manages it" render --set config.bootstrap=true
 refused "share of the whole machine" render --set resources.limits=null
@@ -97,9 +98,14 @@ echo "ok: the API server accepts the chart strictly, and refuses planted mistake
 state() { kubectl get secret/dunlin-join statefulset/dunlin -o 'jsonpath={.items[0].data.token}{.items[1].spec.template}'; }
 helm install dunlin "$chart" --set $image
 before=$(state)
-helm upgrade dunlin "$chart" --reuse-values --values "$work/values.yaml" --set $image,replicas=5 >/dev/null
+# No Job ever ends here, so the hook holds every upgrade that has it.
+refused "pre-upgrade hooks failed" helm upgrade dunlin "$chart" --reuse-values --set config.log.level=warn --timeout 2s
+[[ $(state) == "$before" ]] || fail "an upgrade changes the pods although its hook has not passed"
+helm upgrade dunlin "$chart" --set $image,updateStrategy=OnDelete --timeout 20s >/dev/null
+helm upgrade dunlin "$chart" --no-hooks --set $image,updateStrategy=RollingUpdate >/dev/null
+helm upgrade dunlin "$chart" --no-hooks --reuse-values --values "$work/values.yaml" --set $image,replicas=5 >/dev/null
 [[ $(state) == "$before" ]] || fail "scaling out changes the join token or the pod template"
-helm upgrade dunlin "$chart" --reuse-values --set config.log.level=debug >/dev/null
+helm upgrade dunlin "$chart" --no-hooks --reuse-values --set config.log.level=debug >/dev/null
 [[ $(state) != "$before" ]] || fail "a change of settings restarts no pod"
 helm uninstall dunlin
 echo "ok: install, upgrade and uninstall"

@@ -10,6 +10,11 @@ image:
 # Raise this to add nodes. Before you lower it, decommission the pods that will go: see docs/install.md.
 replicas: 3
 
+# With RollingUpdate, an upgrade restarts the pods one at a time, and a hook refuses it while that could
+# take a second replica down. With OnDelete there is no hook, and a pod changes only when you delete it.
+# Use that for an upgrade which repairs broken pods: see docs/install.md.
+updateStrategy: RollingUpdate
+
 # Run "dunlin init" as each pod's startup probe. It bootstraps a cluster only if all pods respond and
 # all their volumes are empty. Turn it off to run the command yourself, or to be sure that a cluster
 # which has lost all its volumes does not come back empty.
@@ -94,7 +99,7 @@ backup:
     limits:
       memory: 512Mi
 
-# These apply to the nodes and to the backup.
+# These apply to the nodes, the backup and the upgrade hook.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532

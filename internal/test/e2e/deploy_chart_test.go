@@ -115,6 +115,7 @@ func TestDeployChart(t *testing.T) {
 		{"install", r.install},
 		{"kill all pods", r.killAll},
 		{"delete a pod", r.deletePod},
+		{"upgrade beside a broken pod", r.upgradeBesideBrokenPod},
 		{"scale out and in", r.scale},
 		{"lose a volume", r.loseVolume},
 		{"back up", r.backUp},
@@ -126,6 +127,7 @@ func TestDeployChart(t *testing.T) {
 }
 
 func (r *chartRelease) install() {
+	r.checkUpgrade("") // as Argo CD does before an install
 	r.apply(chartHosts)
 	for i := range 3 {
 		r.run(i, i+1, chartZone(i))
@@ -182,8 +184,44 @@ func (r *chartRelease) deletePod() {
 	r.awaitReady(1)
 }
 
+// hookAddress is free while hooks and jobs run.
+const hookAddress = 8
+
+// checkUpgrade runs the hooks of an upgrade without their pauses. refusal is a part of the log of
+// one that must fail, or empty.
+func (r *chartRelease) checkUpgrade(refusal string, values ...string) {
+	r.t.Helper()
+	args := []string{"--steady", "0s"}
+	if refusal != "" {
+		args = append(args, "--wait", "0s")
+	}
+	err := r.runHooks(hookAddress, args, append(values, chartHosts)...)
+	if (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
+		r.t.Fatalf("an upgrade with %q: %v; want %q", values, err, refusal)
+	}
+}
+
+// upgradeBesideBrokenPod: the hook refuses a rollout that would begin with another pod than the broken one.
+func (r *chartRelease) upgradeBesideBrokenPod() {
+	if err := r.runHooks(hookAddress, nil, chartHosts); err != nil {
+		r.t.Fatalf("an upgrade of a healthy cluster: %v", err)
+	}
+	for _, c := range []struct {
+		broken  int
+		refusal string
+	}{{0, "dunlin-0.dunlin-nodes" + chartDomain + ":7483 is not ready"}, {2, ""}} {
+		p := r.pods[c.broken]
+		p.server.kill()
+		r.checkUpgrade(c.refusal)
+		r.checkUpgrade("", "updateStrategy=OnDelete")
+		r.run(c.broken, p.address, chartZone(c.broken))
+		r.awaitReady(c.broken)
+	}
+}
+
 func (r *chartRelease) scale() {
 	template := r.statefulSet().Spec.Template
+	r.checkUpgrade("", "replicas=5")
 	r.apply(chartHosts, "replicas=5")
 	if !reflect.DeepEqual(template, r.statefulSet().Spec.Template) {
 		r.t.Error("scaling changes the pod template, which would restart all pods")
@@ -196,6 +234,7 @@ func (r *chartRelease) scale() {
 
 	for last := 4; last >= 3; last-- {
 		p := r.pods[last]
+		r.checkUpgrade("is still a member", fmt.Sprint("replicas=", last))
 		r.documented("dunlin node decommission ID --wait", statusIn(p.container).Node)
 		if code := p.server.wait(deployDeadline); code != 0 {
 			r.t.Fatalf("%s: exit code %d", p.hostname, code)
@@ -205,6 +244,7 @@ func (r *chartRelease) scale() {
 		if again.wait(deployDeadline) != 1 || !strings.Contains(again.log.String(), "cannot rejoin") {
 			r.t.Fatalf("%s is not refused after its decommission", p.hostname)
 		}
+		r.checkUpgrade("", fmt.Sprint("replicas=", last))
 		delete(r.pods, last)
 		r.apply(chartHosts, fmt.Sprint("replicas=", last))
 		r.publishDNS()
@@ -226,6 +266,13 @@ func (r *chartRelease) loseVolume() {
 	}
 	r.documented("dunlin node replace ID", id)
 	r.run(2, 7, chartZone(2))
+	p = r.pods[2]
+	await(r.t, deployDeadline, "the new pod to be ready", func() bool { return p.probe(p.spec.Readiness) == nil })
+	for _, m := range statusIn(p.container).Members {
+		if m.Self && m.State != "normal" {
+			r.t.Errorf("the disruption budget counts a pod that is %s", m.State)
+		}
+	}
 	r.awaitReady(2)
 }
 
@@ -233,7 +280,7 @@ func (r *chartRelease) backUp() {
 	password := shownPassword.FindStringSubmatch(r.documented("dunlin user add backup --administrator", ""))[1]
 	r.store("Secret/dunlin-backup", kubeObject{Data: map[string]string{"DUNLIN_USER": "backup", "DUNLIN_PASSWORD": password, "ca.pem": r.ca}})
 	r.apply(chartHosts, "backup.destination=/backup/dunlin", "backup.existingClaim=backups", "backup.existingSecret=dunlin-backup")
-	job := r.runJob("dunlin-backup", 8)
+	job := r.runJob("dunlin-backup", hookAddress)
 	if out := job.exec("dunlin", "backup", "verify", "--read", "/backup/dunlin"); !strings.Contains(out, fmt.Sprintf("ok: %d rows read", r.written)) {
 		r.t.Errorf("the backup lacks some of %d events:\n%s", r.written, out)
 	}

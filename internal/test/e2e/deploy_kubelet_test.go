@@ -24,9 +24,12 @@ import (
 // kubeObject has the fields of Kubernetes objects that decide what runs.
 type kubeObject struct {
 	Kind     string
-	Metadata struct{ Name string }
-	Data     map[string]string
-	Spec     struct {
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Data map[string]string
+	Spec struct {
 		ServiceName string `yaml:"serviceName"`
 		Template    podTemplate
 		JobTemplate struct {
@@ -114,8 +117,8 @@ func newKubelet(t *testing.T, addresses int) *kubelet {
 	return &kubelet{t: t, image: image, net: deployNetwork(t, addresses), dir: t.TempDir(), objects: map[string]kubeObject{}, pods: map[int]*pod{}}
 }
 
-// apply renders the chart as the release "dunlin" in the namespace "harbour".
-func (k *kubelet) apply(values ...string) {
+// render renders the chart as the release "dunlin" in the namespace "harbour".
+func (k *kubelet) render(values ...string) (all []kubeObject) {
 	k.t.Helper()
 	values = append(values, "image.repository=registry.example/dunlin")
 	helm := exec.Command("helm", "template", "dunlin", artifact(k.t, "dunlin-*.tgz"), "--namespace", "harbour", "--set", strings.Join(values, ","))
@@ -124,11 +127,19 @@ func (k *kubelet) apply(values ...string) {
 		var o kubeObject
 		err := decoder.Decode(&o)
 		if errors.Is(err, io.EOF) {
-			return
+			return all
 		}
 		if err != nil {
 			k.t.Fatal(err)
 		}
+		all = append(all, o)
+	}
+}
+
+// apply stores the chart's objects.
+func (k *kubelet) apply(values ...string) {
+	k.t.Helper()
+	for _, o := range k.render(values...) {
 		if o.Kind == "Secret" {
 			for key, encoded := range o.Data {
 				plain, _ := base64.StdEncoding.DecodeString(encoded) // the node refuses what is no token
@@ -137,6 +148,24 @@ func (k *kubelet) apply(values ...string) {
 		}
 		k.store(o.Kind+"/"+o.Metadata.Name, o)
 	}
+}
+
+// runHooks runs the Jobs that Helm runs before it applies an upgrade, with further arguments. It
+// returns the log of one that fails.
+func (k *kubelet) runHooks(address int, args []string, values ...string) error {
+	k.t.Helper()
+	for _, o := range k.render(values...) {
+		if !strings.Contains(o.Metadata.Annotations["helm.sh/hook"], "pre-upgrade") {
+			continue
+		}
+		putFile(k.t, k.hostsFile(o.Metadata.Name), contents(k.hostsFile("dns")))
+		spec := o.Spec.Template.Spec.Containers[0]
+		c := k.container(o.Spec.Template, spec, o.Metadata.Name, "", address)
+		if p := c.start(slices.Concat(k.image.Config.Entrypoint, spec.Args, args)...); p.wait(deployDeadline) != 0 {
+			return errors.New(p.log.String())
+		}
+	}
+	return nil
 }
 
 // store keeps an object, and updates the volumes that show its data.

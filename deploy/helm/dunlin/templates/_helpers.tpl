@@ -18,7 +18,7 @@ app.kubernetes.io/name: dunlin
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end -}}
 
-{{/* The component keeps backup pods out of the Services and the disruption budget. */}}
+{{/* The component keeps the jobs' pods out of the Services and the disruption budget. */}}
 {{- define "dunlin.nodeLabels" -}}
 {{ include "dunlin.releaseLabels" . }}
 app.kubernetes.io/component: node
@@ -30,7 +30,12 @@ app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- end -}}
 
-{{/* What the nodes' and the backup's containers share. */}}
+{{/* An upgrade with --reuse-values lacks the values that the chart has gained since. */}}
+{{- define "dunlin.updateStrategy" -}}
+{{ default "RollingUpdate" .Values.updateStrategy }}
+{{- end -}}
+
+{{/* What the containers of the nodes and the jobs share. */}}
 {{- define "dunlin.container" -}}
 {{- $repository := required "image.repository is not set. No Dunlin image is published: push the one from \"make dist\" to your registry, and name it here (docs/install.md)" .Values.image.repository -}}
 {{- if contains ":" (base $repository) -}}

@@ -12,9 +12,17 @@ metadata:
 spec:
   serviceName: {{ $name }}-nodes
   replicas: {{ .Values.replicas }}
-  # A lone pod has no quorum, and never becomes ready. Updates still go one pod at a time.
+  # A lone pod has no quorum, and never becomes ready. With this policy an update restarts the highest
+  # pod even if another one is down: rollout-check.yaml refuses such an upgrade.
   podManagementPolicy: Parallel
+  # Older releases of Kubernetes ignore this with Parallel. The hook's --steady must exceed it.
   minReadySeconds: 15
+  {{- if eq (include "dunlin.updateStrategy" .) "OnDelete" }}
+  # The null removes the default that the API server has filled in, which OnDelete does not allow.
+  updateStrategy: {type: OnDelete, rollingUpdate: null}
+  {{- else }}
+  updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}
+  {{- end }}
   selector:
     matchLabels: {{- include "dunlin.nodeLabels" . | nindent 6 }}
   template:
@@ -88,8 +96,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 60
             failureThreshold: 17280
+          # The disruption budget counts ready pods as replicas, so a pod that lacks its data must not be ready.
+          # It fills all the same, because the headless Service publishes it.
           readinessProbe:
-            httpGet: {path: /readyz, port: admin}
+            httpGet: {path: "/readyz?data=true", port: admin}
             periodSeconds: 3
             timeoutSeconds: 3
             failureThreshold: 2
