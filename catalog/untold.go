@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/catalog/internal/quorate"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/replication/quorate"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"

@@ -56,6 +56,7 @@ var layers = [][]string{
 		"login: authentication and audit",
 		"cql/wire: the native protocol",
 		"storage/internal/runs: sealed runs",
+		"internal/replication/quorate: where some members are a quorum",
 		"internal/backup/segment: the rows that a backup lacks",
 		"internal/measure/sampling: the timing of writes",
 	},
