@@ -70,7 +70,8 @@ the only copy of some data.
 
 The command is refused if the node is alive, if too few nodes would remain, or if
 another change is in progress. If that change is past its cutover, it finishes
-without the node, and the node is removed afterwards.`,
+without the node, and the node is removed afterwards. A change of replication that
+has not cut over gives way, and begins again afterwards.`,
 		Example: "  dunlin node remove 461eee54 --dry-run\n  dunlin node remove 461eee54 --yes --wait\n  dunlin node remove 461eee54 --accept-data-loss",
 		Args:    cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,7 +101,8 @@ other data moves, and nothing happens until that node joins.
 ` + lost + `
 
 "dunlin layout abort" cancels the replacement, until reads switch to the new node.
-The command is refused if the node is alive, or if another change is in progress.`,
+The command is refused if the node is alive, or if another change is in progress.
+A change of replication that has not cut over gives way, and begins again afterwards.`,
 		Example: "  dunlin node replace 461eee54 --dry-run\n  dunlin node replace 461eee54\n  dunlin node invite\n" +
 			"  DUNLIN_JOIN_TOKEN=dj-… dunlin serve --join 10.0.0.1 --listen-host 10.0.0.9 --data-dir /var/lib/dunlin",
 		Args: cobra.ExactArgs(1),
