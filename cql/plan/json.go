@@ -83,7 +83,8 @@ func fieldsOfJSON(text []byte, t *schema.TableView) map[string]json.RawMessage {
 }
 
 // isStaticRow reports whether an INSERT JSON has values only for the partition key and static
-// columns. That is how SELECT JSON and exports show a partition without rows. Cassandra refuses it.
+// columns, and null for each clustering column. That is how SELECT JSON and exports show a partition
+// without rows. Cassandra refuses it. A clustering column that is left out stays an error.
 func isStaticRow(w *Write, r *Run) (static bool) {
 	if w.json.eval == nil || w.static == nil {
 		return false
@@ -91,6 +92,8 @@ func isStaticRow(w *Write, r *Run) (static bool) {
 	for i := range w.Table.Columns {
 		c := &w.Table.Columns[i]
 		switch field := r.fields[c.Name]; {
+		case field == nil && c.Role == schema.Clustering:
+			return false
 		case field == nil, string(field) == "null", c.Role == schema.Partition:
 		case c.Role == schema.Static:
 			static = true
