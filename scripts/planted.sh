@@ -422,7 +422,7 @@ plant 'witness: one read proves absence' internal/backup/witness.go '' \
 
 package=./internal/backup/objstore scenario=TestOperationsOutlastFaults
 plant 'witness: any 404 proves absence' internal/backup/objstore/transport.go '' \
-  's/genuine = isErrorDocument(start)/genuine = true/'
+  's/return isErrorDocument(start)/return true/'
 
 package=./internal/backup/rowchunk scenario=TestRowsSurviveAChunk
 plant 'rowchunk: restored cells never expire' internal/backup/rowchunk/convert.go '' \

@@ -69,7 +69,7 @@ func (s *s3Store) explainResponse(operation string, response minio.ErrorResponse
 		return fmt.Errorf("access denied by %s (%s): check that the credentials may write there, and add --sse if the bucket's policy demands encryption", server, reason)
 	case code == minio.AccessDenied:
 		return fmt.Errorf("access denied by %s (%s): check the bucket's name, and that the credentials may %s there", server, reason, operation)
-	case code == "AuthorizationHeaderMalformed", code == "PermanentRedirect", response.StatusCode == http.StatusMovedPermanently:
+	case code == "AuthorizationHeaderMalformed", code == "PermanentRedirect", response.StatusCode == http.StatusMovedPermanently && response.Region != "":
 		return fmt.Errorf("%s: set AWS_REGION, and any --endpoint, to the bucket's region", reason)
 	case code == "InvalidObjectState":
 		return fmt.Errorf("%s: the object is archived; keep backups in a storage class that can be read at once", reason)

@@ -54,7 +54,11 @@ var (
 // CredentialsError says that Open has found no usable credentials for S3.
 type CredentialsError struct{ error }
 
-var urlScheme = regexp.MustCompile(`^[\w+.:-]*$`)
+var (
+	urlScheme = regexp.MustCompile(`^[\w+.:-]*$`)
+	// urlWithSecret allows for a slash in the secret, as Amazon's keys have.
+	urlWithSecret = regexp.MustCompile(`^\W?[\w+.:-]+://[^/@]*:.*@`)
+)
 
 // Open returns the store at a location: a directory, or s3://bucket/path. It creates nothing.
 func Open(location string, options S3Options) (Store, error) {
@@ -62,6 +66,8 @@ func Open(location string, options S3Options) (Store, error) {
 	switch {
 	case location == "":
 		return nil, errors.New("the location is empty: give a directory or s3://bucket/path")
+	case urlWithSecret.MatchString(location): // the other errors quote the location
+		return nil, errors.New("a location takes no credentials: write s3://bucket/path, and " + howToGiveCredentials)
 	case isURL && strings.EqualFold(scheme, "s3"):
 		if err := checkS3Path(rest); err != nil {
 			return nil, fmt.Errorf("the location %q %w", location, err)

@@ -55,7 +55,7 @@ func openS3(location string, options S3Options) (_ Store, err error) {
 		return nil, err
 	}
 	profile, err := readProfile()
-	if err != nil {
+	if err != nil && needsProfile(options) {
 		return nil, err
 	}
 	if s.endpoint, err = findEndpoint(options.Endpoint, profile); err != nil {

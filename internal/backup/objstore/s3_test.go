@@ -79,6 +79,14 @@ func TestOperationsOutlastFaults(t *testing.T) {
 		"SlowDown":           s3Error(503, "SlowDown", "Please reduce your request rate."),
 		"RequestTimeout":     s3Error(400, "RequestTimeout", ""),
 		"a lost connection":  hangUp,
+		"a page with 202":    respond(202, "text/html", "<html>Checking your browser</html>"),
+		"a page with 206":    respond(206, "text/html", "<html>Back soon</html>"),
+		"an error with 200":  s3Error(200, "InternalError", ""),
+		"other XML":          respond(200, "application/xml", "<?xml version='1.0'?>\n<status>down</status>"),
+		"a static page": func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("ETag", `"5f3a-264"`)
+			respond(200, "text/html", "<html>Back soon</html>")(w, r)
+		},
 		"a broken body": func(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("Content-Length", "500")
 			respond(200, "application/xml", "<ListBucketResult>")(w, r)
@@ -104,6 +112,20 @@ func TestOperationsOutlastFaults(t *testing.T) {
 				t.Errorf("warned %q", f.warnings)
 			}
 		})
+	}
+}
+
+func TestAnIgnoredRangeIsNoDamage(t *testing.T) {
+	isolate(t)
+	useKeys(t)
+	f := newFaultyS3(t, respond(200, "application/octet-stream", "data"))
+	f.failures.Store(5)
+	if data, err := f.GetRange(t.Context(), "a", 1, 2); string(data) != "at" {
+		t.Errorf("read %q (%v)", data, err)
+	}
+	f.failures.Store(5)
+	if data, err := f.GetRange(t.Context(), "a", 0, 4); string(data) != "data" || f.failures.Load() != 4 {
+		t.Errorf("the range of the whole object: read %q (%v)", data, err)
 	}
 }
 
@@ -144,6 +166,8 @@ func TestRefusalsAreNotRetried(t *testing.T) {
 		"refuses the credentials (ExpiredToken)":           s3Error(400, "ExpiredToken", ""),
 		`the bucket "backups" does not exist`:              s3Error(404, "NoSuchBucket", ""),
 		"413 Request Entity Too Large":                     respond(413, "text/html", "<html>too large</html>"),
+		"responded with 301 Moved Permanently":             respond(301, "text/html", "<html>use https</html>"),
+		"to the bucket's region":                           s3Error(301, "PermanentRedirect", "use another endpoint"),
 		"the disk is full":                                 s3Error(507, "StorageFull", "the disk is full"),
 	} {
 		f := newFaultyS3(t, fault)
@@ -370,6 +394,36 @@ func TestTheEndpointIsThatOfTheAWSTools(t *testing.T) {
 			t.Errorf("%+v: the request went to %s (%v)", c, sent.request.URL, err)
 		}
 	}
+}
+
+func TestFilesThatAreNotNeededMayBeBroken(t *testing.T) {
+	for _, config := range []string{"[default\n", "[default]\nservices = mistyped"} {
+		configure(t, "", config)
+		endpoint := fakeS3(t, nil)
+		_, err := Open("s3://backups", S3Options{Endpoint: endpoint})
+		if err == nil || errors.As(err, new(CredentialsError)) {
+			t.Errorf("%q, without keys in variables: %v", config, err)
+		}
+		useKeys(t)
+		mustOpen(t, "s3://backups", endpoint)
+		t.Setenv("AWS_ENDPOINT_URL", endpoint)
+		if _, err := mustOpen(t, "s3://backups", "").List(t.Context(), ""); err != nil {
+			t.Errorf("%q: %v", config, err)
+		}
+	}
+}
+
+func TestKeysInALocationAreNotShown(t *testing.T) {
+	isolate(t)
+	for _, location := range []string{"s3://KEY:hush@backups/prod", "s3://KEY:hush/hush@backups", "s3://KEY:hush$X@backups", "https://KEY:hush@s3.test/backups"} {
+		_, err := Open(location, S3Options{})
+		wantError(t, err, "AWS_SECRET_ACCESS_KEY")
+		if strings.Contains(fmt.Sprint(err), "hush") {
+			t.Errorf("the secret is in %q", err)
+		}
+	}
+	useKeys(t)
+	mustOpen(t, "s3://backups/a:b@c", "http://127.0.0.1:1")
 }
 
 func TestTheSTSEndpointIsThatOfTheAWSTools(t *testing.T) {

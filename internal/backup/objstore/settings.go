@@ -51,7 +51,8 @@ type profile struct {
 	services map[string]string // the same, of the section that the setting "services" names
 }
 
-// readProfile reads the profile that AWS_PROFILE names, or the default one.
+// readProfile reads the profile that AWS_PROFILE names, or the default one. With an error, it
+// returns the part that it could read.
 func readProfile() (profile, error) {
 	name := cmp.Or(os.Getenv("AWS_PROFILE"), os.Getenv("AWS_DEFAULT_PROFILE"))
 	p := profile{name: cmp.Or(name, "default"), named: name != "", settings: map[string]string{}, services: map[string]string{}}
@@ -79,6 +80,12 @@ func readProfile() (profile, error) {
 	}
 	addSettings(p.services, section)
 	return p, nil
+}
+
+// needsProfile reports whether the server or the keys are left to the AWS files.
+func needsProfile(o S3Options) bool {
+	endpoint := cmp.Or(o.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"))
+	return endpoint == "" || os.Getenv("AWS_ACCESS_KEY_ID") == ""
 }
 
 // readAWSFile reads a file of ~/.aws, or the one that a variable names. As for the AWS tools, a

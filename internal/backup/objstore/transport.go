@@ -71,8 +71,8 @@ func (c watchedConn) Write(p []byte) (int, error) {
 
 // checkedTransport turns the responses that only pass for S3's into failures of the transport.
 //
-// minio-go reads any 404 as NoSuchKey, and any XML or HTML as an empty listing. But an ingress
-// without a route, or a maintenance page, says nothing about the bucket.
+// minio-go reads any 404 as NoSuchKey, and any page with a status of success as an empty listing or
+// a stored object. But an ingress without a route, or a maintenance page, says nothing about the bucket.
 type checkedTransport struct {
 	next http.RoundTripper
 
@@ -108,35 +108,55 @@ func (t *checkedTransport) RoundTrip(request *http.Request) (*http.Response, err
 	return response, nil
 }
 
-// checkResponse checks the two statuses that state a fact about the bucket, 200 and 404.
-func checkResponse(request *http.Request, response *http.Response) (err error) {
-	var genuine bool
-	var start []byte
-	switch {
-	case response.StatusCode == http.StatusNotFound:
-		// A response to HEAD has no document, and so never proves absence.
-		start, err = peekBody(response)
-		genuine = isErrorDocument(start)
-	case response.StatusCode != http.StatusOK:
-		genuine = true
-	case request.Method == http.MethodPut:
-		genuine = response.Header.Get("Etag") != "" || response.Header.Get("X-Amz-Request-Id") != ""
-	case request.Method == http.MethodDelete: // S3 responds with 204
-	case request.URL.Query().Has("list-type"):
-		start, err = peekBody(response)
-		root := rootElement(start)
-		genuine = strings.HasPrefix(root, "ListBucket") || strings.HasPrefix(root, "ListObjects")
-	case request.URL.Query().Has("location"): // servers name this element in various ways
-		start, err = peekBody(response)
-		root := rootElement(start)
-		genuine = root != "" && !strings.EqualFold(root, "html")
-	default: // no file of a backup is a web page
-		genuine = !strings.HasPrefix(response.Header.Get("Content-Type"), "text/html")
+// checkResponse checks the statuses that state a fact about the bucket: 404 and those of success.
+func checkResponse(request *http.Request, response *http.Response) error {
+	if response.StatusCode >= http.StatusMultipleChoices && response.StatusCode != http.StatusNotFound {
+		return nil
 	}
-	if err == nil && !genuine {
+	start, err := peekBody(response)
+	if err == nil && !isGenuine(request, response, start) {
 		return &foreignError{response.Status}
 	}
 	return err
+}
+
+// isGenuine reports whether S3 could have sent a response, whose body begins with start.
+func isGenuine(request *http.Request, response *http.Response, start []byte) bool {
+	query, status := request.URL.Query(), response.StatusCode
+	start = bytes.TrimSpace(start)
+	hasRequestID := response.Header.Get("X-Amz-Request-Id") != ""
+	isPage := strings.HasPrefix(response.Header.Get("Content-Type"), "text/html")
+	switch {
+	case status == http.StatusNotFound:
+		// A response to HEAD has no document, and so never proves absence.
+		return isErrorDocument(start)
+	case request.Method == http.MethodDelete:
+		return status == http.StatusNoContent
+	case request.Header.Get("Range") != "":
+		return !isPage && coversRange(request, response)
+	case status != http.StatusOK:
+		return false
+	case request.Method == http.MethodPut: // a static page has an ETag too, but also a body
+		return len(start) == 0 && (response.Header.Get("Etag") != "" || hasRequestID)
+	case query.Has("list-type"):
+		root := rootElement(start)
+		return strings.HasPrefix(root, "ListBucket") || strings.HasPrefix(root, "ListObjects")
+	case query.Has("location"), query.Has("versioning"): // servers name these elements in various ways
+		root := rootElement(start)
+		return root != "" && root != "Error" && !strings.EqualFold(root, "html")
+	}
+	// No file of a backup is a web page or XML. If S3 itself serves such a file, the file is damaged.
+	return !isPage && (hasRequestID || !bytes.HasPrefix(start, []byte("<")))
+}
+
+// coversRange reports whether a response is for the range that was asked for. Some servers
+// respond with 200 if that range is the whole object.
+func coversRange(request *http.Request, response *http.Response) bool {
+	if response.StatusCode != http.StatusOK {
+		return response.StatusCode == http.StatusPartialContent
+	}
+	whole := fmt.Sprintf("bytes=0-%d", response.ContentLength-1)
+	return response.Header.Get("Content-Range") != "" || request.Header.Get("Range") == whole
 }
 
 // peekBody returns the start of a response's body, and leaves the body whole.
