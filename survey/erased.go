@@ -172,7 +172,9 @@ func (k *Surveyor) tablesOf(table uint32) (covered, uncovered []*schema.TableVie
 		return nil, nil, fmt.Errorf("survey: there is no table %d", table)
 	}
 	of := v.Table(table)
-	covered = append([]*schema.TableView{of}, v.Copies(of)...)
+	// The table itself comes last. A merge may move rows into it from a copy, which may then be
+	// forgotten, so a check of the table holds only after the copies were found clean.
+	covered = append(v.Copies(of), of)
 	for _, t := range v.Tables() {
 		if of.AppendOnly && t.AppendOnly && !slices.Contains(covered, t) {
 			uncovered = append(uncovered, t)

@@ -25,7 +25,8 @@ type DeletedPrefix struct {
 type sweep struct {
 	DeletedPrefix
 	// passed is, by table, the name up to which nothing is left. Once the horizon has passed the
-	// deletion, nothing older can arrive, so no name is checked twice. Only Step uses passed.
+	// deletion, nothing older can arrive but from a copy, and those are checked first (tablesOf). So
+	// no name is checked twice. Only Step uses passed.
 	passed map[uint32][]byte
 
 	// Surveyor.mu guards the rest.

@@ -3,11 +3,14 @@ package survey
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -65,6 +68,52 @@ func TestPrefixErased(t *testing.T) {
 	if got := look(); len(got) > 0 || !wiped.Has(record.AppendWindowPrefix(nil, d.Table, 7)) {
 		t.Errorf("without a name: %+v, and %v are wiped", got, wiped)
 	}
+}
+
+// tableNames is a store with partitions by table. Only "web/a" has events from before the deletion.
+type tableNames struct {
+	*oneName
+	stored map[uint32][]string
+}
+
+func (s *tableNames) StoredNames(_ context.Context, table uint32, _, after []byte, _ int) (names [][]byte, _ error) {
+	for _, name := range s.stored[table] {
+		if name > string(after) {
+			names = append(names, []byte(name))
+		}
+	}
+	return names, nil
+}
+
+func (s *tableNames) Left(_ context.Context, table uint32, name []byte, _ hlc.Timestamp) (bool, []storage.Span, error) {
+	return string(name) == "web/a" && slices.Contains(s.stored[table], "web/a"), nil, nil
+}
+
+// TestPrefixFollowsAMerge: a stream that the erasure has missed in a truncated table is merged into
+// the present one, before the name of a newer stream. Then the truncated table is forgotten.
+func TestPrefixFollowsAMerge(t *testing.T) {
+	undo := schema.Undo{Now: time.Unix(50, 0), Window: time.Hour, Mergeable: true}
+	cluster := kit.Cluster(t, kit.Members(3), 3)
+	cluster = cluster.WithSchema(undo.Truncate("dunlin", "events")(cluster.Schema))
+	old, present := uint32(schema.EventsTable), cluster.View().Builtin(schema.EventsTable).ID
+	n := newNodes(t)[0]
+	store := &tableNames{&oneName{n, true}, map[uint32][]string{old: {"web/a"}, present: {"web/z"}}}
+	n.env.View = func() *schema.View { return cluster.View() }
+	n.env.Names, n.env.Store, n.horizon = store, store, 100
+	d := DeletedPrefix{Table: present, Prefix: []byte("web/"), At: hlc.FromTime(time.Unix(100, 0))}
+	missesIt := func(when string) {
+		n.lookAtPrefix(d)
+		if _, err := n.Step(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if got := n.lookAtPrefix(d); len(got) == 0 || got[0].Missed != "web/a" {
+			t.Errorf("%s, the erasure waits for %+v", when, got)
+		}
+	}
+	missesIt("before the merge")
+	store.stored = map[uint32][]string{present: {"web/a", "web/z"}}
+	cluster = cluster.WithSchema(schema.Forget(old)(cluster.Schema))
+	missesIt("after the merge")
 }
 
 // TestPrefixNeedsAllMembers: the other two members do not know the requests, like those of release 0.3.
