@@ -26,8 +26,7 @@ type erasedPrefix struct {
 
 func (e *eraser) erasePrefix(ctx context.Context) error {
 	if e.at != 0 {
-		gone := fmt.Sprintf("All events under the prefix %q up to the deletion are gone from all disks", e.prefix)
-		return e.awaitPrefix(ctx, erasedPrefix{Prefix: e.prefix, At: e.at}, fmt.Sprintf("Checking the prefix %q", e.prefix), gone)
+		return e.resumePrefix(ctx)
 	}
 	plan, err := e.plan(ctx)
 	if err != nil {
@@ -53,6 +52,17 @@ func (e *eraser) erasePrefix(ctx context.Context) error {
 		return e.print(result, fmt.Sprintf("%s; to confirm that no disk holds their events, add --wait --at %d", deleted, plan.At))
 	}
 	return e.awaitPrefix(ctx, result, deleted, gone)
+}
+
+// resumePrefix waits for an earlier deletion. Its streams may be gone, so nothing shows whether the
+// prefix is misspelt. A star cannot be refused either: the names may have had one.
+func (e *eraser) resumePrefix(ctx context.Context) error {
+	subject := fmt.Sprintf("exactly the prefix %q", e.prefix)
+	if strings.HasSuffix(e.prefix, "*") {
+		subject += " (the star is no wildcard, and other names are not checked)"
+	}
+	gone := fmt.Sprintf("Any events under %s up to the deletion are gone from all disks", subject)
+	return e.awaitPrefix(ctx, erasedPrefix{Prefix: e.prefix, At: e.at}, "Checking "+subject, gone)
 }
 
 // plan finds the streams.
