@@ -23,8 +23,8 @@ func newKVList() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [BUCKET [PREFIX]]",
 		Short: "List keys",
-		Long: `List the keys of a bucket, or those that start with PREFIX, one per line. Without
-BUCKET, list all buckets and their keys.
+		Long: `List the keys of a bucket, or those that start with PREFIX, one per line. A trailing
+star on PREFIX is optional. Without BUCKET, list all buckets and their keys.
 
 Keys are spread over the cluster by hash, so every listing scans all buckets. Text
 is sorted, and printed when the scan ends. With -o ndjson, keys are printed as they
@@ -36,7 +36,8 @@ arrive, unsorted.`,
 				if args[0] == "" {
 					return &usageError{errors.New("the bucket name is empty: leave it out to list all buckets")}
 				}
-				o.Bucket, o.Prefix = args[0], strings.Join(args[1:], "")
+				o.Bucket = args[0]
+				o.Prefix = strings.TrimSuffix(strings.Join(args[1:], ""), "*")
 			}
 			return nodes.with(cmd, func(c *client.Client) error { return listKeys(cmd, c, o, output) })
 		},
@@ -52,15 +53,20 @@ func listKeys(cmd *cobra.Command, c *client.Client, o client.KeyOptions, form ou
 	lines := json.NewEncoder(out)
 	lines.SetEscapeHTML(false)
 	var keys []client.Key
+	found := false
 	for k, err := range c.Keys(cmd.Context(), o) {
 		if err != nil {
 			return errors.Join(err, out.Flush())
 		}
+		found = true
 		if form.value == "text" {
 			keys = append(keys, k)
 		} else if err := lines.Encode(k); err != nil {
 			return err
 		}
+	}
+	if !found && strings.HasSuffix(o.Bucket, "*") {
+		fmt.Fprintf(cmd.ErrOrStderr(), "No keys were found in a bucket with exactly the name %q: a star is no wildcard there. \"dunlin kv list\" lists all buckets.\n", o.Bucket)
 	}
 	if form.value == "text" {
 		return errors.Join(printKeys(out, keys, o.Bucket == ""), out.Flush())

@@ -40,6 +40,10 @@ func fakeNode(t *testing.T) string {
 		_ = json.NewEncoder(w).Encode(page)
 	})
 	mux.HandleFunc("GET /v1/keys", func(w http.ResponseWriter, r *http.Request) {
+		if r.FormValue("bucket") == "b*" {
+			fmt.Fprint(w, `{"keys":[],"next":null}`)
+			return
+		}
 		if r.FormValue("cursor") == "" {
 			fmt.Fprintf(w, `{"keys":[{"bucket":"b","key":"%sz\n"}],"next":"more"}`, r.FormValue("prefix"))
 			return
@@ -113,11 +117,21 @@ func TestRefusedPrefixNamesTheGrantOfThePrefix(t *testing.T) {
 	}
 }
 
+func TestStarInABucketIsExplained(t *testing.T) {
+	t.Setenv(client.NodeVariable, fakeNode(t))
+	var out, loud bytes.Buffer
+	code := run(t.Context(), []string{"kv", "list", "b*"}, &out, &loud)
+	if code != 0 || out.Len() > 0 || !strings.Contains(loud.String(), "no wildcard") {
+		t.Errorf("%d %q %q", code, &out, &loud)
+	}
+}
+
 func TestListings(t *testing.T) {
 	t.Setenv(client.NodeVariable, fakeNode(t))
 	for line, want := range map[string]string{
 		"kv list":                           "BUCKET  KEY\nb       a\nb       z\\n\n",
 		"kv list b p/":                      "p/a\np/z\\n\n",
+		"kv list b p/*":                     "p/a\np/z\\n\n",
 		"kv list b -o ndjson":               `{"bucket":"b","key":"z\n"}` + "\n" + `{"bucket":"b","key":"a"}` + "\n",
 		"event read a/* --limit 1 -o table": "TIME  STREAM  TYPE  DATA\nT     a/x           1\n",
 	} {
