@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 )
 
 func newInviteCommand() *cobra.Command {
@@ -57,6 +58,6 @@ cluster. To start a first node by hand, use "dunlin serve --bootstrap" instead.`
 }
 
 func showInvitation(out io.Writer, i client.Invitation) error {
-	_, err := io.WriteString(out, i.Text())
+	_, err := io.WriteString(text.NewTerminal(out), i.Text()) // it may name a zone
 	return err
 }

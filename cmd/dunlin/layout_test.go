@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -172,7 +173,7 @@ func TestChangeCommands(t *testing.T) {
 		{"node remove 461 --dry-run", "remove: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"node zone 461 z2", "zone: " + planned + onItsWay, client.ChangeRequest{Kind: "zone", Node: node, Zone: "z2"}},
 		{"node replace 461", "replace: " + planned + "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n" +
-			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone z1 --datacenter dc1 --listen-host ADDRESS\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
+			"  DUNLIN_JOIN_TOKEN=… dunlin serve --join 10.0.0.1:7481 --zone 'z1' --datacenter 'dc1' --listen-host ADDRESS\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", client.ChangeRequest{Kind: "replace", Node: node}},
 		{"layout plan --add z1 --remove 461", "join: " + planned + "Nothing was changed (--dry-run).\n", client.ChangeRequest{}},
 		{"keyspace replication dunlin 2", "replication: " + planned + onItsWay,
 			client.ChangeRequest{Kind: "replication", Keyspace: "dunlin", Factors: map[string]int{"dc1": 2}}},
@@ -394,6 +395,32 @@ func TestParseFactors(t *testing.T) {
 		if (err == nil) != (c.want != nil) || !maps.Equal(got, c.want) {
 			t.Errorf("%s of %q: %v %v", c.argument, c.datacenters, got, err)
 		}
+	}
+}
+
+// TestNamesAndWarningsStayTextInAPipe: only a terminal escapes all that is written to it.
+func TestNamesAndWarningsStayTextInAPipe(t *testing.T) {
+	const name = "rack 1\x1b[2J\nWARNING: forged"
+	dead := admin.Member{ID: "461eee54", Zone: name, Datacenter: name}
+	s := admin.Status{
+		Cluster: name, Version: name, CatalogVersion: 9, Unready: []string{name}, Warnings: []string{name},
+		Members: []admin.Member{dead}, Replacing: dead.ID, Change: &client.ChangeProgress{Waiting: []string{name}},
+	}
+	plan := client.LayoutPlan{Warnings: []string{name}, Losses: []client.Loss{{Keyspace: name}}}
+	invitation := client.Invitation{Replaces: &client.ReplacedMember{Zone: name}}
+	var out bytes.Buffer
+	if err := errors.Join(printStatus(&out, s), printLayoutStatus(&out, s), moves.PrintPlan(&out, plan), showInvitation(&out, invitation)); err != nil {
+		t.Fatal(err)
+	}
+	printRecovery(&out, s, nil)
+	printReplace(&out, s, client.ChangeRequest{Node: dead.ID})
+	for line := range strings.Lines(out.String()) {
+		if strings.Contains(line, "\x1b") {
+			t.Errorf("not escaped: %q", line)
+		}
+	}
+	if !strings.Contains(out.String(), "HOST:7481 --zone 'rack 1") {
+		t.Errorf("the zone is more than one word of the command:\n%s", &out)
 	}
 }
 

@@ -123,7 +123,7 @@ func printReplace(out io.Writer, s admin.Status, r client.ChangeRequest) {
 		seed = m.Internode
 	}
 	if m := moves.Member(s.Members, r.Node); m != nil {
-		place = fmt.Sprintf(" --zone %s --datacenter %s", m.Zone, m.Datacenter)
+		place = fmt.Sprintf(" --zone %s --datacenter %s", shellWord(m.Zone), shellWord(m.Datacenter))
 	}
 	fmt.Fprintf(out, "The next node that joins takes its ranges. Start the new machine, with an empty data directory:\n"+
 		"  DUNLIN_JOIN_TOKEN=… dunlin serve --join %s%s --listen-host ADDRESS\nGet the token:  dunlin node invite\nCancel the replacement:  dunlin layout abort\n", seed, place)

@@ -142,7 +142,7 @@ func recovered(s admin.Status, survivors []string) *admin.Recovery {
 
 // printRecovery lists who stays and who is given up.
 func printRecovery(out io.Writer, s admin.Status, survivors []string) {
-	fmt.Fprintf(out, "RECOVERY of cluster %s (%s), generation %d becomes %d. This cannot be undone.\n", s.Cluster, s.ClusterID, s.Generation, s.Generation+1)
+	fmt.Fprintf(out, "RECOVERY of cluster %s (%s), generation %d becomes %d. This cannot be undone.\n", text.Plain(s.Cluster), s.ClusterID, s.Generation, s.Generation+1)
 	for _, m := range s.Members {
 		what := "LOST permanently, with the data that only it had; it can never rejoin"
 		switch {

@@ -81,7 +81,7 @@ func printRepair(out io.Writer, r admin.Repair) error {
 // printDamage says what cannot be read, and how far the search for more is.
 func printDamage(out io.Writer, r admin.Repair) {
 	for _, q := range r.Quarantined {
-		fmt.Fprintf(out, "range %d is in quarantine (%s) since %s: %s\n", q.Range, q.Phase, q.Since.Format(time.RFC3339), q.Reason)
+		fmt.Fprintf(out, "range %d is in quarantine (%s) since %s: %s\n", q.Range, q.Phase, q.Since.Format(time.RFC3339), text.Plain(q.Reason))
 	}
 	if len(lostRanges(r)) > 0 {
 		fmt.Fprintln(out, `no replica can read the lost rows: "dunlin repair accept-loss" gives them up, and ends the quarantine`)
@@ -99,7 +99,7 @@ func printDamage(out io.Writer, r admin.Repair) {
 // printPurge says whether deletions and expired data go.
 func printPurge(out io.Writer, p admin.Purge) {
 	for _, b := range p.Blocked {
-		fmt.Fprintf(out, "tombstone GC blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), b.Reason)
+		fmt.Fprintf(out, "tombstone GC blocked by node %s since %s: it %s\n", b.Node, b.Since.Format(time.RFC3339), text.Plain(b.Reason))
 	}
 	if p.Waiting == nil {
 		fmt.Fprint(out, "tombstone GC: nothing pending (dirty leaves are not checked yet); collected data may remain in files until they are compacted\n")

@@ -81,9 +81,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 	if s.CatalogVersion == 0 {
 		fmt.Fprintln(out, "no cluster yet")
 	} else {
-		fmt.Fprintf(out, "cluster %s (%s), catalog version %d%s\n", s.Cluster, s.ClusterID, s.CatalogVersion, map[bool]string{true: ", authentication on"}[s.Protected])
+		fmt.Fprintf(out, "cluster %s (%s), catalog version %d%s\n", text.Plain(s.Cluster), s.ClusterID, s.CatalogVersion, map[bool]string{true: ", authentication on"}[s.Protected])
 	}
-	fmt.Fprintf(out, "this node: %s, version %s, boot %d, up %s, %s on disk, about %s\n", text.Short(s.Node), s.Version, s.Boot,
+	fmt.Fprintf(out, "this node: %s, version %s, boot %d, up %s, %s on disk, about %s\n", text.Short(s.Node), text.Plain(s.Version), s.Boot,
 		(time.Duration(s.UptimeSeconds) * time.Second).String(), text.Bytes(s.Storage.Bytes), text.Count(int(s.Storage.RowsEstimate), "row", "rows"))
 	if b := s.LastBackup; b != nil {
 		fmt.Fprintf(out, "last backup: %s, to %s\n", text.Time(&b.Finished), text.Plain(b.Destination))
@@ -93,7 +93,7 @@ func printStatus(out io.Writer, s admin.Status) error {
 			s.FeatureLevel, s.SupportedFeatureLevel)
 	}
 	if !s.Ready {
-		fmt.Fprintf(out, "NOT READY: %s\n", strings.Join(s.Unready, "; "))
+		fmt.Fprintf(out, "NOT READY: %s\n", text.Plain(strings.Join(s.Unready, "; ")))
 	}
 	if s.CatalogVersion == 0 {
 		return nil
@@ -102,12 +102,12 @@ func printStatus(out io.Writer, s admin.Status) error {
 		fmt.Fprintf(out, "WITHOUT QUORUM: %d of %d ranges have too few replicas reachable from this node\n", n, token.Ranges)
 	}
 	for _, w := range s.Warnings {
-		fmt.Fprintf(out, "WARNING: %s\n", w)
+		fmt.Fprintf(out, "WARNING: %s\n", text.Plain(w))
 	}
 	if s.Change != nil {
 		fmt.Fprintln(out, "topology change: "+moves.Line(s.Change))
 		for _, w := range s.Change.Waiting {
-			fmt.Fprintf(out, "WAITING: %s\n", w)
+			fmt.Fprintf(out, "WAITING: %s\n", text.Plain(w))
 		}
 	}
 	moves.PrintReplication(out, s.ReplicationChanges)

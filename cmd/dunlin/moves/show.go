@@ -37,7 +37,7 @@ func PrintPlan(out io.Writer, p client.LayoutPlan) error {
 		}
 	}
 	for _, w := range p.Warnings {
-		fmt.Fprintf(out, "WARNING: %s\n", w)
+		fmt.Fprintf(out, "WARNING: %s\n", text.Plain(w))
 	}
 	if len(p.QuorumLosses) > 0 {
 		fmt.Fprintln(out, "\nQUORUM LOSS: acknowledged writes may be missing from the surviving replicas of these ranges.")
@@ -53,7 +53,7 @@ func PrintPlan(out io.Writer, p client.LayoutPlan) error {
 		fmt.Fprintln(out, "\nDATA LOSS: no other node has these ranges. They start again empty; all other ranges keep their rows.")
 	}
 	for _, l := range p.Losses {
-		fmt.Fprintf(out, "  %s\n", l)
+		fmt.Fprintf(out, "  %s\n", text.Plain(l.String()))
 	}
 	return nil
 }
@@ -81,9 +81,7 @@ func PrintProgress(out io.Writer, p *client.ChangeProgress) error {
 	if p.Phase == "flipped" {
 		fmt.Fprintln(out, "reads have switched to the new replicas: it can no longer be aborted")
 	}
-	for _, w := range p.Waiting {
-		fmt.Fprintf(out, "WAITING: %s\n", w)
-	}
+	printWaiting(out, p)
 	if len(p.Nodes) == 0 {
 		return nil
 	}
@@ -102,7 +100,7 @@ func PrintReplacing(out io.Writer, s admin.Status) {
 		return
 	}
 	fmt.Fprintf(out, "node %s is to be replaced: the next node that joins, in zone %s of datacenter %s, takes its ranges (to cancel: dunlin layout abort)\n",
-		text.Short(m.ID), m.Zone, m.Datacenter)
+		text.Short(m.ID), text.Plain(m.Zone), text.Plain(m.Datacenter))
 	if m.Alive {
 		fmt.Fprintf(out, "WARNING: node %s is alive, so it cannot be replaced: stop it, or cancel the replacement\n", text.Short(m.ID))
 	}
