@@ -291,6 +291,15 @@ func (n *Node) estimate(p *client.ChangeProgress, members []rebalance.MemberStat
 		return
 	}
 	p.BytesPerSecond = float64(p.BytesDone) / elapsed
+	p.RemainingSeconds = remainingSeconds(p, elapsed)
+}
+
+// remainingSeconds estimates how long a change goes on streaming; 0 if that is unknown. The progress
+// so far says nothing about a change that is held up, for example by a node that is down.
+func remainingSeconds(p *client.ChangeProgress, elapsed float64) float64 {
+	if len(p.Waiting) > 0 {
+		return 0
+	}
 	// Ranges are pulled first and then compared, which takes about as long.
 	share := 0.0
 	if p.Ranges > 0 {
@@ -299,9 +308,10 @@ func (n *Node) estimate(p *client.ChangeProgress, members []rebalance.MemberStat
 	if pulled := float64(p.BytesDone) / float64(max(p.BytesTotal, 1)); pulled < 0.9 {
 		share = (share + pulled) / 2
 	}
-	if share > 0.01 {
-		p.RemainingSeconds = elapsed * (1 - share) / share
+	if share <= 0.01 {
+		return 0
 	}
+	return elapsed * (1 - share) / share
 }
 
 // Recover makes survivors of a lost majority the only voters, or says what keeps it from that.
