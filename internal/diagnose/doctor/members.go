@@ -137,11 +137,38 @@ func (e *exam) nodeDown(m *Member) client.Finding {
 	if hints := e.HintsFor(m.ID); hints.Count > 0 {
 		f.Detail += fmt.Sprintf(" The other nodes hold %s for it.", units.Count(hints.Count, "hint", "hints"))
 	}
-	// A replacement is refused without a majority, and during another change.
-	if e.canChangeCatalog() && e.Change == nil && e.Replacing == (ring.NodeID{}) {
-		f.Fixes = append(f.Fixes, e.anywhere("If it is lost for good, replace it", "dunlin node replace "+m.shortID()))
-	}
+	f.Fixes = append(f.Fixes, e.giveUp(m)...)
 	return f
+}
+
+// giveUp lists the fixes for a member that will not return, as far as the cluster would accept them.
+func (e *exam) giveUp(m *Member) []client.Fix {
+	if !e.canChangeCatalog() || !e.changeGivesWay() || e.Replacing != (ring.NodeID{}) {
+		return nil
+	}
+	replace := "dunlin node replace " + m.shortID()
+	down := e.where(func(o *Member) bool { return o.State == ring.Normal && e.down(o) })
+	if len(down) < 2 {
+		return []client.Fix{e.anywhere("If it is lost for good, replace it", replace)}
+	}
+	// A replacement copies from all other replicas, so it would wait for a second node that is down.
+	remove := "dunlin node remove"
+	for _, o := range down {
+		remove += " " + o.shortID()
+	}
+	return []client.Fix{
+		e.anywhere("If only this node is lost for good, start the others, and replace it", replace),
+		e.anywhere("If all are lost for good, see the plan to remove them together", remove),
+	}
+}
+
+// changeGivesWay reports whether no topology change keeps a node from being replaced or removed.
+func (e *exam) changeGivesWay() bool {
+	c := e.Change
+	if c == nil {
+		return true
+	}
+	return c.Kind == client.KindReplication && c.Phase != string(ring.Flipped) && e.View.Features >= schema.FeatureQueuedReplication
 }
 
 func (e *exam) awaitsReplacement(m *Member) client.Finding {
