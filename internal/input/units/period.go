@@ -11,7 +11,7 @@ import (
 const month = 30 * day
 
 // CheckPeriod refuses a period for which data is kept, if its m may mean months, as it does in
-// restic. That is an m alone (6m), or beside years, weeks or days with no hours before it (1y6m).
+// restic. That is an m alone (6m), or with no hours before it and a larger unit beside it (1y6m, 6m12h).
 // window is the width of a table's time windows, or 0: an m alone means minutes if a window fits
 // into those minutes. Text that is no duration is left to ParseDuration.
 func CheckPeriod(text string, window time.Duration) error {
@@ -62,8 +62,9 @@ func meansMinutes(terms []term, at int, window time.Duration) bool {
 		return window > 0 && window <= minutes
 	}
 	afterHours := slices.ContainsFunc(terms[:at], func(t term) bool { return t.length() == time.Hour })
-	besideDays := slices.ContainsFunc(terms, func(t term) bool { return t.length() >= day })
-	return afterHours || !besideDays
+	// Nobody writes minutes before hours, so 6m12h is as doubtful as 1y6m.
+	besideLarger := slices.ContainsFunc(terms, func(t term) bool { return t.length() >= time.Hour })
+	return afterHours || !besideLarger
 }
 
 // joinTerms writes the terms, with another unit for terms[at].

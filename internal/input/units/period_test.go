@@ -11,6 +11,7 @@ func TestPeriodsThatMayMeanMonths(t *testing.T) {
 		"6m": {"6min", "180d"}, " +6 m ": {"6min", "180d"}, "1.5m": {"1.5min", "45d"}, "90m": {"90min", "2700d"},
 		"1y6m": {"1y6min", "545d"}, "1 Year 6m": {"1Year6min", "545d"}, "6m2w": {"6min2w", "194d"}, "1d30m": {"1d30min", "901d"},
 		"2y5m7d3h": {"2y5min7d3h", "887d3h"}, "6M": {"6min", "180d"}, "6 months": {"6min", "180d"},
+		"6m12h": {"6min12h", "180d12h"},
 	} {
 		err := CheckPeriod(text, 0)
 		if err == nil || !strings.Contains(err.Error(), "write "+spellings[0]+" for minutes, or "+spellings[1]+" for months") {
