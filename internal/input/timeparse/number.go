@@ -70,8 +70,12 @@ var rivals = [...]struct {
 	{julian, "julian", "a Julian day"},
 }
 
-// yearLast matches MMyyyy, MM.yyyy, and a day and a month in either order before the year.
-var yearLast = regexp.MustCompile(`^((0[1-9]|1[0-2])\.?|[0-3]\d[0-3]\d)20\d\d$`)
+var (
+	// yearLast matches MMyyyy, M.yyyy, MM.yyyy, and a day and a month in either order before the year.
+	yearLast = regexp.MustCompile(`^((0[1-9]|1[0-2])\.?|[1-9]\.|[0-3]\d[0-3]\d)20\d\d$`)
+	// shortYear matches yyMMdd from 2020 to 2039. Other years would refuse too many small Unix times.
+	shortYear = regexp.MustCompile(`^[23]\d(0[1-9]|1[0-2])(0[1-9]|[12]\d|3[01])$`)
+)
 
 // decimal is a number as its digits, so that none is lost to floating point.
 type decimal struct {
@@ -152,11 +156,17 @@ func (p *Parser) number(n decimal, s string) (time.Time, error) {
 		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but %s as %s; give %[5]s%[6]s or %[5]sunix",
 			quote(s), asUnix, other.UTC().Format(time.RFC3339), rival.what, p.formatOption(), rival.name)
 	}
-	if p.isBound && yearLast.MatchString(strings.Clone(s)) { // a copy, so that s can stay on the caller's stack
-		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but may be a date that ends in its year; give a date such as 2026-01-02, or %sunix",
+	if p.isBound && mayBeDate(strings.Clone(s)) { // a copy, so that s can stay on the caller's stack
+		return time.Time{}, fmt.Errorf("is ambiguous: %s is %s as Unix time, but may be a date in digits; give a date such as 2026-01-02, or %sunix",
 			quote(s), t.UTC().Format(time.RFC3339), p.formatOption())
 	}
 	return t, nil
+}
+
+// mayBeDate recognizes the dates in digits that people type, but that no time format reads.
+func mayBeDate(s string) bool {
+	s = strings.TrimSpace(s)
+	return yearLast.MatchString(s) || shortYear.MatchString(s)
 }
 
 // recent reports whether t, which is n in a form, is a plausible time for an event.

@@ -188,7 +188,7 @@ func TestParameterWithUnescapedPlus(t *testing.T) {
 // TestNumbersThatAreAmbiguousOnlyAsBounds: people type bounds, while programs count in records.
 func TestNumbersThatAreAmbiguousOnlyAsBounds(t *testing.T) {
 	var p Parser
-	for _, s := range []string{"2000", "032026", "12.2026", "14032026"} {
+	for _, s := range []string{"2000", "032026", "12.2026", "3.2026", "14032026", "260314"} {
 		if _, err := p.Parse(s); err != nil {
 			t.Errorf("%s in a record: %v", s, err)
 		}
@@ -197,6 +197,11 @@ func TestNumbersThatAreAmbiguousOnlyAsBounds(t *testing.T) {
 		}
 		if got, err := p.ParseArgument(s, time.ParseDuration); err == nil {
 			t.Errorf("%s as an argument: %v", s, got)
+		}
+	}
+	for _, s := range []string{"0", "1000", "86400", "100000", "250000", "300000", "123456"} {
+		if _, err := p.ParseParameter(s); err != nil {
+			t.Errorf("the Unix time %s: %v", s, err)
 		}
 	}
 }
