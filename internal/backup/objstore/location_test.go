@@ -13,6 +13,7 @@ func TestLocationsAreNotTakenLiterallyByMistake(t *testing.T) {
 	for location, want := range map[string]string{
 		"backup@nas:/srv":       "write './backup@nas:/srv'",
 		"sftp:user@host:/path":  "another machine",
+		"-":                     "write ./-",
 		"file:///mnt/$HOSTNAME": "placeholder $HOSTNAME",
 		"/mnt/backups\r":        "carriage return",
 		`"s3://backups/prod"`:   "quotes",

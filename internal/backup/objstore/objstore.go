@@ -68,6 +68,8 @@ func Open(location string, options S3Options) (Store, error) {
 		return nil, errors.New("the location is empty: give a directory or s3://bucket/path")
 	case urlWithSecret.MatchString(location): // the other errors quote the location
 		return nil, errors.New("a location takes no credentials: write s3://bucket/path, and " + howToGiveCredentials)
+	case location == "-":
+		return nil, errors.New("a backup is a directory, not standard input or output: give a directory or s3://bucket/path. If you mean exactly this local name, write ./-")
 	case isURL && strings.EqualFold(scheme, "s3"):
 		if err := checkS3Path(rest); err != nil {
 			return nil, fmt.Errorf("the location %q %w", location, err)

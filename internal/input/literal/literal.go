@@ -14,14 +14,23 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 )
+
+// Editors and web pages leave these in text. Other invisible characters are parts of scripts or emoji.
+const byteOrderMark, zeroWidthSpace = '\ufeff', '\u200b'
 
 var (
 	// variable matches ${X}, $(X), $X, a command in backticks, and a template's {{X}}.
 	variable = regexp.MustCompile(`\$\{[^}]*\}?|\$\([^)]*\)?|\$[A-Za-z_]\w*|\{\{.*?\}\}|` + "`[^`]*`")
 	// windowsVariable also matches parts of percent-encoded names, such as caf%C3%A9.
 	windowsVariable = regexp.MustCompile(`%[A-Za-z_]\w*%`)
+	// wordVariable matches what is a placeholder only as a word of its own: a script's $1, the %h of
+	// systemd or the %F of date, and a manual's <name>.
+	wordVariable = regexp.MustCompile(`(?:^|[/_.-])(\$\d\b|%[A-Za-z]\b|<[A-Za-z][\w -]*>)`)
+	// bucketHost matches the address of an object store without its scheme.
+	bucketHost = regexp.MustCompile(`\.(amazonaws|googleapis)\.com$`)
 	// timeOfDay matches a name whose first colon is that of a time, as in dump-2026-03-14T06:30.
 	timeOfDay = regexp.MustCompile(`^([^:@]*[-_T ])?[0-2]\d:[0-5]\d(\D|$)`)
 )
@@ -95,6 +104,11 @@ func checkInvisible(text string) error {
 	case strings.TrimSpace(text) != text:
 		return errors.New("starts or ends with a space: remove it")
 	}
+	for _, r := range text {
+		if unicode.IsControl(r) || r == byteOrderMark || r == zeroWidthSpace {
+			return fmt.Errorf("has the invisible character %U: remove it", r)
+		}
+	}
 	return nil
 }
 
@@ -131,6 +145,9 @@ func checkVariables(text string) error {
 	if _, err := url.PathUnescape(text); found == "" && err != nil {
 		found = windowsVariable.FindString(text)
 	}
+	if word := wordVariable.FindStringSubmatch(text); found == "" && word != nil {
+		found = word[1]
+	}
 	if found == "" {
 		return nil
 	}
@@ -149,7 +166,10 @@ func isRemote(path string) bool {
 		return !exists("/" + host)
 	}
 	first, _, _ := strings.Cut(path, "/")
-	return strings.HasPrefix(path, `\\`) || strings.Contains(first, ":") && !timeOfDay.MatchString(first)
+	if strings.HasPrefix(path, `\\`) || bucketHost.MatchString(first) {
+		return true
+	}
+	return strings.Contains(first, ":") && !timeOfDay.MatchString(first)
 }
 
 func exists(path string) bool {

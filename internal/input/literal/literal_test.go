@@ -12,10 +12,12 @@ func TestPathsThatWereNotMeantLiterally(t *testing.T) {
 		"another machine": {
 			"backup@nas:/srv/dunlin", "sftp:user@host:/path", "nas:backups", "nas:", "10.0.0.12:/srv", "[::1]:/srv", "minio:9000/bucket",
 			"https://host/x", "nas::module", "10.0.0.12:22/srv", "u@nas-01:22/srv", `\\nas\share`, "//nas.example/share", `D:\backups`,
+			"backups.s3.amazonaws.com/prod", "storage.googleapis.com/backups",
 		},
 		"placeholder": {
 			"${STATE_DIRECTORY}/node", "$HOME/x", "/srv/$HOSTNAME", "$(pwd)/x", "/srv/b-$(date +%F)", "%APPDATA%/x", "/srv/%X%", "%DATA%",
-			"/srv/${X:-y}", "../$X", "/srv/{{ name }}", "/srv/`date`",
+			"/srv/${X:-y}", "../$X", "/srv/{{ name }}", "/srv/`date`", "$1", "/srv/$1/x", "%h/backups", "/srv/dunlin-%i",
+			"/srv/b-%Y-%m-%d", "<dir>", "/srv/<cluster name>",
 		},
 		"did not expand": {"~", "~/x", "~ada/x"},
 		"quotes":         {`"/srv/x"`, `'/srv/x'`, `/srv/"my data"/x`, `/srv/x"`, "“/srv/x”", `"./x"`},
@@ -33,7 +35,7 @@ func TestPathsThatWereNotMeantLiterally(t *testing.T) {
 }
 
 func TestInvisibleCharactersHaveNoEscape(t *testing.T) {
-	for _, text := range []string{"data\r", "./data\r", "/./data\n", "./data ", " data", "a\tb"} {
+	for _, text := range []string{"data\r", "./data\r", "/./data\n", "./data ", " data", "a\tb", "\ufeffdata", "./da\u200bta", "a\x1b[D"} {
 		if CheckPath(text) == nil || CheckValue(text) == nil {
 			t.Errorf("%q is accepted", text)
 		}
@@ -43,7 +45,8 @@ func TestInvisibleCharactersHaveNoEscape(t *testing.T) {
 func TestOrdinaryPathsAreAccepted(t *testing.T) {
 	for _, path := range []string{
 		"", "-", ".", "..", "data", "/var/lib/dunlin", "my backups/Ada's", "/mnt/c$/x", "cost$5", "100%", "caf%C3%A9%20x", "a~", "/srv/~x", "ada@home",
-		"/srv/nas:/x", "a/b:c", "dump-2026-03-14T06:30:00+01:00", "2026-03-14 06:30/x", "06:30", "/" + os.TempDir() + "/x",
+		"/srv/nas:/x", "a/b:c", "dump-2026-03-14T06:30:00+01:00", "2026-03-14 06:30/x", "06:30", "a-%2F", "a/%E2%82%AC", "at-$25", "a<b", "/mnt/s3.amazonaws.com/x",
+		"/" + os.TempDir() + "/x",
 	} {
 		if err := CheckPath(path); err != nil || Escape(path) != path {
 			t.Errorf("%s: %v", path, err)
@@ -52,7 +55,7 @@ func TestOrdinaryPathsAreAccepted(t *testing.T) {
 }
 
 func TestValues(t *testing.T) {
-	for _, value := range []string{"$(ZONE)", "${ZONE}", "rack-$N", "%ZONE%", `"a"`, "'a'", "{{ .Values.zone }}"} {
+	for _, value := range []string{"$(ZONE)", "${ZONE}", "rack-$N", "%ZONE%", `"a"`, "'a'", "{{ .Values.zone }}", "<zone>", "%H"} {
 		if CheckValue(value) == nil {
 			t.Errorf("%s is accepted", value)
 		}
