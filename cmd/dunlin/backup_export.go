@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -95,8 +94,8 @@ func exportBackup(cmd *cobra.Command, repo *backup.Repository, id string, o expo
 		return repo.ExplainPruned(cmd.Context(), m, err)
 	}
 	fmt.Fprintf(loud, "Exported %s of %s from the backup %s.\n", text.Count(int(counts.Lines), "row", "rows"), o.Table, m.ID)
-	if counts.Lines == 0 && strings.HasSuffix(o.Prefix, "*") {
-		fmt.Fprintln(loud, "The * in --prefix is an ordinary character: leave it out.")
+	if counts.Lines == 0 {
+		explainStarredPrefix(o.Prefix, loud)
 	}
 	if counts.Expired > 0 {
 		fmt.Fprintf(loud, "%s left out.\n", text.Count(int(counts.Expired), "expired row was", "expired rows were"))

@@ -111,6 +111,9 @@ func readEvents(cmd *cobra.Command, c *client.Client, args []string, prefix stri
 	if err == nil && !found && !many && o.After == "" { // with --after, the user knows the stream
 		explainNoEvents(ctx, c, args[0], cmd.ErrOrStderr())
 	}
+	if err == nil && !found && len(args) == 0 {
+		explainStarredPrefix(prefix, cmd.ErrOrStderr())
+	}
 	return err
 }
 

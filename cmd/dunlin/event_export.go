@@ -93,6 +93,9 @@ func exportLive(cmd *cobra.Command, c *client.Client, args []string, prefix stri
 	if e.events == 0 && !many {
 		explainNoEvents(cmd.Context(), c, args[0], cmd.ErrOrStderr())
 	}
+	if e.events == 0 && len(args) == 0 {
+		explainStarredPrefix(prefix, cmd.ErrOrStderr())
+	}
 	return nil
 }
 

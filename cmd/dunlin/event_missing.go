@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/dunlindb/dunlin/client"
 )
@@ -28,6 +29,13 @@ func explainNoEvents(ctx context.Context, c *client.Client, name string, loud io
 	}
 	if !exists {
 		fmt.Fprintf(loud, "No stream is named %q.\n", name)
+	}
+}
+
+// explainStarredPrefix is for a --prefix that has selected nothing, and may have been typed as a pattern.
+func explainStarredPrefix(prefix string, loud io.Writer) {
+	if strings.HasSuffix(prefix, "*") {
+		fmt.Fprintln(loud, "The * in --prefix is an ordinary character: leave it out.")
 	}
 }
 
