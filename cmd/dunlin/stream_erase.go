@@ -21,6 +21,9 @@ const (
 	eraseEvery = 5 * time.Second
 	// lookTimeout limits a read that only informs a command's messages.
 	lookTimeout = 15 * time.Second
+	// earliestErasure is a timestamp of 1973. A smaller --at is a date in digits, or in a larger unit.
+	// No event is that old, so a wait would certify a stream that still has all its events.
+	earliestErasure = 1e14
 )
 
 const eraseHelp = `Delete a stream, or with --prefix all streams whose names start with PREFIX. A star is
@@ -87,8 +90,8 @@ func newStreamErase() *cobra.Command {
 func (e *eraser) checkArguments(cmd *cobra.Command, args []string) error {
 	byPrefix := cmd.Flags().Changed("prefix")
 	switch {
-	case cmd.Flags().Changed("at") && e.at < 1:
-		return errors.New("--at needs the timestamp that the erasure has printed")
+	case cmd.Flags().Changed("at") && e.at < earliestErasure:
+		return errors.New("--at needs the timestamp that the erasure has printed, which is in microseconds")
 	case e.at != 0 && !e.wait:
 		return errors.New("--at needs --wait: it resumes waiting for an earlier deletion")
 	case e.dryRun && (!byPrefix || e.at != 0):

@@ -67,15 +67,15 @@ func TestStreamErase(t *testing.T) {
 	}{
 		{line: "web/a", deleted: "web/a", out: "web/a is deleted; use --wait"},
 		{line: "web/a --wait", deleted: "web/a", out: "web/a is gone from all disks, after 0s\n", loud: "--wait --at 17"},
-		{line: "web/a --wait --at 7", out: `Any events under exactly the name "web/a" up to the deletion are gone from all disks`},
-		{line: "s --wait --at 7 -ojson", out: "{\n  \"stream\": \"s\",\n  \"at\": 7,\n  \"erased\": true\n}\n"},
+		{line: "web/a --wait --at 1773468031000007", out: `Any events under exactly the name "web/a" up to the deletion are gone from all disks`},
+		{line: "s --wait --at 1773468031000007 -ojson", out: "{\n  \"stream\": \"s\",\n  \"at\": 1773468031000007,\n  \"erased\": true\n}\n"},
 		{line: "typo", deleted: "typo", out: `No events were visible under exactly the name "typo"`},
 		{line: "web/", deleted: "web/", out: "No events were visible", loud: "--prefix 'web/'"},
 		{line: "typo --wait", deleted: "typo", out: `No events were visible under exactly the name "typo"`, loud: "No events were visible"},
 		{line: "web/a", refuses: map[string]int{unreadable: 403}, deleted: "web/a", out: "Wrote a tombstone", loud: "Cannot check"},
 
 		{line: "web/* --wait", code: 1, loud: "--prefix 'web/'"},
-		{line: "web/* --wait --at 7", code: 1, loud: "--prefix 'web/'"},
+		{line: "web/* --wait --at 1773468031000007", code: 1, loud: "--prefix 'web/'"},
 		{line: "old/*", code: 1, loud: "--prefix 'old/'"},
 		{line: "*", code: 1, loud: "--prefix"},
 		{line: "none/*", refuses: map[string]int{unreadable: 403, unlisted: 403}, code: 1, loud: "may have the prefix"},
@@ -87,8 +87,8 @@ func TestStreamErase(t *testing.T) {
 		{line: "--prefix web/ --yes", deleted: "web/* web/a web/b\n web/gone", out: `Deleted 4 streams with the prefix "web/"`},
 		{line: "--prefix old/ --yes --wait", deleted: "old/a", out: `Erased 1 stream with the prefix "old/"`, loud: "old/a\n"},
 		{line: "--prefix old/ --yes --wait", missed: "old/b", deleted: "old/a", code: 1, loud: "incomplete"},
-		{line: "--prefix old/ --wait --at 7", out: `Any events under exactly the prefix "old/" up to`},
-		{line: "--prefix web/* --wait --at 7", out: `Any events under exactly the prefix "web/*" (the star is no wildcard`, loud: "no wildcard"},
+		{line: "--prefix old/ --wait --at 1773468031000007", out: `Any events under exactly the prefix "old/" up to`},
+		{line: "--prefix web/* --wait --at 1773468031000007", out: `Any events under exactly the prefix "web/*" (the star is no wildcard`, loud: "no wildcard"},
 		{line: "--prefix none --yes --wait", out: `No stream had the prefix "none"`},
 		{line: "--prefix web/* --yes", code: 1, loud: "--prefix 'web/'"},
 		{line: "--prefix b* --yes", deleted: "b*", out: "Deleted 1 stream"},
@@ -99,6 +99,8 @@ func TestStreamErase(t *testing.T) {
 		{line: "web/a web/b", code: 2},
 		{line: "web/a --dry-run", code: 2},
 		{line: "web/a --wait --at 0", code: 2},
+		{line: "web/a --wait --at 20260314063000", code: 2, loud: "microseconds"},
+		{line: "--prefix web/ --wait --at 1773468031", code: 2, loud: "microseconds"},
 	} {
 		n := &erasingNode{visible: []string{"b*", "bb", "web/a", "web/b\n"}, hidden: []string{"old/a", "web/*", "web/gone"}, refuses: c.refuses, missed: c.missed}
 		server := httptest.NewServer(n)
