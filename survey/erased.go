@@ -81,7 +81,7 @@ func (k *Surveyor) askWaiting(ctx context.Context, q question) ([]Waiting, error
 
 // look says what this node waits for; nothing: it has none of it any more.
 func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
-	key := fmt.Sprintf("%d %d %s", d.Table, d.At, d.Partition)
+	key := k.keyOf("partition", d.Table, d.At, d.Partition)
 	if w, known := k.known(key); known {
 		return k.awaitWipe(w)
 	}
@@ -95,6 +95,16 @@ func (k *Surveyor) look(ctx context.Context, d Deleted) []Waiting {
 		return k.here(whyQueued)
 	}
 	return k.here(whyWiping)
+}
+
+// keyOf names what this node remembers of an erasure. A range that moves here may bring rows that
+// were not deleted, so no result outlasts a change of the layout.
+func (k *Surveyor) keyOf(kind string, table uint32, at hlc.Timestamp, name []byte) string {
+	var layout uint64
+	if v := k.env.View(); v != nil {
+		layout = v.Ring.MaxChangedAt()
+	}
+	return fmt.Sprintf("%s %d %d %d %s", kind, layout, table, at, name)
 }
 
 func (k *Surveyor) here(why string) []Waiting { return []Waiting{{Node: k.env.Self, Why: why}} }

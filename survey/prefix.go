@@ -47,7 +47,7 @@ func (k *Surveyor) PrefixErased(ctx context.Context, d DeletedPrefix) ([]Waiting
 
 // lookAtPrefix says what this node waited for when Step last ran, and has Step run again.
 func (k *Surveyor) lookAtPrefix(d DeletedPrefix) []Waiting {
-	key := fmt.Sprintf("prefix %d %d %s", d.Table, d.At, d.Prefix)
+	key := k.keyOf("prefix", d.Table, d.At, d.Prefix)
 	if w, known := k.known(key); known {
 		return k.awaitWipe(w)
 	}

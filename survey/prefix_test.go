@@ -116,6 +116,34 @@ func TestPrefixFollowsAMerge(t *testing.T) {
 	missesIt("after the merge")
 }
 
+// TestErasuresAreCheckedAgainAfterAMove: a node that had nothing gets a range with a stream that was
+// not deleted, while the client still waits for another node.
+func TestErasuresAreCheckedAgainAfterAMove(t *testing.T) {
+	cluster := kit.Cluster(t, kit.Members(3), 3)
+	n := newNodes(t)[0]
+	n.env.View = func() *schema.View { return cluster.View() }
+	n.env.Names = &oneName{n, true}
+	n.horizon, n.left = 100, false
+	at := hlc.FromTime(time.Unix(100, 0))
+	look := func() (ofStream, ofPrefix []Waiting) {
+		for range 2 {
+			ofStream = n.look(t.Context(), Deleted{Table: 1, Partition: []byte("web/a"), At: at})
+			ofPrefix = n.lookAtPrefix(DeletedPrefix{Table: 1, Prefix: []byte("web/"), At: at})
+			if _, err := n.Step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return ofStream, ofPrefix
+	}
+	if ofStream, ofPrefix := look(); len(ofStream)+len(ofPrefix) > 0 {
+		t.Fatalf("without rows, the node waits for %+v and %+v", ofStream, ofPrefix)
+	}
+	cluster, n.left = cluster.Move(), true
+	if ofStream, ofPrefix := look(); len(ofStream) == 0 || len(ofPrefix) == 0 {
+		t.Errorf("with the rows of another node, it waits for %+v and %+v", ofStream, ofPrefix)
+	}
+}
+
 // TestPrefixNeedsAllMembers: the other two members do not know the requests, like those of release 0.3.
 func TestPrefixNeedsAllMembers(t *testing.T) {
 	n := newNodes(t)[0]
