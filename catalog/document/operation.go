@@ -70,7 +70,7 @@ func (d Document) decommission(id ring.NodeID) (Document, error) {
 	if _, gone := d.WasRemoved(id); gone {
 		return d, ErrUnchanged
 	}
-	if err := d.canLeave(id); err != nil {
+	if err := d.canLeave(client.KindDecommission, id); err != nil {
 		return d, err
 	}
 	return d.begin(ring.Plan{Kind: client.KindDecommission, Leave: []ring.NodeID{id}})
@@ -99,7 +99,7 @@ func (d Document) remove(ids []ring.NodeID, alive func(ring.NodeID) bool, accept
 	case underway:
 		return d, ErrUnderway
 	}
-	if err := d.canLeave(left...); err != nil {
+	if err := d.canLeave(client.KindRemove, left...); err != nil {
 		return d, err
 	}
 	for _, id := range left {
@@ -246,8 +246,8 @@ func (d *Document) underway(kind string, m ring.Member, state ring.State) bool {
 	return d.Layout.Change != nil && d.Layout.Change.Kind == kind && m.State == state
 }
 
-// canLeave refuses to go below the replicas that keyspaces want.
-func (d *Document) canLeave(ids ...ring.NodeID) error {
+// canLeave refuses a kind of change that goes below the replicas that keyspaces want.
+func (d *Document) canLeave(kind string, ids ...ring.NodeID) error {
 	after := d.Clone()
 	for _, id := range ids {
 		i, ok := after.Layout.Index(id)
@@ -259,7 +259,11 @@ func (d *Document) canLeave(ids ...ring.NodeID) error {
 	if d.Layout.Change != nil {
 		return conflict(ring.ErrChanging)
 	}
-	if few := slices.DeleteFunc(after.tooFewNodes(false), d.endsByQueue); len(few) > 0 {
+	few := after.tooFewNodes(false)
+	if kind == client.KindRemove { // live nodes stay until the queue has copied their rows
+		few = slices.DeleteFunc(few, d.endsByQueue)
+	}
+	if len(few) > 0 {
 		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
 	}
 	// A dropped keyspace may have fewer replicas than it wants, but its rows must have somewhere to be.

@@ -157,9 +157,9 @@ func (d *Document) nextInQueue(alive func(ring.NodeID) bool) (keyspace string, d
 // queueWaitsFor says for which node the next step of a keyspace waits; empty if for none.
 //
 // A step that began without a node would stall, freeze tombstone GC, and be in the way of the
-// node's removal or replacement. A keyspace without tables has nothing to copy.
+// node's removal or replacement.
 func (d *Document) queueWaitsFor(keyspace string, alive func(ring.NodeID) bool) string {
-	if !slices.ContainsFunc(d.Schema.Tables, func(t *schema.Table) bool { return t.Keyspace == keyspace }) {
+	if d.copiesNothing(keyspace) {
 		return ""
 	}
 	if d.Replacing != nil {
@@ -171,6 +171,16 @@ func (d *Document) queueWaitsFor(keyspace string, alive func(ring.NodeID) bool) 
 		}
 	}
 	return ""
+}
+
+// copiesNothing reports whether a keyspace gets to its target without any rows being copied. Having
+// no tables is not enough: a step that gives members their first ranges moves other keyspaces too.
+func (d *Document) copiesNothing(keyspace string) bool {
+	if slices.ContainsFunc(d.Schema.Tables, func(t *schema.Table) bool { return t.Keyspace == keyspace }) {
+		return false
+	}
+	_, whole := d.Layout.Placeable(d.Schema.Keyspace(keyspace).Target())
+	return whole
 }
 
 // BeginQueued begins the step whose turn it is. If that is refused, it records the reason in the
@@ -243,11 +253,18 @@ func (d Document) MakeWay(r *client.ChangeRequest, alive func(ring.NodeID) bool)
 	return next, nil
 }
 
-// endsByQueue reports whether a keyspace is on its way to a replication without a shortage. An
-// intermediate factor must not prevent the removal of a dead node, for which the next step waits.
+// endsByQueue reports whether a keyspace is on its way to a replication without a shortage. A factor
+// that is about to go must not prevent the removal of dead nodes, for which the next step waits.
 func (d *Document) endsByQueue(s Shortage) bool {
 	k := d.Schema.Keyspace(s.Keyspace)
-	return k.Queued != nil && cmp.Or(k.Queued.To.Factors[s.Datacenter], k.Queued.To.Factor()) <= s.Nodes
+	if k.Queued == nil || k.Queued.Blocked != "" {
+		return false
+	}
+	to := k.Queued.To
+	if to.Strategy != k.Replication.Strategy { // the two name no datacenter in common
+		return to.Factor() <= s.Nodes
+	}
+	return to.Factors[s.Datacenter] <= s.Nodes
 }
 
 // AbortPending drops the first of these that there is, and says what that was:

@@ -116,6 +116,8 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 		p := placementOf(s.t, words[2])
 		r := client.ChangeRequest{Kind: client.KindReplication, Keyspace: words[1], Strategy: p.Strategy, Factors: p.Factors, Queue: words[0] == "request"}
 		return d.Begin(&r, s.alive)
+	case "create": // KEYSPACE REPLICATION, without tables
+		return d.Define(schema.CreateKeyspace(words[1], placementOf(s.t, words[2])))
 	case "drop": // KEYSPACE
 		return d.Define(schema.Undo{Window: 1}.DropKeyspace(words[1]))
 	case "down": // NODE
@@ -124,8 +126,13 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 	case "up":
 		s.down = nil
 		return d, nil
-	case client.KindReplace, client.KindRemove, client.KindDecommission: // NODE
-		return s.change(ask(words[0], node))
+	case client.KindReplace, client.KindRemove, client.KindDecommission: // NODE...
+		var nodes []int
+		for _, word := range words[1:] {
+			node, _ := strconv.Atoi(word)
+			nodes = append(nodes, node)
+		}
+		return s.change(ask(words[0], nodes...))
 	case "join": // DATACENTER ZONE NODE
 		m := kit.Member(node)
 		m.Datacenter, m.Zone = words[1], words[2]

@@ -94,7 +94,7 @@ func TestDroppedKeyspaceKeepsItsDatacenter(t *testing.T) {
 		return schema.CreateKeyspace("ks", ring.Placement{Strategy: ring.NetworkTopologyStrategy, Factors: map[string]int{datacenter: factor}})
 	}
 	near := defined(t, d, place(d.Layout.Members[0].Datacenter, 4), createRows, anHour.DropKeyspace("ks"))
-	if err := near.canLeave(d.Layout.Members[3].ID); err != nil {
+	if err := near.canLeave(client.KindDecommission, d.Layout.Members[3].ID); err != nil {
 		t.Error(err)
 	}
 	far := defined(t, d, place("far", 1), createRows, anHour.DropKeyspace("ks"))
