@@ -56,7 +56,7 @@ func (e *exam) checkDatacenters() {
 			}
 			for _, keyspace := range groups[placement] {
 				f := dependence(keyspace, datacenter, shares[datacenter], quorum)
-				f.Fixes = e.replicateTo(keyspace, factors, nodes)
+				f.Fixes = e.replicateTo(keyspace, datacenter, factors, nodes)
 				e.add(f)
 			}
 		}
@@ -95,25 +95,38 @@ func dependence(keyspace, datacenter string, share Share, quorum int) client.Fin
 
 // replicateTo is the fix that gives a keyspace replicas in every datacenter. A datacenter without a
 // factor gets the keyspace's largest factor, as far as it has nodes.
-func (e *exam) replicateTo(keyspace string, factors ring.Factors, nodes map[string]int) []client.Fix {
+func (e *exam) replicateTo(keyspace, lacking string, present ring.Factors, nodes map[string]int) []client.Fix {
+	factors := e.finalFactors(keyspace, present)
+	if factors[lacking] > 0 {
+		return []client.Fix{e.anywhere("Wait for the change of replication that adds the replicas", "dunlin layout status --watch")}
+	}
 	largest := 0
-	for _, f := range factors {
-		largest = max(largest, f.Replicas)
+	for _, factor := range factors {
+		largest = max(largest, factor)
 	}
 	var terms []string
 	for _, datacenter := range slices.Sorted(maps.Keys(nodes)) {
-		factor := factors.In(datacenter)
+		factor := factors[datacenter]
 		if factor == 0 {
 			factor = min(largest, nodes[datacenter])
 		}
 		terms = append(terms, fmt.Sprintf("%s=%d", datacenter, factor))
 	}
 	command := fmt.Sprintf("dunlin keyspace replication %s %s --wait", Quote(keyspace), Quote(strings.Join(terms, ",")))
-	if e.Change != nil {
-		return []client.Fix{
-			e.anywhere("See whether the topology change in progress adds the replicas", "dunlin layout status"),
-			e.anywhere("If not, copy the keyspace to every datacenter", command),
+	return []client.Fix{e.anywhere("Copy the keyspace to every datacenter", command)}
+}
+
+// finalFactors are a keyspace's factors once its queued or running change is complete. The present
+// ones may be those of an intermediate step, which a fix must not make permanent.
+func (e *exam) finalFactors(keyspace string, present ring.Factors) map[string]int {
+	for _, c := range e.Replication {
+		if c.Keyspace == keyspace && c.State != client.ReplicationBlocked {
+			return c.To.Factors
 		}
 	}
-	return []client.Fix{e.anywhere("Copy the keyspace to every datacenter", command)}
+	factors := map[string]int{}
+	for _, f := range present {
+		factors[f.Datacenter] = f.Replicas
+	}
+	return factors
 }
