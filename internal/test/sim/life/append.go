@@ -128,6 +128,10 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 	if d.time.IsZero() {
 		r.at = period{began.Add(-time.Second), w.now().Add(time.Second)}
 	}
+	if d.time.IsZero() && !p.acknowledged {
+		// A node that is starting serves a request after its client has left.
+		r.at.to = r.at.to.Add(time.Minute)
+	}
 	v := w.version(d.marker, p)
 	v.unnamed = d.copied
 	if d.exact {
