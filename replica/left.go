@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -50,6 +51,10 @@ func (r *Replica) Left(ctx context.Context, table uint32, partition []byte, unti
 }
 
 // leftIn looks into one span of keys.
+//
+// A row that was written or deleted again after the deletion shows nothing old, so tombstone GC
+// leaves it alone. But another source may still hold its old version, and a compaction would keep
+// that. leftIn therefore gathers each such row into one fragment.
 func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left bool, err error) {
 	if _, met := r.Before(s, false); met {
 		return false, storage.ErrGap // what was lost here comes back from others
@@ -58,6 +63,7 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 	if err != nil {
 		return false, err
 	}
+	var scattered [][]byte
 	n := 0
 	for ok := cursor.Seek(s.Lower); ok && !left && err == nil; ok = !left && err == nil && cursor.Next() {
 		if n++; n%looksBetween == 0 && ctx.Err() != nil {
@@ -72,8 +78,38 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 			space, _ := record.KeySpace(cursor.Key())
 			left, err = writtenUntil(space, fragment, until)
 		}
+		if err == nil && !left && cursor.Scattered() {
+			scattered = append(scattered, bytes.Clone(cursor.Key()))
+		}
+		if err == nil && len(scattered) == purgeAtOnce {
+			err = r.gather(ctx, scattered)
+			scattered = nil
+		}
+	}
+	if err == nil && len(scattered) > 0 {
+		err = r.gather(ctx, scattered)
 	}
 	return left, errors.Join(err, cursor.Err(), cursor.Close())
+}
+
+// gather replaces the fragments of some rows of one partition by their merged values.
+func (r *Replica) gather(ctx context.Context, keys [][]byte) error {
+	leaf, ok := record.LeafOf(keys[0])
+	if !ok {
+		return storage.ErrCorrupt
+	}
+	return r.engine.Rewrite(ctx, r.engine.CommitterOf(leaf.Range), func(b *storage.Batch) error {
+		for _, key := range keys {
+			value, err := b.Get(key)
+			if err != nil {
+				return err
+			}
+			if value != nil {
+				b.Set(key, value)
+			}
+		}
+		return nil
+	})
 }
 
 // writtenUntil reports whether a fragment says anything of until then.

@@ -797,6 +797,10 @@ scenario=TestMergeOfEvents
 plant 'merge: a stream that CQL has deleted loses its tombstone' cql/exec/write.go '' \
   's/if head.Deletion.IsZero() || !isEvents(t)/if true || !isEvents(t)/'
 
+scenario=TestErasureReachesOverwrittenRows package=./replica
+plant 'erasure: an overwritten event stays in its run' replica/left.go '' \
+  's/ \&\& cursor.Scattered() {/ \&\& false {/'
+
 # Faults of release 0.3. No scenario is written for them.
 life=1
 plant 'life: a line past retention panics' httpapi/ingest/bulk.go 'has recovered from a panic: .*kind=ingest' \

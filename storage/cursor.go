@@ -74,6 +74,10 @@ func (c *Cursor) Value() ([]byte, error) {
 	return value, corruptedAt("storage: cursor", c.iter.Key(), err)
 }
 
+// Scattered reports whether the value at hand is merged from fragments that no compaction brings
+// together. Bytes that the value overwrites then stay on disk, until Batch.Set replaces the key.
+func (c *Cursor) Scattered() bool { return c.iter.Scattered() }
+
 // Err is why the cursor ended early. A *CorruptError: what follows cannot be read.
 func (c *Cursor) Err() error { return corruptedAt("storage: cursor", c.at, c.iter.Error()) }
 

@@ -262,6 +262,9 @@ func (it *Iter) advance() bool {
 	return it.settle()
 }
 
+// Scattered reports whether more than one source has a fragment of the present key.
+func (it *Iter) Scattered() bool { return !it.plain && it.count(0) > 1 }
+
 // count returns how many children stand at the present key, in the heap from an index down.
 func (it *Iter) count(i int) int {
 	if i >= len(it.heap) || i > 0 && !bytes.Equal(it.heap[i].key, it.heap[0].key) {
