@@ -100,7 +100,7 @@ func (r *Replica) gather(ctx context.Context, keys [][]byte) error {
 	}
 	return r.engine.Rewrite(ctx, r.engine.CommitterOf(leaf.Range), func(b *storage.Batch) error {
 		for _, key := range keys {
-			value, err := b.Get(key)
+			value, err := r.engine.Get(key)
 			if err != nil {
 				return err
 			}
