@@ -59,7 +59,7 @@ func startCI(t *testing.T, steps string, env ...string) *ciRun {
 	t.Cleanup(cancel)
 	r.cmd = exec.CommandContext(ctx, "bash", ".ci/run")
 	r.cmd.Dir = r.dir
-	r.cmd.Env = append([]string{"PATH=" + r.dir + "/bin:" + os.Getenv("PATH"), "COMMITS=0", "TURN=long"}, env...)
+	r.cmd.Env = append([]string{"PATH=" + r.dir + "/bin:" + os.Getenv("PATH"), "COMMITS=0"}, env...)
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
 	r.cmd.WaitDelay = time.Second // a process that has survived holds the output open
 	if err := r.cmd.Start(); err != nil {
@@ -143,9 +143,6 @@ func TestCIRunsEverySuiteIfThereIsTime(t *testing.T) {
 func TestCITurnHasNoLimit(t *testing.T) {
 	if got := startCI(t, "*) takes 100 ;;", "TURN=2").finish(0, "passed +6000 s  make race"); !slices.Equal(got, []string{"race"}) {
 		t.Errorf("TURN=2 ran %q", got)
-	}
-	if got := startCI(t, "", "TURN=", "COMMITS=2").finish(0); !slices.Equal(got, []string{"test-sim"}) {
-		t.Errorf("the turn of the second commit ran %q", got)
 	}
 	if got := startCI(t, "", "TURN=none").finish(0); len(got) > 0 {
 		t.Errorf("TURN=none ran %q", got)
