@@ -264,7 +264,7 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 		var refused *client.Problem
 		switch {
 		case ctx.Err() != nil:
-			return ctx.Err()
+			return fmt.Errorf("interrupted (%w): the erasure is not confirmed. Resume with the --at value above", ctx.Err())
 		case errors.As(err, &refused) && refused.Status < http.StatusInternalServerError:
 			return err
 		case err != nil:

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -10,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // erasingNode has streams, and records what is deleted.
@@ -117,5 +120,16 @@ func TestStreamErase(t *testing.T) {
 		if len(slices.Compact(n.timestamps)) > 1 {
 			t.Errorf("%s: the deletes and the check have different timestamps: %v", c.line, n.timestamps)
 		}
+	}
+}
+
+func TestInterruptedErasureIsNotConfirmed(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	err := new(eraser).await(ctx, func() ([]client.Waiting, error) {
+		interrupt()
+		return nil, ctx.Err()
+	})
+	if err == nil || !strings.Contains(err.Error(), "the erasure is not confirmed") {
+		t.Errorf("the error is %v", err)
 	}
 }
