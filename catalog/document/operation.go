@@ -264,7 +264,7 @@ func (d *Document) canLeave(kind string, ids ...ring.NodeID) error {
 		few = slices.DeleteFunc(few, d.endsByQueue)
 	}
 	if len(few) > 0 {
-		return Conflictf("without %s, too few nodes would remain: %s", names(ids), few[0])
+		return Conflictf("without %s, too few nodes would remain: %s: %s", names(ids), few[0].lack(), d.wayToLeave(kind, len(ids), few))
 	}
 	// A dropped keyspace may have fewer replicas than it wants, but its rows must have somewhere to be.
 	for _, k := range d.Schema.Keyspaces {

@@ -4,7 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 )
 
@@ -21,31 +24,61 @@ type Shortage struct {
 }
 
 // String says what is missing, and what can be done.
-func (s Shortage) String() string {
-	where, nodes := "", "nodes"
+func (s Shortage) String() string { return s.lack() + ": " + s.remedy() }
+
+func (s Shortage) lack() string {
+	needs := fmt.Sprintf("keyspace %s needs %s", s.Keyspace, units.Count(s.Factor, "replica", "replicas"))
 	if s.Datacenter != "" {
-		where = " in datacenter " + s.Datacenter
+		needs += " in datacenter " + s.Datacenter
 	}
+	switch {
+	case s.Unplaced:
+		return fmt.Sprintf("%s, but has %d, because nodes own no ranges", needs, s.Nodes)
+	case s.Nodes == 0:
+		return needs + ", but no node can hold any"
+	}
+	return fmt.Sprintf("%s, but only %s can hold them", needs, units.Count(s.Nodes, "node", "nodes"))
+}
+
+func (s Shortage) remedy() string {
 	if s.Unplaced {
-		return fmt.Sprintf("keyspace %s needs %d replicas%s, but has %d, because nodes own no ranges: set its current replication again (dunlin keyspace replication)",
-			s.Keyspace, s.Factor, where, s.Nodes)
+		return "set its current replication again (dunlin keyspace replication)"
 	}
-	if s.Nodes == 1 {
-		nodes = "node"
+	return fmt.Sprintf("start %d more with --join, or lower the replication factor (dunlin keyspace replication)", s.Factor-s.Nodes)
+}
+
+// wayToLeave says what ends the shortages that keep some nodes from leaving. The usual remedy does not
+// serve for dead nodes: a join and a change of replication both wait for them, and so does the
+// replacement of one of several. Only a change that is queued lets their removal go first.
+func (d *Document) wayToLeave(kind string, nodes int, few []Shortage) string {
+	if kind != client.KindRemove {
+		return few[0].remedy()
 	}
-	return fmt.Sprintf("keyspace %s needs %d replicas%s, but only %d %s can hold them: start %d more with --join, or lower the replication factor (dunlin keyspace replication)",
-		s.Keyspace, s.Factor, where, s.Nodes, nodes, s.Factor-s.Nodes)
+	way := "replace the node (dunlin node replace)"
+	if nodes > 1 {
+		way = "start all but one of them again, and replace that one (dunlin node replace)"
+	}
+	if !d.queues() {
+		return way
+	}
+	var keyspaces []string
+	for _, s := range few {
+		keyspaces = append(keyspaces, s.Keyspace)
+	}
+	return fmt.Sprintf("%s; or lower the replication of %s (dunlin keyspace replication, without --wait), and repeat the removal",
+		way, strings.Join(slices.Compact(keyspaces), ", "))
 }
 
 // Shortages lists the keyspaces that want more replicas than there are nodes: now, or after
-// the change on its way. If there is no change, it also lists those with unplaced replicas.
+// the change on its way and the queue. If there is no change, it also lists those with unplaced replicas.
 func (d *Document) Shortages(after bool) (all []Shortage) {
 	if d.Layout.Change == nil {
 		all = d.unplaced()
 	}
 	for _, few := range d.tooFewNodes(after) {
 		listed := slices.ContainsFunc(all, func(s Shortage) bool { return s.Keyspace == few.Keyspace && s.Datacenter == few.Datacenter })
-		if !listed {
+		passing := after && d.endsByQueue(few)
+		if !listed && !passing {
 			all = append(all, few)
 		}
 	}
