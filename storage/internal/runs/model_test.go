@@ -49,9 +49,26 @@ type crash struct {
 	synced int
 }
 
+// uncloned keeps the trial from cloning a disk during the operations in which MemFS takes its lock
+// against clones twice. A clone that began in between would deadlock.
+type uncloned struct {
+	vfs.FS
+	trial *trial
+}
+
+func (u uncloned) Link(from, to string) (err error) {
+	u.trial.locked(func() { err = u.FS.Link(from, to) })
+	return err
+}
+
+func (u uncloned) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (file vfs.File, err error) {
+	u.trial.locked(func() { file, err = u.FS.ReuseForWrite(from, to, category) })
+	return file, err
+}
+
 func (r *trial) open(disk *vfs.MemFS) {
 	r.disk = disk
-	r.store = openStore(r.t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	r.store = openStore(r.t, errorfs.Wrap(uncloned{disk, r}, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(60) == 0 {
