@@ -107,8 +107,21 @@ type Aborted struct {
 	Aborted bool   `json:"aborted"` // false: there was nothing to drop
 	Kind    string `json:"kind,omitempty"`
 	Change  uint64 `json:"change,omitempty"` // 0: it was only prepared, or queued
-	// Replication lists the changes of replication that will not be completed.
-	Replication []ReplicationChange `json:"replication,omitempty"`
+	// Replication is nil for other kinds. It is a pointer, so that Aborted stays comparable.
+	Replication *AbortedReplication `json:"replication,omitempty"`
+}
+
+// AbortedReplication lists the changes of replication that will not be completed.
+type AbortedReplication struct {
+	Changes []ReplicationChange `json:"changes"`
+}
+
+// ReplicationChanges returns the changes of replication that will not be completed.
+func (a Aborted) ReplicationChanges() []ReplicationChange {
+	if a.Replication == nil {
+		return nil
+	}
+	return a.Replication.Changes
 }
 
 // ChangeProgress is how far the change on its way is.

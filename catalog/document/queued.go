@@ -287,12 +287,12 @@ func (d Document) AbortPending() (next Document, aborted client.Aborted, err err
 		return d, aborted, ErrUnchanged
 	}
 	aborted.Kind = client.KindReplication
-	aborted.Replication = d.ReplicationChanges(Everybody)
+	aborted.Replication = &client.AbortedReplication{Changes: d.ReplicationChanges(Everybody)}
 	for _, k := range queue {
 		d.editKeyspace(k.Name).Queued = nil
 	}
 	if c == nil || c.Phase == ring.Flipped && len(queue) > 0 {
-		aborted.Replication = slices.DeleteFunc(aborted.Replication, client.ReplicationChange.InLastStep)
+		aborted.Replication.Changes = slices.DeleteFunc(aborted.Replication.Changes, client.ReplicationChange.InLastStep)
 		return d, aborted, nil
 	}
 	aborted.Change = c.ID

@@ -150,7 +150,7 @@ func (s *queueStory) step(out *strings.Builder, words []string) (Document, error
 	case "abort":
 		next, aborted, err := d.AbortPending()
 		fmt.Fprintf(out, "aborts %q, a change in progress: %v\n", aborted.Kind, aborted.Change != 0)
-		for _, c := range aborted.Replication {
+		for _, c := range aborted.ReplicationChanges() {
 			fmt.Fprintf(out, "  %s\n", c)
 		}
 		return next, err

@@ -198,13 +198,13 @@ func wouldAbort(s admin.Status) (client.Aborted, error) {
 	case c == nil && s.Replacing != "":
 		return client.Aborted{Kind: client.KindReplace}, nil
 	case len(queue) > 0 && (c == nil || flipped && c.Kind == client.KindReplication):
-		return client.Aborted{Kind: client.KindReplication, Replication: queue}, nil
+		return client.Aborted{Kind: client.KindReplication, Replication: &client.AbortedReplication{Changes: queue}}, nil
 	case c == nil:
 		return client.Aborted{}, nil
 	case flipped:
 		return client.Aborted{}, errors.New("reads have already switched to the new replicas, so the change can no longer be aborted; it will finish")
 	case c.Kind == client.KindReplication:
-		return client.Aborted{Kind: c.Kind, Change: c.ID, Replication: s.ReplicationChanges}, nil
+		return client.Aborted{Kind: c.Kind, Change: c.ID, Replication: &client.AbortedReplication{Changes: s.ReplicationChanges}}, nil
 	}
 	return client.Aborted{Kind: c.Kind, Change: c.ID}, nil
 }
@@ -220,9 +220,9 @@ func printAborted(out io.Writer, a client.Aborted) error {
 		line = "no change is in progress: there is nothing to abort"
 	case !a.Aborted:
 		line = "this would be aborted: " + what + leftWith(a) + "\nNothing was changed (--dry-run)."
-	case len(a.Replication) > 0 && a.Change == 0:
+	case len(a.ReplicationChanges()) > 0 && a.Change == 0:
 		line = "cancelled: the queued changes of replication" + leftWith(a)
-	case len(a.Replication) > 0:
+	case len(a.ReplicationChanges()) > 0:
 		line = "aborted: " + what + leftWith(a)
 	case a.Change == 0:
 		line = "cancelled: the pending " + what + "; the next node that joins is added as a new member"
@@ -234,7 +234,7 @@ func printAborted(out io.Writer, a client.Aborted) error {
 // leftWith says what replication each keyspace has after an abort, on further lines.
 func leftWith(a client.Aborted) string {
 	var lines strings.Builder
-	for _, c := range a.Replication {
+	for _, c := range a.ReplicationChanges() {
 		left := "keeps " + c.From.String()
 		if a.Change == 0 && c.Step != nil {
 			left = fmt.Sprintf("finishes its step to %s, which has cut over,", c.Step)
