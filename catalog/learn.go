@@ -70,7 +70,7 @@ func (c *Catalog) runLearner(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case h := <-c.news:
-			if err := c.reach(ctx, h); err != nil && ctx.Err() == nil && !c.gone.Load() {
+			if err := c.followNews(ctx, h); err != nil && ctx.Err() == nil && !c.gone.Load() {
 				c.log.Warn("could not fetch a newer catalog", "from", h.from, "catalog_version", h.version, "error", err)
 			}
 		case <-ticker.C:
@@ -81,6 +81,14 @@ func (c *Catalog) runLearner(ctx context.Context) {
 			c.askWhetherGone(ctx)
 		}
 	}
+}
+
+// followNews is reach for the learner, which does not take the requests' turn. The sender of news may
+// have died since, and requests would then wait for that call to time out.
+func (c *Catalog) followNews(ctx context.Context, h news) error {
+	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
+	defer cancel()
+	return c.pullUntil(ctx, h)
 }
 
 // pullFromAnyone asks one member, chosen at random, for a newer document.
@@ -113,8 +121,7 @@ func (c *Catalog) CatchUp(ctx context.Context, from ring.NodeID, version uint64)
 // reach pulls until this node has what news promises. News of a generation that
 // has passed is reached.
 func (c *Catalog) reach(ctx context.Context, h news) error {
-	reached := func() bool { return !h.version.After(c.current.Load().at()) }
-	if reached() {
+	if c.knows(h) {
 		return nil
 	}
 	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
@@ -123,9 +130,16 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 		return fmt.Errorf("catalog: waiting to catch up: %w", err)
 	}
 	defer c.pulling.release()
+	return c.pullUntil(ctx, h)
+}
+
+func (c *Catalog) knows(h news) bool { return !h.version.After(c.current.Load().at()) }
+
+// pullUntil asks the sender of news, and then the other members, until the news is reached.
+func (c *Catalog) pullUntil(ctx context.Context, h news) error {
 	var errs []error
 	for _, m := range c.others(h.from) {
-		if reached() {
+		if c.knows(h) {
 			return nil
 		}
 		if err := c.pull(ctx, m); err != nil {
@@ -133,7 +147,7 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 			errs = append(errs, err)
 		}
 	}
-	if reached() {
+	if c.knows(h) {
 		return nil
 	}
 	return fmt.Errorf("catalog: no member supplied version %s: %w", h.version, errors.Join(errs...))
