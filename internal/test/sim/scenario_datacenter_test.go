@@ -79,7 +79,7 @@ func TestNewKeyspaceInASecondDatacenter(t *testing.T) {
 			t.Errorf("too few rows were written during the change: %v", written)
 		}
 		o.clean()
-		o.expectFindings(other[0])
+		o.expectFindings(other[0], "datacenter-readiness") // the built-in keyspace stays in the first datacenter
 		if after := run(one[0], wire.LocalOne, builtin); len(before) == 0 || len(after) != len(before) {
 			t.Errorf("the built-in keyspace had %d rows, and has %d", len(before), len(after))
 		}

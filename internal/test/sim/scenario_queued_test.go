@@ -56,11 +56,25 @@ func TestQueuedReplicationUnderCrashes(t *testing.T) {
 		defer o.end()
 		o.alterInARow()
 		steps := map[string]bool{}
-		for victim := 0; queuedIn(o.node(0).View()) != "" || o.node(0).View().Ring.Change() != nil; victim++ {
-			if victim == 60 {
-				t.Fatalf("the queue stands still: %s", progressOf(o.node(0)))
+		crashes := map[uint64]int{} // by the id of a step
+		lastCrash := time.Now()
+		for victim := 0; ; {
+			v := o.node(0).View()
+			step := v.Ring.Change()
+			if step == nil && queuedIn(v) == "" {
+				break
 			}
-			for _, k := range o.node(0).View().Keyspaces() {
+			// A phase needs all nodes for some seconds, so only luck ends it between two crashes.
+			// Once every node has crashed in a step, the step is left to finish.
+			if step == nil || crashes[step.ID] == 5 {
+				if time.Since(lastCrash) > 2*time.Minute {
+					t.Fatalf("the queue stands still: %s", progressOf(o.node(0)))
+				}
+				time.Sleep(10 * time.Millisecond)
+				continue
+			}
+			crashes[step.ID]++
+			for _, k := range v.Keyspaces() {
 				if k.Replication.Next != nil {
 					steps[k.Name+" "+k.Replication.Next.String()] = true
 				}
@@ -75,6 +89,8 @@ func TestQueuedReplicationUnderCrashes(t *testing.T) {
 			}
 			o.awaitAlive()
 			o.write()
+			lastCrash = time.Now()
+			victim++
 		}
 		if len(steps) < 3 {
 			t.Errorf("nodes crashed only in the steps %v", steps)
