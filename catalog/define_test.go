@@ -279,6 +279,7 @@ func TestNoChangeBeginsWithoutAntiEntropy(t *testing.T) {
 		nodes := newFabric(t, 1).cluster(1)
 		defer stopAll(nodes)
 		c := nodes[0].catalog
+		synctest.Wait() // the background work has read the setting
 		c.cfg.Still = true
 		anywhere := ring.Placement{Strategy: ring.SimpleStrategy, Factors: map[string]int{"": 2}}
 		alter := schema.AlterKeyspace(schema.BuiltinKeyspace, schema.KeyspaceSettings{Replication: &anywhere})
