@@ -13,8 +13,13 @@ func TestConfigCommands(t *testing.T) {
 	const token = "a-token-that-nobody-may-see-0123"
 	t.Chdir(t.TempDir())
 	t.Setenv("DUNLIN_JOIN_TOKEN", token)
-	if err := os.WriteFile("a.yaml", []byte("join: [a]\nhints: {total_bytes: 4G}\nzone: \"\\e[2J\"\n"), 0o600); err != nil {
-		t.Fatal(err)
+	for name, text := range map[string]string{
+		"a.yaml":      "join: [a]\nhints: {total_bytes: 4G}\nzone: z1\n",
+		"escape.yaml": `zone: "\e[2J"`,
+	} {
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
 	}
 	for _, c := range []struct {
 		line string
@@ -32,6 +37,7 @@ func TestConfigCommands(t *testing.T) {
 		{"show a.yaml", 0, `hints.total_bytes 4GiB file a.yaml, as "4G"`},
 		{"show a.yaml", 0, "log.level info default"},
 		{"show a.yaml --changed --join b", 0, "join b flag --join, overrides a.yaml join_token (hidden) environment DUNLIN_JOIN_TOKEN zone"},
+		{"show escape.yaml", 2, "invisible character U+001B"},
 		{"show -o json", 0, `"value": "(hidden)"`},
 	} {
 		var out strings.Builder
