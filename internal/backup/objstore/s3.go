@@ -65,7 +65,7 @@ func openS3(location string, options S3Options) (_ Store, err error) {
 	if err != nil {
 		return nil, err
 	}
-	s.transport = &checkedTransport{next: transport}
+	s.transport = &checkedTransport{next: endUploads{transport}}
 	if s.credentials, err = findCredentials(profile); err != nil {
 		return nil, CredentialsError{err}
 	}
