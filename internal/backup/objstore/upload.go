@@ -32,7 +32,7 @@ func (t endUploads) RoundTrip(request *http.Request) (*http.Response, error) {
 type upload struct {
 	io.ReadCloser
 
-	mu    sync.Mutex
+	mu    sync.Mutex // guards ended, and reads of the body
 	ended bool
 }
 
