@@ -116,6 +116,7 @@ func TestReadDeadlineAndCancel(t *testing.T) {
 		a, b := x.pair()
 		b.handler.read = func(ctx context.Context, _ ring.NodeID, _ *wire.ReadRequest) wire.ReadAnswer {
 			<-ctx.Done()
+			time.Sleep(time.Millisecond) // the caller's deadline is the same instant, and has to come first
 			return wire.ReadAnswer{}
 		}
 		began := time.Now()
