@@ -21,9 +21,9 @@ func TestTheTableNamesWhatExists(t *testing.T) {
 	}
 }
 
-// outsideNodes are directories and files whose code no Guard runs.
+// outsideNodes are directories and files whose code no Guard runs. `make compat` unpacks releases in bin.
 var outsideNodes = []string{
-	"bench", "client", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/test",
+	"bench", "bin", "client", "dist", "cmd", "examples", "scripts", "cql/driver", "internal/console/ui", "internal/test",
 	"internal/backup/create", "internal/backup/datadir", "internal/backup/objstore", "internal/backup/restore", "internal/backup/verify.go",
 }
 
