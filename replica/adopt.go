@@ -22,10 +22,8 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 		return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, ctx.Err())
 	}
 	if v.Newer(r.adopted.Load()) {
-		if v.Features >= schema.FeatureSustainedIngest {
-			if err := r.engine.StartSealing(); err != nil {
-				return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
-			}
+		if err := r.raiseFormat(v.Features); err != nil {
+			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
 		}
 		if err := r.takeOver(ctx, v); err != nil {
 			return fmt.Errorf("replica: adopt catalog version %s: %w", v.Version, err)
@@ -40,6 +38,17 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 	}
 	if err := r.removeTables(ctx, r.adopted.Load()); err != nil {
 		return fmt.Errorf("replica: remove dropped tables: %w", err)
+	}
+	return nil
+}
+
+// raiseFormat lets the store write the newest directory format that a feature level allows.
+func (r *Replica) raiseFormat(level schema.FeatureLevel) error {
+	switch {
+	case level >= schema.FeatureExtendedRuns:
+		return r.engine.ExtendRuns()
+	case level >= schema.FeatureSustainedIngest:
+		return r.engine.StartSealing()
 	}
 	return nil
 }

@@ -39,6 +39,8 @@ const (
 	FeatureMerges = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.
 	FeatureQueuedReplication = FeatureReopenedWindows
+	// FeatureExtendedRuns allows directory format 5, and the requests that use it. It is the same level.
+	FeatureExtendedRuns = FeatureReopenedWindows
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

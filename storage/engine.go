@@ -25,7 +25,8 @@ import (
 // The versions of everything under the directory that is not Pebble's; any other is refused.
 const (
 	formatUnsealed = 3 // a range has several leaves of a table; new directories begin here
-	formatVersion  = 4 // the row store may have generations and runs: see StartSealing
+	formatSealed   = 4 // the row store may have generations and runs: see StartSealing
+	formatVersion  = 5 // runs may be extended: see ExtendRuns
 )
 
 // The stores' directories.

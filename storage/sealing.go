@@ -19,12 +19,28 @@ func (e *Engine) StartSealing() error {
 	if e.runs.Sealing() {
 		return nil
 	}
-	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatSealed)); err != nil {
 		return err
 	}
 	e.runs.Seal()
 	return nil
 }
+
+// ExtendRuns is StartSealing for the newest format, in which a run also stores facts about its
+// rows that release 0.3 would not keep true. It raises the directory's format for good.
+func (e *Engine) ExtendRuns() error {
+	if e.runs.Extended() {
+		return nil
+	}
+	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+		return err
+	}
+	e.runs.Extend()
+	return nil
+}
+
+// RunsExtended reports whether ExtendRuns was called, also before a restart.
+func (e *Engine) RunsExtended() bool { return e.runs.Extended() }
 
 // SealedBytes estimates the uncompressed size of the rows in sealed runs. It does no I/O.
 func (e *Engine) SealedBytes() uint64 {
@@ -53,8 +69,11 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)
 	}
-	if e.format == formatVersion {
+	switch e.format {
+	case formatSealed:
 		e.runs.Seal()
+	case formatVersion:
+		e.runs.Extend()
 	}
 	return nil
 }

@@ -39,7 +39,7 @@ func BenchmarkSealing(b *testing.B) {
 				succeed(b, err)
 				defer e.Close()
 				if sealed {
-					succeed(b, e.StartSealing())
+					succeed(b, e.ExtendRuns())
 				}
 				benchReads(b, e, benchIngest(b, e, logs))
 			})

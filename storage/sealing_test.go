@@ -97,7 +97,7 @@ func awaitIdle(t *testing.T, e *Engine) {
 
 func fillSealed(t *testing.T, fs FS) *Engine {
 	e := mustOpen(t, testConfig(), fs)
-	succeed(t, e.StartSealing())
+	succeed(t, e.ExtendRuns())
 	for n := 0; n < sealedRows; n += 150 {
 		writeSealed(t, e, n, n+150)
 		synctest.Wait()
@@ -137,18 +137,24 @@ func expectSealed(t *testing.T, r RowReader, gone func(n int) bool) {
 func TestSealingRaisesTheFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
-		for _, want := range []uint64{formatUnsealed, formatUnsealed, formatVersion} {
+		for _, want := range []uint64{formatUnsealed, formatUnsealed, formatSealed, formatVersion} {
 			e := mustOpen(t, testConfig(), fs)
-			from := int(e.Identity().Boot-1) * sealedRows / 3
-			writeSealed(t, e, from, from+sealedRows/3)
+			from := int(e.Identity().Boot-1) * sealedRows / 4
+			writeSealed(t, e, from, from+sealedRows/4)
 			awaitIdle(t, e)
 			format, err := e.storedFormat()
-			if sealed := e.runs.Stats().SealedRows; err != nil || format != want || sealed > 0 != (want == formatVersion) {
+			if sealed := e.runs.Stats().SealedRows; err != nil || format != want || sealed > 0 != (want >= formatSealed) {
 				t.Errorf("format %d (%v) with %d sealed rows, want format %d", format, err, sealed, want)
 			}
-			expectSealed(t, RowReader{e}, func(n int) bool { return n >= from+sealedRows/3 })
-			if e.Identity().Boot == 2 {
+			expectSealed(t, RowReader{e}, func(n int) bool { return n >= from+sealedRows/4 })
+			if e.RunsExtended() != (want == formatVersion) {
+				t.Errorf("format %d: runs are extended: %v", format, e.RunsExtended())
+			}
+			switch e.Identity().Boot {
+			case 2:
 				succeed(t, e.StartSealing())
+			case 3:
+				succeed(t, e.ExtendRuns())
 			}
 			succeed(t, e.Close())
 		}
@@ -358,7 +364,7 @@ func TestDamageInSealedRows(t *testing.T) {
 func TestHotSealedKeyIsCollapsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := openTest(t)
-		succeed(t, e.StartSealing())
+		succeed(t, e.ExtendRuns())
 		for n := range 40 {
 			put(t, e, sealedKey(0), liveRow(int64(n+1)))
 			synctest.Wait()
@@ -406,7 +412,7 @@ func TestReadsWhileJobsRun(t *testing.T) {
 	cfg.Dir, cfg.Durability, cfg.DiskReserve = filepath.Join(t.TempDir(), "data"), Periodic, 0
 	e := mustOpen(t, cfg, unsyncedFS{linkFS{vfs.Default}})
 	defer e.Close()
-	succeed(t, e.StartSealing())
+	succeed(t, e.ExtendRuns())
 	deleted := func(n int) bool { return n%7 == 0 }
 	var readers sync.WaitGroup
 	for n := 0; n < sealedRows; n += 40 {

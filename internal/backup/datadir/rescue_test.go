@@ -31,7 +31,7 @@ func (d *disk) reopen() *prometheus.Registry {
 		FS: unsynced{vfs.Default}, Logger: kit.Logger(), Registerer: registry, Fatal: func(err error) { d.tb.Error(err) },
 	})
 	d.must(err)
-	d.must(d.engine.StartSealing())
+	d.must(d.engine.ExtendRuns())
 	return registry
 }
 
@@ -84,7 +84,7 @@ func (r *reader) missing(table uint32, want []string) (missing int) {
 // the older run and of the other table are all rescued, and the directory stays as it was.
 func TestRescueOfASmallRun(t *testing.T) {
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows, kit.Days), 1)
-	d.must(d.engine.StartSealing())
+	d.must(d.engine.ExtendRuns())
 	older, plain := d.fill(kit.Days, "older", 300, 20), d.fill(kit.Rows, "plain", 100, 1)
 	d.seal(t)
 	before := d.tableFiles()

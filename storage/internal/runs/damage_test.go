@@ -14,7 +14,7 @@ import (
 func TestDamagedFilterIsMadeAgain(t *testing.T) {
 	disk, m := vfs.NewMem(), model{}
 	s := openStore(t, disk, new(atomic.Uint64))
-	s.Seal()
+	s.Extend()
 	s.fill(m, 1, 0, 6000)
 	s.drain(true)
 	levels, err := s.db.SSTables()

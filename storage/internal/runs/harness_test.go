@@ -83,7 +83,7 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 // newStore opens an empty store that seals.
 func newStore(t testing.TB) *testStore {
 	s := openStore(t, vfs.NewMem(), new(atomic.Uint64))
-	s.Seal()
+	s.Extend()
 	t.Cleanup(s.close)
 	return s
 }

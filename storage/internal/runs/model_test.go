@@ -275,7 +275,7 @@ func (r *trial) examineCrashes() {
 		}
 		r.close()
 		r.open(c.disk)
-		r.store.Seal()
+		r.store.Extend()
 		batch := r.recovered(r.store, c.synced)
 		r.history, r.now = r.history[:batch+1], maps.Clone(r.history[batch])
 		clear(r.arrived)
@@ -298,7 +298,7 @@ func (r *trial) run(steps int) {
 	for range 5 { // these rows stay ordinary keys
 		r.batch(false, pebble.Sync)
 	}
-	r.store.Seal()
+	r.store.Extend()
 	r.locked(func() { r.armed = true })
 	for range steps {
 		switch n := r.random.IntN(100); {

@@ -40,12 +40,13 @@ type Store struct {
 	cfg Config
 	env Env
 
-	sources atomic.Pointer[[]*source] // replaced under mu; older ones first
-	sealing atomic.Bool
-	temps   atomic.Uint64 // temporary files so far
-	wake    chan struct{} // one slot: there may be a job
-	stop    context.CancelFunc
-	workers sync.WaitGroup
+	sources  atomic.Pointer[[]*source] // replaced under mu; older ones first
+	sealing  atomic.Bool
+	extended atomic.Bool
+	temps    atomic.Uint64 // temporary files so far
+	wake     chan struct{} // one slot: there may be a job
+	stop     context.CancelFunc
+	workers  sync.WaitGroup
 
 	// editLock has one slot. It is held while keys of sources are removed or replaced, and while a
 	// piece is installed. It is no mutex, since its holder does I/O.
@@ -80,6 +81,15 @@ func (s *Store) Seal() { s.sealing.Store(true) }
 
 // Sealing reports whether Seal was called.
 func (s *Store) Sealing() bool { return s.sealing.Load() }
+
+// Extend is Seal, and also lets new runs have all that directory format 5 adds.
+func (s *Store) Extend() {
+	s.Seal()
+	s.extended.Store(true)
+}
+
+// Extended reports whether Extend was called.
+func (s *Store) Extended() bool { return s.extended.Load() }
 
 // Exclusively runs f while no key of a source is removed or replaced, and no job adds to ordinary
 // keys. Whoever reads a physical key and writes it back must do so inside f.

@@ -152,7 +152,7 @@ func TestJobsOutliveFailingFiles(t *testing.T) {
 		return nil
 	})), new(atomic.Uint64))
 	defer s.close()
-	s.Seal()
+	s.Extend()
 	m := model{}
 	for at := range 40 {
 		s.fill(m, at, 0, 100)
@@ -180,7 +180,7 @@ func TestUnreadableFileDoesNotStopSealing(t *testing.T) {
 		return nil
 	})), new(atomic.Uint64))
 	defer s.close()
-	s.Seal()
+	s.Extend()
 	m := model{}
 	s.fill(m, 0, 0, 100)
 	must(t, s.db.Flush())
@@ -204,7 +204,7 @@ func TestUnreadableFileDoesNotStopSealing(t *testing.T) {
 func TestDamagedSummaryAndFilters(t *testing.T) {
 	disk, m := vfs.NewMem(), model{}
 	s := openStore(t, disk, new(atomic.Uint64))
-	s.Seal()
+	s.Extend()
 	s.fill(m, 1, 0, 50)
 	s.drain(true)
 	levels, err := s.db.SSTables()
