@@ -50,7 +50,10 @@ func (e *Engine) SealedBytes() uint64 {
 
 // openRuns finds the generations and runs of the row store, which was opened with some options.
 func (e *Engine) openRuns(options *pebble.Options) (err error) {
-	cfg := runs.NewConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0))
+	cfg, err := runs.NewConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0)).Overridden()
+	if err != nil {
+		return err
+	}
 	if e.env.Simulated {
 		cfg = runs.SimulatedConfig()
 	}
