@@ -610,6 +610,24 @@ plant 'runs: a range deletion spares the pack at its end' storage/internal/runs/
 plant 'runs: a merge forgets when its rows arrived' storage/internal/runs/worker.go '' \
   's/max(j.output.arrival.Load(), in.arrival.Load())/j.inputs[0].arrival.Load()/'
 
+scenario=TestRangesMissNoRow
+plant 'runs: a time range shrinks to one that it contains' storage/internal/runs/times.go '' \
+  's/last.greatest = max(last.greatest, r.greatest)/last.greatest = r.greatest/'
+
+plant 'runs: a piece replaces the time ranges of earlier ones' storage/internal/runs/source.go '' \
+  's/old := e.times.Load(); old != nil/old := e.times.Load(); false/'
+
+plant 'runs: a copied pack of several partitions lies between the times of its ends' storage/internal/runs/tally.go '' \
+  's/len(Span{Lower: first, Upper: last}.partition())/len(Span{Lower: first, Upper: first}.partition())/'
+
+scenario=TestSummaryFormat
+plant 'runs: a store that release 0.3 may open gets time ranges' storage/internal/runs/summary.go '' \
+  's/if extended {/if true {/'
+
+scenario=TestFilterIsAskedWhileItPays
+plant 'runs: a filter that has ruled nothing out is never asked again' storage/internal/runs/filter.go '' \
+  's/rand.Uint32N(filterSample) == 0/rand.Uint32N(filterSample) == filterSample/'
+
 scenario=TestReadsSkipRuns
 plant 'runs: a filter speaks for the first partition of the next' storage/internal/runs/filter.go '' \
   's/w.flush(binary.BigEndian.Uint32(w.last\[windowSize:\]))/w.flush(binary.BigEndian.Uint32(at[windowSize:]))/'

@@ -52,7 +52,7 @@ func (b *Batch) Merge(key, value []byte, latest int64) error {
 	if !ok {
 		return b.batch.Merge(key, value, nil)
 	}
-	b.added.add(key, suffix, value, latest)
+	b.added.addUnsealed(key, suffix, value, latest)
 	op := b.batch.MergeDeferred(prefixSize+len(key), len(value))
 	copy(op.Key, b.target.prefix)
 	copy(op.Key[prefixSize:], key)

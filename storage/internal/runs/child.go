@@ -71,17 +71,22 @@ func (c *child) prefix() []byte {
 
 // wait places the child at the nearest key at which it can have a row, on a walk from a key.
 func (c *child) wait(from, partition []byte, reverse bool) {
+	c.bound = c.bound[:0]
 	switch e := c.extent; {
-	case e == nil || reverse && partition == nil:
-		c.bound = append(c.bound[:0], from...)
+	case e == nil:
+	case partition == nil && !reverse:
+		c.bound = append(c.bound, e.window.Lower...)
+	case partition == nil || !bytes.HasPrefix(from, partition):
 	case reverse:
-		c.bound = e.appendCeiling(c.bound[:0], partition)
-	case partition != nil:
-		c.bound = e.appendFloor(c.bound[:0], partition)
+		if at, ok := e.previous(leading(from[len(partition):])); ok {
+			c.bound = appendCeiling(c.bound, partition, at)
+		}
 	default:
-		c.bound = append(c.bound[:0], e.window.Lower...)
+		if at, ok := e.next(leading(from[len(partition):])); ok {
+			c.bound = appendFloor(c.bound, partition, at)
+		}
 	}
-	if bytes.Compare(c.bound, from) < 0 != reverse {
+	if len(c.bound) == 0 || bytes.Compare(c.bound, from) < 0 != reverse {
 		c.bound = append(c.bound[:0], from...)
 	}
 	c.key, c.open = c.bound, false
@@ -94,16 +99,13 @@ func (c *child) waitBeyond(key, suffix []byte) bool {
 	if e == nil || !bytes.HasPrefix(key, e.window.Lower) {
 		return false
 	}
-	switch at := leading(suffix); {
-	case at < e.least.Load():
-		c.bound = e.appendFloor(c.bound[:0], partition)
-	case at > e.greatest.Load():
+	switch at, ok := e.next(leading(suffix)); {
+	case !ok:
 		c.bound = bytes.TrimRight(record.After(append(c.bound[:0], partition...)), "\x00")
+	case at > leading(suffix):
+		c.bound = appendFloor(c.bound[:0], partition, at)
 	default:
 		return false
-	}
-	if bytes.Compare(c.bound, key) <= 0 { // a write has just widened the extent
-		c.bound = append(append(c.bound[:0], key...), 0)
 	}
 	c.key, c.open = c.bound, false
 	return true
@@ -141,7 +143,7 @@ func (it *Iter) seek(c *child, key []byte) (found bool, err error) {
 		return false, nil
 	case !c.packed():
 		return it.seekRows(c, key)
-	case waited && it.ruledOut(c.source):
+	case waited && it.ruledOut(c):
 		return false, nil
 	}
 	return it.seekPacks(c, key)
@@ -229,8 +231,9 @@ func (it *Iter) packIter() (_ *pebble.Iterator, err error) {
 
 // ruledOut reports whether the bounds are in one partition, which a run's filter says it lacks.
 // A read of one row does not ask: its time has already chosen the run.
-func (it *Iter) ruledOut(src *source) bool {
-	if it.query.partition == nil || it.exact || src.noFilter.Load() {
+func (it *Iter) ruledOut(c *child) bool {
+	src := c.source
+	if it.query.partition == nil || it.exact || src.noFilter.Load() || c.extent != nil && !c.extent.filter.worthAsking() {
 		return false
 	}
 	iter, err := it.packIter()
@@ -244,6 +247,8 @@ func (it *Iter) ruledOut(src *source) bool {
 		}
 		_ = iter.Close()
 		it.packs = nil
+	} else if c.extent != nil {
+		c.extent.filter.asked(lacks)
 	}
 	return lacks
 }

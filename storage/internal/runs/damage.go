@@ -100,7 +100,7 @@ func (s *Store) RowsOf(damaged PhysicalSpan, partition []byte) Span {
 	if e == nil {
 		return rows
 	}
-	return rows.intersect(Span{Lower: e.appendFloor(nil, partition), Upper: e.appendCeiling(nil, partition)})
+	return rows.intersect(Span{Lower: appendFloor(nil, partition, e.least.Load()), Upper: appendCeiling(nil, partition, e.greatest.Load())})
 }
 
 // excludes reports whether a run's filter can be read, and lacks a partition.

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+	"math/rand/v2"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -78,4 +80,37 @@ func lacksPartition(iter *pebble.Iterator, s *source, partition []byte, scratch 
 	filter, err := iter.ValueAndErr()
 	t, _ := record.KeyToken(partition)
 	return err == nil && !pack.MayContain(filter, t), err
+}
+
+// filterCredit decides whether reads ask the filters that a run has for a window. A large run has
+// rows of nearly every partition that is read, and then its filters cost a block read for nothing.
+// Skipping a filter never changes a result. The zero value asks.
+type filterCredit struct {
+	debt atomic.Int32 // from 0 to filterDebtMax. Concurrent reads may lose an update, which is harmless
+}
+
+const (
+	// filterSaves is about how many lookups in a filter cost as much as a needless one in the packs.
+	filterSaves = 4
+	// Reads stop asking once the debt is filterDebtLimit, except for one in filterSample. The debt goes
+	// on to filterDebtMax, so that one lucky sample does not start them again.
+	filterDebtLimit = 32
+	filterDebtMax   = filterDebtLimit + 2*filterSaves
+	filterSample    = 32
+)
+
+func (f *filterCredit) worthAsking() bool {
+	return f.debt.Load() < filterDebtLimit || rand.Uint32N(filterSample) == 0
+}
+
+// asked notes whether a filter has ruled out a partition.
+func (f *filterCredit) asked(ruledOut bool) {
+	old := f.debt.Load()
+	debt := min(old+1, filterDebtMax)
+	if ruledOut {
+		debt = max(old+1-filterSaves, 0)
+	}
+	if debt != old { // in a steady state all cores only read the word
+		f.debt.Store(debt)
+	}
 }

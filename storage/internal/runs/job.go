@@ -170,7 +170,7 @@ func (j *job) finish(trailer *tableWriter) error {
 	if err := j.filters.endWindow(); err != nil {
 		return err
 	}
-	if err := trailer.set(j.output.key([]byte(summaryTag)), sum.encode()); err != nil {
+	if err := trailer.set(j.output.key([]byte(summaryTag)), sum.encode(j.store.Extended())); err != nil {
 		return err
 	}
 	if err := trailer.close(); err != nil {

@@ -3,11 +3,8 @@ package runs
 import (
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"testing"
-
-	"pgregory.net/rapid"
 )
 
 func TestPlan(t *testing.T) {
@@ -65,25 +62,4 @@ func TestRowsAreMergedTwiceAtMost(t *testing.T) {
 	if most := 3000/256 + 2*cfg.MergeFanIn + cfg.SealFanIn; rewritten > 3*written || len(sources) > most {
 		t.Errorf("rows were packed %.2f times, into %d sources", float64(rewritten)/float64(written), len(sources))
 	}
-}
-
-func TestSummaryEncoding(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		signed, unsigned := rapid.Int64(), rapid.Uint64()
-		want := summary{volume: volume{signed.Draw(t, "rows"), signed.Draw(t, "raw"), signed.Draw(t, "packed")}, arrival: unsigned.Draw(t, "arrival")}
-		for w := range rapid.IntRange(0, 3).Draw(t, "windows") {
-			want.windows = append(want.windows, bounds{
-				[windowSize]byte(windowPrefix(1, w)), unsigned.Draw(t, "least"), unsigned.Draw(t, "greatest"), signed.Draw(t, "newest"),
-			})
-		}
-		b := want.encode()
-		if got, ok := decodeSummary(b); !ok || !reflect.DeepEqual(got, want) {
-			t.Fatalf("got %+v, want %+v", got, want)
-		}
-		for _, bad := range [][]byte{nil, b[:len(b)-1], append([]byte{summaryVersion + 1}, b[1:]...)} {
-			if _, ok := decodeSummary(bad); ok {
-				t.Fatalf("%x is accepted", bad)
-			}
-		}
-	})
 }

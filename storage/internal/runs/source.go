@@ -38,6 +38,7 @@ type volume struct {
 	rows   int64
 	raw    int64 // bytes of keys and values, with rowOverhead
 	packed int64 // bytes of packs
+	fast   int64 // of those, the bytes in the fast codec
 }
 
 // rowOverhead is what a memtable needs for a row besides its key and value.
@@ -47,6 +48,7 @@ func (v *volume) add(o volume) {
 	v.rows += o.rows
 	v.raw += o.raw
 	v.packed += o.packed
+	v.fast += o.fast
 }
 
 // extent bounds the rows that a source has in one window of a table.
@@ -54,40 +56,10 @@ type extent struct {
 	window Span
 	// least and greatest are of the leading bytes of suffixes, which hold a row's time.
 	least, greatest atomic.Uint64
-	newest          atomic.Int64 // record.Latest
-}
-
-// bounds is an extent that is not shared.
-type bounds struct {
-	window          [windowSize]byte
-	least, greatest uint64
-	newest          int64
-}
-
-// unbounded covers all rows of a window.
-func unbounded(window [windowSize]byte) bounds {
-	return bounds{window: window, greatest: math.MaxUint64, newest: math.MaxInt64}
-}
-
-// tally sums up rows that are about to be added to a source. It is short if they come in order.
-type tally struct {
-	volume
-	windows []bounds
-}
-
-// add counts a row, given its record.Latest.
-func (t *tally) add(key, suffix, value []byte, latest int64) {
-	t.rows++
-	t.raw += int64(len(key)+len(value)) + rowOverhead
-	window, at := [windowSize]byte(key), leading(suffix)
-	if n := len(t.windows); n == 0 || t.windows[n-1].window != window {
-		t.windows = append(t.windows, bounds{window: window, least: at, greatest: at, newest: latest})
-		return
-	}
-	b := &t.windows[len(t.windows)-1]
-	b.least = min(b.least, at)
-	b.greatest = max(b.greatest, at)
-	b.newest = max(b.newest, latest)
+	// times has the ranges between those in which a run has rows. It is nil in a generation.
+	times  atomic.Pointer[timeRanges]
+	newest atomic.Int64 // record.Latest
+	filter filterCredit // of a run
 }
 
 func newSource(k kind, id uint32) *source {
@@ -110,7 +82,8 @@ func (s *source) rows() PhysicalSpan { return s.span(Ordinary()) }
 // widen makes the extents cover more rows. Store.mu is held, or the source is not listed yet.
 func (s *source) widen(windows []bounds) {
 	all, shared := *s.extents.Load(), true
-	for _, b := range windows {
+	for i := range windows {
+		b := &windows[i]
 		at, found := slices.BinarySearchFunc(all, b.window, func(e *extent, window [windowSize]byte) int {
 			return bytes.Compare(e.window.Lower, window[:])
 		})
@@ -126,11 +99,23 @@ func (s *source) widen(windows []bounds) {
 		e.least.Store(min(e.least.Load(), b.least))
 		e.greatest.Store(max(e.greatest.Load(), b.greatest))
 		e.newest.Store(max(e.newest.Load(), b.newest))
+		if s.kind == run {
+			e.addTimes(b)
+		}
 	}
 	if !shared {
 		widened := all
 		s.extents.Store(&widened)
 	}
+}
+
+func (e *extent) addTimes(b *bounds) {
+	var times timeRanges
+	if old := e.times.Load(); old != nil {
+		times = *old
+	}
+	times = b.join(times)
+	e.times.Store(&times)
 }
 
 // query is a span of logical keys whose rows are looked for.
@@ -172,21 +157,46 @@ func (e *extent) admits(q *query) bool {
 		return false
 	}
 	n := len(q.partition)
-	return n == 0 || leading(q.Lower[n:]) <= e.greatest.Load() && leading(q.Upper[n:]) >= e.least.Load()
+	if n == 0 {
+		return true
+	}
+	at, ok := e.next(leading(q.Lower[n:]))
+	return ok && at <= leading(q.Upper[n:])
 }
 
-// appendFloor appends a key at or before the extent's rows of a partition.
-func (e *extent) appendFloor(dst, partition []byte) []byte {
-	var least [8]byte
-	binary.BigEndian.PutUint64(least[:], e.least.Load())
-	return append(append(dst, partition...), bytes.TrimRight(least[:], "\x00")...)
+// next returns the first time, not before at, at which the extent may have a row.
+func (e *extent) next(at uint64) (_ uint64, ok bool) {
+	if at > e.greatest.Load() {
+		return 0, false
+	}
+	if times := e.times.Load(); times != nil {
+		return times.next(at)
+	}
+	return max(at, e.least.Load()), true
 }
 
-// appendCeiling appends a key after the extent's rows of a partition.
-func (e *extent) appendCeiling(dst, partition []byte) []byte {
-	greatest := e.greatest.Load()
+// previous returns the last time, not after at, at which the extent may have a row.
+func (e *extent) previous(at uint64) (_ uint64, ok bool) {
+	if at < e.least.Load() {
+		return 0, false
+	}
+	if times := e.times.Load(); times != nil {
+		return times.previous(at)
+	}
+	return min(at, e.greatest.Load()), true
+}
+
+// appendFloor appends a key at or before the rows that a partition has from a time on.
+func appendFloor(dst, partition []byte, least uint64) []byte {
+	var suffix [8]byte
+	binary.BigEndian.PutUint64(suffix[:], least)
+	return append(append(dst, partition...), bytes.TrimRight(suffix[:], "\x00")...)
+}
+
+// appendCeiling appends a key after the rows that a partition has up to a time.
+func appendCeiling(dst, partition []byte, greatest uint64) []byte {
 	if greatest == math.MaxUint64 {
-		return append(dst, e.window.Upper...)
+		return append(dst, after(partition)...)
 	}
 	return binary.BigEndian.AppendUint64(append(dst, partition...), greatest+1)
 }

@@ -74,6 +74,9 @@ func TestReadsSkipRuns(t *testing.T) {
 		t.Errorf("1000 absent partitions take %d packs", packs)
 	}
 	for p := range 9000 {
+		for _, src := range s.list() { // or reads would soon stop asking
+			(*src.extents.Load())[0].filter.debt.Store(0)
+		}
 		if _, found := read(partitionSpan(1, 0, p), (*Iter).First); !found {
 			t.Fatalf("partition %d is missed", p)
 		}

@@ -9,27 +9,42 @@ type summary struct {
 	windows []bounds // in order
 }
 
+// Versions of a summary.
 const (
-	summaryVersion = 1
-	summaryHead    = 1 + 4*8
-	summaryEntry   = windowSize + 3*8
+	summaryPlain  = 1 // one time range for each window
+	summaryRanges = 2 // several, and volume.fast; only in an extended store
 )
 
 // summarize describes a run that was written by this process. Store.mu is held.
 func (s *source) summarize() summary {
 	sum := summary{volume: s.volume, arrival: s.arrival.Load()}
 	for _, e := range *s.extents.Load() {
-		sum.windows = append(sum.windows, bounds{
-			window: [windowSize]byte(e.window.Lower), least: e.least.Load(), greatest: e.greatest.Load(), newest: e.newest.Load(),
-		})
+		sum.windows = append(sum.windows, boundsOfRanges([windowSize]byte(e.window.Lower), *e.times.Load(), e.newest.Load()))
 	}
 	return sum
 }
 
-func (s summary) encode() []byte {
-	b := appendNumbers([]byte{summaryVersion}, uint64(s.rows), uint64(s.raw), uint64(s.packed), s.arrival)
+// encode writes the time ranges only if extended, and otherwise one range around them.
+func (s summary) encode(extended bool) []byte {
+	b := []byte{summaryPlain}
+	if extended {
+		b[0] = summaryRanges
+	}
+	b = appendNumbers(b, uint64(s.rows), uint64(s.raw), uint64(s.packed), s.arrival)
+	if extended {
+		b = appendNumbers(b, uint64(s.fast))
+	}
 	for _, w := range s.windows {
-		b = appendNumbers(append(b, w.window[:]...), w.least, w.greatest, uint64(w.newest))
+		b = append(b, w.window[:]...)
+		times := timeRanges{{w.least, w.greatest}}
+		if extended {
+			times = w.times.ranges
+			b = appendNumbers(b, uint64(len(times)))
+		}
+		for _, r := range times {
+			b = appendNumbers(b, r.least, r.greatest)
+		}
+		b = appendNumbers(b, uint64(w.newest))
 	}
 	return b
 }
@@ -41,23 +56,61 @@ func appendNumbers(dst []byte, numbers ...uint64) []byte {
 	return dst
 }
 
-// decodeSummary returns false for bytes that this version has not written.
-func decodeSummary(b []byte) (s summary, ok bool) {
-	if len(b) < summaryHead || b[0] != summaryVersion || (len(b)-summaryHead)%summaryEntry != 0 {
-		return s, false
+// decodeSummary returns false for bytes that no release has written. The run is then read at all
+// times, so ranges that are out of order cannot hide its rows from a search.
+func decodeSummary(b []byte) (_ summary, ok bool) {
+	if len(b) == 0 || b[0] != summaryPlain && b[0] != summaryRanges {
+		return summary{}, false
 	}
-	b = b[1:]
-	next := func() uint64 {
-		n := binary.BigEndian.Uint64(b)
-		b = b[8:]
-		return n
+	in := summaryReader{rest: b[1:]}
+	var s summary
+	s.volume = volume{rows: int64(in.number()), raw: int64(in.number()), packed: int64(in.number())}
+	s.arrival = in.number()
+	if b[0] == summaryRanges {
+		s.fast = int64(in.number())
 	}
-	s.volume = volume{rows: int64(next()), raw: int64(next()), packed: int64(next())}
-	s.arrival = next()
-	for len(b) > 0 {
-		window := [windowSize]byte(b)
-		b = b[windowSize:]
-		s.windows = append(s.windows, bounds{window: window, least: next(), greatest: next(), newest: int64(next())})
+	for len(in.rest) > 0 {
+		window, count := [windowSize]byte(in.take(windowSize)), uint64(1)
+		if b[0] == summaryRanges {
+			count = in.number()
+		}
+		times := in.ranges(count)
+		if in.failed {
+			break
+		}
+		s.windows = append(s.windows, boundsOfRanges(window, times, int64(in.number())))
+	}
+	if in.failed {
+		return summary{}, false
 	}
 	return s, true
+}
+
+// summaryReader consumes a summary. It yields zeros once that has run out.
+type summaryReader struct {
+	rest   []byte
+	failed bool
+}
+
+func (in *summaryReader) take(n int) (taken []byte) {
+	if len(in.rest) < n {
+		in.rest, in.failed = nil, true
+		return make([]byte, n)
+	}
+	taken, in.rest = in.rest[:n], in.rest[n:]
+	return taken
+}
+
+func (in *summaryReader) number() uint64 { return binary.BigEndian.Uint64(in.take(8)) }
+
+func (in *summaryReader) ranges(count uint64) (times timeRanges) {
+	in.failed = in.failed || count == 0
+	for ; count > 0 && !in.failed; count-- {
+		r := timeRange{least: in.number(), greatest: in.number()}
+		if r.least > r.greatest || len(times) > 0 && r.least <= times[len(times)-1].greatest {
+			in.failed = true
+		}
+		times = append(times, r)
+	}
+	return times
 }
