@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 )
@@ -141,6 +142,15 @@ func (g *diskGuard) check() error {
 		return g.refusal(s)
 	}
 	return nil
+}
+
+// room is how many bytes are free beyond the reserve.
+func (g *diskGuard) room() int64 {
+	s := g.look()
+	if s == nil {
+		return math.MaxInt64
+	}
+	return int64(min(s.free-min(s.free, s.reserve), math.MaxInt64))
 }
 
 // checkFreeing is check for writes that lead to space being freed.

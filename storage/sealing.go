@@ -67,6 +67,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Arrival:  func() uint64 { return uint64(e.arrivals.bound()) },
 		Stopped:  e.stopped,
 		DiskFull: e.disk.check,
+		Room:     e.disk.room,
 		Wrote:    e.disk.wrote,
 	})
 	if err != nil {

@@ -61,9 +61,12 @@ func (s *Store) Stats() Stats {
 		}
 	}
 	waiting := map[kind]int{}
-	for _, inputs := range s.due(now) {
+	due, _ := s.due(now)
+	for _, inputs := range due {
 		stats.Pending += max(1, sizeOf(inputs))
-		waiting[inputs[0].kind]++
+		if !s.cfg.large(inputs) { // those only make reads cheaper, and may take an hour to catch up
+			waiting[inputs[0].kind]++
+		}
 	}
 	stats.Behind = s.cfg.Backlog > 0 && !s.failing && max(waiting[generation], waiting[run]) >= s.cfg.Backlog
 	return stats

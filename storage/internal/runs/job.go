@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -20,10 +21,12 @@ type job struct {
 	store  *Store
 	inputs []*source
 	output *source
+	large  bool // see Config.large
 
 	writer    pack.Writer
 	filters   filterWriter
 	pieceSize int64
+	pieceMax  int64   // pieceSize while no edits spoil pieces
 	installed bool    // the output may have keys
 	untrimmed int64   // packed bytes that the inputs have too
 	culprit   *source // the input that could not be read
@@ -39,7 +42,7 @@ const pieceShrinkMax = 32
 // errEdited discards a piece.
 var errEdited = errors.New("rows were removed while they were being copied")
 
-func (j *job) merges() bool { return j.inputs[0].kind == run }
+func (j *job) merges() bool { return len(j.inputs) > 0 && j.inputs[0].kind == run }
 
 // invalidate notes that rows of a span were removed from an input. Store.editLock is held.
 func (j *job) invalidate(span Span) {
@@ -64,7 +67,7 @@ func (j *job) run(ctx context.Context) error {
 		err = cmp.Or(err, j.finish(trailer))
 	}
 	if !j.complete() {
-		return cmp.Or(err, j.trim())
+		return cmp.Or(err, j.trim(nil))
 	}
 	for _, in := range j.inputs {
 		err = cmp.Or(err, j.store.drop(in))
@@ -86,10 +89,10 @@ func (j *job) copyAll(ctx context.Context) error {
 		case err != nil:
 			return err
 		default:
-			j.pieceSize = min(2*j.pieceSize, cfg.Piece)
+			j.pieceSize = min(2*j.pieceSize, j.pieceMax)
 		}
 		if j.untrimmed >= cfg.Trim && !j.complete() {
-			if err := j.trim(); err != nil {
+			if err := j.trimFiles(); err != nil {
 				return err
 			}
 		}
@@ -179,11 +182,31 @@ func (j *job) finish(trailer *tableWriter) error {
 	return trailer.ingest()
 }
 
-// trim deletes from the inputs what is installed. It does not excise that: an excise that cannot
-// read the block at its bound loses the rest of the file. Pebble removes the files that a range
-// deletion covers once it is flushed.
-func (j *job) trim() error {
-	if j.untrimmed == 0 {
+// trimFiles is trim for a job that goes on. It spares the file of each input that is copied in part.
+// Pebble would rewrite the rest of that file, at every trim.
+func (j *job) trimFiles() error {
+	levels, err := j.store.db.SSTables()
+	if err != nil {
+		return err
+	}
+	return j.trim(levels[len(levels)-1]) // pieces overlap nothing, and so are ingested there
+}
+
+// installedOf returns the keys of an input that are installed, less those of a file that has later keys.
+func (j *job) installedOf(in *source, spared []pebble.SSTableInfo) PhysicalSpan {
+	span := in.span(Span{Upper: j.next})
+	i := sort.Search(len(spared), func(i int) bool { return bytes.Compare(spared[i].Largest.UserKey, span.Upper) >= 0 })
+	if i < len(spared) {
+		span = span.intersect(PhysicalSpan{Upper: spared[i].Smallest.UserKey})
+	}
+	return span
+}
+
+// trim deletes from the inputs what is installed, but splits none of some sorted files. It does not
+// excise: an excise that cannot read the block at its bound loses the rest of the file. Pebble
+// removes the files that a range deletion covers once it is flushed.
+func (j *job) trim(spared []pebble.SSTableInfo) error {
+	if j.next == nil {
 		return nil
 	}
 	s := j.store
@@ -192,7 +215,11 @@ func (j *job) trim() error {
 		b := s.db.NewBatch()
 		defer b.Close()
 		for _, in := range j.inputs {
-			if err := deleteSpan(b, in.span(Span{Upper: j.next})); err != nil {
+			span := j.installedOf(in, spared)
+			if span.empty() {
+				continue
+			}
+			if err := deleteSpan(b, span); err != nil {
 				return err
 			}
 		}

@@ -11,9 +11,6 @@ import (
 	"github.com/dunlindb/dunlin/record"
 )
 
-// pieceFileMax limits the file of a piece whose rows hardly compress.
-const pieceFileMax = 32 << 20
-
 // piece is consecutive rows of a job's inputs, ready to be installed.
 type piece struct {
 	job   *job

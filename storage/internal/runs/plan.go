@@ -2,6 +2,7 @@ package runs
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
@@ -12,11 +13,12 @@ type Config struct {
 	Generation int64 // bytes at which a generation is closed
 	SealFanIn  int   // generations that make a run
 	MergeFanIn int   // runs of one size class that make a larger one
-	Merges     int   // that a sealed run of full size goes through
-	Piece      int64 // bytes that a job installs at once
+	Merges     int   // that a sealed run of full size goes through, before any large merge
+	Final      int64 // bytes that large merges aim at; 0: there are none. See large.go
+	Piece      int64 // bytes that a job installs at once, or more if its inputs are large
 	Trim       int64 // packed bytes after which a job frees what it has copied
 	Level      pack.Level
-	Workers    int // at least 2, since one is kept for sealing
+	Workers    int // at least 2, since one is kept for sealing; large merges have another
 	// After IdleAfter without writes, generations are sealed if they have IdleBytes together.
 	IdleAfter time.Duration
 	IdleBytes int64
@@ -29,7 +31,7 @@ func NewConfig(memtable int64, cores int) Config {
 	return Config{
 		// Its files then lie at most three deep in level 0, which Pebble compacts from four.
 		Generation: memtable * 7 / 4,
-		SealFanIn:  6, MergeFanIn: 8, Merges: 2,
+		SealFanIn:  6, MergeFanIn: 8, Merges: 2, Final: 48 << 30,
 		Piece: min(2*memtable, 256<<20), Trim: 4 * memtable,
 		Level:     pack.Small,
 		Workers:   int(max(3, min(int64(cores/4), memtable/workerMemory))),
@@ -45,7 +47,7 @@ const workerMemory = 4 << 20
 // random text readable, so that tests can look for it in files.
 func SimulatedConfig() Config {
 	return Config{
-		Generation: 16 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 8,
+		Generation: 16 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 1, Final: 1 << 30,
 		Piece: 64 << 10, Trim: 64 << 10, Level: pack.Fast, Workers: 2,
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10,
 	}
@@ -64,7 +66,7 @@ func (c Config) class(size int64) int {
 // candidate is a source that no job has, and that takes no more writes.
 type candidate struct {
 	kind         kind
-	size         int64
+	size, packed int64
 	unsummarized bool
 }
 
@@ -88,18 +90,23 @@ func (c Config) plan(all []candidate, idle bool) [][]int {
 	}
 	jobs := group(generations, c.SealFanIn, recovered || idle && unsealed >= c.IdleBytes)
 	jobs = append(jobs, group(repairs, c.MergeFanIn, true)...)
-	for class := smallestClass; class < c.Merges; class++ {
-		var runs []int
-		for i, s := range all {
-			// Tails and anti-entropy read every run that has recent rows. So that these are
-			// small, the newest one waits for the next.
-			if s.kind == run && !s.unsummarized && s.size > 0 && (idle || i != newestRun) && c.class(s.size) == class {
-				runs = append(runs, i)
-			}
+	var mergeable []int
+	for i, s := range all {
+		// Tails and anti-entropy read every run that has recent rows. So that these are
+		// small, the newest one waits for the next.
+		if s.kind == run && !s.unsummarized && s.size > 0 && (idle || i != newestRun) && !c.final(s) {
+			mergeable = append(mergeable, i)
 		}
-		jobs = append(jobs, group(runs, c.MergeFanIn, false)...)
 	}
-	return jobs
+	for class := smallestClass; class < c.Merges; class++ {
+		jobs = append(jobs, group(c.ofClass(all, mergeable, class), c.MergeFanIn, false)...)
+	}
+	return append(jobs, c.planLarge(all, mergeable)...)
+}
+
+// ofClass returns those of some indexes whose candidates are of a size class.
+func (c Config) ofClass(all []candidate, indexes []int, class int) []int {
+	return slices.DeleteFunc(slices.Clone(indexes), func(i int) bool { return c.class(all[i].size) != class })
 }
 
 // group divides sources into groups of a size. rest says whether a smaller last one counts.

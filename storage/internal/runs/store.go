@@ -30,6 +30,8 @@ type Env struct {
 	Stopped func() error
 	// DiskFull returns an error while jobs must not take more space.
 	DiskFull func() error
+	// Room returns how many bytes can be written before the disk is full.
+	Room func() int64
 	// Wrote hears of the bytes that jobs write.
 	Wrote func(bytes int)
 }
@@ -44,6 +46,7 @@ type Store struct {
 	sealing  atomic.Bool
 	extended atomic.Bool
 	temps    atomic.Uint64 // temporary files so far
+	room     atomic.Int64  // Env.Room, when a worker last asked
 	wake     chan struct{} // one slot: there may be a job
 	stop     context.CancelFunc
 	workers  sync.WaitGroup
@@ -57,7 +60,6 @@ type Store struct {
 	lastID  uint32
 	open    *source   // the generation that takes writes; nil until one needs it
 	written time.Time // when rows were last written
-	merges  int       // jobs that are merging runs
 	failing bool      // the last job ended with an error other than damage
 	stats   Stats     // the counters
 }

@@ -20,6 +20,8 @@ const (
 	// readErrorPause is the same after an I/O error, which may pass. If jobs did not avoid the
 	// source, one bad sector would fail the most urgent job again and again, and no other would run.
 	readErrorPause = time.Minute
+	// roomPause is how often a large merge that waits for disk space looks again.
+	roomPause = time.Minute
 )
 
 // Start removes the temporary files of an earlier process, and starts the workers.
@@ -29,7 +31,7 @@ func (s *Store) Start() error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	s.stop = cancel
-	for range s.cfg.Workers {
+	for range s.cfg.Workers + 1 {
 		s.workers.Go(func() { s.work(ctx) })
 	}
 	return nil
@@ -59,8 +61,9 @@ func (s *Store) work(ctx context.Context) {
 	}
 }
 
-// remeasure updates the sizes of runs that have lost rows.
+// remeasure updates the room on the disk, and the sizes of runs that have lost rows.
 func (s *Store) remeasure() {
+	s.room.Store(s.env.Room())
 	for _, src := range s.list() {
 		s.mu.Lock()
 		due, written := src.kind == run && src.edited && src.job == nil, src.volume
@@ -76,15 +79,18 @@ func (s *Store) remeasure() {
 	}
 }
 
-// due returns the inputs of the jobs that are due, the most urgent first. mu is held.
-func (s *Store) due(now time.Time) (jobs [][]*source) {
+// due returns the inputs of the jobs that are due, the most urgent first. cramped says that a large
+// merge is left out for lack of disk space. mu is held.
+func (s *Store) due(now time.Time) (jobs [][]*source, cramped bool) {
 	var free []*source
 	var candidates []candidate
 	idle := now.Sub(s.written) >= s.cfg.IdleAfter
 	for _, src := range s.list() {
 		if src.job == nil && src.writers == 0 && (src != s.open || idle) && !now.Before(src.retryAt) {
 			free = append(free, src)
-			candidates = append(candidates, candidate{kind: src.kind, size: src.size, unsummarized: src.unsummarized || src.noFilter.Load()})
+			candidates = append(candidates, candidate{
+				kind: src.kind, size: src.size, packed: src.packed(), unsummarized: src.unsummarized || src.noFilter.Load(),
+			})
 		}
 	}
 	for _, indexes := range s.cfg.plan(candidates, idle) {
@@ -92,26 +98,64 @@ func (s *Store) due(now time.Time) (jobs [][]*source) {
 		for _, i := range indexes {
 			inputs = append(inputs, free[i])
 		}
+		if s.cfg.large(inputs) && s.cfg.roomFor(inputs) > s.room.Load() {
+			cramped = true
+			continue
+		}
 		jobs = append(jobs, inputs)
 	}
-	return jobs
+	return jobs, cramped
+}
+
+// hasWorker reports whether a job may start beside those that run. Seals, merges and large merges
+// each keep a worker from the others. mu is held.
+func (s *Store) hasWorker(inputs []*source) bool {
+	merges, large := 0, 0
+	for _, src := range s.list() {
+		switch j := src.job; {
+		case j == nil || src != j.output:
+		case j.large:
+			large++
+		case j.merges():
+			merges++
+		}
+	}
+	if s.cfg.large(inputs) {
+		return large == 0
+	}
+	return inputs[0].kind == generation || merges < s.cfg.Workers-1
+}
+
+// untilDue returns when time alone may bring a job; 0 or less: never. mu is held.
+func (s *Store) untilDue(now time.Time, cramped bool) (wait time.Duration) {
+	times := []time.Time{s.written.Add(s.cfg.IdleAfter)}
+	if cramped {
+		times = append(times, now.Add(roomPause))
+	}
+	for _, src := range s.list() {
+		times = append(times, src.retryAt)
+	}
+	for _, t := range times {
+		if d := t.Sub(now); d > 0 && (wait <= 0 || d < wait) {
+			wait = d
+		}
+	}
+	return wait
 }
 
 // pick claims the most urgent job. If there is none, it returns when time alone may bring one.
 func (s *Store) pick(now time.Time) (_ *job, recheck time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	jobs := s.due(now)
-	if len(jobs) == 0 || jobs[0][0].kind == run && s.merges >= s.cfg.Workers-1 {
-		recheck = s.written.Add(s.cfg.IdleAfter).Sub(now)
-		for _, src := range s.list() {
-			if d := src.retryAt.Sub(now); d > 0 && (recheck <= 0 || d < recheck) {
-				recheck = d
-			}
-		}
-		return nil, recheck
+	jobs, cramped := s.due(now)
+	first := slices.IndexFunc(jobs, s.hasWorker)
+	if first < 0 {
+		return nil, s.untilDue(now, cramped)
 	}
-	j := &job{store: s, inputs: jobs[0], output: s.create(run), pieceSize: s.cfg.Piece}
+	inputs := jobs[first]
+	j := &job{store: s, inputs: inputs, output: s.create(run), large: s.cfg.large(inputs)}
+	j.pieceMax = s.cfg.pieceFor(sizeOf(inputs), packedOf(inputs))
+	j.pieceSize = j.pieceMax
 	j.output.job = j
 	for _, in := range j.inputs {
 		in.job = j
@@ -119,9 +163,6 @@ func (s *Store) pick(now time.Time) (_ *job, recheck time.Duration) {
 	}
 	if slices.Contains(j.inputs, s.open) {
 		s.open = nil
-	}
-	if j.merges() {
-		s.merges++
 	}
 	return j, 0
 }
@@ -139,9 +180,6 @@ func (s *Store) ended(j *job, err error) (failed bool) {
 		src.job = nil
 	}
 	j.output.job = nil
-	if j.merges() {
-		s.merges--
-	}
 	if damaged {
 		j.culprit.retryAt = time.Now().Add(damagePause)
 	} else if j.culprit != nil {

@@ -1,0 +1,85 @@
+package runs
+
+import "slices"
+
+// This file decides how large runs and their files become.
+//
+// A page of a sparse stream takes a pack from each run, so runs must be large in a large store. But
+// Config.Merges merges of sealed runs give a size that follows the memory budget. Runs that are
+// still small after those go through large merges, which take minutes, and which nothing waits for.
+
+const (
+	// packedWeight is about how much log events compress. A merge of rows that compress less writes
+	// more for each read that it saves, so their runs are final at the same size on disk.
+	packedWeight = 8
+	// largeFanInMin is the fewest runs for which a large merge pays.
+	largeFanInMin = 4
+
+	// pieceFileMax limits the file of a piece.
+	pieceFileMax = 32 << 20
+	// piecesMin is how many files a run has at least, unless they would be tiny. A merge frees its
+	// inputs file by file, and so needs room for that share of them.
+	piecesMin = 16
+)
+
+// weight is the size that counts towards Config.Final.
+func (s candidate) weight() int64 { return max(s.size, s.packed*packedWeight) }
+
+// final reports whether a run is never merged again, unless it loses rows.
+func (c Config) final(s candidate) bool {
+	if c.class(s.size) >= c.Merges {
+		return s.weight() >= c.Final/largeFanInMin
+	}
+	// With large memtables, rows that hardly compress fill such a run with one merge.
+	return c.Final > 0 && s.packed >= c.Final/largeFanInMin
+}
+
+// planLarge returns the large merges that are due among some candidates, given by their indexes.
+func (c Config) planLarge(all []candidate, mergeable []int) (jobs [][]int) {
+	groups, weights := map[int][]int{}, map[int]int64{}
+	for _, i := range mergeable {
+		class := c.class(all[i].size)
+		if class < c.Merges {
+			continue
+		}
+		groups[class] = append(groups[class], i)
+		weights[class] += all[i].weight()
+		if len(groups[class]) == c.MergeFanIn || weights[class] >= c.Final {
+			jobs = append(jobs, groups[class])
+			groups[class], weights[class] = nil, 0
+		}
+	}
+	return jobs
+}
+
+// large reports whether a job is a large merge, or the copy of a run that is as large. Store.mu is held.
+func (c Config) large(inputs []*source) bool {
+	return slices.ContainsFunc(inputs, func(in *source) bool { return in.kind == run && c.class(in.size) >= c.Merges })
+}
+
+// roomFor is the most disk space that a job takes before it has freed any: what it writes between
+// two trims, and a file of each input that it has copied in part. Store.mu is held.
+func (c Config) roomFor(inputs []*source) int64 {
+	return min(packedOf(inputs), c.Trim+int64(len(inputs)+1)*pieceFileMax)
+}
+
+// pieceFor is the raw size of the pieces of a job with inputs of some raw and packed size.
+func (c Config) pieceFor(size, packed int64) int64 {
+	pieces := max(piecesMin, packed/pieceFileMax)
+	return max(c.Piece, size/pieces)
+}
+
+// packed estimates the bytes of the packs that a run has now. Store.mu is held.
+func (s *source) packed() int64 {
+	if s.volume.raw == 0 {
+		return s.size / assumedRatio
+	}
+	return int64(float64(s.volume.packed) * float64(s.size) / float64(s.volume.raw))
+}
+
+func packedOf(sources []*source) (packed int64) {
+	for _, src := range sources {
+		packed += src.packed()
+	}
+	return packed
+}
