@@ -41,6 +41,8 @@ const (
 	FeatureQueuedReplication = FeatureReopenedWindows
 	// FeatureExtendedRuns allows directory format 5, and the requests that use it. It is the same level.
 	FeatureExtendedRuns = FeatureReopenedWindows
+	// FeatureSkippingBackups allows scans that sum up windows or leave them out. It is the same level.
+	FeatureSkippingBackups = FeatureReopenedWindows
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
