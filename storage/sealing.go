@@ -48,9 +48,12 @@ func (e *Engine) SealedBytes() uint64 {
 	return size
 }
 
+// newRunsConfig is replaced by benchmarks of scale models.
+var newRunsConfig = runs.NewConfig
+
 // openRuns finds the generations and runs of the row store, which was opened with some options.
 func (e *Engine) openRuns(options *pebble.Options) (err error) {
-	cfg, err := runs.NewConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0)).Overridden()
+	cfg, err := newRunsConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0)).Overridden()
 	if err != nil {
 		return err
 	}
