@@ -272,6 +272,11 @@ bench-backup: ## increments, restore time, compression and memory of backups, wi
 bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h
 	bash scripts/sustained.sh -size $(or $(SIZE),4GB) $(if $(LOADS),-loads $(LOADS)) $(ARGS)
 
+.PHONY: bench-wide
+bench-wide: build ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
+	$(GO) build -C scripts/compare -o ../../bin/wide ./wide
+	bin/wide $(ARGS)
+
 .PHONY: compare
 compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd in turns: ROUNDS=3 EACH=10s WARMUP=1m ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra

@@ -20,7 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/invite"
 )
 
-// Dunlin is a cluster of three nodes. Unless flags say otherwise it has the default settings:
+// Dunlin is a cluster. Unless flags say otherwise it has the default settings:
 // three replicas, each write synced, and TLS between nodes.
 type Dunlin struct {
 	Group
@@ -35,13 +35,18 @@ const startLimit = 2 * time.Minute
 // adminClient does not ask for compression, which would count as the nodes' CPU.
 var adminClient = &http.Client{Transport: &http.Transport{DisableCompression: true}}
 
-// StartDunlin creates a cluster in dir, on 127.0.network.1 to 3. It returns when the cluster
-// uses the newest formats of its binary.
+// StartDunlin creates a cluster of three nodes in dir, on 127.0.network.1 to 3.
 func StartDunlin(ctx context.Context, binary, dir string, network int, flags ...string) (*Dunlin, error) {
 	hosts, err := FreeHosts(network, "7483")
 	if err != nil {
 		return nil, err
 	}
+	return StartDunlinOn(ctx, binary, dir, hosts, flags...)
+}
+
+// StartDunlinOn creates a cluster in dir, with a node on each host. It returns when the cluster
+// uses the newest formats of its binary.
+func StartDunlinOn(ctx context.Context, binary, dir string, hosts []string, flags ...string) (*Dunlin, error) {
 	token, err := invite.NewToken(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -92,13 +97,13 @@ type status struct {
 	} `json:"members"`
 }
 
-func (s *status) formed() bool {
+func (s *status) formed(nodes int) bool {
 	for _, m := range s.Members {
 		if !m.Alive || m.State != "normal" {
 			return false
 		}
 	}
-	return s.Ready && len(s.Members) == 3 && s.Level == s.Supported
+	return s.Ready && len(s.Members) == nodes && s.Level == s.Supported
 }
 
 func (d *Dunlin) awaitFormed(ctx context.Context) error {
@@ -114,7 +119,7 @@ func (d *Dunlin) awaitFormed(ctx context.Context) error {
 			if err := json.Unmarshal(body, &s); err != nil {
 				return err
 			}
-			if !s.formed() {
+			if !s.formed(len(d.Hosts)) {
 				return fmt.Errorf("the cluster has not formed: node %d reports %+v", node+1, s)
 			}
 		}

@@ -1,0 +1,219 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+const (
+	replicas = 3
+	// idlePeriod is as long as the period of the connections' heartbeats.
+	idlePeriod = 5 * time.Second
+	// afterTurn is how long a cluster's CPU still counts after the last response: the third
+	// replica may be behind.
+	afterTurn = 300 * time.Millisecond
+)
+
+// cluster is the nodes of one size, and what was measured of them.
+type cluster struct {
+	*servers.Dunlin
+	client *client.Client
+
+	written int64             // events, which are numbered from 0
+	idle    []float64         // cores, in each round
+	turns   map[string][]turn // by load
+}
+
+// turn is what one load cost once.
+type turn struct {
+	cpu      float64 // of all nodes for an event, without the idle cost, µs
+	rate     float64 // events a second
+	p50, p99 float64 // of a call, ms; 0 if the load is one call
+	// Of all nodes, for 100 events.
+	frames, commits float64
+}
+
+func (t turn) String() string {
+	return fmt.Sprintf("%5.1f µs an event, %5.0f a second, p50 %5.1f ms, p99 %5.1f ms; %5.1f frames and %5.1f commits for 100 events",
+		t.cpu, t.rate, t.p50, t.p99, t.frames, t.commits)
+}
+
+func startCluster(ctx context.Context, o *options, parent string, firstHost, size int) (*cluster, error) {
+	var hosts []string
+	for i := range size {
+		host := fmt.Sprintf("%s.%d", o.network, firstHost+i)
+		if err := checkFree(host); err != nil {
+			return nil, err
+		}
+		hosts = append(hosts, host)
+	}
+	dir, err := os.MkdirTemp(parent, "")
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := servers.StartDunlinOn(ctx, o.dunlin, dir, hosts)
+	if err != nil {
+		return nil, err
+	}
+	c := &cluster{Dunlin: nodes, turns: map[string][]turn{}}
+	if c.client, err = client.New(client.Config{Nodes: nodes.URLs()}); err != nil {
+		nodes.Kill()
+		return nil, err
+	}
+	return c, nil
+}
+
+// checkFree keeps the load away from other machines, and from somebody else's cluster.
+func checkFree(host string) error {
+	if !net.ParseIP(host).IsLoopback() {
+		return fmt.Errorf("%s is not a loopback address: give a -network such as 127.0.70", host)
+	}
+	l, err := net.Listen("tcp", net.JoinHostPort(host, "7483"))
+	if err != nil {
+		return fmt.Errorf("%w: stop the server there, or give another -network", err)
+	}
+	return l.Close()
+}
+
+// warmUp lets the nodes open their connections and grow their heaps and memtables.
+func (c *cluster) warmUp(ctx context.Context, o *options) error {
+	s := newSchedule(o, c.written, 0)
+	_, err := appendBatches(ctx, c, s)
+	c.written += s.events.Load()
+	return err
+}
+
+// measureIdle notes what each cluster uses without requests.
+func measureIdle(ctx context.Context, clusters []*cluster) error {
+	var before []time.Duration
+	began := time.Now()
+	for _, c := range clusters {
+		before = append(before, c.Usage().CPU)
+	}
+	if err := servers.Sleep(ctx, idlePeriod); err != nil {
+		return err
+	}
+	took := time.Since(began)
+	for i, c := range clusters {
+		c.idle = append(c.idle, float64(c.Usage().CPU-before[i])/float64(took))
+	}
+	return nil
+}
+
+func (c *cluster) runTurn(ctx context.Context, o *options, l load, rate float64) (t turn, err error) {
+	counted, err := c.Metrics(ctx)
+	if err != nil {
+		return t, err
+	}
+	profiles := c.startProfiles(ctx, o, l)
+	cpu := c.Usage().CPU
+	s := newSchedule(o, c.written, rate)
+	latencies, err := l.write(ctx, c, s)
+	if err != nil {
+		return t, err
+	}
+	c.written += s.events.Load()
+	events := float64(s.events.Load())
+	t.rate = events / time.Since(s.began).Seconds()
+	if err := servers.Sleep(ctx, afterTurn); err != nil {
+		return t, err
+	}
+	idle := c.idle[len(c.idle)-1] * time.Since(s.began).Seconds()
+	t.cpu = ((c.Usage().CPU - cpu).Seconds() - idle) * 1e6 / events
+	t.p50, t.p99 = quantile(latencies, 0.5), quantile(latencies, 0.99)
+	if err := profiles.Wait(); err != nil {
+		return t, err
+	}
+	now, err := c.Metrics(ctx)
+	if err != nil {
+		return t, err
+	}
+	per100 := func(metric string) float64 { return (now[metric] - counted[metric]) * 100 / events }
+	t.frames, t.commits = per100(framesMetric), per100(commitsMetric)
+	c.turns[l.name] = append(c.turns[l.name], t)
+	return t, c.Check()
+}
+
+const (
+	framesMetric  = "dunlin_transport_frame_items_count"
+	commitsMetric = "dunlin_storage_commit_seconds_count"
+	rowsMetric    = "dunlin_replica_applied_rows_total"
+)
+
+// startProfiles profiles all nodes during a turn, if the options ask for that.
+func (c *cluster) startProfiles(ctx context.Context, o *options, l load) *errgroup.Group {
+	g := new(errgroup.Group)
+	if o.profiles == "" {
+		return g
+	}
+	for node := range c.Hosts {
+		name := fmt.Sprintf("%s-%dnodes-round%d-node%d.pprof", l.name, len(c.Hosts), len(c.idle), node+1)
+		g.Go(func() error {
+			body, err := c.Admin(ctx, node, fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", o.each.Seconds()))
+			if err != nil {
+				return err
+			}
+			return os.WriteFile(filepath.Join(o.profiles, name), body, 0o644)
+		})
+	}
+	return g
+}
+
+// verify checks that the replicas have applied three rows for each event, and reads one stream
+// in 199 back from all its replicas.
+func (c *cluster) verify(ctx context.Context) error {
+	counted, err := c.Metrics(ctx)
+	if err != nil {
+		return err
+	}
+	if applied := int64(counted[rowsMetric]); applied < replicas*c.written {
+		return fmt.Errorf("%d events were acknowledged, but the replicas have applied only %d rows", c.written, applied)
+	}
+	sample := map[int][]int64{}
+	for n := range c.written {
+		if stream := logs.Stream(n); stream%199 == 0 {
+			sample[stream] = append(sample[stream], n)
+		}
+	}
+	for stream, numbers := range sample {
+		name := string(eventgen.AppendStreamName(nil, stream))
+		if err := c.verifyStream(ctx, name, numbers); err != nil {
+			return fmt.Errorf("stream %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (c *cluster) verifyStream(ctx context.Context, stream string, numbers []int64) error {
+	missing := map[string]int{} // how often each content is still expected
+	for _, n := range numbers {
+		data, kind := logs.AppendData(nil, n)
+		missing[kind+string(data)]++
+	}
+	found := 0
+	for got, err := range c.client.Events(ctx, stream, client.ReadOptions{Level: "all"}) {
+		if err != nil {
+			return err
+		}
+		content := got.Type + string(got.Data)
+		if missing[content] == 0 {
+			return fmt.Errorf("event %s is a duplicate, or was never written: %s", got.ID, got.Data)
+		}
+		missing[content]--
+		found++
+	}
+	if found != len(numbers) {
+		return fmt.Errorf("%d events were acknowledged, but %d can be read", len(numbers), found)
+	}
+	return nil
+}

@@ -1,0 +1,183 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+const batchSize = 100
+
+var logs = eventgen.Scattered(1)
+
+// load is one way of writing events.
+type load struct {
+	name, title string
+	goal        float64 // for the largest cluster's cost ÷ the smallest one's; 0: none
+	// write returns the latency of each call in milliseconds, if it makes calls.
+	write func(context.Context, *cluster, *schedule) ([]float64, error)
+}
+
+var loads = []load{
+	{"http", "plain HTTP: batches of 100, to all nodes in turn", 2, postBatches},
+	{"batch", "Go client: `AppendBatch` of 100", 1.5, appendBatches},
+	{"append", "Go client: `Append`", 1.5, appendEach},
+	{"load", "Go client: `Load`", 1.5, loadLines},
+	{"lone", "plain HTTP: one client that waits for each response, at its own rate", 0, postAlone},
+}
+
+func loadNames() (names []string) {
+	for _, l := range loads {
+		names = append(names, l.name)
+	}
+	return names
+}
+
+// schedule hands out the events of a turn, each no sooner than its time.
+type schedule struct {
+	first      int64
+	rate       float64 // 0: all are due
+	callers    int
+	began, end time.Time
+	events     atomic.Int64 // handed out
+}
+
+func newSchedule(o *options, first int64, rate float64) *schedule {
+	now := time.Now()
+	return &schedule{first: first, rate: rate, callers: o.callers, began: now, end: now.Add(o.each)}
+}
+
+// take waits until the next events are due, and returns the number of the first. Its error is
+// io.EOF at the end of the turn.
+func (s *schedule) take(ctx context.Context, count int64) (first int64, err error) {
+	for {
+		taken, due := s.events.Load(), time.Now()
+		if s.rate > 0 {
+			due = s.began.Add(time.Duration(float64(taken) / s.rate * float64(time.Second)))
+		}
+		if due.After(s.end) || time.Now().After(s.end) {
+			return 0, io.EOF
+		}
+		if s.events.CompareAndSwap(taken, taken+count) {
+			return s.first + taken, servers.Sleep(ctx, time.Until(due))
+		}
+	}
+}
+
+// run has so many callers write count events at a time. It returns the latencies in milliseconds.
+func (s *schedule) run(ctx context.Context, callers int, count int64, write func(ctx context.Context, first int64) error) ([]float64, error) {
+	latencies := make([][]float64, callers)
+	g, ctx := errgroup.WithContext(ctx)
+	for caller := range callers {
+		g.Go(func() error {
+			for {
+				first, err := s.take(ctx, count)
+				if errors.Is(err, io.EOF) {
+					return nil
+				}
+				sent := time.Now()
+				if err := cmp.Or(err, write(ctx, first)); err != nil {
+					return err
+				}
+				latencies[caller] = append(latencies[caller], time.Since(sent).Seconds()*1000)
+			}
+		})
+	}
+	err := g.Wait()
+	return slices.Concat(latencies...), err
+}
+
+var plainClient = &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 1024, DisableCompression: true}}
+
+// post sends the batch that begins with an event to the node whose turn it is.
+func post(ctx context.Context, c *cluster, first int64) error {
+	var body []byte
+	for n := first; n < first+batchSize; n++ {
+		body = logs.AppendLine(body, n, time.Now())
+	}
+	node := c.URLs()[first/batchSize%int64(len(c.Hosts))]
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, node+"/v1/events?w=quorum", bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	req.Header.Set("Content-Type", "application/x-ndjson")
+	response, err := plainClient.Do(req)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	summary, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s: %s", node, response.Status, summary)
+	}
+	return err
+}
+
+func postBatches(ctx context.Context, c *cluster, s *schedule) ([]float64, error) {
+	return s.run(ctx, s.callers, batchSize, func(ctx context.Context, first int64) error { return post(ctx, c, first) })
+}
+
+// postAlone shows whether sharing slows a client that has nobody to share with.
+func postAlone(ctx context.Context, c *cluster, s *schedule) ([]float64, error) {
+	s.callers, s.rate = 1, 0
+	return postBatches(ctx, c, s)
+}
+
+func eventOf(n int64) client.Event {
+	data, kind := logs.AppendData(nil, n)
+	return client.Event{Stream: string(eventgen.AppendStreamName(nil, logs.Stream(n))), Type: kind, Data: data}
+}
+
+func appendBatches(ctx context.Context, c *cluster, s *schedule) ([]float64, error) {
+	return s.run(ctx, s.callers, batchSize, func(ctx context.Context, first int64) error {
+		events := make([]client.Event, batchSize)
+		for i := range events {
+			events[i] = eventOf(first + int64(i))
+		}
+		_, err := c.client.AppendBatch(ctx, events, "quorum")
+		return err
+	})
+}
+
+func appendEach(ctx context.Context, c *cluster, s *schedule) ([]float64, error) {
+	return s.run(ctx, 16*s.callers, 1, func(ctx context.Context, n int64) error {
+		ev := eventOf(n)
+		_, err := c.client.Append(ctx, ev.Stream, ev, "quorum")
+		return err
+	})
+}
+
+// loadLines gives Load its lines as a file does, but no faster than the schedule says.
+func loadLines(ctx context.Context, c *cluster, s *schedule) ([]float64, error) {
+	var n, end int64
+	next := func() ([]byte, error) {
+		if n == end {
+			first, err := s.take(ctx, batchSize)
+			if err != nil {
+				return nil, err
+			}
+			n, end = first, first+batchSize
+		}
+		line := logs.AppendLine(nil, n, time.Now())
+		n++
+		return fmt.Appendf(line[:len(line)-len("}\n")], `,"key":"%d"}`, n), nil
+	}
+	result, err := c.client.Load(ctx, next, client.LoadOptions{Level: "quorum"})
+	if err == nil && int64(result.Accepted) != s.events.Load() {
+		err = fmt.Errorf("%d of %d lines were accepted: %v", result.Accepted, s.events.Load(), result.Errors)
+	}
+	return nil, err
+}

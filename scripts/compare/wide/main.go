@@ -1,0 +1,146 @@
+// Wide measures what an event costs the nodes as the cluster grows. It starts clusters of several
+// sizes on this machine, and gives them the same loads at the same total rate, in turns. Unless a
+// rate is given, the largest cluster goes first, as fast as it can, and the others get its rate.
+//
+// Each cluster has three replicas, and each write waits for a quorum. The cost is the CPU time of
+// all nodes, without what they use when idle.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+type options struct {
+	dunlin, dir, network, profiles string
+
+	sizes   []int // ascending
+	loads   []load
+	rate    float64
+	callers int
+	rounds  int
+	each    time.Duration
+}
+
+func main() {
+	log.SetFlags(0)
+	o, err := parseOptions()
+	if err != nil {
+		log.Fatal("wide: ", err)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err = run(ctx, o)
+	stop()
+	if err != nil {
+		log.Fatal("wide: ", err)
+	}
+}
+
+func parseOptions() (*options, error) {
+	o := new(options)
+	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
+	flag.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
+	flag.StringVar(&o.network, "network", "127.0.70", "the first three parts of the nodes' loopback addresses")
+	flag.StringVar(&o.profiles, "profiles", "", "directory for the nodes' CPU profiles; they add to the measured cost")
+	flag.Float64Var(&o.rate, "rate", 0, "events a second, for all nodes together; 0 is the most that the largest cluster takes")
+	flag.IntVar(&o.callers, "callers", 64, "most batches in flight; single appends have 16 times as many callers")
+	flag.IntVar(&o.rounds, "rounds", 3, "turns of each load on each cluster")
+	flag.DurationVar(&o.each, "each", 3*time.Second, "length of a turn")
+	sizes := flag.String("nodes", "3,12,30", "sizes of the clusters; ratios are to the smallest")
+	names := flag.String("loads", strings.Join(loadNames(), ","), "the loads")
+	flag.Parse()
+	if o.rate < 0 || o.callers < 1 || o.rounds < 1 || o.each < time.Second || flag.NArg() > 0 {
+		return nil, errors.New("give a -rate of at least 0, -callers and -rounds of at least 1, -each of at least 1s, and no arguments")
+	}
+	hosts := 0
+	for text := range strings.SplitSeq(*sizes, ",") {
+		size, err := strconv.Atoi(text)
+		hosts += size
+		if err != nil || size < replicas || hosts > 254 {
+			return nil, fmt.Errorf("-nodes %s: give sizes of at least %d, and at most 254 nodes in all", *sizes, replicas)
+		}
+		o.sizes = append(o.sizes, size)
+	}
+	slices.Sort(o.sizes)
+	for name := range strings.SplitSeq(*names, ",") {
+		i := slices.Index(loadNames(), name)
+		if i < 0 {
+			return nil, fmt.Errorf("-loads: %q is not one of %s", name, strings.Join(loadNames(), ", "))
+		}
+		o.loads = append(o.loads, loads[i])
+	}
+	return o, nil
+}
+
+func run(ctx context.Context, o *options) (err error) {
+	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp(o.dir, "wide-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+
+	var clusters []*cluster
+	firstHost := 1
+	for _, size := range o.sizes {
+		log.Printf("starting %d nodes", size)
+		c, err := startCluster(ctx, o, dir, firstHost, size)
+		if err != nil {
+			return err
+		}
+		defer c.Kill()
+		clusters = append(clusters, c)
+		firstHost += size
+	}
+	if err := measure(ctx, o, clusters); err != nil {
+		return err
+	}
+	for _, c := range clusters {
+		if err := c.verify(ctx); err != nil {
+			return fmt.Errorf("%d nodes: %w", len(c.Hosts), err)
+		}
+	}
+	fmt.Print(table(o, clusters))
+	return nil
+}
+
+// measure runs the rounds. Each begins with an idle period, so that the idle cost follows the
+// machine's drift as the turns do.
+func measure(ctx context.Context, o *options, clusters []*cluster) error {
+	for _, c := range clusters {
+		if err := c.warmUp(ctx, o); err != nil {
+			return err
+		}
+	}
+	for round := range o.rounds {
+		if err := measureIdle(ctx, clusters); err != nil {
+			return err
+		}
+		for _, l := range o.loads {
+			rate := o.rate
+			for _, c := range slices.Backward(clusters) {
+				t, err := c.runTurn(ctx, o, l, rate)
+				if err != nil {
+					return fmt.Errorf("%s on %d nodes: %w", l.name, len(c.Hosts), err)
+				}
+				log.Printf("round %d, %-6s %3d nodes: %s", round+1, l.name, len(c.Hosts), t)
+				if rate == 0 && l.goal > 0 {
+					rate = t.rate
+				}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,79 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
+)
+
+// rateSpread is how far the rates of two clusters may differ, as a factor. Batches grow with the
+// rate, so costs at different rates cannot be compared.
+const rateSpread = 1.25
+
+// quantile returns 0 if there are no values.
+func quantile(values []float64, q float64) float64 {
+	if len(values) == 0 {
+		return 0
+	}
+	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)-1)+0.5)]
+}
+
+func medianOf(turns []turn, of func(turn) float64) float64 {
+	var values []float64
+	for _, t := range turns {
+		values = append(values, of(t))
+	}
+	return quantile(values, 0.5)
+}
+
+// costRatio is the median of the rounds' ratios, in which the machine's drift cancels.
+func costRatio(turns, base []turn) float64 {
+	var ratios []float64
+	for i := range turns {
+		ratios = append(ratios, turns[i].cpu/base[i].cpu)
+	}
+	return quantile(ratios, 0.5)
+}
+
+// verdict says whether a load met its goal.
+func verdict(goal, ratio float64, sameRate bool) string {
+	switch {
+	case !sameRate:
+		return fmt.Sprintf("≤ %g: **not measured**, the rates differ", goal)
+	case ratio > goal:
+		return fmt.Sprintf("≤ %g: **missed**", goal)
+	}
+	return fmt.Sprintf("≤ %g: met", goal)
+}
+
+// table returns the medians of the rounds as Markdown.
+func table(o *options, clusters []*cluster) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "\n%d streams, up to %d batches in flight, %d turns of %s. All nodes and the client on one machine: %s.\n\n",
+		logs.Streams, o.callers, o.rounds, o.each, report.Machine())
+	b.WriteString("| load | nodes | CPU for an event, µs | ratio | events a second | p50, ms | p99, ms | frames for 100 events | commits for 100 events | goal |\n")
+	b.WriteString("|" + strings.Repeat("---|", 10) + "\n")
+	for _, l := range o.loads {
+		for i, c := range clusters {
+			turns := c.turns[l.name]
+			ratio := costRatio(turns, clusters[0].turns[l.name])
+			rate := medianOf(turns, func(t turn) float64 { return t.rate })
+			goal := ""
+			if l.goal > 0 && i > 0 && i == len(clusters)-1 {
+				base := medianOf(clusters[0].turns[l.name], func(t turn) float64 { return t.rate })
+				goal = verdict(l.goal, ratio, max(rate, base) <= rateSpread*min(rate, base))
+			}
+			fmt.Fprintf(&b, "| %s | %d | %.1f | %.2f | %.0f | %.1f | %.1f | %.1f | %.1f | %s |\n", l.title, len(c.Hosts),
+				medianOf(turns, func(t turn) float64 { return t.cpu }), ratio, rate,
+				medianOf(turns, func(t turn) float64 { return t.p50 }), medianOf(turns, func(t turn) float64 { return t.p99 }),
+				medianOf(turns, func(t turn) float64 { return t.frames }), medianOf(turns, func(t turn) float64 { return t.commits }), goal)
+		}
+	}
+	b.WriteByte('\n')
+	for _, c := range clusters {
+		fmt.Fprintf(&b, "%d nodes use %.3f cores when idle, which is subtracted. They have stored all %d events.\n", len(c.Hosts), quantile(c.idle, 0.5), c.written)
+	}
+	return b.String()
+}
