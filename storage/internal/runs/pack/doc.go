@@ -9,6 +9,9 @@
 //   - numbers.go codes a column of numbers in bits. strings.go turns short strings of one
 //     length into numbers, and joins the others into a text, which text.go compresses.
 //
+// A merge hands rows from pack to pack above the second layer (pass.go), and reads each new
+// pack back (check.go). fill.go decides where packs end.
+//
 // Every guess about the data, such as that eight bytes are a time, affects only the size:
 // all arithmetic wraps, and the reader undoes it.
 //

@@ -126,6 +126,12 @@ func (p *Pack) Key(i int) []byte {
 	return p.keys[row.key.start:row.key.end:row.key.end]
 }
 
+// Suffix returns the end of Key that has the clustering columns.
+func (p *Pack) Suffix(i int) []byte {
+	stem := p.rows[i].stem
+	return p.Key(i)[stem.end-stem.start:]
+}
+
 // Search returns the first row whose key is not less than key, or Len.
 func (p *Pack) Search(key []byte) int {
 	return sort.Search(p.Len(), func(i int) bool { return bytes.Compare(p.Key(i), key) >= 0 })
@@ -134,22 +140,34 @@ func (p *Pack) Search(key []byte) int {
 // Value returns the value of row i. It is valid until the next Value or Decode. The error is
 // ErrCorrupt.
 func (p *Pack) Value(i int) ([]byte, error) {
-	stem := p.rows[i].stem
-	suffix := p.Key(i)[stem.end-stem.start:]
-	if !p.opened {
-		p.opened, p.err = true, p.openValues()
+	e, origin, err := p.entry(i)
+	if err != nil {
+		return nil, err
 	}
-	if p.err != nil {
-		return nil, p.err
-	}
-	origin := originOf(p.origin, keyTime(suffix))
 	var ok bool
-	p.value, ok = p.codec.append(p.value[:0], p.values.entry(i), origin)
+	p.value, ok = p.codec.append(p.value[:0], e, origin)
 	if !ok {
 		return nil, errValues
 	}
 	return p.value, nil
 }
+
+// entry returns the fields of the value of row i, and the origin of its timestamps.
+func (p *Pack) entry(i int) (_ *entry, origin int64, err error) {
+	if !p.opened {
+		p.opened, p.err = true, p.openValues()
+	}
+	if p.err != nil {
+		return nil, 0, p.err
+	}
+	return p.values.entry(i), originOf(p.origin, keyTime(p.Suffix(i))), nil
+}
+
+// Fast reports whether Small would compress the text of the values further. A Value must have been read.
+func (p *Pack) Fast() bool { return p.values.fast }
+
+// Encoded returns the bytes that were decoded. They are valid until the next Decode.
+func (p *Pack) Encoded() []byte { return p.encoded }
 
 func (p *Pack) openValues() error {
 	in := &input{rest: p.unread}

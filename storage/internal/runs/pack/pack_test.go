@@ -165,7 +165,7 @@ func TestAnyRowsComeBack(t *testing.T) {
 			rows[i] = row{keys.Draw(t, "key"), values.Draw(t, "value")}
 		}
 		rows = sorted(rows)
-		level := rapid.SampledFrom([]Level{Fast, Small}).Draw(t, "level")
+		level := rapid.SampledFrom([]Level{Fast, Small, Interim}).Draw(t, "level")
 		checkPacks(t, &p, [][]byte{encodeOne(t, &w, rows, level)}, rows)
 	})
 }
@@ -240,8 +240,8 @@ func TestLargeRows(t *testing.T) {
 	for _, level := range []Level{Fast, Small} {
 		checkPacks(t, &p, [][]byte{encodeOne(t, &w, rows, level)}, rows)
 		checkPacks(t, &p, [][]byte{encodeOne(t, &w, rows[2:4], level)}, rows[2:4])
-		if cap(w.data) > retainMax || cap(p.values.text) > retainMax {
-			t.Errorf("buffers of %d and %d bytes are kept", cap(w.data), cap(p.values.text))
+		if cap(w.memory.bytes) > retainMax || cap(p.values.text) > retainMax {
+			t.Errorf("buffers of %d and %d bytes are kept", cap(w.memory.bytes), cap(p.values.text))
 		}
 	}
 }

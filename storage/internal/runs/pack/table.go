@@ -45,6 +45,11 @@ func (t *tableWriter) add(e *entry, raw []byte) {
 		e.setRaw(raw)
 		t.selectGroup(e.layout)
 	}
+	t.addToGroup(e)
+}
+
+// addToGroup adds an entry whose group is selected.
+func (t *tableWriter) addToGroup(e *entry) {
 	g := &t.groups[t.last]
 	g.numbers = append(g.numbers, e.numbers...)
 	g.strings = append(g.strings, e.strings...)

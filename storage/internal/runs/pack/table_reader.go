@@ -11,6 +11,7 @@ type tableReader struct {
 	groupOf []int64
 	rank    []int // of each entry within its group
 	text    []byte
+	fast    bool // a long part of the text was in S2
 
 	numbers numberReader
 	current entry
@@ -37,7 +38,7 @@ func (t *tableReader) read(in *input, count, size int) {
 	for i := 0; i < groups && !in.failed; i++ {
 		t.readGroup(in, &t.groups[i])
 	}
-	t.text = readText(in, t.text, size+count*stringsMax) // and their terminators
+	t.text, t.fast = readText(in, t.text, size+count*stringsMax) // and their terminators
 	if !in.failed && !t.locateStrings() {
 		in.fail()
 	}

@@ -12,8 +12,11 @@ type Level uint8
 
 // The levels. A reader need not know which one wrote a pack.
 const (
-	Fast  Level = iota // for packs that will be rewritten
+	Fast  Level = iota // S2 for all text
 	Small              // for packs that stay
+	// Interim is for packs that a merge will rewrite. It is Fast, except where a pack would
+	// then be rewritten for its codec alone: if it is dense, or S2 finds little to save.
+	Interim
 )
 
 // How a chunk of text is stored.
@@ -37,6 +40,7 @@ const (
 type compressor struct {
 	zstd  *zstd.Encoder // made when first needed, since it is large
 	chunk []byte
+	fast  bool // a long chunk was left to S2
 }
 
 // append appends the length of a text, and its chunks.
@@ -53,9 +57,14 @@ func (c *compressor) append(dst, text []byte, level Level) []byte {
 }
 
 func (c *compressor) compress(chunk []byte, level Level) (codec byte, stored []byte) {
-	if level == Fast || len(chunk) < zstdMin {
+	short := len(chunk) < zstdMin
+	if level != Small || short {
 		c.chunk = resize(c.chunk, s2.MaxEncodedLen(len(chunk)))
-		return codecS2, s2.Encode(c.chunk, chunk)
+		stored = s2.Encode(c.chunk, chunk)
+		if level == Fast || short || len(stored) <= len(chunk)*3/4 {
+			c.fast = c.fast || !short
+			return codecS2, stored
+		}
 	}
 	if c.zstd == nil {
 		c.zstd = must(zstd.NewWriter(nil,
@@ -86,7 +95,7 @@ func must[T any](v T, err error) T {
 }
 
 // readText decompresses a text of at most limit bytes into the memory of text.
-func readText(in *input, text []byte, limit int) []byte {
+func readText(in *input, text []byte, limit int) (_ []byte, fast bool) {
 	text = text[:0]
 	size := in.count(limit)
 	for len(text) < size && !in.failed {
@@ -94,11 +103,12 @@ func readText(in *input, text []byte, limit int) []byte {
 		n := min(size-start, chunkSize)
 		text = slices.Grow(text, n+zstdSlack)[:start+n]
 		codec := in.byte()
+		fast = fast || codec == codecS2 && n >= zstdMin
 		if !decompress(text[start:start+n:start+n+zstdSlack], codec, in.bytes()) {
 			in.fail()
 		}
 	}
-	return text
+	return text, fast
 }
 
 // decompress reports whether stored has filled chunk exactly.

@@ -8,16 +8,6 @@ import (
 	"github.com/dunlindb/dunlin/record"
 )
 
-// When a pack is full. A read of one row decompresses the whole pack, and a larger pack
-// compresses better; ADR 60 has the measurements.
-const (
-	fullSize = 24 << 10
-	fullRows = 128
-	// mixedStems is how many partitions make a pack mixed. Its rows have less in common,
-	// so the compressor needs more of them.
-	mixedStems = 4
-)
-
 // retainMax is the size of a pack above which its buffers are not kept for the next one.
 const retainMax = 256 << 10
 
@@ -35,92 +25,183 @@ var (
 // Writer builds packs, one after the other. The zero value is ready. It belongs to one
 // goroutine at a time, and is worth keeping: it allocates nothing once its buffers have grown.
 type Writer struct {
-	data     []byte // the keys and values
 	rows     []addedRow
 	runs     []int64 // how many rows each stem has
+	size     int     // of the keys and values
 	keyBytes int
 	lastKey  []byte
+	// memory holds the rows. Those that stay after FinishRows move to spare, which takes its place.
+	memory, spare arena
 
 	table   tableWriter
 	encoder tableEncoder
 	codec   valueCodec
 	entry   entry
+
+	finished fingerprint // of the rows that went into the last pack
+	fast     bool        // see Fast
+	readBack Pack
 }
 
-// addedRow is a row's position in Writer.data, and its times.
+// addedRow is a row whose value is taken apart, with timestamps that are relative to nothing.
 type addedRow struct {
-	key, suffix, value, end int
-	keyTime, latest         int64
+	key             []byte
+	value           entry
+	stem            int // bytes of the key
+	size            int // of key and value
+	end             int // the sizes of the rows up to this one
+	keyTime, latest int64
+	print           fingerprint
+}
+
+// arena is memory for rows. When it grows, earlier rows keep the old memory.
+type arena struct {
+	bytes   []byte
+	numbers []int64
+	strings [][]byte
+}
+
+func (a *arena) reset() { a.bytes, a.numbers, a.strings = a.bytes[:0], a.numbers[:0], a.strings[:0] }
+
+func (a *arena) copyBytes(b []byte) []byte {
+	a.bytes = append(a.bytes, b...)
+	return a.bytes[len(a.bytes)-len(b):]
+}
+
+// own replaces the key and the value of a row by copies.
+func (a *arena) own(row *addedRow) {
+	e := &row.value
+	row.key, e.layout = a.copyBytes(row.key), a.copyBytes(e.layout)
+	a.numbers = append(a.numbers, e.numbers...)
+	for _, s := range e.strings {
+		a.strings = append(a.strings, a.copyBytes(s))
+	}
+	e.numbers, e.strings = a.numbers[len(a.numbers)-len(e.numbers):], a.strings[len(a.strings)-len(e.strings):]
 }
 
 // Add copies a row into the pack. Its key must be greater than the last one. A pack may be
 // filled beyond Full, up to 4,096 rows and 1 GiB. After an error it is unchanged.
 func (w *Writer) Add(key, value []byte) error {
-	if len(w.rows) > 0 && bytes.Compare(key, w.lastKey) <= 0 {
-		return errOrder
+	if err := w.admit(key, len(value)); err != nil {
+		return err
 	}
-	if len(w.rows) == rowsMax || w.keyBytes+len(key) > keyBytesMax || len(w.data)+len(key)+len(value) > sizeMax {
-		return errTooLarge
-	}
-	start, stem := len(w.data), stemLength(key)
-	if len(w.rows) == 0 || !bytes.Equal(key[:stem], w.stem(len(w.rows)-1)) {
-		w.runs = append(w.runs, 0)
-	}
-	w.runs[len(w.runs)-1]++
-	w.data = append(append(w.data, key...), value...)
-	w.rows = append(w.rows, addedRow{
-		key: start, suffix: start + stem, value: start + len(key), end: len(w.data),
-		keyTime: keyTime(key[stem:]), latest: record.Latest(value),
+	w.codec.split(&w.entry, value, 0)
+	stem := stemLength(key)
+	w.push(&addedRow{
+		key: key, value: w.entry, stem: stem, size: len(key) + len(value),
+		keyTime: keyTime(key[stem:]), latest: max(0, record.Latest(value)), print: fingerprintOf(key, &w.entry, 0),
 	})
-	w.keyBytes += len(key)
-	w.lastKey = append(w.lastKey[:0], key...)
 	return nil
 }
 
-func (w *Writer) stem(i int) []byte { return w.data[w.rows[i].key:w.rows[i].suffix] }
+// admit returns why a row cannot be added, given the size of its value.
+func (w *Writer) admit(key []byte, valueSize int) error {
+	if len(w.rows) > 0 && bytes.Compare(key, w.LastKey()) <= 0 {
+		return errOrder
+	}
+	if len(w.rows) == rowsMax || w.keyBytes+len(key) > keyBytesMax || w.size+len(key)+valueSize > sizeMax {
+		return errTooLarge
+	}
+	return nil
+}
+
+// push adds a copy of a row, and returns the copy.
+func (w *Writer) push(row *addedRow) *addedRow {
+	if n := len(w.rows); n == 0 || !bytes.Equal(row.key[:row.stem], w.stem(n-1)) {
+		w.runs = append(w.runs, 0)
+	}
+	w.runs[len(w.runs)-1]++
+	w.size += row.size
+	w.keyBytes += len(row.key)
+	w.rows = append(w.rows, *row)
+	added := &w.rows[len(w.rows)-1]
+	added.end = w.size
+	w.memory.own(added)
+	return added
+}
+
+func (w *Writer) stem(i int) []byte { return w.rows[i].key[:w.rows[i].stem] }
 
 // Len returns the number of rows added.
 func (w *Writer) Len() int { return len(w.rows) }
 
 // Size returns the bytes of the keys and values added.
-func (w *Writer) Size() int { return len(w.data) }
+func (w *Writer) Size() int { return w.size }
 
-// Full reports that the pack has reached the best size for a level.
-func (w *Writer) Full(level Level) bool {
-	size, rows := fullSize, fullRows
-	if level == Small && len(w.runs) >= mixedStems {
-		size, rows = size*3/2, rows*3/2
-	}
-	return len(w.data) >= size || len(w.rows) >= rows
-}
+// Key returns the key of row i. It is valid until the pack is finished.
+func (w *Writer) Key(i int) []byte { return w.rows[i].key }
 
 // LastKey returns the last key added. It stays valid after Finish, until the next Add.
-func (w *Writer) LastKey() []byte { return w.lastKey }
+func (w *Writer) LastKey() []byte {
+	if n := len(w.rows); n > 0 {
+		return w.rows[n-1].key
+	}
+	return w.lastKey
+}
 
 // Reset drops the rows added.
-func (w *Writer) Reset() {
-	if len(w.data) > retainMax {
-		*w = Writer{lastKey: w.lastKey, encoder: tableEncoder{compressor: w.encoder.compressor}}
+func (w *Writer) Reset() { w.drop(len(w.rows)) }
+
+// drop drops the first rows.
+func (w *Writer) drop(n int) {
+	w.lastKey = w.LastKey()
+	rest := w.rows[n:]
+	if w.size > retainMax {
+		*w = Writer{lastKey: bytes.Clone(w.lastKey), encoder: tableEncoder{compressor: w.encoder.compressor}, finished: w.finished, fast: w.fast}
 	}
-	w.data, w.rows, w.runs = w.data[:0], w.rows[:0], w.runs[:0]
-	w.keyBytes = 0
+	if len(rest) > 0 {
+		w.memory, w.spare = w.spare, w.memory
+	}
+	w.memory.reset()
+	w.rows, w.runs, w.size, w.keyBytes = w.rows[:0], w.runs[:0], 0, 0
+	for i := range rest {
+		w.push(&rest[i])
+	}
 }
 
 // Finish appends the pack to dst, and resets the writer.
-func (w *Writer) Finish(dst []byte, level Level) []byte {
-	defer w.Reset()
-	header := Header{Rows: len(w.rows), Size: len(w.data)}
-	if len(w.rows) == 0 {
+func (w *Writer) Finish(dst []byte, level Level) []byte { return w.FinishRows(dst, len(w.rows), level) }
+
+// FinishRows appends a pack of the first n rows to dst. The others begin the next pack.
+func (w *Writer) FinishRows(dst []byte, n int, level Level) []byte {
+	defer w.drop(n)
+	rows := w.rows[:n]
+	header := Header{Rows: n}
+	w.finished, w.fast = 0, false
+	if n == 0 {
 		return header.append(dst)
 	}
-	header.First = w.data[:w.rows[0].value]
-	for i := range w.rows {
-		header.Latest = max(header.Latest, w.rows[i].latest)
+	header.First, header.Size = rows[0].key, rows[n-1].end
+	for i := range rows {
+		header.Latest = max(header.Latest, rows[i].latest)
+		w.finished += rows[i].print
 	}
+	w.keepStems(n)
+	if level == Interim && (fullness{n, header.Size, len(w.runs)}).dense() {
+		level = Small // merges will copy the pack
+	}
+	w.encoder.compressor.fast = false
 	dst = header.append(dst)
 	dst = w.appendStems(dst, level)
-	dst = w.appendSuffixes(dst, level)
-	return w.appendValues(dst, level)
+	dst = w.appendSuffixes(dst, rows, level)
+	dst = w.appendValues(dst, rows, level)
+	w.fast = w.encoder.compressor.fast
+	return dst
+}
+
+// Fast reports whether the last pack that was finished has text that Small would compress further.
+func (w *Writer) Fast() bool { return w.fast }
+
+// keepStems makes runs describe only the first n rows, at least one.
+func (w *Writer) keepStems(n int) {
+	left := int64(n)
+	for i, run := range w.runs {
+		if run >= left {
+			w.runs = append(w.runs[:i], left)
+			return
+		}
+		left -= run
+	}
 }
 
 func (w *Writer) appendStems(dst []byte, level Level) []byte {
@@ -136,26 +217,39 @@ func (w *Writer) appendStems(dst []byte, level Level) []byte {
 	return w.encoder.append(dst, &w.table, level)
 }
 
-func (w *Writer) appendSuffixes(dst []byte, level Level) []byte {
+func (w *Writer) appendSuffixes(dst []byte, rows []addedRow, level Level) []byte {
 	w.table.reset()
-	for i := range w.rows {
-		suffix := w.data[w.rows[i].suffix:w.rows[i].value]
+	for i := range rows {
+		suffix := rows[i].key[rows[i].stem:]
 		splitSuffix(&w.entry, suffix)
 		w.table.add(&w.entry, suffix)
 	}
 	return w.encoder.append(dst, &w.table, level)
 }
 
-func (w *Writer) appendValues(dst []byte, level Level) []byte {
+func (w *Writer) appendValues(dst []byte, rows []addedRow, level Level) []byte {
 	w.table.reset()
-	origin := chooseOrigin(w.rows)
-	for i := range w.rows {
-		row := &w.rows[i]
-		value := w.data[row.value:row.end]
-		w.codec.split(&w.entry, value, originOf(origin, row.keyTime))
-		w.table.add(&w.entry, value)
+	origin := chooseOrigin(rows)
+	for i := range rows {
+		e := &rows[i].value
+		if !w.table.selectGroup(e.layout) {
+			w.addRaw(e)
+			continue
+		}
+		if !e.isRaw() {
+			e.numbers[0] -= originOf(origin, rows[i].keyTime)
+		}
+		w.table.addToGroup(e)
 	}
 	return w.encoder.append(append(dst, origin), &w.table, level)
+}
+
+// addRaw adds a value to the table whole, since the table has no room for its layout.
+func (w *Writer) addRaw(e *entry) {
+	start := len(w.memory.bytes)
+	w.memory.bytes, _ = w.codec.append(w.memory.bytes, e, 0) // split or measure has tried the entry
+	w.entry.setRaw(w.memory.bytes[start:])
+	w.table.add(&w.entry, nil)
 }
 
 // chooseOrigin decides what predicts a row's timestamp better. Live events are written
