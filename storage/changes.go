@@ -24,7 +24,7 @@ type ChangesRequest struct {
 	// Appended: rows are only ever written whole. Then files of before After are not read.
 	Appended          bool
 	MaxRows, MaxBytes int
-	MaxLooked         int // the walk ends after so many rows, wanted or not
+	MaxLooked         int // the walk ends after so many rows, wanted or not, or as much work on packs that it skips
 	Now               int64
 	Floor             uint32
 	// HasHeads reports whether a range may have heads of partitions.
@@ -81,6 +81,7 @@ type changes struct {
 	state     visibility
 	partition []byte // whose head state has; as in keys
 	bytes     int
+	opening   int // packs that were skipped on the way to the first key
 	scratch   []byte
 }
 
@@ -91,6 +92,7 @@ func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 	} else {
 		ok = c.iter.First()
 	}
+	c.opening = c.iter.Skipped() // every page pays these again, so they must not use up its limit
 	for ok {
 		if err := looked(ctx, &out.Looked); err != nil {
 			return err
@@ -133,9 +135,13 @@ func (c *changes) pass(key *record.Key, out *ChangesAnswer) bool {
 	return c.iter.SeekGE(c.scratch)
 }
 
+// rowsPerSkippedPack is about how many rows can be looked at in the time that reading a pack takes.
+const rowsPerSkippedPack = 4
+
 // full reports that a limit ends the walk, which has come to some key.
 func (c *changes) full(out *ChangesAnswer) bool {
-	return len(out.Last) > 0 && (out.Rows >= c.q.MaxRows || c.bytes >= c.q.MaxBytes || out.Looked >= c.q.MaxLooked)
+	work := out.Looked + (c.iter.Skipped()-c.opening)*rowsPerSkippedPack
+	return len(out.Last) > 0 && (out.Rows >= c.q.MaxRows || c.bytes >= c.q.MaxBytes || work >= c.q.MaxLooked)
 }
 
 // leap returns from where on a wanted key can be, if the one at hand is none.

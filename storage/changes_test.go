@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -32,6 +33,47 @@ func changesSince(tb testing.TB, e *Engine, shape *record.Shape, after, to int64
 		more, q.From, looked = a.More, a.Last, looked+a.Looked
 	}
 	return all, looked
+}
+
+// TestChangesEndAmongOldPacks: a run has one row of the slice, in its last pack. The walk through the
+// others takes several pages, since each has a deadline, and a run may be of any size.
+func TestChangesEndAmongOldPacks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		e := mustOpen(t, testConfig(), vfs.NewMem())
+		defer e.Close()
+		succeed(t, e.ExtendRuns())
+		const rows = 2000 // in about 900 token ranges, and so in as many packs
+		var keys [][]byte
+		for n := range rows {
+			stream := fmt.Appendf(nil, "stream-%d", n)
+			suffix, _ := hourlyShape.AppendSuffix(nil, make([]byte, 8))
+			key, _ := hourlyShape.AppendRowKey(nil, token.Of(stream), stream, suffix)
+			keys = append(keys, key)
+		}
+		slices.SortFunc(keys, bytes.Compare)
+		stage(t, e, func(b *Batch) {
+			for n, key := range keys {
+				row := record.Row{Liveness: record.Liveness{Timestamp: int64(10 + n/(rows-1)*10)}}
+				b.Merge(key, row.Append(nil))
+			}
+		})
+		awaitIdle(t, e)
+		var got [][]byte
+		q := ChangesRequest{
+			Shape: &hourlyShape, Ranges: token.AllRanges(), After: 15, To: 25, Appended: true, MaxRows: 100, MaxBytes: 1 << 20, MaxLooked: 500,
+			HasHeads: func(token.RangeID) bool { return false },
+			Take:     func(key, _ []byte, _ int64) { got = append(got, bytes.Clone(key)) },
+		}
+		pages, looked := 0, 0
+		for more := true; more; pages++ {
+			a, err := e.Changes(t.Context(), &q)
+			succeed(t, err)
+			more, q.From, looked = a.More, a.Last, looked+a.Looked
+		}
+		if len(got) != 1 || !bytes.Equal(got[0], keys[rows-1]) || pages < 2 || looked > rows/20 {
+			t.Errorf("%d pages have looked at %d rows, and found %x", pages, looked, got)
+		}
+	})
 }
 
 // TestChangesSkipNothing: whatever was written, deleted, purged, flushed and compacted, and after

@@ -356,8 +356,14 @@ func (it *Iter) findPack(iter *pebble.Iterator, span PhysicalSpan, back bool) (f
 	return false, iter.Error()
 }
 
+// skippedMax is how many packs in a row are skipped for their age. The next one is shown, wanted
+// or not: a run of gigabytes may have a single recent row, and the caller needs keys on the way
+// there, at which it can end a page before its deadline.
+const skippedMax = 256
+
 // firstWanted moves to the first pack whose header shows that it may have rows for the query.
 func (it *Iter) firstWanted(iter *pebble.Iterator) (found bool, err error) {
+	limit := it.skipped + skippedMax
 	for ok := iter.First(); ok; ok = iter.Next() {
 		value, err := iter.ValueAndErr()
 		if err != nil {
@@ -369,9 +375,10 @@ func (it *Iter) firstWanted(iter *pebble.Iterator) (found bool, err error) {
 			return false, undecodable(err)
 		case bytes.Compare(h.First, it.query.Upper) >= 0:
 			return false, nil
-		case it.query.after <= 0 || h.Latest > it.query.after:
+		case it.query.after <= 0 || h.Latest > it.query.after || it.skipped == limit:
 			return true, nil
 		}
+		it.skipped++
 	}
 	return false, nil
 }

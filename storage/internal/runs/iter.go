@@ -51,6 +51,7 @@ type Iter struct {
 	exact   bool // only the key that was sought is wanted
 	err     error
 	culprit *source // in which err was met
+	skipped int     // packs
 
 	target  []byte
 	scratch boundsBuffer
@@ -88,7 +89,7 @@ func (s *Store) newIter(root *pebble.Iterator, sources []*source, ordinary bool,
 	it := iters.Get().(*Iter)
 	it.store, it.root, it.sources, it.ordinary = s, root, sources, ordinary
 	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
-	it.unused = append(it.unused, root)
+	it.unused, it.skipped = append(it.unused, root), 0
 	it.SetBounds(o.Lower, o.Upper)
 	return it
 }
@@ -361,6 +362,9 @@ func (it *Iter) Error() error {
 	}
 	return it.err
 }
+
+// Skipped returns how many packs were read, but not opened because of IterOptions.WrittenAfter.
+func (it *Iter) Skipped() int { return it.skipped }
 
 // Stats returns Pebble's counts of the work for ordinary keys.
 func (it *Iter) Stats() pebble.IteratorStats { return it.root.Stats() }
