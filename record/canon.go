@@ -44,6 +44,8 @@ type Canon struct {
 	// Expires is the smallest expiry after Expired of a cell whose value can go up to
 	// its hash, or is lost. It is the caller's to reset, to Never.
 	Expires int64
+	// Columns has the ColumnBit of each cell that was counted. It is the caller's to reset.
+	Columns uint64
 	// Purgeable says of the last key that PurgeHead or PurgeRow would leave less of it.
 	Purgeable bool
 
@@ -129,6 +131,7 @@ func (c *Canon) ageRow(r *Row) {
 	c.age(r.Liveness.TTL == 0, r.Liveness.Expiry)
 	for i := range r.Cells {
 		cell := &r.Cells[i]
+		c.Columns |= ColumnBit(cell.Column)
 		c.age(cell.rank() == plain, cell.Expiry)
 		if cell.shrinkable() && cell.Expiry > c.Expired || cell.lost(c.Now) {
 			c.Expires = min(c.Expires, cell.Expiry)

@@ -172,6 +172,9 @@ type LeafContent struct {
 	Oldest, Expires int64
 	// Dropped is how many of its columns the table had lost when this was hashed. Not compared.
 	Dropped uint64
+	// Summed says that the content comes from the sums of sealed runs, which count a row once for each
+	// run that has it. It may then differ from the content of an equal leaf. Not compared.
+	Summed bool
 }
 
 // Equal reports whether two replicas' leaves hold the same.

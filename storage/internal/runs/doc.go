@@ -19,6 +19,8 @@
 //   - A pack's key is that of its last row. The packs of a run do not overlap, and each lies in
 //     one leaf: one token range of one window of one table. So removing whole leaves reads no
 //     pack, and cannot fail for damage.
+//   - A run's stored Sum of a leaf describes exactly its rows there. The batch that removes any of
+//     these rows deletes the sum. A run that lacks the sum is read.
 //   - Damage is removed from one source, by a PhysicalSpan, and costs only the unreadable blocks.
 //     Reads skip a masked span, and jobs never do.
 //

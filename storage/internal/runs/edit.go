@@ -80,7 +80,7 @@ func (e *edit) remove(spans []Span, except *source) error {
 			return err
 		}
 	}
-	return nil
+	return e.deleteSums()
 }
 
 func (e *edit) removeFrom(src *source, spans []Span) error {
@@ -172,7 +172,8 @@ func (e *edit) rewritePack(src *source, iter *pebble.Iterator, spans []Span) err
 	return e.batch.Set(src.key(w.LastKey()), w.Finish(nil, e.store.cfg.Level), nil)
 }
 
-// announce tells jobs that what they have read of their inputs may be out of date.
+// announce tells jobs that what they have read of their inputs, or added up of their outputs, may be
+// out of date.
 func (e *edit) announce() {
 	if len(e.changes) == 0 {
 		return
@@ -182,7 +183,11 @@ func (e *edit) announce() {
 	defer s.mu.Unlock()
 	for _, c := range e.changes {
 		c.source.edited = true
-		if j := c.source.job; j != nil && j.output != c.source {
+		switch j := c.source.job; {
+		case j == nil:
+		case j.output == c.source:
+			j.sums.forget(c.span)
+		default:
 			j.invalidate(c.span)
 		}
 	}
@@ -211,6 +216,9 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			if err := e.rewriteEdges(src, []Span{span}); err != nil {
 				return err
 			}
+		}
+		if err := e.deleteSums(); err != nil {
+			return err
 		}
 		defer s.retry(sources)
 		defer e.announce()

@@ -186,10 +186,6 @@ func (m model) merge(key, value []byte) {
 	m[string(key)] = merger.Finish(nil)
 }
 
-func (s Span) has(key string) bool {
-	return string(s.Lower) <= key && (s.Upper == nil || key < string(s.Upper))
-}
-
 func (m model) remove(s Span) {
 	maps.DeleteFunc(m, func(key string, _ []byte) bool { return s.has(key) })
 }

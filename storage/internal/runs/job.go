@@ -25,6 +25,7 @@ type job struct {
 
 	writer    pack.Writer
 	filters   filterWriter
+	sums      jobSums
 	pieceSize int64
 	pieceMax  int64   // pieceSize while no edits spoil pieces
 	installed bool    // the output may have keys
@@ -161,12 +162,15 @@ func (j *job) install(p *piece) error {
 	}
 	j.next = p.end
 	j.untrimmed += p.rows.packed + int64(p.bulk.Len())
-	return nil
+	return j.installSums(p)
 }
 
-// finish stores the filters and the summary. Filters may have partitions of a piece that was
-// not installed, but lack none.
+// finish stores the sums, the filters and the summary. Filters may have partitions of a piece that was
+// not installed, but lack none. The summary comes last, since a run without one is copied.
 func (j *job) finish(trailer *tableWriter) error {
+	if err := j.finishSums(); err != nil {
+		return err
+	}
 	j.store.mu.Lock()
 	sum := j.output.summarize()
 	j.store.mu.Unlock()
@@ -219,7 +223,8 @@ func (j *job) trim(spared []pebble.SSTableInfo) error {
 			if span.empty() {
 				continue
 			}
-			if err := deleteSpan(b, span); err != nil {
+			_, err := s.deleteSums(b, in, span.logical())
+			if err = cmp.Or(err, deleteSpan(b, span)); err != nil {
 				return err
 			}
 		}

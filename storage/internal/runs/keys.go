@@ -17,6 +17,7 @@ import (
 //	ff 01 id | key of the last row    a pack of a run
 //	ff 01 id | ff 00 | window | token a filter of its partitions
 //	ff 01 id | ff 01                  its summary
+//	ff 01 id | ff 02 | window | token the Sum of the leaf that begins there
 //	ff 02 id | key                    a row of a generation, as a merge operand
 //
 // A key with such a prefix is physical, and one without it is logical.
@@ -26,6 +27,7 @@ const (
 
 	filterTag  = reserved + "\x00"
 	summaryTag = reserved + "\x01"
+	sumTag     = reserved + "\x02"
 
 	// windowSize is the length of what all keys of one window of a table begin with.
 	windowSize = 4 + 1 + 4
@@ -185,13 +187,17 @@ func leading(b []byte) uint64 {
 }
 
 // SpanPolicy extends a policy for ordinary keys so that no table file has keys of two sources,
-// or of a source and ordinary keys.
+// or of a source and ordinary keys. Nor has one both packs and sums: a file with the deletion of a pack
+// and of its sum would overlap all later packs of the run, and Pebble would rewrite these.
 func SpanPolicy(ordinary pebble.SpanPolicyFunc) pebble.SpanPolicyFunc {
 	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		policy, end, err := ordinary(start)
 		limit := []byte(reserved)
 		if string(start) >= reserved {
 			limit = nextPrefix(start)
+		}
+		if InRun(start) && string(Logical(start)) < reserved {
+			limit = slices.Concat(start[:prefixSize], []byte(reserved))
 		}
 		if len(end) == 0 || len(limit) > 0 && bytes.Compare(limit, end) < 0 {
 			end = limit

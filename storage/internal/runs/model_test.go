@@ -34,7 +34,10 @@ type trial struct {
 	history []model           // after each batch
 	arrived map[string]uint64 // the mark before each key's last write
 	clock   int
-	totals  *Stats
+	// extendAt is the step until which runs are written as by release 0.3.
+	extendAt int
+	totals   *Stats
+	sums     *sumChecks
 
 	mu      sync.Mutex // guards the fields below, which Pebble's goroutines use too
 	chance  *rand.Rand
@@ -206,6 +209,7 @@ func (r *trial) cut() {
 
 // read reads in all the ways that storage does, with one iterator.
 func (r *trial) read() {
+	r.sums.check(r.store, r.now)
 	it := r.store.iter(IterOptions{})
 	defer it.Close()
 	for range 6 {
@@ -259,6 +263,7 @@ func (r *trial) recovered(s *testStore, synced int) (batch int) {
 		r.t.Fatalf("a crash went back to batch %d, though %d was synced", batch, synced)
 	}
 	s.check(r.history[batch])
+	s.checkStoredSums()
 	return batch
 }
 
@@ -298,9 +303,12 @@ func (r *trial) run(steps int) {
 	for range 5 { // these rows stay ordinary keys
 		r.batch(false, pebble.Sync)
 	}
-	r.store.Extend()
+	r.store.Seal()
 	r.locked(func() { r.armed = true })
-	for range steps {
+	for step := range steps {
+		if step == r.extendAt {
+			r.store.Extend()
+		}
 		switch n := r.random.IntN(100); {
 		case n < 8:
 			r.batch(true, pebble.Sync)
@@ -333,11 +341,12 @@ func TestModel(t *testing.T) {
 		seeds = 2
 	}
 	var totals Stats
+	var sums sumChecks
 	for seed := range seeds {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &trial{
 				t: t, random: rand.New(rand.NewPCG(seed, 1)), chance: rand.New(rand.NewPCG(seed, 2)),
-				now: model{}, arrived: map[string]uint64{}, totals: &totals,
+				now: model{}, arrived: map[string]uint64{}, totals: &totals, sums: &sums, extendAt: int(seed%2) * 50,
 			}
 			r.run(150)
 		})
@@ -345,7 +354,7 @@ func TestModel(t *testing.T) {
 			return
 		}
 	}
-	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 {
-		t.Errorf("the trials were too tame: %+v", totals)
+	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 {
+		t.Errorf("the trials were too tame: %+v, %+v", totals, sums)
 	}
 }

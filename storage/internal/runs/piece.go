@@ -17,7 +17,8 @@ type piece struct {
 	table *tableWriter
 	bulk  *pebble.Batch // rows that have grown too large for a pack, as ordinary keys
 	rows  tally         // in the table
-	end   []byte        // the logical key before which it has all rows
+	sums  pieceSums
+	end   []byte // the logical key before which it has all rows
 
 	key, value []byte // of a pack
 	leafEnd    []byte // the logical key at which the open pack must end
@@ -59,10 +60,10 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 			return err
 		}
 		if !ok || len(value) > bulk.Threshold {
-			err = p.bulk.Merge(key, value, nil)
+			err = cmp.Or(p.bulk.Merge(key, value, nil), p.sumIterated(it, nil))
 		} else {
 			p.rows.add(key, suffix, value, record.Latest(value))
-			err = cmp.Or(w.Add(key, value), p.job.filters.add(key))
+			err = cmp.Or(w.Add(key, value), p.job.filters.add(key), p.sumIterated(it, value))
 		}
 		if err != nil {
 			return err
@@ -87,11 +88,12 @@ func (p *piece) endPack() error {
 	p.key = append(append(p.key[:0], p.job.output.prefix...), w.LastKey()...)
 	p.value = w.Finish(p.value[:0], p.job.store.cfg.Level)
 	p.rows.packed += int64(len(p.value))
-	return p.table.set(p.key, p.value)
+	return cmp.Or(p.sumPack(p.value), p.table.set(p.key, p.value))
 }
 
 // discard frees what is left of the piece, installed or not.
 func (p *piece) discard() {
 	p.table.discard()
+	p.sums.inputs.close()
 	_ = p.bulk.Close() // closing only returns it to its pool
 }

@@ -22,6 +22,9 @@ func (s *Store) Salvage(ctx context.Context, span PhysicalSpan, keep func(logica
 	return s.Exclusively(func() error {
 		out := salvaged{store: s, keep: keep}
 		defer out.discard()
+		if err := s.deleteDamagedSums(span); err != nil {
+			return err
+		}
 		if err := s.flush(ctx); err != nil {
 			return err
 		}

@@ -1,0 +1,186 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// The reasons for which a leaf has no sum.
+var (
+	// ErrMustRead says that only a read of all its rows can tell the content of a leaf.
+	ErrMustRead = errors.New("the leaf must be read")
+	// ErrInJob says that a job is about to finish the leaf, or to seal much of it.
+	ErrInJob = errors.New("the leaf is being sealed or merged")
+)
+
+// unsealedMax limits the bytes of generations that SumLeaf reads of one leaf.
+const unsealedMax = 128 << 20
+
+// Effort is what SumLeaf has read.
+type Effort struct {
+	Runs       int // that may have rows of the leaf
+	Rows       int // partition headers included
+	SealedRows int // those of runs and of ordinary keys
+	Bytes      int
+}
+
+// SumLeaf adds up all fragments of a leaf of a window, as they are at one moment after the call. It
+// reads the generations, and up to budget bytes of ordinary keys and of runs that lack the leaf's sum.
+//
+// No partition or range tombstone hides any of the fragments, or the error is ErrMustRead.
+func (s *Store) SumLeaf(l record.Leaf, budget int) (Sum, Effort, error) {
+	if l.Space != record.SpaceWindows || !s.Extended() {
+		return Sum{}, Effort{}, ErrMustRead
+	}
+	lower, _ := l.Bounds()
+	r := leafReader{store: s, leaf: leafKeyOf(lower), sum: emptySum()}
+	err := s.Exclusively(r.begin)
+	if r.all == nil {
+		return Sum{}, Effort{}, err
+	}
+	if err == nil {
+		err = r.read(l, budget)
+	}
+	if err = cmp.Or(err, r.all.Close()); isDamage(err) || errors.Is(err, record.ErrPoison) {
+		err = ErrMustRead // which reports the damage where it is
+	}
+	return r.sum, r.effort, err
+}
+
+// leafReader is one call of SumLeaf.
+type leafReader struct {
+	store *Store
+	leaf  leafKey
+	all   *Iter // of all sources; the other iterators are of its moment
+
+	runs, generations []*source // that have yet to be added
+	hasher            hasher
+	sum               Sum
+	effort            Effort
+}
+
+// begin takes the snapshot, and chooses sources so that no job makes a row count twice.
+// Store.editLock is held, so jobs stand still.
+func (r *leafReader) begin() (err error) {
+	s, rows := r.store, newQuery(r.leaf.span())
+	if r.all, err = s.NewIter(IterOptions{}); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, src := range r.all.sources {
+		j := src.job
+		isInput := j != nil && j.output != src
+		switch {
+		case !src.mayHave(&rows):
+		case src.isMasked(rows.Span):
+			return ErrMustRead
+		case isInput && bytes.Compare(rows.Upper, j.next) <= 0: // the output has these rows
+		case isInput && bytes.Compare(rows.Lower, j.next) < 0:
+			return ErrInJob
+		case src.kind == generation:
+			r.generations = append(r.generations, src)
+		case j != nil && !isInput && r.addPending(&j.sums):
+		default:
+			r.runs = append(r.runs, src)
+		}
+	}
+	return nil
+}
+
+func (s *source) isMasked(span Span) bool {
+	masks := s.masks.Load()
+	return masks != nil && slices.ContainsFunc(*masks, func(m PhysicalSpan) bool { return !m.intersect(s.span(span)).empty() })
+}
+
+// addPending adds the leaf's sum if a job has it in memory, and reports whether it did.
+func (r *leafReader) addPending(s *jobSums) bool {
+	at, found := findSum(s.pending, r.leaf)
+	if !found || !s.pending[at].holds() {
+		return false
+	}
+	r.sum.join(&s.pending[at].sum)
+	return true
+}
+
+func (r *leafReader) read(l record.Leaf, budget int) error {
+	if err := r.checkHeads(l); err != nil {
+		return err
+	}
+	r.effort.Runs = len(r.runs)
+	stored := sumReader{store: r.store}
+	stored.iter, stored.err = r.all.root.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{}})
+	defer stored.close()
+	var unsummed []*source
+	for _, src := range r.runs {
+		if sum, ok := stored.read(src, r.leaf); ok {
+			r.sum.join(&sum)
+		} else {
+			unsummed = append(unsummed, src)
+		}
+	}
+	before := r.effort.Rows
+	err := r.addRows(unsummed, true, budget, ErrMustRead)
+	r.effort.SealedRows = r.effort.Rows - before
+	if err != nil {
+		return err
+	}
+	return r.addRows(r.generations, false, unsealedMax, ErrInJob)
+}
+
+// checkHeads fails if a partition that has rows in the leaf has a partition or range tombstone.
+func (r *leafReader) checkHeads(l record.Leaf) error {
+	heads, err := r.all.Clone(l.HeadBounds())
+	if err != nil {
+		return err
+	}
+	var head record.Head
+	for ok := heads.First(); ok && err == nil; ok = heads.NextPrefix() {
+		var value []byte
+		if value, err = heads.ValueAndErr(); err == nil {
+			err = record.DecodeHead(value, &head)
+		}
+		r.effort.Rows++
+		r.effort.Bytes += len(heads.Key()) + len(value)
+		if err != nil || head.Deletion.IsZero() && len(head.Ranges) == 0 {
+			continue
+		}
+		r.all.SetBounds(l.PartitionBounds(record.PartitionOf(heads.Key(), nil)))
+		if r.all.First() {
+			err = ErrMustRead
+		}
+		err = cmp.Or(err, r.all.Error())
+	}
+	return cmp.Or(err, heads.Close())
+}
+
+// addRows hashes the merged rows of some sources, and perhaps of ordinary keys. It returns tooMuch
+// if these have more than limit bytes.
+func (r *leafReader) addRows(sources []*source, ordinary bool, limit int, tooMuch error) error {
+	root, err := r.all.root.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{}})
+	if err != nil {
+		return err
+	}
+	span := r.leaf.span()
+	it := r.store.newIter(root, sources, ordinary, IterOptions{Lower: span.Lower, Upper: span.Upper})
+	limit += r.effort.Bytes
+	for ok := it.First(); ok && err == nil; ok = it.NextPrefix() {
+		var value []byte
+		if value, err = it.ValueAndErr(); err != nil {
+			break
+		}
+		r.effort.Rows++
+		r.effort.Bytes += len(it.Key()) + len(value)
+		err = tooMuch
+		if r.effort.Bytes <= limit {
+			err = r.hasher.add(&r.sum, it.Key(), value)
+		}
+	}
+	return cmp.Or(err, it.Close())
+}
