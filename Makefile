@@ -55,15 +55,15 @@ test: vet ## the quick tests, with real clusters and the simulator; needs only G
 	$(REPORT_SKIPPED)
 
 .PHONY: test-all test-packages test-sim
-test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler, the long ones too
+test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler, the long ones too; its parts are test-packages and test-sim
 	$(REPORT_SKIPPED)
 
-test-packages: ## the part of test-all that is not the simulator
+test-packages:
 	$(GOTEST) -timeout 30m $$($(GO) list ./... | grep -v '/internal/test/sim$$')
-	$(GO) test -C scripts/compare -count=1 ./internal/... ./sustained
+	$(GO) test -C scripts/compare -count=1 ./internal/... ./scale ./sustained
 
 # A simulation runs on one core, so the tests are dealt out to JOBS processes.
-test-sim: ## the part of test-all that is the simulator
+test-sim:
 	@tests=$$($(GOTEST) -list '^(Test|Fuzz|Example)' ./internal/test/sim) && echo "$$tests" | \
 	  awk '!/^ok/ { hand[NR % $(JOBS)] = hand[NR % $(JOBS)] "|" $$1 } END { for (i in hand) print "^(" substr(hand[i], 2) ")$$" }' | \
 	  xargs -n 1 -P $(JOBS) $(GOTEST) ./internal/test/sim -timeout 40m -run
@@ -261,8 +261,18 @@ bench: ## the Go benchmarks, with allocations
 
 .PHONY: bench-growth
 bench-growth: ## what each thing that users make many of costs at 1x and 10x: ONLY=regexp picks cases, e.g. Data/map
-	$(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
-	  $$(grep -rl --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u) | awk -f internal/test/growth/ratios.awk
+	{ $(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
+	    $$(grep -rl --exclude-dir=bin --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u); \
+	  if [ "$$(uname)" = Linux ] && echo Scale | grep -Eq '^$(ONLY)'; then \
+	    $(MAKE) -s bench-scale CASES=files:50k,files:500k STEPS= BASELINE= ARGS='-growth -out bin/scale/growth' || echo FAIL; \
+	  fi; } | awk -f internal/test/growth/ratios.awk
+
+# The linker flag lets a case shrink the sizes of runs. The binary is otherwise that of "make build".
+.PHONY: bench-scale
+bench-scale: ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
+	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG' -o bin/scale/dunlin ./cmd/dunlin
+	$(GO) build -C scripts/compare -o ../../bin/scale/ ./scale
+	bin/scale/scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
 .PHONY: bench-backup
 bench-backup: ## increments, restore time, compression and memory of backups, with 4 and 100,000 streams: SIZE=1GB of JSON
@@ -285,5 +295,5 @@ compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and et
 	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),10s) -warmup $(or $(WARMUP),1m) $(ARGS)
 
 .PHONY: charts
-charts: ## make the tables and charts of those two from their JSON files in DIR=docs/benchmarks
+charts: ## make the tables and charts of the benchmarks from their JSON files in DIR=docs/benchmarks
 	$(GO) run -C scripts/compare ./charts $(abspath $(or $(DIR),docs/benchmarks))

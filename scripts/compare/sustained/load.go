@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -101,7 +102,7 @@ func (r *loadRun) save() error {
 
 // onBoth does something on both sides at once. It is for waiting, not for what is timed.
 func (r *loadRun) onBoth(ctx context.Context, do func(context.Context, *side, *report.Side) error) error {
-	return inParallel(ctx, 2, 2, func(ctx context.Context, _ int, i int64) error {
+	return parallel.Do(ctx, 2, 2, func(ctx context.Context, _ int, i int64) error {
 		if err := do(ctx, r.sides[i], &r.result.Sides[i]); err != nil {
 			return fmt.Errorf("%s: %w", report.SideNames[i], err)
 		}

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
+	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -92,23 +90,6 @@ func (d *side) charge(t *report.Turn) {
 	t.Written += used.Written
 }
 
-// inParallel calls do for each number below count, from so many goroutines.
-func inParallel(ctx context.Context, goroutines int, count int64, do func(ctx context.Context, goroutine int, i int64) error) error {
-	group, ctx := errgroup.WithContext(ctx)
-	var next atomic.Int64
-	for goroutine := range goroutines {
-		group.Go(func() error {
-			for i := next.Add(1) - 1; i < count; i = next.Add(1) - 1 {
-				if err := do(ctx, goroutine, i); err != nil {
-					return err
-				}
-			}
-			return nil
-		})
-	}
-	return group.Wait()
-}
-
 // writeBatch stores one batch.
 func (d *side) writeBatch(ctx context.Context) error {
 	if err := d.feed.write(ctx, 0, d.stored); err != nil {
@@ -122,7 +103,7 @@ func (d *side) writeBatch(ctx context.Context) error {
 func (d *side) write(ctx context.Context, batches int64) (report.Turn, error) {
 	latencies := make([]time.Duration, batches)
 	began, ownCPU := time.Now(), servers.ProcessCPU(os.Getpid())
-	err := inParallel(ctx, writers, batches, func(ctx context.Context, writer int, i int64) error {
+	err := parallel.Do(ctx, writers, batches, func(ctx context.Context, writer int, i int64) error {
 		sent := time.Now()
 		err := d.feed.write(ctx, writer, d.stored+i*batchSize)
 		latencies[i] = time.Since(sent)
@@ -145,7 +126,7 @@ func (d *side) write(ctx context.Context, batches int64) (report.Turn, error) {
 // It discards what the nodes have used before: charge that first.
 func (d *side) read(ctx context.Context, count int64, read func(context.Context, int64) error) (float64, error) {
 	d.used()
-	err := inParallel(ctx, readers, count, func(ctx context.Context, _ int, _ int64) error { return read(ctx, d.stored) })
+	err := parallel.Do(ctx, readers, count, func(ctx context.Context, _ int, _ int64) error { return read(ctx, d.stored) })
 	if err != nil {
 		return 0, fmt.Errorf("read: %w", errors.Join(d.Check(), err))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -37,7 +38,7 @@ func (s *session) startSteady(ctx context.Context, group *errgroup.Group, large 
 		}
 	}
 	// The hashing of the preload is not part of the result, and would disturb the next load.
-	err = inParallel(ctx, 2, 2, func(ctx context.Context, _ int, i int64) error {
+	err = parallel.Do(ctx, 2, 2, func(ctx context.Context, _ int, i int64) error {
 		if stores[i] != large { // which has caught up already
 			if _, err := stores[i].catchUpHashing(ctx); err != nil {
 				return err

@@ -1,6 +1,9 @@
 package runs
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // This file decides how large runs and their files become.
 //
@@ -65,7 +68,7 @@ func (c Config) roomFor(inputs []*source) int64 {
 
 // pieceFor is the raw size of the pieces of a job with inputs of some raw and packed size.
 func (c Config) pieceFor(size, packed int64) int64 {
-	pieces := max(piecesMin, packed/pieceFileMax)
+	pieces := max(cmp.Or(c.Pieces, piecesMin), packed/pieceFileMax)
 	return max(c.Piece, size/pieces)
 }
 

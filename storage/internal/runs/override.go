@@ -8,7 +8,7 @@ import (
 
 // overrideVariable names an environment variable with JSON that overrides fields of Config.
 // Only the linker sets it, for benchmarks that need many runs or merges from few rows
-// (scripts/scale.sh). A release ignores the environment.
+// (make bench-scale). A release ignores the environment.
 var overrideVariable string
 
 // Overridden returns the sizes that a benchmark has asked for, or else c.

@@ -16,6 +16,7 @@ type Config struct {
 	Merges     int   // that a sealed run of full size goes through, before any large merge
 	Final      int64 // bytes that large merges aim at; 0: there are none. See large.go
 	Piece      int64 // bytes that a job installs at once, or more if its inputs are large
+	Pieces     int64 // that a large job has at least; 0: piecesMin
 	Trim       int64 // packed bytes after which a job frees what it has copied
 	Level      pack.Level
 	Workers    int // at least 2, since one is kept for sealing; large merges have another

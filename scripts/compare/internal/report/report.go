@@ -16,6 +16,7 @@ import (
 // The files that the benchmarks save.
 const (
 	ComparedFile  = "results.json"
+	ScaleFile     = "scale.json"
 	SustainedFile = "sustained.json"
 )
 

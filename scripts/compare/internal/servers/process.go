@@ -138,19 +138,25 @@ func FreePorts(n int) (ports []int, err error) {
 	return ports, nil
 }
 
-// FreeHosts returns three loopback addresses, 127.0.network.1 to 3, after checking that the
-// port is unused on each. Otherwise the load could go to somebody else's cluster.
+// FreeHosts returns three loopback addresses, 127.0.network.1 to 3, on which a port is unused.
 func FreeHosts(network int, port string) (hosts []string, err error) {
 	for i := range 3 {
-		host := fmt.Sprintf("127.0.%d.%d", network, i+1)
+		hosts = append(hosts, fmt.Sprintf("127.0.%d.%d", network, i+1))
+	}
+	return hosts, CheckFree(hosts, port)
+}
+
+// CheckFree checks that a port is unused on each host. Otherwise the load could go to somebody
+// else's cluster.
+func CheckFree(hosts []string, port string) error {
+	for _, host := range hosts {
 		l, err := net.Listen("tcp", net.JoinHostPort(host, port))
 		if err != nil {
-			return nil, fmt.Errorf("%w: stop the server there, or run in another network namespace", err)
+			return fmt.Errorf("%w: stop the server there, or run in another network namespace", err)
 		}
-		hosts = append(hosts, host)
 		if err := l.Close(); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return hosts, nil
+	return nil
 }

@@ -42,6 +42,17 @@ func (g Group) Usage() (all Usage) {
 	return all
 }
 
+// ResetPeakMemory makes Usage.Memory the peak from now on.
+func (g Group) ResetPeakMemory() error {
+	for _, p := range g {
+		const resetPeak = "5" // see proc_pid_clear_refs(5)
+		if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.cmd.Process.Pid), []byte(resetPeak), 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // ProcessCPU returns the CPU time of a process. Its clock counts nanoseconds, where
 // /proc/PID/stat counts hundredths of a second.
 func ProcessCPU(pid int) time.Duration {

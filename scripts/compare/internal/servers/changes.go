@@ -1,0 +1,50 @@
+package servers
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+)
+
+// DataDir returns a node's data directory.
+func (d *Dunlin) DataDir(node int) string { return d.dataDir(node) }
+
+// CrashAll kills all nodes with SIGKILL, and starts them again.
+func (d *Dunlin) CrashAll(ctx context.Context) error {
+	if err := d.Check(); err != nil {
+		return err
+	}
+	d.Kill()
+	return d.start(ctx, nil)
+}
+
+// Join adds a node, and waits until it has received its ranges, however long that takes.
+func (d *Dunlin) Join(ctx context.Context, host string) error {
+	node := len(d.Hosts)
+	d.Hosts = append(d.Hosts, host)
+	p, err := d.launch(node, nil)
+	if err != nil {
+		return err
+	}
+	d.Group = append(d.Group, p)
+	// A status costs the node CPU, which counts for the join.
+	err = d.Until(ctx, 500*time.Millisecond, func(ctx context.Context) error {
+		body, err := d.Admin(ctx, node, "/v1/status")
+		if err != nil {
+			return err
+		}
+		var s status
+		if err := json.Unmarshal(body, &s); err != nil {
+			return err
+		}
+		if !s.formed(len(d.Hosts)) {
+			return fmt.Errorf("the join has not finished: the new node reports %+v", s)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return d.awaitFormed(ctx)
+}

@@ -1,0 +1,134 @@
+// Scale measures what a node costs when it holds many bytes, rows or files, and checks that it
+// still has every row. docs/benchmarks/README.md describes the method.
+//
+//	make bench-scale CASES=bytes:50GB STEPS=load,read,delete,kill,check
+//	make bench-scale CASES=scattered,grouped BASELINE=/path/to/dunlin
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"net/netip"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"syscall"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+type options struct {
+	binaries [2]string // indexed by report.Baseline, which may be empty, and report.Candidate
+
+	out, cases, steps, runs string
+	host                    netip.Addr
+	nodes                   int
+	budget                  int64
+	sweepLimit              time.Duration
+	growth                  bool
+}
+
+func main() {
+	o := options{budget: 160 << 20}
+	flag.StringVar(&o.binaries[report.Candidate], "dunlin", "bin/scale/dunlin", "the binary to measure")
+	flag.StringVar(&o.binaries[report.Baseline], "baseline", "", "a binary to compare it with, if any")
+	flag.StringVar(&o.out, "out", "bin/scale", "directory for the results and, during the run, for the nodes' data")
+	flag.StringVar(&o.cases, "cases", "bytes,rows,files", "what to load, each with an optional size, as in bytes:50GB,rows:80M:\n"+caseHelp())
+	flag.StringVar(&o.steps, "steps", allSteps, "what to do in each case, in order; a step may be repeated")
+	flag.StringVar(&o.runs, "runs", "", "JSON that overrides the sizes of runs, in place of a case's own")
+	flag.TextVar(&o.host, "host", netip.MustParseAddr("127.0.99.1"), "loopback address of the first node; the others get the following ones")
+	flag.IntVar(&o.nodes, "nodes", 1, "nodes before the join; each has every row")
+	flag.Var((*units.Size)(&o.budget), "budget", "memory.budget of each node")
+	flag.DurationVar(&o.sweepLimit, "sweep-limit", 2*time.Minute, "how long the step sweep waits; its CPU is then a lower bound")
+	flag.BoolVar(&o.growth, "growth", false, "print only the lines that make bench-growth reads, for two sizes of one case")
+	flag.Parse()
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGPIPE)
+	err := run(ctx, &o)
+	stop()
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "scale:", err)
+		os.Exit(1)
+	}
+}
+
+// session is one run of the program.
+type session struct {
+	*options
+	steps   []string
+	results report.Scale
+}
+
+func run(ctx context.Context, o *options) error {
+	s, loads, err := prepare(o)
+	if err != nil {
+		return err
+	}
+	s.printf("Results are saved as they come, in %s.\n", filepath.Join(o.out, report.ScaleFile))
+	var failures []error
+	for _, l := range loads {
+		if err := s.runCase(ctx, l); err != nil {
+			s.printf("%s failed: %v\n", l.name, err)
+			failures = append(failures, fmt.Errorf("%s: %w", l.name, err))
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	s.printf("\n%s", s.results.Table())
+	if o.growth && len(failures) == 0 {
+		fmt.Print(s.results.Growth())
+	}
+	return errors.Join(append(failures, s.results.Render(o.out))...)
+}
+
+// prepare refuses whatever would fail only after a long load.
+func prepare(o *options) (s *session, loads []load, err error) {
+	s = &session{options: o, results: report.Scale{Machine: report.Machine(), Budget: o.budget, Nodes: o.nodes}}
+	if s.steps, err = parseSteps(o.steps); err != nil {
+		return nil, nil, err
+	}
+	if loads, err = parseCases(o.cases, o.runs); err != nil {
+		return nil, nil, err
+	}
+	switch {
+	case o.nodes < 1 || o.nodes > 5:
+		return nil, nil, fmt.Errorf("-nodes is %d: give 1 to 5", o.nodes)
+	case !o.host.Is4() || !o.host.IsLoopback():
+		return nil, nil, fmt.Errorf("-host is %s: give an address in 127.0.0.0/8", o.host)
+	case o.growth && len(loads) != 2:
+		return nil, nil, errors.New("-growth needs two sizes of a case, such as files:50k,files:500k")
+	}
+	for _, which := range s.sides() {
+		if s.results.Versions[which], err = servers.DunlinVersion(o.binaries[which]); err != nil {
+			return nil, nil, err
+		}
+	}
+	if err := os.MkdirAll(o.out, 0o755); err != nil {
+		return nil, nil, err
+	}
+	for _, l := range loads {
+		if err := errors.Join(s.checkDisk(l), s.checkOverride(l)); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", l.name, err)
+		}
+	}
+	return s, loads, nil
+}
+
+// sides returns the indexes of the binaries that are measured.
+func (o *options) sides() []int {
+	if o.binaries[report.Baseline] == "" {
+		return []int{report.Candidate}
+	}
+	return []int{report.Baseline, report.Candidate}
+}
+
+func (o *options) printf(format string, args ...any) {
+	if !o.growth {
+		fmt.Printf(format, args...)
+	}
+}
