@@ -84,6 +84,7 @@ type Env struct {
 	Past    Past
 	Hints   Hints   // nil: none are kept
 	Tallies Tallies // nil: ranges are compared only by reading them
+	Packs   Packs   // nil: new ranges come as rows alone
 	Engine  *storage.Engine
 	Clock   Clock
 	// Call asks a peer's Handle, at most until ctx ends. An error of Handle comes
@@ -141,8 +142,9 @@ type AntiEntropy struct {
 	bulkWalks bulkWalks
 	links     links
 	rebuild   *rebuild
-	wake      chan struct{} // one slot
-	hashing   hashing       // belongs to Run's second goroutine
+	headStart atomic.Pointer[headStart] // of the topology change that is streaming; Run replaces it
+	wake      chan struct{}             // one slot
+	hashing   hashing                   // belongs to Run's second goroutine
 
 	mu        sync.Mutex // guards the fields below
 	summaries [token.Ranges]*summary

@@ -14,7 +14,8 @@
 //	pull      the peer is asked to take from here what it lacks
 //
 // So a node that has nothing is filled by the same messages, and as fast as pages come. Where it
-// has only what clients have written meanwhile, it pulls all and compares by itself.
+// has only what clients have written meanwhile, it pulls all and compares by itself. Before
+// that, it copies its sources' sealed packs: see headStart.
 //
 // A range that is being written has no root. It is verified by the sums of what both sides have
 // applied (package tally), which costs no read. If these differ, a session walks only the keys that

@@ -347,5 +347,5 @@ func (a *AntiEntropy) wanted(v *schema.View, l record.Leaf) bool {
 		return false
 	}
 	t := overlap.Range{Placement: table.Placement, ID: l.Range}
-	return overlap.Covers(v, t, l) && overlap.Holds(v, t, a.env.Self)
+	return overlap.Covers(v, t, l) && overlap.Holds(v, t, a.env.Self) && !a.awaitsPacks(v, t, l)
 }

@@ -29,6 +29,10 @@ type metrics struct {
 	rebuilt    prometheus.Counter
 	lost       prometheus.Counter
 	atRisk     prometheus.Counter
+
+	packsSent, packBytesSent                           prometheus.Counter
+	packsReceived, packBytesReceived, packRowsReceived prometheus.Counter
+	packsRefused                                       prometheus.Counter
 }
 
 func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
@@ -56,5 +60,12 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		rebuilt:    set.Counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
 		lost:       set.Counter("lost_ranges_total", "Damaged ranges with data that no replica can read. That data is lost."),
 		atRisk:     set.Counter("possibly_lost_ranges_total", "Ranges in which all replicas were damaged among the same keys, and exchanged what they could read. A row that was damaged on all of them is lost."),
+
+		packsSent:         set.Counter("sent_packs_total", "Sealed packs sent to new replicas during topology changes."),
+		packBytesSent:     set.Counter("sent_pack_bytes_total", "Compressed bytes of the sealed packs sent to new replicas."),
+		packsReceived:     set.Counter("received_packs_total", "Sealed packs that this node checked and stored as a new replica."),
+		packBytesReceived: set.Counter("received_pack_bytes_total", "Compressed bytes of the sealed packs that this node stored as a new replica."),
+		packRowsReceived:  set.Counter("received_pack_rows_total", "Rows in the sealed packs that this node stored as a new replica."),
+		packsRefused:      set.Counter("refused_packs_total", "Sealed packs from peers that failed this node's checks. Their rows are streamed one by one."),
 	}
 }

@@ -26,6 +26,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	if a.env.Tallies != nil {
 		work.Go(func() { a.repeat(ctx, "save baselines", a.saveBaselines) })
 	}
+	defer a.headStart.Store(nil)
 	var view *schema.View
 	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))
@@ -33,6 +34,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 		if v := a.env.Replica.View(); v != nil && v != view {
 			view = v
 			a.meet(&plan, v)
+			plan.headStart = a.steer(ctx, &work, v)
 		}
 		if view != nil {
 			a.takeUp(&plan, view)
@@ -252,11 +254,24 @@ func (a *AntiEntropy) came(change uint64, r shared, got amount) {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.come.change != change {
-		a.come = come{change: change, ranges: map[shared]struct{}{}}
-	}
+	a.come.count(change, got)
 	a.come.ranges[r] = struct{}{}
-	a.come.add(got)
+}
+
+// moved counts what a head start has brought.
+func (a *AntiEntropy) moved(change uint64, got amount) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if change >= a.come.change { // that of an aborted change may end late
+		a.come.count(change, got)
+	}
+}
+
+func (c *come) count(change uint64, got amount) {
+	if c.change != change {
+		*c = come{change: change, ranges: map[shared]struct{}{}}
+	}
+	c.add(got)
 }
 
 // Moved is how many rows and bytes were pulled for a change of the layout since the start.

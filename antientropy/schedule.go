@@ -30,6 +30,8 @@ type schedule struct {
 	calm  int // open sessions that are not urgent
 	// sources are the peers that ranges come from which are new here and have not come yet.
 	sources map[shared][]*peer
+	// headStart precedes the sessions of those ranges; nil: there is none.
+	headStart *headStart
 }
 
 // peer is a node that shares ranges with this one.
@@ -233,10 +235,21 @@ func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool
 }
 
 // mayCompare reports whether a range may come from a peer: one that is new here comes from
-// its sources, as long as they can be asked, so that it comes once.
+// its sources, as long as they can be asked, so that it comes once. The source of its packs
+// goes first, since only that one knows which rows the packs lack.
 func (s *schedule) mayCompare(p *peer, r shared, now time.Time) bool {
 	sources := s.sources[r]
-	return slices.Contains(sources, p) || !slices.ContainsFunc(sources, func(o *peer) bool { return !now.Before(o.after) && s.alive(o.id) })
+	available := func(o *peer) bool { return !now.Before(o.after) && s.alive(o.id) }
+	if h := s.headStart; h != nil && len(sources) > 0 {
+		if !h.over.Load() {
+			return false
+		}
+		first, ok := h.sourceOf(r)
+		if ok && slices.ContainsFunc(sources, func(o *peer) bool { return o.id == first && available(o) }) {
+			return p.id == first
+		}
+	}
+	return slices.Contains(sources, p) || !slices.ContainsFunc(sources, available)
 }
 
 // pause is how long nothing is due, if nothing happens. Who is alive is looked up now and then.

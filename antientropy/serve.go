@@ -85,6 +85,8 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 		return a.servePull(ctx, from, body)
 	case message.Purge:
 		return a.servePurge(from, body)
+	case message.Runs:
+		return a.serveRuns(body)
 	case message.Closed:
 		return binary.BigEndian.AppendUint64(nil, uint64(a.env.Past.Closed())), nil
 	}
@@ -99,6 +101,8 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 		return a.serveCompare(ctx, from, body)
 	case message.Piece:
 		return a.servePiece(ctx, from, body)
+	case message.Packs:
+		return a.servePacks(ctx, from, body)
 	case message.Rows:
 		return a.serveRows(ctx, from, body)
 	}

@@ -107,6 +107,7 @@ type difference struct {
 	record.Leaf
 	here, there bool // it has rows
 	hashed      bool // both sides know its content, which differs
+	written     bool // clients have just written it here
 }
 
 // run makes heads and rows equal together. Where nobody reads yet, heads come first: they decide
@@ -134,6 +135,9 @@ func (s *session) run(ctx context.Context) error {
 		if _, rows, err = s.differences(ctx); err != nil {
 			return err
 		}
+	}
+	if err := s.takeUnsealed(ctx, rows); err != nil {
+		return err
 	}
 	err = s.equalize(ctx, rows)
 	return graver(err, s.partly)
@@ -319,7 +323,7 @@ func unequal(ours, theirs []record.LeafState) (leaves []difference) {
 		var d difference
 		if order <= 0 {
 			a, ours = &ours[0], ours[1:]
-			d.Leaf, d.here = a.Leaf, !a.Clean || a.Keys > 0
+			d.Leaf, d.here, d.written = a.Leaf, !a.Clean || a.Keys > 0, a.Recent
 		}
 		if order >= 0 {
 			b, theirs = &theirs[0], theirs[1:]

@@ -21,6 +21,8 @@ type directory struct {
 	stale    atomic.Bool                          // a listing has met some without rows
 	damaged  atomic.Pointer[storage.CorruptError] // some entries cannot be read
 
+	receptions atomic.Int32 // that are open: their entries are written long before their rows
+
 	// The rest belongs to TidyNames.
 	after []byte    // where the search for rows without entries goes on
 	at    []byte    // where the search for entries without rows goes on; nil: it is over
@@ -263,6 +265,9 @@ func (r *Replica) dropNames(ctx context.Context) error {
 
 // dropStale removes entries that are still without rows, on the committer that writes these.
 func (r *Replica) dropStale(b *storage.Batch, c int, entries []names.Entry) error {
+	if r.directory.receptions.Load() > 0 {
+		return nil
+	}
 	for i := range entries {
 		rows, err := r.hasRows(&entries[i])
 		if err != nil {

@@ -23,15 +23,23 @@ const (
 // garbageFrom returns the Unix second from which a fragment may have any: 0 for a tombstone, and
 // record.Never for plain data. Partition headers mostly have some, and are not decoded.
 func (m *marks) garbageFrom(space record.Space, fragment []byte) int64 {
-	if space == record.SpaceHeads || len(fragment) > inspectedMax || record.DecodeRow(fragment, &m.row) != nil || !m.row.Deletion.IsZero() {
+	if space == record.SpaceHeads || len(fragment) > inspectedMax || record.DecodeRow(fragment, &m.row) != nil {
+		return 0
+	}
+	return garbageInRow(&m.row)
+}
+
+// garbageInRow is garbageFrom for a decoded row.
+func garbageInRow(row *record.Row) int64 {
+	if !row.Deletion.IsZero() {
 		return 0
 	}
 	from := record.Never
-	if m.row.Liveness.TTL > 0 {
-		from = m.row.Liveness.Expiry
+	if row.Liveness.TTL > 0 {
+		from = row.Liveness.Expiry
 	}
-	for i := range m.row.Cells {
-		switch c := &m.row.Cells[i]; {
+	for i := range row.Cells {
+		switch c := &row.Cells[i]; {
 		case c.Tombstone:
 			return 0
 		case c.TTL > 0:
@@ -43,7 +51,12 @@ func (m *marks) garbageFrom(space record.Space, fragment []byte) int64 {
 
 // inspect notes what a fragment of the batch at hand brings to a leaf.
 func (m *marks) inspect(b *storage.Batch, s *leafSet, r token.RangeID, fragment []byte) {
-	switch from := m.garbageFrom(s.Space, fragment); {
+	m.bring(b, s, r, m.garbageFrom(s.Space, fragment))
+}
+
+// bring notes that a leaf gets rows that may have garbage from a Unix second on.
+func (m *marks) bring(b *storage.Batch, s *leafSet, r token.RangeID, from int64) {
+	switch {
 	case from == record.Never:
 	case s.newExpiring.has(r) && from >= s.firstExpiry.Load():
 	case isFuture(from):

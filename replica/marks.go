@@ -37,6 +37,8 @@ type marks struct {
 	head    record.Head            // scratch
 	row     record.Row             // scratch
 
+	arriving map[record.Leaf]struct{} // leaves whose received packs are being installed
+
 	tellsGarbage bool // the feature level allows plainRecord and expiringRecord
 }
 
@@ -90,6 +92,7 @@ const cutsMax = 4096
 
 func newMarks(ranges *rangeMarks) *marks {
 	m := &marks{ranges: ranges, tables: map[uint32][]*leafSet{}, cuts: map[record.Leaf]uint64{}, broken: &atomic.Bool{}}
+	m.arriving = map[record.Leaf]struct{}{}
 	for space := range m.sets {
 		m.sets[space] = map[uint64]*leafSet{}
 	}
@@ -309,6 +312,9 @@ func (m *marks) cut(l record.Leaf) uint64 {
 // keep makes a leaf clean, unless it was written since its cut. The record of a
 // leaf without rows goes.
 func (m *marks) keep(b *storage.Batch, cut *record.LeafCut) bool {
+	if _, pending := m.arriving[cut.Leaf]; pending {
+		return false
+	}
 	if m.cuts[cut.Leaf] != cut.Ticket {
 		if s := m.sets[cut.Space][setKey(cut.Leaf)]; s != nil && s.dirty.has(cut.Range) {
 			m.scanned(b, s, cut)

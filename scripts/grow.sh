@@ -127,7 +127,7 @@ whole() { # node, what it does: waits until the change is over
   finished 1
   local took=$(($(now_ms) - began))
   ready "$1"
-  echo "$2 without load: over after $took ms, $(($(metric "$1" dunlin_antientropy_pulled_bytes_total) / 1000000)) MB moved"
+  echo "$2 without load: over after $took ms, $((($(metric "$1" dunlin_antientropy_pulled_bytes_total) + $(metric "$1" dunlin_antientropy_received_pack_bytes_total)) / 1000000)) MB moved"
 }
 
 join() { # a fourth node, under load
@@ -139,7 +139,8 @@ join() { # a fourth node, under load
   while changing 1; do slice during "$all"; done
   echo "join: over after $(($(now_ms) - began)) ms, to the end of a slice of ${SLICE}s"
   ready 4
-  moved=("$(metric 4 dunlin_antientropy_pulled_rows_total)" "$(metric 4 dunlin_antientropy_pulled_bytes_total)")
+  moved=("$(($(metric 4 dunlin_antientropy_pulled_rows_total) + $(metric 4 dunlin_antientropy_received_pack_rows_total)))")
+  moved+=("$(($(metric 4 dunlin_antientropy_pulled_bytes_total) + $(metric 4 dunlin_antientropy_received_pack_bytes_total)))")
   settle 4
   for _ in $(seq "$QUIET"); do slice after "$all"; done
   summary "${moved[@]}"

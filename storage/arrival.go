@@ -2,6 +2,7 @@ package storage
 
 import (
 	"encoding/binary"
+	"math"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -12,6 +13,9 @@ import (
 // Arrival is a mark in the order in which rows reach one store. Marks only grow, also across
 // restarts, and depend on no clock. Zero is before all rows.
 type Arrival uint64
+
+// Unsealed is no mark. In its place, CursorSince finds the keys that are stored outside sealed runs.
+const Unsealed Arrival = math.MaxUint64
 
 const (
 	arrivalProperty = "dunlin.arrival"
@@ -44,6 +48,9 @@ func (e *Engine) MarkArrival() Arrival { return Arrival(e.arrivals.latest.Add(1)
 // Only its keys mean anything, and some of them may have been deleted: it does not see the
 // older files, which hold other fragments and deletions.
 func (e *Engine) CursorSince(lower, upper []byte, since Arrival) (*Cursor, error) {
+	if since == Unsealed {
+		return e.cursor(runs.IterOptions{Lower: lower, Upper: upper, ArrivedSince: uint64(since)})
+	}
 	if since > e.arrivals.bound() { // not a mark of this store, so it rules nothing out
 		return e.Cursor(lower, upper)
 	}

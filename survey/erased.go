@@ -139,6 +139,9 @@ func (k *Surveyor) check(ctx context.Context, d Deleted) (waiting []Waiting, spa
 	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
 		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
 	}
+	if k.mayReceivePacks(d.Table) {
+		return k.here(whyReceiving), nil, nil
+	}
 	for _, t := range covered {
 		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
 		if left || err != nil {
@@ -147,6 +150,20 @@ func (k *Surveyor) check(ctx context.Context, d Deleted) (waiting []Waiting, spa
 		spans = append(spans, more...)
 	}
 	return nil, append(spans, droppedSpans(k.env.View())...), nil
+}
+
+const whyReceiving = "is receiving ranges in a topology change"
+
+// mayReceivePacks reports whether this node may yet get sealed packs of a table. A pack may hold the old
+// version of a row that was written again after its deletion, until its source has checked the erasure.
+func (k *Surveyor) mayReceivePacks(table uint32) bool {
+	v := k.env.View()
+	t, change := v.Table(table), v.Ring.Change()
+	if t == nil || t.Shape.Window == 0 || change == nil || change.Phase != ring.Streaming || v.Features < schema.FeatureExtendedRuns {
+		return false
+	}
+	me, member := v.Ring.Index(k.env.Self)
+	return member && slices.ContainsFunc(v.Ring.Transfers(t.Placement), func(x ring.Transfer) bool { return slices.Contains(x.Gained, me) })
 }
 
 // whyUncovered says what somebody has to do about a copy of dunlin.events that deletions do not reach.

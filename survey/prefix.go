@@ -127,6 +127,9 @@ func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, sp
 	if !settled {
 		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
 	}
+	if k.mayReceivePacks(s.Table) {
+		return k.here(whyReceiving), nil, nil
+	}
 	for _, t := range covered {
 		if waiting, err := k.sweepTable(ctx, s, t.ID); len(waiting) > 0 || err != nil {
 			return waiting, nil, err

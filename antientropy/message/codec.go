@@ -20,6 +20,8 @@ const (
 	Compare = "antientropy.compare"
 	Rows    = "antientropy.rows"
 	Piece   = "antientropy.piece"
+	Runs    = "antientropy.runs"
+	Packs   = "antientropy.packs"
 	Pull    = "antientropy.pull"
 	Purge   = "antientropy.purge"
 	Closed  = "antientropy.closed" // answered with a hlc.Timestamp, 8 bytes

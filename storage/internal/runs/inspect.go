@@ -19,6 +19,8 @@ type Stats struct {
 	// Behind says that writes outrun the jobs. It is false while these fail, since waiting
 	// would not help then.
 	Behind bool
+	// Crowded says that merges are halfway to Behind.
+	Crowded bool
 
 	// The fields below count from the start.
 	SealedRows, MergedRows int64
@@ -69,6 +71,7 @@ func (s *Store) Stats() Stats {
 		}
 	}
 	stats.Behind = s.cfg.Backlog > 0 && !s.failing && max(waiting[generation], waiting[run]) >= s.cfg.Backlog
+	stats.Crowded = s.cfg.Backlog > 0 && !s.failing && 2*waiting[run] >= s.cfg.Backlog
 	return stats
 }
 

@@ -87,7 +87,7 @@ func (w *world) scrape(m *machine) {
 	for event, metric := range map[string]string{
 		"seal": "dunlin_storage_sealed_rows_total", "merge": "dunlin_storage_merged_rows_total",
 		"tombstone GC": "dunlin_replica_purged_keys_total", "scrub": "dunlin_scrub_passes_total",
-		"repair of damage": "dunlin_antientropy_rebuilt_ranges_total",
+		"repair of damage": "dunlin_antientropy_rebuilt_ranges_total", "moved pack": "dunlin_antientropy_received_packs_total",
 	} {
 		if sums[metric] > 0 {
 			w.happened(event)

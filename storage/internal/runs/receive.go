@@ -1,0 +1,214 @@
+package runs
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+)
+
+// ErrBadPack is a pack from another store that no job can have written.
+var ErrBadPack = errors.New("storage: a received pack is malformed")
+
+// receivedSizeMax limits what decoding a received pack allocates. A job ends a pack with the row
+// that fills it, and that row is no bulk row.
+const receivedSizeMax = 2 * bulk.Threshold
+
+// FirstKey returns the logical key of a pack's first row, unchecked. The error is ErrBadPack.
+func FirstKey(encoded []byte) ([]byte, error) {
+	header, err := pack.ReadHeader(encoded)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrBadPack, err)
+	}
+	return header.First, nil
+}
+
+// Reception writes a new run from the packs of other stores, as they are. It is a job without inputs:
+// packs go into pieces, and filters, sums and the summary are computed from their rows.
+//
+// It belongs to one goroutine, and Close must follow. After an error other than ErrBadPack, only
+// Close may. Unlike a job, it does not notice removals: the caller must not install a piece with
+// rows of a span that was removed since they were read.
+type Reception struct {
+	job     *job
+	trailer *tableWriter
+	piece   *piece
+
+	last   []byte // the logical key of the last row
+	pack   pack.Pack
+	values []byte // of pack, one after the other
+	ends   []int  // of each value
+}
+
+// Receive begins a run, which no job takes before Close.
+func (s *Store) Receive() *Reception {
+	s.mu.Lock()
+	j := &job{store: s, output: s.create(run), pieceSize: receivedPieces * s.cfg.Piece}
+	j.output.job = j
+	s.mu.Unlock()
+	r := &Reception{job: j, trailer: s.newTable(trailerSuffix)}
+	j.filters = filterWriter{table: r.trailer, prefix: j.output.prefix}
+	r.beginPiece()
+	return r
+}
+
+// receivedPieces is how many pieces of a job make a received one. Nothing is stored twice meanwhile,
+// and no removal spoils a piece, so only the number of files matters.
+const receivedPieces = 16
+
+func (r *Reception) beginPiece() {
+	s := r.job.store
+	r.piece = &piece{job: r.job, table: s.newTable(pieceSuffix), bulk: s.db.NewBatch()}
+}
+
+// Add checks a pack, and appends it to the open piece. It must lie after the last one. see gets each
+// row, and may refuse it. After ErrBadPack nothing was added, though see may have got some rows.
+func (r *Reception) Add(encoded []byte, see func(key, suffix, value []byte) error) (rows int, err error) {
+	if err := cmp.Or(r.job.store.env.Stopped(), r.job.store.env.DiskFull()); err != nil {
+		return 0, err
+	}
+	if err := r.check(encoded, see); err != nil {
+		return 0, fmt.Errorf("%w: %w", ErrBadPack, err)
+	}
+	p, start := r.piece, 0
+	for i, end := range r.ends {
+		key, value := r.pack.Key(i), r.values[start:end]
+		suffix, _ := suffixOf(key)
+		p.rows.add(key, suffix, value, record.Latest(value))
+		p.sumRow(key, value)
+		if err := p.job.filters.add(key); err != nil {
+			return 0, err
+		}
+		start = end
+	}
+	r.last = append(r.last[:0], lastKey(&r.pack)...)
+	p.rows.packed += int64(len(encoded))
+	if r.pack.Fast() {
+		p.rows.fast += int64(len(encoded))
+	}
+	p.key = append(append(p.key[:0], r.job.output.prefix...), r.last...)
+	return len(r.ends), p.table.set(p.key, encoded)
+}
+
+// check decodes a pack, and tests all that reads and removals take for granted.
+func (r *Reception) check(encoded []byte, see func(key, suffix, value []byte) error) error {
+	header, err := pack.ReadHeader(encoded)
+	if err != nil {
+		return err
+	}
+	if header.Rows == 0 || header.Size > receivedSizeMax {
+		return fmt.Errorf("it has %d rows of %d bytes", header.Rows, header.Size)
+	}
+	if err := r.pack.Decode(encoded); err != nil {
+		return err
+	}
+	r.values, r.ends = r.values[:0], r.ends[:0]
+	leaf, _ := record.LeafOf(header.First)
+	before, keyBytes, latest := r.last, 0, int64(0)
+	for i := range r.pack.Len() {
+		key := r.pack.Key(i)
+		suffix, ok := suffixOf(key)
+		if own, _ := record.LeafOf(key); !ok || own != leaf || string(key) >= reserved {
+			return errors.New("its keys are not rows of one token range and time window")
+		}
+		if bytes.Compare(key, before) <= 0 {
+			return errors.New("its keys are out of order")
+		}
+		value, err := r.pack.Value(i)
+		if err != nil {
+			return err
+		}
+		if keyBytes += len(key); len(value) > bulk.Threshold || keyBytes+len(r.values)+len(value) > header.Size {
+			return errors.New("its rows are too large")
+		}
+		if err := see(key, suffix, value); err != nil {
+			return err
+		}
+		r.values = append(r.values, value...)
+		r.ends = append(r.ends, len(r.values))
+		before, latest = key, max(latest, record.Latest(value))
+	}
+	if latest != header.Latest { // a tail skips packs by their headers
+		return errors.New("its header has a wrong ingest time")
+	}
+	return nil
+}
+
+// Full reports whether the open piece should be installed.
+func (r *Reception) Full() bool { return r.piece.full() }
+
+// Last returns the logical key of the last row that was added. It is valid until the next Add.
+func (r *Reception) Last() []byte { return r.last }
+
+// Newest returns the greatest record.Latest of the open piece.
+func (r *Reception) Newest() (newest int64) {
+	for i := range r.piece.rows.windows {
+		newest = max(newest, r.piece.rows.windows[i].newest)
+	}
+	return newest
+}
+
+// Windows returns the prefix of the keys of each window of the open piece.
+func (r *Reception) Windows() (prefixes [][]byte) {
+	for i := range r.piece.rows.windows {
+		prefixes = append(prefixes, r.piece.rows.windows[i].window[:])
+	}
+	return prefixes
+}
+
+// Prepare completes the file of the open piece, so that Install is quick. No Add may come in between.
+func (r *Reception) Prepare() error { return r.piece.table.close() }
+
+// Install makes the open piece durable and visible, after all that was written to the log before.
+func (r *Reception) Install() error {
+	s, output := r.job.store, r.job.output
+	if err := cmp.Or(s.env.Stopped(), r.Prepare()); err != nil {
+		return err
+	}
+	if err := s.db.LogData(nil, pebble.Sync); err != nil {
+		return err
+	}
+	// The rows arrive during the call. A mark that is taken meanwhile must not rule them out.
+	output.arrival.Store(math.MaxUint64)
+	defer func() { output.arrival.Store(s.env.Arrival()) }()
+	r.piece.end = append(bytes.Clone(r.last), 0)
+	if err := s.Exclusively(func() error { return r.job.install(r.piece) }); err != nil {
+		return err
+	}
+	r.piece.discard()
+	r.beginPiece()
+	return nil
+}
+
+// Close ends the run with the pieces that were installed. After an error the run lacks its summary,
+// as after a crash.
+func (r *Reception) Close() error {
+	s, output := r.job.store, r.job.output
+	defer r.trailer.discard()
+	r.piece.discard()
+	if !r.job.installed {
+		s.unlist(output)
+		return nil
+	}
+	if err := s.env.Stopped(); err != nil {
+		return err
+	}
+	defer s.received(output)
+	return r.job.finish(r.trailer)
+}
+
+// received lets jobs take a run.
+func (s *Store) received(output *source) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	output.job = nil
+	conc.Signal(s.wake)
+}
