@@ -23,6 +23,9 @@ type job struct {
 	output *source
 	large  bool // see Config.large
 
+	interim    bool      // the output will soon be merged, and takes the fast codec
+	fastInputs []*source // that may have packs in that codec
+
 	writer    pack.Writer
 	filters   filterWriter
 	sums      jobSums
@@ -154,6 +157,7 @@ func (j *job) install(p *piece) error {
 			j.output.volume.add(p.rows.volume)
 			j.output.size += p.rows.raw
 			c.wrote(j.merges(), p.rows.volume)
+			s.copied.Add(p.copied)
 		})
 		j.installed = true
 		if err := p.table.ingest(); err != nil {

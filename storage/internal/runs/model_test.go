@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -34,6 +35,7 @@ type trial struct {
 	history []model           // after each batch
 	arrived map[string]uint64 // the mark before each key's last write
 	clock   int
+	copied  int64 // rows whose packs merges have copied
 	// extendAt is the step until which runs are written as by release 0.3.
 	extendAt int
 	totals   *Stats
@@ -79,6 +81,7 @@ func (r *trial) open(disk *vfs.MemFS) {
 		}
 		return nil
 	})), &r.marks)
+	r.store.cfg.SettleAfter, r.store.opened = r.store.cfg.IdleAfter, time.Time{}
 }
 
 func (r *trial) locked(f func()) {
@@ -159,12 +162,25 @@ func (r *trial) stage(b *Batch, removals bool) error {
 	return b.DeleteRange(s.Lower, s.Upper)
 }
 
+// stageDense writes enough of one partition for a pack that merges can copy.
+func (r *trial) stageDense(b *Batch) {
+	for i := range 4 {
+		key, value := rowKey(1, 3, 0, r.clock+i), fragment(1, int64(r.clock), bytes.Repeat([]byte{byte(i)}, 5<<10))
+		r.now.merge(key, value)
+		r.arrived[string(key)] = r.marks.Load()
+		must(r.t, b.Merge(key, value, record.Latest(value)))
+	}
+}
+
 func (r *trial) batch(removals bool, durability *pebble.WriteOptions) {
 	r.clock++
 	r.marks.Add(1)
 	r.store.write(durability, func(b *Batch) {
 		for range r.random.IntN(12) {
 			must(r.t, r.stage(b, removals))
+		}
+		if r.clock%24 == 0 {
+			r.stageDense(b)
 		}
 		r.now[string(counterKey)] = fmt.Append(nil, len(r.history))
 		must(r.t, b.Set(counterKey, r.now[string(counterKey)], 0))
@@ -293,6 +309,7 @@ func (r *trial) close() {
 	stats := r.store.Stats()
 	r.totals.SealedRows += stats.SealedRows
 	r.totals.MergedRows += stats.MergedRows
+	r.copied += r.store.CopiedRows()
 	r.totals.Conflicts += stats.Conflicts
 	r.store.close()
 }
@@ -349,6 +366,9 @@ func TestModel(t *testing.T) {
 				now: model{}, arrived: map[string]uint64{}, totals: &totals, sums: &sums, extendAt: int(seed%2) * 50,
 			}
 			r.run(150)
+			if r.copied == 0 {
+				t.Error("no merge has copied a pack")
+			}
 		})
 		if !ok {
 			return

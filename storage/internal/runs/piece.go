@@ -20,18 +20,25 @@ type piece struct {
 	sums  pieceSums
 	end   []byte // the logical key before which it has all rows
 
+	audit  audit
+	copied int64 // rows in packs that were copied
+
 	key, value []byte // of a pack
+	last       []byte // its logical key
 	leafEnd    []byte // the logical key at which the open pack must end
 }
 
 // build reads the piece from an iterator, which it closes.
 func (p *piece) build(ctx context.Context, it *Iter) error {
 	err := p.fill(ctx, it)
+	if err == nil {
+		err = p.endPack(p.job.writer.Len())
+	}
+	if err == nil {
+		err = p.checkCount(it)
+	}
 	p.job.culprit = it.culprit
 	if err = cmp.Or(err, it.Close()); err != nil {
-		return err
-	}
-	if err := p.endPack(); err != nil {
 		return err
 	}
 	return p.table.close()
@@ -42,11 +49,8 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 	w.Reset()
 	for ok := it.First(); ok; ok = it.NextPrefix() {
 		key := it.Key()
-		suffix, ok := suffixOf(key)
-		if w.Len() > 0 && (w.Full(p.job.store.cfg.Level) || bytes.Compare(key, p.leafEnd) >= 0) {
-			if err := cmp.Or(p.endPack(), ctx.Err()); err != nil {
-				return err
-			}
+		if err := p.endPack(p.due(key)); err != nil {
+			return err
 		}
 		if p.full() {
 			p.end = bytes.Clone(key)
@@ -55,17 +59,7 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 		if w.Len() == 0 {
 			p.leafEnd = appendPacksEnd(p.leafEnd[:0], key)
 		}
-		value, err := it.ValueAndErr()
-		if err != nil {
-			return err
-		}
-		if !ok || len(value) > bulk.Threshold {
-			err = cmp.Or(p.bulk.Merge(key, value, nil), p.sumIterated(it, nil))
-		} else {
-			p.rows.add(key, suffix, value, record.Latest(value))
-			err = cmp.Or(w.Add(key, value), p.job.filters.add(key), p.sumIterated(it, value))
-		}
-		if err != nil {
+		if err := cmp.Or(p.take(it), ctx.Err()); err != nil {
 			return err
 		}
 	}
@@ -73,22 +67,81 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 	return it.Error()
 }
 
+// take takes the row at an iterator, and perhaps the rest of its pack. See merge.go.
+func (p *piece) take(it *Iter) error {
+	switch c := it.sole(); {
+	case c == nil:
+		return p.add(it)
+	case p.mayCopy(it, c):
+		return p.copyPack(c)
+	default:
+		return p.pass(it, c)
+	}
+}
+
+// add builds the row at an iterator from its fragments.
+func (p *piece) add(it *Iter) error {
+	key := it.Key()
+	value, err := it.ValueAndErr()
+	if err != nil {
+		return err
+	}
+	p.audit.fragments += int64(it.count(0))
+	suffix, ok := suffixOf(key)
+	if !ok || len(value) > bulk.Threshold {
+		return cmp.Or(p.bulk.Merge(key, value, nil), p.sumIterated(it, nil))
+	}
+	p.audit.fragments-- // its pack counts the row
+	p.rows.add(key, suffix, value, record.Latest(value))
+	return cmp.Or(p.job.writer.Add(key, value), p.job.filters.add(key), p.sumIterated(it, value))
+}
+
+// due returns how many rows of the open pack must be written before a key is added.
+func (p *piece) due(key []byte) int {
+	w := &p.job.writer
+	rows := w.Due(key, p.job.level())
+	if rows > 0 && p.reachedSize() || bytes.Compare(key, p.leafEnd) >= 0 {
+		return w.Len()
+	}
+	return rows
+}
+
+func (p *piece) reachedSize() bool {
+	return p.rows.raw >= p.job.pieceSize || p.rows.packed >= pieceFileMax
+}
+
 func (p *piece) full() bool {
 	if !p.bulk.Empty() {
 		return true
 	}
-	return p.rows.rows > 0 && p.job.writer.Len() == 0 && (p.rows.raw >= p.job.pieceSize || p.rows.packed >= pieceFileMax)
+	return p.rows.rows > 0 && p.job.writer.Len() == 0 && p.reachedSize()
 }
 
-func (p *piece) endPack() error {
-	w := &p.job.writer
-	if w.Len() == 0 {
+// endPack writes the first rows of the open pack.
+func (p *piece) endPack(rows int) error {
+	if rows == 0 {
 		return nil
 	}
-	p.key = append(append(p.key[:0], p.job.output.prefix...), w.LastKey()...)
-	p.value = w.Finish(p.value[:0], p.job.store.cfg.Level)
-	p.rows.packed += int64(len(p.value))
-	return cmp.Or(p.sumPack(p.value), p.table.set(p.key, p.value))
+	w := &p.job.writer
+	p.last = append(p.last[:0], w.Key(rows-1)...)
+	p.value = w.FinishRows(p.value[:0], rows, p.job.level())
+	if err := p.job.checkPack(p.value); err != nil {
+		return err
+	}
+	return p.writePack(p.last, p.value, w.Fast())
+}
+
+// writePack writes a pack, given the logical key of its last row.
+func (p *piece) writePack(last, encoded []byte, fast bool) error {
+	if err := cmp.Or(p.audit.wrote(last, encoded), p.sumPack(encoded)); err != nil {
+		return err
+	}
+	p.rows.packed += int64(len(encoded))
+	if fast && p.job.interim {
+		p.rows.fast += int64(len(encoded))
+	}
+	p.key = append(append(p.key[:0], p.job.output.prefix...), last...)
+	return p.table.set(p.key, encoded)
 }
 
 // discard frees what is left of the piece, installed or not.

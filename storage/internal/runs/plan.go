@@ -19,10 +19,13 @@ type Config struct {
 	Pieces     int64 // that a large job has at least; 0: piecesMin
 	Trim       int64 // packed bytes after which a job frees what it has copied
 	Level      pack.Level
-	Workers    int // at least 2, since one is kept for sealing; large merges have another
+	Interim    pack.Level // of runs that will soon be merged; see interim.go
+	Workers    int        // at least 2, since one is kept for sealing; large merges have another
 	// After IdleAfter without writes, generations are sealed if they have IdleBytes together.
 	IdleAfter time.Duration
 	IdleBytes int64
+	// After SettleAfter without writes, interim runs are packed again; 0: never.
+	SettleAfter time.Duration
 	// Backlog is how many jobs of either kind may wait before the store is Behind; 0: any number.
 	Backlog int
 }
@@ -34,9 +37,9 @@ func NewConfig(memtable int64, cores int) Config {
 		Generation: memtable * 7 / 4,
 		SealFanIn:  6, MergeFanIn: 8, Merges: 2, Final: 48 << 30,
 		Piece: min(2*memtable, 256<<20), Trim: 4 * memtable,
-		Level:     pack.Small,
+		Level: pack.Small, Interim: pack.Interim,
 		Workers:   int(max(3, min(int64(cores/4), memtable/workerMemory))),
-		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20,
+		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20, SettleAfter: time.Minute,
 		Backlog: 6,
 	}
 }
@@ -50,7 +53,7 @@ func SimulatedConfig() Config {
 	return Config{
 		Generation: 16 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 1, Final: 1 << 30,
 		Piece: 64 << 10, Trim: 64 << 10, Level: pack.Fast, Workers: 2,
-		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10,
+		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10, SettleAfter: 15 * time.Second,
 	}
 }
 
@@ -68,6 +71,7 @@ func (c Config) class(size int64) int {
 type candidate struct {
 	kind         kind
 	size, packed int64
+	fast         int64 // packed bytes in the fast codec
 	unsummarized bool
 }
 

@@ -38,9 +38,11 @@ type Env struct {
 
 // Store is the sources in a database. It is safe for concurrent use.
 type Store struct {
-	db  *pebble.DB
-	cfg Config
-	env Env
+	db     *pebble.DB
+	cfg    Config
+	env    Env
+	opened time.Time
+	copied atomic.Int64 // see CopiedRows
 
 	sources  atomic.Pointer[[]*source] // replaced under mu; older ones first
 	sealing  atomic.Bool
@@ -66,7 +68,7 @@ type Store struct {
 
 // Open finds the sources of a database.
 func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
-	s := &Store{db: db, cfg: cfg, env: env, wake: make(chan struct{}, 1), editLock: make(chan struct{}, 1), stop: func() {}}
+	s := &Store{db: db, cfg: cfg, env: env, opened: time.Now(), wake: make(chan struct{}, 1), editLock: make(chan struct{}, 1), stop: func() {}}
 	found, err := s.load()
 	if err != nil {
 		return nil, err

@@ -89,11 +89,16 @@ func (s *Store) due(now time.Time) (jobs [][]*source, cramped bool) {
 		if src.job == nil && src.writers == 0 && (src != s.open || idle) && !now.Before(src.retryAt) {
 			free = append(free, src)
 			candidates = append(candidates, candidate{
-				kind: src.kind, size: src.size, packed: src.packed(), unsummarized: src.unsummarized || src.noFilter.Load(),
+				kind: src.kind, size: src.size, packed: src.packed(), fast: src.fast(),
+				unsummarized: src.unsummarized || src.noFilter.Load(),
 			})
 		}
 	}
-	for _, indexes := range s.cfg.plan(candidates, idle) {
+	planned := s.cfg.plan(candidates, idle)
+	if s.cfg.SettleAfter > 0 && !now.Before(s.settlesAt()) {
+		planned = append(planned, s.cfg.planSettling(candidates, planned)...)
+	}
+	for _, indexes := range planned {
 		var inputs []*source
 		for _, i := range indexes {
 			inputs = append(inputs, free[i])
@@ -128,7 +133,7 @@ func (s *Store) hasWorker(inputs []*source) bool {
 
 // untilDue returns when time alone may bring a job; 0 or less: never. mu is held.
 func (s *Store) untilDue(now time.Time, cramped bool) (wait time.Duration) {
-	times := []time.Time{s.written.Add(s.cfg.IdleAfter)}
+	times := []time.Time{s.written.Add(s.cfg.IdleAfter), s.settlesAt()}
 	if cramped {
 		times = append(times, now.Add(roomPause))
 	}
@@ -156,6 +161,7 @@ func (s *Store) pick(now time.Time) (_ *job, recheck time.Duration) {
 	j := &job{store: s, inputs: inputs, output: s.create(run), large: s.cfg.large(inputs)}
 	j.pieceMax = s.cfg.pieceFor(sizeOf(inputs), packedOf(inputs))
 	j.pieceSize = j.pieceMax
+	j.chooseLevel(now)
 	j.output.job = j
 	for _, in := range j.inputs {
 		in.job = j
@@ -174,10 +180,14 @@ func isDamage(err error) bool {
 // ended frees the sources of a job, and reports whether it failed for a reason that may persist.
 func (s *Store) ended(j *job, err error) (failed bool) {
 	damaged := j.culprit != nil && isDamage(err)
-	failed = err != nil && !damaged && !errors.Is(err, context.Canceled)
+	mismatch := errors.Is(err, errMismatch)
+	failed = err != nil && !damaged && !mismatch && !errors.Is(err, context.Canceled)
 	s.mu.Lock()
 	for _, src := range j.inputs {
 		src.job = nil
+		if mismatch { // it may well come again, and other jobs must go on
+			src.retryAt = time.Now().Add(damagePause)
+		}
 	}
 	j.output.job = nil
 	if damaged {
@@ -185,7 +195,7 @@ func (s *Store) ended(j *job, err error) (failed bool) {
 	} else if j.culprit != nil {
 		j.culprit.retryAt = time.Now().Add(readErrorPause)
 	}
-	if damaged || failed {
+	if damaged || mismatch || failed {
 		s.stats.Failures++
 	}
 	repeated := s.failing
@@ -193,6 +203,8 @@ func (s *Store) ended(j *job, err error) (failed bool) {
 	s.mu.Unlock()
 
 	switch {
+	case mismatch:
+		s.env.Logger.Error("storage: a seal or merge has failed its check, and its inputs are kept; test this machine's memory, and report a bug if it is sound", "error", err)
 	case damaged:
 		s.env.Logger.Warn("storage: damaged rows are left out of sealing until they are repaired", "error", err)
 	case failed && !repeated:
