@@ -141,6 +141,7 @@ type AntiEntropy struct {
 	bulk      *semaphore.Weighted // one permit: intake.bulk
 	bulkWalks bulkWalks
 	links     links
+	recounts  recounts
 	rebuild   *rebuild
 	headStart atomic.Pointer[headStart] // of the topology change that is streaming; Run replaces it
 	wake      chan struct{}             // one slot
@@ -198,7 +199,7 @@ type Scope struct {
 	Peer   ring.NodeID
 	Table  uint32 // all that is placed like it is compared
 	Ranges []token.RangeID
-	// Full has all rows compared that equal hashes do not cover, and dirty leaves hashed as soon as
+	// Full has all rows compared that equal hashes of read rows do not cover, and dirty leaves hashed as soon as
 	// they settle. Otherwise only what has arrived since the last comparison is read.
 	Full bool
 }

@@ -21,6 +21,9 @@
 // applied (package tally), which costs no read. If these differ, a session walks only the keys that
 // have arrived since the range was last verified. Package internal/verify chooses among these ways.
 //
+// A leaf of a window is hashed from the sums that sealed runs store (summed.go). A session that reads
+// such a leaf replaces that hash by the hash of its rows (recount.go).
+//
 // Invariants:
 //   - Nobody pushes rows. A session pulls what this node lacks and asks the peer to
 //     pull what it lacks. Both apply what they pulled as any write, and wait for the sync.

@@ -34,9 +34,10 @@ type hashing struct {
 	current *record.LeafCut
 	form    tree.Form
 	after   []byte
-	sweep   sweep            // of the current leaf, if it has heads that may go
-	hashed  []record.LeafCut // not recorded
-	since   time.Time        // when the first of them was hashed
+	summed  *record.LeafContent // of the current leaf, if it is read because its sums once miscounted it
+	sweep   sweep               // of the current leaf, if it has heads that may go
+	hashed  []record.LeafCut    // not recorded
+	since   time.Time           // when the first of them was hashed
 	corrupt map[record.Leaf]struct{}
 	begun   time.Time // the current leaf was
 	rotate  time.Time // when the next period of settling begins
@@ -113,6 +114,9 @@ func (a *AntiEntropy) hash(ctx context.Context, v *schema.View) (worked bool, er
 		h.current.Oldest, h.current.Expires, h.begun = record.Never, record.Never, time.Now()
 		h.form = tree.Form{PurgeForm: a.purgeForm(v, leaf)}
 		h.current.Dropped = uint64(len(h.form.Dropped))
+		if ended, err := a.hashBySums(ctx); ended {
+			return true, a.unreadable(err)
+		}
 	}
 	if len(h.sweep.heads) > 0 {
 		err = a.sweepPiece(ctx)
@@ -222,6 +226,9 @@ func (a *AntiEntropy) hashPiece(ctx context.Context) error {
 		return err
 	}
 	delete(h.corrupt, c.Leaf)
+	if c.Space == record.SpaceWindows {
+		a.metrics.sealedRead.Add(float64(at.Rows))
+	}
 	c.Oldest, c.Expires = min(c.Oldest, at.Oldest), min(c.Expires, at.Expires)
 	h.after = at.Through
 	if c.Space == record.SpaceHeads {
@@ -249,6 +256,9 @@ func (a *AntiEntropy) hashedPiece() {
 		if h.current.Oldest == record.Never {
 			h.hot[id] = h.hot[id].Add(plainRest * a.cfg.Purge.Pace)
 		}
+	}
+	if h.summed != nil {
+		a.recounts.judge(h.current, h.summed)
 	}
 	h.rests.begin(time.Now(), h.current)
 	h.unsaved += h.current.Keys

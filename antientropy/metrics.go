@@ -17,6 +17,9 @@ type metrics struct {
 	received   prometheus.Counter
 	leaves     prometheus.Counter
 	rowsRead   prometheus.Counter
+	sealedRead prometheus.Counter
+	summed     prometheus.Counter
+	recounted  prometheus.Counter
 	refused    *prometheus.CounterVec // by reason
 	corrupt    prometheus.Counter
 	conflicts  prometheus.Counter
@@ -48,6 +51,9 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		received:   set.Counter("received_bytes_total", "Bytes of anti-entropy requests and responses received from peers."),
 		leaves:     set.Counter("hashed_leaves_total", "Merkle leaves rehashed after a write."),
 		rowsRead:   set.Counter("read_rows_total", "Rows that anti-entropy read to hash or compare Merkle leaves, or to respond to peers."),
+		sealedRead: set.Counter("hash_read_sealed_rows_total", "Rows of windowed tables that were read to hash Merkle leaves, because the sums of sealed runs could not stand in for them."),
+		summed:     set.Counter("summed_leaves_total", "Merkle leaves rehashed from the sums of sealed runs."),
+		recounted:  set.Counter("recounted_leaves_total", "Merkle leaves whose hash from the sums of sealed runs was replaced by that of their rows, when a session read them."),
 		refused:    set.Counters("refused_requests_total", "Anti-entropy requests from peers that this node refused, by reason.", "reason"),
 		corrupt:    set.Counter("corrupt_reads_total", "Anti-entropy reads that stopped at corrupt data."),
 		conflicts:  set.Counter("conflicts_total", "Rows of append-only tables for which a peer has a different payload under the same id."),

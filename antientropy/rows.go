@@ -63,7 +63,7 @@ func (a *AntiEntropy) read(ctx context.Context, urgent bool, p message.Part, f t
 
 // list digests the next keys of a part here.
 func (a *AntiEntropy) list(ctx context.Context, urgent bool, p message.Part, f tree.Form) (k keys, err error) {
-	k.through, err = a.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
+	k.through, err = a.readAndRecount(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
 		if counts {
 			k.add(key, fragment, sum)
 		}

@@ -107,11 +107,20 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t task) func(now time.Time) {
 	if t.roots != nil {
 		alike, err := a.compareRanges(ctx, v, t.peer.id, t.roots)
+		var summed map[shared]bool
+		if err == nil && t.urgent {
+			summed, err = a.summedRanges(ctx, v, t.roots)
+		}
 		return func(now time.Time) {
 			if err != nil {
 				t.peer.asking = false
 				a.failed(plan, now, t.peer, "compare roots", err)
 				return
+			}
+			for i, r := range t.roots {
+				if _, full := t.peer.full[r]; full && summed[r] && alike[i] == message.Alike {
+					alike[i] = message.Unsettled // a session reads what the sums stand for
+				}
 			}
 			plan.compared(now, t.peer, t.roots, alike)
 		}

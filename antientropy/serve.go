@@ -80,7 +80,7 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	case message.Tallies:
 		return a.serveSums(ctx, from, body)
 	case message.Leaves:
-		return a.serveLeaves(ctx, from, body)
+		return a.serveLeaves(ctx, from, body, false)
 	case message.Pull:
 		return a.servePull(ctx, from, body)
 	case message.Purge:
@@ -99,6 +99,8 @@ func (a *AntiEntropy) handle(ctx context.Context, from ring.NodeID, kind string,
 	switch kind {
 	case message.Compare:
 		return a.serveCompare(ctx, from, body)
+	case message.Sums:
+		return a.serveLeaves(ctx, from, body, true)
 	case message.Piece:
 		return a.servePiece(ctx, from, body)
 	case message.Packs:
@@ -206,7 +208,8 @@ func (own *root) likeness(theirs uint64, horizon, theirHorizon int64) message.Li
 	return message.Different
 }
 
-func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []byte) ([]byte, error) {
+// serveLeaves lists leaves. With sums, dirty leaves are shown with their present sums where possible.
+func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []byte, sums bool) ([]byte, error) {
 	m, err := message.DecodeLeavesRequest(body)
 	if err != nil {
 		return nil, err
@@ -225,13 +228,19 @@ func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []
 	}
 	seenAt(leaves, m.Horizon)
 	most := a.cfg.AnswerBytes / (record.LeafSize + 1 + len(record.Digest{}) + 10)
+	until := time.Now().Add(a.cfg.CallTimeout / 10)
 	for i := range leaves {
 		if m.After != nil && leaves[i].Compare(*m.After) <= 0 || !overlap.Covers(v, t, leaves[i].Leaf) {
 			continue
 		}
-		if len(answer.Leaves) == most {
+		if len(answer.Leaves) == most || sums && len(answer.Leaves) > 0 && time.Now().After(until) {
 			answer.More = true
 			break
+		}
+		if sums {
+			if err := a.sumDirty(ctx, &m.Subject, &leaves[i]); err != nil {
+				return nil, err
+			}
 		}
 		answer.Leaves = append(answer.Leaves, leaves[i])
 	}
@@ -251,7 +260,7 @@ func (a *AntiEntropy) serveCompare(ctx context.Context, from ring.NodeID, body [
 		return nil, err
 	}
 	match := message.NewMatcher(&m)
-	through, err := a.read(ctx, m.Urgent, m.Part, form(&m.Subject), func(key, _ []byte, sum record.Digest, counts bool) bool {
+	through, err := a.readAndRecount(ctx, m.Urgent, m.Part, form(&m.Subject), func(key, _ []byte, sum record.Digest, counts bool) bool {
 		return !counts || match.Add(message.DigestOf(key, sum)) < listMax
 	})
 	if err != nil {

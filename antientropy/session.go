@@ -21,6 +21,7 @@ type session struct {
 	change  uint64 // schema.View.ChangeNumber
 	since   uint64 // the peer's baseline while only arrivals are compared; subject.Since is this node's
 
+	full  bool // Scope.Full
 	whole bool // this node stores what it pulls of a partition at once, because clients may read the range here
 
 	copies          copies
@@ -38,6 +39,7 @@ func (a *AntiEntropy) converge(ctx context.Context, v *schema.View, t task) (err
 	began := time.Now()
 	s := session{a: a, peer: t.peer.id, subject: a.subject(v, t.of), change: v.ChangeNumber()}
 	s.subject.Urgent = t.urgent
+	s.full = t.full
 	s.whole = !a.awaits(v, t.of)
 	compared := true
 	if a.usesSums(v) && s.whole {
@@ -146,6 +148,10 @@ func (s *session) run(ctx context.Context) error {
 // equalize makes leaves equal. Those of which nothing is here are copied, many at once, unless
 // their partitions may differ in leaves that are not.
 func (s *session) equalize(ctx context.Context, leaves []difference) error {
+	leaves, err := s.withoutEqualSums(ctx, leaves)
+	if err != nil {
+		return err
+	}
 	spread := map[uint32]bool{} // by table
 	for _, d := range leaves {
 		if d.Space == record.SpaceHeads || d.Space == record.SpaceWindows && d.here && d.there {
@@ -243,7 +249,7 @@ func (c *copies) add(p *page, parts []message.Part) {
 
 // differences lists the leaves that are not known to be equal: heads, and rows.
 func (s *session) differences(ctx context.Context) (heads, rows []difference, err error) {
-	theirs, err := s.theirs(ctx)
+	theirs, err := s.theirs(ctx, message.Leaves)
 	if err != nil {
 		return nil, nil, fmt.Errorf("leaves of range %d: %w", s.subject.ID, err)
 	}
@@ -256,6 +262,9 @@ func (s *session) differences(ctx context.Context) (heads, rows []difference, er
 		return nil, nil, err
 	}
 	seenAt(ours, s.subject.Horizon)
+	if s.full {
+		distrustSums(ours)
+	}
 	placement, _ := v.Ring.PlacementNamed(s.subject.Placement)
 	for _, d := range unequal(ours, theirs) {
 		switch {
@@ -280,10 +289,10 @@ func seenAt(leaves []record.LeafState, horizon int64) {
 
 // theirs lists the peer's leaves. If its horizon is larger, that one holds for
 // the session.
-func (s *session) theirs(ctx context.Context) (all []record.LeafState, err error) {
+func (s *session) theirs(ctx context.Context, kind string) (all []record.LeafState, err error) {
 	m := message.LeavesRequest{Subject: s.subject}
 	for {
-		body, err := s.a.call(ctx, s.peer, message.Leaves, m.Encode())
+		body, err := s.a.call(ctx, s.peer, kind, m.Encode())
 		if err != nil {
 			return nil, err
 		}

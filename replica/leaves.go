@@ -23,6 +23,7 @@ const (
 	leafVersion = 3
 	leafDirty   = 0
 	leafClean   = 1
+	leafSummed  = 2 // clean, by the sums of sealed runs
 
 	// expiringRecord is dirty, and has no garbage before the Unix second that follows it.
 	expiringRecord = string(rune(leafVersion)) + string(rune(leafDirty)) + "\x02"
@@ -36,7 +37,11 @@ var (
 func appendLeafKey(dst []byte, l record.Leaf) []byte { return l.Append(append(dst, leafPrefix...)) }
 
 func appendCleanRecord(dst []byte, c *record.LeafContent) []byte {
-	dst = append(append(dst, leafVersion, leafClean), c.Sum[:]...)
+	state := byte(leafClean)
+	if c.Summed {
+		state = leafSummed
+	}
+	dst = append(append(dst, leafVersion, state), c.Sum[:]...)
 	dst = binary.AppendUvarint(dst, c.Keys)
 	dst = binary.AppendUvarint(dst, c.Bytes)
 	dst = binary.AppendVarint(binary.AppendVarint(dst, c.Oldest), c.Expires)
@@ -49,9 +54,10 @@ func appendCleanRecord(dst []byte, c *record.LeafContent) []byte {
 // parseCleanRecord reads the content of a clean leaf. false: it is dirty, or
 // another version has written it, which comes to the same.
 func parseCleanRecord(b []byte) (c record.LeafContent, clean bool) {
-	if len(b) < 2+len(c.Sum) || b[0] != leafVersion || b[1] != leafClean {
+	if len(b) < 2+len(c.Sum) || b[0] != leafVersion || b[1] != leafClean && b[1] != leafSummed {
 		return c, false
 	}
+	c.Summed = b[1] == leafSummed
 	b = b[2+copy(c.Sum[:], b[2:]):]
 	for _, field := range []*uint64{&c.Keys, &c.Bytes} {
 		v, n := binary.Uvarint(b)

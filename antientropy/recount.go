@@ -1,0 +1,145 @@
+package antientropy
+
+import (
+	"bytes"
+	"context"
+	"sync"
+
+	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/record"
+)
+
+// A session reads a leaf on both sides if its hashes differ. If they differ only because the sums of
+// runs count a row twice, the session changes nothing, and every round would bring another. So each
+// side hashes a summed leaf while the session reads it, and records that hash instead.
+
+const (
+	recountsMax   = 256     // those of sessions that broke off stay until there are so many
+	miscountedMax = 1 << 16 // about 2 MiB
+)
+
+// recount is the hash of a leaf so far. It belongs to the read that has taken it.
+type recount struct {
+	record.LeafCut
+	summed  record.LeafContent // that it replaces
+	through []byte             // all keys up to and with this one are counted
+}
+
+// recounts is safe for concurrent use.
+type recounts struct {
+	mu      sync.Mutex // guards the fields below
+	waiting map[record.Leaf]*recount
+	// miscounted are the leaves whose sums were not their hash. They are hashed by reading, and so rest.
+	// Otherwise each write to them would cost a session that reads all of the leaf.
+	miscounted map[record.Leaf]struct{}
+}
+
+// take returns the recount that a read after a key continues; nil if there is none.
+func (rs *recounts) take(l record.Leaf, after []byte) *recount {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	r := rs.waiting[l]
+	if r == nil || bytes.Compare(after, r.through) > 0 {
+		return nil
+	}
+	delete(rs.waiting, l)
+	return r
+}
+
+func (rs *recounts) park(r *recount) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if rs.waiting == nil || len(rs.waiting) >= recountsMax {
+		rs.waiting = map[record.Leaf]*recount{}
+	}
+	rs.waiting[r.Leaf] = r
+}
+
+// judge notes whether the sums of a leaf were its hash.
+func (rs *recounts) judge(read *record.LeafCut, summed *record.LeafContent) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	if read.Equal(summed) {
+		delete(rs.miscounted, read.Leaf)
+		return
+	}
+	if rs.miscounted == nil || len(rs.miscounted) >= miscountedMax {
+		rs.miscounted = map[record.Leaf]struct{}{}
+	}
+	rs.miscounted[read.Leaf] = struct{}{}
+}
+
+func (rs *recounts) isMiscounted(l record.Leaf) bool {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	_, found := rs.miscounted[l]
+	return found
+}
+
+// beginRecount returns nil unless a leaf is clean by its sums, and has nothing to purge at a horizon.
+func (a *AntiEntropy) beginRecount(ctx context.Context, l record.Leaf, horizon int64) *recount {
+	state := func() *record.LeafState {
+		leaves, _ := a.env.Marks.Leaves(ctx, l.Range) // without them there is no recount
+		if s := findLeaf(leaves, l); s != nil && s.Clean && s.Summed && s.Oldest > horizon {
+			return s
+		}
+		return nil
+	}
+	if state() == nil { // the cut of a dirty leaf would spoil that of hashing
+		return nil
+	}
+	ticket, err := a.env.Marks.CutLeaf(ctx, l)
+	s := state() // a write may have come before the cut
+	if err != nil || s == nil {
+		return nil
+	}
+	r := &recount{LeafCut: record.LeafCut{Leaf: l, Ticket: ticket}, summed: s.LeafContent}
+	r.Oldest, r.Expires, r.Dropped = s.Oldest, s.Expires, s.Dropped
+	return r
+}
+
+// readAndRecount is read for a comparison, which goes through a leaf in order and may step back.
+func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
+	var r *recount
+	switch {
+	case p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || !sumsRuns(a.env.Replica.View()):
+	case p.After == nil:
+		r = a.beginRecount(ctx, p.Leaf, f.Horizon)
+	default:
+		r = a.recounts.take(p.Leaf, p.After)
+	}
+	if r == nil || r.Oldest <= f.Horizon {
+		return a.read(ctx, urgent, p, f, see)
+	}
+	through, err = a.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
+		if bytes.Compare(key, r.through) > 0 {
+			r.through = append(r.through[:0], key...)
+			r.Bytes += uint64(len(key) + len(fragment))
+			if counts {
+				r.Add(sum)
+			}
+		}
+		return see(key, fragment, sum, counts)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if through == nil && p.Through == nil {
+		return nil, a.keepRecount(ctx, r)
+	}
+	if through == nil && bytes.Compare(p.Through, r.through) > 0 {
+		r.through = append(r.through[:0], p.Through...)
+	}
+	a.recounts.park(r)
+	return through, nil
+}
+
+// keepRecount records the hash, unless the leaf was written meanwhile. A failure only costs another read.
+func (a *AntiEntropy) keepRecount(ctx context.Context, r *recount) error {
+	if kept, _ := a.env.Marks.KeepLeaves(ctx, []record.LeafCut{r.LeafCut}); kept > 0 {
+		a.recounts.judge(&r.LeafCut, &r.summed)
+		a.metrics.recounted.Inc()
+	}
+	return ctx.Err()
+}

@@ -1,0 +1,144 @@
+package antientropy
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// A leaf of a window is hashed from the sums that sealed runs store, and from its unsealed rows. Equal
+// sums prove equal rows. Unequal sums prove nothing, since a row counts once for each run that has some
+// of it: a session then reads the leaf, and recount.go keeps the result. ADR 61 has the proof.
+
+// unsummedMax is how many bytes without a sum are read in one piece, to complete the sums of a leaf.
+const unsummedMax = 1 << 20
+
+func sumsRuns(v *schema.View) bool { return v != nil && v.Features >= schema.FeatureExtendedRuns }
+
+// sumLeaf returns the content of a leaf by its sums. usable is false if the leaf must be read: its sums
+// are unknown, some of it may be missing, or it has something to purge.
+func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (sum storage.LeafSum, usable bool, err error) {
+	v := a.env.Replica.View()
+	if l.Space != record.SpaceWindows || !sumsRuns(v) || a.env.Replica.InQuarantine(l.Range) {
+		return sum, false, nil
+	}
+	sum, known, err := a.env.Engine.SumLeaf(l, unsummedMax)
+	if err != nil {
+		return sum, false, err
+	}
+	a.metrics.rowsRead.Add(float64(sum.Read))
+	a.metrics.sealedRead.Add(float64(sum.ReadSealed))
+
+	// Sums count all that is stored. That is the canonical form only while nothing may be dropped.
+	dropped := droppedColumns(v, l)
+	now := max(a.env.Clock.Physical().Unix(), a.purge.Horizon(l.Range), a.purge.Expired())
+	garbage := min(sum.Oldest, sum.Expires) <= now || sum.MayHave(dropped)
+	sum.Dropped = uint64(len(dropped))
+	usable = known && !garbage && !a.env.Replica.InQuarantine(l.Range)
+	return sum, usable, a.throttle.spend(ctx, urgent, sum.ReadBytes+(sum.Read+sum.Runs)*rowCost)
+}
+
+// hashBySums ends the current leaf, which has just been cut, unless the leaf must be read.
+func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
+	h := &a.hashing
+	c := h.current
+	sum, usable, err := a.sumLeaf(ctx, false, c.Leaf)
+	h.summed = nil
+	switch {
+	case err != nil:
+		return true, err
+	case sum.Busy:
+		h.current = nil // the next pass comes back to the leaf
+	case !usable:
+		return false, nil
+	case a.recounts.isMiscounted(c.Leaf):
+		h.summed = &sum.LeafContent
+		return false, nil
+	default:
+		c.LeafContent = sum.LeafContent
+		a.hashedPiece()
+		a.metrics.summed.Inc()
+	}
+	// The rest follows what was read, and not the size of the leaf.
+	read := record.LeafCut{Leaf: c.Leaf}
+	read.Keys, read.Dropped = uint64(sum.Read+sum.Runs), sum.Dropped
+	h.rests.begin(time.Now(), &read)
+	return true, nil
+}
+
+// sumDirty gives a dirty leaf its present content, if its sums are usable at a horizon.
+func (a *AntiEntropy) sumDirty(ctx context.Context, about *message.Subject, l *record.LeafState) error {
+	if l.Clean {
+		return nil
+	}
+	sum, usable, err := a.sumLeaf(ctx, about.Urgent, l.Leaf)
+	if usable && sum.Oldest > about.Horizon {
+		l.LeafContent, l.Clean = sum.LeafContent, true
+	}
+	return err
+}
+
+// withoutEqualSums drops those of some differences that are only for want of a hash. Both sides add
+// up their dirty leaves now, so a session need not wait for hashing, and reads no sealed row of these.
+func (s *session) withoutEqualSums(ctx context.Context, rows []difference) ([]difference, error) {
+	unhashed := func(d difference) bool { return d.Space == record.SpaceWindows && d.here && d.there && !d.hashed }
+	if s.full || !sumsRuns(s.a.env.Replica.View()) || !slices.ContainsFunc(rows, unhashed) {
+		return rows, nil
+	}
+	theirs, err := s.theirs(ctx, message.Sums)
+	if err != nil {
+		return nil, err
+	}
+	ours, err := s.a.env.Marks.Leaves(ctx, s.subject.ID)
+	if err != nil {
+		return nil, err
+	}
+	seenAt(ours, s.subject.Horizon)
+	var left []difference
+	for _, d := range rows {
+		own, peer := findLeaf(ours, d.Leaf), findLeaf(theirs, d.Leaf)
+		if unhashed(d) && own != nil && peer != nil && peer.Clean {
+			if err := s.a.sumDirty(ctx, &s.subject, own); err != nil {
+				return nil, err
+			}
+			if own.Clean && own.Equal(&peer.LeafContent) {
+				continue
+			}
+		}
+		left = append(left, d)
+	}
+	return left, nil
+}
+
+func findLeaf(sorted []record.LeafState, l record.Leaf) *record.LeafState {
+	at, found := slices.BinarySearchFunc(sorted, l, func(s record.LeafState, l record.Leaf) int { return s.Compare(l) })
+	if !found {
+		return nil
+	}
+	return &sorted[at]
+}
+
+// distrustSums takes back that leaves are clean whose sealed rows were not read.
+func distrustSums(leaves []record.LeafState) {
+	for i := range leaves {
+		leaves[i].Clean = leaves[i].Clean && !leaves[i].Summed
+	}
+}
+
+// summedRanges lists the ranges whose roots rest on the sums of runs.
+func (a *AntiEntropy) summedRanges(ctx context.Context, v *schema.View, ranges []shared) (summed map[shared]bool, err error) {
+	summed = map[shared]bool{}
+	for _, r := range ranges {
+		root, err := a.root(ctx, v, r)
+		if err != nil {
+			return nil, err
+		}
+		summed[r] = root.summed
+	}
+	return summed, nil
+}

@@ -1,0 +1,78 @@
+package antientropy
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/record"
+)
+
+const sealedRows = 150
+
+func sealedRow(t *testing.T, number int) []byte {
+	return record.AppendEntry(nil, eventKey(t, "s", number), kit.Fragment(1, strings.Repeat("x", 2000)))
+}
+
+// sealed runs a test of two nodes that have the same leaf in sealed runs, and have not hashed it.
+func sealed(t *testing.T, test func(t *testing.T, c *cluster, a, b *node)) {
+	bubble(t, func(cfg *Config) { cfg.PieceRows = 40 }, func(t *testing.T, c *cluster, a, b *node) {
+		for _, n := range c.nodes {
+			if err := n.engine.ExtendRuns(); err != nil {
+				t.Fatal(err)
+			}
+			for number := range sealedRows {
+				n.apply(t, sealedRow(t, number))
+			}
+		}
+		time.Sleep(time.Minute)
+		test(t, c, a, b)
+	})
+}
+
+func (n *node) expectRead(t *testing.T, least, most int) {
+	t.Helper()
+	if read := n.counter(n.ae.metrics.rowsRead); read < least || read > most {
+		t.Errorf("node %d has read %d rows, want %d to %d", n.number, read, least, most)
+	}
+}
+
+func TestSealedRowsAreReadOnlyOnRequest(t *testing.T) {
+	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
+		a.ae.Urge(Scope{}) // a session comes before any hash
+		c.run(t, 2*time.Minute)
+		a.expectRead(t, 0, 0)
+		b.expectRead(t, 0, 0)
+		if a.checkClean(t) != 1 || a.counter(a.ae.metrics.summed) != 1 {
+			t.Error("the leaf was not hashed from its sums")
+		}
+		a.ae.Urge(Scope{Full: true})
+		c.run(t, time.Minute)
+		a.expectRead(t, sealedRows, 2*sealedRows)
+		b.expectRead(t, sealedRows, 2*sealedRows)
+	})
+}
+
+func TestRowCountedTwiceCostsOneRead(t *testing.T) {
+	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
+		a.apply(t, sealedRow(t, 0))
+		c.run(t, 15*time.Minute)
+		for _, n := range c.nodes {
+			n.expectRead(t, sealedRows, 3*sealedRows) // both may open a session at once
+			n.checkClean(t)
+		}
+		before := a.counter(a.ae.metrics.rowsRead)
+		c.run(t, 15*time.Minute)
+		a.expectRead(t, before, before)
+	})
+}
+
+func TestRowCountedTwiceHidesNoOther(t *testing.T) {
+	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
+		a.apply(t, sealedRow(t, 0))
+		b.apply(t, sealedRow(t, sealedRows))
+		c.run(t, 2*time.Minute)
+		c.checkEqual(t)
+	})
+}
