@@ -29,10 +29,11 @@ type load struct {
 }
 
 // With two runs in a merge in place of eight, a row goes through all its merges in a small store.
+// Tiny seals fall behind, and without a limit on their backlog no request is refused and stored twice.
 const (
 	twoMerges   = `{"MergeFanIn":2,"Merges":2,"Final":0,"SettleAfter":10000000000}`
 	threeMerges = `{"MergeFanIn":2,"Merges":3,"Final":0,"SettleAfter":10000000000}`
-	manyFiles   = `{"Generation":310000,"SealFanIn":4,"Merges":-2,"Final":0,"Piece":16000,"Pieces":1000,"SettleAfter":10000000000}`
+	manyFiles   = `{"Generation":310000,"SealFanIn":4,"Merges":-2,"Final":0,"Piece":16000,"Pieces":1000,"Backlog":0,"SettleAfter":10000000000}`
 )
 
 var cases = []load{

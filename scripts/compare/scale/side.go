@@ -9,10 +9,12 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"sync/atomic"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -118,8 +120,31 @@ func (d *side) endStep(ctx context.Context) (s report.Step, err error) {
 	}
 	s, d.step = d.step, report.Step{}
 	s.Retries = d.retries.Swap(0)
+	if s.NeededBudget, err = d.neededBudget(); err != nil {
+		return s, err
+	}
 	s.Disk, err = d.DiskBytes()
 	return s, errors.Join(err, d.ResetPeakMemory())
+}
+
+var neededBudgetLine = regexp.MustCompile(`needed_budget=(\w+)`)
+
+// neededBudget returns the largest budget that a node has asked for because of its files, or 0.
+func (d *side) neededBudget() (most int64, err error) {
+	for node := range d.Hosts {
+		log, err := d.Log(node)
+		if err != nil {
+			return 0, err
+		}
+		for _, match := range neededBudgetLine.FindAllSubmatch(log, -1) {
+			size, err := units.ParseSize(string(match[1]))
+			if err != nil {
+				return 0, fmt.Errorf("a node's needed_budget: %w", err)
+			}
+			most = max(most, size)
+		}
+	}
+	return most, nil
 }
 
 // restart charges the nodes' processes, and has do replace them.

@@ -52,6 +52,8 @@ type Step struct {
 	Disk  int64 `json:"disk_bytes"`
 	Files int64 `json:"files"`
 	Runs  int64 `json:"runs"`
+	// NeededBudget is the memory budget that a node has named because of its files, if any.
+	NeededBudget int64 `json:"needed_budget_bytes,omitempty"`
 
 	Unfinished bool     `json:"unfinished,omitempty"`
 	Notes      []string `json:"notes,omitempty"`
@@ -73,6 +75,7 @@ func (s *Step) remarks() string {
 	add(float64(s.BackupBytes)/1e3, "%s KB stored")
 	add(float64(s.LeavesHashed), "%s leaves hashed")
 	add(float64(s.RowsRead), "%s rows read by anti-entropy")
+	add(float64(s.NeededBudget>>20), "the node names a budget of %s MiB")
 	add(float64(s.Retries), "%s requests retried")
 	if s.Unfinished {
 		remarks = append(remarks, "NOT FINISHED")
@@ -228,7 +231,14 @@ func (s *Scale) goals(c *Case) (rows []row) {
 	if i := c.find("backup", c.find("backup", 0)+1); i >= 0 {
 		add("backup", "CPU of the second backup, with the command, s", i, i, cpu)
 	}
-	return append(rows, s.peakMemory(c))
+	rows = append(rows, s.peakMemory(c))
+	if n := len(c.Steps); n > 0 && c.Steps[n-1].Sides[Candidate].NeededBudget > 0 {
+		peak := &rows[len(rows)-1]
+		peak.valueMax = 0
+		share := peak.values[Candidate] * float64(s.Budget) / float64(c.Steps[n-1].Sides[Candidate].NeededBudget)
+		rows = append(rows, row{name: "… ÷ the budget that the node names", values: [2]float64{math.NaN(), share}, ratio: math.NaN(), valueMax: 1})
+	}
+	return rows
 }
 
 func (s *Scale) peakMemory(c *Case) row {

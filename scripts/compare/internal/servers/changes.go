@@ -4,11 +4,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"time"
 )
 
 // DataDir returns a node's data directory.
 func (d *Dunlin) DataDir(node int) string { return d.dataDir(node) }
+
+// Log returns all that a node has logged, over its restarts.
+func (d *Dunlin) Log(node int) ([]byte, error) { return os.ReadFile(d.Group[node].log) }
 
 // CrashAll kills all nodes with SIGKILL, and starts them again.
 func (d *Dunlin) CrashAll(ctx context.Context) error {
