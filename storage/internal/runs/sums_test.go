@@ -123,11 +123,11 @@ func (s *summed) fill() {
 
 // mergeAll seals all rows, and merges all runs into one.
 func (s *summed) mergeAll() {
+	s.cfg.MergeFanIn = 100
 	s.drain(true)
 	for _, src := range s.list() {
 		s.loseFilter(src)
 	}
-	s.cfg.MergeFanIn = 100
 	s.drain(true)
 }
 
