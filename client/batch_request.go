@@ -41,7 +41,7 @@ func (c *Client) sendBatch(b *batch) {
 	defer b.cancel(nil)
 	r := &request{
 		method: http.MethodPost, path: "/v1/events", query: url.Values{"ack": {"each"}},
-		header: contentType("application/x-ndjson"), stamped: !c.appendOnly.Load(),
+		header: contentType("application/x-ndjson"), stamped: !c.appendOnly.Load(), first: c.pickForBatch(b.bytes),
 	}
 	setLevel(r.query, "w", b.lane.level)
 	// Every member's call has begun by now. So the timestamp is above that of each write that

@@ -122,6 +122,7 @@ type Client struct {
 	cfg   Config
 	nodes []*node
 	next  atomic.Uint32
+	stay  stay
 	clock clock
 	ids   *event.IDs
 	// appendOnly: the user may append, but not choose timestamps.

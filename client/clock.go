@@ -136,9 +136,13 @@ func (c *Client) ask(n *node, req *http.Request) error {
 }
 
 // timestamp is for a write that may be tried several times, first at the node that is
-// returned. It asks that for the time if it was not asked lately.
-func (c *Client) timestamp(ctx context.Context) (string, *node, error) {
-	question := &request{method: http.MethodHead, path: "/v1/openapi.yaml", clock: true, first: c.pick()}
+// returned. It asks that for the time if it was not asked lately. It begins with a preferred node,
+// unless that is nil.
+func (c *Client) timestamp(ctx context.Context, preferred *node) (string, *node, error) {
+	if preferred == nil {
+		preferred = c.pick()
+	}
+	question := &request{method: http.MethodHead, path: "/v1/openapi.yaml", clock: true, first: preferred}
 	for {
 		n := question.first
 		if ts, ok := c.clock.stamp(n, time.Now()); ok {

@@ -55,7 +55,7 @@ type PrefixErasure struct {
 // members respond.
 func (c *Client) PlanErasure(ctx context.Context, prefix string) (PrefixErasure, error) {
 	e := PrefixErasure{Prefix: prefix, Streams: []string{}}
-	timestamp, _, err := c.timestamp(ctx)
+	timestamp, _, err := c.timestamp(ctx, nil)
 	if err != nil {
 		return e, err
 	}

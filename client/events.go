@@ -128,7 +128,10 @@ func (c *Client) AppendBatch(ctx context.Context, events []Event, level string) 
 	}
 	query := url.Values{}
 	setLevel(query, "w", level)
-	answer, err := c.doAppend(ctx, &request{method: http.MethodPost, path: "/v1/events", query: query, body: body, header: contentType("application/x-ndjson")})
+	answer, err := c.doAppend(ctx, &request{
+		method: http.MethodPost, path: "/v1/events", query: query, body: body,
+		header: contentType("application/x-ndjson"), first: c.pickForBatch(len(body)),
+	})
 	var p *Problem
 	switch {
 	case err == nil:

@@ -186,7 +186,7 @@ func (c *Client) stamp(ctx context.Context, r *request) error {
 	if !r.stamped || r.failed != nil {
 		return nil
 	}
-	ts, n, err := c.timestamp(ctx)
+	ts, n, err := c.timestamp(ctx, r.first)
 	if err != nil {
 		return err
 	}

@@ -39,6 +39,10 @@ func (c *coalescer) take(all []*Write) []*Write {
 // the processor once, and then sends all that have joined it. So a write waits for nothing but a
 // processor, and an idle node sends at once.
 func (c *Coordinator) deliver(w *Write) {
+	if w.mayGather() {
+		c.deliverScattered(w)
+		return
+	}
 	if len(w.added) >= c.cfg.GroupBytes { // others would not fit in
 		c.sendBatch([]*Write{w})
 		return
@@ -57,18 +61,22 @@ func (c *Coordinator) deliver(w *Write) {
 // sendBatch sends the first of some writes with those of the same terms, up to
 // Config.GroupBytes. It returns the others, in the same array.
 func (c *Coordinator) sendBatch(writes []*Write) (rest []*Write) {
-	d := c.takeDelivery(writes[0].terms)
+	return c.takeDelivery(writes[0].terms).sendSome(writes, c.cfg.GroupBytes)
+}
+
+// sendSome is sendBatch for an empty delivery with the terms of the first write, and a limit in bytes.
+func (d *delivery) sendSome(writes []*Write, limit int) (rest []*Write) {
 	bytes := 0
 	rest = writes[:0]
 	for _, w := range writes {
-		if len(d.writes) > 0 && (w.terms != d.terms || bytes+len(w.added) > c.cfg.GroupBytes) {
+		if len(d.writes) > 0 && (w.terms != d.terms || bytes+len(w.added) > limit) {
 			rest = append(rest, w)
 			continue
 		}
 		bytes += len(w.added)
 		d.writes = append(d.writes, w)
 	}
-	c.metrics.deliveries.Inc()
+	d.c.metrics.deliveries.Inc()
 	d.load()
 	d.send()
 	return rest

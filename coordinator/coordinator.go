@@ -26,8 +26,8 @@ import (
 
 // Peers carries requests to replicas, this node included: *transport.Transport.
 type Peers interface {
-	// Apply never blocks, and calls sink exactly once. GiveUp, with the id that Apply
-	// returned, makes that call a timeout now.
+	// Apply never blocks, and calls sink exactly once. It copies the group, unless that is bulk.
+	// GiveUp, with the id that Apply returned, makes that call a timeout now.
 	Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) (id uint32)
 	GiveUp(to ring.NodeID, id uint32, sink wire.Sink, tag uint32)
 	Readers
@@ -116,6 +116,7 @@ type Coordinator struct {
 	latencies     *latencies
 	pacer         *pace.Pacer
 	coalescer     coalescer
+	scattered     scattered
 	proposers     proposers
 	densities     densities
 	scanLatencies scanLatencies
@@ -123,6 +124,7 @@ type Coordinator struct {
 	delays        hlc.Longest   // of appends, from their ingest time to their arrival at replicas
 	writes        sync.Pool     // of *Write
 	deliveries    sync.Pool     // of *delivery
+	bundlers      sync.Pool     // of *bundler
 	pages         sync.Pool     // of *page.Memory
 	workers       workers.Pool  // for requests to replicas; open during Run
 	shuffles      atomic.Uint64 // the seed of the last shuffle
@@ -143,6 +145,7 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 		pacer:     pace.New(cfg.Pace),
 		samplers:  samplers{writes: sampling.NewSampler(), reads: sampling.NewSampler()},
 	}
+	c.scattered.changed = make(chan struct{}, 1)
 	c.proposers.by = map[partitionName]*proposer{}
 	c.shuffles.Store(env.Rand.Uint64())
 	var err error

@@ -29,6 +29,7 @@ type delivery struct {
 	terms           terms
 	start, deadline time.Time     // the earliest and the latest of the writes
 	born            hlc.Timestamp // the earliest
+	scattered       bool          // it holds a permit of Coordinator.scattered during stage 1
 
 	writes  []*Write // until they are sent
 	order   []rowRef // the rows as the groups have them
@@ -38,6 +39,7 @@ type delivery struct {
 	codes   []int16  // the groups' replicas' outcomes
 	ids     []uint32
 	members []int8   // by member: 0 not asked yet whether it is alive, 1 alive, -1 dead
+	bundles []bundle // empty if each group is a request of its own
 	windows []window // by member; nil unless the write needs flow control
 
 	open       openWrites
@@ -88,7 +90,11 @@ func (d *delivery) release() {
 	}
 	clear(d.groups)
 	clear(d.of)
-	d.terms = terms{}
+	for i := range d.bundles {
+		clear(d.bundles[i].parts)
+	}
+	d.bundles = d.bundles[:0]
+	d.terms, d.scattered = terms{}, false
 	d.entries = d.entries[:0]
 	d.groups, d.of = d.groups[:0], d.of[:0]
 	d.codes, d.ids = d.codes[:0], d.ids[:0]
@@ -211,6 +217,7 @@ func (d *delivery) send() {
 				g.Done(uint32(tag), wire.Verdict{})
 			case d.members[member] > 0 && d.windows != nil:
 				d.windows[member].add(&transfer{group: g, tag: uint32(tag), request: g.wire, deadline: d.replicaDeadline()})
+			case d.members[member] > 0 && d.bundling(): // it is sent below
 			case d.members[member] > 0:
 				g.ids[tag] = d.c.env.Peers.Apply(id, &g.wire, d.replicaDeadline(), g, uint32(tag))
 			case g.hintHosts != nil && g.hintHosts[tag] != noHost:
@@ -219,6 +226,9 @@ func (d *delivery) send() {
 				d.c.storeHint(id, &g.wire)
 			}
 		}
+	}
+	if d.bundling() {
+		d.sendBundles()
 	}
 	d.Answered()
 }
@@ -305,6 +315,9 @@ func (d *delivery) alive(member uint16) bool {
 // Answered notes that a write has its result and no longer reads its groups, or that send is done.
 func (d *delivery) Answered() {
 	if d.unanswered.Add(-1) == 0 {
+		if d.scattered {
+			d.c.scattered.release()
+		}
 		d.c.admission.AnswerWrites(&d.open, time.Now())
 		d.finishOne()
 	}
@@ -331,6 +344,13 @@ func (s *straggler) GiveUp() {
 	if d.windows != nil {
 		for i := range d.windows {
 			d.windows[i].giveUp()
+		}
+		return
+	}
+	if d.bundling() {
+		for i := range d.bundles {
+			u := &d.bundles[i]
+			d.c.env.Peers.GiveUp(u.to, u.id, u, 0)
 		}
 		return
 	}

@@ -6,7 +6,8 @@
 //
 // A Write is stamped by the hybrid logical clock, and waits for admission. Concurrent writes are
 // coalesced (coalescer.go) into one delivery, whose rows are cut into groups by table and replica
-// set. Each group goes to all its live replicas at once. Commit returns when each group of the write
+// set. Each group goes to all its live replicas at once, and the groups for one node share a request
+// (bundle.go). Under load, writes to many nodes wait to share a delivery (scattered.go). Commit returns when each group of the write
 // has reached its level or cannot; the remaining acknowledgements are counted later. What a replica
 // misses becomes a hint, and for a sloppy write or at level ANY a hint counts toward the level
 // (handoff.go). The comments on Write and delivery show their life cycles.
@@ -38,7 +39,8 @@
 //     replication factor, in each of its groups.
 //   - A mutation is in one group (whole.go). No row of a logged batch is sent before its batchlog
 //     replicas have synced all of it (logged.go).
-//   - A coalesced write has the result that it would have had alone, and as soon.
+//   - A coalesced write has the result that it would have had alone, and as soon, unless it is
+//     scattered: then up to scatteredWait later.
 //   - A result is that of merging the responses, whether the replicas agree or not.
 //   - Where read repair is blocking, no read at quorum returns less than an earlier one.
 //   - A level that cannot be reached fails at once, and says how many replicas it needs and how many

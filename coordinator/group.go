@@ -22,6 +22,7 @@ type group struct {
 	members     []uint16 // its replicas, indexes into the ring
 	table       uint32
 	token       token.Token // of its first row
+	frees       bool        // its rows only delete
 
 	placement int
 	sets      quorum.Sets   // what the level asks for
@@ -55,7 +56,7 @@ const (
 func (g *group) locate(d *delivery, r *row) {
 	g.d = d
 	g.table, g.placement = r.table, r.placement
-	g.token = r.token
+	g.token, g.frees = r.token, r.home.frees()
 	g.members = d.terms.view.Ring.Writers(r.placement, r.token.Range())
 }
 

@@ -42,6 +42,7 @@ type metrics struct {
 	missedCodes []prometheus.Counter // by wire.Code
 	dead        prometheus.Counter
 	deliveries  prometheus.Counter
+	bundled     prometheus.Counter
 	lateGroups  prometheus.Counter
 	batches     *prometheus.CounterVec
 	rowsWritten prometheus.Counter
@@ -77,6 +78,7 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.lateGroups = set.Counter("late_groups_total", "Batches of appends that were written again because they arrived behind the tail watermark.")
 	m.batches = set.Counters("logged_batches_total", "Logged batches that this node coordinated, by outcome: done, left (for the batchlog replicas to replay) or not_logged.", "outcome")
 	m.deliveries = set.Counter("deliveries_total", "Write batches sent to replica sets. Concurrent writes to the same replicas share one.")
+	m.bundled = set.Counter("bundled_groups_total", "Mutation batches that shared a request to a replica with those of other replica sets, counted for each replica.")
 	m.rowsRead = set.Counter("rows_read_total", "Rows returned by the reads that this node coordinated.")
 	m.mismatches = set.Counter("digest_mismatches_total", "Reads for which replicas returned different data.")
 	m.shortReads = set.Counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")

@@ -256,6 +256,26 @@ scenario=TestANodeThatOutlastsABatchsDeadlinesIsAvoided
 plant 'client: a node that hangs is not avoided after a batch' client/batcher.go '' \
   's/b.cancel(reason)/b.cancel(nil)/'
 
+scenario=TestBatchesStayWithOneNode
+plant 'wide: batches stay with a node that has failed' client/stay.go '' \
+  's/ || s.node.avoid.Load() > now.UnixNano() {/ {/'
+
+scenario=TestANodeGetsOneRequest package=./coordinator
+plant "wide: a bundle has its last group's catalog version" coordinator/bundle.go '' \
+  's/max(u.request.Version, g.wire.Version)/g.wire.Version/'
+
+scenario=TestAStaleRangeFailsAlone
+plant 'wide: a stale range fails its whole bundle' coordinator/bundle.go '' \
+  's/len(u.parts) > 1$/len(u.parts) < 0/'
+
+scenario=TestABundleHasItsEarliestIngestTime
+plant 'wide: a bundle has its latest ingest time' coordinator/bundle.go '' \
+  's/place < u.request.Place/place > u.request.Place/'
+
+scenario=TestScatteredWritesShareUnderLoad
+plant 'wide: scattered writes wait for slow replicas without a limit' coordinator/scattered.go '' \
+  's/time.After(scatteredWait)/time.After(time.Hour)/'
+
 scenario=TestEverySetCounts package=./coordinator/quorum
 plant 'the acknowledgements of the next replicas are not required' coordinator/quorum/sets.go '' \
   's/^\tfor i := range s {/\tfor i := range s[:1] {/'

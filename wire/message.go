@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/token"
 )
 
-// Group is the rows of one client request that have the same replicas. It is the unit of
+// Group is rows of one table that a coordinator sends to one replica. It is the unit of
 // slots, deadlines, acknowledgements and verdicts.
 type Group struct {
 	// Version is the last version of the catalog, of those that the sender knows, that
