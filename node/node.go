@@ -115,6 +115,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	}
 	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
 		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
+		Outgrown: n.outgrown,
 	})
 	if err != nil {
 		return nil, err

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cql"
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/httpapi"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/rebalance"
@@ -65,6 +66,23 @@ func (c Config) storage() storage.Config {
 	return s
 }
 
+// budgetFor is the least memory budget, in steps of 32 MiB, that gives the stores so much memory.
+func (c Config) budgetFor(stores int64) int64 {
+	const step = 32 << 20
+	c.Storage.MemoryBudget = stores / step * step
+	for c.storage().Memory < stores {
+		c.Storage.MemoryBudget += step
+	}
+	return c.Storage.MemoryBudget
+}
+
+// outgrown names the budget that the table files need. The node stays within that budget meanwhile,
+// since only a part of it would be for the files.
+func (n *Node) outgrown(files, stores int64) {
+	n.log.Warn("the store has too many files for memory.budget, so the node may use more, up to needed_budget: raise memory.budget to that",
+		"files", files, "budget", units.FormatSize(n.cfg.Storage.MemoryBudget), "needed_budget", units.FormatSize(n.cfg.budgetFor(stores)))
+}
+
 // inFlightMax keeps what may be queued for one peer within the transport's 1 GiB. More would
 // only wait longer than any timeout.
 const inFlightMax = 320 << 20
@@ -78,6 +96,7 @@ func (c Config) inFlightBytes() int64 {
 
 func (c Config) replica() replica.Config {
 	// A slot takes 8 bytes. The default budget has enough for a quarter of a million active streams.
+	// Further slots are borrowed from the block cache.
 	const budgetPerSlot, slotsMax = 512, 16 << 20
 	s := replica.DefaultConfig()
 	s.NameSlots = int(min(c.Storage.MemoryBudget/budgetPerSlot, slotsMax))

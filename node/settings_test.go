@@ -83,3 +83,14 @@ func TestEveryBudgetSuitsEveryComponent(t *testing.T) {
 		}
 	}
 }
+
+// TestNamedBudgetIsTheLeastThatHoldsTheFiles, to a step.
+func TestNamedBudgetIsTheLeastThatHoldsTheFiles(t *testing.T) {
+	for stores := int64(20 << 20); stores < 64<<30; stores += stores / 3 {
+		c := DefaultConfig()
+		c.Storage.MemoryBudget = c.budgetFor(stores)
+		if got := c.storage().Memory; got < stores || got > stores+20<<20 {
+			t.Errorf("a budget of %d gives the stores %d bytes, and they need %d", c.Storage.MemoryBudget, got, stores)
+		}
+	}
+}

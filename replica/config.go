@@ -15,6 +15,8 @@ type Config struct {
 	// NameSlots is how many entries of the directory are remembered to be written, in 8 bytes
 	// each. With more partitions that are written in turns, entries are written more often.
 	NameSlots int
+	// NameSlotsGrow adds slots as they are needed, as far as the engine lends memory.
+	NameSlotsGrow bool
 	// MaxRows and MaxBytes bound the answer to one read or listing, whatever was asked.
 	MaxRows, MaxBytes int
 	// MaxLooked bounds the rows that are looked at for one answer, deleted ones too.
@@ -23,7 +25,10 @@ type Config struct {
 
 // DefaultConfig returns bounds that fit a node with default memory.
 func DefaultConfig() Config {
-	return Config{CatchUpBytes: 8 << 20, CatchUpTimeout: 5 * time.Second, NameSlots: 1 << 20, MaxRows: 20_000, MaxBytes: 4 << 20, MaxLooked: 20_000}
+	return Config{
+		CatchUpBytes: 8 << 20, CatchUpTimeout: 5 * time.Second, NameSlots: 1 << 20, NameSlotsGrow: true,
+		MaxRows: 20_000, MaxBytes: 4 << 20, MaxLooked: 20_000,
+	}
 }
 
 // Validate reports the first bound that makes no sense.

@@ -208,7 +208,7 @@ func TestListAgainstAModel(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		fs := vfs.NewMem()
 		slots := rapid.SampledFrom([]int{4, 1000}).Draw(rt, "slots") // with few, entries are forgotten and written again
-		h := &history{t: t, few: func(c *Config, _ *storage.Config) { c.NameSlots = slots }, rows: map[string]map[int]int64{}}
+		h := &history{t: t, few: func(c *Config, _ *storage.Config) { c.NameSlots, c.NameSlotsGrow = slots, slots > 4 }, rows: map[string]map[int]int64{}}
 		h.f = newFixture(t, fs, 2, h.few)
 		defer func() { h.f.stop(t) }()
 		for range rapid.IntRange(1, 40).Draw(rt, "steps") {

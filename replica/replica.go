@@ -138,6 +138,9 @@ func New(cfg Config, env Env) (*Replica, error) {
 		r.committers[i].tallies = newTallies(env.Engine, i)
 		r.committers[i].hot = hot.New(hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
+		if cfg.NameSlotsGrow {
+			r.committers[i].names.BorrowFrom(env.Engine)
+		}
 	}
 	if err := r.loadLeaves(r.ctx); err != nil {
 		return nil, fmt.Errorf("replica: load what is known of leaves: %w", err)

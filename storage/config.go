@@ -90,6 +90,9 @@ type Env struct {
 	Fatal func(error)
 	// Yield lets others run that wait for a core; nil: committers do not linger.
 	Yield func()
+	// Outgrown hears that so many table files need a larger Config.Memory, and which: at the start,
+	// and again when they have outgrown that. It must not block, and may be nil.
+	Outgrown func(files, memory int64)
 	// Simulated makes stores small and free of tickers, for virtual time.
 	Simulated bool
 }

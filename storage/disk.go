@@ -109,6 +109,7 @@ func (g *diskGuard) look() *diskState {
 
 func (g *diskGuard) measure(now time.Time) {
 	e := g.engine
+	e.chargeFiles() // their number changes with the disk
 	usage, err := e.env.FS.GetDiskUsage(e.cfg.Dir)
 	if err != nil {
 		g.state.Store(nil)

@@ -64,6 +64,8 @@ type Engine struct {
 	pressure          pressureGuard
 	disk              diskGuard
 	reclaimer         *reclaimer
+	allowance         allowance
+	lastSurvey        atomic.Pointer[survey]
 	hot               *hotKeys
 	heads             *headCache
 	running           sync.WaitGroup
@@ -192,6 +194,7 @@ func (e *Engine) openStores() error {
 	defer cache.Unref()
 	small := max(OpenFiles()/8, 64)
 	rowOptions := e.rowOptions(cache, e.memory.openFiles(fileLimit())-2*small)
+	e.openAllowance(cache, rowOptions.MaxOpenFiles)
 	for _, s := range []struct {
 		dir     string
 		db      **pebble.DB

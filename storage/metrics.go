@@ -24,6 +24,7 @@ type metrics struct {
 	diskFull       prometheus.Counter
 	reclaims       prometheus.Counter
 	reclaimedBytes prometheus.Counter
+	reclaimRead    prometheus.Counter
 	batchItems     prometheus.Histogram
 	batchBytes     prometheus.Histogram
 	commitSeconds  prometheus.Histogram
@@ -46,6 +47,7 @@ func newMetrics(reg prometheus.Registerer) *metrics {
 		diskFull:       set.Counter("disk_full_refusals_total", "Write batches refused because free disk space was below the reserve."),
 		reclaims:       set.Counter("reclaim_compactions_total", "Compactions that were started to free the space of deleted data."),
 		reclaimedBytes: set.Counter("reclaimed_bytes_total", "Estimated disk space freed by compactions that were started for deleted data."),
+		reclaimRead:    set.Counter("reclaim_read_bytes_total", "Estimated bytes of SSTables that were read to find and measure deleted data."),
 		batchItems: metric.Add(set, prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "dunlin_storage_batch_items", Help: "Number of items that a committer took from its queue at once.",
 			Buckets: prometheus.ExponentialBuckets(1, 2, 12), NativeHistogramBucketFactor: 1.1,

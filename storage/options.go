@@ -20,6 +20,11 @@ const formatMajorVersion = pebble.FormatValueSeparation
 // l0CompactionThreshold is the number of sublevels from which level 0 is behind.
 const l0CompactionThreshold = 8
 
+// manifestBytes is from when Pebble rewrites its list of files. A start holds all files that the
+// list names in memory, removed ones too: hundreds of MB with Pebble's own limit of 128 MiB. Pebble
+// also waits for as many changes as there are files, so the rewrites cost a constant for each change.
+const manifestBytes = 1 << 20
+
 // rowOptions are Pebble's options for the row store; docs/performance.md and the
 // decisions beside it say where the numbers come from.
 func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
@@ -96,10 +101,11 @@ func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options
 	}
 	o := &pebble.Options{
 		FS: flushes, Cache: cache, EventListener: &listener,
-		FormatMajorVersion: formatMajorVersion,
-		Logger:             &pebbleLogger{engine: e},
-		MaxOpenFiles:       openFiles,
-		TargetFileSizes:    e.cfg.targetFileSizes(e.memory),
+		FormatMajorVersion:  formatMajorVersion,
+		Logger:              &pebbleLogger{engine: e},
+		MaxOpenFiles:        openFiles,
+		MaxManifestFileSize: manifestBytes,
+		TargetFileSizes:     e.cfg.targetFileSizes(e.memory),
 	}
 	if e.env.Simulated {
 		o.FS = e.freshLogs // a pause there would stop virtual time, while writers wait on Pebble's mutexes

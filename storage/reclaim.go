@@ -1,9 +1,9 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"errors"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,19 +11,21 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
 const (
 	// reclaimDelay is how long deletions are gathered before a sweep, and how long a store
 	// must go without writes to count as idle.
 	reclaimDelay = 10 * time.Second
-	// reclaimBytesMin is the least garbage that is worth a compaction.
+	// reclaimBytesMin is the least garbage that is worth a compaction, unless the disk is full.
 	reclaimBytesMin = 64 << 10
 	// reclaimRestMax limits the rest after a step, which a stalled machine may have drawn out.
 	reclaimRestMax = 2 * time.Minute
 
 	// keyReclaimed is in the meta store while no deletion waits for a sweep. A start that does
-	// not find it sweeps everything, since where the deletions were is not kept.
+	// not find it searches the files, since where the deletions were is not kept.
 	keyReclaimed = "storage/reclaimed"
 )
 
@@ -41,8 +43,12 @@ var (
 	reclaimFull = reclaimPolicy{}
 )
 
-// worth reports whether a compaction pays.
+// worth reports whether a compaction pays. On a full disk it also does for a hundredth of a small
+// region: the rows of a deleted stream may be spread over many small runs.
 func (p reclaimPolicy) worth(g garbage) bool {
+	if p == reclaimFull && g.bytes > 0 && g.bytes*100 >= g.of {
+		return true
+	}
 	return g.bytes >= reclaimBytesMin && g.bytes*100 >= g.of*p.percent
 }
 
@@ -63,15 +69,18 @@ type reclaimer struct {
 	done   chan struct{}
 	notes  atomic.Uint64 // calls of deleted
 
+	recorded atomic.Bool   // keyReclaimed is set
+	listings atomic.Uint64 // of the files, by sweeps
+
 	mu      sync.Mutex // guards the fields below
 	pending [2]spanSet // of rowStore and hintStore
+	unknown [2]bool    // the store may have garbage anywhere
 	logs    bool       // there were deletions since logs were last released
 
 	// The fields below belong to run.
 	deferred [2]spanSet // regions that are worth a compaction once the store is idle
 	activity uint64     // writes and deletions, when they were last seen to change
 	active   time.Time  // when that was
-	recorded bool       // keyReclaimed is set
 }
 
 // The stores that are swept.
@@ -81,14 +90,23 @@ const (
 )
 
 func newReclaimer(e *Engine) *reclaimer {
-	return &reclaimer{engine: e, wake: make(chan struct{}, 1), filled: make(chan struct{}, 1), done: make(chan struct{})}
+	r := &reclaimer{engine: e, wake: make(chan struct{}, 1), filled: make(chan struct{}, 1), done: make(chan struct{})}
+	metric.MustSet(e.env.Registerer, "dunlin_storage_").GaugeFunc("reclaim_pending",
+		"1 while deleted data waits to be measured or freed, otherwise 0.", func() float64 {
+			if r.recorded.Load() {
+				return 0
+			}
+			return 1
+		})
+	return r
 }
 
 // load finds out whether the last run has left deletions behind.
-func (r *reclaimer) load() (err error) {
-	_, r.recorded, err = r.engine.facts.Get(keyReclaimed)
-	if !r.recorded {
-		r.sweepAll()
+func (r *reclaimer) load() error {
+	_, recorded, err := r.engine.facts.Get(keyReclaimed)
+	r.recorded.Store(recorded)
+	if !recorded {
+		r.searchAll()
 	}
 	return err
 }
@@ -117,17 +135,15 @@ func (r *reclaimer) deleted(store int, spans ...Span) {
 	conc.Signal(r.wake)
 }
 
-// diskFilled has everything swept at once: any garbage is worth it now, also that of overwrites.
+// diskFilled has all garbage looked for at once: any garbage is worth it now, also that of overwrites.
 func (r *reclaimer) diskFilled() {
-	r.sweepAll()
+	r.searchAll()
 	conc.Signal(r.filled)
 }
 
-func (r *reclaimer) sweepAll() {
+func (r *reclaimer) searchAll() {
 	r.mu.Lock()
-	for store := range r.pending {
-		r.pending[store].add(Span{Lower: []byte{0}, Upper: keysEnd})
-	}
+	r.unknown = [2]bool{true, true}
 	r.mu.Unlock()
 	conc.Signal(r.wake)
 }
@@ -176,7 +192,7 @@ func (r *reclaimer) waiting() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for store := range r.pending {
-		if !r.pending[store].empty() || !r.deferred[store].empty() {
+		if r.unknown[store] || !r.pending[store].empty() || !r.deferred[store].empty() {
 			return true
 		}
 	}
@@ -185,7 +201,7 @@ func (r *reclaimer) waiting() bool {
 
 // record tells the next start whether all is reclaimed.
 func (r *reclaimer) record(reclaimed bool) error {
-	if reclaimed == r.recorded {
+	if reclaimed == r.recorded.Load() {
 		return nil
 	}
 	var value []byte
@@ -195,7 +211,7 @@ func (r *reclaimer) record(reclaimed bool) error {
 	if err := r.engine.facts.Set(keyReclaimed, value); err != nil {
 		return err
 	}
-	r.recorded = reclaimed
+	r.recorded.Store(reclaimed)
 	return nil
 }
 
@@ -215,82 +231,72 @@ func (r *reclaimer) policy() reclaimPolicy {
 }
 
 // sweep goes once through the spans that wait in a store. After an error the rest waits on.
-func (r *reclaimer) sweep(ctx context.Context, store int) (err error) {
+func (r *reclaimer) sweep(ctx context.Context, store int) error {
 	busy := r.policy() == reclaimBusy
 	r.mu.Lock()
 	if !busy {
 		r.pending[store].add(r.deferred[store].take()...)
 	}
-	spans := r.pending[store].take()
+	due := spanSet{r.pending[store].take()}
+	unknown := r.unknown[store]
+	r.unknown[store] = false
 	r.mu.Unlock()
-	if len(spans) > 0 && store == rowStore {
-		err = r.sweepCutFiles(ctx)
+	if due.empty() && !unknown {
+		return nil
 	}
-	for len(spans) > 0 && err == nil {
-		spans, err = r.sweepRegion(ctx, store, spans)
+
+	s := r.newSweep(store)
+	if unknown {
+		r.flushIfFull(ctx, store)
 	}
+	err := s.list()
+	if err == nil && unknown {
+		err = s.search(ctx, &due)
+		unknown = err != nil
+	}
+	left := due.take()
+	if err == nil {
+		left, err = s.reclaim(ctx, left)
+	}
+
 	r.mu.Lock()
-	r.pending[store].add(spans...)
-	r.mu.Unlock()
+	defer r.mu.Unlock()
+	r.pending[store].add(left...)
+	r.unknown[store] = r.unknown[store] || unknown
 	return err
 }
 
-// sweepRegion reclaims the first region that the spans touch, and returns what is left of them.
-func (r *reclaimer) sweepRegion(ctx context.Context, store int, spans []Span) (left []Span, err error) {
-	db := r.db(store)
-	levels, err := db.SSTables()
-	if err != nil {
-		return spans, err
+func (r *reclaimer) newSweep(store int) *sweep {
+	e := r.engine
+	name, options := hintsDir, &pebble.Options{}
+	if store == rowStore {
+		name, options.Merger = rowsDir, e.merger()
 	}
-	var region Span
-	for ok := false; !ok; {
-		if len(spans) == 0 {
-			return nil, nil
-		}
-		region, ok = nextRegion(levels, spans[0].Lower)
-		if !ok {
-			return nil, nil
-		}
-		// A span that ends before the region lies in no file.
-		spans = spansAfter(spans, region.Lower)
-		ok = len(spans) > 0 && bytes.Compare(spans[0].Lower, region.Upper) < 0
-	}
-	err = r.step(ctx, store, region,
-		func() (garbage, error) { return measureGarbage(ctx, db, region) },
-		func() error { return db.Compact(ctx, region.Lower, region.Upper, false) })
-	if err != nil {
-		return spans, err
-	}
-	return spansAfter(spans, region.Upper), nil
+	options.EnsureDefaults()
+	dir := runs.Directory{FS: checkedFS{e.env.FS}, Path: filepath.Join(e.cfg.Dir, name), Reader: options.MakeReaderOptions()}
+	return &sweep{reclaimer: r, store: store, db: r.db(store), dir: dir}
 }
 
-// spansAfter drops what lies before a key from disjoint spans in order.
-func spansAfter(spans []Span, key []byte) []Span {
-	for len(spans) > 0 && bytes.Compare(spans[0].Upper, key) <= 0 {
-		spans = spans[1:]
+// flushIfFull lets a search see the deletions that were not worth a compaction before the disk became
+// full. After a start that is not needed, since Pebble flushes what it has replayed.
+func (r *reclaimer) flushIfFull(ctx context.Context, store int) {
+	e := r.engine
+	if r.policy() != reclaimFull || e.disk.checkFreeing() != nil || e.stopped() != nil {
+		return
 	}
-	if len(spans) > 0 && bytes.Compare(spans[0].Lower, key) < 0 {
-		spans[0].Lower = key
+	if m := r.db(store).Metrics(); m.MemTable.Count > 1 || m.WAL.Size == 0 {
+		return
 	}
-	return spans
-}
-
-// sweepCutFiles rewrites what is left of files that were cut, wherever they are.
-func (r *reclaimer) sweepCutFiles(ctx context.Context) error {
-	files, err := r.engine.cutFiles()
-	for i := 0; i < len(files) && err == nil; i++ {
-		err = r.step(ctx, rowStore, fileSpan(&files[i].parts[0]),
-			func() (garbage, error) { return files[i].garbage, nil },
-			func() error { return r.engine.rewriteTables(ctx, files[i].parts) })
-	}
-	return err
+	ctx, cancel := context.WithTimeout(ctx, reclaimDelay)
+	defer cancel()
+	_ = flush(ctx, r.db(store)) // the search finds less without it
 }
 
 // step measures, compacts if that is worth it, and rests.
-func (r *reclaimer) step(ctx context.Context, store int, at Span, measure func() (garbage, error), compact func() error) error {
+func (r *reclaimer) step(ctx context.Context, store int, at Span, measure func(reclaimPolicy) (garbage, error), compact func() error) error {
 	began := time.Now()
 	policy := r.policy()
-	found, err := measure()
+	found, err := measure(policy)
 	switch {
 	case err != nil:
 	case policy.worth(found):
@@ -299,10 +305,15 @@ func (r *reclaimer) step(ctx context.Context, store int, at Span, measure func()
 		r.deferred[store].add(at)
 	}
 	if pebble.IsCorruptionError(err) {
-		err = nil // the listener has reported it, and the cut that mends it asks for a sweep
+		err = nil // the scrub or a read reports it, and the cut that mends it asks for a sweep
 	}
-	_ = conc.SleepOrWake(ctx, min(time.Since(began)*policy.rest, reclaimRestMax), r.filled)
+	r.rest(ctx, began, policy)
 	return errors.Join(err, ctx.Err())
+}
+
+// rest pauses after some work, as long as a policy asks.
+func (r *reclaimer) rest(ctx context.Context, began time.Time, policy reclaimPolicy) {
+	_ = conc.SleepOrWake(ctx, min(time.Since(began)*policy.rest, reclaimRestMax), r.filled)
 }
 
 // compact runs a compaction if there is room for it.

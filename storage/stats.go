@@ -34,13 +34,23 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		s.Bytes += db.Metrics().DiskSpaceUsage()
 	}
 	for _, id := range tables {
-		n, err := e.diskUsage(tableSpan(id))
+		windows := len(e.windows.of(id))
+		n, err := e.tableBytes(id, windows > 0)
 		if err != nil {
 			return Stats{}, corrupted("storage: stats", err)
 		}
-		s.Tables[id] = TableStats{Bytes: n, Unflushed: e.unflushed.of(id, e.flushed.Load()), Windows: len(e.windows.of(id))}
+		s.Tables[id] = TableStats{Bytes: n, Unflushed: e.unflushed.of(id, e.flushed.Load()), Windows: windows}
 	}
 	return s, nil
+}
+
+// tableBytes estimates the bytes of a table in table files. Only one with windows is looked for in each run.
+func (e *Engine) tableBytes(table uint32, windowed bool) (uint64, error) {
+	all := tableSpan(table)
+	if windowed {
+		return e.diskUsage(all)
+	}
+	return e.rows.EstimateDiskUsage(all.Lower, all.Upper)
 }
 
 // RowsEstimate estimates the number of keys in the row store: entries of the
@@ -51,26 +61,26 @@ func (e *Engine) RowsEstimate() (uint64, error) {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
-	levels, err := e.rows.SSTables()
+	s, err := e.survey()
 	if err != nil {
 		return 0, corrupted("storage: estimate rows", err)
 	}
-	files := slices.DeleteFunc(slices.Concat(levels...), func(f pebble.SSTableInfo) bool { return runs.InRun(f.Smallest.UserKey) })
-	packed, _ := e.runs.Packed()
-	return e.written.Load() - e.flushed.Load() + estimateEntries(files) + packed, nil
+	return s.rows, nil
 }
 
 // estimateEntries adds up the entries of table files without opening any. Pebble loads their
 // statistics in the background after a start: files that lack them count by their size.
-func estimateEntries(files []pebble.SSTableInfo) uint64 {
+func estimateEntries(levels ...[]pebble.SSTableInfo) uint64 {
 	var entries, knownBytes, unknownBytes uint64
-	for _, f := range files {
-		if f.TableStats.NumEntries == 0 {
-			unknownBytes += f.Size
-			continue
+	for _, files := range levels {
+		for _, f := range files {
+			if f.TableStats.NumEntries == 0 {
+				unknownBytes += f.Size
+				continue
+			}
+			entries += f.TableStats.NumEntries
+			knownBytes += f.Size
 		}
-		entries += f.TableStats.NumEntries
-		knownBytes += f.Size
 	}
 	if knownBytes == 0 {
 		return 0
@@ -85,11 +95,15 @@ func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
 		return 0, ErrClosed
 	}
 	defer e.gate.leave()
+	files, err := e.survey()
+	if err != nil {
+		return 0, corrupted("storage: estimate a partition", err)
+	}
 	for _, w := range e.windowsOf(q, record.Span{Start: q.Start, End: q.End}) {
 		lower := q.Shape.AppendPartitionPrefix(nil, w, q.Token, q.Partition)
 		upper := append(slices.Clone(lower), partitionEnd)
 		for _, part := range e.parts(Span{Lower: lower, Upper: upper}) {
-			n, err := e.rowsIn(part)
+			n, err := e.rowsIn(part, files)
 			if err != nil {
 				return 0, corrupted("storage: estimate a partition", err)
 			}
@@ -99,15 +113,15 @@ func (e *Engine) RowsOf(q *SliceRequest) (rows uint64, err error) {
 	return rows, nil
 }
 
-func (e *Engine) rowsIn(part runs.Part) (rows uint64, err error) {
-	if part.Packed {
+func (e *Engine) rowsIn(part runs.Part, files *survey) (rows uint64, err error) {
+	size, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
+	switch {
+	case err != nil || size == 0:
+		return 0, err
+	case part.Packed:
 		return e.runs.EstimateRows(part)
 	}
-	levels, err := e.rows.SSTables(pebble.WithProperties(), pebble.WithKeyRangeFilter(part.Lower, part.Upper), pebble.WithApproximateSpanBytes())
-	for _, t := range slices.Concat(levels...) {
-		rows += uint64(float64(t.Properties.NumEntries) * float64(t.ApproximateSpanBytes) / float64(max(1, t.Size)))
-	}
-	return rows, err
+	return files.rowsIn(Span(part.PhysicalSpan), size), nil
 }
 
 // Sample finds partitions of a table at about equal distances of bytes: those with which table files

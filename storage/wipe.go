@@ -5,8 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -53,19 +53,36 @@ func (e *Engine) Wipe(ctx context.Context, spans []Span) error {
 // compactRemnants compacts wherever files may hold what was deleted from some spans. Runs that are
 // written later have none of it.
 func (e *Engine) compactRemnants(ctx context.Context, spans []Span) error {
+	// Once the deletions are in files, deleted bytes lie only below a file of a higher level.
+	if err := flush(ctx, e.rows); err != nil {
+		return err
+	}
+	files, err := e.rows.SSTables()
+	if err != nil {
+		return err
+	}
 	for _, s := range spans {
 		remnants, err := e.runs.Remnants(runs.Span(s))
 		if err != nil {
 			return err
 		}
 		for _, r := range remnants {
-			if err := e.rows.Compact(ctx, r.Lower, r.Upper, false); err != nil {
+			if err := e.compactEach(ctx, listing(files).unsettled(Span(r))); err != nil {
 				return err
 			}
 		}
 	}
 	// The files of a source that was just dropped may stay in use until the next flush.
 	return flush(ctx, e.rows)
+}
+
+func (e *Engine) compactEach(ctx context.Context, spans []Span) error {
+	for _, s := range spans {
+		if err := e.rows.Compact(ctx, s.Lower, s.Upper, false); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func flush(ctx context.Context, db *pebble.DB) error {
@@ -83,7 +100,11 @@ func flush(ctx context.Context, db *pebble.DB) error {
 
 // rewriteCut rewrites tables of which a part was cut away: the part is in the file still.
 func (e *Engine) rewriteCut(ctx context.Context) error {
-	files, err := e.cutFiles()
+	all, err := e.rows.SSTables()
+	if err != nil {
+		return err
+	}
+	files, err := e.cutFiles(all)
 	for i := 0; i < len(files) && err == nil; i++ {
 		err = e.rewriteTables(ctx, files[i].parts)
 	}
@@ -127,31 +148,29 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 	if err != nil {
 		return err
 	}
-	for {
-		there, err := e.files(s)
+	for len(doomed) > 0 {
+		_, err := e.env.FS.Stat(filepath.Join(e.cfg.Dir, s.name, doomed[0]))
+		if errors.Is(err, fs.ErrNotExist) {
+			doomed = doomed[1:]
+			continue
+		}
+		if err == nil && isLog(doomed[0]) {
+			err = flush(ctx, s.db)
+		}
 		if err != nil {
 			return err
 		}
-		logs := false
-		doomed = slices.DeleteFunc(doomed, func(name string) bool { return !slices.Contains(there, name) })
-		for _, name := range doomed {
-			logs = logs || strings.HasSuffix(name, ".log")
-		}
-		if len(doomed) == 0 {
-			return nil
-		}
-		if logs {
-			if err := flush(ctx, s.db); err != nil {
-				return err
-			}
-		}
 		if err := conc.Sleep(ctx, wipeEvery); err != nil {
-			return errors.Join(err, fmt.Errorf("%d files, such as %s", len(doomed), doomed[0]))
+			return errors.Join(err, fmt.Errorf("up to %d files, such as %s", len(doomed), doomed[0]))
 		}
 	}
+	return nil
 }
 
-// files lists a store's logs, its tables that are not in use, and pieces of runs that are being written.
+func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
+
+// files lists a store's logs, and then its tables that are not in use and the pieces of runs that are
+// being written.
 func (e *Engine) files(s store) (names []string, err error) {
 	if names, err = e.env.FS.List(filepath.Join(e.cfg.Dir, s.name)); err != nil {
 		return nil, err
@@ -161,14 +180,22 @@ func (e *Engine) files(s store) (names []string, err error) {
 		return nil, err
 	}
 	used := map[uint64]bool{}
-	for _, t := range slices.Concat(levels...) {
-		used[uint64(t.BackingSSTNum)] = true
+	for _, level := range levels {
+		for i := range level {
+			used[uint64(level[i].BackingSSTNum)] = true
+		}
 	}
-	return slices.DeleteFunc(names, func(name string) bool {
+	var logs, others []string
+	for _, name := range names {
 		number, table := strings.CutSuffix(name, ".sst")
 		n, err := strconv.ParseUint(number, 10, 64)
-		return !strings.HasSuffix(name, ".log") && !runs.IsPiece(name) && (!table || err != nil || used[n])
-	}), nil
+		if isLog(name) {
+			logs = append(logs, name)
+		} else if runs.IsPiece(name) || table && err == nil && !used[n] {
+			others = append(others, name)
+		}
+	}
+	return append(logs, others...), nil
 }
 
 // freshLogs is a file system that makes logs anew while anybody asks for it, where it would write

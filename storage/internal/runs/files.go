@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"iter"
 	"slices"
 
@@ -232,17 +230,5 @@ func (r *levelReader) readDeletions(file *sstable.Reader, span PhysicalSpan) err
 }
 
 func (s *Store) openFile(info *pebble.SSTableInfo) (*sstable.Reader, error) {
-	file, err := s.env.FS.Open(s.env.FS.PathJoin(s.env.Dir, fmt.Sprintf("%s.sst", info.BackingSSTNum)))
-	if err != nil {
-		return nil, err
-	}
-	readable, err := sstable.NewSimpleReadable(file)
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	reader, err := sstable.NewReader(context.Background(), readable, s.env.Reader)
-	if err != nil {
-		_ = readable.Close() // it was only read
-	}
-	return reader, err
+	return Directory{FS: s.env.FS, Path: s.env.Dir, Reader: s.env.Reader}.open(info)
 }

@@ -1,0 +1,131 @@
+package storage
+
+import (
+	"sync"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
+)
+
+// Some things on the Go heap grow with the store: Pebble's records of table files, and the replica's
+// table of names. The block cache shrinks by as much, so that the node stays within its budget.
+const (
+	// allowanceShare is the part of Config.Memory that the cache gives up. Memtables take up to
+	// two thirds.
+	allowanceShare = 4
+
+	// Bytes of the heap for each table file: Pebble's metadata with a listing or two, and
+	// the reader of a file that is open. TestFileMemoryCoversTheHeap measures them.
+	fileBytes     = 1500
+	openFileBytes = 1300
+)
+
+// withGarbage is the resident size of some live bytes of the heap. The collector lets a heap that
+// is at its limit grow by half before it runs.
+func withGarbage(live int64) int64 { return live + live/2 }
+
+// fileMemory is the resident size of so many table files, of which at most openMax are open.
+func fileMemory(files, openMax int64) int64 {
+	return withGarbage(files*fileBytes + min(files, openMax)*openFileBytes)
+}
+
+// allowance accounts for that memory. It is safe for concurrent use.
+type allowance struct {
+	cache   *pebble.Cache // the stores keep it alive
+	memory  int64         // Config.Memory
+	openMax int64         // files of the row store that may be open
+
+	mu      sync.Mutex // guards the fields below
+	files   int64      // resident bytes of table files
+	lent    int64      // live bytes that Borrow has granted
+	told    int64      // the Config.Memory that the files were last reported to need
+	taken   int64      // from the cache
+	release func()     // gives taken back
+}
+
+func (a *allowance) limit() int64 { return a.memory / allowanceShare }
+
+// settle resizes the cache. Files cannot be refused, so they count even where all is lent. mu is held.
+func (a *allowance) settle() {
+	taken := min(a.files, a.limit()) + withGarbage(a.lent)
+	if taken == a.taken {
+		return
+	}
+	if a.release != nil {
+		a.release()
+	}
+	// Without cgo the cache is smaller than Config.Memory, since it is on the heap too.
+	a.release = a.cache.Reserve(int(float64(taken) * float64(a.cache.MaxSize()) / float64(a.memory)))
+	a.taken = taken
+}
+
+// countFiles charges for the table files that there are now. If they have outgrown the allowance, and
+// that is news, it returns a Config.Memory that holds them and some more; otherwise 0.
+func (a *allowance) countFiles(files int64) (needed int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.files = fileMemory(files, a.openMax)
+	a.settle()
+	if a.files*allowanceShare <= max(a.memory, a.told) {
+		return 0
+	}
+	roomy := files + files/4
+	a.told = fileMemory(roomy, roomy) * allowanceShare // more memory also keeps more files open
+	return a.told
+}
+
+// openAllowance begins to account for memory at the cost of a cache.
+func (e *Engine) openAllowance(cache *pebble.Cache, openFiles int) {
+	a := &e.allowance
+	a.cache, a.memory, a.openMax = cache, e.cfg.Memory, int64(openFiles)
+	gauge := func(name, help string, read func() int64) {
+		metric.MustSet(e.env.Registerer, "dunlin_storage_").GaugeFunc(name, help, func() float64 {
+			a.mu.Lock()
+			defer a.mu.Unlock()
+			return float64(read())
+		})
+	}
+	gauge("file_memory_bytes", "Estimated memory for the metadata and readers of SSTables. The block cache gives up as much, to a limit.",
+		func() int64 { return a.files })
+	gauge("lent_memory_bytes", "Memory that the block cache has given up so that the names of more active streams are remembered.",
+		func() int64 { return withGarbage(a.lent) })
+}
+
+// chargeFiles makes the cache pay for the table files of the row store.
+func (e *Engine) chargeFiles() {
+	files := e.rows.Metrics().Total().TablesCount
+	if needed := e.allowance.countFiles(files); needed > 0 && e.env.Outgrown != nil {
+		e.env.Outgrown(files, needed)
+	}
+}
+
+// Borrow grants up to so many bytes of the heap at the cost of the block cache, and returns how many.
+// It leaves an eighth of what is free to other borrowers.
+func (e *Engine) Borrow(wanted int64) (granted int64) {
+	if !e.gate.enter() {
+		return 0
+	}
+	defer e.gate.leave()
+	a := &e.allowance
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	free := max(0, a.limit()-a.files-withGarbage(a.lent))
+	granted = min(wanted, (free-free/8)*2/3) // the inverse of withGarbage
+	a.lent += granted
+	a.settle()
+	return granted
+}
+
+// Repay returns bytes that Borrow has granted.
+func (e *Engine) Repay(bytes int64) {
+	if !e.gate.enter() {
+		return
+	}
+	defer e.gate.leave()
+	a := &e.allowance
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.lent -= bytes
+	a.settle()
+}
