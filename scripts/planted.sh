@@ -637,9 +637,6 @@ plant 'runs: a time range shrinks to one that it contains' storage/internal/runs
 plant 'runs: a piece replaces the time ranges of earlier ones' storage/internal/runs/source.go '' \
   's/old := e.times.Load(); old != nil/old := e.times.Load(); false/'
 
-plant 'runs: a copied pack of several partitions lies between the times of its ends' storage/internal/runs/tally.go '' \
-  's/len(Span{Lower: first, Upper: last}.partition())/len(Span{Lower: first, Upper: first}.partition())/'
-
 scenario=TestSummaryFormat
 plant 'runs: a store that release 0.3 may open gets time ranges' storage/internal/runs/summary.go '' \
   's/if extended {/if true {/'
@@ -659,6 +656,10 @@ plant 'runs: a pack has rows of two ranges' storage/internal/runs/piece.go '' \
 scenario=TestRemnantsHaveOldPacks
 plant 'runs: erasure misses a pack that has changed its key' storage/internal/runs/inspect.go '' \
   's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'
+
+scenario=TestChangesEndAmongOldPacks package=./storage
+plant 'runs: a tail skips old packs without a limit' storage/internal/runs/child.go '' \
+  's/it.skipped == limit/it.skipped == -limit/'
 
 scenario=TestIncrementIsRepeatedOnlyIfNothingWasDone package=./coordinator
 plant 'counters: an increment without a response goes to the next replica' coordinator/leader.go '' \

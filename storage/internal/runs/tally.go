@@ -40,8 +40,7 @@ type tally struct {
 // Bloom filters, so writes do not pay for time ranges.
 func (t *tally) addUnsealed(key, suffix, value []byte, latest int64) {
 	t.addRow(key, value)
-	at := leading(suffix)
-	t.stretch(key, timeRange{at, at}, latest)
+	t.stretch(key, leading(suffix), latest)
 }
 
 // add counts a row for a run, given its record.Latest.
@@ -58,44 +57,18 @@ func (t *tally) addRow(key, value []byte) {
 // cover makes the bounds of a run cover a row, and leaves the volume alone.
 func (t *tally) cover(key, suffix []byte, latest int64) {
 	at := leading(suffix)
-	t.coverTimes(key, timeRange{at, at}, latest)
-}
-
-// coverPack is cover for all rows of a pack that is not opened, given its first and last logical
-// key. Their times lie in the ranges of the run that has the pack; from is nil if that is unknown.
-func (t *tally) coverPack(from *source, first, last []byte, latest int64) {
-	within := timeRange{greatest: math.MaxUint64}
-	if n := len(Span{Lower: first, Upper: last}.partition()); n > 0 {
-		within = timeRange{leading(first[n:]), leading(last[n:])}
-	}
-	times := timeRanges{within}
-	if from != nil {
-		e, _ := from.find(&query{Span: keySpan(last)})
-		if e != nil {
-			times = *e.times.Load()
-		}
-	}
-	for _, r := range times[times.search(within.least):] {
-		if r.least > within.greatest {
-			break
-		}
-		t.coverTimes(last, timeRange{max(r.least, within.least), min(r.greatest, within.greatest)}, latest)
-	}
-}
-
-func (t *tally) coverTimes(key []byte, r timeRange, latest int64) {
-	t.stretch(key, r, latest).times.add(r)
+	t.stretch(key, at, latest).times.add(at)
 }
 
 // stretch widens the outer bounds of a key's window, and returns them.
-func (t *tally) stretch(key []byte, r timeRange, latest int64) *bounds {
+func (t *tally) stretch(key []byte, at uint64, latest int64) *bounds {
 	window := [windowSize]byte(key)
 	if n := len(t.windows); n == 0 || t.windows[n-1].window != window {
-		t.windows = append(t.windows, bounds{window: window, least: r.least, greatest: r.greatest, newest: latest})
+		t.windows = append(t.windows, bounds{window: window, least: at, greatest: at, newest: latest})
 	}
 	b := &t.windows[len(t.windows)-1]
-	b.least = min(b.least, r.least)
-	b.greatest = max(b.greatest, r.greatest)
+	b.least = min(b.least, at)
+	b.greatest = max(b.greatest, at)
 	b.newest = max(b.newest, latest)
 	return b
 }

@@ -96,12 +96,12 @@ type timeSet struct {
 	loose  []timeRange // not in ranges yet
 }
 
-func (s *timeSet) add(r timeRange) {
-	i := s.ranges.search(r.greatest)
-	if i < len(s.ranges) && s.ranges[i].least <= r.least {
+func (s *timeSet) add(at uint64) {
+	i := s.ranges.search(at)
+	if i < len(s.ranges) && s.ranges[i].least <= at {
 		return
 	}
-	s.loose = append(s.loose, r)
+	s.loose = append(s.loose, timeRange{at, at})
 	if len(s.loose) >= 2*rangesMax {
 		s.ranges = s.join(nil)
 		s.loose = s.loose[:0]

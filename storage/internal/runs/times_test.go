@@ -67,37 +67,22 @@ func requireRows(t *rapid.T, src *source, keys [][]byte) {
 	}
 }
 
-// TestRangesMissNoRow, through pieces, restarts, and merges that open packs or do not.
+// TestRangesMissNoRow, however a run is divided into pieces, and after a restart.
 func TestRangesMissNoRow(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		var all [][]byte
-		output := newSource(run, 9)
-		for id := range rapid.IntRange(1, 3).Draw(t, "inputs") {
-			var keys [][]byte
-			input, partitions := newSource(run, uint32(id)), rapid.IntRange(1, 3).Draw(t, "partitions")
-			for times := range slices.Chunk(drawTimes(t), rapid.IntRange(50, 2000).Draw(t, "piece")) {
-				var rows tally
-				for i, at := range times {
-					key, suffix := timedKey(i%partitions, at)
-					rows.add(key, suffix, nil, 1)
-					keys = append(keys, key)
-				}
-				input.widen(rows.windows)
-			}
-			requireRows(t, input, keys)
-			input = reopened(t, input)
-			requireRows(t, input, keys)
-
-			slices.SortFunc(keys, bytes.Compare)
+		var keys [][]byte
+		src := newSource(run, 1)
+		for times := range slices.Chunk(drawTimes(t), rapid.IntRange(50, 2000).Draw(t, "piece")) {
 			var rows tally
-			from := rapid.SampledFrom([]*source{input, input, input, nil}).Draw(t, "summary")
-			for packed := range slices.Chunk(keys, rapid.IntRange(1, 200).Draw(t, "pack")) {
-				rows.coverPack(from, packed[0], packed[len(packed)-1], 1)
+			for i, at := range times {
+				key, suffix := timedKey(i%3, at)
+				rows.add(key, suffix, nil, 1)
+				keys = append(keys, key)
 			}
-			output.widen(rows.windows)
-			all = append(all, keys...)
+			src.widen(rows.windows)
 		}
-		requireRows(t, reopened(t, output), all)
+		requireRows(t, src, keys)
+		requireRows(t, reopened(t, src), keys)
 	})
 }
 
@@ -113,7 +98,7 @@ func TestSummaryEncoding(t *testing.T) {
 		for w := range rapid.IntRange(0, 3).Draw(t, "windows") {
 			var times timeSet
 			for _, at := range drawTimes(t) {
-				times.add(timeRange{at, at})
+				times.add(at)
 			}
 			b := boundsOfRanges([windowSize]byte(windowPrefix(1, w)), times.join(nil), signed.Draw(t, "newest"))
 			stored.windows = append(stored.windows, b)
@@ -172,7 +157,7 @@ func TestTimelyRowsTakeOneRange(t *testing.T) {
 		if i%1000 == 0 {
 			at = uint64(i) * 1e4
 		}
-		times.add(timeRange{at, at})
+		times.add(at)
 	}
 	if got := times.join(nil); len(got) != 21 {
 		t.Errorf("20 late rows and the others take %d ranges", len(got))
