@@ -653,6 +653,32 @@ scenario=TestRemovingALeafReadsNoPack
 plant 'runs: a pack has rows of two ranges' storage/internal/runs/piece.go '' \
   's/ || bytes.Compare(key, p.leafEnd) >= 0//'
 
+scenario=TestMergesGiveTheRowsOfThePlainMerge
+plant 'merges: a pack is copied past the rows of another input' storage/internal/runs/merge.go '' \
+  's/return it.othersBeyond(lastKey(c.pack))/return true/'
+plant 'merges: a copied pack is missing from the filter' storage/internal/runs/merge.go '' \
+  's/for i := range c.pack.Len() {/for i := range 0 {/'
+
+scenario=TestIdleStoreLeavesTheFastCodec
+plant 'merges: a copied pack stays in the fast codec' storage/internal/runs/merge.go '' \
+  's/if p.job.mayBeFast(c) \&\& /if false \&\& /'
+
+scenario=TestMergeThatLosesRowsKeepsItsInputs
+plant 'merges: rows are not counted' storage/internal/runs/audit.go '' \
+  's/if p.audit.fragments != want/if p.audit.fragments > want/'
+
+scenario=TestJobThatChangesARowKeepsItsInputs
+plant 'merges: packs are not read back' storage/internal/runs/pack/check.go '' \
+  's/if sum != w.finished/if false/'
+
+scenario=TestLargeMergesHoldUpNothing
+plant 'merges: large ones are a backlog' storage/internal/runs/inspect.go '' \
+  's/if !s.cfg.large(inputs) {/if true {/'
+
+scenario=TestLargeMergeWaitsForRoom
+plant 'merges: a large one starts without room' storage/internal/runs/worker.go '' \
+  's/s.cfg.roomFor(inputs) > s.room.Load()/false/'
+
 scenario=TestRemnantsHaveOldPacks
 plant 'runs: erasure misses a pack that has changed its key' storage/internal/runs/inspect.go '' \
   's/part.Packed \&\& i < 2/part.Packed \&\& i < 1/'
