@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -29,6 +30,9 @@ type ScanRequest struct {
 	Options           ReadOptions // there are no receipts
 	// SkipRepair leaves stale replicas as they are, so that one with a full disk cannot fail the scan.
 	SkipRepair bool
+	// SkipWindows are windows whose rows are left out, in ascending order; 0 stands for the rows of a
+	// table without windows. Static rows still come. It needs schema.FeatureSkippingBackups, and no Filter.
+	SkipWindows []uint32
 }
 
 // Position is where a scan goes on. Any node takes it.
@@ -59,6 +63,8 @@ type ScanResult struct {
 	End  Position
 }
 
+var errSkipWindows = errors.New("coordinator: a scan can skip windows only without a filter, and once all members are upgraded")
+
 // Scan returns a page of a table. Errors: those of Read, and *CursorError.
 func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, error) {
 	var result *ScanResult
@@ -66,6 +72,9 @@ func (c *Coordinator) Scan(ctx context.Context, req *ScanRequest) (*ScanResult, 
 	err := c.serveRead(ctx, opScan, req.Table, req.Options, func(ctx context.Context, e execution) (rows int, err error) {
 		if record.CheckPartition(req.After.Partition) != nil {
 			return 0, &CursorError{Reason: "its position is not a row of the table"}
+		}
+		if len(req.SkipWindows) > 0 && (e.view.Features < schema.FeatureSkippingBackups || len(req.Filter) > 0) {
+			return 0, errSkipWindows
 		}
 		s := newScanner(e, req)
 		result, err = s.run(ctx)

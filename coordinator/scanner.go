@@ -45,6 +45,7 @@ func newScanner(e execution, req *ScanRequest) *scanner {
 	s.next = wire.ScanRequest{
 		Version: max(t.ChangedAt, view.Ring.MaxChangedAt()), Table: t.ID, First: req.First, Last: req.Last, Now: c.env.Clock.Physical().Unix(),
 		Spans: req.Spans, Columns: slices.Clone(req.Columns), PerPartition: max(req.PerPartition, 0), Count: req.Count,
+		SkipWindows: req.SkipWindows,
 	}
 	slices.Sort(s.next.Columns)
 	for _, f := range req.Filter {

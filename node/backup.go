@@ -20,6 +20,7 @@ type backupSource struct {
 func (n *Node) newBackupSource() *backupSource {
 	env := source.Env{
 		View: n.catalog.View, Refresh: n.catalog.Refresh, Scan: n.coordinator.Scan, Pace: n.coordinator.Pace, ClockFault: n.fitness.Fault,
+		Sums: n.coordinator.Sums, Now: n.wall.Now,
 	}
 	return &backupSource{Reader: source.New(env, n.cfg.Storage.MemoryBudget), node: n}
 }
@@ -40,7 +41,7 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	view := n.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now,
-		Users: n.catalog.Document().Users,
+		Users: n.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
 	}
 	for _, k := range view.Keyspaces() {
 		c.AddKeyspace(k)

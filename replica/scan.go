@@ -35,6 +35,9 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 	if verdict.Code != wire.OK {
 		return nil, verdict
 	}
+	if len(q.SumWindows) > 0 {
+		return r.sumWindows(ctx, from, t, q)
+	}
 	limit := wire.ScanCost{
 		Rows: wire.AtMost(q.Limit.Rows, r.cfg.MaxRows), Bytes: wire.AtMost(q.Limit.Bytes, r.cfg.MaxBytes), Looks: wire.AtMost(q.Limit.Looks, r.cfg.MaxLooked),
 	}
@@ -61,7 +64,7 @@ func (r *Replica) scan(ctx context.Context, from ring.NodeID, q *wire.ScanReques
 // must not come by a gap, also of a range that is not asked about.
 func (r *Replica) sift(ctx context.Context, t *schema.TableView, q *wire.ScanRequest, unread token.Set, s *sieve.Sieve) error {
 	s.Answer.Missing = q.Ranges.And(unread)
-	walk := storage.ScanRequest{Shape: &t.Shape, Ranges: q.Ranges.Without(unread), Floor: t.Floor, Dropped: t.Dropped}
+	walk := storage.ScanRequest{Shape: &t.Shape, Ranges: q.Ranges.Without(unread), Floor: t.Floor, SkipWindows: q.SkipWindows, Dropped: t.Dropped}
 	if n := len(q.Spans); n > 0 {
 		walk.Span = record.Span{Start: q.Spans[0].Start, End: q.Spans[n-1].End}
 	}

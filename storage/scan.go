@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
@@ -20,6 +21,7 @@ type ScanRequest struct {
 	From        []byte      // of the partitions that have the token First, the first one
 	Span        record.Span // windows without rows of it are left out
 	Floor       uint32
+	SkipWindows []uint32       // their rows are left out. Ascending; 0 stands for the rows of a table without windows
 	Dropped     record.Columns // their cells are left out
 }
 
@@ -76,6 +78,9 @@ func (e *Engine) Scan(ctx context.Context, q ScanRequest) (s *Scanner, err error
 	}
 	// Windows are known before they have rows, so none that the cursors can see is left out.
 	for i, w := range e.windowsOf(&SliceRequest{Shape: q.Shape, Floor: q.Floor}, q.Span) {
+		if _, skipped := slices.BinarySearch(q.SkipWindows, w); skipped {
+			continue
+		}
 		prefix := record.AppendSpacePrefix(room[:0], table, record.SpaceRows)
 		if q.Shape.Window > 0 {
 			prefix = record.AppendWindowPrefix(room[:0], table, w)

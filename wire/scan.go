@@ -30,6 +30,13 @@ type ScanRequest struct {
 	// have the form of ScanPart.Entries.
 	Keys []byte
 
+	// SkipWindows are windows whose rows are left out, in ascending order; 0 stands for the rows of a
+	// table without windows. It must not be combined with Indexed.
+	SkipWindows []uint32
+	// SumWindows, if not empty, replaces the walk: the entries of each part are then the WindowSums of
+	// these windows, which ascend too. Both lists need schema.FeatureSkippingBackups.
+	SumWindows []uint32
+
 	Count  bool // rows are counted, not sent, and their number has no limit
 	Digest bool // each part has one
 	// Raw asks for the spans as they are stored, deletions too, to be merged with those of other
@@ -87,10 +94,13 @@ const (
 	flagRaw     = 1 << 2
 	flagColumns = 1 << 3 // Columns is not nil
 	flagIndexed = 1 << 5 // Indexed and Keys follow
+	flagSkip    = 1 << 6 // SkipWindows is not empty
+	flagSums    = 1 << 7 // SumWindows is not empty
 )
 
 // AppendScanRequest appends version u64 | table u32 | ranges | data | first i64 | last i64 | now i64 |
-// after | limit | per partition | flags u8 | spans? | columns? | (indexed | keys)? | filter.
+// after | limit | per partition | flags u8 | spans? | columns? | (indexed | keys)? | skipped windows? |
+// summed windows? | filter.
 func AppendScanRequest(dst []byte, q *ScanRequest) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, q.Version)
 	dst = binary.BigEndian.AppendUint32(dst, q.Table)
@@ -100,7 +110,8 @@ func AppendScanRequest(dst []byte, q *ScanRequest) []byte {
 	}
 	dst = appendNumber(q.Limit.append(q.After.append(dst)), q.PerPartition)
 	dst = append(dst, flag(q.Count, flagCount)|flag(q.Digest, flagDigest)|flag(q.Raw, flagRaw)|
-		flag(q.Columns != nil, flagColumns)|flag(q.Spans != nil, flagSpans)|flag(q.Indexed > 0, flagIndexed))
+		flag(q.Columns != nil, flagColumns)|flag(q.Spans != nil, flagSpans)|flag(q.Indexed > 0, flagIndexed)|
+		flag(len(q.SkipWindows) > 0, flagSkip)|flag(len(q.SumWindows) > 0, flagSums))
 	dst = appendSpans(dst, q.Spans)
 	if q.Columns != nil {
 		dst = appendNumber(dst, len(q.Columns))
@@ -111,6 +122,7 @@ func AppendScanRequest(dst []byte, q *ScanRequest) []byte {
 	if q.Indexed > 0 {
 		dst = appendOptional(appendNumber(dst, q.Indexed), q.Keys)
 	}
+	dst = appendWindows(appendWindows(dst, q.SkipWindows), q.SumWindows)
 	for _, c := range q.Filter {
 		dst = append(binary.BigEndian.AppendUint16(dst, c.Column), c.Op)
 		dst = appendNumber(appendOptional(dst, c.Key), len(c.Values))
@@ -127,7 +139,7 @@ func DecodeScanRequest(b []byte, q *ScanRequest) error {
 	q.Version, q.Table, q.Ranges, q.Data = d.Uint64(), d.Uint32(), d.set(), d.set()
 	q.First, q.Last, q.Now = token.Token(d.Uint64()), token.Token(d.Uint64()), int64(d.Uint64())
 	q.After, q.Limit, q.PerPartition = d.position(), d.cost(), d.number()
-	f := d.Flags(flagCount | flagDigest | flagRaw | flagColumns | flagSpans | flagIndexed)
+	f := d.Flags(flagCount | flagDigest | flagRaw | flagColumns | flagSpans | flagIndexed | flagSkip | flagSums)
 	q.Count, q.Digest, q.Raw = f&flagCount != 0, f&flagDigest != 0, f&flagRaw != 0
 	if f&flagSpans != 0 {
 		q.Spans = d.spans()
@@ -141,6 +153,12 @@ func DecodeScanRequest(b []byte, q *ScanRequest) error {
 	if f&flagIndexed != 0 {
 		q.Indexed, q.Keys = d.number(), d.optional()
 		d.Require(q.Indexed > 0)
+	}
+	if f&flagSkip != 0 {
+		q.SkipWindows = d.windows()
+	}
+	if f&flagSums != 0 {
+		q.SumWindows = d.windows()
 	}
 	for len(d.B) > 0 && !d.Bad {
 		c := Condition{Column: d.Uint16(), Op: d.Uint8(), Key: d.optional(), Values: make([][]byte, d.Count(1))}

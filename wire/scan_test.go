@@ -24,7 +24,7 @@ var (
 
 // TestScanRoundTrip: nil, which means all or null, stays apart from empty.
 func TestScanRoundTrip(t *testing.T) {
-	for _, q := range []ScanRequest{someScan, {Raw: true}, {Spans: []record.Span{}, Columns: []uint16{}}} {
+	for _, q := range []ScanRequest{someScan, {Raw: true}, {SkipWindows: []uint32{0}, SumWindows: []uint32{1, 2}}, {Spans: []record.Span{}, Columns: []uint16{}}} {
 		var got ScanRequest
 		if err := DecodeScanRequest(AppendScanRequest(nil, &q), &got); err != nil || !reflect.DeepEqual(got, q) {
 			t.Errorf("%+v came as %+v, %v", q, got, err)

@@ -49,9 +49,9 @@ func newBackupCreateCommand() *cobra.Command {
 that was acknowledged at quorum, local_quorum or above before it began, and may have any
 part of what is written meanwhile. If a range cannot be read, the backup fails.
 
-Each backup reads all rows, and stores only those that the previous one lacks. After an
-interruption, run the same command again: it keeps what was stored. Nodes slow their reads
-down when clients' latency rises.
+Each backup stores only the rows that the previous one lacks, and skips reading those that
+the replicas show to be unchanged. After an interruption, run the same command again: it
+keeps what was stored. Nodes slow their reads down when clients' latency rises.
 
 The command needs an administrator. With DUNLIN_USER and DUNLIN_PASSWORD it uses all nodes
 that it can reach, and survives the failure of any. An admin.key (--data-dir) is valid on
@@ -74,7 +74,7 @@ node, of all nodes if you can: they must hold a quorum of every range, or one re
 	}
 	flags := cmd.Flags()
 	flags.Var((*tablesFlag)(&c.options.Tables), "table", "back up only this `KEYSPACE.TABLE`; may be repeated")
-	flags.BoolVar(&c.options.Full, "full", false, "store all rows again, and reuse nothing of finished backups")
+	flags.BoolVar(&c.options.Full, "full", false, "read and store all rows again, and reuse nothing of finished backups")
 	flags.Var((*units.Rate)(&c.options.Rate), "rate", "read at most this `SIZE` of rows a second, before compression, such as 100MB")
 	flags.DurationVar(&c.every, "every", 0, "keep running, and start a backup at this `INTERVAL`, such as 24h")
 	flags.StringVar(&c.options.Level, "level", create.DefaultLevel, "read consistency `LEVEL`; a lower one works with fewer nodes, and may miss acknowledged writes")
@@ -220,14 +220,21 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 	if c.form.json() {
 		return printJSON(cmd.OutOrStdout(), struct {
 			backup.Summary
-			Location    string `json:"location"`
-			Level       string `json:"level"`
-			ReusedBytes int64  `json:"reused_bytes"`
-		}{summary, repo.String(), result.Level, result.ReusedBytes})
+			Location     string `json:"location"`
+			Level        string `json:"level"`
+			ReusedBytes  int64  `json:"reused_bytes"`
+			SkippedRows  int64  `json:"skipped_rows"`
+			SkippedBytes int64  `json:"skipped_bytes"`
+		}{summary, repo.String(), result.Level, result.ReusedBytes, result.SkippedRows, result.SkippedBytes})
 	}
 	_, err := fmt.Fprintf(cmd.OutOrStdout(), "Backup %s is complete in %s: %s, %s, %s.\nIt stored %s and reused %s, in %s.\n",
 		summary.ID, repo, text.Count(summary.Tables, "table", "tables"), text.Count(int(summary.Rows), "row", "rows"), text.Bytes(uint64(summary.Bytes)),
 		text.Bytes(uint64(summary.StoredBytes)), text.Bytes(uint64(result.ReusedBytes)), text.Seconds(summary.Finished.Sub(summary.Started).Seconds()))
+	if err != nil || result.ReusedBytes == 0 {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "It skipped %s (%d %%), and read the rest.\n",
+		text.Count(int(result.SkippedRows), "unchanged row", "unchanged rows"), 100*result.SkippedRows/max(summary.Rows, 1))
 	return err
 }
 

@@ -16,7 +16,8 @@
 //	              +-----> export -> NDJSON                              dunlin backup export
 //
 // Rows travel, and are stored, as the chunks of package rowchunk. Package segment decides which rows
-// the previous backup lacks. Package objstore reads and writes a directory or an S3 bucket.
+// the previous backup lacks, and which need no read. Package objstore reads and writes a directory or
+// an S3 bucket.
 //
 // # The files
 //

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // Source is what a backup reads. Its methods are called concurrently.
@@ -33,7 +34,7 @@ const DefaultLevel = "each_quorum"
 // Options say what to back up, and how.
 type Options struct {
 	Tables []string // with their keyspaces, as they were typed; empty: all
-	Full   bool     // reuse nothing of finished backups
+	Full   bool     // reuse nothing of finished backups, and read every row
 	Level  string   // empty: DefaultLevel
 	Rate   int64    // bytes of rows that are read in a second, before compression; 0: no limit
 	// SegmentSize is below segment.DefaultSize in tests; 0 is the default.
@@ -52,6 +53,8 @@ type Result struct {
 	*backup.Manifest
 	// ReusedBytes is how much of its chunks earlier backups had stored, interrupted ones included.
 	ReusedBytes int64
+	// SkippedRows is how many of its rows were not read, and SkippedBytes their size before compression.
+	SkippedRows, SkippedBytes int64
 }
 
 const (
@@ -218,7 +221,11 @@ func (j *job) copyTable(ctx context.Context, t *schema.Table) error {
 	j.progress.begin(t.FullName(), j.catalog.Sizes[t.ID])
 	c := &tableCopy{job: j, table: t, lineage: lineageOf(t)}
 	// A table that was dropped during its copy and then undropped continues where it was.
-	c.planner = planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID]}
+	c.planner = lookahead{
+		planner: planner{previous: j.writer.Previous(c.lineage), after: j.indexed[t.ID]},
+		skips:   j.catalog.Skips && !j.opts.Full,
+		totals:  map[token.RangeID]segment.Recorded{},
+	}
 	return c.run(ctx)
 }
 
@@ -269,7 +276,8 @@ func (j *job) commit(ctx context.Context, names []string) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Result{Manifest: manifest, ReusedBytes: j.progress.reused}, nil
+	p := &j.progress
+	return &Result{Manifest: manifest, ReusedBytes: p.reused, SkippedRows: p.skippedRows, SkippedBytes: p.skippedBytes}, nil
 }
 
 // contents returns the manifest's contents without the tables.

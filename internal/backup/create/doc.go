@@ -4,15 +4,18 @@
 // Create reads the catalog, then each table from its first key to its last, one segment at a time
 // (package segment), then the catalog again. Where an earlier backup has a segment, finished or
 // interrupted, the request names its checksums, and the response has only the rows that are new.
-// Increments and resuming are therefore the same mechanism, and both read every row again.
+// Increments and resuming are therefore the same mechanism. The request also has the sums that were
+// recorded of the segment's token ranges, by which the node skips the windows that have not changed.
 //
 // Invariants:
 //   - Every key of a table is in exactly one span that was read at the requested consistency
-//     level after the backup began. A span that cannot be read fails the backup.
+//     level after the backup began, or shown at that level to be unchanged. A span that cannot be
+//     read fails the backup.
 //   - The manifest has the definitions of one catalog version, fetched after the last read. A
 //     table that has another id in that version is read again.
 //   - Memory does not depend on the size of the data: a fixed number of requests is in flight,
-//     and a fixed number of segments waits for its turn in the index.
+//     and a fixed number of segments waits for its turn in the index. The descriptions of a
+//     token range's segments are held together, up to a limit.
 //
 // The Source of a running cluster is a remote.Cluster.
 //

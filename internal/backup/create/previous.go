@@ -70,7 +70,8 @@ func taskOf(stored *backup.Segment) *task {
 	if t.span.Check() != nil || segment.CheckLayers(t.layers) != nil || len(t.layers) != len(t.chunks) {
 		return nil
 	}
-	t.layers = t.layers[:layersToKeep(t.chunks)]
+	keep := layersToKeep(t.chunks)
+	t.layers, t.merged = s.Layers[:keep], s.Layers[keep:]
 	return t
 }
 

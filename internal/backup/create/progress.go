@@ -14,6 +14,8 @@ type progress struct {
 	now    backup.Progress
 	reused int64 // bytes of chunks that earlier backups had stored
 
+	skippedRows, skippedBytes int64
+
 	before int64 // Done when the current table began
 	size   int64 // of the current table
 	tokens float64
@@ -40,7 +42,9 @@ func (p *progress) add(span segment.Span, layers []protocol.Stored, chunks []bac
 	p.skewed = p.skewed || span.Width() == 0
 	for i, l := range layers {
 		p.now.Rows += chunks[i].Rows
-		p.now.Bytes += int64(l.Bytes)
+		p.now.Bytes += int64(l.Bytes - l.Skipped.Bytes)
+		p.skippedRows += int64(l.Skipped.Rows)
+		p.skippedBytes += int64(l.Skipped.Bytes)
 		p.bytes += chunks[i].Length
 		if l.Kept >= 0 {
 			p.reused += chunks[i].Length

@@ -30,6 +30,9 @@ type task struct {
 	span   segment.Span
 	layers []segment.Layer // that an earlier backup has of the span
 	chunks []backup.Chunk  // of those layers
+	merged []segment.Layer // its further layers, which are not offered for reuse
+
+	recorded segment.Recorded // of the windows that may be skipped
 
 	started  bool
 	finished bool
@@ -48,7 +51,7 @@ type tableCopy struct {
 	*job
 	table   *schema.Table
 	lineage string
-	planner planner
+	planner lookahead
 
 	queue    []*task // adjacent spans, in key order
 	running  int
@@ -64,7 +67,7 @@ func (c *tableCopy) run(ctx context.Context) error {
 	defer cancel()
 	c.stride = math.MaxUint64
 	c.outcomes = make(chan outcome)
-	for len(c.queue) > 0 || !c.planner.done {
+	for len(c.queue) > 0 || !c.planner.exhausted() {
 		if err := c.dispatch(ctx, &requests); err != nil {
 			return err
 		}
@@ -89,7 +92,7 @@ func (c *tableCopy) run(ctx context.Context) error {
 func (c *tableCopy) dispatch(ctx context.Context, requests *sync.WaitGroup) error {
 	for c.running < c.source.Concurrency() && c.rate.Owed() == 0 {
 		i := slices.IndexFunc(c.queue, func(t *task) bool { return !t.started })
-		if i != 0 && len(c.queue) >= window || i < 0 && c.planner.done {
+		if i != 0 && len(c.queue) >= window || i < 0 && c.planner.exhausted() {
 			return nil
 		}
 		if i < 0 {
@@ -124,12 +127,24 @@ func (c *tableCopy) dispatch(ctx context.Context, requests *sync.WaitGroup) erro
 func (c *tableCopy) request(t *task) *protocol.Request {
 	q := &protocol.Request{
 		Cluster: c.catalog.Cluster, Catalog: c.catalog.Version, Table: c.table.ID, Level: c.opts.Level,
-		Span: t.span, Previous: t.layers, Started: c.writer.Header().Started.UnixMicro(),
+		Span: t.span, Previous: t.layers, Recorded: t.recorded, Started: c.writer.Header().Started.UnixMicro(),
+	}
+	if !c.catalog.Skips {
+		q.Previous = withoutContents(t.layers)
 	}
 	if len(t.layers) == 0 || c.opts.SegmentSize > 0 {
 		q.Size = c.segmentSize
 	}
 	return q
+}
+
+// withoutContents returns layers as a node of release 0.3 accepts them.
+func withoutContents(layers []segment.Layer) []segment.Layer {
+	layers = slices.Clone(layers)
+	for i := range layers {
+		layers[i].Content = nil
+	}
+	return layers
 }
 
 // receive stores a response, and moves what is finished at the head of the queue to the index.
@@ -141,8 +156,9 @@ func (c *tableCopy) receive(ctx context.Context, o outcome) error {
 	}
 	read := 0
 	for _, l := range o.response.Layers {
-		read += l.Bytes
+		read += l.Bytes - l.Skipped.Bytes
 	}
+	c.planner.noteChanged(t.span, o.response.Changed)
 	c.rate.Spend(read-c.segmentSize, float64(c.opts.Rate))
 	chunks, complete, err := c.store(ctx, t, o.response.Layers)
 	if err != nil || !complete {

@@ -29,6 +29,9 @@ type Catalog struct {
 	Time    time.Time `json:"time"` // by the node's clock
 	// Peers are the admin addresses, host:port, of the other members.
 	Peers []string `json:"peers,omitempty"`
+	// Skips says that all members accept Request.Recorded and the contents of layers. Release 0.3
+	// refuses a request that has either.
+	Skips bool `json:"skips,omitempty"`
 
 	Keyspaces []schema.Keyspace `json:"keyspaces"`
 	Types     []*types.Type     `json:"types,omitempty"`

@@ -18,7 +18,7 @@ func NewResponse(table *schema.Table, parts []segment.Part, end segment.Key) (*R
 	var encoder rowchunk.Encoder
 	for i := range parts {
 		part := &parts[i]
-		layer := Stored{Layer: part.Layer, Kept: part.Kept, Rows: part.Count, Bytes: part.Bytes}
+		layer := Stored{Layer: part.Layer, Kept: part.Kept, Rows: part.Count, Bytes: part.Bytes, Skipped: part.Skipped}
 		if part.Kept < 0 {
 			if err := layer.encode(table, part, converter, &encoder); err != nil {
 				return nil, fmt.Errorf("encode rows of %s: %w", table.FullName(), err)

@@ -24,13 +24,15 @@ type Request struct {
 	// Previous and Started are those of segment.Options.
 	Previous []segment.Layer `json:"previous,omitempty"`
 	Started  int64           `json:"started,omitempty"`
+	// Recorded lets the node leave out of its read the windows in which the replicas have these sums.
+	Recorded segment.Recorded `json:"recorded,omitempty"`
 	// Size asks for a new segment that is smaller than usual.
 	Size int `json:"size,omitempty"`
 }
 
 // MaxRequestBytes limits an encoded request. Each of its two keys may have a partition key and
-// clustering values of 64 KiB.
-const MaxRequestBytes = 512 << 10
+// clustering values of 64 KiB, and the layers may have segment.MaxGroups groups.
+const MaxRequestBytes = 1 << 20
 
 // Response is one segment. It is sent as a line of JSON, followed by the chunks of its new layers.
 type Response struct {
@@ -38,6 +40,8 @@ type Response struct {
 	// End is the key at which the segment ends. It is empty if the segment covers the whole span.
 	End    segment.Key `json:"end,omitempty"`
 	Layers []Stored    `json:"layers"`
+	// Changed are the windows in which the replicas did not show the request's recorded sums.
+	Changed []uint32 `json:"changed,omitempty"`
 }
 
 // Stored is a layer of a Response.
@@ -49,6 +53,8 @@ type Stored struct {
 	Bytes  int    `json:"bytes"` // uncompressed
 	Length int    `json:"length,omitempty"`
 	Chunk  []byte `json:"-"`
+	// Skipped is the part of a kept layer's Rows and Bytes that was not read.
+	Skipped segment.Volume `json:"skipped,omitzero"`
 }
 
 // Encode returns the pieces of the response's encoding, without copying its chunks.

@@ -35,6 +35,8 @@ type Layer struct {
 	Newest int64 `json:"newest"`
 	// Sum is the checksum of the rows. Without one the layer never matches, and is stored again.
 	Sum []byte `json:"sum,omitempty"`
+	// Content lets a later backup skip the layer's rows. Without it they are read.
+	Content *Content `json:"content,omitempty"`
 }
 
 // CheckLayers returns an error unless a builder accepts the layers.
@@ -61,6 +63,14 @@ type Options struct {
 	// Started is the timestamp at which the backup began. Newer rows get a layer of their own:
 	// writes with such timestamps are still arriving, and will change its checksum.
 	Started int64
+
+	// Shape, if set, gives each layer a Content, which also needs Span and Dropped.
+	Shape   *record.Shape
+	Span    Span
+	Dropped int
+	// Skipped are windows, in ascending order, of which the builder gets no rows. The caller has
+	// shown that the span has exactly the rows of Previous in them, and must ask Whole afterwards.
+	Skipped []uint32
 }
 
 // Builder collects the rows of one segment.
@@ -111,12 +121,14 @@ type Part struct {
 	Kept  int
 	Count int // rows
 	Bytes int // of keys and rows
+	// Skipped is the part of Count and Bytes that was not read. Only a kept layer has any.
+	Skipped Volume
 
 	builder *Builder
 	oldest  int64 // inclusive
 }
 
-// Rows yields the key and the encoded row of each row of the layer, in key order.
+// Rows yields the key and the encoded row of each row that was read of the layer, in key order.
 func (p *Part) Rows() iter.Seq2[Key, []byte] {
 	return func(yield func(Key, []byte) bool) {
 		for i, r := range p.builder.rows {
@@ -144,6 +156,15 @@ func (b *Builder) entry(i int) []byte {
 // is nil in the same case, unless the builder ends the segment sooner: the caller then reads the
 // rest of the span as a new one.
 func (b *Builder) Finish(stopped Key) (parts []Part, end Key) {
+	parts, end = b.cut(stopped)
+	if b.opts.Shape != nil {
+		b.describe(parts, end)
+	}
+	return parts, end
+}
+
+// cut is Finish without the contents.
+func (b *Builder) cut(stopped Key) (parts []Part, end Key) {
 	parts, kept := b.compare()
 	// A large segment that has to be stored again anyway goes back to the size of a new one.
 	// So does one that has outgrown its limit and lost a layer by that, or it would lose another
@@ -167,7 +188,7 @@ func (b *Builder) compare() (parts []Part, kept int) {
 		limits[i] = l.Newest
 	}
 	for i, p := range b.divide(limits) {
-		if p.Count > 0 && bytes.Equal(p.Sum, previous[i].Sum) {
+		if b.unchanged(&p, &previous[i]) {
 			p.Kept = i
 			parts = append(parts, p)
 		}
@@ -180,6 +201,14 @@ func (b *Builder) compare() (parts []Part, kept int) {
 	}
 	slices.SortFunc(parts, func(a, b Part) int { return cmp.Compare(a.Newest, b.Newest) })
 	return parts, kept
+}
+
+// unchanged reports whether a part has the rows of the previous layer with the same interval.
+func (b *Builder) unchanged(p *Part, previous *Layer) bool {
+	if b.hasSkippedRows(previous) {
+		return b.complete(p, previous)
+	}
+	return p.Count > 0 && bytes.Equal(p.Sum, previous.Sum)
 }
 
 // gaps returns the upper limits of the timestamp intervals that new layers may cover.

@@ -8,6 +8,10 @@
 // checksum is unchanged keeps its chunk; all other rows go into new layers. So appended rows cost
 // only themselves, wherever they fall, and an overwritten, deleted or expired row costs its layer.
 //
+// A layer also has a Content: the sums of its rows by window, as replicas compute them. Windows in
+// which the replicas still have those sums need no read. The layer is then kept if its rows in the
+// other windows have their sums too. ADR 53 has the proof.
+//
 // Invariant: each row that was read is in exactly one layer of the result, and a kept layer has
 // exactly the rows of its chunk. That rests on the checksums alone. Timestamps, clocks and the
 // choice of bounds affect only how much is stored.

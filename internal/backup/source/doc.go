@@ -4,7 +4,8 @@
 //
 // A node keeps no job and no cursor, so a request can be repeated on any other node. Reads are
 // ordinary scans at the requested consistency level, which are exact during topology changes and
-// show only visible rows. They do not use anti-entropy's hashes, and they repair nothing.
+// show only visible rows. They repair nothing. They leave out the windows in which the replicas' sums
+// show that the previous backup has exactly their rows (ADR 53).
 //
 // Memory is limited by a number of permits, each for one segment. Reads follow the coordinator's
 // pace: after each page they pause long enough to keep clients' latency near its baseline.

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -25,6 +26,9 @@ type Env struct {
 	// Refresh fetches the newest catalog.
 	Refresh func(context.Context) error
 	Scan    func(context.Context, *coordinator.ScanRequest) (*coordinator.ScanResult, error)
+	Sums    func(context.Context, *coordinator.SumsRequest) (map[uint32]record.Digest, error)
+	// Now is the time by which the node's scans hide expired rows.
+	Now func() time.Time
 	// Pace is the share of the time that background work may run, from 0 to 1.
 	Pace func() float64
 	// ClockFault says why the node's clock is in doubt; nil if it is not.
@@ -128,13 +132,34 @@ func (r *Reader) read(ctx context.Context, q *protocol.Request, level quorum.Lev
 	if err != nil {
 		return nil, err
 	}
+	unchanged, changed := r.compareSums(ctx, q, table, level)
+	response, err := r.scan(ctx, q, table, level, unchanged)
+	if errors.Is(err, errRowsNeeded) {
+		response, err = r.scan(ctx, q, table, level, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	response.Changed = changed
+	return response, nil
+}
+
+// errRowsNeeded says that rows of skipped windows have to be stored again, with others that have changed.
+var errRowsNeeded = errors.New("the rows of skipped windows are needed")
+
+// scan reads a segment without the rows of some windows.
+func (r *Reader) scan(ctx context.Context, q *protocol.Request, table *schema.TableView, level quorum.Level, skipped []uint32) (*protocol.Response, error) {
 	size := wire.AtMost(q.Size, r.size)
-	builder := segment.NewBuilder(segment.Options{Table: table.ID, Size: size, Previous: q.Previous, Started: q.Started})
+	builder := segment.NewBuilder(segment.Options{
+		Table: table.ID, Size: size, Previous: q.Previous, Started: q.Started,
+		Shape: &table.Shape, Span: q.Span, Dropped: len(table.Dropped), Skipped: skipped,
+	})
 	w := newWalk(q.Span, builder)
 	w.next.Table = table
 	w.next.MaxBytes = min(w.next.MaxBytes, max(size/4, 1))
 	w.next.Options.Level = level
 	w.next.SkipRepair = true
+	w.next.SkipWindows = skipped
 
 	deadline := time.Now().Add(readTime)
 	began := time.Now() // of the work since the last pause
@@ -162,6 +187,9 @@ func (r *Reader) read(ctx context.Context, q *protocol.Request, level quorum.Lev
 		return nil, protocol.ErrTableGone
 	}
 	parts, end := builder.Finish(w.reached)
+	if !builder.Whole(parts, end) {
+		return nil, cmp.Or(r.pause(ctx, began), errRowsNeeded)
+	}
 	response, err := protocol.NewResponse(table.Table, parts, end)
 	if err != nil || builder.Size() < trivialBytes {
 		return response, err

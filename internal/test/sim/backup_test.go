@@ -231,6 +231,7 @@ func runBackupSeed(t *testing.T, seed uint64) {
 	}
 	var b *backups
 	var finished, failed, incremental int
+	var skipped int64
 	o.Prepare = func(c *Cluster) {
 		b = newBackups(t, c, 2)
 		b.opts.Rate = 2 << 10 // so that faults come in the middle of backups
@@ -243,6 +244,7 @@ func runBackupSeed(t *testing.T, seed uint64) {
 				failed++
 			case result.ReusedBytes > 0:
 				incremental++
+				skipped += result.SkippedRows
 				fallthrough
 			default:
 				finished++
@@ -257,6 +259,7 @@ func runBackupSeed(t *testing.T, seed uint64) {
 			t.Errorf("the restored counters are %q, want %q", got, want)
 		}
 		quiet := b.mustProve(w)
+		skipped += quiet.SkippedRows
 		b.opts.Full = true
 		full := b.mustProve(w).Summary()
 		if s := quiet.Summary(); s.Rows != last.Rows || s.Rows != full.Rows || quiet.ReusedBytes < s.Bytes*9/10 {
@@ -271,7 +274,8 @@ func runBackupSeed(t *testing.T, seed uint64) {
 		b.end()
 	}
 	t.Logf("%d backups finished, %d of them incremental, and %d failed; %d faults, %d changes of the layout", finished, incremental, failed, len(r.Plan), r.Changes)
-	if r.Failed() || incremental == 0 {
+	t.Logf("backups skipped %d rows", skipped)
+	if r.Failed() || incremental == 0 || skipped == 0 {
 		t.Errorf("problems: %v; violations: %v", r.Problems, r.Violations)
 	}
 }

@@ -67,6 +67,9 @@ func (w *world) backUp() {
 	}
 	w.backups = append(w.backups, saved)
 	w.happened("backup")
+	if made.SkippedRows > 0 {
+		w.happened("skipping backup")
+	}
 	report := client.BackupReport{ID: made.Manifest.ID, Destination: "/backups"}
 	w.expect(w.send(adminRequest(w.connectedNode(), http.MethodPost, "/v1/backups", report)), http.StatusOK)
 	w.checkExport(saved)

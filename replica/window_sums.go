@@ -1,0 +1,101 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"math"
+
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+// maxWindowSumsBytes limits a response, to about 50,000 leaves.
+const maxWindowSumsBytes = 1 << 20
+
+var errTooManyLeaves = errors.New("the ranges have too many leaves for one response")
+
+// sumWindows responds to a scan that asks for the sums of windows. Each covers every write that was
+// acknowledged here before the call.
+func (r *Replica) sumWindows(ctx context.Context, from ring.NodeID, t *schema.TableView, q *wire.ScanRequest) (*wire.ScanAnswer, wire.Verdict) {
+	answer := &wire.ScanAnswer{}
+	var gaps storage.Gaps
+	err := r.beside(&gaps, func() (err error) {
+		answer.Parts, err = r.sumRanges(ctx, t, q)
+		return err
+	})
+	if err != nil {
+		// The scan that follows meets any damage again, and knows where it is.
+		return nil, wire.Verdict{Code: wire.Failed, Detail: "sum up windows: " + err.Error()}
+	}
+	// A range may have moved away, or the table was dropped, and the leaves with it, meanwhile.
+	_, verdict := r.admitAll(ctx, from, q.Version, q.Table, &q.Ranges)
+	return answer, verdict
+}
+
+func (r *Replica) sumRanges(ctx context.Context, t *schema.TableView, q *wire.ScanRequest) (parts []wire.ScanPart, err error) {
+	records, err := r.engine.Cursor([]byte(leafPrefix), []byte(leafPrefixEnd))
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, records.Close()) }()
+	size := 0
+	for id := range q.Ranges.All() {
+		part := wire.ScanPart{Range: id, End: wire.ScanPosition{Partition: []byte{}}}
+		for _, window := range q.SumWindows {
+			sum, err := r.sumWindow(records, t, id, window)
+			if err != nil {
+				return nil, err
+			}
+			if sum != (wire.WindowSum{}) {
+				part.Entries = wire.AppendWindowSum(part.Entries, window, sum)
+			}
+		}
+		if len(part.Entries) > 0 {
+			parts = append(parts, part)
+		}
+		size += len(part.Entries)
+		if size > maxWindowSumsBytes {
+			return nil, errTooManyLeaves
+		}
+		if err := ctx.Err(); err != nil {
+			return nil, err
+		}
+	}
+	return parts, nil
+}
+
+// sumWindow adds up the leaves of a range and a window: one, or record.Parts in a table without
+// windows. A leaf has a record from the batch of its first row on, so one without a record is empty.
+func (r *Replica) sumWindow(records *storage.Cursor, t *schema.TableView, id token.RangeID, window uint32) (wire.WindowSum, error) {
+	unknown := wire.WindowSum{Unknown: true}
+	if r.InQuarantine(id) || t.Windowed() && window < t.Floor {
+		return unknown, nil
+	}
+	first := record.Leaf{Range: id, Table: t.ID, Space: t.Shape.Space(), Window: window}
+	last := first
+	last.Part = math.MaxUint8
+	var total record.LeafContent
+	for ok := records.Seek(appendLeafKey(nil, first)); ok; ok = records.Next() {
+		leaf, err := record.ParseLeaf(records.Key()[len(leafPrefix):])
+		if err != nil {
+			return unknown, err
+		}
+		if leaf.Compare(last) > 0 {
+			break
+		}
+		value, err := records.Value()
+		if err != nil {
+			return unknown, err
+		}
+		content, clean := parseCleanRecord(value)
+		if !clean {
+			return unknown, nil
+		}
+		total.Add(content.Sum)
+	}
+	return wire.WindowSum{Sum: total.Sum}, records.Err()
+}
