@@ -13,8 +13,12 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// maxWindowSumsBytes limits a response, to about 50,000 leaves.
-const maxWindowSumsBytes = 1 << 20
+const (
+	// unsummedBytes is how much of a leaf may be read that is sealed without a sum, as by release 0.3.
+	unsummedBytes = 256 << 10
+	// maxWindowSumsBytes limits a response, to about 50,000 leaves.
+	maxWindowSumsBytes = 1 << 20
+)
 
 var errTooManyLeaves = errors.New("the ranges have too many leaves for one response")
 
@@ -91,11 +95,22 @@ func (r *Replica) sumWindow(records *storage.Cursor, t *schema.TableView, id tok
 		if err != nil {
 			return unknown, err
 		}
-		content, clean := parseCleanRecord(value)
-		if !clean {
-			return unknown, nil
+		content, known, err := r.currentContent(leaf, value)
+		if !known || err != nil {
+			return unknown, err
 		}
 		total.Add(content.Sum)
 	}
 	return wire.WindowSum{Sum: total.Sum}, records.Err()
+}
+
+// currentContent is what a leaf with some record holds: its hash if it is clean, and else the sums of
+// its runs and unsealed rows. Storage has none where a partition's tombstone may hide rows.
+func (r *Replica) currentContent(leaf record.Leaf, value []byte) (content record.LeafContent, known bool, err error) {
+	content, clean := parseCleanRecord(value)
+	if clean || leaf.Space != record.SpaceWindows {
+		return content, clean, nil
+	}
+	sum, known, err := r.engine.SumLeaf(leaf, unsummedBytes)
+	return sum.LeafContent, known, err
 }

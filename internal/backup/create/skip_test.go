@@ -222,9 +222,12 @@ func TestSkippingSeesEveryChange(t *testing.T) {
 			}
 		},
 		"merged layers": func(d *days) {
-			for day := 9; day < 11+maxLayers; day++ {
-				d.put(3, day, 0)
-				d.backUp(false)
+			key := []byte(dayKey(3, 8))
+			for range maxLayers {
+				key[len(key)-1]++ // a millisecond later
+				d.now = d.now.Add(time.Second)
+				d.rows[string(key)] = record.Row{Liveness: record.Liveness{Timestamp: d.now.UnixMicro()}}
+				d.stored(d.dir, Options{SegmentSize: 1 << 10})
 			}
 		},
 	} {

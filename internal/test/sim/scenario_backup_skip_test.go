@@ -123,7 +123,7 @@ func TestSkippingBackupOfEveryKindOfChange(t *testing.T) {
 // the last backup has recorded, and one of the two replicas with the new rows is down.
 func TestSkippingBackupAfterAMissedWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		o := newOutage(t, 3, mechanisms{antiEntropy: true})
+		o := newOutage(t, 3, mechanisms{})
 		defer o.end()
 		b := newBackups(t, o.c, 1)
 		defer b.end()
@@ -133,7 +133,6 @@ func TestSkippingBackupAfterAMissedWrite(t *testing.T) {
 		}
 		o.awaitAlive()
 		o.perform(w, event("older", 4, "all"), event("old", 2, "all"))
-		time.Sleep(hashingTime)
 		b.mustProve(w)
 
 		o.c.Stop(2)
