@@ -524,11 +524,39 @@ plant 'backups: one replica says that a segment is unchanged' internal/backup/so
 
 scenario=TestBackupSeesChangesToOldRows
 plant 'backups: checksums are not compared' internal/backup/segment/builder.go '' \
-  's/if p.Count > 0 \&\& bytes.Equal(p.Sum, previous\[i\].Sum) {/if p.Sum = previous[i].Sum; p.Count > 0 {/'
+  's/return p.Count > 0 && bytes.Equal(p.Sum, previous.Sum)/p.Sum = previous.Sum\n\treturn p.Count > 0/'
 
 scenario=TestBackupOfTwoDatacenters
 plant 'backups: a plain quorum of two datacenters' internal/backup/create/create.go '' \
   's/DefaultLevel = "each_quorum"/DefaultLevel = "quorum"/'
+
+scenario=TestSkippingSeesEveryChange package=./internal/backup/create
+plant 'skipping: sums are not compared' internal/backup/source/skip.go '' \
+  's/known && segment.Sum(sum) == q.Recorded\[window\]/known || sum[0] == 0/'
+plant 'skipping: expired cells stay' internal/backup/segment/skip.go '' \
+  's/c.Expires != 0 && /c.Expires < 0 \&\& /'
+plant 'skipping: retired windows stay' internal/backup/segment/skip.go '' \
+  's/g.Window < v.Floor/false/'
+plant 'skipping: dropped columns stay' internal/backup/segment/skip.go '' \
+  's/ || c.Dropped != v.Dropped//'
+plant 'skipping: the rows that were read are not compared' internal/backup/segment/skip.go '' \
+  's/if read == nil || !slices.Equal.*/if read == nil {/'
+plant 'skipping: a changed layer loses its skipped rows' internal/backup/segment/skip.go '' \
+  's/if !kept && /if false \&\& !kept \&\& /'
+plant 'skipping: merged layers lose their skipped rows' internal/backup/create/recorded.go '' \
+  's/delete(windows, g.Window)/_ = g/'
+scenario=TestSkippingIsOffInAFullBackup
+plant 'skipping: --full skips' internal/backup/create/create.go '' \
+  's/j.catalog.Skips && !j.opts.Full/j.catalog.Skips/'
+scenario=TestSumsNeedEveryResponder package=./coordinator
+plant 'skipping: one replica decides' coordinator/sums.go '' \
+  's/if differ || first.Unknown {/if differ \&\& false || first.Unknown {/'
+scenario=TestSumsWaitForMovesAndUpgrades
+plant 'skipping: a moving range has sums' coordinator/sums.go '' \
+  's/ || e.anyMoves(ranges)//'
+scenario=TestWindowSumsFollowChanges package=./replica
+plant 'skipping: a damaged range has sums' replica/window_sums.go '' \
+  's/r.InQuarantine(id) || //'
 
 scenario=TestShardsChangeNoDecision package=./bounds
 plant 'limiters: shards open while the limiter is nearly full' bounds/shards.go '' \
