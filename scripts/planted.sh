@@ -220,6 +220,25 @@ scenario=TestCrashLosesNothingAcknowledged package=./storage
 plant 'what a node knows of itself is not synced' storage/meta.go '' \
   's/batch.Commit(pebble.Sync)/batch.Commit(pebble.NoSync)/'
 
+scenario=TestRemovalCostsOneSumUntilAMerge package=./storage/internal/runs
+plant 'sums: a removal leaves the sum of its leaf' storage/internal/runs/edit.go '' \
+  's/return e.deleteSums()/return nil/'
+scenario=TestRowCountedTwice
+plant 'sums: a merge keeps both copies of a row in its sum' storage/internal/runs/summing.go '' \
+  's/parts = parts.negated()/parts = emptySum()/'
+scenario=TestSumsNeedNoRead
+plant 'sums: a job makes its rows count twice' storage/internal/runs/leaf.go '' \
+  's/isInput := j != nil/isInput := false \&\& j != nil/'
+scenario=TestOnlyTombstonesInHeadersForceARead
+plant 'sums: a partition tombstone is overlooked' storage/internal/runs/leaf.go '' \
+  's/if r.all.First() {/if false {/'
+scenario=TestRowCountedTwiceCostsOneRead package=./antientropy
+plant 'sums: a session forgets the hash that it has read' antientropy/recount.go '' \
+  's/return nil, a.keepRecount(ctx, r)/return nil, nil/'
+scenario=TestSealedRowsAreReadOnlyOnRequest
+plant 'sums: repair now trusts the sums of runs' antientropy/summed.go '' \
+  's/ && !leaves\[i\].Summed//'
+
 scenario=TestAnyRowsComeBack package=./storage/internal/runs/pack
 plant 'packs: a token is taken for the hash of its partition' storage/internal/runs/pack/keys.go '' \
   's/ || parsed.Token != token.Of(parsed.Partition)//'
@@ -894,6 +913,30 @@ scenario=TestErasureReachesOverwrittenRows package=./replica
 plant 'erasure: an overwritten event stays in its run' replica/left.go '' \
   's/ \&\& cursor.Scattered() {/ \&\& false {/'
 
+package=./storage scenario=TestStartFindsDeletionsWithoutReadingTheStore
+plant 'reclaim: a start misses tombstones' storage/sweep.go '' \
+  's/return record.Frees(space, c.Value)/return space > 99/'
+
+scenario=TestSweepOutlastsItsListing
+plant 'reclaim: a region whose files have gone is forgotten' storage/sweep.go '' \
+  '/s.postponed = append(s.postponed, deleted/d'
+
+scenario=TestFullDiskFreesSmallRuns
+plant 'reclaim: a full disk keeps small garbage' storage/reclaim.go '' \
+  's/if p == reclaimFull && g.bytes > 0/if false \&\& g.bytes > 0/'
+
+scenario=TestWipeRewritesOnlyWhatWasErased
+plant 'reclaim: an erasure misses the last file of its span' storage/listing.go '' \
+  '/^\tadd(s)$/d'
+
+scenario=TestCachePaysForFilesAndLoans
+plant 'reclaim: files cost the cache nothing' storage/allowance.go '' \
+  's/taken := min(a.files, a.limit()) + /taken := /'
+
+package=./replica/names scenario=TestWriterNeverSkipsAnEntry
+plant 'reclaim: a removed name is remembered' replica/names/writer.go '' \
+  's/s.remove(w.hash(run))/s.remove(w.hash(nil))/'
+
 # Faults of release 0.3. No scenario is written for them.
 life=1
 plant 'life: a line past retention panics' httpapi/ingest/bulk.go 'has recovered from a panic: .*kind=ingest' \
@@ -917,3 +960,22 @@ plant 'life: a full node keeps a deleted stream' antientropy/hash.go 'the full m
 life=3 fault=
 plant 'life: a lifted retention period keeps its cutoff' node/internal/reopen/attempt.go 'the retention cutoff of .*, and its period asks for' \
   's/case len(due) > 0:/case false:/'
+
+life='' fault='' package=./antientropy scenario=TestHeadStartLeavesOutWhatTombstonesShadow
+plant 'head start: a deleted partition travels' storage/internal/runs/send.go '' 's/err == nil && !shadowed {/err == nil \&\& (!shadowed || true) {/'
+plant 'head start: a deleted row travels' antientropy/packs_serve.go '' 's/return !a.env.Tallies.MayHaveGarbage(l, expired)/return expired > 0/'
+
+scenario=TestHeadStartSendsNothingFromQuarantine
+plant 'head start: a range in quarantine travels' antientropy/packs_serve.go '' 's/a.env.Replica.InQuarantine([a-z]*.Range)/(false \&\& &)/'
+
+scenario=TestHeadStartCopiesNothingTwice
+plant 'head start: a restart begins again' antientropy/headstart.go '' 's/^\th.plan = plan$/&\n\tclear(h.plan.Layers)/'
+
+scenario=TestHeadStartMarksArrivals
+plant 'head start: rows have no arrival mark' storage/internal/runs/receive.go '' 's/output.arrival.Store(s.env.Arrival())/output.arrival.Store(0)/'
+
+scenario=TestReceptionFollowsTheCatalog
+plant 'head start: an outdated piece is installed' replica/packs.go '' 's/return errOutdated/return f()/'
+
+scenario=TestHeadStartSendsOnlyUnsealedRowsAsRows
+plant 'head start: partitions get no names' replica/packs.go '' 's/b.Set(name, nil)/_ = b/'
