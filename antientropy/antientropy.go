@@ -84,9 +84,10 @@ type Env struct {
 	Past    Past
 	Hints   Hints   // nil: none are kept
 	Tallies Tallies // nil: ranges are compared only by reading them
-	Packs   Packs   // nil: new ranges come as rows alone
-	Engine  *storage.Engine
-	Clock   Clock
+	// ReceivePacks begins a run for the topology change of a view; nil: new ranges come as rows alone.
+	ReceivePacks func(v *schema.View) (Reception, error)
+	Engine       *storage.Engine
+	Clock        Clock
 	// Call asks a peer's Handle, at most until ctx ends. An error of Handle comes
 	// back as a *wire.ControlError.
 	Call func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)

@@ -15,15 +15,18 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
 
-// Packs stores the sealed packs of other replicas: *replica.Replica.
-type Packs interface {
-	ReceivePacks(v *schema.View) (*replica.Reception, error)
+// Reception stores the sealed packs of other replicas as one run: *replica.Reception.
+type Reception interface {
+	Add(ctx context.Context, pack []byte) (rows int, err error)
+	Full() bool
+	Pending() []byte
+	Install(ctx context.Context) error
+	Close() error
 }
 
 // headStartKey holds the packPlan of the last head start, in the meta store.
@@ -81,7 +84,7 @@ func (a *AntiEntropy) steer(ctx context.Context, work *sync.WaitGroup, v *schema
 		h.cancel()
 		a.headStart.Store(nil)
 	}
-	if !streaming || a.env.Packs == nil || v.Features < schema.FeatureExtendedRuns {
+	if !streaming || a.env.ReceivePacks == nil || v.Features < schema.FeatureExtendedRuns {
 		return nil
 	}
 	h := &headStart{a: a, view: v, change: change, saving: make(chan struct{}, 1)}

@@ -15,7 +15,6 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -74,7 +73,7 @@ func (c *layerCopy) attempt(ctx context.Context) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	run, err := c.h.a.env.Packs.ReceivePacks(c.h.view)
+	run, err := c.h.a.env.ReceivePacks(c.h.view)
 	if err != nil {
 		return err
 	}
@@ -109,7 +108,7 @@ func (c *layerCopy) attempt(ctx context.Context) (err error) {
 }
 
 // add takes the next pack of a stream. A malformed pack is left out, and its rows come by a session.
-func (c *layerCopy) add(ctx context.Context, run *replica.Reception, s *packStream) error {
+func (c *layerCopy) add(ctx context.Context, run Reception, s *packStream) error {
 	a := c.h.a
 	pack, first := s.take()
 	// The view is the latest: the source may know of tables that were created during the head start.
@@ -138,7 +137,7 @@ func (c *layerCopy) add(ctx context.Context, run *replica.Reception, s *packStre
 
 // install ends the open piece. Progress is stored first. A crash in between then leaves the piece's
 // rows to the sessions, whereas duplicates would make sums differ until a merge.
-func (c *layerCopy) install(ctx context.Context, run *replica.Reception) error {
+func (c *layerCopy) install(ctx context.Context, run Reception) error {
 	last := bytes.Clone(run.Pending())
 	if last == nil {
 		return nil

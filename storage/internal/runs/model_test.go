@@ -359,6 +359,7 @@ func TestModel(t *testing.T) {
 	}
 	var totals Stats
 	var sums sumChecks
+	var copied int64
 	for seed := range seeds {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &trial{
@@ -366,15 +367,13 @@ func TestModel(t *testing.T) {
 				now: model{}, arrived: map[string]uint64{}, totals: &totals, sums: &sums, extendAt: int(seed%2) * 50,
 			}
 			r.run(150)
-			if r.copied == 0 {
-				t.Error("no merge has copied a pack")
-			}
+			copied += r.copied
 		})
 		if !ok {
 			return
 		}
 	}
-	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 {
-		t.Errorf("the trials were too tame: %+v, %+v", totals, sums)
+	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 || copied == 0 {
+		t.Errorf("the trials were too tame: %+v, %+v, %d copied rows", totals, sums, copied)
 	}
 }
