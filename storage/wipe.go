@@ -5,8 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -148,31 +149,35 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 	if err != nil {
 		return err
 	}
-	for len(doomed) > 0 {
-		_, err := e.env.FS.Stat(filepath.Join(e.cfg.Dir, s.name, doomed[0]))
-		if errors.Is(err, fs.ErrNotExist) {
-			doomed = doomed[1:]
-			continue
-		}
-		if err == nil && isLog(doomed[0]) {
-			err = flush(ctx, s.db)
-		}
+	for {
+		// A table that was being written looked unused, and stays. Only another listing shows that.
+		there, err := e.files(s)
 		if err != nil {
 			return err
 		}
+		maps.DeleteFunc(doomed, func(name string, _ bool) bool { return !there[name] })
+		if len(doomed) == 0 {
+			return nil
+		}
+		names := slices.Sorted(maps.Keys(doomed))
+		if slices.ContainsFunc(names, isLog) {
+			if err := flush(ctx, s.db); err != nil {
+				return err
+			}
+		}
 		if err := conc.Sleep(ctx, wipeEvery); err != nil {
-			return errors.Join(err, fmt.Errorf("up to %d files, such as %s", len(doomed), doomed[0]))
+			return errors.Join(err, fmt.Errorf("%d files, such as %s", len(names), names[0]))
 		}
 	}
-	return nil
 }
 
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
-// files lists a store's logs, and then its tables that are not in use and the pieces of runs that are
-// being written.
-func (e *Engine) files(s store) (names []string, err error) {
-	if names, err = e.env.FS.List(filepath.Join(e.cfg.Dir, s.name)); err != nil {
+// files returns the names of a store's logs, its tables that are not in use, and pieces of runs that
+// are being written.
+func (e *Engine) files(s store) (map[string]bool, error) {
+	names, err := e.env.FS.List(filepath.Join(e.cfg.Dir, s.name))
+	if err != nil {
 		return nil, err
 	}
 	levels, err := s.db.SSTables() // after the list: what is new there is in use by now, or will be
@@ -185,17 +190,15 @@ func (e *Engine) files(s store) (names []string, err error) {
 			used[uint64(level[i].BackingSSTNum)] = true
 		}
 	}
-	var logs, others []string
+	found := map[string]bool{}
 	for _, name := range names {
 		number, table := strings.CutSuffix(name, ".sst")
 		n, err := strconv.ParseUint(number, 10, 64)
-		if isLog(name) {
-			logs = append(logs, name)
-		} else if runs.IsPiece(name) || table && err == nil && !used[n] {
-			others = append(others, name)
+		if isLog(name) || runs.IsPiece(name) || table && err == nil && !used[n] {
+			found[name] = true
 		}
 	}
-	return append(logs, others...), nil
+	return found, nil
 }
 
 // freshLogs is a file system that makes logs anew while anybody asks for it, where it would write
