@@ -184,6 +184,10 @@ func TestStartFindsDeletionsWithoutReadingTheStore(t *testing.T) {
 				if freed := before - s.stored(); freed < rows*shelfValue*9/10 {
 					t.Errorf("%d bytes were freed, of %d", freed, rows*shelfValue)
 				}
+				// The first compaction joins the small files into two, of which the second is measured too.
+				if read := testutil.ToFloat64(s.e.metrics.reclaimRead); read > float64(before)*3/4 {
+					t.Errorf("the sweep after the start has measured %.0f of %d bytes", read, before)
+				}
 				if !s.e.reclaimer.recorded.Load() {
 					t.Error("the sweep is not over")
 				}
