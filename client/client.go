@@ -122,7 +122,7 @@ type Client struct {
 	cfg   Config
 	nodes []*node
 	next  atomic.Uint32
-	stay  stay
+	stays stays
 	clock clock
 	ids   *event.IDs
 	// appendOnly: the user may append, but not choose timestamps.

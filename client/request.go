@@ -30,9 +30,10 @@ const (
 
 // node is one node of the cluster, as this client sees it.
 type node struct {
-	url   string
-	avoid atomic.Int64 // Unix nanoseconds until which others are preferred
-	told  told         // guarded by the client's clock
+	url    string
+	avoid  atomic.Int64  // Unix nanoseconds until which others are preferred
+	served atomic.Uint64 // requests that have succeeded, without those for the time
+	told   told          // guarded by the client's clock
 }
 
 // shun prefers other nodes for a while.
@@ -260,6 +261,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	if resp.StatusCode >= 400 {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}
+	n.served.Add(1)
 	return &answer{header: resp.Header, body: body}, nil
 }
 
