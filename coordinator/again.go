@@ -37,6 +37,7 @@ func (c *Coordinator) appendAgain(ctx context.Context, groups []wire.Group, leve
 			return false, fmt.Errorf("coordinator: append again: %w", err)
 		}
 	}
+	w.terms.oldBorn = w.born
 	if err := w.placeAnew(ctx); err != nil {
 		return false, err
 	}

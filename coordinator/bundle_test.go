@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -184,4 +186,48 @@ func TestScatteredWritesShareUnderLoad(t *testing.T) {
 			})
 		})
 	}
+}
+
+// fencedPeers refuses what was accepted at or before a fence.
+type fencedPeers struct {
+	*cluster
+	fence hlc.Timestamp
+}
+
+func (p fencedPeers) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) uint32 {
+	if g.Born <= p.fence {
+		sink.Done(tag, wire.Verdict{Code: wire.Fenced})
+		return 0
+	}
+	return p.cluster.Apply(to, g, deadline, sink, tag)
+}
+
+// TestOldHintsFenceNoOtherWrite that waits for a permit with them.
+func TestOldHintsFenceNoOtherWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const fence = 1000
+		cl := newCluster(t, 12, 3, nil)
+		cl.current().Table(kit.Rows.ID).AppendOnly = true
+		c := cl.nodes[0].coordinator
+		c.env.Peers = fencedPeers{cl, fence}
+		c.scattered.inFlight.Store(scatteredPermits)
+
+		var hints []wire.Group
+		for i := range 100 {
+			hints = append(hints, wire.Group{Born: fence, Count: 1, Entries: kit.Rows.Entry(fmt.Sprint("p", i), 1, fence, "old")})
+		}
+		replayed := make(chan error)
+		go func() { replayed <- c.AppendAgain(t.Context(), hints) }()
+		synctest.Wait()
+		result, err := cl.nodes[0].write(t, WriteOptions{Level: quorum.Quorum}, func(w *Write) {
+			w.Strict() // as a restore does
+			hundredPartitions(t, 2)(w)
+		})
+		if err := errors.Join(err, resErr(result)); err != nil {
+			t.Errorf("the new write has failed: %v", err)
+		}
+		if <-replayed == nil {
+			t.Error("the hints have passed the fence")
+		}
+	})
 }
