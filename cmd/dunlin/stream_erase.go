@@ -35,7 +35,7 @@ To resume after an interruption, pass the --at value that was printed.
 
 --prefix asks all members for the streams, so all must be up. It lists the streams and
 asks before it deletes; a script needs --yes. An interrupted command can be repeated.
-With --wait, each node compacts all of dunlin.events.
+With --wait, each node rewrites the files that may hold deleted events of any stream.
 
 This covers what is kept of dunlin.events for undo. If a copy that was undropped or
 restored under another name has a stream, --wait names it, and waits until it is gone
