@@ -277,7 +277,7 @@ paths:
       summary: Check whether all events that were written under a prefix up to a time are gone from all disks.
       description: |
         Poll it like `/v1/stream/erased`. Each member finds the streams itself, so one that was not deleted is reported in `missed`.
-        At the end each member compacts all of `dunlin.events`. It needs `write` and `read` on the prefix.
+        At the end each member rewrites the files that may hold deleted events of any stream. It needs `write` and `read` on the prefix.
       parameters:
         - *erasePrefix
         - {name: at, in: query, required: true, description: "the `Dunlin-Timestamp` of the deletes", schema: {type: integer}}
