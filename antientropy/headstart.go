@@ -3,6 +3,7 @@ package antientropy
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -143,7 +144,20 @@ func (h *headStart) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	holding.Go(func() { h.holdRuns(ctx) })
-	return h.copyLayers(ctx)
+	err := h.copyLayers(ctx)
+	if err != nil && ctx.Err() == nil {
+		return errors.Join(err, h.giveUp())
+	}
+	return err
+}
+
+// giveUp ends all layers. Sessions bring their rows now, so packs after a restart would be duplicates.
+func (h *headStart) giveUp() error {
+	return h.update(func() {
+		for k := range h.plan.Layers {
+			h.plan.Layers[k] = packLayer{Done: true}
+		}
+	})
 }
 
 // load takes up the plan that was stored for this change, if there is one.

@@ -5,16 +5,22 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/antientropy/overlap"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -47,6 +53,15 @@ func newJoining(t *testing.T) *joining {
 	}
 	time.Sleep(time.Minute) // an idle store seals its rows
 	return j
+}
+
+// staying returns a partition that does not move.
+func (j *joining) staying() string {
+	for i := 0; ; i++ {
+		if name := fmt.Sprint("p", i); !overlap.Gains(j.gains.view, overlap.Range{ID: rangeOf(name)}, j.gains.id) {
+			return name
+		}
+	}
 }
 
 // headStart runs only that, to its end.
@@ -111,6 +126,115 @@ func TestHeadStartSendsOnlyUnsealedRowsAsRows(t *testing.T) {
 	})
 }
 
+// Three sources have two runs each. The verifications with all of them must compare sums, also if
+// the copy is slow: reading the rows would cost nearly as much as streaming them.
+func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterOf(t, kit.Cluster(t, kit.Members(3), 3, kit.Days).Announce(ring.Plan{Join: []ring.Member{kit.Member(4)}}).Advance())
+		sources, gains := c.nodes[:3], c.nodes[3]
+		var partitions []string
+		for i := 0; len(partitions) < joiningPartitions; i++ {
+			if name := fmt.Sprint("p", i); overlap.Gains(gains.view, overlap.Range{ID: rangeOf(name)}, gains.id) {
+				partitions = append(partitions, name)
+			}
+		}
+		write := func(key func(name string) []byte) {
+			for _, n := range sources {
+				for _, name := range partitions {
+					n.apply(t, record.AppendEntry(nil, key(name), kit.Fragment(10, "an event of "+name)))
+				}
+			}
+		}
+		const runs = 2
+		for run := range runs {
+			write(func(name string) []byte { return eventKey(t, name, run) })
+			time.Sleep(time.Minute)
+		}
+		// One row of a leaf with sealed rows is too small to be sealed.
+		for _, n := range sources {
+			n.apply(t, record.AppendEntry(nil, eventKey(t, partitions[0], runs), kit.Fragment(10, "unsealed")))
+		}
+		c.intercept = func(_, _ int, kind string, _ []byte) error {
+			if kind == message.Packs {
+				time.Sleep(5 * time.Second)
+			}
+			return nil
+		}
+		c.until(t, 5*time.Minute, func() bool {
+			return !slices.ContainsFunc(partitions, func(name string) bool {
+				return slices.ContainsFunc(sources, func(n *node) bool { return gains.verified(rangeOf(name), n.number).IsZero() })
+			})
+		})
+		c.checkEqual(t)
+		if packed := gains.counter(gains.ae.metrics.packRowsReceived); packed != runs*len(partitions) || c.rows != 1 {
+			t.Errorf("%d rows came in packs, and %d as rows", packed, c.rows)
+		}
+		if got := len(gains.engine.OfferRuns(0)); got != runs {
+			t.Errorf("the new replica has %d runs, want %d", got, runs)
+		}
+		for _, n := range sources {
+			if n.counter(n.ae.metrics.packsSent) == 0 {
+				t.Errorf("node %d has sent no pack", n.number)
+			}
+		}
+		for _, n := range c.nodes {
+			// Each comparison reads the unsealed row.
+			if read := n.counter(n.ae.metrics.rowsRead); read >= runs*len(partitions) || n.counter(n.ae.metrics.sealedRead) > 0 {
+				t.Errorf("node %d has read %d rows", n.number, read)
+			}
+		}
+	})
+}
+
+func TestHeadStartHoldsRuns(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJoining(t)
+		listed := j.source.engine.OfferRuns(0)
+		addRuns := func() { // enough for several merges
+			for day := range 6 {
+				j.source.apply(t, kit.Days.Entry(j.staying(), day, 10, strings.Repeat("x", 2<<10)))
+				time.Sleep(time.Minute)
+			}
+		}
+		disk := &filling{FS: vfs.NewMem()}
+		j.moveTo(t, disk)
+		disk.full.Store(true) // so that the copy waits
+		time.Sleep(time.Minute)
+		var source sync.WaitGroup
+		defer source.Wait()
+		source.Go(func() {
+			addRuns()
+			disk.full.Store(false)
+		})
+		j.mustGet(t, joiningRows)
+		addRuns()
+		if slices.Contains(j.source.engine.OfferRuns(0), listed[0]) {
+			t.Error("the run is not merged after the copy")
+		}
+	})
+}
+
+func TestHeadStartLeavesIndexedTablesToSessions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := newJoining(t)
+		indexed := withIndex(j.catalog).View()
+		for _, n := range j.nodes {
+			if err := n.Adopt(t.Context(), indexed); err != nil {
+				t.Fatal(err)
+			}
+			n.view = indexed
+		}
+		j.complete(t)
+		if sent := j.source.counter(j.source.ae.metrics.packsSent); sent > 0 || j.rows != joiningRows {
+			t.Errorf("%d packs were sent, and %d rows", sent, j.rows)
+		}
+	})
+}
+
+func withIndex(c kit.Catalog) kit.Catalog {
+	return c.WithSchema(schema.CreateIndex(kit.Days.Keyspace, kit.Days.Name, schema.Index{Name: "by_value", Column: kit.Column})(c.Schema))
+}
+
 func TestHeadStartLeavesOutWhatTombstonesShadow(t *testing.T) {
 	deletion := record.Deletion{Timestamp: 20, Seconds: 1}
 	t.Run("partition", func(t *testing.T) {
@@ -123,6 +247,16 @@ func TestHeadStartLeavesOutWhatTombstonesShadow(t *testing.T) {
 			}
 			time.Sleep(time.Minute)
 			j.mustGet(t, joiningRows-joiningDays)
+		})
+	})
+	t.Run("expired cell", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			j := newJoining(t)
+			cell := record.Cell{Column: kit.Column, Timestamp: 20, TTL: 1, Expiry: time.Now().Unix() + 1, Value: []byte("brief")}
+			row := record.Row{Cells: []record.Cell{cell}}
+			j.source.apply(t, record.AppendEntry(nil, kit.Days.Key(j.partitions[0], 1), row.Append(nil)))
+			time.Sleep(2 * time.Second)
+			j.mustGet(t, joiningRows-1)
 		})
 	})
 	t.Run("row", func(t *testing.T) {
@@ -179,6 +313,7 @@ func TestReceptionFollowsTheCatalog(t *testing.T) {
 		"retention": func(c kit.Catalog) kit.Catalog { return c.Raise(kit.Days.ID, leaf.Window) },
 		"drop":      func(c kit.Catalog) kit.Catalog { return c.Drop(kit.Days) },
 		"cutover":   kit.Catalog.Advance,
+		"index":     withIndex,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

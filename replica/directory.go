@@ -265,10 +265,10 @@ func (r *Replica) dropNames(ctx context.Context) error {
 
 // dropStale removes entries that are still without rows, on the committer that writes these.
 func (r *Replica) dropStale(b *storage.Batch, c int, entries []names.Entry) error {
-	if r.directory.receptions.Load() > 0 {
-		return nil
-	}
 	for i := range entries {
+		if r.mayPrecedePacks(&entries[i]) {
+			continue
+		}
 		rows, err := r.hasRows(&entries[i])
 		if err != nil {
 			return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -61,16 +62,28 @@ func changeOf(v *schema.View) schema.Version {
 //
 // This replaces the check of the write fence, which stays frozen for as long as the change lasts.
 // Rows of a table with indexes need entries, which only Apply writes.
-func (x *Reception) takes(v *schema.View, l record.Leaf) bool {
-	if c := v.Ring.Change(); c == nil || c.Phase != ring.Streaming || changeOf(v) != x.change {
+func (r *Replica) takes(v *schema.View, l record.Leaf) bool {
+	if c := v.Ring.Change(); c == nil || c.Phase != ring.Streaming {
 		return false
 	}
 	t := v.Table(l.Table)
 	if t == nil || t.Shape.Space() != l.Space || l.Window < t.Floor || len(t.Indexes) > 0 {
 		return false
 	}
-	me, member := v.Ring.Index(x.r.env.Self)
+	me, member := v.Ring.Index(r.env.Self)
 	return member && v.Ring.Holds(t.Placement, l.Range, me) && !slices.Contains(v.Ring.Current(t.Placement, l.Range), me)
+}
+
+// takes is Replica.takes, for the Reception's change alone.
+func (x *Reception) takes(v *schema.View, l record.Leaf) bool {
+	return x.r.takes(v, l) && changeOf(v) == x.change
+}
+
+// mayPrecedePacks reports whether an entry without rows may get them by an open piece. Every other
+// entry must stay removable: an erasure waits only for the tables whose ranges this node gains.
+func (r *Replica) mayPrecedePacks(e *names.Entry) bool {
+	leaf := record.Leaf{Table: e.Table, Space: record.SpaceWindows, Window: e.Window, Range: e.Token().Range()}
+	return r.directory.receptions.Load() > 0 && r.takes(r.adopted.Load(), leaf)
 }
 
 // Add checks a pack that lies after the last one, and adds it to the open piece. It drops a pack that

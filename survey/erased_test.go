@@ -126,6 +126,36 @@ func TestErased(t *testing.T) {
 	})
 }
 
+// TestErasureWaitsForANewReplica: a pack that is on its way may hold a row that the check has not seen.
+func TestErasureWaitsForANewReplica(t *testing.T) {
+	cluster := kit.Cluster(t, kit.Members(2), 2).Announce(ring.Plan{Join: []ring.Member{kit.Member(3)}}).Advance()
+	nodes := newNodes(t)
+	at := hlc.FromTime(time.Unix(100, 0))
+	waits := func(n *node) (ofStream, ofPrefix bool) {
+		n.env.View = cluster.View
+		n.env.Names = &oneName{n, true}
+		n.horizon, n.left = 100, false
+		for range 3 {
+			ofStream = len(n.look(t.Context(), Deleted{Table: 1, Partition: []byte("web/a"), At: at})) > 0
+			ofPrefix = len(n.lookAtPrefix(DeletedPrefix{Table: 1, Prefix: []byte("web/"), At: at})) > 0
+			if _, err := n.Step(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		return ofStream, ofPrefix
+	}
+	if ofStream, ofPrefix := waits(nodes[0]); ofStream || ofPrefix {
+		t.Errorf("a source waits: %v, %v", ofStream, ofPrefix)
+	}
+	if ofStream, ofPrefix := waits(nodes[2]); !ofStream || !ofPrefix {
+		t.Errorf("the new replica waits: %v, %v", ofStream, ofPrefix)
+	}
+	cluster = cluster.Advance()
+	if ofStream, ofPrefix := waits(nodes[2]); ofStream || ofPrefix {
+		t.Errorf("after the cutover, the new replica waits: %v, %v", ofStream, ofPrefix)
+	}
+}
+
 // TestErasuresAreBounded: a partition may have lain in thousands of windows, so what is remembered
 // of many takes no more than some memory, and they go one after the other.
 func TestErasuresAreBounded(t *testing.T) {
