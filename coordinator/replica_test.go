@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -58,7 +59,9 @@ func newReplicasOf(tb testing.TB, view *schema.View, change func(*replica.Config
 }
 
 func (r *replicas) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) uint32 {
-	r.by[to].Apply(r.nodes[0].id, *g, deadline, sink, tag)
+	own := *g
+	own.Entries = bytes.Clone(g.Entries) // as the transport does: the coordinator reuses the buffer
+	r.by[to].Apply(r.nodes[0].id, own, deadline, sink, tag)
 	return 0
 }
 

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"context"
 	"math/rand/v2"
 	"sync"
@@ -150,7 +151,9 @@ type onePeer struct {
 
 func (p *onePeer) Apply(_ ring.NodeID, g *wire.Group, deadline time.Time, sink wire.Sink, tag uint32) uint32 {
 	p.groups.Add(1)
-	p.replica.Apply(kit.Node(1), *g, deadline, sink, tag)
+	own := *g
+	own.Entries = bytes.Clone(g.Entries) // as the transport does: the coordinator reuses the buffer
+	p.replica.Apply(kit.Node(1), own, deadline, sink, tag)
 	return 0
 }
 
