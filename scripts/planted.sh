@@ -279,7 +279,17 @@ scenario=TestBatchesStayWithOneNode
 plant 'wide: batches stay with a node that has failed' client/stay.go '' \
   's/ || s.node.avoid.Load() > now.UnixNano() {/ {/'
 
-scenario=TestANodeGetsOneRequest package=./coordinator
+scenario=TestASickNodeGetsFewBatches
+plant 'wide: a node takes over the batches before it has served one' client/stay.go '' \
+  's/ && s.next.responded() {/ {/'
+plant 'wide: batches stay with a silent node' client/stay.go '' \
+  's/patience = min.*/patience = time.Hour/'
+
+scenario=TestOldHintsFenceNoOtherWrite package=./coordinator
+plant 'wide: old hints share a delivery with new writes' coordinator/again.go '' \
+  '/w.terms.oldBorn = /d'
+
+scenario=TestANodeGetsOneRequest
 plant "wide: a bundle has its last group's catalog version" coordinator/bundle.go '' \
   's/max(u.request.Version, g.wire.Version)/g.wire.Version/'
 
