@@ -149,7 +149,7 @@ func TestHeadStartWaitsForDiskSpace(t *testing.T) {
 		done := make(chan error, 1)
 		go func() { done <- j.headStart(t) }()
 		time.Sleep(5 * time.Minute)
-		if rows := j.stored(t); len(done) > 0 || rows == joiningRows+largeRows {
+		if rows := j.stored(t); len(done) > 0 || rows > 0 {
 			t.Errorf("the copy has not waited, and has %d rows", rows)
 		}
 		disk.full.Store(false)

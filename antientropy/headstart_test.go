@@ -138,22 +138,23 @@ func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
 				partitions = append(partitions, name)
 			}
 		}
-		write := func(key func(name string) []byte) {
+		write := func(name string, from, to int) {
+			var entries [][]byte
+			for number := from; number < to; number++ {
+				entries = append(entries, record.AppendEntry(nil, eventKey(t, name, number), kit.Fragment(10, "an event")))
+			}
 			for _, n := range sources {
-				for _, name := range partitions {
-					n.apply(t, record.AppendEntry(nil, key(name), kit.Fragment(10, "an event of "+name)))
-				}
+				n.apply(t, entries...)
 			}
 		}
-		const runs = 2
+		const runs, leafRows = 2, 40
 		for run := range runs {
-			write(func(name string) []byte { return eventKey(t, name, run) })
+			for _, name := range partitions {
+				write(name, run*leafRows/runs, (run+1)*leafRows/runs)
+			}
 			time.Sleep(time.Minute)
 		}
-		// One row of a leaf with sealed rows is too small to be sealed.
-		for _, n := range sources {
-			n.apply(t, record.AppendEntry(nil, eventKey(t, partitions[0], runs), kit.Fragment(10, "unsealed")))
-		}
+		write(partitions[0], leafRows, leafRows+1) // too little to be sealed
 		c.intercept = func(_, _ int, kind string, _ []byte) error {
 			if kind == message.Packs {
 				time.Sleep(5 * time.Second)
@@ -166,7 +167,7 @@ func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
 			})
 		})
 		c.checkEqual(t)
-		if packed := gains.counter(gains.ae.metrics.packRowsReceived); packed != runs*len(partitions) || c.rows != 1 {
+		if packed := gains.counter(gains.ae.metrics.packRowsReceived); packed != leafRows*len(partitions) || c.rows != 1 {
 			t.Errorf("%d rows came in packs, and %d as rows", packed, c.rows)
 		}
 		if got := len(gains.engine.OfferRuns(0)); got != runs {
@@ -179,7 +180,7 @@ func TestHeadStartFromSeveralSourcesReadsNoSealedRow(t *testing.T) {
 		}
 		for _, n := range c.nodes {
 			// Each comparison reads the unsealed row.
-			if read := n.counter(n.ae.metrics.rowsRead); read >= runs*len(partitions) || n.counter(n.ae.metrics.sealedRead) > 0 {
+			if read := n.counter(n.ae.metrics.rowsRead); read >= leafRows || n.counter(n.ae.metrics.sealedRead) > 0 {
 				t.Errorf("node %d has read %d rows", n.number, read)
 			}
 		}
