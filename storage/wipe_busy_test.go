@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
-	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"sync/atomic"
@@ -63,56 +62,72 @@ func TestWipeOutlastsATableBeingWritten(t *testing.T) {
 // TestWipeAmidMerges erases streams while merges are between two pieces. Their inputs are then trimmed
 // in part and share rows with their outputs, some in packs that were copied.
 func TestWipeAmidMerges(t *testing.T) {
-	const rounds, streams, burst = 60, 12, 100
+	const streams, burst = 8, 100
+	const longMerge = 600 << 10 // bytes, of about ten pieces
 	key := func(stream, row int) []byte {
 		name := fmt.Append(nil, "stream-", stream)
 		suffix, _ := hourlyShape.AppendSuffix(nil, binary.BigEndian.AppendUint64(nil, uint64(modelEpoch/3600*3600*1000+row)))
 		key, _ := hourlyShape.AppendRowKey(nil, token.Of(name), name, suffix)
 		return key
 	}
+	newRunsConfig = func(int64, int) runs.Config { return runs.SimulatedConfig() }
+	t.Cleanup(func() { newRunsConfig = runs.NewConfig })
+	liveHeap() // Pebble's pools must let go of what belongs to an earlier test's virtual time
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
-		e := mustOpen(t, testConfig(), creating{fs, func(name string) {
+		env := testEnv(creating{fs, func(name string) {
 			if runs.IsPiece(name) {
 				time.Sleep(time.Second)
 			}
 		}})
+		env.Simulated = false // a simulated store compacts each flush at once, and so erases by itself
+		e, err := Open(testConfig(), env)
+		succeed(t, err)
 		defer e.Close()
 		succeed(t, e.ExtendRuns())
-		random := rand.New(rand.NewPCG(1, 2))
 		var live [streams][]int // the rows of each stream
-		amid := 0
-		for round := range rounds {
-			stream := random.IntN(streams)
+		for round := 0; e.runs.Stats().Pending < longMerge; round++ {
+			if round == 100 {
+				t.Fatal("no long merge has begun")
+			}
+			stream := round % streams
 			stage(t, e, func(b *Batch) {
 				for row := round * burst; row < (round+1)*burst; row++ {
 					b.Merge(key(stream, row), sealedValue(row))
 					live[stream] = append(live[stream], row)
 				}
 			})
-			time.Sleep(700 * time.Millisecond)
-			if round%4 < 3 {
-				continue
+			synctest.Wait()
+			for p := e.runs.Stats().Pending; p > 0 && p < longMerge; p = e.runs.Stats().Pending {
+				time.Sleep(time.Second)
 			}
+		}
 
-			// A quarter of the stream goes, so that packs are rewritten as well as deleted.
-			erased := live[stream][:len(live[stream])/4]
+		amid := 0
+		for stream := range streams {
+			// The first pack goes whole, and the second is rewritten. Keys are deleted one by one, as
+			// tombstone GC does.
+			erased := live[stream][:burst*3/2]
 			live[stream] = live[stream][len(erased):]
 			span := Span{Lower: key(stream, 0), Upper: key(stream, live[stream][0])}
-			stage(t, e, func(b *Batch) { b.DeleteRange(span.Lower, span.Upper) })
+			stage(t, e, func(b *Batch) {
+				for _, row := range erased {
+					b.Delete(key(stream, row))
+				}
+			})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			succeed(t, e.Wipe(ctx, []Span{span}))
 			cancel()
 			if e.runs.Stats().Pending > 0 {
 				amid++
 			}
-			for _, row := range []int{erased[0], erased[len(erased)/2], erased[len(erased)-1]} {
+			for _, row := range []int{erased[0], erased[len(erased)-1]} {
 				if files := filesWith(t, fs, e.cfg.Dir, sealedText(row)[50:70]); len(files) > 0 {
-					t.Fatalf("round %d: row %d is still in %v", round, row, files)
+					t.Fatalf("row %d of stream %d is still in %v", row, stream, files)
 				}
 			}
 		}
-		if amid == 0 || e.runs.CopiedRows() == 0 {
+		if amid < 2 || e.runs.CopiedRows() == 0 {
 			t.Errorf("the test shows too little: %d erasures amid jobs, %d copied rows", amid, e.runs.CopiedRows())
 		}
 		for stream, rows := range live {
