@@ -65,6 +65,7 @@ type Engine struct {
 	disk              diskGuard
 	reclaimer         *reclaimer
 	allowance         allowance
+	openedRuns        atomic.Pointer[runs.Store] // runs, for Pebble's goroutines, which start earlier
 	lastSurvey        atomic.Pointer[survey]
 	hot               *hotKeys
 	heads             *headCache

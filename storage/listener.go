@@ -29,6 +29,10 @@ func (e *Engine) listener() pebble.EventListener {
 			e.metrics.corruption.Inc()
 			e.metrics.corruptReads.Add(1)
 			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
+			// A compaction that fails before the runs are open is retried, and reports the file again.
+			if store := e.openedRuns.Load(); store != nil {
+				store.NoteDamagedFile(info.Bounds.Start)
+			}
 		},
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
 			warn("storage: the disk is filling up", "total_bytes", info.TotalBytes, "free_bytes", info.AvailBytes)

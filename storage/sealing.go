@@ -76,6 +76,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)
 	}
+	e.openedRuns.Store(e.runs)
 	switch e.format {
 	case formatSealed:
 		e.runs.Seal()

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -310,6 +311,43 @@ func TestRetentionBesideDamage(t *testing.T) {
 		succeed(t, err)
 		succeed(t, e.Quiesce(t.Context(), func() error { return e.Cut(span.Lower, span.Upper) }))
 		expectSealed(t, RowReader{e}, func(n int) bool { return n < sealedRows/2 || Gaps{span}.Has(sealedKey(n)) })
+	})
+}
+
+// TestDamagedSumsBlockNoCompaction: nothing reads the sums of a leaf that is hashed, so a compaction
+// may be the only one to meet their damage.
+func TestDamagedSumsBlockNoCompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fs := vfs.NewMem()
+		e := fillSealed(t, fs)
+		levels, err := e.rows.SSTables()
+		succeed(t, errors.Join(err, e.Close()))
+		damaged := 0
+		for _, table := range slices.Concat(levels...) {
+			if key := table.Smallest.UserKey; !runs.InRun(key) || !bytes.HasPrefix(runs.Logical(key), []byte{0xff, 2}) {
+				continue
+			}
+			f, err := fs.OpenReadWrite(filepath.Join("data", rowsDir, table.BackingSSTNum.String()+".sst"), vfs.WriteCategoryUnspecified)
+			succeed(t, err)
+			_, err = f.WriteAt([]byte("damage"), 40)
+			succeed(t, errors.Join(err, f.Close()))
+			damaged++
+		}
+		e = mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		stage(t, e, func(b *Batch) { b.Delete(sealedKey(700)) })
+		compact := func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
+			return e.rows.Compact(ctx, []byte{0}, keysEnd, false)
+		}
+		_ = compact() // it may fail, or be retried until the file is gone
+		if damaged == 0 || e.CorruptReads() == 0 {
+			t.Fatalf("%d files are damaged, and no compaction has met one", damaged)
+		}
+		awaitIdle(t, e)
+		succeed(t, compact())
+		expectSealed(t, RowReader{e}, func(n int) bool { return n == 700 })
 	})
 }
 

@@ -120,7 +120,17 @@ func (s *Store) excludes(src *source, partition []byte) bool {
 	return lacks
 }
 
-// loseFilter notes that a run's filters cannot be read. A job then copies the run, to make new ones.
+// NoteDamagedFile has a run copied if a damaged file, given by its least key, holds nothing but the
+// run's filters, summary or sums. No row is lost then, so no repair would ever remove the file, and
+// each compaction that needs it would fail. NoteDamagedFile never blocks.
+func (s *Store) NoteDamagedFile(least []byte) {
+	src := s.sourceOf(PhysicalSpan{Lower: least})
+	if src != nil && src.kind == run && string(Logical(least)) >= reserved {
+		s.loseFilter(src)
+	}
+}
+
+// loseFilter notes that a run's filters or sums cannot be read. A job then copies the run, to make new ones.
 func (s *Store) loseFilter(src *source) {
 	src.noFilter.Store(true)
 	conc.Signal(s.wake)

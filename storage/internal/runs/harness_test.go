@@ -73,6 +73,7 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 	s.Store, err = Open(db, testConfig(), Env{
 		FS: fs, Dir: testDir, Table: options.MakeWriterOptions(6, db.TableFormat()), Logger: slog.New(slog.DiscardHandler),
 		Barrier: new(Barrier), Arrival: marks.Load, Stopped: func() error { return nil }, DiskFull: func() error { return s.full },
+		Reader: options.MakeReaderOptions(), Merger: options.Merger,
 		Wrote: func(int) { s.writing() }, Room: func() int64 { return 1 << 40 },
 	})
 	must(t, err)

@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
@@ -255,4 +258,64 @@ func TestOnlyTombstonesInHeadersForceARead(t *testing.T) {
 	s.expectUnknown(0)
 	setHead(7, record.Head{Deletion: deletion})
 	s.expectUnknown(1)
+}
+
+// damage reopens the store with a damaged first block in the first file whose least logical key matches.
+// It returns that file's bounds.
+func (s *summed) damage(matches func(least []byte) bool) PhysicalSpan {
+	s.t.Helper()
+	levels, err := s.db.SSTables()
+	must(s.t, err)
+	files := slices.Concat(levels...)
+	file := files[slices.IndexFunc(files, func(f pebble.SSTableInfo) bool {
+		return InRun(f.Smallest.UserKey) && matches(Logical(f.Smallest.UserKey))
+	})]
+	s.close()
+	f, err := s.env.FS.OpenReadWrite(fmt.Sprintf("%s/%s.sst", testDir, file.BackingSSTNum), vfs.WriteCategoryUnspecified)
+	must(s.t, err)
+	_, err = f.WriteAt([]byte("damage"), 40)
+	must(s.t, errors.Join(err, f.Close()))
+	*s.testStore = *openStore(s.t, s.env.FS, s.marks)
+	s.Extend()
+	return boundsOf(&file)
+}
+
+func newDamageable(t *testing.T) *summed {
+	s := &summed{testStore: openStore(t, vfs.NewMem(), new(atomic.Uint64)), rows: model{}}
+	t.Cleanup(func() { s.close() })
+	s.Extend()
+	s.fill()
+	s.fill()
+	s.mergeAll()
+	return s
+}
+
+func TestDamagedSumsAreMadeAgain(t *testing.T) {
+	s := newDamageable(t)
+	s.damage(func(least []byte) bool { return bytes.HasPrefix(least, []byte(sumTag)) })
+	for leaf, want := range s.rows.sums(t) {
+		got, effort, err := s.SumLeaf(leaf, 1<<20)
+		if err != nil || !got.Equal(&want.LeafContent) || effort.SealedRows == 0 {
+			t.Fatalf("leaf %+v has the sum %+v (%v) after a read of %d rows, want %+v", leaf, got, err, effort.SealedRows, want)
+		}
+	}
+	s.drain(true)
+	s.expectUnknown(0)
+}
+
+// TestSalvageLeavesNoSumOfLostRows: with such a sum, the replica would look whole, and never be refilled.
+func TestSalvageLeavesNoSumOfLostRows(t *testing.T) {
+	s := newDamageable(t)
+	span := s.damage(Sealable)
+	must(t, s.Salvage(t.Context(), span, func([]byte) bool { return true }))
+	s.checkStoredSums()
+	lost := 0
+	for leaf, want := range s.rows.sums(t) {
+		got, _, err := s.SumLeaf(leaf, 1<<20)
+		must(t, err)
+		lost += int(want.Keys - got.Keys)
+	}
+	if lost == 0 {
+		t.Error("the sums show no lost row")
+	}
 }
