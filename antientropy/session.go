@@ -264,6 +264,7 @@ func (s *session) differences(ctx context.Context) (heads, rows []difference, er
 	seenAt(ours, s.subject.Horizon)
 	if s.full {
 		distrustSums(ours)
+		distrustSums(theirs)
 	}
 	placement, _ := v.Ring.PlacementNamed(s.subject.Placement)
 	for _, d := range unequal(ours, theirs) {

@@ -30,7 +30,7 @@ func (l *summary) purgeable(placement int, horizon, expired int64) bool {
 // root is the hash of a range's leaves in one placement.
 type root struct {
 	sum     uint64
-	summed  bool // a clean leaf is record.LeafContent.Summed
+	windows bool // a clean leaf is of a window, so that a replica may have hashed it from sums
 	settled bool // all leaves are clean; else sum means nothing
 	// The smallest of the clean leaves' Oldest and Expires: from there on a
 	// horizon changes sum, and values have expired.
@@ -82,7 +82,7 @@ func newSummary(v *schema.View, id token.RangeID, leaves []record.LeafState) *su
 				l.roots[p].settled = false
 				continue
 			}
-			l.roots[p].summed = l.roots[p].summed || leaf.Summed
+			l.roots[p].windows = l.roots[p].windows || leaf.Space == record.SpaceWindows
 			l.roots[p].oldest = min(l.roots[p].oldest, leaf.Oldest)
 			l.roots[p].expires = min(l.roots[p].expires, leaf.Expires)
 			if leaf.Keys > 0 {

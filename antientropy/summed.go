@@ -34,13 +34,17 @@ func (a *AntiEntropy) sumLeaf(ctx context.Context, urgent bool, l record.Leaf) (
 	a.metrics.rowsRead.Add(float64(sum.Read))
 	a.metrics.sealedRead.Add(float64(sum.ReadSealed))
 
-	// Sums count all that is stored. That is the canonical form only while nothing may be dropped.
 	dropped := droppedColumns(v, l)
 	now := max(a.env.Clock.Physical().Unix(), a.purge.Horizon(l.Range), a.purge.Expired())
-	garbage := min(sum.Oldest, sum.Expires) <= now || sum.MayHave(dropped)
 	sum.Dropped = uint64(len(dropped))
-	usable = known && !garbage && !a.env.Replica.InQuarantine(l.Range)
+	usable = known && !hasGarbage(&sum, now, dropped) && !a.env.Replica.InQuarantine(l.Range)
 	return sum, usable, a.throttle.spend(ctx, urgent, sum.ReadBytes+(sum.Read+sum.Runs)*rowCost)
+}
+
+// hasGarbage reports whether something of a leaf may be dropped at a Unix second. Sums count all that
+// is stored, which is not the canonical form then.
+func hasGarbage(sum *storage.LeafSum, now int64, dropped record.Columns) bool {
+	return min(sum.Oldest, sum.Expires) <= now || sum.MayHave(dropped)
 }
 
 // hashBySums ends the current leaf, which has just been cut, unless the leaf must be read.
@@ -52,7 +56,7 @@ func (a *AntiEntropy) hashBySums(ctx context.Context) (ended bool, err error) {
 	switch {
 	case err != nil:
 		return true, err
-	case sum.Busy:
+	case sum.Busy && !h.full: // on a full disk no seal comes, and the leaf's garbage must go
 		h.current = nil // the next pass comes back to the leaf
 	case !usable:
 		return false, nil
@@ -130,7 +134,7 @@ func distrustSums(leaves []record.LeafState) {
 	}
 }
 
-// summedRanges lists the ranges whose roots rest on the sums of runs.
+// summedRanges lists the ranges whose roots may rest on the sums of runs, here or on a peer.
 func (a *AntiEntropy) summedRanges(ctx context.Context, v *schema.View, ranges []shared) (summed map[shared]bool, err error) {
 	summed = map[shared]bool{}
 	for _, r := range ranges {
@@ -138,7 +142,7 @@ func (a *AntiEntropy) summedRanges(ctx context.Context, v *schema.View, ranges [
 		if err != nil {
 			return nil, err
 		}
-		summed[r] = root.summed
+		summed[r] = root.windows && sumsRuns(v)
 	}
 	return summed, nil
 }

@@ -76,3 +76,60 @@ func TestRowCountedTwiceHidesNoOther(t *testing.T) {
 		c.checkEqual(t)
 	})
 }
+
+// TestRepairReadsWhatOnlyThePeerHasSummed is the state in which a node's session with its first peer
+// leaves it for the second.
+func TestRepairReadsWhatOnlyThePeerHasSummed(t *testing.T) {
+	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
+		leaf, _ := record.LeafOf(eventKey(t, "s", 0))
+		a.ae.recounts.judge(&record.LeafCut{Leaf: leaf}, &record.LeafContent{Keys: 1}) // a hashes by reading
+		a.alone(t, 2*time.Minute)
+		b.alone(t, 2*time.Minute)
+		c.run(t, time.Minute)
+		a.expectRead(t, sealedRows, sealedRows)
+		b.expectRead(t, 0, 0)
+		a.ae.Urge(Scope{Full: true})
+		c.run(t, time.Minute)
+		b.expectRead(t, sealedRows, 2*sealedRows)
+	})
+}
+
+// TestExpiredSealedRowsAreCollected: a leaf that was hashed from its sums is read once a row has expired.
+func TestExpiredSealedRowsAreCollected(t *testing.T) {
+	long(t)
+	sealed(t, func(t *testing.T, c *cluster, a, b *node) {
+		key, now := eventKey(t, "s", sealedRows), time.Now()
+		cell := record.Cell{Column: kit.Column, Timestamp: now.UnixMicro(), TTL: 240, Expiry: now.Unix() + 240, Value: []byte("expires")}
+		row := record.Row{Liveness: record.Liveness{Timestamp: cell.Timestamp, TTL: cell.TTL, Expiry: cell.Expiry}, Cells: []record.Cell{cell}}
+		for _, n := range c.nodes {
+			n.apply(t, record.AppendEntry(nil, key, row.Append(nil)))
+			for number := range 10 { // enough for a seal
+				n.apply(t, sealedRow(t, sealedRows+1+number))
+			}
+		}
+		time.Sleep(time.Minute)
+		c.run(t, 2*time.Minute)
+		a.expectRead(t, 0, 0)
+		c.run(t, 40*time.Minute)
+		for _, n := range c.nodes {
+			if _, kept := n.stored(t, rangeOf("s"))[string(key)]; kept {
+				t.Errorf("node %d still stores the expired row", n.number)
+			}
+		}
+	})
+}
+
+// TestSumsOfDroppedColumnsAreNotUsed: a hash by reading leaves such cells out, and has them purged.
+func TestSumsOfDroppedColumnsAreNotUsed(t *testing.T) {
+	sealed(t, func(t *testing.T, _ *cluster, a, _ *node) {
+		leaf, _ := record.LeafOf(eventKey(t, "s", 0))
+		sum, _, err := a.engine.SumLeaf(leaf, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		now := time.Now().Unix()
+		if hasGarbage(&sum, now, record.Columns{kit.Column + 1}) || !hasGarbage(&sum, now, record.Columns{kit.Column}) {
+			t.Error("the sum must be garbage just if the column of its cells is dropped")
+		}
+	})
+}

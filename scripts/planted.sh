@@ -238,6 +238,15 @@ plant 'sums: a session forgets the hash that it has read' antientropy/recount.go
 scenario=TestSealedRowsAreReadOnlyOnRequest
 plant 'sums: repair now trusts the sums of runs' antientropy/summed.go '' \
   's/ && !leaves\[i\].Summed//'
+scenario=TestRepairReadsWhatOnlyThePeerHasSummed
+plant 'sums: repair now trusts the sums of a peer' antientropy/session.go '' \
+  '/distrustSums(theirs)/d'
+scenario=TestDamagedSumsBlockNoCompaction package=./storage
+plant 'sums: a damaged file of sums stays' storage/listener.go '' \
+  's/store.NoteDamagedFile(info.Bounds.Start)/_ = store/'
+scenario=TestSalvageLeavesNoSumOfLostRows package=./storage/internal/runs
+plant 'sums: a salvage keeps the sums of lost rows' storage/internal/runs/salvage.go '' \
+  's/err := s.deleteDamagedSums(span)/err := error(nil)/'
 
 scenario=TestAnyRowsComeBack package=./storage/internal/runs/pack
 plant 'packs: a token is taken for the hash of its partition' storage/internal/runs/pack/keys.go '' \

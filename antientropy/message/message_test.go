@@ -62,6 +62,8 @@ func messages() map[string]struct {
 		{Leaf: leaf, Clean: true, LeafContent: record.LeafContent{Sum: record.Digest{1, 15: 2}, Keys: 300}},
 	}}
 	add("leaves answer", list.Encode(), list, func(b []byte) (any, error) { return DecodeLeavesAnswer(b) })
+	summed := LeavesAnswer{Leaves: []record.LeafState{{Leaf: leaf, Clean: true, LeafContent: record.LeafContent{Keys: 1, Summed: true}}}}
+	add("summed leaves answer", summed.Encode(), summed, func(b []byte) (any, error) { return DecodeLeavesAnswer(b) })
 	compare := CompareRequest{Subject: about, Part: part, Cut: 3, List: true, Sums: []uint64{1, 2, 1 << 63}}
 	add("compare", compare.Encode(), compare, func(b []byte) (any, error) { return DecodeCompareRequest(b) })
 	digests := CompareAnswer{Through: high, Stretches: []Stretch{

@@ -160,7 +160,7 @@ func (m *LeavesAnswer) Encode() []byte {
 	b = binary.AppendUvarint(b, uint64(len(m.Leaves)))
 	for i := range m.Leaves {
 		l := &m.Leaves[i]
-		b = appendFlag(l.Leaf.Append(b), l.Clean)
+		b = append(l.Leaf.Append(b), stateOf(l))
 		if l.Clean {
 			b = binary.AppendUvarint(append(b, l.Sum[:]...), l.Keys)
 		}
@@ -168,12 +168,32 @@ func (m *LeavesAnswer) Encode() []byte {
 	return b
 }
 
+// The states of a leaf in a LeavesAnswer.
+const (
+	leafDirty = iota
+	leafClean
+	leafSummed // clean, by the sums of sealed runs; no leaf is so below schema.FeatureExtendedRuns
+)
+
+func stateOf(l *record.LeafState) byte {
+	switch {
+	case !l.Clean:
+		return leafDirty
+	case l.Summed:
+		return leafSummed
+	}
+	return leafClean
+}
+
 // DecodeLeavesAnswer reads the message; the error is ErrMessage.
 func DecodeLeavesAnswer(b []byte) (m LeavesAnswer, err error) {
 	r := newReader(b)
 	m.Horizon, m.More = r.horizon(), r.flag()
 	for range r.Count(record.LeafSize + 1) {
-		l := record.LeafState{Leaf: r.leaf(), Clean: r.flag()}
+		l := record.LeafState{Leaf: r.leaf()}
+		state := r.Uint8()
+		r.Require(state <= leafSummed)
+		l.Clean, l.Summed = state != leafDirty, state == leafSummed
 		if l.Clean {
 			copy(l.Sum[:], r.Take(len(l.Sum)))
 			l.Keys = r.Uvarint()
