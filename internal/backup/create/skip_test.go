@@ -221,15 +221,6 @@ func TestSkippingSeesEveryChange(t *testing.T) {
 				must(d.t, os.Remove(pack))
 			}
 		},
-		"merged layers": func(d *days) {
-			key := []byte(dayKey(3, 8))
-			for range maxLayers {
-				key[len(key)-1]++ // a millisecond later
-				d.now = d.now.Add(time.Second)
-				d.rows[string(key)] = record.Row{Liveness: record.Liveness{Timestamp: d.now.UnixMicro()}}
-				d.stored(d.dir, Options{SegmentSize: 1 << 10})
-			}
-		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDays(t)
@@ -242,18 +233,46 @@ func TestSkippingSeesEveryChange(t *testing.T) {
 	}
 }
 
+// TestSkippingReadsMergedLayers: the node is not told of layers that are merged, so it must not skip
+// a window that they share with a layer that stays.
+func TestSkippingReadsMergedLayers(t *testing.T) {
+	d := newDays(t)
+	large := make([]byte, 32<<10) // so that the first layer is not merged
+	_, _ = rand.NewChaCha8([32]byte{}).Read(large)
+	d.rows[dayKey(3, 8)].Cells[0].Value = large
+	back := func() *Result {
+		d.now = d.now.Add(time.Second)
+		result, err := Create(t.Context(), d, backup.Open(objstore.Dir(d.dir)), Options{})
+		must(t, err)
+		return result
+	}
+	back()
+	for p := range maxLayers {
+		d.put(dayPartitions+p, 8, 0)
+		back()
+	}
+	records, result := d.stored(d.dir, Options{})
+	if len(records) != len(d.rows) || result.SkippedRows != 7*dayPartitions {
+		t.Errorf("the backup has %d of %d rows, and has skipped %d", len(records), len(d.rows), result.SkippedRows)
+	}
+}
+
 func TestSkippingAfterRandomChanges(t *testing.T) {
 	d := newDays(t)
 	draw := rand.New(rand.NewPCG(1, 2))
 	var skipped int64
-	for range 25 {
+	rounds := 25
+	if testing.Short() {
+		rounds = 6
+	}
+	for range rounds {
 		for range draw.IntN(6) {
 			d.put(draw.IntN(2*dayPartitions), 1+draw.IntN(12), 0)
 		}
 		delete(d.rows, dayKey(draw.IntN(2*dayPartitions), 1+draw.IntN(12)))
 		skipped += d.backUp(false).SkippedRows
 	}
-	if skipped < 2000 {
+	if skipped < int64(80*rounds) {
 		t.Errorf("only %d rows were skipped", skipped)
 	}
 }
