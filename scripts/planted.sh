@@ -999,3 +999,29 @@ plant 'head start: an outdated piece is installed' replica/packs.go '' 's/return
 
 scenario=TestHeadStartSendsOnlyUnsealedRowsAsRows
 plant 'head start: partitions get no names' replica/packs.go '' 's/b.Set(name, nil)/_ = b/'
+
+scenario=TestReceptionKeepsOnlyItsOwnNames
+plant 'head start: a reception keeps all names' replica/packs.go '' 's/ && r.takes(r.adopted.Load(), leaf)$/ \&\& leaf.Table > 0/'
+plant 'head start: a name is dropped before its rows come' replica/packs.go '' 's/receptions.Load() > 0/receptions.Load() < 0/'
+
+scenario=TestReceptionEndsHashesAndEpochs
+plant 'head start: a hash outlasts a piece' replica/packs.go '' '/delete(m.cuts, l.Leaf)/d'
+plant 'head start: an epoch outlasts a piece' replica/packs.go '' '/c.tallies.forget(b, l.Range)/d'
+
+scenario=TestHeadStartSurvivesCrashes
+plant 'head start: leaves are marked only after their piece' replica/packs.go '' 's/err := x.mark(ctx, true);/err := ctx.Err();/'
+
+scenario=TestHeadStartWaitsForDiskSpace
+plant 'head start: a full disk takes packs' storage/internal/runs/receive.go '' 's/, r.job.store.env.DiskFull())/)/'
+
+scenario=TestHeadStartStaysGivenUp
+plant 'head start: a failed copy begins again' antientropy/headstart.go '' 's/errors.Join(err, h.giveUp())/errors.Join(err)/'
+
+scenario=TestHeadStartHoldsRuns
+plant 'head start: listed runs are merged' antientropy/packs_serve.go '' '/Engine.HoldRuns/d'
+
+scenario=TestHeadStartFromSeveralSourcesReadsNoSealedRow
+plant 'head start: unsealed rows are found by reading' antientropy/packs_copy.go '' 's/if len(parts) == 0 {/if len(parts) >= 0 {/'
+
+package=./survey scenario=TestErasureWaitsForANewReplica
+plant 'head start: an erasure does not wait for packs' survey/erased.go '' 's/return member && slices/return !member \&\& slices/'
