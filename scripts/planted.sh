@@ -937,6 +937,9 @@ package=./storage scenario=TestStartFindsDeletionsWithoutReadingTheStore
 plant 'reclaim: a start misses tombstones' storage/sweep.go '' \
   's/return record.Frees(space, c.Value)/return space > 99/'
 
+plant 'reclaim: a start measures the whole store' storage/reclaim.go '' \
+  's/err = s.search(ctx, &due)/due.add(Span{Upper: keysEnd})/'
+
 scenario=TestSweepOutlastsItsListing
 plant 'reclaim: a region whose files have gone is forgotten' storage/sweep.go '' \
   '/s.postponed = append(s.postponed, deleted/d'
@@ -948,6 +951,14 @@ plant 'reclaim: a full disk keeps small garbage' storage/reclaim.go '' \
 scenario=TestWipeRewritesOnlyWhatWasErased
 plant 'reclaim: an erasure misses the last file of its span' storage/listing.go '' \
   '/^\tadd(s)$/d'
+
+scenario=TestWipeOutlastsATableBeingWritten
+plant 'reclaim: an erasure waits for a table that has come into use' storage/wipe.go '' \
+  's/return !there\[name\]/return isLog(name) \&\& !there[name]/'
+
+scenario=TestWipeAmidMerges
+plant 'reclaim: an erasure leaves the inputs of a job to the job' storage/internal/runs/inspect.go '' \
+  's/^\t\tfirst := record.AppendSpacePrefix/\t\tif src.job != nil \&\& src.job.output != src {\n\t\t\tcontinue\n\t\t}\n&/'
 
 scenario=TestCachePaysForFilesAndLoans
 plant 'reclaim: files cost the cache nothing' storage/allowance.go '' \
