@@ -317,6 +317,11 @@ func TestRetentionBesideDamage(t *testing.T) {
 // TestDamagedSumsBlockNoCompaction: nothing reads the sums of a leaf that is hashed, so a compaction
 // may be the only one to meet their damage.
 func TestDamagedSumsBlockNoCompaction(t *testing.T) {
+	t.Run("data block", func(t *testing.T) { compactDamagedSums(t, func(int64) int64 { return 40 }) })
+	t.Run("properties", func(t *testing.T) { compactDamagedSums(t, func(size int64) int64 { return size - 200 }) })
+}
+
+func compactDamagedSums(t *testing.T, offset func(fileSize int64) int64) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
 		e := fillSealed(t, fs)
@@ -329,7 +334,7 @@ func TestDamagedSumsBlockNoCompaction(t *testing.T) {
 			}
 			f, err := fs.OpenReadWrite(filepath.Join("data", rowsDir, table.BackingSSTNum.String()+".sst"), vfs.WriteCategoryUnspecified)
 			succeed(t, err)
-			_, err = f.WriteAt([]byte("damage"), 40)
+			_, err = f.WriteAt([]byte("damage"), offset(int64(table.Size)))
 			succeed(t, errors.Join(err, f.Close()))
 			damaged++
 		}

@@ -51,6 +51,13 @@ func (w *world) command(name string, run func(context.Context, *remote.Cluster) 
 }
 
 func (w *world) backUp() {
+	w.backUpOnce()
+	if w.chance(2) {
+		w.backUpOnce() // few windows have changed so soon, so this one skips
+	}
+}
+
+func (w *world) backUpOnce() {
 	options := create.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
 	began := w.now()
 	var made *create.Result
