@@ -7,9 +7,10 @@ import (
 
 const (
 	// reach is how many consecutive slots a hash can be in: four cache lines. In a set that is
-	// not crowded, they are all taken for about one hash in a thousand.
+	// not crowded, they are seldom all taken.
 	reach       = 32
 	setSlotsMin = 2 * reach
+	smallSlots  = 1 << 13 // 64 KiB
 )
 
 // set has hashes of the partitions of one window. It may forget any of them.
@@ -34,7 +35,14 @@ func (s *set) near(hash uint64) []uint64 {
 
 func (s *set) has(hash uint64) bool { return slices.Contains(s.near(hash), hash) }
 
-func (s *set) crowded() bool { return s.used >= len(s.slots)*3/4 }
+// crowded reports whether the set should grow. A set that is three quarters full has forgotten up to
+// a few hashes in a hundred, which is worth the memory only if the set is large.
+func (s *set) crowded() bool {
+	if len(s.slots) <= smallSlots {
+		return s.used >= len(s.slots)/2
+	}
+	return s.used >= len(s.slots)*3/4
+}
 
 // add adds a hash that is not there. It replaces any other if it must, and not the oldest: partitions
 // that take turns would then all be forgotten just before their turn.
