@@ -24,36 +24,50 @@ type recount struct {
 	record.LeafCut
 	summed  record.LeafContent // that it replaces
 	through []byte             // all keys up to and with this one are counted
+	begun   bool               // it has a ticket
+	taken   bool               // recounts.mu guards it
 }
 
 // recounts is safe for concurrent use.
 type recounts struct {
-	mu      sync.Mutex // guards the fields below
-	waiting map[record.Leaf]*recount
+	mu   sync.Mutex // guards the fields below
+	open map[record.Leaf]*recount
 	// miscounted are the leaves whose sums were not their hash. They are hashed by reading, and so rest.
 	// Otherwise each write to them would cost a session that reads all of the leaf.
 	miscounted map[record.Leaf]struct{}
 }
 
-// take returns the recount that a read after a key continues; nil if there is none.
+// take lends a leaf's recount to a read after a key, and release must follow. It returns nil if another
+// read has the recount, or if the read would leave keys out. A new recount has not begun.
+//
+// Two replicas may open their sessions at once. Their reads then share one recount, which the last to
+// have it completes: a second recount would void the ticket of the first.
 func (rs *recounts) take(l record.Leaf, after []byte) *recount {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	r := rs.waiting[l]
-	if r == nil || bytes.Compare(after, r.through) > 0 {
+	r := rs.open[l]
+	if r == nil && after == nil {
+		if rs.open == nil || len(rs.open) >= recountsMax {
+			rs.open = map[record.Leaf]*recount{}
+		}
+		r = &recount{LeafCut: record.LeafCut{Leaf: l}}
+		rs.open[l] = r
+	}
+	if r == nil || r.taken || bytes.Compare(after, r.through) > 0 {
 		return nil
 	}
-	delete(rs.waiting, l)
+	r.taken = true
 	return r
 }
 
-func (rs *recounts) park(r *recount) {
+// release ends take. The recount is forgotten unless it goes on.
+func (rs *recounts) release(r *recount, goesOn bool) {
 	rs.mu.Lock()
 	defer rs.mu.Unlock()
-	if rs.waiting == nil || len(rs.waiting) >= recountsMax {
-		rs.waiting = map[record.Leaf]*recount{}
+	r.taken = false
+	if !goesOn && rs.open[r.Leaf] == r {
+		delete(rs.open, r.Leaf)
 	}
-	rs.waiting[r.Leaf] = r
 }
 
 // judge notes whether the sums of a leaf were its hash.
@@ -77,8 +91,9 @@ func (rs *recounts) isMiscounted(l record.Leaf) bool {
 	return found
 }
 
-// beginRecount returns nil unless a leaf is clean by its sums, and has nothing to purge at a horizon.
-func (a *AntiEntropy) beginRecount(ctx context.Context, l record.Leaf, horizon int64) *recount {
+// beginRecount does nothing unless the leaf is clean by its sums, and has nothing to purge at a horizon.
+func (a *AntiEntropy) beginRecount(ctx context.Context, r *recount, horizon int64) {
+	l := r.Leaf
 	state := func() *record.LeafState {
 		leaves, _ := a.env.Marks.Leaves(ctx, l.Range) // without them there is no recount
 		if s := findLeaf(leaves, l); s != nil && s.Clean && s.Summed && s.Oldest > horizon {
@@ -87,29 +102,32 @@ func (a *AntiEntropy) beginRecount(ctx context.Context, l record.Leaf, horizon i
 		return nil
 	}
 	if state() == nil { // the cut of a dirty leaf would spoil that of hashing
-		return nil
+		return
 	}
 	ticket, err := a.env.Marks.CutLeaf(ctx, l)
 	s := state() // a write may have come before the cut
 	if err != nil || s == nil {
-		return nil
+		return
 	}
-	r := &recount{LeafCut: record.LeafCut{Leaf: l, Ticket: ticket}, summed: s.LeafContent}
+	r.Ticket, r.summed, r.begun = ticket, s.LeafContent, true
 	r.Oldest, r.Expires, r.Dropped = s.Oldest, s.Expires, s.Dropped
-	return r
 }
 
 // readAndRecount is read for a comparison, which goes through a leaf in order and may step back.
 func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message.Part, f tree.Form, see tree.Visit) (through []byte, err error) {
-	var r *recount
-	switch {
-	case p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || !sumsRuns(a.env.Replica.View()):
-	case p.After == nil:
-		r = a.beginRecount(ctx, p.Leaf, f.Horizon)
-	default:
-		r = a.recounts.take(p.Leaf, p.After)
+	if p.Leaf.Space != record.SpaceWindows || f.Since != 0 || f.Past != tree.NoGap || !sumsRuns(a.env.Replica.View()) {
+		return a.read(ctx, urgent, p, f, see)
 	}
-	if r == nil || r.Oldest <= f.Horizon {
+	r := a.recounts.take(p.Leaf, p.After)
+	if r == nil {
+		return a.read(ctx, urgent, p, f, see)
+	}
+	goesOn := false
+	defer func() { a.recounts.release(r, goesOn) }()
+	if !r.begun {
+		a.beginRecount(ctx, r, f.Horizon)
+	}
+	if !r.begun || r.Oldest <= f.Horizon {
 		return a.read(ctx, urgent, p, f, see)
 	}
 	through, err = a.read(ctx, urgent, p, f, func(key, fragment []byte, sum record.Digest, counts bool) bool {
@@ -131,7 +149,7 @@ func (a *AntiEntropy) readAndRecount(ctx context.Context, urgent bool, p message
 	if through == nil && bytes.Compare(p.Through, r.through) > 0 {
 		r.through = append(r.through[:0], p.Through...)
 	}
-	a.recounts.park(r)
+	goesOn = true
 	return through, nil
 }
 
