@@ -234,9 +234,10 @@ func TestRestoreChecksWhatIsInTheCluster(t *testing.T) {
 	f := newRestoreFixture(t, 1, 5000)
 	n, proxy := f.nodes[0], f.proxy
 
-	// A node that acknowledges rows without storing them is found out.
+	// A node that acknowledges rows without storing them is found out. It stores one batch only:
+	// batches arrive in any order, so every other one of two attempts could make the table whole.
 	proxy.reset(func(step string, nth int, forward func()) {
-		if step != "rows" || nth%2 == 0 {
+		if step != "rows" || nth == 2 {
 			forward()
 		}
 	})
