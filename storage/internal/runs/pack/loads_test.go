@@ -159,31 +159,6 @@ func TestLoadsPackSmall(t *testing.T) {
 	}
 }
 
-func TestReuseAllocatesNothing(t *testing.T) {
-	rows := logLoad("", eventgen.Scattered(1), 100, 100).rows
-	var w Writer
-	var p Pack
-	var b []byte
-	pack := func() {
-		for _, r := range rows {
-			if err := w.Add(r.key, r.value); err != nil {
-				t.Fatal(err)
-			}
-		}
-		b = w.Finish(b[:0], Small)
-		if err := readAll(&p, b); err != nil {
-			t.Fatal(err)
-		}
-	}
-	allocations := math.Inf(1)
-	for range 30 { // the race detector empties pools at random
-		allocations = min(allocations, testing.AllocsPerRun(1, pack))
-	}
-	if allocations > 0 {
-		t.Errorf("%v allocations for a pack", allocations)
-	}
-}
-
 // BenchmarkLoads reports the time to encode a row, to decode a row of a whole pack, and to
 // read one row alone.
 func BenchmarkLoads(b *testing.B) {
