@@ -57,15 +57,14 @@ func (s *Store) settlesAt() time.Time {
 }
 
 // planSettling returns the jobs that pack runs again, if the fast codec has too large a share.
-// They take no run of the jobs that are planned already, and merge the runs of one size class.
-func (c Config) planSettling(all []candidate, planned [][]int) (jobs [][]int) {
+// They merge the runs of one size class.
+func (c Config) planSettling(all []candidate) (jobs [][]int) {
 	var fast, packed int64
 	var runs, classes []int
-	taken := slices.Concat(planned...)
 	for i, s := range all {
 		fast += s.fast
 		packed += s.packed
-		if s.fast > s.packed/fastShare && !slices.Contains(taken, i) {
+		if s.fast > s.packed/fastShare {
 			runs = append(runs, i)
 			classes = append(classes, c.class(s.size))
 		}

@@ -143,6 +143,30 @@ func TestIdleStoreLeavesTheFastCodec(t *testing.T) {
 	s.check(m)
 }
 
+func TestSettlingWaitsForOtherJobs(t *testing.T) {
+	s, m := newStore(t), model{}
+	s.useCodecs()
+	s.Extend()
+	s.writeStreams(m, 1, 400, 2, 0, 1)
+	s.drain(false)
+	s.writeStreams(m, 1, 400, 2, 10, 1)
+	s.cfg.SettleAfter = time.Nanosecond
+	later := time.Now().Add(time.Hour)
+	seal, _ := s.pick(later)
+	if seal == nil || seal.merges() || !s.storedFast() {
+		t.Fatalf("the first job is %+v; fast: %v", seal, s.storedFast())
+	}
+	if j, _ := s.pick(later); j != nil {
+		t.Fatal("a run is packed again beside a seal")
+	}
+	s.ended(seal, seal.run(t.Context()))
+	s.drain(true)
+	if s.storedFast() {
+		t.Error("an idle store keeps the fast codec")
+	}
+	s.check(m)
+}
+
 // TestMergeThatLosesRowsKeepsItsInputs: here a wrong summary hides an input from the merge.
 func TestMergeThatLosesRowsKeepsItsInputs(t *testing.T) {
 	s, m := newStore(t), model{}

@@ -85,7 +85,9 @@ func (s *Store) due(now time.Time) (jobs [][]*source, cramped bool) {
 	var free []*source
 	var candidates []candidate
 	idle := now.Sub(s.written) >= s.cfg.IdleAfter
+	working := false
 	for _, src := range s.list() {
+		working = working || src.job != nil
 		if src.job == nil && src.writers == 0 && (src != s.open || idle) && !now.Before(src.retryAt) {
 			free = append(free, src)
 			candidates = append(candidates, candidate{
@@ -94,10 +96,17 @@ func (s *Store) due(now time.Time) (jobs [][]*source, cramped bool) {
 			})
 		}
 	}
-	planned := s.cfg.plan(candidates, idle)
-	if s.cfg.SettleAfter > 0 && !now.Before(s.settlesAt()) {
-		planned = append(planned, s.cfg.planSettling(candidates, planned)...)
+	jobs, cramped = s.withRoom(free, s.cfg.plan(candidates, idle))
+	// The output of any other job may make a merge due, which packs its inputs again anyway.
+	if len(jobs) > 0 || working || s.cfg.SettleAfter == 0 || now.Before(s.settlesAt()) {
+		return jobs, cramped
 	}
+	jobs, crampedToo := s.withRoom(free, s.cfg.planSettling(candidates))
+	return jobs, cramped || crampedToo
+}
+
+// withRoom returns the inputs of the planned jobs that the disk has room for. mu is held.
+func (s *Store) withRoom(free []*source, planned [][]int) (jobs [][]*source, cramped bool) {
 	for _, indexes := range planned {
 		var inputs []*source
 		for _, i := range indexes {
