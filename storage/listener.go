@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -20,6 +21,10 @@ func (e *Engine) listener() pebble.EventListener {
 			warn("storage: writes are stalled until flushes or compactions catch up", "reason", info.Reason)
 		},
 		BackgroundError: func(err error) {
+			// Dropping a sealed generation cancels the compactions of its files. Nothing has failed.
+			if errors.Is(err, pebble.ErrCancelledCompaction) {
+				return
+			}
 			e.metrics.background.Inc()
 			warn("storage: background work failed and will be retried", "error", err)
 		},
