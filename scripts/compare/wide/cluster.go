@@ -2,10 +2,12 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -19,6 +21,8 @@ const (
 	replicas = 3
 	// idlePeriod is as long as the period of the connections' heartbeats.
 	idlePeriod = 5 * time.Second
+	// The cheapest of idlePeriods counts, since the first ones still have work of the joins.
+	idlePeriods = 5
 	// afterTurn is how long a cluster's CPU still counts after the last response: the third
 	// replica may be behind.
 	afterTurn = 300 * time.Millisecond
@@ -30,7 +34,7 @@ type cluster struct {
 	client *client.Client
 
 	written int64             // events, which are numbered from 0
-	idle    []float64         // cores, in each round
+	idle    []float64         // cores, in each idle period
 	turns   map[string][]turn // by load
 }
 
@@ -128,8 +132,11 @@ func (c *cluster) runTurn(ctx context.Context, o *options, l load, rate float64)
 	if err := servers.Sleep(ctx, afterTurn); err != nil {
 		return t, err
 	}
-	idle := c.idle[len(c.idle)-1] * time.Since(s.began).Seconds()
+	idle := slices.Min(c.idle) * time.Since(s.began).Seconds()
 	t.cpu = ((c.Usage().CPU - cpu).Seconds() - idle) * 1e6 / events
+	if t.cpu <= 0 {
+		return t, errors.New("the load took less CPU than the idle nodes did: give a higher -rate")
+	}
 	t.p50, t.p99 = quantile(latencies, 0.5), quantile(latencies, 0.99)
 	if err := profiles.Wait(); err != nil {
 		return t, err
@@ -157,7 +164,7 @@ func (c *cluster) startProfiles(ctx context.Context, o *options, l load) *errgro
 		return g
 	}
 	for node := range c.Hosts {
-		name := fmt.Sprintf("%s-%dnodes-round%d-node%d.pprof", l.name, len(c.Hosts), len(c.idle), node+1)
+		name := fmt.Sprintf("%s-%dnodes-round%d-node%d.pprof", l.name, len(c.Hosts), len(c.turns[l.name])+1, node+1)
 		g.Go(func() error {
 			body, err := c.Admin(ctx, node, fmt.Sprintf("/debug/pprof/profile?seconds=%.0f", o.each.Seconds()))
 			if err != nil {

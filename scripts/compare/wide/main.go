@@ -116,18 +116,20 @@ func run(ctx context.Context, o *options) (err error) {
 	return nil
 }
 
-// measure runs the rounds. Each begins with an idle period, so that the idle cost follows the
-// machine's drift as the turns do.
+// measure runs the rounds. It takes the idle cost before the first write: a node that has been
+// written uses a pause to seal and hash, and that work belongs to the events.
 func measure(ctx context.Context, o *options, clusters []*cluster) error {
+	for range idlePeriods {
+		if err := measureIdle(ctx, clusters); err != nil {
+			return err
+		}
+	}
 	for _, c := range clusters {
 		if err := c.warmUp(ctx, o); err != nil {
 			return err
 		}
 	}
 	for round := range o.rounds {
-		if err := measureIdle(ctx, clusters); err != nil {
-			return err
-		}
 		for _, l := range o.loads {
 			rate := o.rate
 			for _, c := range slices.Backward(clusters) {

@@ -73,7 +73,7 @@ func table(o *options, clusters []*cluster) string {
 	}
 	b.WriteByte('\n')
 	for _, c := range clusters {
-		fmt.Fprintf(&b, "%d nodes use %.3f cores when idle, which is subtracted. They have stored all %d events.\n", len(c.Hosts), quantile(c.idle, 0.5), c.written)
+		fmt.Fprintf(&b, "%d nodes use %.3f cores when idle, which is subtracted. They have stored all %d events.\n", len(c.Hosts), slices.Min(c.idle), c.written)
 	}
 	return b.String()
 }
