@@ -233,7 +233,7 @@ func (c *backupCreate) show(cmd *cobra.Command, repo *backup.Repository, result 
 	if err != nil || result.ReusedBytes == 0 {
 		return err
 	}
-	_, err = fmt.Fprintf(cmd.OutOrStdout(), "It skipped %s (%d %%), and read the rest.\n",
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "It skipped %s (%d %%).\n",
 		text.Count(int(result.SkippedRows), "unchanged row", "unchanged rows"), 100*result.SkippedRows/max(summary.Rows, 1))
 	return err
 }
