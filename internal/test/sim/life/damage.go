@@ -144,8 +144,9 @@ func (w *world) damage(m *machine, f disk.File) map[string]bool {
 // harm excuses a machine from having some values, and anything that has no marker. The loss of a log's
 // end looks like a crash, so the node may respond without those writes until anti-entropy has run.
 func (w *world) harm(m *machine, markers map[string]bool, unnoticed bool) {
+	replaced := w.replacedBy(markers)
 	w.eachVersion(func(v *version) {
-		if v.value != "" && !v.unnamed && !markers[v.value] {
+		if v.value != "" && !v.unnamed && !markers[v.value] && (unnoticed || !replaced[v.value]) {
 			return
 		}
 		if unnoticed && v.copies > 1 {
@@ -154,6 +155,26 @@ func (w *world) harm(m *machine, markers map[string]bool, unnoticed bool) {
 			v.harmed |= 1 << m.index
 		}
 	})
+}
+
+// replacedBy returns the values that some others have overwritten. A table file that has a row's
+// newer value may be all that is left of the older ones, so its damage costs those too.
+func (w *world) replacedBy(markers map[string]bool) map[string]bool {
+	replaced := map[string]bool{}
+	visit := func(r *row) {
+		overwritten := false
+		for _, v := range slices.Backward(r.versions) {
+			replaced[v.value] = replaced[v.value] || overwritten
+			overwritten = overwritten || markers[v.value]
+		}
+	}
+	for _, t := range w.tables {
+		t.eachRow(visit)
+	}
+	for _, t := range w.offline {
+		t.eachRow(visit)
+	}
+	return replaced
 }
 
 // acceptLoss runs the command that a node asks for when no replica can read some of its rows.
