@@ -66,6 +66,8 @@ type request struct {
 	failed error
 	// mayRetry, if set, hears of each failed attempt, and can forbid another.
 	mayRetry func(error) bool
+	// limit, if set, replaces Config.Timeout: it makes the context of each attempt.
+	limit func(context.Context) (context.Context, context.CancelFunc)
 }
 
 // resume makes r the retry of an attempt that a batch has made with a timestamp, or without one.
@@ -228,11 +230,7 @@ func (c *Client) attempt(ctx context.Context, r *request) (*answer, error) {
 // once sends a request to one node and reads its answer. Statuses from 400 on
 // become a *Problem.
 func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
-	timeout := c.cfg.Timeout
-	if r.clock {
-		timeout = min(timeout, askTimeout)
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := c.attemptContext(ctx, r)
 	defer cancel()
 	n := r.first
 	if r.first = nil; n == nil {
@@ -263,6 +261,17 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	}
 	n.served.Add(1)
 	return &answer{header: resp.Header, body: body}, nil
+}
+
+// attemptContext limits the time of one attempt.
+func (c *Client) attemptContext(ctx context.Context, r *request) (context.Context, context.CancelFunc) {
+	switch {
+	case r.limit != nil:
+		return r.limit(ctx)
+	case r.clock:
+		return context.WithTimeout(ctx, min(c.cfg.Timeout, askTimeout))
+	}
+	return context.WithTimeout(ctx, c.cfg.Timeout)
 }
 
 // open sends a request whose response is read as it comes. The caller closes the response's body.

@@ -1,0 +1,94 @@
+package client
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const ndjsonType = "application/x-ndjson"
+
+func isNDJSON(response *answer) bool {
+	return strings.HasPrefix(response.header.Get("Content-Type"), ndjsonType)
+}
+
+// decodeMatches reads a page of a log query.
+func decodeMatches(page *answer) ([]Match, error) {
+	if !isNDJSON(page) {
+		return nil, errors.New("client: the response has no events: for a metric query, call QueryMetric")
+	}
+	var matches []Match
+	for line := range bytes.Lines(page.body) {
+		var m Match
+		if err := json.Unmarshal(line, &m); err != nil {
+			return nil, fmt.Errorf("client: read the response: %w", err)
+		}
+		matches = append(matches, m)
+	}
+	return matches, nil
+}
+
+// decodeSeries reads a matrix, a vector or a scalar, in the JSON of Prometheus.
+func decodeSeries(response *answer) ([]Series, error) {
+	if isNDJSON(response) {
+		return nil, errors.New("client: the response has no series: for a log query, call Query")
+	}
+	var envelope struct {
+		Data struct {
+			ResultType string          `json:"resultType"`
+			Result     json.RawMessage `json:"result"`
+		} `json:"data"`
+	}
+	if err := response.decode(&envelope); err != nil {
+		return nil, err
+	}
+	type encodedSeries struct {
+		Metric map[string]string `json:"metric"`
+		Values []sample          `json:"values"` // of a matrix
+		Value  *sample           `json:"value"`  // of a vector
+	}
+	var encoded []encodedSeries
+	into := any(&encoded)
+	if envelope.Data.ResultType == "scalar" {
+		encoded = make([]encodedSeries, 1)
+		into = &encoded[0].Value
+	}
+	if err := json.Unmarshal(envelope.Data.Result, into); err != nil {
+		return nil, fmt.Errorf("client: read the response: %w", err)
+	}
+	all := make([]Series, len(encoded))
+	for i, e := range encoded {
+		all[i].Labels = e.Metric
+		if e.Value != nil {
+			all[i].Points = []Point{Point(*e.Value)}
+		}
+		for _, s := range e.Values {
+			all[i].Points = append(all[i].Points, Point(s))
+		}
+	}
+	return all, nil
+}
+
+// sample is a Point in the form [1767225600.5, "17"].
+type sample Point
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (s *sample) UnmarshalJSON(text []byte) error {
+	var seconds json.Number
+	var value string
+	if err := json.Unmarshal(text, &[]any{&seconds, &value}); err != nil {
+		return err
+	}
+	// A float64 would round the fraction.
+	sinceEpoch, err := time.ParseDuration(seconds.String() + "s")
+	if err != nil {
+		return err
+	}
+	s.Time = time.Unix(0, 0).Add(sinceEpoch).UTC()
+	s.Value, err = strconv.ParseFloat(value, 64)
+	return err
+}
