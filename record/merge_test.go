@@ -403,6 +403,7 @@ func TestVisible(t *testing.T) {
 		{"deleted", Row{Cells: []Cell{value}, Deletion: Deletion{Timestamp: 10, Seconds: 1}}, NoShadow, false},
 		{"written after its deletion", Row{Cells: []Cell{value}, Deletion: Deletion{Timestamp: 9, Seconds: 1}}, NoShadow, true},
 		{"expired", Row{Cells: []Cell{expiring}}, NoShadow, false},
+		{"expired, over a write without a TTL", Row{Cells: []Cell{PlaceCell(nil, 5, Liveness{Timestamp: 5}), expiring}}, NoShadow, false},
 		{"not yet expired", Row{Cells: []Cell{later}}, NoShadow, true},
 		{"a tombstone", Row{Cells: []Cell{{Column: 1, Timestamp: 10, Tombstone: true, Expiry: 1}}}, NoShadow, false},
 		{"expired liveness", Row{Liveness: Liveness{Timestamp: 10, TTL: 1, Expiry: now}}, NoShadow, false},

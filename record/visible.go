@@ -20,7 +20,8 @@ func (r *Row) Visible(shadow, now int64) bool {
 	r.Cells = slices.DeleteFunc(r.Cells, func(c Cell) bool {
 		return c.Tombstone || c.Hashed || expired(c.TTL, c.Expiry, now)
 	})
-	return !r.Liveness.IsZero() || len(r.Cells) > 0
+	// Places alone are no row: the place of a first write outlives an overwrite that has a TTL.
+	return !r.Liveness.IsZero() || len(r.Cells) > r.places()
 }
 
 // LiveAt reports whether Visible would leave a row, and changes nothing.
@@ -36,7 +37,7 @@ func (r *Row) LiveAt(shadow, now int64) bool {
 			whole = c
 		}
 		hidden := covers(shadow, c.Timestamp) || whole != nil && whole.hidesPart(c)
-		if !hidden && !c.Tombstone && !c.Hashed && !expired(c.TTL, c.Expiry, now) {
+		if !hidden && c.Column != PlaceColumn && !c.Tombstone && !c.Hashed && !expired(c.TTL, c.Expiry, now) {
 			return true
 		}
 	}

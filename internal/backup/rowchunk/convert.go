@@ -144,7 +144,7 @@ func (c *Converter) ToRow(r *Record, now int64) (*Row, error) {
 		}
 		row.Cells = append(row.Cells, c.importCell(column, from))
 	}
-	if row.IsZero() {
+	if !row.LiveAt(record.NoShadow, now) {
 		return nil, nil
 	}
 	return row, nil
