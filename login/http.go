@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/subtle"
 	"net/http"
+	"strings"
 	"sync/atomic"
 
 	"github.com/dunlindb/dunlin/certs"
@@ -22,7 +23,7 @@ func ConnContext(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lastKey{}, new(atomic.Pointer[last]))
 }
 
-// Basic logs the caller in by a request's header.
+// Basic logs the caller in by a request's header, which has a password or a Ticket.
 func (c *Caller) Basic(r *http.Request) error {
 	conn, ok := r.Context().Value(lastKey{}).(*atomic.Pointer[last])
 	header := r.Header["Authorization"]
@@ -35,7 +36,7 @@ func (c *Caller) Basic(r *http.Request) error {
 		return nil
 	}
 	err := c.basic(r)
-	if err == nil {
+	if err == nil && !c.byTicket { // a remembered ticket would not expire
 		conn.Store(&last{[]byte(header[0]), *c})
 	}
 	return err
@@ -44,6 +45,9 @@ func (c *Caller) Basic(r *http.Request) error {
 func (c *Caller) basic(r *http.Request) error {
 	if err := c.CheckChannel(certs.Encrypted(r)); err != nil {
 		return err
+	}
+	if ticket, ok := strings.CutPrefix(r.Header.Get("Authorization"), ticketScheme); ok {
+		return c.redeem(ticket)
 	}
 	name, secret, given := r.BasicAuth()
 	if !given {

@@ -3,6 +3,7 @@ package login
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"log/slog"
 	"net"
@@ -43,6 +44,9 @@ type Logins struct {
 	flood    flood
 	refusals *prometheus.CounterVec
 	slow     prometheus.Counter
+
+	ticketKey []byte    // never leaves the process
+	started   time.Time // tickets count their expiry from here
 }
 
 // chosen is a slow hash of a user.
@@ -53,6 +57,7 @@ func New(env Env) (*Logins, error) {
 	set := metric.NewSet(env.Registerer, "dunlin_login_")
 	l := &Logins{
 		env: env, turns: bounds.NewTurns("password checks", runtime.GOMAXPROCS(0)),
+		ticketKey: []byte(rand.Text()), started: time.Now(),
 		refusals: set.Counters("refusals_total",
 			"Requests refused by authentication or authorization, by reason: missing or wrong credentials, plain (sent without TLS), denied (no permission) or busy (too many password checks queued).", "reason"),
 		slow: set.Counter("slow_hashes_total", "Checks of user-chosen passwords with bcrypt."),
@@ -75,6 +80,8 @@ type Caller struct {
 	secret *access.Hash   // by which it has logged in
 	policy *access.Policy // that role is of
 	role   *access.Role   // nil: it is nobody, or no more
+
+	byTicket bool // it has shown a ticket in place of the secret
 }
 
 // Anonymous is a caller that has not logged in.

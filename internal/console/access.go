@@ -112,7 +112,12 @@ type session struct {
 	Administrator bool           `json:"administrator,omitempty"`
 	Grants        []access.Grant `json:"grants,omitempty"` // with those of the user's roles
 	DataRefused   string         `json:"data_refused,omitempty"`
+
+	ticket string // sent in ticketHeader
 }
+
+// ticketHeader has the credentials that the page keeps for a reload.
+const ticketHeader = "Dunlin-Ticket"
 
 func (c *Console) serveSession(w http.ResponseWriter, r *http.Request) {
 	if !c.guard(w, r) {
@@ -125,6 +130,9 @@ func (c *Console) serveSession(w http.ResponseWriter, r *http.Request) {
 	}
 	if err := c.checkReach(r); err != nil {
 		s.DataRefused = err.Error()
+	}
+	if s.ticket != "" {
+		w.Header().Set(ticketHeader, s.ticket)
 	}
 	respond(w, http.StatusOK, "application/json", s)
 }
@@ -147,6 +155,7 @@ func (c *Console) sessionOf(r *http.Request) (session, error) {
 		return session{}, login.ErrWrong
 	}
 	s := session{Protected: true, Cluster: cluster, User: caller.Name, Administrator: role.May(new(access.Administer()))}
+	s.ticket = caller.Ticket()
 	for _, u := range users {
 		if role.Is(u.Name) {
 			s.Grants = append(s.Grants, u.Grants...)
