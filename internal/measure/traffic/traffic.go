@@ -2,6 +2,8 @@ package traffic
 
 import (
 	"errors"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,6 +26,8 @@ type Counters struct {
 	Failed        float64   `json:"failed"` // requests; not those that were invalid, canceled or throttled
 	Writes        Latencies `json:"writes"`
 	Reads         Latencies `json:"reads"`
+	// Earlier are the readings that the node has kept, the oldest first. They are sent only on request.
+	Earlier []*Counters `json:"earlier,omitempty"`
 }
 
 // Latencies counts requests by bucket. Bucket i ends at 2^(i/8) seconds, where bucket i+1 begins.
@@ -37,7 +41,8 @@ const latencySchema = 3
 // avoids the node's other metrics, some of which query the storage engine.
 type Meter struct {
 	prometheus.Registerer
-	own *prometheus.Registry
+	own  *prometheus.Registry
+	kept atomic.Pointer[[]*Counters]
 }
 
 // NewMeter returns a Meter that also registers with next.
@@ -63,6 +68,30 @@ func (m *Meter) Read(uptime time.Duration) (*Counters, error) {
 		}
 	}
 	return c, nil
+}
+
+// historyLength is how far back the console's charts go.
+const historyLength = 10 * time.Minute
+
+// Keep adds a reading to Earlier, and forgets those that are too old. Only one goroutine may call it.
+func (m *Meter) Keep(uptime time.Duration) error {
+	reading, err := m.Read(uptime)
+	if err != nil {
+		return err
+	}
+	kept := slices.DeleteFunc(slices.Clone(m.Earlier()), func(c *Counters) bool {
+		return c.UptimeSeconds < (uptime - historyLength).Seconds()
+	})
+	m.kept.Store(new(append(kept, reading)))
+	return nil
+}
+
+// Earlier returns the kept readings, the oldest first. The caller must not change them.
+func (m *Meter) Earlier() []*Counters {
+	if kept := m.kept.Load(); kept != nil {
+		return *kept
+	}
+	return nil
 }
 
 func (c *Counters) add(name string, m *dto.Metric) {

@@ -39,3 +39,16 @@ func TestLatenciesFallIntoTheirBuckets(t *testing.T) {
 		}
 	}
 }
+
+func TestReadingsAreKeptForTenMinutes(t *testing.T) {
+	meter := NewMeter(prometheus.NewRegistry())
+	for minute := range 61 {
+		if err := meter.Keep(time.Duration(minute) * time.Minute); err != nil {
+			t.Fatal(err)
+		}
+	}
+	kept := meter.Earlier()
+	if len(kept) != 11 || kept[0].UptimeSeconds != 50*60 || kept[10].UptimeSeconds != 60*60 {
+		t.Errorf("%d readings, from %+v", len(kept), kept[0])
+	}
+}

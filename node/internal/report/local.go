@@ -152,14 +152,14 @@ func (h *history) moveIdle(v *schema.View) time.Duration {
 	return time.Since(p.since)
 }
 
-// SampleHistory notes the free space and the progress of a topology change; it is a job.
+// SampleHistory notes the free space, the traffic and the progress of a topology change; it is a job.
 func (r *Reporter) SampleHistory(context.Context) (idle bool, err error) {
 	if usage, err := r.env.Disk.DiskUsage(); err == nil { // not every file system can tell
 		trend := cmp.Or(r.history.disk.Load(), &doctor.DiskTrend{})
 		r.history.disk.Store(new(trend.Add(time.Since(r.env.Started), usage.Free)))
 	}
 	r.history.move.Store(r.nextMoveProgress(r.history.move.Load()))
-	return true, nil
+	return true, r.env.Traffic.Keep(time.Since(r.env.Started))
 }
 
 func (r *Reporter) nextMoveProgress(last *moveProgress) *moveProgress {

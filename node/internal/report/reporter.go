@@ -99,7 +99,7 @@ func (r *Reporter) Respond(kind string, body []byte) (_ []byte, err error) {
 	case CallStaleness:
 		response, err = r.localStaleness(body)
 	case CallTraffic:
-		response, err = r.env.Traffic.Read(time.Since(r.env.Started))
+		response, err = r.localTraffic(body)
 	}
 	if err != nil {
 		return nil, err
