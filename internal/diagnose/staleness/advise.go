@@ -72,7 +72,30 @@ func Advise(c *Cluster, goal Goal) *Report {
 		r.Advice = Advice{W: r.Pairs[best].W, R: r.Pairs[best].R}
 	}
 	r.Advice.Reason = r.explain(c.sloppy())
+	if best >= 0 {
+		r.Advice.Reason += c.warnOfOutage(&r.Pairs[best], goal)
+	}
 	return r
+}
+
+// warnOfOutage returns a sentence if nodes that are down have used up tolerance that the goal asks for.
+// The advice itself stays: levels are chosen for a long time, and an outage is what they were chosen for.
+func (c *Cluster) warnOfOutage(advised *Pair, goal Goal) string {
+	spare := min(advised.WriteSpare, advised.ReadSpare)
+	if spare >= goal.Survive {
+		return ""
+	}
+	down := 0
+	for _, member := range c.Members {
+		if !member.Up {
+			down++
+		}
+	}
+	already := " With " + units.Count(down, "node", "nodes") + " down already, "
+	if spare == 0 {
+		return already + "the next loss can stop it."
+	}
+	return already + "it survives the loss of only " + strconv.Itoa(spare) + " more."
 }
 
 func (a *candidate) compare(b *candidate) int {
@@ -102,6 +125,7 @@ func (c *Cluster) candidates(m *Measurements, r *Report) (all []candidate) {
 			p := Pair{
 				W: w.String(), R: level.String(), Overlap: overlap(write, read), Available: write.available && read.available,
 				Copies: write.replicas, WriteSurvives: write.survives, ReadSurvives: read.survives,
+				WriteSpare: write.spare, ReadSpare: read.spare,
 				WriteP99Seconds: knownP99(&m.level(w).Write), ReadP99Seconds: knownP99(&m.level(level).Read),
 			}
 			l := *m.level(w).lags(level)

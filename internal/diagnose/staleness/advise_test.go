@@ -165,6 +165,26 @@ func TestAdvice(t *testing.T) {
 	}
 }
 
+func TestNodesThatAreDownUseUpTheTolerance(t *testing.T) {
+	for _, c := range []struct {
+		nodes, down, survive, spare int
+		ending                      string
+	}{
+		{nodes: 3, down: 0, survive: 1, spare: 1, ending: "survives the loss of 1 node."},
+		{nodes: 3, down: 1, survive: 1, spare: 0, ending: "With 1 node down already, the next loss can stop it."},
+		{nodes: 5, down: 1, survive: 1, spare: 1, ending: "survives the loss of 1 node."},
+		{nodes: 5, down: 1, survive: 2, spare: 1, ending: "With 1 node down already, it survives the loss of only 1 more."},
+	} {
+		cluster := newFixture(kit.Cluster(t, kit.Members(c.nodes), c.nodes)).cluster(t, MaxWindow)
+		clear(cluster.Members[c.nodes-c.down:])
+		r := Advise(cluster, Goal{Percentile: 99, Survive: c.survive})
+		p := pair(r, "quorum/quorum")
+		if p.WriteSpare != c.spare || p.ReadSpare != c.spare || !strings.HasSuffix(r.Advice.Reason, c.ending) {
+			t.Errorf("%+v: spare %d and %d, %q", c, p.WriteSpare, p.ReadSpare, r.Advice.Reason)
+		}
+	}
+}
+
 func TestSloppyTablesOverlapWithNothing(t *testing.T) {
 	f := newFixture(kit.Cluster(t, kit.Members(5), 3))
 	f.table.Sloppy = true

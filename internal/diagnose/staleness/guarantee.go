@@ -80,6 +80,7 @@ func (t *topology) distinctRanges() (ids []token.RangeID) {
 // guarantee is what a level means for reads or for writes, in the worst range and datacenter.
 type guarantee struct {
 	survives  Tolerance
+	spare     int // further nodes that may fail, beside those that are down
 	available bool
 	replicas  int             // that have responded
 	quorums   [][]quorum.Sets // by distinct range, then by coordinator
@@ -90,7 +91,7 @@ type setsFunc func(into quorum.Sets, l quorum.Level, id token.RangeID, coordinat
 
 // guarantee works out a level. up tells for each member whether it is reachable.
 func (t *topology) guarantee(setsOf setsFunc, l quorum.Level, up []bool) guarantee {
-	g := guarantee{available: true, replicas: math.MaxInt, survives: Tolerance{Nodes: math.MaxInt, Zones: math.MaxInt}}
+	g := guarantee{available: true, spare: math.MaxInt, replicas: math.MaxInt, survives: Tolerance{Nodes: math.MaxInt, Zones: math.MaxInt}}
 	for _, id := range t.distinctRanges() {
 		var alive quorum.Replicas
 		zones := map[[2]string]quorum.Replicas{}
@@ -109,9 +110,11 @@ func (t *topology) guarantee(setsOf setsFunc, l quorum.Level, up []bool) guarant
 			g.replicas = min(g.replicas, fewestAmong(sets, sets.Members()))
 			if len(sets) == 0 {
 				g.survives = Tolerance{}
+				g.spare = 0
 			}
 			for _, set := range sets {
 				g.survives.Nodes = min(g.survives.Nodes, max(0, set.Members.Len()-set.Need))
+				g.spare = min(g.spare, max(0, (set.Members&alive).Len()-set.Need))
 				g.survives.Zones = min(g.survives.Zones, zonesToSpare(set, zones))
 			}
 		}

@@ -39,6 +39,9 @@ type Pair struct {
 	Copies        int       `json:"copies"`    // that an acknowledgement stands for
 	WriteSurvives Tolerance `json:"write_survives"`
 	ReadSurvives  Tolerance `json:"read_survives"`
+	// The tolerances hold with all nodes up. These count the further nodes that may fail now.
+	WriteSpare int `json:"write_spare"`
+	ReadSpare  int `json:"read_spare"`
 
 	Bound           Bound    `json:"bound"`
 	WriteP99Seconds *float64 `json:"write_p99_seconds"` // nil: not known
