@@ -1,5 +1,6 @@
 // Requests to the node that served the page. Paths are relative, so a proxy may add a prefix.
 
+import { storedTicket, storeTicket } from "./ticket";
 import type { CqlResult, Session } from "./types";
 
 /** A response that is an error, or no response at all (status 0). */
@@ -24,8 +25,11 @@ interface Options {
   expect?: number[];
 }
 
-/** The only copy of the credentials. It is never stored, so a reload logs out. */
-let authorization: string | undefined;
+/**
+ * After a login this is the only copy of the password, which is never stored. After a reload it is a ticket.
+ * The password is preferred because it also works after the node's restart, and behind a load balancer.
+ */
+let authorization = storedTicket();
 let onLoginLost = () => {};
 
 /** Longer than the node's own timeouts, whose errors say more. */
@@ -46,8 +50,21 @@ export async function logIn(user: string, password: string): Promise<Session> {
   return response.json();
 }
 
+/** Also renews the ticket, for as long as the page has the password. */
+export async function loadSession(signal: AbortSignal): Promise<Session> {
+  const sent = authorization;
+  const response = await request("v1/session", { signal });
+  const ticket = response.headers.get("Dunlin-Ticket");
+  // A response that arrives after the logout must not store a ticket.
+  if (ticket && authorization === sent) {
+    storeTicket(ticket);
+  }
+  return response.json();
+}
+
 export function logOut() {
   authorization = undefined;
+  storeTicket(undefined);
 }
 
 /** Omits what is empty: the APIs refuse empty parameters. */
@@ -94,6 +111,11 @@ export async function get<T>(path: string, query: Query, signal?: AbortSignal): 
   return (await request(path, { query, signal })).json();
 }
 
+export async function post<T>(path: string, body: unknown, signal?: AbortSignal): Promise<T> {
+  const headers = { "Content-Type": "application/json" };
+  return (await request(path, { method: "POST", headers, body: JSON.stringify(body), signal })).json();
+}
+
 export interface Statement {
   statement: string;
   keyspace?: string;
@@ -102,10 +124,7 @@ export interface Statement {
   cursor?: string;
 }
 
-export async function cql(statement: Statement, signal?: AbortSignal): Promise<CqlResult> {
-  const headers = { "Content-Type": "application/json" };
-  return (await request("v1/cql", { method: "POST", headers, body: JSON.stringify(statement), signal })).json();
-}
+export const cql = (statement: Statement, signal?: AbortSignal) => post<CqlResult>("v1/cql", statement, signal);
 
 export function asError(thrown: unknown): Error {
   return thrown instanceof Error ? thrown : new Error(String(thrown));

@@ -1,12 +1,11 @@
 import { useEffect, useState } from "preact/hooks";
-import { get, logOut, whenLoginIsLost } from "./api";
+import { loadSession, logOut, whenLoginIsLost } from "./api";
 import { Loading } from "./components/states";
 import { useLoad } from "./load";
 import { Login, Unreachable } from "./login";
 import { SessionContext } from "./permissions";
 import { Shell } from "./shell";
 import { ThemeContext, useTheme } from "./theme";
-import type { Session } from "./types";
 
 /** How soon the console offers what a user was granted meanwhile. */
 const sessionEveryMs = 30_000;
@@ -16,7 +15,7 @@ export function App() {
   // Each login and logout starts afresh, so nothing that one user has loaded is shown to the next.
   const [visit, setVisit] = useState({ number: 0, expired: false });
   const restart = (expired: boolean) => setVisit(({ number }) => ({ number: number + 1, expired }));
-  const session = useLoad([visit.number], (signal) => get<Session>("v1/session", {}, signal), sessionEveryMs);
+  const session = useLoad([visit.number], loadSession, sessionEveryMs);
 
   useEffect(() => {
     whenLoginIsLost(() => {

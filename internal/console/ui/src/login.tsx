@@ -39,7 +39,7 @@ export function Login({ expired, onLogin }: { expired: boolean; onLogin: () => v
         </button>
       </Form>
       <p class="hint">
-        Your password stays in this tab's memory, so a reload logs you out. <code>dunlin user add</code> creates users.
+        The console never stores your password. <code>dunlin user add</code> creates users.
       </p>
     </Entrance>
   );

@@ -1,10 +1,18 @@
-import { useContext, useEffect, useRef } from "preact/hooks";
+import { useContext, useEffect, useRef, useState } from "preact/hooks";
+import { get } from "./api";
 import { refocus } from "./components/controls";
 import { Icon } from "./components/icon";
 import { Card } from "./components/layout";
 import { Empty } from "./components/states";
 import { Consistency } from "./consistency/consistency";
 import { capitalize } from "./format";
+import { useLoad } from "./load";
+import { Backups } from "./operate/backups";
+import { Dropped } from "./operate/dropped";
+import { Users } from "./operate/users";
+import { clusterEveryMs } from "./overview/cluster";
+import { NodePage } from "./overview/node";
+import { Outage } from "./overview/outage";
 import { Overview } from "./overview/overview";
 import { useTraffic } from "./overview/traffic";
 import { seesCluster, useSession } from "./permissions";
@@ -13,23 +21,34 @@ import { href, type Params, useRoute } from "./router";
 import { StreamList } from "./streams/list";
 import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
+import type { Status } from "./types";
 
-const views = ["overview", "streams", "consistency", "query"] as const;
+const views = ["overview", "streams", "consistency", "query", "users", "backups", "dropped"] as const;
+
+/** The views that need an administrator in a protected cluster. */
+const clusterViews = ["overview", "node", "users", "backups", "dropped"];
+
+const titleOf = (view: string) => (view === "dropped" ? "Dropped tables" : capitalize(view));
 
 export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onToggleTheme: () => void }) {
   const session = useSession();
   const theme = useContext(ThemeContext);
-  const offered = views.filter((name) => name !== "overview" || seesCluster(session));
+  const offered = views.filter((name) => !clusterViews.includes(name) || seesCluster(session));
   const route = useRoute();
   const view = route.view || offered[0]!;
   // Polled here, so that the charts keep their history while another view is open.
   const traffic = useTraffic(seesCluster(session));
+  // The node responds from its own state, so this is cheap enough for every view.
+  const status = useLoad(seesCluster(session) ? [] : null, (signal) => get<Status>("v1/status", {}, signal), clusterEveryMs);
+  const members = (!status.error && status.data?.members) || [];
+  // Only a narrow screen hides the menu.
+  const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
   // Each view's link leads back to where the user left it.
   const lastParams = useRef(new Map<string, Params>()).current;
   lastParams.set(view, route.params);
 
-  const subject = route.params.stream ?? capitalize(view);
+  const subject = route.params.stream ?? titleOf(view);
   useEffect(() => {
     document.title = `${subject} · ${session.cluster ?? "Dunlin"}`;
     scrollTo(0, 0);
@@ -49,11 +68,22 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
 
   function content() {
     const { params } = route;
-    if (view === "overview") {
-      return seesCluster(session) ? <Overview params={params} traffic={traffic} /> : <Refused title="The overview is for administrators" />;
+    if (clusterViews.includes(view) && !seesCluster(session)) {
+      return <Refused title="This view is for administrators" />;
     }
-    if (view === "consistency") {
-      return <Consistency params={params} />;
+    switch (view) {
+      case "overview":
+        return <Overview params={params} traffic={traffic} />;
+      case "node":
+        return <NodePage id={params.id ?? ""} traffic={traffic} />;
+      case "users":
+        return <Users params={params} />;
+      case "backups":
+        return <Backups status={status} />;
+      case "dropped":
+        return <Dropped />;
+      case "consistency":
+        return <Consistency params={params} status={status.data} />;
     }
     if (view !== "streams" && view !== "query") {
       return <Refused title="There is no such page" />;
@@ -62,7 +92,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       return <Refused title="Data is not available from here" reason={`${capitalize(session.data_refused)}.`} />;
     }
     if (view === "query") {
-      return <QueryView params={params} />;
+      return <QueryView params={params} status={status} />;
     }
     return params.stream ? <Stream key={params.stream} name={params.stream} params={params} /> : <StreamList params={params} />;
   }
@@ -72,7 +102,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       <button class="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </button>
-      <header class="sidebar">
+      <header class={menuOpen ? "sidebar open" : "sidebar"}>
         <a class="brand" href="#/">
           <img src="console/icon.svg" alt="" width={32} height={32} />
           <span>
@@ -80,11 +110,15 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
             <small title={`Served by ${location.host}`}>{session.cluster ? `Cluster: ${session.cluster}` : "Not a member yet"}</small>
           </span>
         </a>
-        <nav aria-label="Views">
+        <button class="menu" aria-expanded={menuOpen} onClick={() => setMenuOpen(!menuOpen)}>
+          <Icon name={menuOpen ? "close" : "menu"} />
+          Menu
+        </button>
+        <nav aria-label="Views" onClick={() => setMenuOpen(false)}>
           {offered.map((name) => (
-            <a key={name} href={href(name, name === view ? {} : lastParams.get(name))} aria-current={name === view ? "page" : undefined}>
+            <a key={name} class={name === "users" ? "apart" : undefined} href={href(name, name === view ? {} : lastParams.get(name))} aria-current={name === view ? "page" : undefined}>
               <Icon name={name} />
-              {capitalize(name)}
+              {titleOf(name)}
             </a>
           ))}
         </nav>
@@ -106,6 +140,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
         </footer>
       </header>
       <main ref={main} tabIndex={-1}>
+        {view !== "overview" && <Outage members={members} />}
         {content()}
       </main>
     </div>

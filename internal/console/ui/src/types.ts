@@ -21,12 +21,15 @@ export interface Status {
   tables: Table[] | null;
   change?: Change;
   replication_changes?: ReplicationChange[];
-  last_backup?: { id: string; destination: string; finished: string };
+  last_backup?: { id: string; destination: string; endpoint?: string; finished: string };
 }
 
 export interface Member {
   id: string;
+  http: string;
   admin: string;
+  internode: string;
+  gossip: string;
   zone: string;
   datacenter: string;
   state: "normal" | "joining" | "leaving" | "dead";
@@ -35,11 +38,13 @@ export interface Member {
   since?: string;
   detail?: string;
   ranges_owned: number;
+  replicas_held: number;
   version?: string;
   uptime_seconds?: number;
   ready?: boolean;
   disk?: { stored_bytes: number; free_bytes: number; total_bytes: number };
   hints_pending?: { hints: number; bytes: number };
+  hints_held?: { hints: number; bytes: number };
 }
 
 export interface Keyspace {
@@ -108,6 +113,8 @@ export interface Counters {
   failed: number;
   writes: Latencies;
   reads: Latencies;
+  /** On request: the readings that the node has kept, the oldest first. */
+  earlier?: Counters[];
 }
 
 /** Requests by bucket. Bucket i ends at 2^(i/8) seconds. */
@@ -144,6 +151,7 @@ export interface Staleness {
   table: string;
   window_seconds: number;
   percentile: number;
+  survive: number;
   samples: number;
   samples_needed: number;
   advice: { w: string; r: string; reason: string };
@@ -168,6 +176,9 @@ export interface Pair {
   copies: number;
   write_survives: { nodes: number };
   read_survives: { nodes: number };
+  /** How many more nodes may fail, beside those that are down. */
+  write_spare: number;
+  read_spare: number;
   bound: { state: "never" | "measured" | "unknown" | "unbounded"; seconds: number; likely_seconds: number };
   write_p99_seconds: number | null;
   read_p99_seconds: number | null;

@@ -1,3 +1,4 @@
+import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { chromium } from "playwright-core";
@@ -14,7 +15,7 @@ export function launch() {
 /** Opens a tab, and collects what must never happen in it. */
 export async function openTab(browser, origins) {
   // The nodes' certificates come from their cluster's own CA.
-  const context = await browser.newContext({ viewport: { width: 1366, height: 860 }, ignoreHTTPSErrors: true });
+  const context = await browser.newContext({ viewport: { width: 1366, height: 768 }, ignoreHTTPSErrors: true });
   const page = await context.newPage();
   page.setDefaultTimeout(45_000);
   const faults = [];
@@ -34,14 +35,27 @@ export async function openTab(browser, origins) {
   return { page, faults };
 }
 
-/** Saves the page in both themes, if SCREENSHOTS names a directory. */
+export const phone = { width: 390, height: 844 };
+
+/** Checks that the page fits a phone. If SCREENSHOTS names a directory, it also saves both sizes in both themes. */
 export async function screenshot(page, name) {
+  const desktop = page.viewportSize();
+  await page.setViewportSize(phone);
+  // Charts follow their containers a frame later.
+  const fits = await page.waitForFunction(() => document.documentElement.scrollWidth <= innerWidth, null, { timeout: 10_000 }).catch(() => false);
+  await save(page, `${name}-phone`);
+  assert.ok(fits, `${name} is wider than a phone`);
+  await page.setViewportSize(desktop);
+  await save(page, name);
+}
+
+async function save(page, name) {
   if (!process.env.SCREENSHOTS) {
     return;
   }
   for (const colorScheme of ["dark", "light"]) {
     await page.emulateMedia({ colorScheme });
     await page.waitForTimeout(300);
-    await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${colorScheme}.png`) });
+    await page.screenshot({ path: join(process.env.SCREENSHOTS, `${name}-${colorScheme}.png`), fullPage: name.endsWith("-phone") });
   }
 }

@@ -15,7 +15,7 @@ export class Cluster {
   #processes = new Map();
   #token = "";
 
-  host = (n) => `127.0.79.${n}`;
+  host = (n) => `${process.env.NETWORK ?? "127.0.79"}.${n}`;
   admin = (n = 1) => `http://${this.host(n)}:7483`;
 
   async start() {

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
-import { launch, openTab, screenshot } from "./browser.js";
+import { launch, openTab, phone, screenshot } from "./browser.js";
 import { Cluster } from "./cluster.js";
 
 const markup = `<img src=x onerror=alert(1)>"'&amp;</script>`;
@@ -57,6 +57,11 @@ async function runCql(page, statement) {
   await page.keyboard.press("Control+Enter");
 }
 
+async function runConfirmed(page, statement) {
+  await runCql(page, statement);
+  await button(page, "Run it").click();
+}
+
 async function sendEvent(page, data) {
   await button(page, "Send event").click();
   await page.getByLabel("Data (JSON)").fill(data);
@@ -100,6 +105,60 @@ browserTest("the overview shows health, other nodes' traffic, and the last backu
   await page.reload();
   await nodeRow(page, 2).waitFor();
   assert.equal(await rows(page, "Nodes").count(), 1);
+});
+
+browserTest("the charts start with the nodes' history", async (page) => {
+  // Only the first reading gets through, so all that the chart shows comes from before it.
+  await page.route("**/v1/traffic", () => {});
+  await underLoad(async () => {
+    await open(page, "overview");
+    await see(page.getByRole("figure", { name: "Throughput" }), /Written [1-9]/);
+  });
+});
+
+browserTest("a node's row leads to its page", async (page) => {
+  await open(page, "overview");
+  await see(nodeRow(page, 1), `${cluster.host(1)}:7480`);
+  const percent = Number(/(\d+)% used/.exec(await nodeRow(page, 1).innerText())[1]);
+  assert.ok(Math.abs(percent - (await nodeRow(page, 1).locator(".meter span").evaluate((bar) => parseFloat(bar.style.width)))) <= 1);
+  await nodeRow(page, 1).click();
+  await see(page.getByRole("list", { name: "Largest tables" }), "dunlin.events");
+  await see(page, "Serves this console");
+  await open(page, "overview");
+  await link(page, `${cluster.host(2)}:7480`).click();
+  await underLoad(() => see(page.getByRole("figure", { name: "Throughput" }), /Written [1-9]/));
+  await screenshot(page, "node-other");
+  await link(page, "See them in this node's own console").click();
+  await see(page.getByRole("list", { name: "Largest tables" }), "dunlin.events");
+  await screenshot(page, "node");
+  await open(page, `node?id=${encodeURIComponent(markup)}`);
+  await see(page, "No member has this id");
+  await see(page.locator("h1"), markup);
+});
+
+browserTest("the backups view shows the last backup, with commands for its location", async (page) => {
+  const location = join(cluster.dir, "it's <b>here");
+  await cluster.command("backup", "create", location);
+  await open(page, "backups");
+  await see(page, location);
+  await see(page, `dunlin backup list '${cluster.dir}/it'\\''s <b>here'`);
+  await screenshot(page, "backups");
+});
+
+browserTest("on a phone, the menu folds away and labels stay with their controls", async (page) => {
+  await page.setViewportSize(phone);
+  await open(page, "overview");
+  await see(page, "The cluster is healthy");
+  assert.ok((await page.locator(".sidebar").boundingBox()).height < 64);
+  await button(page, "Menu").click();
+  await screenshot(page, "menu");
+  await link(page, "Consistency").click();
+  await link(page, "Overview").waitFor({ state: "hidden" });
+  for (const [label, control] of [["Write at", "Write level"], ["Read at", "Read level"]]) {
+    const text = await page.getByText(label, { exact: true }).boundingBox();
+    const box = await page.getByRole("radiogroup", { name: control }).boundingBox();
+    assert.ok(text.x < box.x && text.y >= box.y && text.y + text.height <= box.y + box.height, label);
+  }
 });
 
 browserTest("streams are found by prefix, and paged", async (page) => {
@@ -214,6 +273,26 @@ browserTest("CQL is run and paged, and the schema is browsed", async (page) => {
   assert.doesNotMatch(page.url(), /sesame/);
 });
 
+browserTest("the editor asks before a DROP or TRUNCATE", async (page) => {
+  await cluster.cql("CREATE TABLE port.berths (id int PRIMARY KEY)");
+  await cluster.cql("INSERT INTO port.berths (id) VALUES (1)");
+  await open(page, "query");
+  await runCql(page, "/* tidy up */ truncate port.berths");
+  await see(page.getByRole("dialog"), "truncate port.berths");
+  await screenshot(page, "confirm");
+  await page.keyboard.press("Enter"); // on Cancel
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal((await cluster.cql("SELECT * FROM port.berths")).rows.length, 1);
+  await runConfirmed(page, "DROP TABLE port.berths");
+  await see(page, "DROPPED TABLE");
+
+  await link(page, "Dropped tables").click();
+  await button(page, "Undo port.berths").click();
+  await see(page.getByRole("dialog"), /dunlin table undrop port.berths --id \d+/);
+  assert.equal(await button(page, "Bring back").count(), 0); // an open cluster has no administrator
+  await screenshot(page, "undo-open");
+});
+
 browserTest("a link from another site opens the console, but runs nothing", async (page) => {
   const statements = [];
   page.on("request", (request) => statements.push(request.postData() ?? ""));
@@ -256,6 +335,7 @@ browserTest("the overview stays usable with 100 nodes and a join", async (page) 
     const members = Array.from({ length: 100 }, (_, i) => ({
       ...status.members[0],
       id: `${(0x10000000 + i * 0x123457).toString(16)}-0`,
+      http: `10.0.${i % 2}.${i}:7480`,
       admin: `10.0.${i % 2}.${i}:7483`,
       datacenter: ["eu-west", "us-east"][i % 2],
       zone: `zone-${"abc"[i % 3]}`,
@@ -291,10 +371,27 @@ browserTest("a killed node shows up, falls behind, and recovers", async (page) =
   await see(nodeRow(page, 3), "Down");
   await cluster.append([{ stream: "harbour/missed", data: 1 }]);
   await see(nodeRow(page, 3), /\d+ hints?/);
-  await page.locator(".findings summary").first().click();
+  await page.locator(".health h2.critical").waitFor();
+  const row = await nodeRow(page, 3).boundingBox();
+  assert.ok(row.y + row.height < page.viewportSize().height, "the dead node is below the fold");
   await screenshot(page, "down");
 
+  const outage = page.getByRole("complementary", { name: "Outage" });
+  for (const view of ["Streams", "Query", "Users", "Backups", "Dropped tables"]) {
+    await link(page, view).click();
+    await page.getByRole("heading", { level: 1, name: view }).waitFor();
+    await see(outage, "1 of 3 nodes is down");
+    await screenshot(page, `down-${view.toLowerCase().replace(" ", "-")}`);
+  }
+  await outage.getByRole("link").click();
+  await see(page, "Down for");
+  await page.locator(".findings summary").first().click();
+  await screenshot(page, "down-node");
+
   await link(page, "Consistency").click();
+  await see(page, "With 1 node down already, the next loss can stop it.");
+  await see(rows(page, "Pairs of levels").filter({ hasText: "quorum / quorum" }), "0 / 0");
+  await screenshot(page, "down-consistency");
   await button(page, "Write and read").click();
   await see(page.getByRole("listitem").filter({ hasText: cluster.host(3) }), "down");
   await page.getByRole("radiogroup", { name: "Write level" }).getByLabel("all").check();
@@ -333,7 +430,7 @@ async function logIn(page, user, password) {
   await page.keyboard.press("Enter");
 }
 
-browserTest("a protected cluster asks for a login, which stays in memory", async (page) => {
+browserTest("a protected cluster asks for a login, which outlasts a reload", async (page) => {
   await open(page, "overview");
   await see(page, "Authentication is off");
   await cluster.command("auth", "on");
@@ -349,12 +446,81 @@ browserTest("a protected cluster asks for a login, which stays in memory", async
   await link(page, "Overview").click();
   await see(page, "all 3 nodes are up");
   assert.deepEqual(await page.context().storageState(), { cookies: [], origins: [] });
-  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
-  await button(page, "Log out").click();
-  await logIn(page, "ops", password);
-  await see(page, "all 3 nodes are up");
+  const stored = await page.evaluate(() => Object.values(sessionStorage));
+  assert.equal(stored.length, 1);
+  assert.match(stored[0], /^Ticket /);
+  assert.ok(!Buffer.from(stored[0].slice("Ticket ".length), "base64url").includes(password));
   await page.reload();
+  await see(page, "all 3 nodes are up");
+  await link(page, "Query").click();
+  await button(page, "Run").click();
+  await see(page, "Page 1 · 10 rows");
+  await open(page, "streams?stream=harbour/tugs"); // without TLS it is another origin
   await see(page, "Log in to Dunlin");
+  await logIn(page, "ops", password);
+  await button(page, "Log out").click();
+  await see(page, "Log in to Dunlin");
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+
+  await logIn(page, "ops", password);
+  await see(page, '{"n":599,');
+  await page.reload();
+  await see(page, '{"n":599,');
+  await cluster.command("user", "secret", "ops");
+  await cluster.command("user", "secret", "ops", "--drop-old");
+  await page.reload();
+  await see(page, "Your login is no longer valid");
+  assert.equal(await page.evaluate(() => sessionStorage.length), 0);
+});
+
+browserTest("an administrator sees users and their grants", async (page) => {
+  const password = await addUser("harbourmaster", "--administrator");
+  await addUser("pilot", "--read", "harbour/*", "--read", markup, "--append", "harbour/pilots", "--write", "table:dunlin.kv");
+  await open(page, "users");
+  await logIn(page, "harbourmaster", password);
+  await see(rows(page, "Users").filter({ hasText: "harbourmaster" }), "Administrator");
+  await see(rows(page, "Users").filter({ hasText: "pilot" }), markup);
+  assert.equal(await page.locator("main img, main script").count(), 0);
+  await screenshot(page, "users");
+  await page.getByLabel("Filter by name or grant").fill("dunlin.kv");
+  await rows(page, "Users").filter({ hasText: "harbourmaster" }).waitFor({ state: "detached" });
+  assert.equal(await rows(page, "Users").count(), 1);
+});
+
+browserTest("an administrator undrops, renames and merges tables", async (page) => {
+  const bringBack = async (way) => {
+    await link(page, "Dropped tables").click();
+    await button(page, "Undo port.berths").first().click();
+    await page.getByRole("radio", { name: way }).check();
+    await button(page, "Bring back").click();
+  };
+  const query = async (statement, result, run = runCql) => {
+    await link(page, "Query").click();
+    await run(page, statement);
+    await see(page, result);
+  };
+  await open(page, "dropped");
+  await logIn(page, "rescuer", await addUser("rescuer", "--administrator"));
+  await see(rows(page, "Dropped tables"), "DROP TABLE");
+  await screenshot(page, "dropped");
+  await bringBack("Undrop");
+  await see(page, "port.berths is back.");
+  await query("SELECT * FROM port.berths", "Page 1 · 1 row");
+
+  await query("TRUNCATE port.berths", "undrop", runConfirmed);
+  await runCql(page, "INSERT INTO port.berths (id) VALUES (2)");
+  await page.getByText("undrop").waitFor({ state: "detached" });
+  await bringBack("Undrop");
+  await see(page.getByRole("dialog").getByRole("alert"), "rows");
+  await screenshot(page, "undo");
+  await page.getByRole("radio", { name: "Merge" }).check();
+  await button(page, "Bring back").click();
+  await see(page, "Merged 1 row into port.berths");
+  await query("SELECT * FROM port.berths", "Page 1 · 2 rows");
+
+  await bringBack("Rename");
+  await see(page, "port.berths_old is back.");
+  await query("SELECT * FROM port.berths_old", "Page 1 · 1 row");
 });
 
 browserTest("a user sees and does only what they may", async (page) => {
@@ -371,16 +537,20 @@ browserTest("a user sees and does only what they may", async (page) => {
 
   await open(page, "streams?stream=sensors/buoy-10");
   await see(page.getByRole("alert"), "sensors/buoy-10");
-  await open(page, "overview");
-  await see(page, "The overview is for administrators");
+  for (const view of ["overview", "node", "users", "backups", "dropped"]) {
+    await open(page, view);
+    await see(page, "This view is for administrators");
+  }
   await open(page, "consistency");
   await see(page, "You may not send this test");
   await open(page, "query");
+  await button(page, "Run").click(); // the example
+  await see(rows(page, "Result"), "events");
   await runCql(page, "SELECT * FROM dunlin.events WHERE stream = 'harbour/tugs' LIMIT 3");
   await see(page, "3 rows");
   await runCql(page, 'SELECT * FROM port."Ships"');
   await see(page.getByRole("alert"), /deckhand.*SELECT/);
-  await runCql(page, "DROP KEYSPACE port");
+  await runConfirmed(page, "DROP KEYSPACE port");
   await see(page.getByRole("alert"), /deckhand.*DROP/);
 
   await cluster.command("user", "drop", "deckhand");

@@ -1,5 +1,6 @@
 // The console's pure functions, without a browser.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
@@ -13,6 +14,9 @@ async function load(path) {
 const { indent, rawMember } = await load("json.ts");
 const { rates } = await load("overview/rates.ts");
 const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
+const { earlierPoints } = await load("overview/history.ts");
+const { destroys, exampleFor } = await load("query/statement.ts");
+const { shellLocation, shellWord } = await load("operate/shell-word.ts");
 const format = await load("format.ts");
 
 test("JSON is laid out as JSON.stringify does it, with its text unchanged", () => {
@@ -30,6 +34,39 @@ test("rates add up over members, and leave out one that has restarted or just ap
   const after = { a: node(12, 300, { "-80": 103 }), b: node(54, 40, { "-8": 2 }), restarted: node(1, 900), fresh: node(5, 900), reset: node(2, 0, { 16: 500 }) };
   assert.deepEqual(rates(before, after), { written: 110, read: 0, failed: 0, writeP50: 2 ** -10, writeP99: 0.5, readP50: null, readP99: null });
   assert.equal(rates({}, after).written, null);
+});
+
+test("the nodes' earlier readings become points, whatever their uptimes", () => {
+  const reading = (uptime, written) => ({ uptime_seconds: uptime, rows_written: written, rows_read: 0, failed: 0, writes: {}, reads: {} });
+  const members = {
+    old: { ...reading(9050, 700), earlier: [reading(9000, 0), reading(9020, 200), reading(9040, 600)] },
+    young: { ...reading(26, 66), earlier: [reading(0, 0), reading(20, 60)] },
+    withoutHistory: reading(50, 5000),
+  };
+  const points = earlierPoints(1000, members).map((p) => [p.time, p.cluster.written, p.members.young.written]);
+  assert.deepEqual(points, [[970, 10, null], [992, 23, 3], [1000, 11, 1]]);
+  assert.deepEqual(earlierPoints(1000, { withoutHistory: members.withoutHistory }), []);
+});
+
+test("destructive statements are recognized behind comments, in any case", () => {
+  const asks = ["drop table t", "\n\tTrUnCaTe t;", "-- a\rDROP KEYSPACE k", "// select\ntruncate t", "/* select\n-- */DROP/**/ROLE r", "/*/ x */ drop index i", "alter table t\ndrop c"];
+  const runs = ["", "SELECT drop FROM t", "/* DROP */ SELECT 1", "-- TRUNCATE t", "INSERT INTO t (a) VALUES ('DROP')", "ALTER TABLE t ADD dropped int"];
+  assert.deepEqual([...asks, ...runs].filter(destroys), asks);
+});
+
+test("the example statement follows the user's grants", () => {
+  const example = (right, on) => exampleFor({ protected: true, user: "u", grants: [{ right, on }] });
+  assert.equal(example("read", "*"), "SELECT * FROM dunlin.events LIMIT 10");
+  assert.equal(example("read", "o'clock"), "SELECT * FROM dunlin.events WHERE stream = 'o''clock' LIMIT 10");
+  assert.match(example("read", "a/*"), /system_schema/);
+  assert.match(example("append", "*"), /system_schema/);
+});
+
+test("a shell reads a quoted word as it was", () => {
+  for (const word of ["s3://bucket/a", "", "a b", "it's", "$HOME `echo x` \\ \" ; * ~ #"]) {
+    assert.equal(execFileSync("sh", ["-c", `printf '[%s]' ${shellWord(word)}`], { encoding: "utf8" }), `[${word}]`);
+  }
+  assert.equal(shellLocation("--full"), "./--full");
 });
 
 test("permissions are read as the node writes them", () => {

@@ -56,3 +56,24 @@ export function Meter({ share, tone = "info" }: { share: number; tone?: Tone }) 
 }
 
 export const Missing = () => <span class="muted">–</span>;
+
+/** One of the large numbers in a <dl class="card figures">. */
+export function Figure({ label, value, tone, children }: { label: string; value: string; tone?: Tone; children?: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd class={tone ? `value toned ${tone}` : "value"}>{value}</dd>
+      <dd class="hint clip">{children}</dd>
+    </div>
+  );
+}
+
+/** One row of a <dl class="facts">. */
+export function Fact({ label, children }: { label: string; children: ComponentChildren }) {
+  return (
+    <div>
+      <dt>{label}</dt>
+      <dd>{children}</dd>
+    </div>
+  );
+}

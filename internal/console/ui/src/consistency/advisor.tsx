@@ -37,7 +37,7 @@ export function Advisor({ report, goal, tables, w, r }: Props) {
       <Await loaded={report}>
         {(data) => (
           <>
-            <Advice advice={data.advice} />
+            <Advice report={data} />
             <Pairs report={data} w={w} r={r} />
             <Evidence report={data} />
           </>
@@ -47,9 +47,11 @@ export function Advisor({ report, goal, tables, w, r }: Props) {
   );
 }
 
-function Advice({ advice }: { advice: Staleness["advice"] }) {
+function Advice({ report: { advice, pairs, survive } }: { report: Staleness }) {
+  const advised = pairs.find((pair) => pair.advised);
+  const tone = advised && Math.min(advised.write_spare, advised.read_spare) < survive ? "critical" : "info";
   return (
-    <Notice tone={advice.w ? "info" : "warning"}>
+    <Notice tone={advised ? tone : "warning"}>
       {advice.w && <strong>{`Write at ${advice.w}, and read at ${advice.r}. `}</strong>}
       {advice.reason}
     </Notice>
@@ -61,15 +63,15 @@ const optionalLatency = (seconds: number | null) => (seconds === null ? <Missing
 function Pairs({ report, w, r }: { report: Staleness; w: string; r: string }) {
   return (
     <div class="scroll">
-      <table aria-label="Pairs of levels">
+      <table class="stacked pairs" aria-label="Pairs of levels">
         <thead>
           <tr>
             <th>Write / read</th>
             <th class="number">Stale at most (p{report.percentile})</th>
             <th class="number">Write p99</th>
             <th class="number">Read p99</th>
-            <th class="number" title="How many nodes may be down while writes, and reads, still work">
-              Survives (W / R)
+            <th class="number" title="How many more nodes may fail while writes, and reads, still work">
+              Can lose (W / R)
             </th>
             <th class="number" title="Replicas that have a write when it is acknowledged">
               Copies
@@ -85,14 +87,16 @@ function Pairs({ report, w, r }: { report: Staleness; w: string; r: string }) {
                 <td>
                   <button class="plain" aria-pressed={selected}>{`${pair.w} / ${pair.r}`}</button>
                 </td>
-                <td class="number">
+                <td class="number" data-label="Stale at most">
                   <Bound pair={pair} />
                 </td>
-                <td class="number">{optionalLatency(pair.write_p99_seconds)}</td>
-                <td class="number">{optionalLatency(pair.read_p99_seconds)}</td>
-                <td class="number">{`${pair.write_survives.nodes} / ${pair.read_survives.nodes}`}</td>
-                <td class="number">{pair.copies}</td>
-                <td class="wrap">
+                <td class="number" data-label="Write p99">{optionalLatency(pair.write_p99_seconds)}</td>
+                <td class="number" data-label="Read p99">{optionalLatency(pair.read_p99_seconds)}</td>
+                <td class="number" data-label="Can lose (W / R)">
+                  <Tolerance pair={pair} />
+                </td>
+                <td class="number" data-label="Copies">{pair.copies}</td>
+                <td class="wrap wide">
                   <Verdict pair={pair} />
                 </td>
               </tr>
@@ -101,6 +105,20 @@ function Pairs({ report, w, r }: { report: Staleness; w: string; r: string }) {
         </tbody>
       </table>
     </div>
+  );
+}
+
+function Tolerance({ pair }: { pair: Pair }) {
+  const now = `${pair.write_spare} / ${pair.read_spare}`;
+  const allUp = `${pair.write_survives.nodes} / ${pair.read_survives.nodes}`;
+  if (now === allUp) {
+    return <>{now}</>;
+  }
+  return (
+    <>
+      <strong class="toned critical">{now}</strong>
+      <small>{allUp} with all up</small>
+    </>
   );
 }
 

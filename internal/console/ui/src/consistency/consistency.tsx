@@ -12,30 +12,33 @@ import { Probe } from "./probe";
 
 const usualLevels = ["one", "quorum", "all"];
 
-export function Consistency({ params }: { params: Params }) {
+export function Consistency({ params, status }: { params: Params; status?: Status }) {
   const allowed = seesCluster(useSession());
   const { w = "one", r = "one" } = params;
   const goal = goalOf(params);
-  const status = useLoad(allowed ? [] : null, (signal) => get<Status>("v1/status", {}, signal));
   const report = useLoad(allowed ? [goal] : null, (signal) => get<Staleness>("v1/staleness", goal, signal), 5000);
   const levels = (of: "w" | "r") => (report.data ? [...new Set(report.data.pairs.map((pair) => pair[of]))] : usualLevels);
   const choice = (
     <>
-      <span class="hint">Write at</span>
-      <Segments label="Write level" value={w} options={levels("w")} onChange={(level) => update({ w: level }, "replace")} />
-      <span class="hint spaced">Read at</span>
-      <Segments label="Read level" value={r} options={levels("r")} onChange={(level) => update({ r: level }, "replace")} />
+      <div class="level">
+        <span class="hint">Write at</span>
+        <Segments label="Write level" value={w} options={levels("w")} onChange={(level) => update({ w: level }, "replace")} />
+      </div>
+      <div class="level">
+        <span class="hint">Read at</span>
+        <Segments label="Read level" value={r} options={levels("r")} onChange={(level) => update({ r: level }, "replace")} />
+      </div>
     </>
   );
   return (
     <>
       <PageHeader title="Consistency" actions={choice} />
       <div class={allowed ? "columns two" : "stack"}>
-        <Probe w={w} r={r} members={status.data?.members ?? []} />
+        <Probe w={w} r={r} members={status?.members ?? []} />
         {allowed && <Curve report={report} w={w} r={r} />}
       </div>
       {allowed ? (
-        <Advisor report={report} goal={goal} tables={status.data?.tables?.map((t) => t.name) ?? []} w={w} r={r} />
+        <Advisor report={report} goal={goal} tables={status?.tables?.map((t) => t.name) ?? []} w={w} r={r} />
       ) : (
         <Card>
           <Empty icon="locked" title="Staleness and the advisor are for administrators" />

@@ -60,7 +60,7 @@ export function Probe({ w, r, members }: { w: string; r: string; members: Member
 function Outcome({ result, members }: { result: Result; members: Member[] }) {
   const { write, read, found, readError } = result;
   const scaleMs = Math.max(write.latency_ms, read?.latency_ms ?? 0);
-  const nameOf = (id: string) => members.find((m) => m.id === id)?.admin ?? shortId(id);
+  const nameOf = (id: string) => members.find((m) => m.id === id)?.http ?? shortId(id);
   return (
     <div class="body stack">
       <Timeline title={`Write at ${result.w}`} receipt={write} scaleMs={scaleMs} nameOf={nameOf} />

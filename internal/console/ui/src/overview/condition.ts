@@ -1,4 +1,6 @@
 import type { Tone } from "../components/layout";
+import { shortId } from "../format";
+import { href } from "../router";
 import type { Laggard, Member } from "../types";
 
 export interface Node extends Member {
@@ -32,8 +34,10 @@ export function assess(members: Member[], behind: Laggard[]): Node[] {
       const lag = behind.find((b) => b.node === m.id);
       return { ...m, lag, condition: conditionOf(m, lag) };
     })
-    .sort((a, b) => natural(a.datacenter, b.datacenter) || natural(a.zone, b.zone) || natural(a.admin, b.admin));
+    .sort((a, b) => natural(a.datacenter, b.datacenter) || natural(a.zone, b.zone) || natural(a.http, b.http));
 }
 
 /** The console of another member. The browser may be unable to reach it, as behind NAT. */
 export const consoleUrl = (m: Member) => `${location.protocol}//${m.admin}/`;
+
+export const nodeHref = (m: Member) => href("node", { id: shortId(m.id) });

@@ -4,13 +4,14 @@ import { Badge } from "../components/layout";
 import { capitalize, plural } from "../format";
 import type { Diagnosis, Finding } from "../types";
 import type { Node } from "./condition";
+import { downSentence } from "./outage";
 
 const tones = { critical: "critical", warning: "warning", note: "info" } as const;
 
 function verdict({ healthy, findings }: Diagnosis, nodes: Node[]): string {
   const down = nodes.filter((n) => !n.alive).length;
   const allUp = nodes.length === 1 ? "its only node is up" : `all ${nodes.length} nodes are up`;
-  const state = down > 0 ? `${down} of ${nodes.length} nodes ${down === 1 ? "is" : "are"} down` : allUp;
+  const state = down > 0 ? downSentence(down, nodes.length) : allUp;
   if (healthy && down === 0) {
     return `The cluster is healthy: ${state}.`;
   }
@@ -20,20 +21,27 @@ function verdict({ healthy, findings }: Diagnosis, nodes: Node[]): string {
 }
 
 export function Health({ diagnosis, nodes }: { diagnosis: Diagnosis; nodes: Node[] }) {
-  const trouble = diagnosis.findings[0]?.severity === "critical" ? "critical" : "warning";
-  const tone = diagnosis.healthy && nodes.every((n) => n.alive) ? "good" : trouble;
+  const urgent = diagnosis.findings[0]?.severity === "critical" || nodes.some((n) => !n.alive);
+  const mild = diagnosis.healthy ? "good" : "warning";
+  const tone = urgent ? "critical" : mild;
   return (
     <section class="card health">
       <h2 class={tone} aria-live="polite">
         <Icon name={tone} />
         {verdict(diagnosis, nodes)}
       </h2>
-      <div class="findings">
-        {diagnosis.findings.map((finding) => (
-          <FindingRow key={`${finding.check} ${finding.nodes}`} finding={finding} />
-        ))}
-      </div>
+      <Findings findings={diagnosis.findings} />
     </section>
+  );
+}
+
+export function Findings({ findings }: { findings: Finding[] }) {
+  return (
+    <div class="findings">
+      {findings.map((finding) => (
+        <FindingRow key={`${finding.check} ${finding.nodes}`} finding={finding} />
+      ))}
+    </div>
   );
 }
 

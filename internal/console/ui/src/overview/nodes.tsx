@@ -1,17 +1,18 @@
 import { Search } from "../components/controls";
 import { Badge, Card, Meter, Missing, type Tone } from "../components/layout";
 import { Empty } from "../components/states";
-import { bytes, duration, percent, plural, shortId, since } from "../format";
+import { bytes, duration, plural, shortId, since } from "../format";
 import { update } from "../router";
-import type { Node } from "./condition";
+import { type Node, nodeHref } from "./condition";
 
 const worstFirst: Tone[] = ["critical", "warning", "info", "good"];
 
 export function Nodes({ nodes, filter = "" }: { nodes: Node[]; filter?: string }) {
   const wanted = filter.trim().toLowerCase();
   const shown = nodes
-    .filter((n) => [n.id, n.admin, n.datacenter, n.zone, n.condition.label].some((text) => text.toLowerCase().includes(wanted)))
+    .filter((n) => [n.id, n.http, n.datacenter, n.zone, n.condition.label].some((text) => text.toLowerCase().includes(wanted)))
     .sort((a, b) => worstFirst.indexOf(a.condition.tone) - worstFirst.indexOf(b.condition.tone));
+  const versions = new Set(nodes.flatMap((n) => n.version ?? []));
   return (
     <Card title="Nodes" actions={<Search label="Filter nodes" value={filter} onSearch={(node) => update({ node }, "replace")} />}>
       {shown.length === 0 ? (
@@ -20,20 +21,20 @@ export function Nodes({ nodes, filter = "" }: { nodes: Node[]; filter?: string }
         </Empty>
       ) : (
         <div class="scroll limited">
-          <table aria-label="Nodes">
+          <table class="stacked" aria-label="Nodes">
             <thead>
               <tr>
                 <th>Node</th>
                 <th>Status</th>
                 <th>Zone</th>
                 <th>Behind by</th>
+                <th title="Tables, write-ahead logs, hints and files that await compaction">Files</th>
                 <th>Disk</th>
-                <th>Version</th>
               </tr>
             </thead>
             <tbody>
               {shown.map((node) => (
-                <Row key={node.id} node={node} />
+                <Row key={node.id} node={node} showsVersion={versions.size > 1} />
               ))}
             </tbody>
           </table>
@@ -43,19 +44,20 @@ export function Nodes({ nodes, filter = "" }: { nodes: Node[]; filter?: string }
   );
 }
 
-function Row({ node }: { node: Node }) {
+function Row({ node, showsVersion }: { node: Node; showsVersion: boolean }) {
   const downtime = node.since && since(node.since);
   const uptime = node.uptime_seconds !== undefined && duration(node.uptime_seconds);
   const lasted = node.alive ? uptime : downtime;
   return (
-    <tr>
+    <tr class={node.alive ? "linked" : "linked down"}>
       <td>
-        <strong class="clip address" title={node.admin}>
-          {node.admin}
-        </strong>
+        <a class="clip address" href={nodeHref(node)}>
+          {node.http}
+        </a>
         <small title={node.id}>
           <code>{shortId(node.id)}</code>
           {node.self && " · this node"}
+          {showsVersion && node.version && ` · ${node.version}`}
         </small>
       </td>
       <td>
@@ -64,15 +66,15 @@ function Row({ node }: { node: Node }) {
         </Badge>
         {lasted && <small>{`${node.alive ? "running" : "for"} ${lasted}`}</small>}
       </td>
-      <td>
+      <td data-label="Zone">
         {node.zone || <Missing />}
         <small>{node.datacenter}</small>
       </td>
-      <td title={node.lag?.reason}>
+      <td data-label="Behind by" title={node.lag?.reason}>
         <Lag node={node} />
       </td>
-      <td>{node.disk ? <Disk disk={node.disk} /> : <Missing />}</td>
-      <td>{node.version ?? <Missing />}</td>
+      <td data-label="Files">{node.disk ? bytes(node.disk.stored_bytes) : <Missing />}</td>
+      <td data-label="Disk">{node.disk?.total_bytes ? <Volume disk={node.disk} /> : <Missing />}</td>
     </tr>
   );
 }
@@ -90,18 +92,16 @@ function Lag({ node: { hints_pending: pending, lag } }: { node: Node }) {
   );
 }
 
-function Disk({ disk }: { disk: NonNullable<Node["disk"]> }) {
-  if (disk.total_bytes === 0) {
-    return <>{bytes(disk.stored_bytes)}</>;
-  }
+/** The bar and its label both show the used share. Other programs' files count too. */
+export function Volume({ disk }: { disk: NonNullable<Node["disk"]> }) {
   const used = 1 - disk.free_bytes / disk.total_bytes;
   return (
     <>
-      {bytes(disk.stored_bytes)} stored
-      <div class="disk" title={`The volume is ${percent(used)} full, of ${bytes(disk.total_bytes)}`}>
-        <small>{bytes(disk.free_bytes)} free</small>
+      <div class="disk">
+        {`${Math.round(used * 100)}% used`}
         <Meter share={used} tone={used > 0.9 ? "critical" : "neutral"} />
       </div>
+      <small>{`${bytes(disk.free_bytes)} free of ${bytes(disk.total_bytes)}`}</small>
     </>
   );
 }

@@ -1,12 +1,12 @@
-import type { ComponentChildren } from "preact";
-import { ApiError, get } from "../api";
-import { Card, Meter, PageHeader } from "../components/layout";
+import { ApiError } from "../api";
+import { Card, Figure, Meter, PageHeader } from "../components/layout";
 import { Await, ErrorNotice, Notice } from "../components/states";
 import { bytes, capitalize, compact, count, duration, percent, plural, since } from "../format";
-import { type Loaded, useLoad } from "../load";
-import type { Params } from "../router";
-import type { Change, Diagnosis, Staleness, Status } from "../types";
-import { assess, consoleUrl, type Node } from "./condition";
+import type { Loaded } from "../load";
+import { href, type Params } from "../router";
+import type { Change, Status } from "../types";
+import { useCluster } from "./cluster";
+import { consoleUrl, type Node } from "./condition";
 import { Health } from "./health";
 import { Keyspaces } from "./keyspaces";
 import { Nodes } from "./nodes";
@@ -14,23 +14,8 @@ import { ReplicationChanges } from "./replication";
 import { Rings } from "./ring";
 import { type History, TrafficCharts } from "./traffic";
 
-const everyMs = 4000;
-
 export function Overview({ params, traffic }: { params: Params; traffic: Loaded<History> }) {
-  const cluster = useLoad(
-    [],
-    async (signal) => {
-      // Together, so that the sentence and the table do not contradict each other.
-      const [status, diagnosis, staleness] = await Promise.all([
-        get<Status>("v1/status", { members: "all" }, signal),
-        get<Diagnosis>("v1/doctor", {}, signal),
-        // It only adds detail, and the Consistency view shows its errors.
-        get<Staleness>("v1/staleness", {}, signal).catch(() => undefined),
-      ]);
-      return { status, diagnosis, nodes: assess(status.members ?? [], staleness?.worst_case.behind ?? []), at: new Date().toISOString() };
-    },
-    everyMs,
-  );
+  const cluster = useCluster();
   const { data } = cluster;
   // Traffic is polled more often and with less patience, so it is the first to miss the node.
   const lost = traffic.error instanceof ApiError && traffic.error.status === 0;
@@ -46,6 +31,13 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
       </>
     );
   }
+  const charts = <TrafficCharts key="charts" traffic={traffic} />;
+  const topology = (
+    <div key="topology" class="columns topology">
+      <Nodes nodes={data.nodes} filter={params.node} />
+      <Rings nodes={data.nodes} />
+    </div>
+  );
   return (
     <>
       {header}
@@ -53,13 +45,10 @@ export function Overview({ params, traffic }: { params: Params; traffic: Loaded<
       <div class={error ? "stack outdated" : "stack"}>
         {data.status.change && <Progress change={data.status.change} />}
         <ReplicationChanges changes={data.status.replication_changes ?? []} />
-        <Figures status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.failed} />
+        <Figures status={data.status} nodes={data.nodes} failed={traffic.data?.points.at(-1)?.cluster.failed} />
         {!error && <ErrorNotice error={traffic.error} />}
-        <TrafficCharts traffic={traffic} />
-        <div class="columns topology">
-          <Rings nodes={data.nodes} />
-          <Nodes nodes={data.nodes} filter={params.node} />
-        </div>
+        {/* In an outage, the nodes matter more than the charts. */}
+        {data.nodes.some((n) => !n.alive) ? [topology, charts] : [charts, topology]}
         <Keyspaces keyspaces={data.status.keyspaces ?? []} />
       </div>
     </>
@@ -75,20 +64,10 @@ function Outdated({ error, at, nodes }: { error: Error; at: string; nodes: Node[
       {others.length > 0 && " Other nodes serve this console too:"}
       {others.map((n) => (
         <a key={n.id} class="spaced" href={consoleUrl(n)}>
-          {n.admin}
+          {n.http}
         </a>
       ))}
     </Notice>
-  );
-}
-
-function Figure({ label, value, children }: { label: string; value: string; children: ComponentChildren }) {
-  return (
-    <div>
-      <dt>{label}</dt>
-      <dd class="value">{value}</dd>
-      <dd class="hint clip">{children}</dd>
-    </div>
   );
 }
 
@@ -101,11 +80,11 @@ function Figures({ status, nodes, failed }: { status: Status; nodes: Node[]; fai
   const backup = status.last_backup;
   return (
     <dl class="card figures">
-      <Figure label="Nodes up" value={`${up} of ${nodes.length}`}>
+      <Figure label="Nodes up" value={`${up} of ${nodes.length}`} tone={up < nodes.length ? "critical" : undefined}>
         in {plural(datacenters, "datacenter")}
       </Figure>
-      <Figure label="Stored" value={bytes(sum((n) => n.disk?.stored_bytes))}>
-        {unreported > 0 ? `without ${plural(unreported, "node")}` : "all replicas together"}
+      <Figure label="Dunlin's files" value={bytes(sum((n) => n.disk?.stored_bytes))}>
+        {unreported > 0 ? `without ${plural(unreported, "node")}` : "replicas, logs and hints"}
       </Figure>
       <Figure label="Pending hints" value={count(hints)}>
         {hints > 0 ? `${bytes(sum((n) => n.hints_pending?.bytes))} to replay` : "nothing to replay"}
@@ -114,7 +93,7 @@ function Figures({ status, nodes, failed }: { status: Status; nodes: Node[]; fai
         per second
       </Figure>
       <Figure label="Last backup" value={backup ? `${since(backup.finished)} ago` : "None"}>
-        {backup ? <span title={`${backup.id} in ${backup.destination}`}>{backup.destination}</span> : <code>dunlin backup create</code>}
+        <a href={href("backups")}>{backup ? "Details" : "How to back up"}</a>
       </Figure>
     </dl>
   );

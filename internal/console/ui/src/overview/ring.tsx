@@ -1,7 +1,6 @@
 import { Card } from "../components/layout";
-import { percent, shortId } from "../format";
-import { update } from "../router";
-import type { Node } from "./condition";
+import { percent } from "../format";
+import { type Node, nodeHref } from "./condition";
 
 function groupBy(nodes: Node[], key: "datacenter" | "zone"): [string, Node[]][] {
   return [...new Set(nodes.map((n) => n[key]))].map((name) => [name, nodes.filter((n) => n[key] === name)]);
@@ -52,8 +51,8 @@ function Ring({ datacenter, nodes }: { datacenter: string; nodes: Node[] }) {
           <g key={zone.name}>
             <path class={`zone ${zone.color}`} d={zone.path} />
             {zone.arcs.map(({ node, path }) => (
-              <path key={node.id} class={`node ${node.condition.tone}`} d={path} onClick={() => update({ node: shortId(node.id) })}>
-                <title>{`${node.admin}: ${node.condition.label}, ${percent(node.ranges_owned / owned)} of the ranges`}</title>
+              <path key={node.id} class={`node ${node.condition.tone}`} d={path} onClick={() => location.assign(nodeHref(node))}>
+                <title>{`${node.http}: ${node.condition.label}, ${percent(node.ranges_owned / owned)} of the ranges`}</title>
               </path>
             ))}
           </g>

@@ -6,28 +6,36 @@ import { Card } from "../components/layout";
 import { clock, compact, latency, plural } from "../format";
 import { type Loaded, useLoad } from "../load";
 import type { Traffic } from "../types";
-import { type Rates, rates } from "./rates";
+import { earlierPoints, type Point, pointOf } from "./history";
+import type { Rates } from "./rates";
 
 const everyMs = 2000;
 const timeoutMs = 8000;
 const historySeconds = 600;
-/** Readings further apart, as after the tab was hidden, leave a gap instead of an average. */
+/** After a longer pause, as while the tab was hidden, the charts start again from the nodes' history. */
 const maxIntervalSeconds = 10;
 
 export interface History {
-  points: (Rates & { time: number })[];
+  points: Point[];
   reading: Traffic;
+  /** Of the reading, in Unix seconds. */
+  time: number;
 }
 
 export function useTraffic(allowed: boolean): Loaded<History> {
   const last = useRef<History | null>(null);
   const poll = async (signal: AbortSignal) => {
-    const reading = await get<Traffic>("v1/traffic", {}, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
+    const before = last.current;
+    const continues = before !== null && Math.abs(Date.now() / 1000 - before.time) < maxIntervalSeconds;
+    const query = { history: continues ? undefined : "true" };
+    const reading = await get<Traffic>("v1/traffic", query, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]));
     const time = Date.now() / 1000;
-    const points = (last.current?.points ?? []).filter((p) => p.time > time - historySeconds && p.time < time);
-    const recent = time - (points.at(-1)?.time ?? 0) < maxIntervalSeconds;
-    const before = recent && last.current ? last.current.reading.members : {};
-    last.current = { reading, points: [...points, { time, ...rates(before, reading.members) }] };
+    if (continues) {
+      const kept = before.points.filter((p) => p.time > time - historySeconds && p.time < time);
+      last.current = { time, reading, points: [...kept, pointOf(time, before.reading.members, reading.members)] };
+    } else {
+      last.current = { time, reading, points: earlierPoints(time, reading.members) };
+    }
     return last.current;
   };
   return useLoad(allowed ? [] : null, poll, everyMs);
@@ -73,20 +81,22 @@ const charts: { title: string; unit?: string; spec: ChartSpec; fields: (keyof Ra
   { title: "Read latency", spec: latencyChart(colors.violet), fields: ["readP99", "readP50"], idle: "No reads" },
 ];
 
-export function TrafficCharts({ traffic }: { traffic: Loaded<History> }) {
-  const points = traffic.data?.points;
+/** Shows what one member has coordinated, or else the whole cluster. */
+export function TrafficCharts({ traffic, member }: { traffic: Loaded<History>; member?: string }) {
+  const all = traffic.data?.points;
+  const points = useMemo(() => all?.map((p) => ({ time: p.time, ...(member ? p.members[member] : p.cluster) })), [all, member]);
   const columns = useMemo(() => {
-    const all = points ?? [];
-    return charts.map(({ fields }): uPlot.AlignedData => [all.map((p) => p.time), ...fields.map((field) => all.map((p) => p[field]))]);
+    const shown = points ?? [];
+    return charts.map(({ fields }): uPlot.AlignedData => [shown.map((p) => p.time), ...fields.map((field) => shown.map((p) => p[field] ?? null))]);
   }, [points]);
-  const silent = traffic.data?.reading.silent.length ?? 0;
+  const silent = member ? 0 : (traffic.data?.reading.silent.length ?? 0);
   const note = (unit?: string) => [unit, silent > 0 && `without ${plural(silent, "node")}`].filter(Boolean).join(", ");
 
   function placeholder({ fields, idle }: (typeof charts)[number]) {
     if (traffic.error) {
       return "Not updating";
     }
-    if (!points || points.length < 2) {
+    if (!points || points.length === 0) {
       return "Measuring…";
     }
     return points.some((p) => fields.some((field) => p[field])) ? undefined : idle;

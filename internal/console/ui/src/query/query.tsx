@@ -1,25 +1,26 @@
 import { useEffect, useRef, useState } from "preact/hooks";
-import { cql, get, type Statement } from "../api";
+import { cql, type Statement } from "../api";
 import { Form, refocus, Segments, Select } from "../components/controls";
 import { Icon } from "../components/icon";
 import { Card, PageHeader } from "../components/layout";
-import { useAction, useLoad } from "../load";
-import { seesCluster, useSession } from "../permissions";
+import { type Loaded, useAction, useLoad } from "../load";
+import { useSession } from "../permissions";
 import { type Params, update, useDraft } from "../router";
 import type { Status } from "../types";
+import { ConfirmStatement } from "./confirm";
 import { type Page, Results } from "./results";
 import { listTables, TableSchema, TableTree } from "./schema";
+import { destroys, exampleFor } from "./statement";
 
 const levels = ["one", "local_one", "quorum", "local_quorum", "each_quorum", "all"];
-
-/** What an empty editor shows, and runs. */
-const example = "SELECT * FROM dunlin.events LIMIT 10";
 
 /** The URL goes into the browser's history, where no password belongs. */
 const linkable = (text: string) => !/password/i.test(text) && text.length <= 8000;
 
-export function QueryView({ params }: { params: Params }) {
+export function QueryView({ params, status }: { params: Params; status: Loaded<Status> }) {
   const { table, keyspace, consistency = "quorum" } = params;
+  const example = exampleFor(useSession());
+  const [unconfirmed, setUnconfirmed] = useState<string>();
   const [text, setText] = useDraft(params.q);
   const editor = useRef<HTMLTextAreaElement>(null);
   // Choosing a table shows its schema, until a statement is run.
@@ -30,7 +31,6 @@ export function QueryView({ params }: { params: Params }) {
   useEffect(() => refocus(panes.current?.querySelector<HTMLElement>(".segments :checked")), [showsSchema]);
 
   const tables = useLoad([], listTables);
-  const status = useLoad(seesCluster(useSession()) ? [] : null, (signal) => get<Status>("v1/status", {}, signal));
   const [schemaChanges, setSchemaChanges] = useState(0);
 
   const execution = useAction(async (statement: Statement, cursors: string[]): Promise<Page> => {
@@ -52,12 +52,20 @@ export function QueryView({ params }: { params: Params }) {
       update({ q: statement }, "replace");
     }
   };
+  const execute = (statement: string) => {
+    setUnconfirmed(undefined);
+    setResultOver(table);
+    void execution.run({ statement, keyspace, consistency }, []);
+  };
   const run = (typed: string) => {
     const statement = typed.trim() === "" ? example : typed;
     setText(statement);
     keepInUrl(statement);
-    setResultOver(table);
-    void execution.run({ statement, keyspace, consistency }, []);
+    if (destroys(statement)) {
+      setUnconfirmed(statement);
+    } else {
+      execute(statement);
+    }
   };
   const runOnCtrlEnter = (event: KeyboardEvent) => {
     if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) {
@@ -74,6 +82,7 @@ export function QueryView({ params }: { params: Params }) {
   return (
     <>
       <PageHeader title="Query" />
+      {unconfirmed && <ConfirmStatement statement={unconfirmed} keyspace={keyspace} onRun={() => execute(unconfirmed)} onClose={() => setUnconfirmed(undefined)} />}
       <div class="columns browser">
         <TableTree tables={tables} sizes={sizes} params={params} onChoose={() => setResultOver(undefined)} />
         <div class="stack" ref={panes}>

@@ -8,9 +8,9 @@ import { bytes, duration } from "../format";
 import { type Loaded, useLoad } from "../load";
 import { href, type Params, update } from "../router";
 import type { Table } from "../types";
+import { quoteText } from "./statement";
 
 const quoteName = (name: string) => `"${name.replaceAll('"', '""')}"`;
-const quoteText = (text: string) => `'${text.replaceAll("'", "''")}'`;
 const isSystem = (keyspace: string) => /^system(_(auth|schema|views|virtual_schema|distributed|traces))?$/.test(keyspace);
 
 /** Reads all pages of a statement on the schema, which every user may see. */

@@ -1,0 +1,126 @@
+import { get } from "../api";
+import { Code, Search } from "../components/controls";
+import { Badge, Card, Missing, PageHeader } from "../components/layout";
+import { Await, Empty, Notice } from "../components/states";
+import { capitalize, plural } from "../format";
+import { useLoad } from "../load";
+import { useSession } from "../permissions";
+import { type Params, update } from "../router";
+import type { Grant } from "../types";
+
+interface User {
+  name: string;
+  /** Only their kinds: "generated" or "chosen". */
+  secrets: string[] | null;
+  grants: Grant[] | null;
+  roles?: string[];
+  no_login?: boolean;
+}
+
+const everyMs = 10_000;
+const rights = ["read", "append", "write", "define"] as const;
+
+export function Users({ params }: { params: Params }) {
+  const session = useSession();
+  const users = useLoad([], async (signal) => (await get<User[] | null>("v1/users", {}, signal)) ?? [], everyMs);
+  const search = <Search label="Filter by name or grant" value={params.find} onSearch={(find) => update({ find }, "replace")} />;
+  return (
+    <>
+      <PageHeader title="Users" note="Who may log in, and what each user or role may do" />
+      {!session.protected && (
+        <Notice tone="warning">
+          Authentication is off: every client may read, write and delete all data. Grants take effect after <code>dunlin auth on</code>.
+        </Notice>
+      )}
+      <Card title={users.data ? plural(users.data.length, "user") : "Users"} actions={search}>
+        <Await loaded={users}>{(all) => <UserTable users={all} filter={params.find ?? ""} self={session.user} />}</Await>
+      </Card>
+      <Card title="Change users" note="With the command line, or with CQL's role statements">
+        <div class="body">
+          <Code text={"dunlin user add NAME --read 'PREFIX*' --append 'PREFIX*'\ndunlin user grant NAME --read table:KEYSPACE.TABLE\ndunlin user drop NAME"} />
+        </div>
+      </Card>
+    </>
+  );
+}
+
+function UserTable({ users, filter, self }: { users: User[]; filter: string; self?: string }) {
+  const wanted = filter.trim().toLowerCase();
+  const texts = (u: User) => [u.name, ...(u.roles ?? []), ...(u.grants ?? []).map((g) => (g.right === "admin" ? "administrator" : `${g.right} ${g.on}`))];
+  const shown = users.filter((u) => texts(u).some((text) => text.toLowerCase().includes(wanted)));
+  if (shown.length === 0) {
+    return <Empty icon="users" title={users.length === 0 ? "There are no users yet" : "No user matches"} />;
+  }
+  return (
+    <div class="scroll">
+      <table class="stacked users" aria-label="Users">
+        <thead>
+          <tr>
+            <th>Name</th>
+            <th>Password</th>
+            <th>Grants</th>
+          </tr>
+        </thead>
+        <tbody>
+          {shown.map((user) => (
+            <tr key={user.name}>
+              <td>
+                <strong class="name" title={user.name}>
+                  {user.name}
+                </strong>
+                {user.name === self && <small>you</small>}
+              </td>
+              <td>
+                <Password user={user} />
+              </td>
+              <td class="fill wrap wide">
+                <Grants user={user} />
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function Password({ user }: { user: User }) {
+  const newest = user.secrets?.at(-1);
+  if (user.no_login || !newest) {
+    return <span class="muted">Cannot log in</span>;
+  }
+  return (
+    <>
+      {capitalize(newest)}
+      {user.secrets!.length > 1 && <small>the old one still works</small>}
+    </>
+  );
+}
+
+function Grants({ user }: { user: User }) {
+  const grants = user.grants ?? [];
+  if (grants.some((g) => g.right === "admin")) {
+    return <Badge tone="info">Administrator</Badge>;
+  }
+  const lines = [
+    ...rights.map((right) => ({ label: capitalize(right), names: grants.filter((g) => g.right === right).map((g) => g.on) })),
+    { label: "Roles", names: user.roles ?? [] },
+  ].filter(({ names }) => names.length > 0);
+  if (lines.length === 0) {
+    return <Missing />;
+  }
+  return (
+    <dl class="grants">
+      {lines.map(({ label, names }) => (
+        <div key={label}>
+          <dt>{label}</dt>
+          <dd>
+            {names.map((name) => (
+              <code key={name}>{name}</code>
+            ))}
+          </dd>
+        </div>
+      ))}
+    </dl>
+  );
+}

@@ -1,0 +1,23 @@
+import { Code } from "../components/controls";
+import { Dialog } from "../components/dialog";
+
+interface Props {
+  statement: string;
+  keyspace?: string;
+  onRun: () => void;
+  onClose: () => void;
+}
+
+export function ConfirmStatement({ statement, keyspace, onRun, onClose }: Props) {
+  return (
+    <Dialog title="Run this destructive statement?" action={<button class="danger">Run it</button>} onSubmit={onRun} onClose={onClose}>
+      <Code text={statement} />
+      {keyspace && (
+        <p>
+          Names without a keyspace are in <strong>{keyspace}</strong>.
+        </p>
+      )}
+      <p class="hint">An administrator can bring back a dropped or truncated table during the undo window, if the cluster has one. Nothing else can be undone.</p>
+    </Dialog>
+  );
+}
