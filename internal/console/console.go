@@ -79,7 +79,7 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 		return staticFile(strings.TrimPrefix(path, staticPrefix))
 	case reads && path == "/v1/streams/top": // the data API has only DELETE for a stream named top
 		return nil
-	case versioned && slices.Contains(dataResources, resource):
+	case versioned && slices.Contains(dataResources, resource), isQuery(path):
 		return c.withData(c.env.Data.ServeHTTP)
 	}
 	for _, rt := range c.routes() {
@@ -88,6 +88,15 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 		}
 	}
 	return nil
+}
+
+// isQuery reports whether a path is under /loki/ or /r/LEVEL/loki/, the data API's routes for LogQL.
+func isQuery(path string) bool {
+	if leveled, ok := strings.CutPrefix(path, "/r/"); ok {
+		_, rest, _ := strings.Cut(leveled, "/")
+		return strings.HasPrefix(rest, "loki/")
+	}
+	return strings.HasPrefix(path, "/loki/")
 }
 
 func only(method string, next http.HandlerFunc) http.HandlerFunc {

@@ -101,7 +101,7 @@ func TestAllOfTheDataAPIIsMounted(t *testing.T) {
 			t.Errorf("%s is not in dataResources", path[1])
 		}
 	}
-	for _, request := range []string{"GET /", "GET /metrics", "GET /v1/status", "GET /v1/streams/top", "GET /v1/other"} {
+	for _, request := range []string{"GET /", "GET /metrics", "GET /v1/status", "GET /v1/streams/top", "GET /v1/other", "GET /r/one/v1/status"} {
 		if f.Handler(newRequest(local, request, nil)) != nil {
 			t.Errorf("%s is the admin API's", request)
 		}
@@ -123,7 +123,9 @@ func TestAnOpenClusterServesDataOnlyToItsOwnMachine(t *testing.T) {
 	} {
 		f := newFixture(t)
 		f.env.RemoteData = c.remoteData
-		for _, request := range []string{"GET /v1/kv/a/b", "DELETE /v1/streams/top", "POST /v1/cql"} {
+		for _, request := range []string{
+			"GET /v1/kv/a/b", "DELETE /v1/streams/top", "POST /v1/cql", "POST /loki/api/v1/query_range", "GET /r/one/loki/api/v1/labels",
+		} {
 			w := f.do(c.from, request, query, c.header)
 			if audited := len(f.users.Audited()) > 0; f.reached != c.want || audited == c.want {
 				t.Errorf("%s, %+v: reached %v, audited %v: %s", request, c, f.reached, audited, w.Body)
@@ -142,6 +144,9 @@ func TestDataCanBeTurnedOff(t *testing.T) {
 			if w := f.do(local, "POST /v1/"+resource, query, login); w.Code != 403 || f.reached || !strings.Contains(w.Body.String(), "console.data is off") {
 				t.Errorf("%s: %d %s", resource, w.Code, w.Body)
 			}
+		}
+		if w := f.do(local, "GET /loki/api/v1/query_range", "", login); w.Code != 403 || f.reached {
+			t.Errorf("a query: %d %s", w.Code, w.Body)
 		}
 		if w := f.do(local, "GET /v1/session", "", login); !strings.Contains(w.Body.String(), `"data_refused":"console.data is off`) {
 			t.Errorf("the page is not told: %d %s", w.Code, w.Body)
