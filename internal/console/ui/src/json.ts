@@ -10,24 +10,66 @@ const tokenPattern = /"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g;
 const opens = (text?: string) => text === "{" || text === "[";
 const closes = (text?: string) => text === "}" || text === "]";
 
-/** Returns the text of one member of an object. */
-export function rawMember(object: string, name: string): string | undefined {
-  const key = JSON.stringify(name);
+/** Yields the name and the value's text of each member of an object. */
+function* entries(object: string): Generator<[string, string]> {
   let depth = 0;
   let previous = "";
-  let start: number | undefined;
+  let member: { key: string; start: number } | undefined;
   for (const { 0: text, index } of object.matchAll(tokenPattern)) {
-    if (depth === 1 && start !== undefined && (text === "," || text === "}")) {
-      return object.slice(start, index).trim();
+    if (depth === 1 && member && (text === "," || text === "}")) {
+      yield [JSON.parse(member.key), object.slice(member.start, index).trim()];
     }
-    if (depth === 1 && text === ":" && previous === key) {
-      start = index + 1;
+    if (depth === 1 && text === ":") {
+      member = { key: previous, start: index + 1 };
     }
     depth += Number(opens(text)) - Number(closes(text));
     previous = text;
   }
+}
+
+/** Returns the text of one member of an object. */
+export function rawMember(object: string, name: string): string | undefined {
+  for (const [key, value] of entries(object)) {
+    if (key === name) {
+      return value;
+    }
+  }
   return undefined;
 }
+
+export interface Member {
+  /** The names that lead to the value, joined by dots. */
+  name: string;
+  /** The value as it is stored. */
+  json: string;
+}
+
+const maxMembers = 200;
+const maxMemberDepth = 4;
+
+/** Returns the first members of an object and of the objects in it. Other values have none. */
+export function members(json: string): Member[] {
+  const found: Member[] = [];
+  const collect = (object: string, path: string[]) => {
+    for (const [name, value] of entries(object)) {
+      if (found.length === maxMembers) {
+        return;
+      }
+      if (/^\{\s*"/.test(value) && path.length + 1 < maxMemberDepth) {
+        collect(value, [...path, name]);
+      } else {
+        found.push({ name: [...path, name].join("."), json: value });
+      }
+    }
+  };
+  if (json.startsWith("{")) {
+    collect(json, []);
+  }
+  return found;
+}
+
+/** A string's text, or any other value as it is stored. */
+export const textOf = (json: string): string => (json.startsWith('"') ? JSON.parse(json) : json);
 
 /** Keeps the output linear in the size of deeply nested input. */
 const maxIndent = 24;

@@ -18,12 +18,13 @@ import { useTraffic } from "./overview/traffic";
 import { seesCluster, useSession } from "./permissions";
 import { QueryView } from "./query/query";
 import { href, type Params, useRoute } from "./router";
+import { SearchView } from "./search/search";
 import { StreamList } from "./streams/list";
 import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
-const views = ["overview", "streams", "consistency", "query", "users", "backups", "dropped"] as const;
+const views = ["overview", "streams", "search", "consistency", "query", "users", "backups", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
 const clusterViews = ["overview", "node", "users", "backups", "dropped"];
@@ -85,11 +86,14 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       case "consistency":
         return <Consistency params={params} status={status.data} />;
     }
-    if (view !== "streams" && view !== "query") {
+    if (view !== "search" && view !== "streams" && view !== "query") {
       return <Refused title="There is no such page" />;
     }
     if (session.data_refused) {
       return <Refused title="Data is not available from here" reason={`${capitalize(session.data_refused)}.`} />;
+    }
+    if (view === "search") {
+      return <SearchView params={params} />;
     }
     if (view === "query") {
       return <QueryView params={params} status={status} />;
@@ -159,7 +163,7 @@ function Refused({ title, reason = "Choose another view from the menu." }: { tit
 
 function focusSearchOnSlash(event: KeyboardEvent) {
   const typing = event.target instanceof Element && event.target.matches("input, textarea, select");
-  const search = document.querySelector<HTMLInputElement>("input[type=search]");
+  const search = document.querySelector<HTMLInputElement>("input[type=search], [data-search]");
   if (event.key === "/" && !event.ctrlKey && !event.metaKey && !typing && search) {
     event.preventDefault();
     search.select();

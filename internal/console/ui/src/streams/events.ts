@@ -1,24 +1,43 @@
 import { request } from "../api";
-import { rawMember } from "../json";
+import { type Member, members, rawMember } from "../json";
+import type { Scope } from "../search/logql";
 import type { Watermark } from "../types";
 
 export interface StoredEvent {
+  /** Absent where a request names one stream. */
+  stream?: string;
   id: string;
   time: string;
   type?: string;
   /** JSON, as the node has sent it. */
   data: string;
+  /** What a query's line_format has made of the data. */
+  line?: string;
 }
 
-const ndjson = { Accept: "application/x-ndjson" };
+/** Events of different streams may have the same id. */
+export const keyOf = ({ id, stream }: StoredEvent) => (stream === undefined ? id : `${id} ${stream}`);
+
+const fieldCache = new WeakMap<StoredEvent, Member[]>();
+
+export function fieldsOf(event: StoredEvent): Member[] {
+  if (!fieldCache.has(event)) {
+    fieldCache.set(event, members(event.data));
+  }
+  return fieldCache.get(event)!;
+}
+
+export const ndjson = { Accept: "application/x-ndjson" };
 
 function parseLine(line: string): StoredEvent | Watermark {
   const parsed: StoredEvent | Watermark = JSON.parse(line);
   return "id" in parsed ? { ...parsed, data: rawMember(line, "data") ?? "null" } : parsed;
 }
 
+export const parseEvent = (line: string) => parseLine(line) as StoredEvent;
+
 /** Yields the complete lines of a response, as they arrive. */
-async function* lines(response: Response): AsyncGenerator<string> {
+export async function* lines(response: Response): AsyncGenerator<string> {
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
@@ -37,7 +56,7 @@ export interface Selection {
   cursor?: string;
 }
 
-const pageSize = 50;
+export const pageSize = 50;
 /** The API does not filter pages by type. The console does, in up to so many requests of so many events. */
 const search = { requests: 25, events: 200 };
 
@@ -50,7 +69,7 @@ export async function readPage({ type, cursor, ...range }: Selection, signal: Ab
     const query = { ...range, cursor: next, limit: type ? search.events : pageSize };
     const response = await request("v1/stream/events", { query, headers: ndjson, signal });
     for await (const line of lines(response)) {
-      const event = parseLine(line) as StoredEvent;
+      const event = parseEvent(line);
       searched++;
       if (!type || event.type === type) {
         events.push(event);
@@ -65,8 +84,9 @@ export async function readPage({ type, cursor, ...range }: Selection, signal: Ab
 }
 
 /** Yields events and watermarks until the node ends the response. */
-export async function* tail(query: { stream: string; type?: string; after?: string }, signal: AbortSignal) {
-  for await (const line of lines(await request("v1/stream/tail", { query, headers: ndjson, signal }))) {
+export async function* tail({ name, prefix }: Scope, filter: { type?: string; after?: string }, signal: AbortSignal) {
+  const query = { [prefix ? "prefix" : "stream"]: name, ...filter };
+  for await (const line of lines(await request(prefix ? "v1/events" : "v1/stream/tail", { query, headers: ndjson, signal }))) {
     yield parseLine(line);
   }
 }

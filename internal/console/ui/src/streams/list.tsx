@@ -1,41 +1,58 @@
+import { useState } from "preact/hooks";
 import { get } from "../api";
 import { Pager, Search, Segments } from "../components/controls";
+import { Icon } from "../components/icon";
 import { Card, Meter, Missing, PageHeader } from "../components/layout";
 import { Await, Empty } from "../components/states";
 import { bytes, compact, count, plural, timestamp } from "../format";
 import { useLoad } from "../load";
 import { mayList, seesCluster, streamScopes, useSession } from "../permissions";
 import { href, type Params, update, usePaging } from "../router";
-import type { HeavyStream, StreamSummary } from "../types";
+import type { HeavyStream } from "../types";
+import { Crumbs } from "./crumbs";
+import { type Entry, folderOf, listEntries, sorted, streamLink, type StreamPage, streamsPerPage, total } from "./folders";
 import { SendButton } from "./send";
 
-const pageSize = 25;
-
-interface Page {
-  streams: StreamSummary[];
-  next: string | null;
-}
+const rowsAtOnce = 100;
 
 export function StreamList({ params }: { params: Params }) {
   const session = useSession();
-  const prefix = params.prefix ?? "";
+  const prefix = (params.prefix ?? "").replace(/\*$/, "");
   const allowed = mayList(session, prefix);
-  const query = { prefix, after: params.cursor, limit: pageSize, details: 1 };
-  const page = useLoad(allowed ? [query] : null, (signal) => get<Page>("v1/streams", query, signal));
-  const paging = usePaging(params.cursor, page.data?.next);
-  const open = (stream: string) => (location.hash = href("streams", { stream }));
+  const listing = useLoad(allowed ? [prefix, params.cursor] : null, (signal) =>
+    listEntries(prefix, params.cursor, (after) => get<StreamPage>("v1/streams", { prefix, after, limit: streamsPerPage, details: 1 }, signal)),
+  );
+  const paging = usePaging(params.cursor, listing.data?.next);
+  const title = folderOf(prefix) ? (
+    <>
+      <a href={href("streams")}>Streams</a>
+      <Icon name="chevron" />
+      <Crumbs name={folderOf(prefix)} />
+    </>
+  ) : (
+    "Streams"
+  );
+  const actions = (
+    <>
+      {allowed && prefix && (
+        <a class="button" href={href("streams", { stream: `${prefix}*` })}>
+          <Icon name="streams" />
+          All their events
+        </a>
+      )}
+      {streamScopes(session, "append").length > 0 && <SendButton onSent={(stream) => (location.hash = streamLink(stream))} />}
+    </>
+  );
   return (
     <>
-      <PageHeader title="Streams" actions={streamScopes(session, "append").length > 0 && <SendButton onSent={open} />} />
+      <PageHeader title={title} actions={actions} />
       <div class={seesCluster(session) ? "columns aside" : "stack"}>
         <Card>
           <div class="toolbar">
-            <Search label="Find by prefix" value={prefix} onSearch={(text) => update({ prefix: text, cursor: undefined }, "replace")} />
+            <Search label="Find by prefix" value={params.prefix} onSearch={(text) => update({ prefix: text, cursor: undefined }, "replace")} />
           </div>
-          {allowed ? <Await loaded={page}>{(data) => <Streams page={data} prefix={prefix} />}</Await> : <ReadableScopes />}
-          {allowed && (paging.first || paging.next || page.data?.streams.length !== 0) && (
-            <Pager paging={paging}>{page.data && `${plural(page.data.streams.length, "stream")} on this page`}</Pager>
-          )}
+          {allowed ? <Await loaded={listing}>{(data) => <Entries key={prefix} {...data} prefix={prefix} sort={params.sort} />}</Await> : <ReadableScopes />}
+          {allowed && (paging.first || paging.next) && <Pager paging={paging}>There are too many names for one page</Pager>}
         </Card>
         {seesCluster(session) && <Hottest by={params.top === "size" ? "size" : "writes"} />}
       </div>
@@ -43,52 +60,121 @@ export function StreamList({ params }: { params: Params }) {
   );
 }
 
-function Streams({ page, prefix }: { page: Page; prefix: string }) {
-  if (page.streams.length === 0 && page.next) {
-    return <Empty icon="search" title="None on this page, but there may be more" />;
+interface Listing {
+  entries: Entry[];
+  next?: string;
+  complete: boolean;
+  prefix: string;
+  sort?: string;
+}
+
+function Entries({ entries, next, complete, prefix, sort = "name" }: Listing) {
+  const [shown, setShown] = useState(rowsAtOnce);
+  if (entries.length === 0) {
+    return <NoStreams more={!!next} prefix={prefix} />;
   }
-  if (page.streams.length === 0) {
-    return prefix ? (
-      <Empty icon="search" title="No stream has this prefix">
-        Names are case-sensitive.
-      </Empty>
-    ) : (
-      <Empty icon="streams" title="No streams yet">
-        A stream begins with its first event. Send one from here, or load a file with <code>dunlin event load</code>.
-      </Empty>
-    );
-  }
+  // Sorting a part of the streams would present the largest of that part as the largest of all.
+  const by = complete ? sort : "name";
+  const heading = (name: string, label: string) => (
+    <th class={name === "name" ? undefined : "number"} aria-sort={name === by ? (name === "name" ? "ascending" : "descending") : undefined}>
+      {complete ? (
+        <button class="plain" onClick={() => update({ sort: name }, "replace")}>
+          {label}
+        </button>
+      ) : (
+        label
+      )}
+    </th>
+  );
+  const all = { ...total("", entries), partial: !complete };
   return (
     <div class="scroll">
-      <table aria-label="Streams">
+      <table class="folders" aria-label="Streams">
         <thead>
           <tr>
-            <th>Stream</th>
-            <th class="number">Events</th>
-            <th class="number">Size</th>
-            <th class="number">Last event (UTC)</th>
+            {heading("name", "Name")}
+            {heading("events", "Events")}
+            {heading("size", "Size")}
+            {heading("last", "Last event (UTC)")}
           </tr>
         </thead>
         <tbody>
-          {page.streams.map(({ stream, about, ...summary }) => (
-            <tr key={stream}>
-              <td class="fill">
-                <StreamLink stream={stream} />
-              </td>
-              <td class="number">{(about ? "~" : "") + count(summary.events)}</td>
-              <td class="number">{(about ? "~" : "") + bytes(summary.bytes)}</td>
-              <td class="number muted">{summary.last ? timestamp(summary.last).replace(/\.\d+$/, "") : <Missing />}</td>
-            </tr>
-          ))}
+          {sorted(entries, by)
+            .slice(0, shown)
+            .map((entry) => (
+              <tr key={entry.stream}>
+                <td class="fill">
+                  <EntryLink entry={entry} parent={folderOf(prefix)} sort={sort} />
+                </td>
+                <Figures entry={entry} />
+              </tr>
+            ))}
         </tbody>
+        <tfoot>
+          <tr>
+            <td>
+              {streamCount(all)}{" "}
+              {entries.length > shown && (
+                <button class="link" onClick={() => setShown(shown + 5 * rowsAtOnce)}>
+                  Show more
+                </button>
+              )}
+              {!complete && <small>Too many to add up or sort: choose a folder or a longer prefix.</small>}
+            </td>
+            <Figures entry={all} />
+          </tr>
+        </tfoot>
       </table>
     </div>
   );
 }
 
+const streamCount = ({ partial, streams = 1 }: Entry) => `${partial ? "≥ " : ""}${plural(streams, "stream")}`;
+
+function EntryLink({ entry, parent, sort }: { entry: Entry; parent: string; sort: string }) {
+  const { stream } = entry;
+  const folder = entry.streams !== undefined;
+  const link = folder ? href("streams", { prefix: stream, sort: sort === "name" ? undefined : sort }) : streamLink(stream);
+  return (
+    <a class="entry" href={link} title={stream} aria-label={stream}>
+      <Icon name={folder ? "folder" : "streams"} />
+      <span class="name">{stream.slice(parent.length) || stream}</span>
+      {folder && <small>{streamCount(entry)}</small>}
+    </a>
+  );
+}
+
+function Figures({ entry }: { entry: Entry }) {
+  const sign = (entry.partial ? "≥ " : "") + (entry.about ? "~" : "");
+  return (
+    <>
+      <td class="number" data-unit={entry.events === 1 ? "event" : "events"}>
+        {sign + count(entry.events)}
+      </td>
+      <td class="number">{sign + bytes(entry.bytes)}</td>
+      <td class="number muted">{entry.last && !entry.partial ? timestamp(entry.last).replace(/\.\d+$/, "") : <Missing />}</td>
+    </>
+  );
+}
+
+function NoStreams({ more, prefix }: { more: boolean; prefix: string }) {
+  if (more) {
+    return <Empty icon="search" title="None on this page, but there may be more" />;
+  }
+  return prefix ? (
+    <Empty icon="search" title="No stream has this prefix">
+      Names are case-sensitive.
+    </Empty>
+  ) : (
+    <Empty icon="streams" title="No streams yet">
+      A stream begins with its first event. Send one from here, or load a file with <code>dunlin event load</code>.
+    </Empty>
+  );
+}
+
 function StreamLink({ stream }: { stream: string }) {
   return (
-    <a class="name" href={href("streams", { stream })} title={stream}>
+    <a class="name" href={streamLink(stream)} title={stream}>
       {stream}
     </a>
   );
@@ -108,7 +194,7 @@ function ReadableScopes() {
     <Empty icon="locked" title="You may read these streams">
       <span class="chips">
         {scopes.map(({ name, prefix }) => (
-          <a key={`${prefix} ${name}`} class="button" href={href("streams", prefix ? { prefix: name } : { stream: name })}>
+          <a key={`${prefix} ${name}`} class="button" href={prefix ? href("streams", { prefix: name }) : streamLink(name)}>
             {prefix ? `${name}*` : name}
           </a>
         ))}

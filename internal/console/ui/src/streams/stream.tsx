@@ -7,22 +7,29 @@ import { count, plural } from "../format";
 import { useLoad } from "../load";
 import { mayOnStream, useSession } from "../permissions";
 import { href, type Params, update, useDraft, usePaging } from "../router";
+import { logQuery, parseScope, type Scope } from "../search/logql";
+import { allTime } from "../search/range";
+import { always, readEvents } from "../search/requests";
+import { Crumbs } from "./crumbs";
 import { EventTable } from "./event-table";
-import { readPage } from "./events";
+import { pageSize, readPage, type Selection } from "./events";
 import { SendButton } from "./send";
 import { Tail } from "./tail";
 
+/** Shows one stream, or with a name that ends in "*" all streams with that prefix. */
 export function Stream({ name, params }: { name: string; params: Params }) {
   const session = useSession();
   const [sent, setSent] = useState<string>();
   const live = params.mode === "live";
+  const prefix = name.endsWith("*") && !params.exact;
+  const scope = { name: prefix ? name.slice(0, -1) : name, prefix };
+  // Search's filters cannot name a stream that looks like a prefix.
+  const search = parseScope(name).prefix === prefix ? { streams: name } : { q: logQuery({ scope }) };
   const title = (
     <>
       <a href={href("streams")}>Streams</a>
       <Icon name="chevron" />
-      <span class="name" title={name}>
-        {name}
-      </span>
+      <Crumbs name={name} />
     </>
   );
   const actions = (
@@ -34,7 +41,11 @@ export function Stream({ name, params }: { name: string; params: Params }) {
         describe={(mode) => (mode ? "Live tail" : "Browse")}
         onChange={(mode) => update({ mode, cursor: undefined })}
       />
-      {mayOnStream(session, "append", name) && <SendButton stream={name} onSent={(_, id) => setSent(id)} />}
+      <a class="button" href={href("search", { ...search, from: allTime })}>
+        <Icon name="search" />
+        Search events
+      </a>
+      {!prefix && mayOnStream(session, "append", name) && <SendButton stream={name} onSent={(_, id) => setSent(id)} />}
     </>
   );
   return (
@@ -45,16 +56,24 @@ export function Stream({ name, params }: { name: string; params: Params }) {
           Stored the event <code>{sent}</code>
         </Notice>
       )}
-      {live ? <Tail stream={name} type={params.type} /> : <Browse stream={name} params={params} lastSent={sent} />}
+      {live ? <Tail scope={scope} type={params.type} /> : <Browse scope={scope} params={params} lastSent={sent} />}
     </>
   );
 }
 
-function Browse({ stream, params, lastSent }: { stream: string; params: Params; lastSent?: string }) {
+/** Only a query reads several streams in the order of time. The node then filters by type. */
+async function readPrefix({ stream, from = always.start, to = always.end, type, cursor, order }: Selection, signal: AbortSignal) {
+  const query = logQuery({ scope: { name: stream, prefix: true }, type });
+  const page = await readEvents({ query, start: from, end: to, direction: order === "asc" ? "forward" : "backward" }, pageSize, cursor, signal);
+  return { ...page, searched: undefined };
+}
+
+function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; lastSent?: string }) {
   const { from, to, type, cursor, order = "desc" } = params;
-  const selection = { stream, from, to, type, cursor, order };
-  const page = useLoad([selection, lastSent], (signal) => readPage(selection, signal));
+  const selection = { stream: scope.name, from, to, type, cursor, order };
+  const page = useLoad([selection, scope, lastSent], async (signal) => (scope.prefix ? readPrefix(selection, signal) : readPage(selection, signal)));
   const paging = usePaging(cursor, page.data?.next);
+  const none = scope.prefix ? "No stream with this prefix has events" : "This stream has no events";
   const filtered = !!(from || to || type);
   return (
     <Card>
@@ -62,7 +81,7 @@ function Browse({ stream, params, lastSent }: { stream: string; params: Params; 
       <Await loaded={page}>
         {({ events, next }) => {
           if (events.length > 0) {
-            return <EventTable events={events} opened={params.event} onOpen={(event) => update({ event }, "replace")} />;
+            return <EventTable events={events} streams={scope.prefix} opened={params.event} onOpen={(event) => update({ event }, "replace")} />;
           }
           if (next) {
             return (
@@ -71,12 +90,12 @@ function Browse({ stream, params, lastSent }: { stream: string; params: Params; 
               </Empty>
             );
           }
-          return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : filtered ? "No event matches" : "This stream has no events"} />;
+          return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : filtered ? "No event matches" : none} />;
         }}
       </Await>
       <Pager paging={paging}>
         {page.data && plural(page.data.events.length, "event")}
-        {page.data && type && ` of this type, among ${count(page.data.searched)}`}
+        {page.data?.searched !== undefined && type && ` of this type, among ${count(page.data.searched)}`}
       </Pager>
     </Card>
   );

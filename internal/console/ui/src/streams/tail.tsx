@@ -7,16 +7,17 @@ import { Empty, ErrorNotice, Notice } from "../components/states";
 import { plural, shortId, timestamp } from "../format";
 import { pause, useVisible } from "../load";
 import { update } from "../router";
+import type { Scope } from "../search/logql";
 import type { Watermark } from "../types";
 import { EventTable } from "./event-table";
-import { type StoredEvent, tail } from "./events";
+import { keyOf, type StoredEvent, tail } from "./events";
 
 const maxEvents = 200;
 const renderEveryMs = 250;
 const reconnectMs = 2000;
 
 interface Feed {
-  /** By id, oldest first. After a reconnect, events since the last watermark come again. */
+  /** By key, oldest first. After a reconnect, events since the last watermark come again. */
   events: Map<string, StoredEvent>;
   watermark?: Watermark;
   connected: boolean;
@@ -27,13 +28,13 @@ interface Feed {
 const isFinal = (error?: Error) => error instanceof ApiError && error.status >= 400 && error.status < 500 && error.status !== 429;
 
 /** Tails into feed, and resumes from its last watermark whenever the response ends. */
-async function follow(feed: Feed, stream: string, type: string | undefined, signal: AbortSignal) {
+async function follow(feed: Feed, scope: Scope, type: string | undefined, signal: AbortSignal) {
   while (!signal.aborted) {
     let error: Error | undefined;
     try {
-      for await (const item of tail({ stream, type, after: feed.watermark?.after }, signal)) {
+      for await (const item of tail(scope, { type, after: feed.watermark?.after }, signal)) {
         if ("id" in item) {
-          feed.events.set(item.id, item);
+          feed.events.set(keyOf(item), item);
         } else {
           feed.watermark = item;
         }
@@ -57,16 +58,16 @@ async function follow(feed: Feed, stream: string, type: string | undefined, sign
 }
 
 /** A busy stream has more events than can be rendered, so rendering follows a timer. */
-function useFeed(stream: string, type: string | undefined, active: boolean): Feed {
+function useFeed({ name, prefix }: Scope, type: string | undefined, active: boolean): Feed {
   // eslint-disable-next-line react-hooks/exhaustive-deps -- another selection starts an empty feed
-  const feed = useMemo((): Feed => ({ events: new Map(), connected: false, changed: false }), [stream, type]);
+  const feed = useMemo((): Feed => ({ events: new Map(), connected: false, changed: false }), [name, prefix, type]);
   const [, setRenders] = useState(0);
   useEffect(() => {
     if (!active) {
       return;
     }
     const controller = new AbortController();
-    void follow(feed, stream, type, controller.signal);
+    void follow(feed, { name, prefix }, type, controller.signal);
     const timer = setInterval(() => {
       if (feed.changed) {
         feed.changed = false;
@@ -77,16 +78,16 @@ function useFeed(stream: string, type: string | undefined, active: boolean): Fee
       controller.abort();
       clearInterval(timer);
     };
-  }, [feed, stream, type, active]);
+  }, [feed, name, prefix, type, active]);
   return feed;
 }
 
-export function Tail({ stream, type }: { stream: string; type?: string }) {
+export function Tail({ scope, type }: { scope: Scope; type?: string }) {
   const [paused, setPaused] = useState(false);
   const [opened, setOpened] = useState<string>();
   // Browsers allow six connections to a host, which hidden tabs must not use up.
   const visible = useVisible();
-  const feed = useFeed(stream, type, visible && !paused);
+  const feed = useFeed(scope, type, visible && !paused);
   const events = [...feed.events.values()].reverse();
   const { complete, waiting } = feed.watermark ?? {};
   const open = (id?: string) => {
@@ -108,7 +109,7 @@ export function Tail({ stream, type }: { stream: string; type?: string }) {
       </div>
       <ErrorNotice error={feed.error} />
       {waiting && <Notice tone="warning">The watermark waits for nodes that do not respond: {waiting.nodes.map(shortId).join(", ")}.</Notice>}
-      {events.length > 0 && <EventTable events={events} opened={opened} onOpen={open} />}
+      {events.length > 0 && <EventTable events={events} streams={scope.prefix} opened={opened} onOpen={open} />}
       {events.length === 0 && !feed.error && (
         <Empty icon="streams" title="Waiting for events">
           New events appear here about a second after they are stored.

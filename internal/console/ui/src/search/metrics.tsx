@@ -1,0 +1,98 @@
+// The result of a metric query: a line for each series, and a table of them.
+
+import { Icon } from "../components/icon";
+import { Missing } from "../components/layout";
+import type { Params } from "../router";
+import { save } from "./download";
+import { logQuery, parseScope } from "./logql";
+import { allTime, bucketStart, type Range, rounded } from "./range";
+import { iso, oldestTime, readSeries, type Search, type Series } from "./requests";
+import { finite, metricLines, type Plotted, sum } from "./series";
+import { NothingFound, Outcome, useTask } from "./states";
+import { formatValue, TimeChart } from "./time-chart";
+import { RangeNote, zoomTo } from "./zoom";
+
+/** More lines cannot be told apart. The table has all series. */
+const maxLines = 24;
+
+export function Metrics({ search, range: asked, params }: { search: Search; range: Range; params: Params }) {
+  const result = useTask(true, async (signal) => {
+    let range = asked;
+    if (params.from === allTime && !params.to) {
+      const now = Date.now();
+      const oldest = await oldestTime({ ...search, query: logQuery({ scope: parseScope("") }) }, signal);
+      range = rounded(Math.min(oldest ?? now, now - 60_000), now);
+    }
+    const read = await readSeries(search, range, signal);
+    return { ...read, lines: metricLines(read.series) };
+  });
+  return (
+    <section class="card results">
+      <Outcome task={result} doing="Counting" query={params.q}>
+        {({ range, series, lines }) =>
+          lines.length === 0 ? (
+            <NothingFound params={params} />
+          ) : (
+            <>
+              <div class="summary">
+                <h2>{lines.length > maxLines ? `The highest ${maxLines} of ${lines.length} series` : `${lines.length} series`}</h2>
+                <RangeNote range={range} unit="point" />
+                <button class="quiet" onClick={() => save("series.ndjson", pointLines(series, range))}>
+                  <Icon name="download" />
+                  Download
+                </button>
+              </div>
+              <TimeChart label="Series" kind="lines" range={range} series={lines.slice(0, maxLines)} onZoom={zoomTo} />
+              <SeriesTable lines={lines} />
+            </>
+          )
+        }
+      </Outcome>
+    </section>
+  );
+}
+
+function pointLines(series: Series[], range: Range): string[] {
+  const line = (labels: Series["labels"], value: number, i: number) =>
+    JSON.stringify({ labels, time: iso(bucketStart(range, i + 1)), value: Number.isFinite(value) ? value : String(value) });
+  return series.flatMap(({ labels, values }) => values.flatMap((value, i) => (value === undefined ? [] : [line(labels, value, i)])));
+}
+
+function SeriesTable({ lines }: { lines: Plotted[] }) {
+  return (
+    <div class="scroll">
+      <table class="series" aria-label="Series">
+        <thead>
+          <tr>
+            <th>Labels</th>
+            {["Lowest", "Mean", "Highest", "Last"].map((name) => (
+              <th key={name} class="number">
+                {name}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>
+          {lines.map(({ name, color, values }, i) => {
+            const known = finite(values);
+            const figures = [Math.min(...known), sum(known) / known.length, Math.max(...known), known.at(-1)!];
+            return (
+              <tr key={i}>
+                <td class="fill" title={name}>
+                  <code class="clip">
+                    <i class={i < maxLines ? `swatch ${color}` : "swatch"} /> {name}
+                  </code>
+                </td>
+                {figures.map((figure, column) => (
+                  <td key={column} class="number">
+                    {known.length > 0 ? formatValue(figure) : <Missing />}
+                  </td>
+                ))}
+              </tr>
+            );
+          })}
+        </tbody>
+      </table>
+    </div>
+  );
+}

@@ -1,0 +1,120 @@
+// The requests of a search, to the node's LogQL routes.
+
+import { ApiError, request } from "../api";
+import { lines, ndjson, parseEvent, type StoredEvent } from "../streams/events";
+import { countQuery } from "./logql";
+import { bucketCount, endOfTime, type Range } from "./range";
+
+export interface Search {
+  query: string;
+  /** The read level. */
+  r?: string;
+}
+
+export interface LogSearch extends Search {
+  start: string;
+  end: string;
+  direction: "backward" | "forward";
+}
+
+export const iso = (time: number) => new Date(time).toISOString();
+
+/** The bounds of a search without a range. */
+export const always = { start: "0", end: iso(endOfTime) };
+
+/** A form, because a query may be longer than a proxy allows for a URL. */
+async function post(form: Record<string, string | number | undefined>, signal: AbortSignal): Promise<Response> {
+  const given = Object.entries(form).filter(([, value]) => value !== undefined);
+  const body = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
+  const headers = { ...ndjson, "Content-Type": "application/x-www-form-urlencoded" };
+  try {
+    return await request("loki/api/v1/query_range", { method: "POST", headers, body, signal });
+  } catch (thrown) {
+    // The usual message for a POST warns that it may have been applied, but a search changes nothing.
+    throw thrown instanceof ApiError && thrown.status === 0 ? new ApiError("This node does not respond.", 0) : thrown;
+  }
+}
+
+/** Returns a page of a log query as the node has written it. A page with a next one may be short. */
+export async function readLines(search: LogSearch, limit: number, cursor: string | undefined, signal: AbortSignal) {
+  const response = await post({ ...search, limit, cursor }, signal);
+  const found: string[] = [];
+  for await (const line of lines(response)) {
+    found.push(line);
+  }
+  return { lines: found, next: response.headers.get("Dunlin-Next") ?? undefined, examined: Number(response.headers.get("Dunlin-Examined")) };
+}
+
+export async function readEvents(search: LogSearch, limit: number, cursor: string | undefined, signal: AbortSignal) {
+  const { lines, ...page } = await readLines(search, limit, cursor, signal);
+  return { ...page, events: lines.map(parseEvent) };
+}
+
+/** The cursor at an event. The event itself is on neither side of it. */
+export function position({ id, stream = "" }: StoredEvent): string {
+  const base64 = btoa(String.fromCharCode(...new TextEncoder().encode(stream)));
+  return `${id}.${base64.replaceAll("+", "-").replaceAll("/", "_").replaceAll("=", "")}`;
+}
+
+export function streamAt(position: string): string {
+  const base64 = position.slice(position.indexOf(".") + 1).replaceAll("-", "+").replaceAll("_", "/");
+  return new TextDecoder().decode(Uint8Array.from(atob(base64), (c) => c.charCodeAt(0)));
+}
+
+/** The time of a log query's oldest event. */
+export async function oldestTime(search: Search, signal: AbortSignal): Promise<number | undefined> {
+  const [oldest] = (await readEvents({ ...search, ...always, direction: "forward" }, 1, undefined, signal)).events;
+  return oldest && Date.parse(oldest.time);
+}
+
+export interface Series {
+  labels: Record<string, string>;
+  /** By bucket, with holes where the node has no point. */
+  values: (number | undefined)[];
+}
+
+interface Matrix {
+  data: { result: { metric: Record<string, string>; values: [number, string][] }[] };
+}
+
+/**
+ * Evaluates a metric query at the end of each whole bucket. A point at t covers (t - range, t] and
+ * a bucket [start, end), so the points lie one nanosecond before the ends.
+ */
+async function evaluate(search: Search, { from, to, step }: Range, signal: AbortSignal): Promise<Series[]> {
+  const justBefore = (time: number) => iso(time - 1).replace("Z", "999999Z");
+  const response = await post({ ...search, start: justBefore(from + step), end: justBefore(to), step: `${step}ms` }, signal);
+  const { data }: Matrix = await response.json();
+  return data.result.map(({ metric, values: points }) => {
+    const values: Series["values"] = [];
+    for (const [seconds, value] of points) {
+      // Responses lack the nanoseconds, so a point's time is its bucket's end or one millisecond less.
+      const bucket = Math.max(Math.ceil((Math.round(seconds * 1000) - from) / step) - 1, 0);
+      values[bucket] = Number(value.replace("Inf", "Infinity"));
+    }
+    return { labels: metric, values };
+  });
+}
+
+/** A series for each type. It counts exactly the events that the log query finds in the range. */
+export async function countByType({ query, r }: Search, range: Range, signal: AbortSignal): Promise<Series[]> {
+  const count = (part: Range) => evaluate({ query: countQuery(query, part.step), r }, part, signal);
+  const rest = (range.to - range.from) % range.step;
+  const all = range.to - rest > range.from ? await count({ ...range, to: range.to - rest }) : [];
+  if (rest === 0) {
+    return all;
+  }
+  for (const { labels, values } of await count({ from: range.to - rest, to: range.to, step: rest })) {
+    if (!all.some((series) => series.labels.type === labels.type)) {
+      all.push({ labels, values: [] });
+    }
+    all.find((series) => series.labels.type === labels.type)!.values[bucketCount(range) - 1] = values[0];
+  }
+  return all;
+}
+
+/** A metric query has its own ranges, so its last bucket cannot be shorter. */
+export async function readSeries(search: Search, asked: Range, signal: AbortSignal) {
+  const range = { ...asked, to: asked.from + bucketCount(asked) * asked.step };
+  return { range, series: await evaluate(search, range, signal) };
+}

@@ -1,0 +1,41 @@
+// What a table shows of an event's data in one line.
+
+import { type Member, textOf } from "../json";
+
+export interface Part {
+  /** Absent for the message, and for data that is shown whole. */
+  name?: string;
+  text: string;
+}
+
+const messageNames = ["message", "msg", "body", "log"];
+const previewLength = 400;
+/** How far into a text a match still shows in a narrow column, and how much is kept before a later one. */
+const visibleLength = 48;
+const leadLength = 24;
+
+/** The start of a text, or the part around its first match. */
+export function excerpt(text: string, pattern?: RegExp): string {
+  const at = pattern ? text.search(pattern) : -1;
+  return at > visibleLength ? `…${text.slice(at - leadLength, at + previewLength)}` : text.slice(0, previewLength);
+}
+
+/** A log record's message and then its other fields, except that a field with a match comes first. */
+export function preview(data: string, fields: Member[], hidden: string[], pattern?: RegExp): Part[] {
+  const matches = (text: string) => !!pattern && text.search(pattern) >= 0;
+  const whole = [{ text: excerpt(textOf(data), pattern) }];
+  const message = fields.find(({ name, json }) => messageNames.includes(name) && json.startsWith('"'));
+  if (!message) {
+    return whole;
+  }
+  const all = [message, ...fields.filter((field) => field !== message)].map(({ name, json }) => ({ name, text: textOf(json) }));
+  const matching = all.find(({ text }) => matches(text));
+  if (!matching && matches(data)) {
+    return whole; // the match is in a name, or spans JSON's punctuation
+  }
+  const ordered = matching ? [matching, ...all.filter((part) => part !== matching)] : all;
+  return ordered
+    .filter(({ name }) => !hidden.includes(name))
+    .slice(0, 12)
+    .map(({ name, text }) => ({ name: name === message.name ? undefined : name, text: excerpt(text, pattern) }));
+}
