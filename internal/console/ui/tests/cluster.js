@@ -14,8 +14,14 @@ export class Cluster {
   dir = mkdtempSync(join(tmpdir(), "dunlin-console-"));
   #processes = new Map();
   #token = "";
+  #offset;
 
-  host = (n) => `${process.env.NETWORK ?? "127.0.79"}.${n}`;
+  /** Test files run at the same time, so each has addresses at an offset of its own. */
+  constructor(offset = 0) {
+    this.#offset = offset;
+  }
+
+  host = (n) => `${process.env.NETWORK ?? "127.0.79"}.${this.#offset + n}`;
   admin = (n = 1) => `http://${this.host(n)}:7483`;
 
   async start() {

@@ -161,18 +161,15 @@ browserTest("on a phone, the menu folds away and labels stay with their controls
   }
 });
 
-browserTest("streams are found by prefix, and paged", async (page) => {
+browserTest("streams are found by prefix", async (page) => {
   await open(page, "streams");
   await underLoad(() => see(page.getByRole("listitem").filter({ hasText: "harbour/cranes" }), "events/s"));
   await screenshot(page, "streams");
   await page.getByLabel("Find by prefix").pressSequentially("sensors/");
   // The search begins after a pause, and turns back to the first page. Until then, "Hottest" may show any stream.
   await page.waitForURL((url) => decodeURIComponent(url.hash).includes("prefix=sensors/"));
-  await see(page.getByRole("table"), "sensors/buoy-34");
-  await button(page, "Next").click();
-  await see(page, "15 streams");
-  await button(page, "Previous").click();
-  await see(page, "sensors/buoy-10");
+  await see(page.getByRole("table"), "buoy-49");
+  assert.equal(await rows(page, "Streams").count(), 40);
   await page.getByLabel("Find by prefix").fill("nothing");
   await see(page, "No stream has this prefix");
 });

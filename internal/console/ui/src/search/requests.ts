@@ -113,8 +113,11 @@ export async function countByType({ query, r }: Search, range: Range, signal: Ab
   return all;
 }
 
-/** A metric query has its own ranges, so its last bucket cannot be shorter. */
+/** The last point is at the range's end, or now: a point in the future would show a drop that did not happen. */
 export async function readSeries(search: Search, asked: Range, signal: AbortSignal) {
-  const range = { ...asked, to: asked.from + bucketCount(asked) * asked.step };
+  const { step } = asked;
+  const now = Math.ceil(Date.now() / 1000) * 1000;
+  const to = asked.to - now < step ? Math.min(asked.to, now) : asked.to;
+  const range = { from: to - Math.min(bucketCount(asked), Math.floor(to / step)) * step, to, step };
   return { range, series: await evaluate(search, range, signal) };
 }

@@ -54,11 +54,15 @@ export const finite = (values: Series["values"]) => values.filter((value): value
 /** A metric query's series, the highest first. */
 export function metricLines(all: Series[]): Plotted[] {
   const peak = ({ values }: Series) => Math.max(-Number.MAX_VALUE, ...finite(values));
+  const levelOfSeries = ({ labels }: Series) => levelOf(labels.type ?? labels.detected_level);
+  // Lines of one color could not be told apart.
+  const byLevel = new Set(all.map(levelOfSeries)).size === all.length;
   return all
     .toSorted((a, b) => peak(b) - peak(a))
-    .map(({ labels, values }, i) => {
+    .map((series, i) => {
+      const { labels, values } = series;
       const pairs = Object.entries(labels);
-      const level = pairs.length === 1 ? levelOf(labels.type ?? labels.detected_level) : undefined;
+      const level = byLevel && levelOfSeries(series);
       const name = pairs.map(([label, value]) => `${label}=${JSON.stringify(value)}`).join(", ");
       return { name: name || "Value", values, color: level ? `level-${level}` : paletteColor(i) };
     });
@@ -67,7 +71,7 @@ export function metricLines(all: Series[]): Plotted[] {
 /** Round values from at most low to at least high, with zero among them. */
 export function scale(low: number, high: number, whole: boolean): number[] {
   const [from, to] = [Math.min(low, 0), Math.max(high, 0)];
-  const rough = Math.max((to / 3 - from / 3) || 1, whole ? 1 : 1e-12);
+  const rough = Math.max(to / 3 - from / 3 || 1, whole ? 1 : 1e-12);
   const power = 10 ** Math.floor(Math.log10(rough));
   const step = [1, 2, 5, 10].map((factor) => factor * power).find((candidate) => candidate >= rough * 0.75)!;
   const first = Math.floor(from / step);

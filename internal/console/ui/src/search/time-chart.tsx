@@ -1,7 +1,8 @@
 // Bars or lines over a range of time, which the mouse, a finger and the keyboard can all zoom into.
 // uPlot, which draws the other charts, stacks no bars and selects only by mouse.
 
-import { useState } from "preact/hooks";
+import { useEffect, useRef, useState } from "preact/hooks";
+import { refocus } from "../components/controls";
 import { compact } from "../format";
 import { bucketCount, bucketStart, formatTime, type Range, ticks } from "./range";
 import { finite, type Plotted, scale, sum } from "./series";
@@ -22,10 +23,18 @@ interface Cursor {
 
 export const formatValue = (value: number) => value.toLocaleString("en-US", Math.abs(value) < 1 ? { maximumSignificantDigits: 3 } : { maximumFractionDigits: 2 });
 
+/** A zoom replaces the chart. If the keyboard zoomed, the next chart takes the focus. */
+let zoomedByKeyboard = false;
+
 const percent = (share: number) => `${share * 100}%`;
 
 export function TimeChart({ label, kind, range, series, onZoom }: Props) {
   const [cursor, setCursor] = useState<Cursor>();
+  const plot = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    refocus(zoomedByKeyboard ? plot.current : null);
+    zoomedByKeyboard = false;
+  }, []);
   const buckets = bucketCount(range);
   const clamp = (bucket: number) => Math.max(0, Math.min(bucket, buckets - 1));
   const x = (time: number) => (time - range.from) / (range.to - range.from);
@@ -66,6 +75,7 @@ export function TimeChart({ label, kind, range, series, onZoom }: Props) {
       event.preventDefault();
       setCursor({ at: clamp(target), anchor: event.shiftKey ? (cursor?.anchor ?? clamp(at)) : undefined });
     } else if (event.key === "Enter" && cursor) {
+      zoomedByKeyboard = true;
       zoom(cursor);
     } else if (event.key === "Escape") {
       setCursor(undefined);
@@ -76,6 +86,7 @@ export function TimeChart({ label, kind, range, series, onZoom }: Props) {
   return (
     <figure class={`time-chart ${kind}`} aria-label={label}>
       <div
+        ref={plot}
         class="plot"
         tabIndex={0}
         role="application"

@@ -1,0 +1,89 @@
+// The pure functions of the Search view and of the folders, without a browser.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { load } from "./load.js";
+
+const { countQuery, errorOffset, highlighter, isLogQuery, logQuery, parseScope } = await load("search/logql.ts");
+const { formatTime, parseTime, resolve } = await load("search/range.ts");
+const { histogram, scale, sum } = await load("search/series.ts");
+const { listEntries, sorted, streamsPerPage } = await load("streams/folders.ts");
+const { preview } = await load("streams/preview.ts");
+const { members } = await load("json.ts");
+
+test("filters become LogQL, in which their text is only text", () => {
+  const query = (streams, more) => logQuery({ scope: parseScope(streams), ...more });
+  assert.equal(query(""), '{stream=~".+"}');
+  assert.equal(query("a.b/"), "{stream=~`a\\.b/.*`}");
+  assert.equal(query("`.*"), '{stream=~"`\\\\..*"}');
+  assert.equal(query('a"}', { type: "\\", text: "x\n" }), '{stream="a\\"}", type="\\\\"} |= "x\\n"');
+  assert.equal(query("*", { text: "a|b", ignoreCase: true }), '{stream=~".+"} |~ `(?i)a\\|b`');
+  assert.deepEqual(["# {\n {a}", "({a})", "sum({a})", "# {\n1"].map(isLogQuery), [true, true, false, false]);
+  assert.equal(countQuery('{a} | line_format "|" # x', 5), "sum by (type) (count_over_time({a} \n| drop __error__ [5ms]))");
+});
+
+test("line filters are highlighted, with no expression that could backtrack", () => {
+  const found = (query, text) => text.match(highlighter(query));
+  assert.deepEqual(found('{s="x"} |= "a." or `b` != "c" or "d" | json | e="f"', "x a. ab c d f"), ["a.", "b"]);
+  assert.deepEqual(found("{s} |~ `(?i)time.*out|5\\d\\d`", "TIMED out: 503"), ["TIME", "out", "503"]);
+  assert.equal(highlighter('{s} |~ "(a+)+$" |= ""'), undefined);
+  assert.equal(highlighter('{s} |~ "(ab|ab){9}cd?"').source, "ab|ab|c");
+});
+
+test("an error's column counts characters", () => {
+  assert.equal(errorOffset("😀 x", "column 3: wrong"), 3);
+  assert.equal(errorOffset("a\n😀 x", "line 2, column 3: wrong"), 5);
+  assert.equal(errorOffset("a", "too many series"), undefined);
+});
+
+test("times are UTC, and only a range that ends now is rounded", () => {
+  const now = Date.UTC(2026, 2, 14, 7, 0, 30);
+  for (const text of ["2026-03-14 06:00", "2026-03-14 06:00:10", "2026-03-14 06:00:00.010"]) {
+    assert.equal(formatTime(parseTime(text, now)), text);
+  }
+  assert.equal(parseTime("2026-03-14T08:00:30+01:00", now), now);
+  for (const text of ["01/02/2026", "2026-02-30", "2026-13-01", "1969-01-01", "now-1", ""]) {
+    assert.throws(() => parseTime(text, now), /is not a time/);
+  }
+  assert.deepEqual(resolve("now-1h", undefined, now), { from: now - 3_630_000, to: now + 30_000, step: 60_000 });
+  assert.deepEqual(resolve("now-1h", "now", now), { from: now - 3_600_000, to: now, step: 60_000 });
+  assert.throws(() => resolve("now", "now-1h", now), /ends before/);
+});
+
+test("a histogram of many types keeps the errors apart, and loses no event", () => {
+  const common = Array.from({ length: 20 }, (_, i) => ({ labels: { type: `t${i}` }, values: Object.assign([], { [i]: 10 }) }));
+  const plotted = histogram([...common, { labels: { type: "error" }, values: [1] }]);
+  assert.deepEqual([plotted[0].name, plotted.at(-1).name], ["error", "14 other types"]);
+  assert.equal(sum(plotted.map(({ values }) => sum(values))), 201);
+  assert.deepEqual([scale(0, 1, true), scale(-3, 12, false), scale(Infinity, -Infinity, false)], [[0, 1], [-5, 0, 5, 10, 15], [0, 1]]);
+});
+
+test("a preview shows the match, wherever it is in the data", () => {
+  const data = `{"n":9007199254740993,"msg":"${"x".repeat(900)} late","a":{"b":"id-1"}}`;
+  const first = (pattern) => preview(data, members(data), [], pattern)[0];
+  assert.deepEqual(first(/id-1/g), { name: "a.b", text: "id-1" });
+  assert.match(first(/late/g).text, /^…x{23} late$/);
+  assert.match(first(/"n":9/g).text, /^\{"n":9007199254740993/);
+});
+
+/** Lists names as the API does. */
+function lister(names) {
+  return async (after = "") => {
+    const rest = names.toSorted().filter((name) => name > after);
+    const streams = rest.slice(0, streamsPerPage).map((stream) => ({ stream, events: 2, bytes: 3, last: "", about: false }));
+    return { streams, next: rest.length > streamsPerPage ? streams.at(-1).stream : null };
+  };
+}
+const numbered = (prefix, length) => Array.from({ length }, (_, i) => `${prefix}${i}`);
+
+test("a folder's totals are exact, or marked as lower bounds", async () => {
+  const brief = ({ entries }) => sorted(entries).map(({ stream, events, partial }) => `${stream} ${partial ? "≥" : ""}${events}`);
+  const few = await listEntries("", undefined, lister(["a", "b/c/d", ...numbered("z/", 2500)]));
+  assert.deepEqual([brief(few), few.complete], [["z/ 5000", "a 2", "b/c/d 2"], true]);
+  const many = await listEntries("", undefined, lister([...numbered("a/", 20_000), ...numbered("b/", 5), "c"]));
+  assert.deepEqual([brief(many), many.complete, many.next], [["a/ ≥6000", "b/ 10", "c 2"], false, undefined]);
+
+  const flat = lister(numbered("a/", 9000));
+  const first = await listEntries("a/", undefined, flat);
+  const second = await listEntries("a/", first.next, flat);
+  assert.deepEqual([first.entries.length, first.complete, second.entries.length, second.complete], [8000, false, 1000, false]);
+});

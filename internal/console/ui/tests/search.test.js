@@ -1,0 +1,295 @@
+// The Search view and the folders of streams, in Chromium against three real nodes.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { after, before, test } from "node:test";
+import { launch, openTab, phone, screenshot } from "./browser.js";
+import { Cluster } from "./cluster.js";
+
+const markup = `<img src=x onerror=alert(1)>"'&amp;</script>`;
+const oddName = `odd/${markup}\`(.*)\\?a=b#c+%2F 港`;
+const cluster = new Cluster(10);
+let browser;
+
+/** One event every three seconds from 06:00, for an hour. Errors are frequent from 06:35 to 06:45. */
+const shop = Array.from({ length: 1200 }, (_, n) => {
+  const failed = n >= 700 && n < 900 ? n % 3 === 0 : n % 97 === 0;
+  const slow = !failed && Math.sin(n * n) > 0.85;
+  const message = failed ? "Payment failed: timeout after 3000 ms" : slow ? "Slow query on orders, retrying" : ["Order placed", "Cart updated", "Payment accepted", "Parcel shipped"][n % 4];
+  return {
+    stream: `shop/${["api", "worker"][n % 2]}/host-${n % 5}`,
+    time: new Date(Date.UTC(2026, 2, 14, 6, 0, 3 * n)).toISOString(),
+    type: failed ? "ERROR" : slow ? "WARN" : "INFO",
+    data: { message, n, http: { status: failed ? 504 : 200 }, request_id: `req-${1000 + Math.floor(n / 2)}` },
+  };
+});
+const errors = shop.filter((event) => event.type === "ERROR");
+const theHour = { from: "2026-03-14 06:00", to: "2026-03-14 07:00" };
+
+before(async () => {
+  await cluster.start();
+  browser = await launch();
+  await cluster.append([
+    ...shop,
+    { stream: oddName, type: markup, data: { message: markup, [markup]: markup, "a,b%2C": "comma" } },
+    '{"stream":"numbers","data":{"message":"exact","big":9007199254740993,"price":1.10}}',
+    { stream: "star*", data: "in the stream with a star" },
+    { stream: "starling", data: "in another stream" },
+  ]);
+});
+
+after(async () => {
+  await browser?.close();
+  await cluster.stop();
+});
+
+/** A test with a tab of its own. It also fails on an exception, a policy violation or a request to another host. */
+function browserTest(name, body) {
+  test(name, async () => {
+    const { page, faults } = await openTab(browser, [`${cluster.host(1)}:7483`]);
+    try {
+      await body(page);
+    } catch (error) {
+      const shown = await page.locator("body").innerText();
+      throw new Error(`${error.message}\n${faults.join("\n")}\nThe page shows:\n${shown.slice(0, 1000)}`, { cause: error });
+    } finally {
+      await page.context().close();
+    }
+    assert.deepEqual(faults, []);
+  });
+}
+
+const open = (page, view, params = {}) => page.goto(`${cluster.admin()}/#/${view}?${new URLSearchParams(params)}`);
+const see = (scope, text) => scope.getByText(text).filter({ visible: true }).first().waitFor();
+const button = (page, name) => page.getByRole("button", { name, exact: true });
+const link = (page, name) => page.getByRole("link", { name, exact: true });
+const field = (page, name) => page.getByLabel(name, { exact: true });
+const rows = (page, name = "Events") => page.getByRole("table", { name, exact: true }).locator("tbody tr:not(.detail)");
+const total = (page, n) => page.getByRole("heading", { name: `${n.toLocaleString("en-US")} event${n === 1 ? "" : "s"}`, exact: true }).waitFor();
+const numbers = async (found) => (await found.allTextContents()).map((text) => Number(/ n=(\d+)/.exec(text)[1]));
+
+async function download(page) {
+  const [file] = await Promise.all([page.waitForEvent("download"), button(page, "Download").click()]);
+  return readFileSync(await file.path(), "utf8");
+}
+
+browserTest("a prefix, a text and a type find events, and links keep the search", async (page) => {
+  await open(page, "search");
+  await total(page, 4);
+  await field(page, "Streams").fill("shop/*");
+  await page.keyboard.press("Enter");
+  await see(page, "No event matches");
+  await screenshot(page, "search-empty");
+  await link(page, "Search all time").click();
+  await total(page, shop.length);
+  await page.keyboard.press("/");
+  await page.keyboard.type("TIMEOUT\n");
+  await link(page, "Ignore case").click();
+  await total(page, errors.length);
+  assert.equal(await rows(page).first().locator("mark").textContent(), "timeout");
+  await page.reload();
+  await total(page, errors.length);
+  await page.goBack();
+  await page.goBack();
+  await total(page, shop.length);
+  assert.equal(await field(page, "Text").inputValue(), "");
+
+  const color = (type) => page.locator(".badge", { hasText: type }).first().evaluate((badge) => getComputedStyle(badge).color);
+  assert.equal(new Set([await color("ERROR"), await color("WARN"), await color("INFO")]).size, 3);
+  await link(page, `ERROR ${errors.length}`).click();
+  await total(page, errors.length);
+  assert.equal(await field(page, "Type").inputValue(), "ERROR");
+});
+
+browserTest("the histogram counts exactly, and zooms by mouse and by keyboard", async (page) => {
+  await open(page, "search", { streams: "shop/*", columns: "http.status", ...theHour });
+  await total(page, shop.length); // the first event is at the very start of the range
+  await screenshot(page, "search");
+  const plot = await page.locator(".plot").boundingBox();
+  const atMinute = (minute) => [plot.x + (plot.width * (minute + 0.5)) / 60, plot.y + 20];
+  await page.mouse.move(...atMinute(44));
+  await see(page.locator(".tip"), "06:44 to 06:45");
+  await page.mouse.down();
+  await page.mouse.move(...atMinute(35));
+  await page.mouse.up();
+  await total(page, 200);
+  assert.equal(await field(page, "From (UTC)").inputValue(), "2026-03-14 06:35");
+  assert.equal((await numbers(rows(page)))[0], 899);
+
+  await page.locator(".plot").focus();
+  for (const key of ["Home", "Shift+ArrowRight", "Shift+ArrowRight", "Enter"]) {
+    await page.keyboard.press(key);
+  }
+  await total(page, 10); // three bars of 10 s
+  await page.locator(".plot:focus").waitFor();
+  await button(page, "Zoom out").click();
+  await total(page, 30);
+
+  await field(page, "Before (UTC)").fill("2026-03-14 06:51:09.001"); // the last bar is shorter than the others
+  await page.keyboard.press("Enter");
+  await total(page, 334);
+  await field(page, "From (UTC)").fill("2026-02-30");
+  await page.keyboard.press("Enter");
+  await see(page.getByRole("alert"), '"2026-02-30" is not a time');
+});
+
+browserTest("events are paged, reversed and downloaded", async (page) => {
+  await open(page, "search", { streams: "shop/*", ...theHour });
+  await button(page, "Show more").click();
+  await see(page, "The newest 200");
+  assert.deepEqual(await numbers(rows(page)), Array.from({ length: 200 }, (_, i) => 1199 - i));
+  await button(page, "Newest first").click();
+  await see(page, "The oldest 100");
+  const saved = (await download(page)).trimEnd().split("\n").map((line) => JSON.parse(line));
+  assert.deepEqual(saved.map((event) => [event.stream, event.data]), shop.map((event) => [event.stream, event.data]));
+
+  await open(page, "search", { streams: "numbers", columns: "big" });
+  await see(page.locator("td.column"), "9007199254740993");
+  await see(rows(page), "price=1.10");
+  assert.match(await download(page), /"big":9007199254740993,"price":1\.10/);
+});
+
+browserTest("an event leads to the events around it, and to those with its id", async (page) => {
+  await open(page, "search", { text: "req-1300", ...theHour });
+  await rows(page).first().getByRole("button").focus();
+  await page.keyboard.press("ArrowDown");
+  await page.keyboard.press("Enter");
+  await link(page, "Events around").click();
+  const around = rows(page, "Events around");
+  await see(page.locator("dialog [aria-current]"), "n=600");
+  assert.deepEqual(await numbers(around), Array.from({ length: 51 }, (_, i) => 350 + 10 * i));
+  await page.reload();
+  await page.getByRole("radio", { name: "All streams" }).check();
+  await see(around, "n=599");
+  await button(page, "Show older").click();
+  await see(around, "n=550");
+  assert.deepEqual(await numbers(around), Array.from({ length: 76 }, (_, i) => 550 + i));
+  await screenshot(page, "search-around");
+  await page.keyboard.press("Escape");
+  await page.waitForURL((url) => !url.hash.includes("around"));
+
+  await open(page, "search", { streams: "shop/api/host-0", ...theHour });
+  await total(page, 120);
+  await rows(page).first().click();
+  await screenshot(page, "search-event");
+  await link(page, "Same request_id").click();
+  await total(page, 2);
+});
+
+browserTest("LogQL finds events, draws metrics, and shows where it is wrong", async (page) => {
+  await open(page, "search", { streams: "shop/*", text: "Payment", ...theHour });
+  await page.getByRole("radio", { name: "LogQL" }).check();
+  const editor = field(page, "LogQL query");
+  assert.equal(await editor.inputValue(), '{stream=~"shop/.*"} |= "Payment"');
+  const run = async (query) => {
+    await editor.fill(query);
+    await page.keyboard.press("Enter");
+  };
+  await run('{stream=~"shop/.*"} | json | n >= 1000 | line_format "number {{.n}}" # the last 200');
+  await total(page, 200);
+  await see(rows(page), "number 1199");
+
+  await run('sum by (type) (count_over_time({stream=~"shop/.*"}[1m]))');
+  await see(page, "3 series");
+  await screenshot(page, "search-metric");
+  const points = (await download(page)).trimEnd().split("\n").map((line) => JSON.parse(line));
+  assert.equal(points.reduce((sum, point) => sum + point.value, 0), shop.length);
+  assert.equal(points.find((point) => point.labels.type === "ERROR" && point.time === "2026-03-14T06:37:00.000Z").value, 7);
+
+  await run('{stream="港"}\n  |= "😀" | logfmt');
+  assert.equal(await page.getByRole("alert").locator("mark").textContent(), "logfmt");
+  await screenshot(page, "search-error");
+  await button(page, "Edit there").click();
+  await page.keyboard.type("json\n");
+  await see(page, "No event matches");
+});
+
+browserTest("a newer search cancels the older, and so does Cancel", async (page) => {
+  // These requests are held back, as a long scan would hold them.
+  await page.route("**/query_range", (route) => route.request().postData().includes("slow") || route.continue());
+  const slowRequest = () => page.waitForRequest((request) => !!request.postData()?.includes("slow"));
+  await Promise.all([slowRequest(), open(page, "search", { text: "slow", ...theHour })]);
+  await Promise.all([page.waitForEvent("requestfailed"), button(page, "Cancel").click()]);
+  await Promise.all([slowRequest(), button(page, "Run again").click()]);
+  await field(page, "Text").fill("req-1300");
+  await Promise.all([page.waitForEvent("requestfailed"), page.keyboard.press("Enter")]);
+  await total(page, 2);
+});
+
+browserTest("markup and operators in names, types, fields and data stay text", async (page) => {
+  const noElement = async () => assert.equal(await page.locator("main img, main script").count(), 0);
+  await open(page, "search", { streams: `${oddName.slice(0, -1)}*`, type: markup, text: "<img src=x onerror=alert(1)>" });
+  await total(page, 1);
+  await page.getByText("Columns").click();
+  await page.getByRole("checkbox", { name: markup }).check();
+  await page.getByRole("checkbox", { name: "a,b%2C" }).check();
+  await page.reload();
+  await rows(page).getByRole("button").click();
+  assert.deepEqual(await page.locator("td:is(.type, .stream, .column)").allTextContents(), [markup, oddName, markup, "comma"]);
+  await page.locator(".plot").press("End");
+  await screenshot(page, "search-markup");
+  await link(page, "Events around").click();
+  await see(page.locator("dialog [aria-current]"), oddName);
+  await noElement();
+
+  await open(page, "search", { q: 'sum by (stream, type) (count_over_time({stream=~"odd.*"}[1h]))' });
+  await see(rows(page, "Series"), "<img src=x");
+  await noElement();
+  await open(page, "search", { q: `{stream="a"} ${markup}` });
+  await see(page.getByRole("alert"), "<img src=x");
+  await noElement();
+});
+
+browserTest("streams are listed as folders, with totals and in a chosen order", async (page) => {
+  await open(page, "streams");
+  const names = () => rows(page, "Streams").locator(".name").allTextContents();
+  await see(page.locator("tfoot"), "14 streams");
+  assert.match(await rows(page, "Streams").first().textContent(), /^shop\/10 streams~?1,200/);
+  await button(page, "Last event (UTC)").click();
+  await page.locator("th[aria-sort=descending]").waitFor();
+  assert.equal((await names()).at(-1), "shop/");
+  await screenshot(page, "folders");
+  await link(page, "shop/").click();
+  await link(page, "shop/api/").click();
+  await see(page.locator("tfoot"), "5 streams");
+  assert.deepEqual(await names(), ["host-3", "host-1", "host-4", "host-2", "host-0"]);
+
+  await page.setViewportSize(phone);
+  const isCut = (element) => element.scrollWidth > element.clientWidth || element.clientWidth === 0;
+  assert.equal(await link(page, "shop/api/host-3").locator(".name").evaluate(isCut), false);
+  await link(page, "shop/api/host-3").click();
+  assert.ok((await rows(page).first().locator("td.fill").boundingBox()).width > 300);
+  await page.getByRole("heading").getByRole("link", { name: "shop/" }).click();
+  await link(page, "shop/worker/").waitFor();
+});
+
+browserTest("a link to a prefix shows the events of its streams, also live", async (page) => {
+  await open(page, "streams", { stream: "shop/api/*" });
+  await see(page, "50 events");
+  assert.deepEqual((await numbers(rows(page))).slice(0, 2), [1198, 1196]);
+  await button(page, "Next").click();
+  await see(page, "n=1098");
+  await screenshot(page, "prefix");
+  await link(page, "Search events").click();
+  await total(page, 600);
+
+  await open(page, "streams", { stream: "star*" });
+  await see(page, "2 events");
+  await open(page, "streams", { prefix: "star" });
+  await link(page, "star*").first().click();
+  await see(page, /^1 event$/);
+  await link(page, "Search events").click();
+  await total(page, 1);
+
+  await open(page, "streams", { stream: "live/*", mode: "live" });
+  await see(page, "Watermark: complete up to");
+  await cluster.append([{ stream: "live/a", data: "just now" }]);
+  await see(rows(page), "live/a");
+});
+
+browserTest("with a node down, a search at all fails, and one at quorum is whole", async (page) => {
+  await cluster.kill(3);
+  await open(page, "search", { streams: "shop/*", r: "all", ...theHour });
+  await see(page.locator(".results").getByRole("alert"), "Try again");
+  await field(page, "Read level").selectOption("quorum");
+  await total(page, shop.length);
+});
