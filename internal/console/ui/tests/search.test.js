@@ -255,8 +255,8 @@ browserTest("streams are listed as folders, with totals and in a chosen order", 
 
   await page.setViewportSize(phone);
   const isCut = (element) => element.scrollWidth > element.clientWidth || element.clientWidth === 0;
-  assert.equal(await link(page, "shop/api/host-3").locator(".name").evaluate(isCut), false);
-  await link(page, "shop/api/host-3").click();
+  assert.equal(await link(page.getByRole("table"), "shop/api/host-3").locator(".name").evaluate(isCut), false);
+  await link(page.getByRole("table"), "shop/api/host-3").click();
   assert.ok((await rows(page).first().locator("td.fill").boundingBox()).width > 300);
   await page.getByRole("heading").getByRole("link", { name: "shop/" }).click();
   await link(page, "shop/worker/").waitFor();
@@ -272,10 +272,11 @@ browserTest("a link to a prefix shows the events of its streams, also live", asy
   await link(page, "Search events").click();
   await total(page, 600);
 
-  await open(page, "streams", { stream: "star*" });
+  await open(page, "streams", { stream: "star" });
+  await link(page, "Show the events of star*").click();
   await see(page, "2 events");
   await open(page, "streams", { prefix: "star" });
-  await link(page, "star*").first().click();
+  await link(page.getByRole("table"), "star*").click();
   await see(page, /^1 event$/);
   await link(page, "Search events").click();
   await total(page, 1);

@@ -73,7 +73,6 @@ function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; las
   const selection = { stream: scope.name, from, to, type, cursor, order };
   const page = useLoad([selection, scope, lastSent], async (signal) => (scope.prefix ? readPrefix(selection, signal) : readPage(selection, signal)));
   const paging = usePaging(cursor, page.data?.next);
-  const none = scope.prefix ? "No stream with this prefix has events" : "This stream has no events";
   const filtered = !!(from || to || type);
   return (
     <Card>
@@ -90,7 +89,10 @@ function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; las
               </Empty>
             );
           }
-          return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : filtered ? "No event matches" : none} />;
+          if (cursor || filtered) {
+            return <Empty icon={filtered ? "search" : "streams"} title={cursor ? "No more events" : "No event matches"} />;
+          }
+          return <NoEvents scope={scope} />;
         }}
       </Await>
       <Pager paging={paging}>
@@ -98,6 +100,17 @@ function Browse({ scope, params, lastSent }: { scope: Scope; params: Params; las
         {page.data?.searched !== undefined && type && ` of this type, among ${count(page.data.searched)}`}
       </Pager>
     </Card>
+  );
+}
+
+function NoEvents({ scope: { name, prefix } }: { scope: Scope }) {
+  if (prefix) {
+    return <Empty icon="streams" title="No stream with this prefix has events" />;
+  }
+  return (
+    <Empty icon="streams" title="This stream has no events">
+      <a href={href("streams", { stream: `${name}*` })}>Show the events of {name}*</a>
+    </Empty>
   );
 }
 
