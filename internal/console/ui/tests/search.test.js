@@ -217,7 +217,7 @@ browserTest("a newer search cancels the older, and so does Cancel", async (page)
 
 browserTest("markup and operators in names, types, fields and data stay text", async (page) => {
   const noElement = async () => assert.equal(await page.locator("main img, main script").count(), 0);
-  await open(page, "search", { streams: `${oddName.slice(0, -1)}*`, type: markup, text: "<img src=x onerror=alert(1)>" });
+  await open(page, "search", { streams: `${oddName.slice(0, -1)}*`, type: markup, text: markup });
   await total(page, 1);
   await page.getByText("Columns").click();
   await page.getByRole("checkbox", { name: markup }).check();

@@ -36,7 +36,12 @@ export function logQuery({ scope, type, text, ignoreCase }: Filters): string {
   if (!text) {
     return selector;
   }
-  return ignoreCase ? `${selector} |~ ${quotePattern(`(?i)${escapePattern(text)}`)}` : `${selector} |= ${quote(text)}`;
+  // The table shows a message without JSON's escapes, and the node searches the data with them.
+  const spellings = [...new Set([text, JSON.stringify(text).slice(1, -1)])];
+  if (ignoreCase) {
+    return `${selector} |~ ${quotePattern(`(?i)${spellings.map(escapePattern).join("|")}`)}`;
+  }
+  return `${selector} |= ${spellings.map(quote).join(" or ")}`;
 }
 
 const tokenPattern = /"(?:[^"\\]|\\.)*"|`[^`]*`|#.*|\|[=~]|\w+|\S/g;

@@ -127,7 +127,7 @@ function Events({ logs, params, first, seconds }: { logs: LogSearch; params: Par
     <div class={params.wrap ? "listing wrapped" : "listing"}>
       <div class="summary">
         <span class="hint grow" role="status">
-          {next ? `The ${oldestFirst ? "oldest" : "newest"} ${count(events.length)}` : `All ${count(events.length)}`} · {latency(seconds)}
+          {next ? `The ${oldestFirst ? "oldest" : "newest"} ${count(events.length)}` : `${count(events.length)} found`} · {latency(seconds)}
         </span>
         <button class="quiet" title="Reverse the order" onClick={() => update({ order: oldestFirst ? undefined : "asc" })}>
           {oldestFirst ? "Oldest first" : "Newest first"}
