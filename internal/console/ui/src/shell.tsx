@@ -41,7 +41,6 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
   const traffic = useTraffic(seesCluster(session));
   // The node responds from its own state, so this is cheap enough for every view.
   const status = useLoad(seesCluster(session) ? [] : null, (signal) => get<Status>("v1/status", {}, signal), clusterEveryMs);
-  const members = (!status.error && status.data?.members) || [];
   // Only a narrow screen hides the menu.
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
@@ -120,7 +119,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
         </button>
         <nav aria-label="Views" onClick={() => setMenuOpen(false)}>
           {offered.map((name) => (
-            <a key={name} class={name === "users" ? "apart" : undefined} href={href(name, name === view ? {} : lastParams.get(name))} aria-current={name === view ? "page" : undefined}>
+            <a key={name} class={name === "users" ? "apart" : undefined} href={href(name, name === view ? {} : lastParams.get(name))} aria-current={name === (view === "node" ? "overview" : view) ? "page" : undefined}>
               <Icon name={name} />
               {titleOf(name)}
             </a>
@@ -144,7 +143,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
         </footer>
       </header>
       <main ref={main} tabIndex={-1}>
-        {view !== "overview" && <Outage members={members} />}
+        {view !== "overview" && <Outage status={status} />}
         {content()}
       </main>
     </div>

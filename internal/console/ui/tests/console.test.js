@@ -411,6 +411,7 @@ browserTest("when its own node stops, the console says so, and later goes on", a
   await see(page, "This node does not respond");
   assert.equal(await page.getByText("healthy").count(), 0);
   await screenshot(page, "lost");
+  await see(tail, "The node of this console does not respond");
   await cluster.append([{ stream: "harbour/restart", data: "while it was away" }]);
   await cluster.startNode(3);
   await see(page, "The cluster is healthy");

@@ -9,7 +9,7 @@ import { shellWord } from "./shell-word";
 import { merge, type OfflineTable, type Outcome, undrop } from "./undrop";
 
 const ways = {
-  Undrop: "The table comes back under its name. That is refused if the name has got new rows since.",
+  Undrop: "The table comes back under its name. If the name has got new rows since, that is refused: choose another way.",
   Merge: "The old rows are copied beside those written since. Later writes and deletes take precedence. All nodes must be up.",
   Rename: "The table comes back under another name, in a keyspace with the same replication.",
 };
@@ -20,11 +20,13 @@ export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; on
   const { administrator } = useSession();
   const [way, setWay] = useState<Way>("Undrop");
   const [name, setName] = useState(`${table.table}_old`);
+  const [tried, setTried] = useState<Way>();
   const [merged, setMerged] = useState(0);
   // A merge must not go on unseen after the user has left the view.
   const [leaving] = useState(() => new AbortController());
   useEffect(() => () => leaving.abort(), [leaving]);
   const undo = useAction(async () => {
+    setTried(way);
     setMerged(0);
     onDone(await (way === "Merge" ? merge(table, setMerged, leaving.signal) : undrop(table, way === "Rename" ? name.trim() : undefined)));
   });
@@ -55,7 +57,7 @@ export function UndoDialog({ table, onDone, onClose }: { table: OfflineTable; on
         </div>
       )}
       {undo.busy && way === "Merge" && <Notice tone="info">{plural(merged, "row")} merged so far. Keep this page open.</Notice>}
-      <ErrorNotice error={undo.error} />
+      {way === tried && <ErrorNotice error={undo.error} />}
     </Dialog>
   );
 }

@@ -1,6 +1,6 @@
 import { get } from "../api";
 import { Code, Search } from "../components/controls";
-import { Badge, Card, Missing, PageHeader } from "../components/layout";
+import { Badge, Card, Fact, Missing, PageHeader } from "../components/layout";
 import { Await, Empty, Notice } from "../components/states";
 import { capitalize, plural } from "../format";
 import { useLoad } from "../load";
@@ -36,9 +36,17 @@ export function Users({ params }: { params: Params }) {
         <Await loaded={users}>{(all) => <UserTable users={all} filter={params.find ?? ""} self={session.user} />}</Await>
       </Card>
       <Card title="Change users" note="With the command line, or with CQL's role statements">
-        <div class="body">
-          <Code text={"dunlin user add NAME --read 'PREFIX*' --append 'PREFIX*'\ndunlin user grant NAME --read table:KEYSPACE.TABLE\ndunlin user drop NAME"} />
-        </div>
+        <dl class="facts commands">
+          <Fact label="Add a user">
+            <Code text="dunlin user add NAME --read 'PREFIX*' --append 'PREFIX*'" />
+          </Fact>
+          <Fact label="Grant more">
+            <Code text="dunlin user grant NAME --read table:KEYSPACE.TABLE" />
+          </Fact>
+          <Fact label="New password">
+            <Code text="dunlin user secret NAME" />
+          </Fact>
+        </dl>
       </Card>
     </>
   );
@@ -70,7 +78,7 @@ function UserTable({ users, filter, self }: { users: User[]; filter: string; sel
                 </strong>
                 {user.name === self && <small>you</small>}
               </td>
-              <td>
+              <td data-label="Password">
                 <Password user={user} />
               </td>
               <td class="fill wrap wide">

@@ -65,7 +65,7 @@ function Details({ node, cluster, traffic }: { node: Node; cluster: Cluster; tra
           </Figure>
         ) : (
           <Figure label="Down for" value={node.since ? since(node.since) : "–"} tone="critical">
-            as this node sees it
+            as gossip reports
           </Figure>
         )}
         <Figure label="Replicas" value={count(node.replicas_held)}>
@@ -84,23 +84,15 @@ function Details({ node, cluster, traffic }: { node: Node; cluster: Cluster; tra
         </Card>
       )}
       {node.alive && <TrafficCharts traffic={traffic} member={node.id} />}
-      <div class="columns two">
-        <Storage node={node} status={cluster.status} />
+      <div class={node.disk ? "columns two" : "stack"}>
+        {node.disk && <Storage node={node} disk={node.disk} status={cluster.status} />}
         <Identity node={node} />
       </div>
     </>
   );
 }
 
-function Storage({ node, status }: { node: Node; status: Status }) {
-  const { disk } = node;
-  if (!disk) {
-    return (
-      <Card title="Storage">
-        <Empty icon="table" title="The node does not report its disk" />
-      </Card>
-    );
-  }
+function Storage({ node, disk, status }: { node: Node; disk: NonNullable<Node["disk"]>; status: Status }) {
   return (
     <Card title="Storage">
       <dl class="facts">
@@ -111,7 +103,7 @@ function Storage({ node, status }: { node: Node; status: Status }) {
         )}
         <Fact label="Dunlin's files">
           {bytes(disk.stored_bytes)}
-          <small>Tables, and also write-ahead logs, hints, dropped tables and files that await compaction</small>
+          <small>Tables, and also write-ahead logs, hints, dropped tables and obsolete files. The newest writes may be missing until the next flush.</small>
         </Fact>
         <Fact label="Tables">
           {/* A status has only the sizes of the node that gave it. */}
@@ -128,6 +120,7 @@ function TableSizes({ status }: { status: Status }) {
   return (
     <>
       {`${bytes(total)} in ${plural(tables.length, "table")}`}
+      <small>Rows that are not flushed yet count uncompressed.</small>
       <ul class="sizes" aria-label="Largest tables">
         {tables.slice(0, largestTables).map((table) => (
           <li key={table.name}>
@@ -161,6 +154,7 @@ function Identity({ node }: { node: Node }) {
         </Fact>
         <Fact label="Internode">{node.internode}</Fact>
         <Fact label="Gossip">{node.gossip}</Fact>
+        {node.lag && <Fact label="Behind">{capitalize(node.lag.reason)}</Fact>}
         {node.detail && <Fact label="Last error">{capitalize(node.detail)}</Fact>}
       </dl>
     </Card>

@@ -28,7 +28,7 @@ export function Nodes({ nodes, filter = "" }: { nodes: Node[]; filter?: string }
                 <th>Status</th>
                 <th>Zone</th>
                 <th>Behind by</th>
-                <th title="Tables, write-ahead logs, hints and files that await compaction">Files</th>
+                <th title="Tables, write-ahead logs, hints and obsolete files">Files</th>
                 <th>Disk</th>
               </tr>
             </thead>
@@ -54,14 +54,14 @@ function Row({ node, showsVersion }: { node: Node; showsVersion: boolean }) {
         <a class="clip address" href={nodeHref(node)}>
           {node.http}
         </a>
-        <small title={node.id}>
+        <small>
           <code>{shortId(node.id)}</code>
           {node.self && " · this node"}
           {showsVersion && node.version && ` · ${node.version}`}
         </small>
       </td>
       <td>
-        <Badge tone={node.condition.tone} title={node.detail}>
+        <Badge tone={node.condition.tone}>
           {node.condition.label}
         </Badge>
         {lasted && <small>{`${node.alive ? "running" : "for"} ${lasted}`}</small>}
@@ -70,7 +70,7 @@ function Row({ node, showsVersion }: { node: Node; showsVersion: boolean }) {
         {node.zone || <Missing />}
         <small>{node.datacenter}</small>
       </td>
-      <td data-label="Behind by" title={node.lag?.reason}>
+      <td data-label="Behind by">
         <Lag node={node} />
       </td>
       <td data-label="Files">{node.disk ? bytes(node.disk.stored_bytes) : <Missing />}</td>

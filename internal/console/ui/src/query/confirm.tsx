@@ -17,7 +17,7 @@ export function ConfirmStatement({ statement, keyspace, onRun, onClose }: Props)
           Names without a keyspace are in <strong>{keyspace}</strong>.
         </p>
       )}
-      <p class="hint">An administrator can bring back a dropped or truncated table during the undo window, if the cluster has one. Nothing else can be undone.</p>
+      <p class="hint">An administrator can bring back tables and keyspaces during the undo window, if the cluster has one. Other drops are final.</p>
     </Dialog>
   );
 }
