@@ -1034,5 +1034,9 @@ plant 'head start: listed runs are merged' antientropy/packs_serve.go '' '/Engin
 scenario=TestHeadStartFromSeveralSourcesReadsNoSealedRow
 plant 'head start: unsealed rows are found by reading' antientropy/packs_copy.go '' 's/if len(parts) == 0 {/if len(parts) >= 0 {/'
 
+package=./internal/console scenario=TestATicketEnds
+plant 'ticket: it outlasts its password' login/ticket.go '' 's/mac.Write(password\[:\])/mac.Write(password[:0])/'
+plant 'ticket: a connection remembers it' login/http.go '' 's/ && !c.byTicket//'
+
 package=./survey scenario=TestErasureWaitsForANewReplica
 plant 'head start: an erasure does not wait for packs' survey/erased.go '' 's/return member && slices/return !member \&\& slices/'
