@@ -10,6 +10,8 @@ import (
 // libraryOf says which packages may use which third-party library, by import
 // path prefix. An empty list means any package.
 var libraryOf = map[string][]string{
+	"github.com/alecthomas/participle/v2":     {"internal/query/logql"},
+	"github.com/prometheus/common/model":      {"internal/query/logql"},
 	"github.com/buraksezer/consistent":        {"ring"},
 	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs"},
 	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs"},

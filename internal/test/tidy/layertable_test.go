@@ -48,6 +48,7 @@ var layers = [][]string{
 		"access: users and permissions",
 		"certs",
 		"internal/replication/tally: sums of applied writes",
+		"internal/query/logql: the query language",
 	},
 	3: {
 		"schema",

@@ -1,0 +1,154 @@
+package logql
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"math"
+)
+
+// The encoding of cells. Numbers are uvarints, and equal cells have equal encodings.
+//
+//	cells  = 0 count series*  |  1 (a limit was reached)
+//	series = length key count cell+      in the order of the keys
+//	cell   = first last samples [value]  in the order of time
+//
+// The value is a little-endian float64. A count of events has none: it equals samples.
+const (
+	encodedWhole = 0
+	encodedFull  = 1
+)
+
+// ErrMalformed is the error of cells that Append cannot have written for this program and grid.
+var ErrMalformed = errors.New("the partial results of a query are malformed")
+
+// Append appends the encoding of the cells. After a limit, it encodes only that error.
+func (c *Cells) Append(dst []byte) []byte {
+	if c.full {
+		return append(dst, encodedFull)
+	}
+	dst = binary.AppendUvarint(append(dst, encodedWhole), uint64(len(c.series)))
+	for _, s := range c.sorted() {
+		dst = append(binary.AppendUvarint(dst, uint64(len(s.key))), s.key...)
+		dst = binary.AppendUvarint(dst, uint64(len(s.cells)))
+		for _, cell := range s.cells {
+			dst = binary.AppendUvarint(dst, uint64(cell.id.bucket.first))
+			dst = binary.AppendUvarint(dst, uint64(cell.id.bucket.last))
+			dst = binary.AppendUvarint(dst, cell.count)
+			if c.program.function.sample != sampleOne {
+				dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(cell.value))
+			}
+		}
+	}
+	return dst
+}
+
+// Merge adds encoded cells of the same program and grid. The error is ErrMalformed or a *LimitError;
+// after either, the cells hold only a part of the samples.
+func (c *Cells) Merge(encoded []byte) error {
+	d := decoder{rest: encoded}
+	if d.number(encodedFull) == encodedFull && len(d.rest) == 0 {
+		c.full = true
+		return c.Err()
+	}
+	if d.failed || encoded[0] != encodedWhole {
+		return ErrMalformed
+	}
+	var previous []byte
+	for i := range d.number(MaxCells) {
+		key := d.text()
+		if d.failed || i > 0 && bytes.Compare(previous, key) >= 0 || !validKey(key) {
+			return ErrMalformed
+		}
+		if err := c.mergeSeries(&d, key); err != nil {
+			return err
+		}
+		previous = key
+	}
+	if d.failed || len(d.rest) > 0 {
+		return ErrMalformed
+	}
+	return c.Err()
+}
+
+func (c *Cells) mergeSeries(d *decoder, key []byte) error {
+	n := d.number(2 * MaxPoints)
+	if n == 0 {
+		return ErrMalformed
+	}
+	var previous bucket
+	for i := range n {
+		b := bucket{first: uint16(d.number(MaxPoints)), last: uint16(d.number(MaxPoints))}
+		p := partial{count: d.number(1 << 53)}
+		if p.value = float64(p.count); c.program.function.sample != sampleOne {
+			p.value = d.float()
+		}
+		if d.failed || p.count == 0 || !c.buckets.has(b) || i > 0 && b.order() <= previous.order() {
+			return ErrMalformed
+		}
+		if !c.add(key, b, p) {
+			return c.Err()
+		}
+		previous = b
+	}
+	return nil
+}
+
+// validKey reports whether a key has labels in the order of their names, and no empty one.
+func validKey(key []byte) bool {
+	var previous []byte
+	for d := (decoder{rest: key}); len(d.rest) > 0; {
+		name, value := d.text(), d.text()
+		if len(value) == 0 || bytes.Compare(previous, name) >= 0 {
+			return false
+		}
+		previous = name
+	}
+	return true
+}
+
+// keyLabels returns the labels of a valid key.
+func keyLabels(key string) (labels Labels) {
+	for d := (decoder{rest: []byte(key)}); len(d.rest) > 0; {
+		labels = append(labels, Label{Name: string(d.text()), Value: string(d.text())})
+	}
+	return labels
+}
+
+// decoder reads zeros after its first failure.
+type decoder struct {
+	rest   []byte
+	failed bool
+}
+
+func (d *decoder) fail() { d.rest, d.failed = nil, true }
+
+// number reads a uvarint in its shortest form.
+func (d *decoder) number(limit uint64) uint64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 || n > limit || size > 1 && d.rest[size-1] == 0 {
+		d.fail()
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+func (d *decoder) take(n uint64) []byte {
+	if n > uint64(len(d.rest)) {
+		d.fail()
+		return nil
+	}
+	taken := d.rest[:n]
+	d.rest = d.rest[n:]
+	return taken
+}
+
+func (d *decoder) text() []byte { return d.take(d.number(MaxCellBytes)) }
+
+func (d *decoder) float() float64 {
+	if b := d.take(8); b != nil {
+		return math.Float64frombits(binary.LittleEndian.Uint64(b))
+	}
+	return 0
+}

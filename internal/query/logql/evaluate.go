@@ -1,0 +1,115 @@
+package logql
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+)
+
+// Series is the points of one set of labels, in the order of time. It has at least one point.
+type Series struct {
+	Labels Labels
+	Points []Point
+}
+
+// Point is a value at a time. A division may make the value infinite or NaN.
+type Point struct {
+	Time  int64
+	Value float64
+}
+
+// node is an operator of a metric query. Its result is sorted by labels, and belongs to the caller.
+type node interface {
+	evaluate(e *evaluation) ([]Series, error)
+}
+
+type evaluation struct {
+	grid    Grid
+	cells   []*Cells
+	samples int // the points that scans have yielded
+}
+
+// Evaluate returns the result of a metric query, sorted by labels. cells[i] belongs to Programs()[i].
+func (q *Query) Evaluate(g Grid, cells []*Cells) ([]Series, error) {
+	if !q.IsMetric() || len(cells) != len(q.programs) {
+		return nil, errors.New("only a metric query with the cells of all its programs can be evaluated")
+	}
+	if err := g.Validate(); err != nil {
+		return nil, err
+	}
+	result, err := q.root.evaluate(&evaluation{grid: g, cells: cells})
+	if len(result) > MaxSeries {
+		return nil, limitErrorf("the result has %d series, and the limit is %d: group by fewer labels, as in sum by (type) (…), or use topk", len(result), MaxSeries)
+	}
+	return result, err
+}
+
+// scanNode is a range aggregation: the result of one program.
+type scanNode struct{ index int }
+
+func (n *scanNode) evaluate(e *evaluation) ([]Series, error) {
+	c := e.cells[n.index]
+	if err := c.Err(); err != nil {
+		return nil, err
+	}
+	all := c.sorted()
+	result := make([]Series, len(all))
+	for i, s := range all {
+		result[i].Labels = keyLabels(s.key)
+		if reason := result[i].Labels.Get(fixedNames[errorSlot]); reason != "" {
+			return nil, pipelineError(reason)
+		}
+	}
+	for i, s := range all {
+		result[i].Points = slide(c.program, e.grid, s.cells)
+		if e.samples += len(result[i].Points); e.samples > maxSamples {
+			return nil, limitErrorf("the query's series have more than %d points in all: group by fewer labels, or use a longer step", maxSamples)
+		}
+	}
+	slices.SortFunc(result, func(a, b Series) int { return compareLabels(a.Labels, b.Labels) })
+	return result, nil
+}
+
+func pipelineError(reason string) error {
+	const skip = `to skip such events, end the pipeline with | __error__=""`
+	explanation := map[string]string{
+		string(jsonError):        "a line is not a JSON object; " + skip,
+		string(labelFilterError): "a label that is compared with a number is not a number; " + skip,
+		string(sampleError):      "an unwrapped label is not a number; " + skip,
+		string(labelSizeError):   "an event's labels exceed 2 MiB; extract fewer fields",
+		string(lineSizeError):    "a formatted line exceeds 2 MiB; shorten line_format",
+	}[reason]
+	return fmt.Errorf("an event has the label __error__=%.40q: %s", reason, explanation)
+}
+
+// slide returns the points of one series, by moving a window over its cells.
+//
+// A cell may count for thousands of points, and a minimum cannot be subtracted. So the window is a
+// queue made of two stacks: cells[head:middle] have the merged value of their suffix in suffixes,
+// and cells[middle:tail] are merged in back. Each cell is merged twice, and each point once.
+func slide(p *Program, g Grid, cells []cell) []Point {
+	reduce := p.function.reducer
+	suffixes := make([]partial, len(cells))
+	var points []Point
+	var back partial
+	head, middle, tail := 0, 0, 0
+	for point := 0; head < len(cells); point++ {
+		point = max(point, int(cells[head].id.bucket.first))
+		for ; tail < len(cells) && int(cells[tail].id.bucket.first) <= point; tail++ {
+			back = reduce.merge(back, cells[tail].partial)
+		}
+		if head >= middle {
+			var suffix partial
+			for i := tail - 1; i >= head; i-- {
+				suffix = reduce.merge(cells[i].partial, suffix)
+				suffixes[i] = suffix
+			}
+			middle, back = tail, partial{}
+		}
+		points = append(points, Point{g.time(point), p.function.result(reduce.merge(suffixes[head], back), p.window)})
+		for head < tail && int(cells[head].id.bucket.last) <= point {
+			head++
+		}
+	}
+	return points
+}

@@ -1,0 +1,84 @@
+package logql
+
+// sampleKind says which number an event contributes.
+type sampleKind uint8
+
+const (
+	sampleOne sampleKind = iota
+	sampleBytes
+	sampleLabel
+)
+
+// reducer says how two values merge.
+type reducer uint8
+
+const (
+	reduceSum reducer = iota
+	reduceMin
+	reduceMax
+)
+
+// partial summarizes some samples.
+type partial struct {
+	count uint64
+	value float64 // their sum, minimum or maximum
+}
+
+func (r reducer) merge(a, b partial) partial {
+	switch {
+	case a.count == 0:
+		return b
+	case b.count == 0:
+		return a
+	case r == reduceSum:
+		a.value += b.value
+	// As in PromQL, any number replaces NaN in a minimum or maximum.
+	case r == reduceMin && b.value < a.value, r == reduceMax && b.value > a.value, a.value != a.value:
+		a.value = b.value
+	}
+	a.count += b.count
+	return a
+}
+
+// rangeFunction turns the samples of a window into a point.
+type rangeFunction struct {
+	sample    sampleKind
+	reducer   reducer
+	perSecond bool
+	average   bool
+	groups    bool   // it takes by and without itself
+	mergedBy  string // the outer aggregation that equals a coarser grouping of the samples
+}
+
+var rangeFunctions = map[string]*rangeFunction{
+	"count_over_time": {sample: sampleOne, mergedBy: "sum"},
+	"rate":            {sample: sampleOne, mergedBy: "sum", perSecond: true},
+	"bytes_over_time": {sample: sampleBytes, mergedBy: "sum"},
+	"bytes_rate":      {sample: sampleBytes, mergedBy: "sum", perSecond: true},
+	"sum_over_time":   {sample: sampleLabel, mergedBy: "sum"},
+	"avg_over_time":   {sample: sampleLabel, groups: true, average: true},
+	"min_over_time":   {sample: sampleLabel, groups: true, mergedBy: "min", reducer: reduceMin},
+	"max_over_time":   {sample: sampleLabel, groups: true, mergedBy: "max", reducer: reduceMax},
+}
+
+func (f *rangeFunction) result(p partial, window int64) float64 {
+	switch {
+	case f.perSecond:
+		return p.value / (float64(window) / 1e9)
+	case f.average:
+		return p.value / float64(p.count)
+	}
+	return p.value
+}
+
+func arithmetic(a float64, operator byte, b float64) float64 {
+	switch operator {
+	case '+':
+		return a + b
+	case '-':
+		return a - b
+	case '*':
+		return a * b
+	}
+	return a / b
+}

@@ -1,0 +1,98 @@
+package logql
+
+import (
+	"errors"
+	"math"
+	"time"
+)
+
+// Grid is the times of a metric's points: Start, Start + Step, and so on up to End.
+// An instant query has Start == End, and any Step.
+type Grid struct{ Start, End, Step int64 }
+
+// Validate checks a grid. All other uses of a grid require a valid one.
+func (g Grid) Validate() error {
+	switch span := g.End - g.Start; {
+	case g.End < g.Start:
+		return errors.New("the end is before the start")
+	case span == 0:
+		return nil
+	case span < 0:
+		return errors.New("the start and the end are more than 292 years apart")
+	case g.Step <= 0:
+		return errors.New("the step must be positive")
+	case span/g.Step >= MaxPoints:
+		enough := (time.Duration(span/MaxPoints) + time.Millisecond).Truncate(time.Millisecond)
+		return limitErrorf("the result would have more than %d points: use a step of at least %v, or a shorter time range", MaxPoints, enough)
+	}
+	return nil
+}
+
+// Points returns the number of points.
+func (g Grid) Points() int {
+	if g.End <= g.Start || g.Step <= 0 {
+		return 1
+	}
+	return int((g.End-g.Start)/g.Step) + 1
+}
+
+func (g Grid) time(point int) int64 { return g.Start + int64(point)*g.Step }
+
+// bucket is an interval of time whose events count for the same points, first to last.
+// Both numbers grow with time, so a grid has fewer than two buckets for each point.
+type bucket struct{ first, last uint16 }
+
+func (b bucket) order() uint32 { return uint32(b.first)<<16 | uint32(b.last) }
+
+// buckets maps times to buckets. The point at t covers (t - window, t].
+type buckets struct {
+	from, to int64 // the times that the points cover
+	// origin is the first time of the first point. It may have wrapped around; offsets from it do not.
+	origin       uint64
+	step, window uint64
+	points       uint64
+}
+
+func newBuckets(g Grid, window int64) buckets {
+	b := buckets{
+		from:   math.MinInt64,
+		to:     min(g.time(g.Points()-1), math.MaxInt64-1) + 1,
+		origin: uint64(g.Start) - uint64(window) + 1,
+		step:   uint64(max(g.Step, 1)),
+		window: uint64(window),
+		points: uint64(g.Points()),
+	}
+	if g.Start >= math.MinInt64+window {
+		b.from = g.Start - window + 1
+	}
+	return b
+}
+
+// at returns the bucket of a time. With a step longer than the window, some times have none.
+func (b *buckets) at(t int64) (bucket, bool) {
+	if t < b.from || t >= b.to {
+		return bucket{}, false
+	}
+	return b.atOffset(uint64(t) - b.origin)
+}
+
+func (b *buckets) atOffset(offset uint64) (bucket, bool) {
+	first, last := uint64(0), min(offset/b.step, b.points-1)
+	if offset >= b.window {
+		first = (offset-b.window)/b.step + 1
+	}
+	return bucket{uint16(first), uint16(last)}, first <= last
+}
+
+// has reports whether any time falls into the bucket.
+func (b *buckets) has(k bucket) bool {
+	if k.first > k.last || uint64(k.last) >= b.points {
+		return false
+	}
+	earliest := uint64(k.last) * b.step
+	if k.first > 0 {
+		earliest = max(earliest, uint64(k.first-1)*b.step+b.window)
+	}
+	found, ok := b.atOffset(earliest)
+	return ok && found == k
+}

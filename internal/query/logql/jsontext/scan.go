@@ -1,0 +1,174 @@
+// Package jsontext finds values in JSON without decoding the rest, and without allocating.
+//
+// It does not validate: stored data was checked when it was written. On invalid text a walk
+// ends early or yields nonsense, but it always ends and never panics.
+package jsontext
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math/bits"
+	"unicode/utf16"
+	"unicode/utf8"
+)
+
+// Trim removes leading white space.
+func Trim(text []byte) []byte { return text[skipSpace(text, 0):] }
+
+func skipSpace(text []byte, i int) int {
+	for i < len(text) && text[i] <= ' ' {
+		i++
+	}
+	return i
+}
+
+// skipString returns the index after the string whose opening quote is at i.
+// Most strings are too short to repay a call of bytes.IndexByte, so it tests eight bytes at a time.
+func skipString(text []byte, i int) int {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	for i++; i < len(text); {
+		if i+8 <= len(text) {
+			word := binary.LittleEndian.Uint64(text[i:])
+			quotes, backslashes := word^(ones*'"'), word^(ones*'\\')
+			found := ((quotes-ones)&^quotes | (backslashes-ones)&^backslashes) & highs
+			if found == 0 {
+				i += 8
+				continue
+			}
+			i += bits.TrailingZeros64(found) / 8
+		}
+		switch text[i] {
+		case '"':
+			return i + 1
+		case '\\':
+			i++
+		}
+		i++
+	}
+	return len(text)
+}
+
+// skipValue returns the index after the value that starts at i, which is inside text.
+func skipValue(text []byte, i int) int {
+	switch text[i] {
+	case '"':
+		return skipString(text, i)
+	case '{', '[':
+		return skipNested(text, i)
+	}
+	for i++; i < len(text) && text[i] > ' ' && text[i] != ',' && text[i] != '}' && text[i] != ']'; {
+		i++
+	}
+	return i
+}
+
+func skipNested(text []byte, i int) int {
+	for depth := 0; i < len(text); i++ {
+		switch text[i] {
+		case '"':
+			i = skipString(text, i) - 1
+		case '{', '[':
+			depth++
+		case '}', ']':
+			if depth--; depth == 0 {
+				return i + 1
+			}
+		}
+	}
+	return len(text)
+}
+
+// nextMember reads a key, from the end of the previous value or from behind the opening brace.
+// It returns the key with its escapes, and the index of the value. After the last member, ok is
+// false and at is the index after the object.
+func nextMember(text []byte, i int) (key []byte, at int, ok bool) {
+	for i < len(text) && (text[i] == ',' || text[i] <= ' ') {
+		i++
+	}
+	if i >= len(text) || text[i] != '"' {
+		return nil, min(i+1, len(text)), false
+	}
+	end := skipString(text, i)
+	for at = end; at < len(text) && (text[at] == ':' || text[at] <= ' '); {
+		at++
+	}
+	if at == len(text) {
+		return nil, at, false
+	}
+	return text[i+1 : end-1], at, true
+}
+
+// Text returns a value as a label shows it: the content of a string, nothing for null, and else
+// the JSON itself. A string with escapes is appended to *scratch; any other result aliases value.
+func Text(value []byte, scratch *[]byte) []byte {
+	if len(value) < 2 || value[0] != '"' {
+		if string(value) == "null" {
+			return nil
+		}
+		return value
+	}
+	return unescaped(value[1:len(value)-1], scratch)
+}
+
+func unescaped(s []byte, scratch *[]byte) []byte {
+	i := bytes.IndexByte(s, '\\')
+	if i < 0 {
+		return s
+	}
+	out, from := *scratch, len(*scratch)
+	for ; i >= 0 && i+1 < len(s); i = bytes.IndexByte(s, '\\') {
+		r, n := escape(s[i:])
+		out = utf8.AppendRune(append(out, s[:i]...), r)
+		s = s[i+n:]
+	}
+	*scratch = append(out, s...)
+	return (*scratch)[from:]
+}
+
+// escape decodes the escape at the start of s. An unpaired surrogate becomes U+FFFD.
+func escape(s []byte) (r rune, size int) {
+	switch s[1] {
+	case 'b':
+		return '\b', 2
+	case 'f':
+		return '\f', 2
+	case 'n':
+		return '\n', 2
+	case 'r':
+		return '\r', 2
+	case 't':
+		return '\t', 2
+	case 'u':
+		r, ok := codeUnit(s)
+		if !ok {
+			return utf8.RuneError, 2
+		}
+		if !utf16.IsSurrogate(r) {
+			return r, 6
+		}
+		low, _ := codeUnit(s[6:])
+		if r = utf16.DecodeRune(r, low); r == utf8.RuneError {
+			return r, 6
+		}
+		return r, 12
+	}
+	return rune(s[1]), 2
+}
+
+// codeUnit decodes \u and four hexadecimal digits.
+func codeUnit(s []byte) (r rune, ok bool) {
+	if len(s) < 6 || s[0] != '\\' || s[1] != 'u' {
+		return 0, false
+	}
+	for _, b := range s[2:6] {
+		switch lower := b | 0x20; {
+		case '0' <= b && b <= '9':
+			r = r<<4 | rune(b-'0')
+		case 'a' <= lower && lower <= 'f':
+			r = r<<4 | rune(lower-'a'+10)
+		default:
+			return 0, false
+		}
+	}
+	return r, true
+}

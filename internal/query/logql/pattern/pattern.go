@@ -1,0 +1,160 @@
+// Package pattern matches text against literals and regular expressions.
+//
+// A Pattern always agrees with package regexp. It runs the expression only where a search
+// for literals cannot decide, because that search is about ten times faster.
+package pattern
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+	"regexp/syntax"
+	"slices"
+)
+
+// Pattern is immutable, and safe for concurrent use.
+type Pattern struct {
+	whole bool           // the pattern must match all of the text
+	re    *regexp.Regexp // nil for a literal
+	size  int
+
+	// Every match contains one of needles. Nil: no such literals are known.
+	needles []needle
+	// complete says that the needles are exactly the texts that match.
+	complete bool
+
+	// Every match of a whole pattern starts with prefix.
+	prefix []byte
+	// anyTail says that the rest of the pattern is .* (minTail 0) or .+ (minTail 1).
+	anyTail bool
+	minTail int
+}
+
+// Literal returns the pattern of a text. With whole it tests equality, and else containment.
+func Literal(text string, whole bool) *Pattern {
+	return &Pattern{whole: whole, needles: []needle{{text: []byte(text)}}, complete: true}
+}
+
+// Regexp compiles an expression of at most maxSize instructions. With whole it is anchored at both ends.
+func Regexp(expr string, whole bool, maxSize int) (*Pattern, error) {
+	tree, err := syntax.Parse(expr, syntax.Perl)
+	if err != nil {
+		return nil, invalid(err)
+	}
+	p := &Pattern{whole: whole, size: size(tree)}
+	if p.size > maxSize {
+		return nil, errors.New("the regular expressions are too large: use smaller repeat counts")
+	}
+	if whole {
+		expr = `^(?:` + tree.String() + `)$` // the user's own text may end inside \Q
+		p.analyzePrefix(tree)
+	}
+	if p.re, err = regexp.Compile(expr); err != nil {
+		return nil, invalid(err)
+	}
+	if p.needles = enumerate(tree); p.needles != nil {
+		p.complete = true
+	} else {
+		p.needles = required(tree)
+	}
+	for i := range p.needles {
+		p.needles[i].prepare()
+	}
+	return p, nil
+}
+
+func invalid(err error) error {
+	if e, ok := errors.AsType[*syntax.Error](err); ok {
+		return fmt.Errorf("the regular expression is invalid: %s: %.40q", e.Code, e.Expr)
+	}
+	return err
+}
+
+// Size estimates the instructions of the compiled expression.
+func (p *Pattern) Size() int { return p.size }
+
+// Match reports whether text matches.
+func (p *Pattern) Match(text []byte) bool {
+	if p.whole {
+		return p.matchWhole(text)
+	}
+	return p.search(text)
+}
+
+func (p *Pattern) matchWhole(text []byte) bool {
+	if p.anyTail {
+		tail, ok := bytes.CutPrefix(text, p.prefix)
+		return ok && len(tail) >= p.minTail && bytes.IndexByte(tail, '\n') < 0
+	}
+	if !p.complete {
+		return p.mayContain(text) && p.re.Match(text)
+	}
+	for i := range p.needles {
+		if n := &p.needles[i]; n.fold && bytes.EqualFold(text, n.text) || bytes.Equal(text, n.text) {
+			return true
+		}
+	}
+	return false
+}
+
+func (p *Pattern) search(text []byte) bool {
+	if !p.complete {
+		return p.mayContain(text) && p.re.Match(text)
+	}
+	for i := range p.needles {
+		if p.needles[i].in(text) {
+			return true
+		}
+	}
+	return p.mayFoldBeyondASCII(text) && p.re.Match(text)
+}
+
+// mayContain is false only if the text has none of the needles.
+func (p *Pattern) mayContain(text []byte) bool {
+	for i := range p.needles {
+		if p.needles[i].in(text) {
+			return true
+		}
+	}
+	return p.needles == nil || p.mayFoldBeyondASCII(text)
+}
+
+// mayFoldBeyondASCII looks for the two other characters that (?i) equates with ASCII letters.
+func (p *Pattern) mayFoldBeyondASCII(text []byte) bool {
+	for i := range p.needles {
+		if p.needles[i].hasKOrS {
+			return bytes.Contains(text, []byte("\u212a")) || bytes.Contains(text, []byte("\u017f"))
+		}
+	}
+	return false
+}
+
+// Required returns texts of which every match contains one, or nil if none are known.
+func (p *Pattern) Required() []string {
+	var texts []string
+	for _, n := range p.needles {
+		if n.fold {
+			return nil
+		}
+		texts = append(texts, string(n.text))
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
+// Exact returns all texts that a whole pattern matches, sorted, or nil if they are not known.
+func (p *Pattern) Exact() []string {
+	if !p.complete {
+		return nil
+	}
+	return p.Required()
+}
+
+// Prefix returns a text with which every match of a whole regular expression starts.
+func (p *Pattern) Prefix() string { return string(p.prefix) }
+
+// MatchesAll reports whether a pattern that is not whole is known to match every text.
+func (p *Pattern) MatchesAll() bool {
+	return p.complete && slices.ContainsFunc(p.needles, func(n needle) bool { return len(n.text) == 0 })
+}

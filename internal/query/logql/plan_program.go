@@ -1,0 +1,203 @@
+package logql
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/prometheus/common/model"
+
+	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
+	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
+)
+
+// builder makes one program.
+type builder struct {
+	*planner
+	p *Program
+
+	unwrapped  bool
+	flatStages []*flatStage
+}
+
+func (pl *planner) newBuilder() *builder {
+	b := &builder{planner: pl, p: &Program{slots: map[string]int{}}}
+	for _, name := range fixedNames {
+		b.slot(name)
+	}
+	b.p.usesLevel = false
+	return b
+}
+
+func (b *builder) slot(name string) int {
+	slot, ok := b.p.slots[name]
+	if !ok {
+		slot = len(b.p.names)
+		b.p.slots[name], b.p.names = slot, append(b.p.names, name)
+	}
+	b.p.usesLevel = b.p.usesLevel || slot == levelSlot
+	return slot
+}
+
+func (pl *planner) logProgram(selector *syntax.Selector, suffixes []*syntax.Suffix) (*Program, error) {
+	for _, s := range suffixes {
+		switch {
+		case s.Range != nil:
+			return nil, syntax.Errorf(s.Pos, "a range needs a function around it, as in count_over_time({…}[5m])")
+		case s.Stage != nil && s.Stage.Unwrap != nil:
+			return nil, syntax.Errorf(s.Pos, "unwrap needs a function around it, as in sum_over_time({…} | json | unwrap bytes [5m])")
+		}
+	}
+	b := pl.newBuilder()
+	if err := b.pipeline(selector, suffixes); err != nil {
+		return nil, err
+	}
+	b.p.text = pl.text
+	b.finish(grouping{without: true})
+	return b.p, nil
+}
+
+func (pl *planner) metricProgram(c *syntax.Call, f *rangeFunction, g grouping) (*Program, error) {
+	name := c.Name.Value
+	selector, suffixes := logQuery(c.Arguments[0])
+	at := slices.IndexFunc(suffixes, func(s *syntax.Suffix) bool { return s.Range != nil })
+	if selector == nil || at < 0 {
+		return nil, syntax.Errorf(c.Name.Pos, "%s needs a log query and a range, as in %[1]s({…}[5m])", name)
+	}
+	if at != 0 && at != len(suffixes)-1 {
+		return nil, syntax.Errorf(suffixes[at].Pos, "the range must directly follow the selector, or end the pipeline")
+	}
+	duration := suffixes[at].Range
+	window, err := model.ParseDuration(duration.Value)
+	if err != nil || window <= 0 {
+		return nil, syntax.Errorf(duration.Pos, "the range %s is invalid: write a positive duration in whole ms, s, m, h, d, w or y, such as 1h30m", syntax.Show(duration.Value))
+	}
+	b := pl.newBuilder()
+	if err := b.pipeline(selector, slices.Concat(suffixes[:at], suffixes[at+1:])); err != nil {
+		return nil, err
+	}
+	switch needsUnwrap := f.sample == sampleLabel; {
+	case needsUnwrap && !b.unwrapped:
+		return nil, syntax.Errorf(c.Name.Pos, "%s needs a label to unwrap, as in %[1]s({…} | json | unwrap bytes [5m])", name)
+	case !needsUnwrap && b.unwrapped:
+		return nil, syntax.Errorf(c.Name.Pos, "%s with unwrap is not supported: use sum_over_time, or remove unwrap", name)
+	}
+	b.p.function, b.p.window = f, int64(window)
+	b.p.needsData = b.p.needsData || f.sample == sampleBytes
+	b.finish(g)
+	return b.p, nil
+}
+
+// finish completes what depends on all the names in the program.
+func (b *builder) finish(g grouping) {
+	p := b.p
+	for _, name := range g.names {
+		b.slot(name)
+	}
+	for slot, name := range p.names {
+		if g.keeps(name) && !(b.unwrapped && slot == p.unwrap) {
+			p.kept = append(p.kept, slot)
+		}
+	}
+	slices.SortFunc(p.kept, func(a, b int) int { return strings.Compare(p.names[a], p.names[b]) })
+	p.keepsRest = g.without && p.allFields
+	p.usesLevel = p.usesLevel || p.IsMetric() && slices.Contains(p.kept, levelSlot)
+	if len(b.flatStages) > 0 {
+		wanted := newWantedFields(p.names)
+		for _, s := range b.flatStages {
+			s.wanted = wanted
+		}
+	}
+}
+
+func (b *builder) pipeline(selector *syntax.Selector, suffixes []*syntax.Suffix) error {
+	if err := b.selector(selector); err != nil {
+		return err
+	}
+	for _, s := range suffixes {
+		var err error
+		switch {
+		case s.Range != nil:
+			err = syntax.Errorf(s.Pos, "the log query has two ranges: remove one")
+		case b.unwrapped && (s.Stage == nil || s.Stage.Filter == nil):
+			err = syntax.Errorf(s.Pos, "only label filters may follow unwrap: move this stage before it")
+		// Grafana appends "| drop __error__" to any query for its histogram.
+		case b.p.formatted && (s.Stage == nil || s.Stage.Drop == nil && s.Stage.Keep == nil):
+			err = syntax.Errorf(s.Pos, "only drop and keep may follow line_format: move this stage before it")
+		case s.LineFilter != nil:
+			err = b.lineFilter(s.LineFilter)
+		default:
+			err = b.stage(s.Stage)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *builder) selector(s *syntax.Selector) error {
+	if len(s.Matchers) == 0 {
+		return syntax.Errorf(s.Pos, `the selector is empty: for all streams, write {stream=~".+"}`)
+	}
+	for _, c := range s.Matchers {
+		if c.String == nil || !isStringOperator(c.Operator.Value) {
+			return syntax.Errorf(c.Operator.Pos, "a selector compares a label with a string in quotes, by =, !=, =~ or !~")
+		}
+		m, err := b.matcher(c.Operator.Value, *c.String)
+		if err != nil {
+			return err
+		}
+		switch m.slot = slices.Index(fixedNames[:], c.Name.Value); m.slot {
+		case streamSlot:
+			b.p.streamMatchers = append(b.p.streamMatchers, m)
+		case typeSlot, levelSlot:
+			b.slot(c.Name.Value)
+			b.p.typeMatchers = append(b.p.typeMatchers, m)
+		default:
+			b.p.matchesNothing = b.p.matchesNothing || !m.matches(nil)
+		}
+	}
+	return nil
+}
+
+func isStringOperator(operator string) bool {
+	return operator == "=" || operator == "!=" || operator == "=~" || operator == "!~"
+}
+
+// matcher returns a matcher without its slot.
+func (b *builder) matcher(operator string, value syntax.Token) (matcher, error) {
+	p, err := b.pattern(operator, value, true)
+	return matcher{pattern: p, negated: operator[0] == '!'}, err
+}
+
+func (b *builder) pattern(operator string, value syntax.Token, whole bool) (*pattern.Pattern, error) {
+	text, err := syntax.Unquote(value)
+	if err != nil {
+		return nil, err
+	}
+	if !strings.HasSuffix(operator, "~") {
+		return pattern.Literal(text, whole), nil
+	}
+	p, err := pattern.Regexp(text, whole, maxPatternSize-b.patternSize)
+	if err != nil {
+		return nil, syntax.Errorf(value.Pos, "%v", err)
+	}
+	b.patternSize += p.Size()
+	return p, nil
+}
+
+func (b *builder) lineFilter(f *syntax.LineFilter) error {
+	filter := lineFilter{negated: f.Operator[0] == '!'}
+	for _, literal := range f.Strings {
+		p, err := b.pattern(f.Operator, literal.String, false)
+		if err != nil {
+			return err
+		}
+		filter.patterns = append(filter.patterns, p)
+	}
+	// Grafana's editor starts each query with an empty filter, which must not choose the candidates.
+	if filter.negated || !slices.ContainsFunc(filter.patterns, (*pattern.Pattern).MatchesAll) {
+		b.p.lineFilters, b.p.needsData = append(b.p.lineFilters, filter), true
+	}
+	return nil
+}

@@ -1,0 +1,191 @@
+package logql
+
+import (
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
+)
+
+// Each label that a program names has a slot: an index into a runner's values.
+// These slots always exist.
+const (
+	streamSlot = iota
+	typeSlot
+	levelSlot
+	errorSlot
+	fixedSlots
+)
+
+var fixedNames = [fixedSlots]string{"stream", "type", "detected_level", "__error__"}
+
+// Program is the part of a query that runs on each event of one scan. It is immutable.
+type Program struct {
+	text string
+
+	// The selector.
+	streamMatchers []matcher
+	typeMatchers   []matcher // on type and detected_level
+	matchesNothing bool      // a matcher needs a label that no event has
+
+	// No stage before a line filter can change the line, so all line filters run first.
+	lineFilters []lineFilter
+	stages      []stage
+
+	names     []string // by slot
+	slots     map[string]int
+	usesLevel bool
+	formatted bool
+	needsData bool
+	// allFields says that the result has the JSON fields without a slot too.
+	allFields bool
+
+	// For a metric.
+	function  *rangeFunction
+	window    int64
+	unwrap    int   // the slot of the sample
+	kept      []int // the slots that identify a series, in the order of their names
+	keepsRest bool  // fields without a slot identify it too
+}
+
+// Chooser is the one column that decides whether a row is a candidate. Two columns cannot:
+// writes with equal timestamps may merge into a row with the type of one and the data of the other.
+type Chooser uint8
+
+// The choosers.
+const (
+	Every Chooser = iota
+	ByType
+	ByData
+)
+
+// matcher tests the value of a label.
+type matcher struct {
+	slot    int
+	pattern *pattern.Pattern
+	negated bool
+}
+
+func (m *matcher) matches(value []byte) bool { return m.pattern.Match(value) != m.negated }
+
+// lineFilter passes a line that matches any pattern or, if negated, none.
+type lineFilter struct {
+	patterns []*pattern.Pattern
+	negated  bool
+}
+
+func (f *lineFilter) passes(line []byte) bool {
+	for _, p := range f.patterns {
+		if p.Match(line) {
+			return !f.negated
+		}
+	}
+	return f.negated
+}
+
+// Text returns the text from which Compile makes the same program.
+func (p *Program) Text() string { return p.text }
+
+// IsMetric reports whether the program yields cells, and not events.
+func (p *Program) IsMetric() bool { return p.function != nil }
+
+// HasLineFormat reports whether the pipeline rewrites the line.
+func (p *Program) HasLineFormat() bool { return p.formatted }
+
+// NeedsData reports whether Matches and Add look at an event's data.
+func (p *Program) NeedsData() bool { return p.needsData }
+
+// Span returns the event times [from, to) that a metric needs. For a log query they are the grid's own.
+func (p *Program) Span(g Grid) (from, to int64) {
+	if !p.IsMetric() {
+		return g.Start, g.End
+	}
+	b := newBuckets(g, p.window)
+	return b.from, b.to
+}
+
+// Streams returns the sorted names that the selector matches, which may be none.
+// If exact is nil, any name with the prefix may match.
+func (p *Program) Streams() (exact []string, prefix string) {
+	if p.matchesNothing {
+		return []string{}, ""
+	}
+	for _, m := range p.streamMatchers {
+		if m.negated {
+			continue
+		}
+		if names := m.pattern.Exact(); names != nil {
+			return slices.DeleteFunc(names, func(name string) bool { return name == "" || !p.MatchesStream([]byte(name)) }), ""
+		}
+		if own := m.pattern.Prefix(); len(own) > len(prefix) {
+			prefix = own
+		}
+	}
+	return nil, prefix
+}
+
+// MatchesStream reports whether the selector admits a stream.
+func (p *Program) MatchesStream(name []byte) bool {
+	for i := range p.streamMatchers {
+		if !p.streamMatchers[i].matches(name) {
+			return false
+		}
+	}
+	return !p.matchesNothing
+}
+
+// Chooser returns the column that Runner.Candidate looks at.
+func (p *Program) Chooser() Chooser {
+	switch {
+	case len(p.lineFilters) > 0:
+		return ByData
+	case len(p.typeMatchers) > 0:
+		return ByType
+	}
+	return Every
+}
+
+// Words returns words of which every matching line contains one, or nil if none are known.
+// They consist of letters, digits, _ and -, which JSON can escape only with \u00.
+func (p *Program) Words() [][]byte {
+	var best [][]byte
+	bestLength := 0
+	for _, f := range p.lineFilters {
+		if words, length := f.words(); length > bestLength {
+			best, bestLength = words, length
+		}
+	}
+	return best
+}
+
+// words returns a word for each alternative, and the length of the shortest: 0 if one has none.
+func (f *lineFilter) words() (words [][]byte, shortest int) {
+	if f.negated {
+		return nil, 0
+	}
+	shortest = math.MaxInt
+	for _, p := range f.patterns {
+		texts := p.Required()
+		if texts == nil {
+			return nil, 0
+		}
+		for _, text := range texts {
+			word := longestWord(text)
+			words, shortest = append(words, []byte(word)), min(shortest, len(word))
+		}
+	}
+	return words, shortest
+}
+
+func longestWord(text string) (longest string) {
+	separates := func(r rune) bool {
+		return !('a' <= r && r <= 'z' || 'A' <= r && r <= 'Z' || '0' <= r && r <= '9' || r == '_' || r == '-')
+	}
+	for word := range strings.FieldsFuncSeq(text, separates) {
+		if len(word) > len(longest) {
+			longest = word
+		}
+	}
+	return longest
+}

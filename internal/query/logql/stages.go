@@ -1,0 +1,140 @@
+package logql
+
+import "strings"
+
+// stage is a step of the pipeline. It may change the runner's labels, and returns false to drop the event.
+type stage interface {
+	run(r *Runner) bool
+}
+
+func (m *matcher) run(r *Runner) bool { return m.matches(r.values[m.slot]) }
+
+type allOf []stage
+
+func (stages allOf) run(r *Runner) bool {
+	for _, s := range stages {
+		if !s.run(r) {
+			return false
+		}
+	}
+	return true
+}
+
+type anyOf []stage
+
+func (stages anyOf) run(r *Runner) bool {
+	for _, s := range stages {
+		if s.run(r) {
+			return true
+		}
+	}
+	return false
+}
+
+// numberFilter compares a label with a number.
+type numberFilter struct {
+	slot                 int
+	value                float64
+	less, equal, greater bool // the outcomes that pass
+}
+
+func newNumberFilter(slot int, operator string, value float64) *numberFilter {
+	if operator == "!=" {
+		operator = "<>"
+	}
+	return &numberFilter{
+		slot:    slot,
+		value:   value,
+		less:    strings.Contains(operator, "<"),
+		equal:   strings.Contains(operator, "="),
+		greater: strings.Contains(operator, ">"),
+	}
+}
+
+// run passes a value that is not a number, with an error label, so that the event is not lost silently.
+func (f *numberFilter) run(r *Runner) bool {
+	text := r.values[f.slot]
+	if len(text) == 0 {
+		return false
+	}
+	switch n, ok := parseNumber(text); {
+	case !ok:
+		r.fail(labelFilterError)
+		return true
+	case n < f.value:
+		return f.less
+	case n > f.value:
+		return f.greater
+	}
+	return f.equal
+}
+
+// choiceStage is drop or keep.
+type choiceStage struct {
+	keep bool
+	// bySlot has the stage's parameters. A matcher without a pattern chooses any value.
+	bySlot [][]matcher
+}
+
+func (s *choiceStage) run(r *Runner) bool {
+	for slot, value := range r.values {
+		if len(value) > 0 && s.chooses(slot, value) != s.keep && !(s.keep && slot == errorSlot) {
+			r.values[slot] = nil
+		}
+	}
+	return true
+}
+
+func (s *choiceStage) chooses(slot int, value []byte) bool {
+	if slot >= len(s.bySlot) {
+		return false
+	}
+	for _, m := range s.bySlot[slot] {
+		if m.pattern == nil || m.matches(value) {
+			return true
+		}
+	}
+	return false
+}
+
+// formatStage is line_format.
+type formatStage struct {
+	parts []formatPart
+	tail  string
+}
+
+// formatPart is a text and the label that follows it.
+type formatPart struct {
+	text string
+	slot int
+}
+
+func (s *formatStage) run(r *Runner) bool {
+	from := len(r.scratch)
+	for _, part := range s.parts {
+		if len(r.scratch)-from+len(r.values[part.slot]) > maxLabelBytes {
+			r.fail(lineSizeError)
+			return true
+		}
+		r.scratch = append(append(r.scratch, part.text...), r.values[part.slot]...)
+	}
+	r.scratch = append(r.scratch, s.tail...)
+	r.line = r.scratch[from:]
+	return true
+}
+
+// unwrapStage reads the sample. An event without the label has none.
+type unwrapStage struct{}
+
+func (unwrapStage) run(r *Runner) bool {
+	text := r.values[r.program.unwrap]
+	if len(text) == 0 {
+		// An event that json could not parse must still fail the query.
+		return len(r.values[errorSlot]) > 0
+	}
+	var ok bool
+	if r.sample, ok = parseNumber(text); !ok {
+		r.fail(sampleError)
+	}
+	return true
+}

@@ -1,0 +1,151 @@
+package syntax
+
+import (
+	"slices"
+	"strings"
+)
+
+// The parts of LogQL that are outside the subset, each with advice.
+var (
+	refusedStages = map[string]string{
+		"logfmt":       "use | json, or a line filter such as |= \"key=value\"",
+		"pattern":      "use | json, or a line filter such as |~ \"expression\"",
+		"regexp":       "use | json, or a line filter such as |~ \"expression\"",
+		"unpack":       "use | json",
+		"label_format": "name a field with | json name=\"path\"",
+		"decolorize":   "remove the stage",
+		"distinct":     "count with sum by (label) (count_over_time(…))",
+	}
+	refusedFunctions = map[string]string{
+		"quantile_over_time": "use avg_over_time or max_over_time",
+		"stddev_over_time":   "use avg_over_time, min_over_time or max_over_time",
+		"stdvar_over_time":   "use avg_over_time, min_over_time or max_over_time",
+		"first_over_time":    "use min_over_time or max_over_time",
+		"last_over_time":     "use min_over_time or max_over_time",
+		"absent_over_time":   "use count_over_time, and treat an empty result as absence",
+		"rate_counter":       "subtract min_over_time from max_over_time",
+		"stddev":             "use avg, min or max",
+		"stdvar":             "use avg, min or max",
+		"bottomk":            "use topk(k, -1 * …) * -1",
+		"approx_topk":        "use topk",
+		"sort":               "use topk, or sort in the client",
+		"sort_desc":          "use topk, or sort in the client",
+		"label_replace":      "name a field with | json name=\"path\"",
+		"ip":                 "match the address with a regular expression",
+		"duration":           "unwrap a label that is a plain number",
+		"duration_seconds":   "unwrap a label that is a plain number",
+		"bytes":              "unwrap a label that is a plain number",
+		"on":                 "give both sides the same labels with sum by (…)",
+		"ignoring":           "give both sides the same labels with sum without (…)",
+	}
+	refusedSymbols = map[string]string{
+		"|>": "the pattern filter |> is not supported: use |= or |~",
+		"!>": "the pattern filter !> is not supported: use != or !~",
+		"%":  "the operator % is not supported: the operators are + - * /",
+		"^":  "the operator ^ is not supported: the operators are + - * /",
+		"@":  "the modifier @ is not supported: set the query's time instead",
+		"$":  "a variable has not been replaced: write its value",
+		"'":  "single quotes are not supported: use double quotes or backquotes",
+		`"`:  "the string has no closing quote on its line",
+		"`":  "the string has no closing backquote",
+	}
+	comparisons = []string{"=", "!=", "=~", "!~", "==", ">", ">=", "<", "<="}
+)
+
+// screen limits the nesting before the parser recurses, and names the first unsupported construct.
+// Most names are keywords only in one position, so that a JSON field may be called "offset".
+func screen(tokens []Token) error {
+	depth := 0
+	for i, t := range tokens {
+		previous, next := valueAt(tokens, i-1), valueAt(tokens, i+1)
+		called := next == "(" || next == "by" || next == "without"
+		switch word := t.Value; {
+		case word == "(":
+			if depth++; depth > MaxDepth {
+				return Errorf(t.Pos, "the query is nested deeper than %d levels: simplify it", MaxDepth)
+			}
+		case word == ")":
+			depth--
+		case refusedSymbols[word] != "":
+			return Errorf(t.Pos, "%s", refusedSymbols[word])
+		case previous == "|" && refusedStages[word] != "":
+			return Errorf(t.Pos, "the stage %s is not supported: %s", word, refusedStages[word])
+		case called && refusedFunctions[word] != "":
+			return Errorf(t.Pos, "%s() is not supported: %s", word, refusedFunctions[word])
+		case word == "offset" && previous == "]":
+			return Errorf(t.Pos, "offset is not supported: move the query's start and end instead")
+		case word == "bool" && slices.Contains(comparisons, previous):
+			return Errorf(t.Pos, "comparisons of series with bool are not supported: set the threshold in the client")
+		case word == ":" && valueAt(tokens, i-2) == "[":
+			return Errorf(t.Pos, "subqueries are not supported: write a plain range, such as [5m]")
+		}
+	}
+	return nil
+}
+
+func valueAt(tokens []Token, i int) string {
+	if i < 0 || i >= len(tokens) {
+		return ""
+	}
+	return tokens[i].Value
+}
+
+// unexpected explains a syntax error. The parser's own message would name rules of the grammar.
+func unexpected(tokens []Token, offset int) error {
+	i := slices.IndexFunc(tokens, func(t Token) bool { return t.Pos.Offset >= offset })
+	if i < 0 {
+		i = len(tokens) - 1
+	}
+	found := "end of the query"
+	if t := tokens[i]; !t.EOF() {
+		found = Show(t.Value)
+	}
+	return Errorf(tokens[i].Pos, "unexpected %s%s", found, advice(tokens[:i]))
+}
+
+// advice says what may follow the tokens that the parser has accepted.
+func advice(before []Token) string {
+	open := unclosed(before)
+	last := valueAt(before, len(before)-1)
+	switch {
+	case len(before) == 0, len(before) == 1 && isName(last):
+		return `: a query starts with a selector or a function, as in {stream=~".+"} |= "text"`
+	case last == "[":
+		return ": expected a duration, such as 5m"
+	case last == "|":
+		return ": expected json, drop, keep, line_format, unwrap or a label filter"
+	case slices.Contains([]string{"|=", "|~", "=~", "!~", "line_format"}, last), open == "{" && slices.Contains(comparisons, last):
+		return ": expected a string in double quotes"
+	case slices.Contains(comparisons, last):
+		return ": expected a string in double quotes, or a number"
+	case last == "{", open == "{" && last == ",", last == "drop", last == "keep", last == "unwrap":
+		return ": expected a label's name"
+	case last == "by", last == "without":
+		return ": expected labels in parentheses"
+	case isName(last) && last != "json" && (open == "{" || valueAt(before, len(before)-2) == "|"):
+		return ": expected a comparison after the label " + Show(last) + ". A label's name has only letters, digits and _"
+	case slices.Contains([]string{"+", "-", "*", "/", "(", ",", "and", "or"}, last):
+		return " after " + Show(last)
+	case open != "":
+		return ": expected " + map[string]string{"(": `")"`, "[": `"]"`, "{": `"," or "}"`}[open]
+	}
+	return " after " + Show(last)
+}
+
+// unclosed returns the innermost bracket that is still open.
+func unclosed(tokens []Token) string {
+	open := []string{""}
+	for _, t := range tokens {
+		switch t.Value {
+		case "(", "[", "{":
+			open = append(open, t.Value)
+		case ")", "]", "}":
+			open = open[:max(len(open)-1, 1)]
+		}
+	}
+	return open[len(open)-1]
+}
+
+func isName(word string) bool {
+	return word != "" && strings.ContainsRune("abcdefghijklmnopqrstuvwxyz_", rune(strings.ToLower(word)[0]))
+}
