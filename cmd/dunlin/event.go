@@ -27,27 +27,33 @@ func newEventCommand() *cobra.Command {
 	return cmd
 }
 
-func newEventRead() *cobra.Command {
-	var nodes httpFlag
-	var output outputFlag
-	var o client.ReadOptions
-	var order, prefix string
-	var times timeFlags
-	cmd := &cobra.Command{
-		Use:   "read STREAM|PREFIX*",
-		Short: "Read the events of a stream, or of all streams with a prefix",
-		Long: `Read a stream's events in id order, which is the order of their times.
+const eventReadHelp = `Read a stream's events in id order, which is the order of their times.
 
 PREFIX* reads all streams whose names start with PREFIX, merged in that order. Quote
 it for the shell. If a stream has exactly that name, star included, only that stream
-is read: use --prefix in scripts. The streams are listed from one replica each, so a
-stream that was created just now may be missed. To search many streams, use
-"dunlin event export": it does not merge, and costs the nodes less.
+is read: use --prefix in scripts.
+
+--type and --grep filter the events, and --limit counts those that pass. --grep looks
+for exact text in the JSON of the data, or in its unescaped text if the data is a string.
+For patterns, fields and counts, use "dunlin query".
+
+A prefix or a filter is read by a query, which the replicas evaluate. Until all nodes are
+upgraded, the command reads each stream, and may miss a stream that was created just now.
 
 Polling with --after misses events that arrive late with an earlier time. To consume
-new events, use "dunlin event tail".`,
+new events, use "dunlin event tail".`
+
+func newEventRead() *cobra.Command {
+	var nodes httpFlag
+	var output outputFlag
+	var f readFlags
+	cmd := &cobra.Command{
+		Use:   "read STREAM|PREFIX*",
+		Short: "Read the events of a stream, or of all streams with a prefix",
+		Long:  eventReadHelp,
 		Example: `  dunlin event read sessions
   dunlin event read 'harbour/*' --order desc --limit 10 -o table
+  dunlin event read 'shop/*' --since 1h --type ERROR --grep timeout
   dunlin event read sessions --from 2026-01-01 --to 2026-02-01T12:00:00Z`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if !cmd.Flags().Changed("prefix") {
@@ -59,60 +65,101 @@ new events, use "dunlin event tail".`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Limit < 0 {
-				return &usageError{fmt.Errorf("--limit is %d: give at least 1, or 0 for all", o.Limit)}
-			}
-			if order != "asc" && order != "desc" {
-				return &usageError{fmt.Errorf("--order is %q: give asc or desc", order)}
-			}
-			o.Desc = order == "desc"
-			if err := cmp.Or(times.resolve("--from", &o.From), times.resolve("--to", &o.To)); err != nil {
+			search, err := f.search()
+			if err != nil {
 				return err
 			}
-			return nodes.with(cmd, func(c *client.Client) error { return readEvents(cmd, c, args, prefix, o, output) })
+			return nodes.with(cmd, func(c *client.Client) error { return readEvents(cmd, c, args, search, output) })
 		},
 	}
 	nodes.add(cmd)
 	output.add(cmd, "ndjson", "table")
-	levelFlag(cmd, "r", &o.Level, serialLevels...)
-	times.add(cmd)
-	f := cmd.Flags()
-	f.StringVar(&prefix, "prefix", "", "read all streams whose names start with `PREFIX`")
-	f.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time, a common log format, or 1h or now-1h for an hour ago")
-	f.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
-	f.StringVar(&o.After, "after", "", "continue after this event `ID`")
-	f.IntVar(&o.Limit, "limit", 0, "maximum number of events; 0 reads all")
-	f.StringVar(&order, "order", "asc", "asc or desc")
+	f.add(cmd)
 	return cmd
 }
 
-// readEvents prints the stream or streams of the argument, or without one those with the prefix.
-func readEvents(cmd *cobra.Command, c *client.Client, args []string, prefix string, o client.ReadOptions, form outputFlag) (err error) {
-	ctx, many := cmd.Context(), true
+// readFlags are the flags of dunlin event read that say what to read.
+type readFlags struct {
+	options      client.ReadOptions
+	filter       eventFilter
+	times        timeFlags
+	since, until string
+	order        string
+	prefix       string
+}
+
+func (f *readFlags) add(cmd *cobra.Command) {
+	o := &f.options
+	levelFlag(cmd, "r", &o.Level, serialLevels...)
+	f.times.add(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.prefix, "prefix", "", "read all streams whose names start with `PREFIX`")
+	flags.StringVar(&o.From, "from", "", "start `TIME`, inclusive: a date, RFC 3339, Unix time, a common log format, or 1h or now-1h for an hour ago")
+	flags.StringVar(&o.To, "to", "", "end `TIME`, exclusive")
+	flags.StringVar(&f.since, "since", "", "start `TIME`: the same as --from")
+	flags.StringVar(&f.until, "until", "", "end `TIME`: the same as --to")
+	flags.StringVar(&o.After, "after", "", "continue after this event `ID`")
+	flags.StringVar(&f.filter.typ, "type", "", "only events of this `TYPE`")
+	flags.StringVar(&f.filter.text, "grep", "", "only events whose data contains this `TEXT`, in the same case")
+	flags.IntVar(&o.Limit, "limit", 0, "maximum number of events; 0 reads all")
+	flags.StringVar(&f.order, "order", "asc", "asc or desc")
+}
+
+// search checks the flags. The result is for the streams of --prefix.
+func (f *readFlags) search() (*eventSearch, error) {
+	o := f.options
+	_, badFilter := f.filter.matcher()
+	switch {
+	case o.Limit < 0:
+		return nil, &usageError{fmt.Errorf("--limit is %d: give at least 1, or 0 for all", o.Limit)}
+	case f.order != "asc" && f.order != "desc":
+		return nil, &usageError{fmt.Errorf("--order is %q: give asc or desc", f.order)}
+	case f.since != "" && o.From != "":
+		return nil, &usageError{errors.New("give --since or --from, not both")}
+	case f.until != "" && o.To != "":
+		return nil, &usageError{errors.New("give --until or --to, not both")}
+	case badFilter != nil:
+		return nil, &usageError{badFilter}
+	}
+	err := cmp.Or(
+		f.times.resolve("--from", &o.From), f.times.resolve("--since", &f.since),
+		f.times.resolve("--to", &o.To), f.times.resolve("--until", &f.until),
+	)
+	o.From, o.To, o.Desc = cmp.Or(o.From, f.since), cmp.Or(o.To, f.until), f.order == "desc"
+	return &eventSearch{name: f.prefix, many: true, filter: f.filter, options: o}, err
+}
+
+// readEvents prints the stream or streams of the argument, or without one those of --prefix.
+func readEvents(cmd *cobra.Command, c *client.Client, args []string, s *eventSearch, form outputFlag) (err error) {
+	ctx := cmd.Context()
 	if len(args) > 0 {
-		if prefix, many, err = prefixOf(ctx, c, args[0], o.Level, cmd.ErrOrStderr()); err != nil {
+		if s.name, s.many, err = prefixOf(ctx, c, args[0], s.options.Level, cmd.ErrOrStderr()); err != nil {
 			return err
 		}
+		if !s.many {
+			s.name = args[0]
+		}
 	}
-	events := eventsWithPrefix(ctx, c, prefix, o)
-	if !many {
-		events = c.Events(ctx, args[0], o)
+	progress := newQueryProgress(cmd)
+	if progress.terminal { // scripts expect nothing on standard error
+		s.progress = progress.report
 	}
 	found := false
 	watched := func(yield func(client.Event, error) bool) {
-		for ev, err := range events {
+		for ev, err := range s.events(ctx, c) {
 			found = true
 			if !yield(ev, err) {
 				return
 			}
 		}
 	}
-	err = printEvents(bufio.NewWriter(cmd.OutOrStdout()), watched, many, form)
-	if err == nil && !found && !many && o.After == "" { // with --after, the user knows the stream
-		explainNoEvents(ctx, c, args[0], cmd.ErrOrStderr())
+	err = printEvents(bufio.NewWriter(progress), watched, s.many, form)
+	progress.clear()
+	if err == nil && !found && !s.many && s.options.After == "" { // with --after, the user knows the stream
+		explainNoEvents(ctx, c, s.name, cmd.ErrOrStderr())
 	}
 	if err == nil && !found && len(args) == 0 {
-		explainStarredPrefix(prefix, cmd.ErrOrStderr())
+		explainStarredPrefix(s.name, cmd.ErrOrStderr())
 	}
 	return err
 }
@@ -134,12 +181,18 @@ func printEvents(out *bufio.Writer, events iter.Seq2[client.Event, error], many 
 
 // writeEvent writes an event as a line, its data as it was stored.
 func writeEvent(out *bufio.Writer, ev client.Event) error {
+	return writeMatch(out, client.Match{Event: ev})
+}
+
+// writeMatch is writeEvent with the line that a query has formatted, if any.
+func writeMatch(out *bufio.Writer, ev client.Match) error {
 	head, err := json.Marshal(struct {
-		Stream string `json:"stream,omitempty"`
-		ID     string `json:"id"`
-		Time   string `json:"time"`
-		Type   string `json:"type,omitempty"`
-	}{ev.Stream, ev.ID, ev.Time, ev.Type})
+		Stream string  `json:"stream,omitempty"`
+		ID     string  `json:"id"`
+		Time   string  `json:"time"`
+		Type   string  `json:"type,omitempty"`
+		Line   *string `json:"line,omitempty"`
+	}{ev.Stream, ev.ID, ev.Time, ev.Type, ev.Line})
 	if err != nil {
 		return err
 	}

@@ -95,16 +95,24 @@ func (t *timeFlags) parser() (timeparse.Parser, error) {
 // resolve rewrites the time that a flag has, if any, in RFC 3339, which nodes of
 // every release read alike.
 func (t *timeFlags) resolve(flag string, value *string) error {
+	at, err := t.at(flag, *value, time.Time{})
+	if err == nil && *value != "" {
+		*value = string(event.AppendTime(nil, at))
+	}
+	return err
+}
+
+// at reads the time that a flag has.
+func (t *timeFlags) at(flag, value string, ifEmpty time.Time) (time.Time, error) {
 	p, err := t.parser()
-	if err != nil || *value == "" {
-		return err
+	if err != nil || value == "" {
+		return ifEmpty, err
 	}
-	at, err := p.ParseArgument(*value, parseAge)
+	at, err := p.ParseArgument(value, parseAge)
 	if err != nil {
-		return &usageError{fmt.Errorf("%s %w", flag, err)}
+		return at, &usageError{fmt.Errorf("%s %w", flag, err)}
 	}
-	*value = string(event.AppendTime(nil, at))
-	return nil
+	return at, nil
 }
 
 // parseAge reads the length of a relative time. An m alone means minutes, as in other log viewers.

@@ -1,0 +1,193 @@
+package queryprint
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+const (
+	secondLayout      = "2006-01-02 15:04:05Z"
+	millisecondLayout = "2006-01-02 15:04:05.000Z"
+)
+
+// Widths of charts, in columns.
+const (
+	narrowestChart = 10
+	widestBar      = 40
+	widestPoint    = 4
+)
+
+// PointLines writes each point as a line of JSON. JSON has no NaN and no infinity, so those are strings.
+func PointLines(out io.Writer, all []client.Series) error {
+	enc := json.NewEncoder(out)
+	enc.SetEscapeHTML(false)
+	for _, s := range all {
+		for _, p := range s.Points {
+			line := struct {
+				Labels map[string]string `json:"labels"`
+				Time   string            `json:"time"`
+				Value  any               `json:"value"`
+			}{s.Labels, p.Time.Format(time.RFC3339Nano), p.Value}
+			if s.Labels == nil {
+				line.Labels = map[string]string{}
+			}
+			if !finite(p.Value) {
+				line.Value = number(p.Value)
+			}
+			if err := enc.Encode(line); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Bars prints series of one point each, the largest first.
+func Bars(out io.Writer, all []client.Series, width int) error {
+	all = slices.DeleteFunc(slices.Clone(all), func(s client.Series) bool { return len(s.Points) == 0 })
+	slices.SortStableFunc(all, func(a, b client.Series) int { return cmp.Compare(b.Points[0].Value, a.Points[0].Value) })
+	names := labelNames(all)
+	t := table{right: len(names)}
+	t.add(append(headings(names), "VALUE")...)
+	var scale scale
+	for _, s := range all {
+		t.add(append(labelValues(s, names), number(s.Points[0].Value))...)
+		scale.include(s.Points[0].Value)
+	}
+	room := min(max(width-t.width()-1, narrowestChart), widestBar)
+	return t.flush(out, func(row int) string {
+		if row == 0 || len(all) == 1 { // a single bar compares nothing
+			return ""
+		}
+		return bar(scale.fraction(all[row-1].Points[0].Value), room)
+	})
+}
+
+// Axis is the times of the points of all series.
+type Axis struct {
+	First, Last time.Time
+	Step        time.Duration
+}
+
+func (a Axis) points() int { return a.index(a.Last) + 1 }
+
+// index rounds, because a response may give times less exactly than the request.
+func (a Axis) index(t time.Time) int { return int((t.Sub(a.First) + a.Step/2) / a.Step) }
+
+func (a Axis) format(t time.Time) string {
+	if a.Step%time.Second != 0 {
+		return t.UTC().Format(millisecondLayout)
+	}
+	return t.UTC().Format(secondLayout)
+}
+
+// TimeSeries prints a table with a column for each series, if that fits, and then a chart of each.
+func TimeSeries(out io.Writer, all []client.Series, axis Axis, width int) error {
+	footer := fmt.Sprintf("Charts: %s to %s, each scaled to its maximum.\n", axis.format(axis.First), axis.format(axis.Last))
+	if values := valueTable(all, axis); values.width()-gap > width {
+		footer += "The values of so many series do not fit a table: -o ndjson prints them.\n"
+	} else {
+		values.add(make([]string, len(all)+1)...) // an empty line
+		if err := values.flush(out, nil); err != nil {
+			return err
+		}
+	}
+	if err := charts(out, all, axis, width); err != nil {
+		return err
+	}
+	_, err := io.WriteString(out, footer)
+	return err
+}
+
+// valueTable has a row for each time at which some series has a point.
+func valueTable(all []client.Series, axis Axis) *table {
+	names := labelNames(all)
+	header := []string{"TIME"}
+	rows := map[int][]string{}
+	for i, s := range all {
+		header = append(header, seriesName(s, names))
+		for _, p := range s.Points {
+			at := axis.index(p.Time)
+			if rows[at] == nil {
+				rows[at] = append([]string{axis.format(p.Time)}, slices.Repeat([]string{"-"}, len(all))...)
+			}
+			rows[at][1+i] = number(p.Value)
+		}
+	}
+	t := &table{right: 1}
+	t.add(header...)
+	for _, at := range slices.Sorted(maps.Keys(rows)) {
+		t.add(rows[at]...)
+	}
+	return t
+}
+
+func charts(out io.Writer, all []client.Series, axis Axis, width int) error {
+	names := labelNames(all)
+	t := table{right: len(names)}
+	t.add(append(headings(names), "MAX")...)
+	for _, s := range all {
+		highest := math.NaN()
+		for _, p := range s.Points {
+			if cmp.Less(highest, p.Value) { // which puts NaN below all numbers
+				highest = p.Value
+			}
+		}
+		t.add(append(labelValues(s, names), number(highest))...)
+	}
+	room := min(max(width-t.width()-3, narrowestChart), widestPoint*axis.points())
+	return t.flush(out, func(row int) string {
+		if row == 0 {
+			return ""
+		}
+		return "│" + sparkline(all[row-1].Points, axis, room) + "│"
+	})
+}
+
+// labelNames are the names that any of the series has, sorted.
+func labelNames(all []client.Series) []string {
+	names := map[string]string{}
+	for _, s := range all {
+		maps.Copy(names, s.Labels)
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+func headings(names []string) (all []string) {
+	for _, name := range names {
+		all = append(all, strings.ToUpper(name))
+	}
+	return all
+}
+
+func labelValues(s client.Series, names []string) (values []string) {
+	for _, name := range names {
+		values = append(values, cmp.Or(s.Labels[name], "(none)"))
+	}
+	return values
+}
+
+func seriesName(s client.Series, names []string) string {
+	return cmp.Or(strings.Join(labelValues(s, names), ","), "VALUE")
+}
+
+// number keeps every digit before the point, so that counts are exact. Fractions are rounded.
+func number(v float64) string {
+	const digits = 6
+	if size := math.Abs(v); size >= 1e5 && size < 1e18 {
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(v, 'g', digits, 64)
+}
+
+func finite(v float64) bool { return !math.IsNaN(v) && !math.IsInf(v, 0) }

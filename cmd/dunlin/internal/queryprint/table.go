@@ -1,0 +1,70 @@
+package queryprint
+
+import (
+	"io"
+	"strings"
+
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+// gap is the number of spaces between columns.
+const gap = 2
+
+// table aligns rows. Unlike text.Table, it can be written in parts: columns widen, and never narrow.
+type table struct {
+	rows   [][]string // not written yet
+	widths []int
+	right  int // the columns from this index on hold numbers, and are aligned right; 0: none
+}
+
+// add makes the cells plain.
+func (t *table) add(cells ...string) {
+	if t.widths == nil {
+		t.widths = make([]int, len(cells))
+	}
+	row := make([]string, len(cells))
+	for i, cell := range cells {
+		row[i] = text.Plain(cell)
+		t.widths[i] = max(t.widths[i], columns(row[i]))
+	}
+	t.rows = append(t.rows, row)
+}
+
+// width includes a gap after the last column.
+func (t *table) width() (total int) {
+	for _, w := range t.widths {
+		total += w + gap
+	}
+	return total
+}
+
+// flush writes the rows that were added since the last flush. suffix, if set, gives the text that
+// follows each of them.
+func (t *table) flush(out io.Writer, suffix func(row int) string) error {
+	for n, row := range t.rows {
+		var line strings.Builder
+		for i, cell := range row {
+			switch {
+			case t.right > 0 && i >= t.right:
+				line.WriteString(t.padding(i, cell) + cell)
+			case i < len(row)-1 || suffix != nil:
+				line.WriteString(cell + t.padding(i, cell))
+			default:
+				line.WriteString(cell)
+			}
+			line.WriteString(strings.Repeat(" ", gap))
+		}
+		if suffix != nil {
+			line.WriteString(suffix(n))
+		}
+		if _, err := io.WriteString(out, strings.TrimRight(line.String(), " ")+"\n"); err != nil {
+			return err
+		}
+	}
+	t.rows = nil
+	return nil
+}
+
+func (t *table) padding(column int, cell string) string {
+	return strings.Repeat(" ", t.widths[column]-columns(cell))
+}

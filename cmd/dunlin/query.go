@@ -1,0 +1,173 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryprint"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+// longestQuery is the longest timeout that nodes accept. A command can afford it, because a query
+// ends when its client leaves.
+const longestQuery = time.Hour
+
+const queryHelp = `Search or count events with LogQL. Put the query in single quotes for the shell.
+
+A log query starts with a selector of the labels stream, type and detected_level. It
+prints the matching events of the last hour, newest first.
+
+A metric query gives one value for each series, at --until. With --since or --step it
+gives a series of points, which ends at --until. The step defaults to the query's range.
+
+A terminal gets a table, with a chart for metrics. A pipe or a file gets NDJSON: one
+event a line as "dunlin event export" writes it, or one point a line.
+
+A query scans all events of its streams and times, so narrow both where you can. If it
+fails or is interrupted, the exit code is 1. A syntax error gives 2, and no match 0.`
+
+func newQueryCommand() *cobra.Command {
+	var nodes httpFlag
+	var output outputFlag
+	var f queryFlags
+	cmd := &cobra.Command{
+		Use: "query LOGQL", Short: "Search and count events", Long: queryHelp,
+		Example: `  dunlin query '{stream=~"shop/.*"} |= "35b68519"' --since 24h
+  dunlin query '{stream=~"shop/.*", type="ERROR"} | json | status >= 500' --r one
+  dunlin query 'sum by (type) (count_over_time({stream=~".+"}[1m]))' --since 1h --step 1m
+  dunlin query '{stream="orders"}' --since 2026-03-14 --limit 0 --order asc > orders.ndjson`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query, err := logql.Parse(args[0])
+			if err != nil {
+				return &usageError{explainSyntax(args[0], err)}
+			}
+			o, err := f.options(query, cmd.Flags().Changed, time.Now())
+			if err != nil {
+				return err
+			}
+			r := queryRun{cmd: cmd, logql: args[0], options: o}
+			r.table = output.value == "table" || output.value == "auto" && outIsTerminal()
+			return nodes.with(cmd, func(c *client.Client) error { return r.run(c, query.IsMetric()) })
+		},
+	}
+	nodes.add(cmd)
+	output.add(cmd, "auto", "ndjson", "table")
+	f.add(cmd)
+	return cmd
+}
+
+// explainSyntax adds the place of a syntax error to its message.
+func explainSyntax(query string, err error) error {
+	syntax, ok := errors.AsType[*logql.Error](err)
+	if !ok {
+		return err
+	}
+	return fmt.Errorf("query: %w\n%s", err, queryprint.Caret(query, syntax.Line, syntax.Column))
+}
+
+// queryRun is one run of dunlin query.
+type queryRun struct {
+	cmd     *cobra.Command
+	logql   string
+	options client.QueryOptions
+	table   bool
+}
+
+func (r *queryRun) run(c *client.Client, metric bool) error {
+	progress := newQueryProgress(r.cmd)
+	r.options.Progress = progress.report
+	out := bufio.NewWriter(progress)
+	printResult := r.printLogs
+	if metric {
+		printResult = r.printMetric
+	}
+	remark, err := printResult(c, out)
+	err = cmp.Or(err, out.Flush())
+	progress.clear()
+	if err != nil {
+		return r.explain(err)
+	}
+	if remark != "" {
+		fmt.Fprintln(r.cmd.ErrOrStderr(), remark)
+	}
+	return nil
+}
+
+// printLogs also prints the events that came before an error. The remark is for standard error.
+func (r *queryRun) printLogs(c *client.Client, out *bufio.Writer) (remark string, err error) {
+	write := func(m client.Match) error { return writeMatch(out, m) }
+	if r.table {
+		table := queryprint.NewEventTable(out)
+		write = table.Add
+		defer func() { err = cmp.Or(err, table.Flush()) }()
+	}
+	found := 0
+	for m, err := range c.Query(r.cmd.Context(), r.logql, r.options) {
+		if err != nil {
+			return "", err
+		}
+		if err := write(m); err != nil {
+			return "", err
+		}
+		found++
+	}
+	switch found {
+	case 0:
+		return fmt.Sprintf("No events match from %s to %s. --since and --until set these times.", text.Time(&r.options.From), text.Time(&r.options.To)), nil
+	case r.options.Limit: // to know whether more follow could cost a scan of the whole range
+		return fmt.Sprintf("Stopped at --limit %d: more events may match. --limit 0 prints all.", found), nil
+	}
+	return "", nil
+}
+
+func (r *queryRun) printMetric(c *client.Client, out *bufio.Writer) (remark string, err error) {
+	o := r.options
+	series, err := c.QueryMetric(r.cmd.Context(), r.logql, o)
+	switch {
+	case err != nil:
+		return "", err
+	case len(series) == 0 && o.Step == 0:
+		return fmt.Sprintf("No events match in the query's range before %s. --until sets this time.", text.Time(&o.To)), nil
+	case len(series) == 0:
+		return fmt.Sprintf("No events match at the points from %s to %s. --since and --until set these times.", text.Time(&o.From), text.Time(&o.To)), nil
+	case !r.table:
+		return "", queryprint.PointLines(out, series)
+	case o.Step == 0:
+		return "", queryprint.Bars(out, series, outputWidth())
+	}
+	return "", queryprint.TimeSeries(out, series, queryprint.Axis{First: o.From, Last: o.To, Step: o.Step}, outputWidth())
+}
+
+// explain says what to do about the failures that only queries have.
+func (r *queryRun) explain(err error) error {
+	switch {
+	case r.cmd.Context().Err() != nil:
+		return errors.New("interrupted: the result is incomplete")
+	case hasStatus(err, http.StatusGatewayTimeout):
+		return fmt.Errorf("%w\nEach request may take %s (--timeout). Fewer streams, a shorter time range or --r one make a query faster",
+			err, units.FormatDuration(r.options.Timeout))
+	case errors.Is(err, client.ErrNoQueries):
+		return fmt.Errorf("%w\nUntil then, search with \"dunlin event read 'PREFIX*' --grep TEXT\"", err)
+	}
+	return err
+}
+
+// outputWidth is the number of columns of the terminal, or a usual one if the output goes elsewhere.
+func outputWidth() int {
+	if width, _, err := term.GetSize(int(os.Stdout.Fd())); err == nil && width > 0 {
+		return width
+	}
+	return 100
+}

@@ -1,0 +1,129 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+// defaultQuerySpan is how far a query looks back without --since.
+const defaultQuerySpan = time.Hour
+
+// queryFlags are the flags of dunlin query that say what to ask for.
+type queryFlags struct {
+	since, until string
+	times        timeFlags
+	step         time.Duration
+	limit        int
+	order        string
+	level        string
+	timeout      time.Duration
+}
+
+func (f *queryFlags) add(cmd *cobra.Command) {
+	levelFlag(cmd, "r", &f.level)
+	f.times.add(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.since, "since", "", "start `TIME`: 24h for a day ago, a date, RFC 3339, Unix time or a common log format (default an hour before --until)")
+	flags.StringVar(&f.until, "until", "", "end `TIME` (default now)")
+	flags.DurationVar(&f.step, "step", 0, "time between the points of a metric query")
+	flags.IntVar(&f.limit, "limit", 100, "maximum number of events; 0 prints all")
+	flags.StringVar(&f.order, "order", "desc", "desc for the newest events first, or asc")
+	flags.DurationVar(&f.timeout, "timeout", longestQuery, "limit for a metric query, or for each page of events")
+}
+
+// options checks the flags against the kind of query. given reports whether a flag was typed.
+func (f *queryFlags) options(query *logql.Query, given func(flag string) bool, now time.Time) (o client.QueryOptions, err error) {
+	if err := f.check(query.IsMetric(), given); err != nil {
+		return o, &usageError{err}
+	}
+	o = client.QueryOptions{Level: f.level, Timeout: f.timeout}
+	if o.To, err = f.times.at("--until", f.until, now); err != nil {
+		return o, err
+	}
+	if o.From, err = f.times.at("--since", f.since, later(o.To.Add(-defaultQuerySpan), event.MinTime)); err != nil {
+		return o, err
+	}
+	if !o.From.Before(o.To) {
+		return o, &usageError{fmt.Errorf("--since is %s, which is not before --until, %s", client.FormatTime(o.From), client.FormatTime(o.To))}
+	}
+	switch {
+	case !query.IsMetric():
+		o.Limit, o.Desc = f.limit, f.order == "desc"
+	case given("since") || given("step"):
+		return f.withPoints(o, query)
+	}
+	return o, nil
+}
+
+func (f *queryFlags) check(metric bool, given func(flag string) bool) error {
+	switch {
+	case f.limit < 0:
+		return fmt.Errorf("--limit is %d: give at least 1, or 0 for all", f.limit)
+	case f.order != "asc" && f.order != "desc":
+		return fmt.Errorf("--order is %q: give asc or desc", f.order)
+	case f.timeout < time.Millisecond || f.timeout > longestQuery:
+		return fmt.Errorf("--timeout is %s: give 1ms to %s", f.timeout, units.FormatDuration(longestQuery))
+	case given("step") && f.step < time.Millisecond:
+		return fmt.Errorf("--step is %s: give at least 1ms", f.step)
+	case given("step") && !metric:
+		return errors.New("--step is for metric queries: to count these events, use sum(count_over_time(QUERY [1m]))")
+	case metric && (given("limit") || given("order")):
+		return errors.New("--limit and --order are for log queries: for the largest series, use topk(10, QUERY)")
+	}
+	return nil
+}
+
+// withPoints turns the time range of o into the points of a series. A point covers the time before
+// it, so the last point is at the range's end, and the first is after its start.
+func (f *queryFlags) withPoints(o client.QueryOptions, query *logql.Query) (client.QueryOptions, error) {
+	o.Step = f.step
+	if o.Step == 0 {
+		o.Step = shortestRange(query, o.To.Sub(o.From))
+	}
+	if f.until == "" { // points at round times are easier to read, and stay the same from run to run
+		past := time.Duration(o.To.UnixNano()) % o.Step
+		o.To = o.To.Add((o.Step - past) % o.Step)
+	}
+	steps := (o.To.Sub(o.From) - 1) / o.Step
+	if steps >= logql.MaxPoints {
+		return o, &usageError{fmt.Errorf("a step of %s gives %d points, and the limit is %d: give a later --since, or a longer --step and [range]",
+			units.FormatDuration(o.Step), steps+1, logql.MaxPoints)}
+	}
+	o.From = o.To.Add(-steps * o.Step)
+	return o, nil
+}
+
+// shortestRange is the largest step that leaves no event out. A query without a range gets ifNone.
+func shortestRange(query *logql.Query, ifNone time.Duration) time.Duration {
+	shortest := ifNone
+	onePoint := logql.Grid{Start: event.MaxTime.UnixNano(), End: event.MaxTime.UnixNano(), Step: 1}
+	for i, program := range query.Programs() {
+		from, to := program.Span(onePoint)
+		if length := time.Duration(to - from); i == 0 || length < shortest {
+			shortest = length
+		}
+	}
+	return shortest
+}
+
+func later(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+func earlier(a, b time.Time) time.Time {
+	if a.Before(b) {
+		return a
+	}
+	return b
+}

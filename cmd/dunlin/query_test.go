@@ -1,0 +1,125 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+const (
+	someLogs  = `{stream="a"}`
+	someCount = `sum(count_over_time({stream="a"}[5m]))/sum(count_over_time({stream="b"}[1h]))`
+)
+
+func TestQueryTimes(t *testing.T) {
+	now := time.Date(2026, 3, 14, 6, 2, 30, 0, time.UTC)
+	for _, tc := range []struct{ query, flags, want string }{
+		{someLogs, "", "05:02:30 06:02:30 0s"},
+		{someLogs, "--until 2026-03-14T03:00:00Z", "02:00:00 03:00:00 0s"},
+		{someLogs, "--since 2026-03-14 --tz -01:00", "01:00:00 06:02:30 0s"},
+		{someCount, "", "05:02:30 06:02:30 0s"},
+		{someCount, "--step 1m", "05:03:00 06:03:00 1m0s"},
+		{someCount, "--since 2026-03-14", "00:05:00 06:05:00 5m0s"},
+		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z", "00:02:00 00:12:00 5m0s"},
+		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z --step 1h", "00:12:00 00:12:00 1h0m0s"},
+	} {
+		var f queryFlags
+		cmd := &cobra.Command{}
+		f.add(cmd)
+		query, err := logql.Parse(tc.query)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := cmd.ParseFlags(strings.Fields(tc.flags)); err != nil {
+			t.Fatal(err)
+		}
+		o, err := f.options(query, cmd.Flags().Changed, now)
+		got := fmt.Sprint(o.From.UTC().Format(time.TimeOnly), " ", o.To.UTC().Format(time.TimeOnly), " ", o.Step)
+		if err != nil || got != tc.want {
+			t.Errorf("%s %s: %s, %v, want %s", tc.query, tc.flags, got, err, tc.want)
+		}
+	}
+}
+
+func TestWrongQueriesSendNothing(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Error(r.URL) }))
+	defer node.Close()
+	for line, want := range map[string]string{
+		`query {stream="a"}|logfmt`:                          "\n  {stream=\"a\"}|logfmt\n               ^\n",
+		"query " + someLogs + " --step 1m":                   "count_over_time",
+		"query " + someLogs + " --limit -1":                  "0 for all",
+		"query " + someLogs + " --order up":                  "asc or desc",
+		"query " + someLogs + " --timeout 2h":                "1ms to 1h",
+		"query " + someLogs + " --since 1h --until 2h":       "not before --until",
+		"query " + someCount + " --limit 5":                  "topk",
+		"query " + someCount + " --step 0":                   "at least 1ms",
+		"query " + someCount + " --since 30d --step 1m":      "the limit is 11000",
+		"event read a --since 1h --from 2h":                  "not both",
+		"event read a --until 1h --to 2h":                    "not both",
+		"event read a --grep " + strings.Repeat("x", 10_000): "cannot be searched for",
+	} {
+		var out, loud bytes.Buffer
+		code := run(t.Context(), append(strings.Fields(line), "--http", node.URL), &out, &loud)
+		if code != 2 || out.Len() > 0 || !strings.Contains(loud.String(), want) {
+			t.Errorf("%.80s: %d %q", line, code, &loud)
+		}
+	}
+}
+
+// TestFailedQueryKeepsItsFirstPage, exits with 1, and says what happened.
+func TestFailedQueryKeepsItsFirstPage(t *testing.T) {
+	for want, fail := range map[string]func(w http.ResponseWriter, interrupt func()){
+		"interrupted": func(_ http.ResponseWriter, interrupt func()) { interrupt() },
+		"--grep TEXT": func(w http.ResponseWriter, _ func()) { w.WriteHeader(http.StatusNotImplemented) },
+		"may take 1ms (--timeout)": func(w http.ResponseWriter, _ func()) {
+			time.Sleep(time.Millisecond)
+			w.WriteHeader(http.StatusGatewayTimeout)
+		},
+	} {
+		for _, form := range []string{"ndjson", "table"} {
+			ctx, interrupt := context.WithCancel(t.Context())
+			node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.PostFormValue("cursor") != "" {
+					fail(w, func() { interrupt(); <-r.Context().Done() })
+					return
+				}
+				w.Header().Set("Content-Type", "application/x-ndjson")
+				w.Header().Set("Dunlin-Next", "more")
+				fmt.Fprintln(w, `{"data":"first"}`)
+			}))
+			var out, loud bytes.Buffer
+			code := run(ctx, []string{"query", someLogs, "--timeout", "1ms", "-o", form, "--http", node.URL}, &out, &loud)
+			if code != 1 || !strings.Contains(out.String(), "first") || !strings.Contains(loud.String(), want) {
+				t.Errorf("%s, %s: %d %q %q", want, form, code, &out, &loud)
+			}
+			interrupt()
+			node.Close()
+		}
+	}
+}
+
+// TestPartlyReadablePrefixIsRefused: a query would succeed, without the forbidden streams.
+func TestPartlyReadablePrefixIsRefused(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/v1/streams" {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		w.Header().Set("Content-Type", "application/x-ndjson")
+		fmt.Fprintln(w, `{"stream":"pay/open","data":1}`)
+	}))
+	defer node.Close()
+	var out, loud bytes.Buffer
+	if code := run(t.Context(), []string{"event", "read", "--prefix", "pay", "--http", node.URL}, &out, &loud); code != 1 || out.Len() > 0 {
+		t.Errorf("%d %q %q", code, &out, &loud)
+	}
+}
