@@ -17,6 +17,7 @@ func rows() []row {
 	return []row{
 		{"Health", health()},
 		{"Requests", requests()},
+		{"Queries", queries()},
 		{"Replicas", replicas()},
 		{"Staleness", staleness()},
 		{"Tables", tables()},
@@ -74,6 +75,25 @@ func requests() panels {
 			query{nonzero(sumBy("kind", rate("dunlin_cql_statement_seconds_count"))), "CQL {{kind}}"}),
 		graph("Errors by level", units.RequestsPerSecond, "Coordinated requests that did not succeed, by operation, consistency level and cause.",
 			query{nonzero(sumBy("op, level, kind", rate("dunlin_coordinator_failed_requests_total"))), legend + ": {{kind}}"}),
+	}
+}
+
+func queries() panels {
+	byNode := func(expr string) query { return query{sumBy("instance", expr), "{{instance}}"} }
+	inTotal := func(counter string) string { return "sum(" + onNodes(rate(counter)) + ")" }
+	return panels{
+		graph("Queries by outcome", units.RequestsPerSecond, "Searches and counts of events. Overloaded means that a node already runs as many as it allows.",
+			query{nonzero(sumBy("outcome", rate("dunlin_query_requests_total"))), "{{outcome}}"}),
+		graph("Query duration: p99", units.Seconds, "Of a metric query, a page of events, or a list of labels.",
+			query{quantile(0.99, "kind", "dunlin_query_duration_seconds"), "{{kind}}"}),
+		graph("Running queries", units.Number, "On the node that received them.", byNode("dunlin_query_running")).Decimals(0),
+		graph("Events examined", units.RowsPerSecond, "By each replica. A query examines all events of its streams and times.",
+			byNode(rate("dunlin_replica_query_examined_rows_total"))),
+		graph("Query time on replicas", units.PercentUnit, "100% is one core. If queries are throttled and the nodes have idle cores, raise query.cpu_percent.",
+			query{inTotal("dunlin_replica_query_busy_seconds_total"), "working"},
+			query{inTotal("dunlin_coordinator_query_throttled_seconds_total"), "throttled"}),
+		graph("Unfiltered query rounds", units.PercentUnit, "Share of rounds in which replicas sent their events to be merged, because they differ. Such rounds cost more.",
+			query{inTotal("dunlin_coordinator_query_unfiltered_rounds_total") + " / (" + nonzero(inTotal("dunlin_coordinator_query_rounds_total")) + ")", "unfiltered"}),
 	}
 }
 

@@ -126,6 +126,9 @@ func TestMonitoring(t *testing.T) {
 	board := readDashboard(t, p)
 	board.awaitData(id, func() {
 		runCQL(t, nodes[0], "INSERT INTO shop.orders (k) VALUES (1); SELECT * FROM shop.orders WHERE k = 1;")
+		if code, out := cli(t, "query", `{stream=~".+"}`, "--node", nodes[0].host); code != 0 {
+			t.Fatalf("a query at quorum failed with one node down: %s", out)
+		}
 		if code, out := cli(t, "kv", "put", "b", "k", "v", "--w", "all", "--node", nodes[1].host); code == 0 {
 			t.Fatalf("a write at level all succeeded without a replica: %s", out)
 		}
