@@ -5,6 +5,14 @@
 #   docker compose exec n1 dunlin init
 #   docker compose exec n1 dunlin user secret admin    # to log in at https://localhost:7483/
 #
+# To search events in Grafana, give it a login and the cluster's CA certificate:
+#
+#   password=$(openssl rand -hex 16)
+#   echo $password | docker compose exec -T n1 dunlin user add grafana --read '*' --password-stdin
+#   echo "EVENTS_PASSWORD=$password" >> .env
+#   echo "EVENTS_CA='$(docker compose exec -T n1 dunlin ca)'" >> .env
+#   docker compose up -d grafana
+#
 # No image is published: compose builds one from the checkout. All ports are bound to loopback.
 name: dunlin
 
@@ -73,6 +81,9 @@ services:
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"
       GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/dunlin.json
+      # For compose/grafana-datasources.yaml. Both exist only after "dunlin init".
+      EVENTS_PASSWORD: ${EVENTS_PASSWORD:-}
+      EVENTS_CA: ${EVENTS_CA:-}
     ports: ["127.0.0.1:3000:3000"]
     volumes:
       - ./compose/grafana-datasources.yaml:/etc/grafana/provisioning/datasources/dunlin.yaml:ro

@@ -1,3 +1,15 @@
 apiVersion: 1
 datasources:
   - {name: Prometheus, type: prometheus, access: proxy, url: "http://prometheus:9090", isDefault: true}
+  - name: Dunlin events
+    type: loki
+    access: proxy
+    # Queries read at quorum. For another level, end the URL with a path such as /r/one.
+    url: https://n1:7480
+    basicAuth: true
+    basicAuthUser: grafana
+    jsonData: {tlsAuthWithCACert: true}
+    # Grafana takes these from its environment: see the top of compose.yaml.
+    secureJsonData:
+      basicAuthPassword: $EVENTS_PASSWORD
+      tlsCACert: $EVENTS_CA
