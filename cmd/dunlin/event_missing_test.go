@@ -2,13 +2,16 @@ package main
 
 import (
 	"bytes"
+	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 )
 
 func TestAStarredPrefixThatSelectsNothingIsExplained(t *testing.T) {
-	server := httptest.NewServer(&erasingNode{visible: []string{"web/a"}})
+	withoutQueries := http.NewServeMux()
+	withoutQueries.Handle("/v1/", &erasingNode{visible: []string{"web/a"}})
+	server := httptest.NewServer(withoutQueries)
 	defer server.Close()
 	for line, explained := range map[string]bool{
 		"event read --prefix web/*": true, "event export --prefix web/*": true,

@@ -128,10 +128,10 @@ func (s *eventSearch) planQuery() (plan queryPlan, ok bool) {
 	}
 	streams := "stream=" + logql.Quote(s.name)
 	if s.many {
-		streams = "stream=~" + logql.Quote(regexp.QuoteMeta(s.name)+".*")
+		streams = "stream=~" + logql.Quote(regexp.QuoteMeta(s.name)+"(?s:.*)") // CQL allows line breaks in names
 	}
 	if s.many && s.name == "" {
-		streams = `stream=~".+"`
+		streams = `stream=~"(?s:.+)"`
 	}
 	plan.logql = s.filter.logql(streams)
 	if _, err := logql.Parse(plan.logql); err != nil {
