@@ -1,6 +1,7 @@
 package logql
 
 import (
+	"errors"
 	"os"
 	"strings"
 	"testing"
@@ -32,4 +33,74 @@ func TestAcceptedQueries(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestLimitsOfText(t *testing.T) {
+	nested := func(n int) string { return strings.Repeat("(", n) + "1" + strings.Repeat(")", n) }
+	long := func(n int) string { return `{a="` + strings.Repeat("x", n-6) + `"}` }
+	scans := func(n int) string { return "1" + strings.Repeat(`+rate({a="b"}[1m])`, n) }
+	repeats := func(n int) string { return `{a="b"}` + strings.Repeat(` |~ "a{1000}"`, n) }
+	for _, c := range []struct{ accepted, refused, message string }{
+		{nested(32), nested(33), "column 33: the query is nested deeper"},
+		{long(MaxText), long(MaxText + 1), "8193 bytes"},
+		{scans(8), scans(9), "more than 8 selectors"},
+		{"1" + strings.Repeat("+1", 64), "1" + strings.Repeat("+1", 65), "more than 64 operators"},
+		{repeats(10), repeats(11), "too large"},
+		{`{a="\xff"}`, "{a=\"\xff\"}", "UTF-8"},
+		{"{a=\"b\"} # c\n  | json", "{a=\"b\"} # c\n  | logfmt", "line 2, column 5"},
+	} {
+		if _, err := Parse(c.accepted); err != nil {
+			t.Errorf("%.40s: %v", c.accepted, err)
+		}
+		if _, err := Parse(c.refused); err == nil || !strings.Contains(err.Error(), c.message) {
+			t.Errorf("%.40s: got %v, want %q", c.refused, err, c.message)
+		}
+	}
+}
+
+func TestCompileAndParseSelectorRefuseOtherQueries(t *testing.T) {
+	for _, text := range []string{`vector(1)`, `1`, `max(rate({a="b"}[1m]))`, `rate({a="b"}[1m]) * 2`} {
+		if _, err := Compile(text); err == nil {
+			t.Errorf("Compile accepts %s", text)
+		}
+	}
+	for _, text := range []string{`{a="b"} |= ""`, `rate({a="b"}[1m])`, `{a="b"} + 1`} {
+		if _, err := ParseSelector(text); err == nil {
+			t.Errorf("ParseSelector accepts %s", text)
+		}
+	}
+	const name = "a\"} |= `\\\n\xff"
+	p, err := ParseSelector("{stream=" + Quote(name) + "}")
+	if err != nil || !p.MatchesStream([]byte(name)) || p.MatchesStream([]byte("a")) {
+		t.Errorf("a quoted name does not select itself alone: %v", err)
+	}
+}
+
+// FuzzQuery parses any text, and runs the accepted queries on any data.
+func FuzzQuery(f *testing.F) {
+	for _, text := range acceptedQueries(f) {
+		f.Add(text, []byte(`{"n":1,"status":500,"a":{"b":"x\u00e9"},"servers":[1,{}]}`))
+	}
+	f.Fuzz(func(t *testing.T, text string, data []byte) {
+		q, err := Parse(text)
+		if err != nil {
+			if e, ok := errors.AsType[*Error](err); !ok || e.Column < 1 || e.Column > len(text)+1 {
+				t.Fatalf("the error has no column: %v", err)
+			}
+			return
+		}
+		Fields(data)
+		e := testEvent{0, []byte("a"), []byte("ERROR"), data}
+		if q.IsMetric() {
+			_, err := evaluateSplit(t, q, Grid{0, 2e9, 1e9}, []testEvent{e}, 1)
+			if errors.Is(err, ErrMalformed) {
+				t.Fatal(err)
+			}
+			return
+		}
+		r := q.Programs()[0].NewRunner()
+		if _, ok := r.Entry(e.stream, e.typ, data); ok != r.Matches(e.stream, e.typ, data) || ok && !r.Candidate(e.typ, data) {
+			t.Fatal("Entry, Matches and Candidate disagree")
+		}
+	})
 }

@@ -110,6 +110,8 @@ func advice(before []Token) string {
 	switch {
 	case len(before) == 0, len(before) == 1 && isName(last):
 		return `: a query starts with a selector or a function, as in {stream=~".+"} |= "text"`
+	case isName(last) && valueAt(before, len(before)-2) == "!=":
+		return ": put " + Show(last) + " in double quotes"
 	case last == "[":
 		return ": expected a duration, such as 5m"
 	case last == "|":

@@ -1,0 +1,55 @@
+package pattern
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pgregory.net/rapid"
+)
+
+func joined(parts []string, most int) *rapid.Generator[string] {
+	return rapid.Map(rapid.SliceOfN(rapid.SampledFrom(parts), 0, most), func(s []string) string { return strings.Join(s, "") })
+}
+
+func check(t rapid.TB, expr string, texts []string) {
+	anywhere, err := regexp.Compile(expr)
+	if err != nil {
+		return
+	}
+	for _, whole := range []bool{false, true} {
+		re := anywhere
+		if whole {
+			re = regexp.MustCompile(`^(?:` + expr + `)$`)
+		}
+		p, err := Regexp(expr, whole, 1000)
+		if err != nil {
+			t.Fatalf("%q: %v", expr, err)
+		}
+		for _, text := range texts {
+			want := re.MatchString(text)
+			if p.Match([]byte(text)) != want || !whole && p.MatchesAll() && !want {
+				t.Fatalf("%q (whole: %v) on %q: want %v", expr, whole, text, want)
+			}
+			hasRequired := p.Required() == nil || slices.ContainsFunc(p.Required(), func(s string) bool { return strings.Contains(text, s) })
+			if want && (!hasRequired || !strings.HasPrefix(text, p.Prefix())) || whole && p.Exact() != nil && slices.Contains(p.Exact(), text) != want {
+				t.Fatalf("%q (whole: %v) on %q: required %q, prefix %q, exact %q", expr, whole, text, p.Required(), p.Prefix(), p.Exact())
+			}
+		}
+	}
+}
+
+func TestPatternsAgreeWithRegexp(t *testing.T) {
+	expressions := joined([]string{"a", "k", "S", "1", "é", "ak", "|", "(?i)", "(?s)", ".*", ".+", "?", "+", "^", "$", "[ab]", "(a|S1)", "(?i:k)", `\x{FFFD}`}, 5)
+	texts := rapid.SliceOfN(joined([]string{"a", "A", "b", "k", "K", "\u212a", "s", "S", "\u017f", "1", "é", "É", "\n", "\xff"}, 4), 60, 60)
+	rapid.Check(t, func(t *rapid.T) {
+		all := texts.Draw(t, "texts")
+		for range 20 {
+			check(t, expressions.Draw(t, "expression"), all)
+		}
+	})
+	for _, expr := range []string{"(?i)ak", "(?i)s1", "a.*", "a.+"} {
+		check(t, expr, []string{"A\u212a", "\u017f1", "xxAK", "a", "a\n"})
+	}
+}
