@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
 )
 
 // The json stage never overwrites a label: of two fields with one name, the first that is not empty
@@ -24,15 +25,15 @@ func extractedName(name []byte) []byte {
 // wantedFields are the fields that have a slot.
 type wantedFields struct {
 	names *jsontext.Names
-	slots map[string]int // by the field's name, before extractedName
-	hints [][]byte       // by slot
+	slots map[string]int     // by the field's name, before extractedName
+	hints []*pattern.Pattern // by slot
 }
 
 // maxHints is the number of fields up to which a search for each is cheaper than a full walk.
 const maxHints = 4
 
 func newWantedFields(labels []string) *wantedFields {
-	w := &wantedFields{slots: map[string]int{}, hints: make([][]byte, len(labels))}
+	w := &wantedFields{slots: map[string]int{}, hints: make([]*pattern.Pattern, len(labels))}
 	var names []string
 	for slot := fixedSlots; slot < len(labels); slot++ {
 		name := labels[slot]
@@ -41,9 +42,11 @@ func newWantedFields(labels []string) *wantedFields {
 			name = base
 			w.slots[name], names = slot, append(names, name)
 		}
+		hint := ""
 		if len(labels)-fixedSlots <= maxHints {
-			w.hints[slot] = jsontext.Hint(name)
+			hint = jsontext.Hint(name)
 		}
+		w.hints[slot] = pattern.Literal(hint, false)
 	}
 	w.names = jsontext.NewNames(names)
 	return w
@@ -60,7 +63,7 @@ func (s *flatStage) run(r *Runner) bool {
 	// Streams mix kinds of events, so a field is often absent. A search shows that faster than a walk.
 	missing := 0
 	for slot := fixedSlots; slot < len(r.values); slot++ {
-		if len(r.values[slot]) == 0 && (bytes.Contains(object, s.wanted.hints[slot]) || bytes.Contains(object, []byte(`\u`))) {
+		if len(r.values[slot]) == 0 && (s.wanted.hints[slot].Match(object) || bytes.Contains(object, []byte(`\u`))) {
 			missing++
 		}
 	}

@@ -32,7 +32,7 @@ func plan(text string, tree *syntax.Expression) (*Query, error) {
 }
 
 // logQuery returns the parts of an expression that is a selector and its suffixes, or else nil.
-// After parentheses only a range may follow.
+// It may be in one pair of parentheses, which only a range may follow.
 func logQuery(e *syntax.Expression) (*syntax.Selector, []*syntax.Suffix) {
 	o := e.First
 	switch {
@@ -40,7 +40,7 @@ func logQuery(e *syntax.Expression) (*syntax.Selector, []*syntax.Suffix) {
 		return nil, nil
 	case o.Group == nil:
 		return o.Selector, o.Suffixes
-	case len(o.Suffixes) > 1 || len(o.Suffixes) == 1 && o.Suffixes[0].Range == nil:
+	case o.Group.First.Group != nil, len(o.Suffixes) > 1 || len(o.Suffixes) == 1 && o.Suffixes[0].Range == nil:
 		return nil, nil
 	}
 	selector, suffixes := logQuery(o.Group)

@@ -105,14 +105,14 @@ func appendName(name, key []byte) []byte {
 }
 
 // Hint returns a text that JSON without \u escapes must contain to have a member of that name.
-func Hint(name string) []byte {
+func Hint(name string) string {
 	longest := ""
 	for part := range strings.SplitSeq(name, "_") {
 		if len(part) > len(longest) {
 			longest = part
 		}
 	}
-	return []byte(longest)
+	return longest
 }
 
 func isLetter(b byte) bool { return b|0x20 >= 'a' && b|0x20 <= 'z' }

@@ -10,7 +10,7 @@ type needle struct {
 	text []byte
 	// fold ignores case. The text is then ASCII, in lower case.
 	fold bool
-	// anchor is the index of the byte that a search with fold looks for first.
+	// anchor is the index of the byte that a search looks for first: the rarest.
 	anchor  int
 	hasKOrS bool
 }
@@ -18,11 +18,12 @@ type needle struct {
 // byFrequency lists the characters that are common in logs, the most common first.
 const byFrequency = `" e:,t0aso1rin2cd.l3m45up6789gf-hb/_vwykxqjz`
 
+// maxAnchored is the length up to which a search by the rarest byte replaces bytes.Contains.
+// That function looks for the first byte, which may be common, but it has the better worst case.
+const maxAnchored = 36
+
 func (n *needle) prepare() {
-	if !n.fold {
-		return
-	}
-	n.hasKOrS = bytes.ContainsAny(n.text, "ks")
+	n.hasKOrS = n.fold && bytes.ContainsAny(n.text, "ks")
 	rarity := func(b byte) uint { return uint(strings.IndexByte(byFrequency, b)) } // unlisted: the greatest
 	for i, b := range n.text {
 		if rarity(b) > rarity(n.text[n.anchor]) {
@@ -33,11 +34,11 @@ func (n *needle) prepare() {
 
 // in reports whether text contains the needle. It folds only ASCII letters.
 func (n *needle) in(text []byte) bool {
-	if !n.fold {
+	if !n.fold && (len(n.text) == 0 || len(n.text) > maxAnchored) {
 		return bytes.Contains(text, n.text)
 	}
 	b := n.text[n.anchor]
-	return n.foundAt(text, b) || 'a' <= b && b <= 'z' && n.foundAt(text, b-'a'+'A')
+	return n.foundAt(text, b) || n.fold && 'a' <= b && b <= 'z' && n.foundAt(text, b-'a'+'A')
 }
 
 // foundAt tries each position at which text has b in the anchor's place.
@@ -47,7 +48,7 @@ func (n *needle) foundAt(text []byte, b byte) bool {
 		if start < 0 {
 			return false
 		}
-		if n.startsFolded(text[start:]) {
+		if n.starts(text[start:]) {
 			return true
 		}
 		text = text[start+1:]
@@ -55,10 +56,10 @@ func (n *needle) foundAt(text []byte, b byte) bool {
 	return false
 }
 
-func (n *needle) startsFolded(text []byte) bool {
+func (n *needle) starts(text []byte) bool {
 	for i, want := range n.text {
 		b := text[i]
-		if 'A' <= b && b <= 'Z' {
+		if n.fold && 'A' <= b && b <= 'Z' {
 			b += 'a' - 'A'
 		}
 		if b != want {

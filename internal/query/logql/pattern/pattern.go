@@ -33,7 +33,9 @@ type Pattern struct {
 
 // Literal returns the pattern of a text. With whole it tests equality, and else containment.
 func Literal(text string, whole bool) *Pattern {
-	return &Pattern{whole: whole, needles: []needle{{text: []byte(text)}}, complete: true}
+	n := needle{text: []byte(text)}
+	n.prepare()
+	return &Pattern{whole: whole, needles: []needle{n}, complete: true}
 }
 
 // Regexp compiles an expression of at most maxSize instructions. With whole it is anchored at both ends.

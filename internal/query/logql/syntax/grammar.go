@@ -117,10 +117,10 @@ type Filter struct {
 	Rest  []*Joined  `parser:"@@*"`
 }
 
-// Joined is a further condition. A comma, or no word at all, means and.
+// Joined is a further condition. A comma means and.
 type Joined struct {
 	Pos       lexer.Position
-	Word      string     `parser:"@('and' | 'or' | ',')?"`
+	Word      string     `parser:"@('and' | 'or' | ',')"`
 	Condition *Condition `parser:"@@"`
 }
 

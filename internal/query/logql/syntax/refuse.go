@@ -49,11 +49,14 @@ var (
 		`"`:  "the string has no closing quote on its line",
 		"`":  "the string has no closing backquote",
 	}
+	// keywords are the words that Grafana's editor does not accept as labels, in any case.
+	keywords = strings.Fields(`json logfmt unpack pattern regexp unwrap label_format line_format label_replace
+		vector offset bool on ignoring group_left group_right decolorize drop keep`)
 	comparisons = []string{"=", "!=", "=~", "!~", "==", ">", ">=", "<", "<="}
 )
 
 // screen limits the nesting before the parser recurses, and names the first unsupported construct.
-// Most names are keywords only in one position, so that a JSON field may be called "offset".
+// The name of a function is special only where it is called, so a label may be named "bytes".
 func screen(tokens []Token) error {
 	depth := 0
 	for i, t := range tokens {
@@ -76,11 +79,21 @@ func screen(tokens []Token) error {
 			return Errorf(t.Pos, "offset is not supported: move the query's start and end instead")
 		case word == "bool" && slices.Contains(comparisons, previous):
 			return Errorf(t.Pos, "comparisons of series with bool are not supported: set the threshold in the client")
+		case slices.Contains(keywords, strings.ToLower(word)) && isLabel(previous, word, next):
+			return Errorf(t.Pos, `%s is a keyword, and cannot be a label: rename the field with | json %[1]s_="%[1]s"`, word)
 		case word == ":" && valueAt(tokens, i-2) == "[":
 			return Errorf(t.Pos, "subqueries are not supported: write a plain range, such as [5m]")
 		}
 	}
 	return nil
+}
+
+// isLabel reports whether a name stands where only a label can.
+func isLabel(previous, word, next string) bool {
+	if next == "(" || previous == "|" && word == "json" {
+		return false
+	}
+	return slices.Contains(comparisons, next) || slices.Contains([]string{"(", ",", "json", "drop", "keep", "unwrap"}, previous)
 }
 
 func valueAt(tokens []Token, i int) string {
@@ -99,6 +112,9 @@ func unexpected(tokens []Token, offset int) error {
 	found := "end of the query"
 	if t := tokens[i]; !t.EOF() {
 		found = Show(t.Value)
+	}
+	if i > 3 && isName(tokens[i].Value) && slices.Contains(comparisons, valueAt(tokens, i+1)) && slices.Contains(comparisons, valueAt(tokens, i-2)) {
+		return Errorf(tokens[i].Pos, "unexpected %s: separate two comparisons with a comma", found)
 	}
 	return Errorf(tokens[i].Pos, "unexpected %s%s", found, advice(tokens[:i]))
 }

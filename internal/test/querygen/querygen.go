@@ -1,0 +1,110 @@
+// Package querygen generates random queries that package logql accepts.
+// They cover the grammar, and are not meant to match any particular events.
+package querygen
+
+import (
+	"math/rand/v2"
+	"strings"
+)
+
+type generator struct{ *rand.Rand }
+
+// Query returns a log query or a metric query.
+func Query(r *rand.Rand) string {
+	g := generator{r}
+	if g.IntN(3) == 0 {
+		return g.selector() + g.pipeline() + g.pick("", "", ` | line_format "{{.n}} {{ .type }}"`)
+	}
+	return g.series(3)
+}
+
+func (g generator) pick(options ...string) string { return options[g.IntN(len(options))] }
+
+// list joins one to three parts.
+func (g generator) list(separator string, part func() string) string {
+	parts := make([]string, 1+g.IntN(3))
+	for i := range parts {
+		parts[i] = part()
+	}
+	return strings.Join(parts, separator)
+}
+
+func (g generator) label() string {
+	return g.pick("stream", "type", "detected_level", "__error__", "n", "status", "a_b", "count", "bytes")
+}
+
+// text returns a string that is also a regular expression.
+func (g generator) text() string {
+	return g.pick(`""`, `"a"`, `"ERROR"`, `".+"`, "`\\d`", `"(?i)a|é"`, `"\"n\""`, `"# (x)"`)
+}
+
+func (g generator) number() string { return g.pick("0", "1", "500", "2.5", "-1", "1e3", ".5") }
+
+func (g generator) matcher() string { return g.label() + g.pick("=", "!=", "=~", " !~ ") + g.text() }
+
+func (g generator) selector() string {
+	return `{stream=~".+"` + g.pick("", "", ", "+g.list(",", g.matcher)) + "}"
+}
+
+func (g generator) condition() string {
+	if g.IntN(2) == 0 {
+		return g.matcher()
+	}
+	return g.label() + g.pick("=", " == ", "!=", " > ", ">=", "<", " <= ") + g.number()
+}
+
+func (g generator) pipeline() string {
+	return g.list("", func() string {
+		choice := func() string { return g.pick(g.label(), g.matcher()) }
+		alternatives := func() string { return "(" + g.list(" or ", g.condition) + ")" }
+		return g.pick(
+			"",
+			" | json",
+			` | json n, status="a.b[0]"`,
+			g.pick(" |= ", " |~ ")+g.list(" or ", g.text),
+			` |= ""`+g.pick(" != ", " !~ ")+g.list(" or ", g.text), // after drop, != would compare a label
+			" | "+g.list(g.pick(" and ", ", ", " or "), g.condition),
+			" | "+g.list(" and ", alternatives),
+			g.pick(" | drop ", " | keep ")+g.list(", ", choice),
+		)
+	})
+}
+
+func (g generator) grouping() string {
+	return g.pick(" by ", " without ") + "(" + g.pick("", g.list(", ", g.label), g.label()) + ")"
+}
+
+func (g generator) rangeAggregation() string {
+	name, pipeline, grouping := g.pick("count_over_time", "rate", "bytes_over_time", "bytes_rate"), g.pipeline(), ""
+	if g.IntN(2) == 0 {
+		name = g.pick("sum", "avg", "min", "max") + "_over_time"
+		pipeline += " | json | unwrap n" + g.pick("", ` | __error__=""`)
+		if name != "sum_over_time" {
+			grouping = g.pick("", g.grouping())
+		}
+	}
+	window := g.pick("[1s]", "[2000ms]", " [5m]", "[1h30m]", "[1d]")
+	return name + "(" + g.selector() + g.pick(window+pipeline, pipeline+window) + ")" + grouping
+}
+
+// series has at most 2^depth selectors.
+func (g generator) series(depth int) string {
+	if depth == 0 {
+		return g.pick(g.rangeAggregation(), g.rangeAggregation(), "vector(2)")
+	}
+	operator := g.pick(" + ", " - ", "*", "/")
+	switch g.IntN(5) {
+	case 0:
+		return g.series(0)
+	case 1:
+		return "(" + g.series(depth-1) + operator + g.pick(g.series(depth-1), g.number()) + ")"
+	case 2:
+		return g.number() + operator + g.series(depth-1)
+	}
+	name, argument := g.pick("sum", "sum", "min", "max", "avg", "count", "topk"), g.series(depth-1)
+	if name == "topk" {
+		argument = "2, " + argument
+	}
+	argument = "(" + argument + ")"
+	return name + g.pick(argument, g.grouping()+argument, argument+g.grouping())
+}
