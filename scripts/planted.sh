@@ -1040,3 +1040,14 @@ plant 'ticket: a connection remembers it' login/http.go '' 's/ && !c.byTicket//'
 
 package=./survey scenario=TestErasureWaitsForANewReplica
 plant 'head start: an erasure does not wait for packs' survey/erased.go '' 's/return member && slices/return !member \&\& slices/'
+
+package=./internal/query/logql scenario=TestPointsEqualAPlainEvaluation
+plant 'logql: a window includes its start' internal/query/logql/grid.go '' 's/if offset >= b.window {/if offset > b.window {/'
+scenario=TestPushedGroupingChangesNoResult
+plant 'logql: replicas apply any outer grouping' internal/query/logql/plan.go '' 's/ || f.mergedBy != c.Name.Value//'
+scenario=TestJSONEqualsAPlainFlattening
+plant 'logql: the last of two fields counts' internal/query/logql/runner.go '' 's/len(r.values\[slot\]) > 0 || !r.reserve/!r.reserve/; s/slices.SortStableFunc(r.list/slices.Reverse(r.list); &/'
+scenario=TestLimitsOfMetrics
+plant 'logql: a replica does not report its limit' internal/query/logql/cells_encoding.go '' 's/if c.full {/if false {/'
+package=./internal/query/logql/pattern scenario=TestPatternsAgreeWithRegexp
+plant 'logql: only ASCII letters fold' internal/query/logql/pattern/pattern.go '' 's/if p.needles\[i\].hasKOrS {/if false {/'
