@@ -1045,7 +1045,7 @@ package=./internal/query/logql scenario=TestPointsEqualAPlainEvaluation
 plant 'logql: a window includes its start' internal/query/logql/grid.go '' 's/if offset >= b.window {/if offset > b.window {/'
 scenario=TestPushedGroupingChangesNoResult
 plant 'logql: replicas apply any outer grouping' internal/query/logql/plan.go '' 's/ || f.mergedBy != c.Name.Value//'
-scenario=TestJSONEqualsAPlainFlattening
+scenario=TestScripts
 plant 'logql: the last of two fields counts' internal/query/logql/runner.go '' 's/len(r.values\[slot\]) > 0 || !r.reserve/!r.reserve/; s/slices.SortStableFunc(r.list/slices.Reverse(r.list); &/'
 scenario=TestLimitsOfMetrics
 plant 'logql: a replica does not report its limit' internal/query/logql/cells_encoding.go '' 's/if c.full {/if false {/'
