@@ -1050,4 +1050,4 @@ plant 'logql: the last of two fields counts' internal/query/logql/runner.go '' '
 scenario=TestLimitsOfMetrics
 plant 'logql: a replica does not report its limit' internal/query/logql/cells_encoding.go '' 's/if c.full {/if false {/'
 package=./internal/query/logql/pattern scenario=TestPatternsAgreeWithRegexp
-plant 'logql: only ASCII letters fold' internal/query/logql/pattern/pattern.go '' 's/if p.needles\[i\].hasKOrS {/if false {/'
+plant 'logql: only ASCII letters fold' internal/query/logql/pattern/pattern.go '' 's/if p.needles\[i\].hasKOrS {/if i < 0 {/'
