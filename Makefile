@@ -84,7 +84,7 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
-  ./internal/replication/members ./scrub ./storage ./survey ./transport
+  ./internal/query ./internal/replication/members ./scrub ./storage ./survey ./transport
 
 .PHONY: race
 race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load

@@ -142,6 +142,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Hints.TotalBytes }},
 		{key: "hints.replay_rate", kind: kindRate, help: "Maximum bytes per second of hints that this node replays, to all nodes together.",
 			field: func(c *Config) any { return &c.Node.Hints.ReplayRate }},
+		{key: "query.cpu_percent", kind: kindPercent, help: "Maximum CPU use of searches and counts on this node's replica, in percent of all cores. 0 means the default.\nWhile writes wait, queries get a quarter of that.",
+			field: func(c *Config) any { return &c.Node.QueryCPUPercent }},
 		{key: "antientropy.enabled", kind: kindBool, help: "Compare and repair replicas in the background.\nTurn it off only for testing: topology changes need it.",
 			field: func(c *Config) any { return &c.Node.AntiEntropy.Enabled }},
 		{key: "antientropy.cpu_percent", kind: kindPercent, help: "Maximum CPU use of background repair, in percent of one core. 0 means 3 for every two cores.\nPriority repair may use up to 25.",

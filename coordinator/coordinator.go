@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/measure/sampling"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -87,6 +88,8 @@ type Env struct {
 	Samples sampling.Recorder
 	// Increment calls replica.Replica.Increment on a node, this one included. Nil: counters cannot be written.
 	Increment func(ctx context.Context, to ring.NodeID, g *wire.Group) (entries []byte, err error)
+	// Query calls replica.Replica.Query on a node, this one included. Nil: there are no queries.
+	Query func(ctx context.Context, to ring.NodeID, call *round.Call) (round.Reply, error)
 	// Panics recovers the panics of requests. Nil: they are not recovered.
 	Panics *panics.Guard
 }

@@ -53,6 +53,10 @@ type metrics struct {
 	rawRounds   prometheus.Counter
 	conflicts   prometheus.Counter
 
+	queryRounds           prometheus.Counter
+	unfilteredQueryRounds prometheus.Counter
+	queryThrottled        prometheus.Counter
+
 	repairs        *prometheus.CounterVec
 	repairFailures *prometheus.CounterVec
 	repairedRows   prometheus.Counter
@@ -84,6 +88,9 @@ func newMetrics(r prometheus.Registerer, a *admission, p *pace.Pacer) (*metrics,
 	m.shortReads = set.Counter("short_read_requests_total", "Follow-up requests to replicas whose rows did not fill a page after merging (short-read protection).")
 	m.scanRounds = set.Counter("scan_legs_total", "Rounds of requests to replicas made by table scans. A page takes one or more.")
 	m.rawRounds = set.Counter("scan_raw_legs_total", "Scan rounds that the coordinator had to merge and filter itself, because replicas disagreed.")
+	m.queryRounds = set.Counter("query_rounds_total", "Rounds of requests to replicas made by queries.")
+	m.unfilteredQueryRounds = set.Counter("query_unfiltered_rounds_total", "Query rounds in which replicas sent their events to be compared, because their digests differed.")
+	m.queryThrottled = set.Counter("query_throttled_seconds_total", "Time that query rounds waited to stay within the replicas' query.cpu_percent. A query has several rounds at once.")
 	m.conflicts = set.Counter("conflicts_total", "Rows read from append-only tables that have two different payloads under one id.")
 	m.repairs = set.Counters("read_repairs_total", "Reads that found stale replicas and repaired them, by mode.", "mode")
 	m.repairFailures = set.Counters("read_repair_failures_total", "Read repair batches that a replica did not acknowledge, by reason.", "reason")

@@ -18,6 +18,10 @@ type target struct {
 	ranges token.Set
 	write  bool          // the quorum is that of a write: of both the current and the next replicas
 	among  []ring.NodeID // the only replicas that may be asked; empty: all
+	// spread chooses by chance among the replicas in this datacenter, for requests whose work far
+	// outweighs their messages. Only first, if it is set, comes before them.
+	spread bool
+	first  ring.NodeID
 }
 
 // rangeOf is the set of the one range that has a token.
@@ -51,7 +55,7 @@ type ranking struct {
 // notMember stands for a coordinator that is not in the ring. It has no zone or datacenter.
 var notMember ring.Member
 
-func (r *ranking) distance(m *ring.Member) distance {
+func (r *ranking) distance(m *ring.Member, t *target) distance {
 	c := r.c
 	if !c.reachable(m.ID) {
 		return unreachable
@@ -59,8 +63,12 @@ func (r *ranking) distance(m *ring.Member) distance {
 	latency, refuses := c.latencies.Replica(m.ID, r.now)
 	var tier distance
 	switch {
+	case t.spread && m.ID == t.first:
+		return sameNode
 	case refuses || !c.alive(m.ID):
 		tier = avoided
+	case t.spread && m.Datacenter == r.self.Datacenter:
+		tier, latency = sameDatacenter, 0
 	case m.ID == c.env.Self:
 		return sameNode
 	case m.Datacenter != r.self.Datacenter:
@@ -106,7 +114,7 @@ func (e *execution) replicaSets(t *target) ([]fanout.Set, error) {
 			node := writers[i]
 			member := at.Ring.Member(node)
 			if distances[node] == 0 {
-				distances[node] = rank.distance(member)
+				distances[node] = rank.distance(member, t)
 			}
 			if distances[node] != unreachable && (len(t.among) == 0 || slices.Contains(t.among, member.ID)) {
 				reachable.Add(i)

@@ -46,6 +46,9 @@ type Config struct {
 	// ConsoleRemoteData lets other machines use the data API and CQL on the admin port of an open cluster.
 	ConsoleRemoteData bool
 
+	// QueryCPUPercent is the share of the cores that this node's replica gives to queries; 0 is the default.
+	QueryCPUPercent int
+
 	// UndoWindow is how long a table that is dropped or truncated through this node can be undropped; 0: it cannot.
 	UndoWindow time.Duration
 
@@ -156,6 +159,8 @@ func DefaultConfig() Config {
 		},
 		Storage: Storage{Durability: "sync", SyncInterval: 5 * time.Millisecond, MemoryBudget: 160 << 20},
 		Clock:   Clock{MaxSkew: 5 * time.Second},
+
+		QueryCPUPercent: 25,
 
 		Hints:       Hints{Enabled: true, MaxAge: 3 * time.Hour, TargetBytes: 2 << 30, TotalBytes: 8 << 30, ReplayRate: 16 << 20},
 		Rebalance:   Rebalance{GiveUp: 10 * time.Minute, BytesPerSecond: 64 << 20, LatencyPercent: 200},
@@ -293,6 +298,9 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 	}
 	if p := c.AntiEntropy.CPUPercent; p < 0 || p > 100 {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core, or 0 to follow the number of cores", p)
+	}
+	if p := c.QueryCPUPercent; p < 0 || p > 100 {
+		bad("query.cpu_percent", "is %d: give 1 to 100, percent of all cores", p)
 	}
 	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
 		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", d)

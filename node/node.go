@@ -183,6 +183,7 @@ func (n *Node) openCoordinator() (err error) {
 		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
+		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
 		IndexEntries: n.replica.IndexEntries,
 	}
 	env.Vote, env.MaxSkew = transport.Register(n.transport, voteMethod, n.replica.Vote), n.cfg.Clock.MaxSkew

@@ -99,6 +99,7 @@ func (c Config) replica() replica.Config {
 	// Further slots are borrowed from the block cache.
 	const budgetPerSlot, slotsMax = 512, 16 << 20
 	s := replica.DefaultConfig()
+	s.QueryCPUPercent = c.QueryCPUPercent
 	s.NameSlots = int(min(c.Storage.MemoryBudget/budgetPerSlot, slotsMax))
 	return s
 }

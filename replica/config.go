@@ -21,6 +21,8 @@ type Config struct {
 	MaxRows, MaxBytes int
 	// MaxLooked bounds the rows that are looked at for one answer, deleted ones too.
 	MaxLooked int
+	// QueryCPUPercent is the share of the cores that queries may use; 0 is 25.
+	QueryCPUPercent int
 }
 
 // DefaultConfig returns bounds that fit a node with default memory.
@@ -38,6 +40,8 @@ func (c Config) Validate() error {
 		return fmt.Errorf("replica: CatchUpBytes is %d: give at least 1", c.CatchUpBytes)
 	case c.CatchUpTimeout <= 0:
 		return fmt.Errorf("replica: CatchUpTimeout is %s: give more than 0", c.CatchUpTimeout)
+	case c.QueryCPUPercent < 0 || c.QueryCPUPercent > 100:
+		return fmt.Errorf("replica: QueryCPUPercent is %d: give 1 to 100, or 0 for the default", c.QueryCPUPercent)
 	case c.NameSlots < 1:
 		return fmt.Errorf("replica: NameSlots is %d: give at least 1", c.NameSlots)
 	case c.MaxRows < 1 || c.MaxBytes < 1 || c.MaxLooked < 1:

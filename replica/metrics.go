@@ -35,6 +35,8 @@ type metrics struct {
 	changes       prometheus.Observer
 	readRows      prometheus.Counter
 	lookedRows    prometheus.Counter
+	queryRows     prometheus.Counter
+	queryBusy     prometheus.Counter
 	increments    prometheus.Counter
 }
 
@@ -52,6 +54,8 @@ func newMetrics(r prometheus.Registerer, oldestPending func() float64) (*metrics
 		corrupt:       set.Counter("corrupt_reads_total", "Reads and listings that this replica refused because they found corrupt data."),
 		readRows:      set.Counter("read_rows_total", "Live rows that reads found on this replica."),
 		lookedRows:    set.Counter("looked_rows_total", "Rows, tombstones and time windows that reads and listings examined on this replica."),
+		queryRows:     set.Counter("query_examined_rows_total", "Events that queries examined on this replica, including those in packs whose text was searched at once."),
+		queryBusy:     set.Counter("query_busy_seconds_total", "Time that this replica worked for queries. query.cpu_percent limits its rate."),
 		increments:    set.Counter("increments_total", "Counter updates that this replica has led, one for each partition of a statement or batch."),
 		entries:       set.Counter("name_entries_total", "Entries written to the partition directory, which serves listings of streams, including duplicates."),
 		staleEntries:  set.Counter("stale_name_entries_total", "Entries removed from the partition directory because the partition has no data left in that time window."),

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -69,6 +70,8 @@ type Replica struct {
 	closing chan struct{} // one slot: one closeTo at a time
 	delays  hlc.Longest   // of appends, from their stamp to here
 
+	queries *queryShare
+
 	following atomic.Int32 // who asks for changes now
 
 	// adopted is the view that every committer serves by; nil before the first.
@@ -120,6 +123,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		adopting:   make(chan struct{}, 1),
 		raising:    make(chan struct{}, 1),
 		closing:    make(chan struct{}, 1),
+		queries:    newQueryShare(cfg.QueryCPUPercent, runtime.GOMAXPROCS(0)),
 		quarantine: newQuarantine(),
 		committers: make([]committer, env.Engine.Committers()),
 		leaves:     &rangeMarks{},

@@ -35,6 +35,8 @@ const (
 	// FeatureReopenedWindows is the first level after release 0.3. It allows a table's retention
 	// cutoff to move back.
 	FeatureReopenedWindows FeatureLevel = 6
+	// FeatureQueries allows the requests with which replicas search and count events. It is the same level.
+	FeatureQueries = FeatureReopenedWindows
 	// FeatureMerges has tombstones kept for merging a truncated table's rows back. It is the same level.
 	FeatureMerges = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.

@@ -1041,6 +1041,24 @@ plant 'ticket: a connection remembers it' login/http.go '' 's/ && !c.byTicket//'
 package=./survey scenario=TestErasureWaitsForANewReplica
 plant 'head start: an erasure does not wait for packs' survey/erased.go '' 's/return member && slices/return !member \&\& slices/'
 
+package=./internal/query scenario=TestQueriesEqualTheModel
+plant 'query engine: digests are not compared' internal/query/round/reconcile.go '' 's/return f.Digest != leader.Digest/return false/'
+plant 'query engine: an event that one replica lists is taken' internal/query/round/reconcile.go '' 's/alike == len(replies)/alike > 0/'
+plant 'query engine: a merge ignores partition headers' internal/query/round/reconcile.go '' '/merged.Shadow = max/d'
+plant 'query engine: a repeated round counts later events twice' internal/query/task.go '' 's/covered.Until, later.From = r.End, r.End/later.From = r.End/'
+plant 'query engine: a skipped pack hides a tombstone' storage/search.go '' 's/bytes.Compare(key, s.skippedThrough) <= 0/false/'
+plant 'query engine: an escape hides a word' storage/internal/runs/pack/words.go '' 's/if escapesWordCharacter(/if false \&\& escapesWordCharacter(/'
+plant 'query engine: strings stored as numbers are not searched' storage/internal/runs/pack/words.go '' 's/|| w.short &&/|| false \&\&/'
+plant 'query engine: replicas ignore rights' internal/query/round/collector.go '' 's/c.call.Streams.Has(stream) && //'
+scenario=TestMatchThatNoReplicaHasAlone
+plant 'query engine: two columns choose candidates' internal/query/round/collector.go '' 's/c.runner.Candidate(ev.Type, ev.Data)/c.runner.Matches([]byte("s"), ev.Type, ev.Data)/'
+plant 'query engine: a missing cell chooses candidates' internal/query/round/collector.go '' 's/c.selective = .*/c.selective = true/'
+scenario=TestCostFollowsTheTimes
+plant 'query engine: no run is skipped by time' storage/internal/runs/source.go '' 's/return q.times == nil || /return true || /'
+scenario=TestScansAgreeWhateverRunsTheySkip
+plant 'query engine: the digest of a scan depends on runs' storage/scan.go '' 's/s.passes = scanPasses/s.passes = 0/'
+scenario=TestQueryGoesAroundDamage
+plant 'query engine: a damaged replica counts' replica/query.go '' 's/case !reply.Damaged.Empty():/case false:/'
 package=./internal/query/logql scenario=TestPointsEqualAPlainEvaluation
 plant 'logql: a window includes its start' internal/query/logql/grid.go '' 's/if offset >= b.window {/if offset > b.window {/'
 scenario=TestPushedGroupingChangesNoResult

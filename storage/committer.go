@@ -156,6 +156,12 @@ func (c *committer) load() (count, bytes int) {
 	return c.count, c.bytes
 }
 
+func (c *committer) hasQueue() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.queue) > 0
+}
+
 func (c *committer) close() {
 	c.mu.Lock()
 	c.closed = true

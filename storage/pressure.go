@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -50,6 +51,11 @@ func (g *pressureGuard) look(now time.Time) {
 		g.high.Store(high)
 		g.tell(high, n)
 	}
+}
+
+// WritesWait reports whether writes are queued behind a commit, or are refused because the store is behind.
+func (e *Engine) WritesWait() bool {
+	return e.pressure.high.Load() || slices.ContainsFunc(e.committers, (*committer).hasQueue)
 }
 
 // cramped reports whether the backlog of level 0 has outgrown the free space.

@@ -19,7 +19,7 @@ type ScanRequest struct {
 	Ranges      token.Set
 	First, Last token.Token // inclusive; no gap may lie between them (Gaps.Ranges)
 	From        []byte      // of the partitions that have the token First, the first one
-	Span        record.Span // windows without rows of it are left out
+	Span        record.Span // rows outside it may be missing or incomplete
 	Floor       uint32
 	SkipWindows []uint32       // their rows are left out. Ascending; 0 stands for the rows of a table without windows
 	Dropped     record.Columns // their cells are left out
@@ -33,7 +33,9 @@ type Scanner struct {
 	q     ScanRequest
 	trim  trimmer
 	seeks int
-	err   error
+	// passes is how many more seeks may pass rows outside the span.
+	passes int
+	err    error
 
 	heads, rows needle
 	waiting     lanes   // those that stand at later partitions
@@ -75,6 +77,10 @@ func (e *Engine) Scan(ctx context.Context, q ScanRequest) (s *Scanner, err error
 		s.rows, s.heads = s.heads, needle{}
 	} else if s.rows.Cursor, err = s.heads.Clone(heads.bounds.Lower, heads.bounds.Upper); err != nil {
 		return nil, errors.Join(err, s.heads.Close())
+	}
+	if q.Shape.Window > 0 && (len(q.Span.Start) > 0 || q.Span.End != nil) {
+		s.rows.iter.OnlySuffixes(q.Span)
+		s.passes = scanPasses
 	}
 	// Windows are known before they have rows, so none that the cursors can see is left out.
 	for i, w := range e.windowsOf(&SliceRequest{Shape: q.Shape, Floor: q.Floor}, q.Span) {
@@ -142,15 +148,40 @@ func (s *Scanner) stand(l *lane, found bool) {
 		if !ok {
 			return
 		}
-		if id == k.Token.Range() {
-			l.next = append(l.next[:0], record.PartitionOf(l.needle.Key(), k.Suffix)...)
+		l.next = append(l.next[:0], record.PartitionOf(l.needle.Key(), k.Suffix)...)
+		if id != k.Token.Range() {
+			s.key = record.AppendPartition(append(s.key[:0], l.prefix...), id.First(), nil)
+		} else if suffix := s.pass(&k); suffix != nil {
+			s.key = append(append(append(s.key[:0], l.prefix...), l.next...), suffix...)
+		} else {
 			heap.Push(&s.waiting, l)
 			return
 		}
-		s.key = record.AppendPartition(append(s.key[:0], l.prefix...), id.First(), nil)
 		found = s.seek(l, s.key)
 	}
 	s.fail(l.needle.Err())
+}
+
+// scanPasses limits the work that a scan does without showing a partition, where its caller could end it.
+const scanPasses = 40_000
+
+// pass returns the suffix to seek if a row lies outside the span, and else nil.
+//
+// Whether such a row is found at all depends on the runs of this store. If the scan showed its
+// partition, replicas with the same rows would disagree, and have to be merged.
+func (s *Scanner) pass(k *record.Key) (suffix []byte) {
+	switch span := s.q.Span; {
+	case s.passes == 0 || k.Space == record.SpaceHeads:
+		return nil
+	case bytes.Compare(k.Suffix, span.Start) < 0:
+		suffix = span.Start
+	case span.End != nil && bytes.Compare(k.Suffix, span.End) >= 0:
+		suffix = []byte{partitionEnd}
+	default:
+		return nil
+	}
+	s.passes--
+	return suffix
 }
 
 // NextPartition moves to the next partition that has a head or rows. false: there is none, or

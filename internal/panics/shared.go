@@ -20,6 +20,8 @@ var shared = map[string]bool{
 	"storage":               true,
 	"storage/changes.go":    false,
 	"storage/cursor.go":     false,
+	"storage/lookup.go":     false,
+	"storage/search.go":     false,
 	"storage/scan.go":       false,
 	"storage/slice.go":      false,
 	"storage/slice_head.go": false,
@@ -34,6 +36,7 @@ var shared = map[string]bool{
 	"replica/heaviest.go":  false,
 	"replica/indexes.go":   false,
 	"replica/list.go":      false,
+	"replica/query.go":     false,
 	"replica/read.go":      false,
 	"replica/scan.go":      false,
 

@@ -70,6 +70,7 @@ var layers = [][]string{
 		"catalog/document",
 		"internal/replication/cas: Paxos for partitions",
 		"internal/replication/members: asks all members",
+		"internal/query/round: one step of a query",
 		"internal/backup/rowchunk: rows in backups",
 		"internal/measure/tablemetrics",
 		"internal/console/loginstatus",
@@ -89,6 +90,7 @@ var layers = [][]string{
 	},
 	6: {
 		"rows: events and values as rows",
+		"internal/query: searches and counts",
 		"cql/parse",
 		"cql/driver",
 		"node/internal/reopen: moves retention cutoffs back",

@@ -89,6 +89,7 @@ func (s *Store) newIter(root *pebble.Iterator, sources []*source, ordinary bool,
 	it := iters.Get().(*Iter)
 	it.store, it.root, it.sources, it.ordinary = s, root, sources, ordinary
 	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
+	it.query.times = nil
 	it.unused, it.skipped = append(it.unused, root), 0
 	it.SetBounds(o.Lower, o.Upper)
 	return it

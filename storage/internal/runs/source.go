@@ -121,8 +121,9 @@ func (e *extent) addTimes(b *bounds) {
 // query is a span of logical keys whose rows are looked for.
 type query struct {
 	Span
-	partition []byte // Span.partition
-	after     int64  // if positive, only rows with a later record.Latest matter
+	partition []byte     // Span.partition
+	after     int64      // if positive, only rows with a later record.Latest matter
+	times     *timeRange // if not nil, only rows of these times matter
 }
 
 func newQuery(s Span) query { return query{Span: s, partition: s.partition()} }
@@ -158,10 +159,14 @@ func (e *extent) admits(q *query) bool {
 	}
 	n := len(q.partition)
 	if n == 0 {
-		return true
+		return q.times == nil || e.overlaps(*q.times)
 	}
-	at, ok := e.next(leading(q.Lower[n:]))
-	return ok && at <= leading(q.Upper[n:])
+	return e.overlaps(timeRange{leading(q.Lower[n:]), leading(q.Upper[n:])})
+}
+
+func (e *extent) overlaps(r timeRange) bool {
+	at, ok := e.next(r.least)
+	return ok && at <= r.greatest
 }
 
 // next returns the first time, not before at, at which the extent may have a row.

@@ -32,6 +32,9 @@ type Pack struct {
 	origin byte
 	codec  valueCodec
 	value  []byte
+
+	searched *Words // the last argument of MayHave
+	hit      bool   // its result
 }
 
 // rowKey is where a row's stem and key are in Pack.keys.
@@ -48,7 +51,7 @@ func (p *Pack) Decode(b []byte) error {
 	if max(p.size, len(p.encoded)) > retainMax {
 		*p = Pack{}
 	}
-	p.keys, p.rows = p.keys[:0], p.rows[:0]
+	p.keys, p.rows, p.searched = p.keys[:0], p.rows[:0], nil
 	p.encoded = append(p.encoded[:0], b...)
 	in := &input{rest: p.encoded}
 	header, err := readHeader(in)
@@ -154,11 +157,8 @@ func (p *Pack) Value(i int) ([]byte, error) {
 
 // entry returns the fields of the value of row i, and the origin of its timestamps.
 func (p *Pack) entry(i int) (_ *entry, origin int64, err error) {
-	if !p.opened {
-		p.opened, p.err = true, p.openValues()
-	}
-	if p.err != nil {
-		return nil, 0, p.err
+	if err := p.open(); err != nil {
+		return nil, 0, err
 	}
 	return p.values.entry(i), originOf(p.origin, keyTime(p.Suffix(i))), nil
 }
@@ -168,6 +168,14 @@ func (p *Pack) Fast() bool { return p.values.fast }
 
 // Encoded returns the bytes that were decoded. They are valid until the next Decode.
 func (p *Pack) Encoded() []byte { return p.encoded }
+
+// open decodes the values, once.
+func (p *Pack) open() error {
+	if !p.opened {
+		p.opened, p.err = true, p.openValues()
+	}
+	return p.err
+}
 
 func (p *Pack) openValues() error {
 	in := &input{rest: p.unread}

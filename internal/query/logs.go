@@ -1,0 +1,120 @@
+package query
+
+import (
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+)
+
+// The limits of a page.
+const (
+	MaxPageEvents = 5000
+	MaxPageBytes  = 16 << 20
+)
+
+// widthMax keeps arithmetic on a Position's Width from overflowing.
+const widthMax = 365 * 24 * time.Hour
+
+// LogsRequest asks for a page of matching events, ordered by id and then by stream.
+type LogsRequest struct {
+	Options
+	Program  *logql.Program // of a log query
+	From, To int64          // event times [From, To), in Unix nanoseconds
+	Backward bool           // the newest first
+	Limit    int            // 1 to MaxPageEvents
+	After    *Position      // the Next of the previous page; nil: the first page
+	Entries  bool           // Event.Entry is wanted
+}
+
+// Position is where a page has ended.
+type Position struct {
+	ID     event.ID
+	Stream string
+	// Width is the time that the page has covered. It only makes the next page cheaper, so any value is valid.
+	Width time.Duration
+}
+
+// Event is a match.
+type Event struct {
+	ID                 event.ID
+	Stream, Type, Data []byte
+	Entry              logql.Entry
+}
+
+// Page is the result of a LogsRequest. With a Next, it has fewer events than the limit only if
+// MaxPageBytes has ended it.
+type Page struct {
+	Events []Event
+	Next   *Position // nil: no further event matches
+}
+
+// Logs returns a page of a log query.
+func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (*Page, error) {
+	best := newBest(q)
+	s, err := e.plan(ctx, q.Program, q.Options, best)
+	if err != nil {
+		return nil, err
+	}
+	s.request.Backward = q.Backward
+	spans := q.spans()
+	for _, span := range spans {
+		if err := s.run(ctx, span, 1/float64(len(spans))); err != nil {
+			return nil, err
+		}
+	}
+	return q.page(best.events, best.excluded != nil)
+}
+
+// spans returns the times to scan, in order. A page probably covers about as much time as the
+// previous page, and then the second span is never read.
+func (q *LogsRequest) spans() []round.Span {
+	all := round.Between(q.From, q.To)
+	if q.After == nil || q.After.Width <= 0 {
+		return []round.Span{all}
+	}
+	reach := min(q.After.Width, widthMax) * 3 / 2
+	if q.Backward {
+		older, newer := all.Cut(q.After.ID.Time().Add(-reach))
+		return []round.Span{newer, older}
+	}
+	older, newer := all.Cut(q.After.ID.Time().Add(reach))
+	return []round.Span{older, newer}
+}
+
+func (q *LogsRequest) page(matches []round.Event, more bool) (*Page, error) {
+	events := make([]Event, len(matches))
+	for i, m := range matches {
+		events[i] = Event{ID: m.ID, Stream: m.Stream, Type: m.Type, Data: m.Data}
+	}
+	p := &Page{Events: events}
+	if q.Entries {
+		n, err := q.addEntries(events)
+		if err != nil {
+			return nil, err
+		}
+		p.Events = events[:n]
+	}
+	if n := len(p.Events); more || n < len(events) {
+		first, last := &events[0], &events[n-1]
+		p.Next = &Position{ID: last.ID, Stream: string(last.Stream), Width: last.ID.Time().Sub(first.ID.Time()).Abs()}
+	}
+	return p, nil
+}
+
+// addEntries returns how many events have got an entry. Labels can be far larger than their event.
+func (q *LogsRequest) addEntries(events []Event) (n int, err error) {
+	runner := q.Program.NewRunner()
+	memory := reservation{hold: q.Hold}
+	for size := 0; n < len(events) && size < MaxPageBytes; n++ {
+		ev := &events[n]
+		ev.Entry, _ = runner.Entry(ev.Stream, ev.Type, ev.Data)
+		size += ev.Entry.Bytes()
+		if err := memory.growTo(size); err != nil {
+			return 0, err
+		}
+	}
+	return n, nil
+}

@@ -1,0 +1,41 @@
+package query
+
+import (
+	"context"
+
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+)
+
+// Metric returns the series of a metric query on a valid grid.
+func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o Options) ([]logql.Series, error) {
+	programs := q.Programs()
+	cells := make([]*logql.Cells, len(programs))
+	for i, program := range programs {
+		cells[i] = logql.NewCells(program, grid)
+		s, err := e.plan(ctx, program, o, totals{cells[i]})
+		if err != nil {
+			return nil, err
+		}
+		s.request.Grid = grid
+		if err := s.run(ctx, round.Between(program.Span(grid)), 1/float64(len(programs))); err != nil {
+			return nil, err
+		}
+	}
+	return q.Evaluate(grid, cells)
+}
+
+// totals is the sink of a metric.
+type totals struct{ cells *logql.Cells }
+
+func (t totals) add(r *round.Result) error {
+	for _, encoded := range r.Cells {
+		if err := t.cells.Merge(encoded); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (t totals) narrow(span round.Span) round.Span { return span }
+func (t totals) bytes() int                        { return t.cells.Bytes() }

@@ -1,0 +1,66 @@
+package query
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// ErrNotUpgraded is the error of a query below schema.FeatureQueries.
+var ErrNotUpgraded = errors.New("the cluster does not offer queries until all nodes are upgraded")
+
+// Coordinator is the part of *coordinator.Coordinator that queries use.
+type Coordinator interface {
+	List(context.Context, *coordinator.ListRequest) (*coordinator.ListResult, error)
+	QueryRound(context.Context, *schema.TableView, quorum.Level, *round.Request) (*round.Result, error)
+}
+
+// Engine runs queries. It is safe for concurrent use.
+//
+// Its errors are ErrNotUpgraded, those of logql.Query.Evaluate and coordinator.Read, the error of
+// Options.Hold, and the error of a context that has ended.
+type Engine struct {
+	Coordinator Coordinator
+	View        func() *schema.View
+	Panics      *panics.Guard // nil: panics are not recovered
+}
+
+// Streams is a set of streams: those with one of the names, or with one of the prefixes.
+type Streams = round.Streams
+
+// Options are common to log and metric queries.
+type Options struct {
+	Table *schema.TableView // dunlin.events
+	Level quorum.Level
+	// Readable are the streams that the user may read, in any order; nil: all.
+	Readable *Streams
+	// Hold, if set, is asked for further bytes as the result grows. Calls are never concurrent. An error ends the query.
+	Hold func(bytes int) error
+	// Progress, if set, is updated after each round.
+	Progress *Progress
+}
+
+// Progress says how far a query has come. Any goroutine may read it.
+type Progress struct {
+	examined atomic.Int64
+	busy     atomic.Int64
+	done     atomic.Int64 // in units of 1/progressScale
+}
+
+const progressScale = 1 << 40
+
+// Examined returns how many events the query has examined. It counts no event that the user may not read.
+func (p *Progress) Examined() int64 { return p.examined.Load() }
+
+// Busy returns how long replicas have worked for the query.
+func (p *Progress) Busy() time.Duration { return time.Duration(p.busy.Load()) }
+
+// Done estimates the finished fraction, from 0 to 1.
+func (p *Progress) Done() float64 { return min(float64(p.done.Load())/progressScale, 1) }

@@ -1,0 +1,159 @@
+package round
+
+import (
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// Limits end a leader's scan.
+type Limits struct {
+	Work    int // in small rows
+	Bytes   int // of the reply
+	Matches int // of a log query. A low limit lets a full page narrow the times of the next round soon
+}
+
+// DefaultLimits make a round take about 10 ms.
+func DefaultLimits() Limits { return Limits{Work: 20_000, Bytes: 256 << 10, Matches: 512} }
+
+// FollowerSlack is how many times the leader's limits a follower has. Its runs differ from the
+// leader's, and if it ends before the leader did, the round is repeated.
+const FollowerSlack = 4
+
+// Fills reports whether some matches take at least half of a round.
+func Fills(matches []Event) bool {
+	limits, size := DefaultLimits(), 0
+	for i := range matches {
+		size += matches[i].Bytes()
+	}
+	return 2*len(matches) >= limits.Matches || 2*size >= limits.Bytes
+}
+
+// Collector builds a replica's reply from the rows of its scan.
+type Collector struct {
+	call    *Call
+	shape   *record.Shape
+	limits  Limits
+	program *logql.Program
+	runner  *logql.Runner
+	// selective is false if an event without the chosen column passes the program's test. No cell
+	// then makes a match a candidate on some replica, so all events must be candidates.
+	selective bool
+
+	reply   Reply
+	cells   *logql.Cells // nil in a log query
+	matches int
+	digest  *xxhash.Digest
+
+	row     record.Row
+	event   Event
+	scratch []byte
+}
+
+// NewCollector returns the collector for a call. The error says that its program or grid is invalid.
+func NewCollector(call *Call, shape *record.Shape, limits Limits) (*Collector, error) {
+	program, err := logql.Compile(call.Program)
+	if err != nil {
+		return nil, err
+	}
+	if err := call.Grid.Validate(); err != nil {
+		return nil, err
+	}
+	if call.Role == Follower {
+		limits.Work *= FollowerSlack
+		limits.Bytes *= FollowerSlack
+	}
+	c := &Collector{call: call, shape: shape, limits: limits, program: program, runner: program.NewRunner(), digest: xxhash.NewWithSeed(call.Seed)}
+	c.selective = !c.runner.Candidate(nil, nil)
+	if program.IsMetric() {
+		c.cells = logql.NewCells(program, call.Grid)
+	}
+	return c, nil
+}
+
+// Words returns the program's words.
+func (c *Collector) Words() [][]byte { return c.program.Words() }
+
+// Wants reports whether the call covers a stream.
+func (c *Collector) Wants(stream []byte) bool {
+	return c.call.Streams.Has(stream) && c.program.MatchesStream(stream)
+}
+
+// Full reports whether the scan must end, after so much work.
+func (c *Collector) Full(work int) bool {
+	size := len(c.reply.Result) + len(c.reply.Recent)
+	if c.cells != nil {
+		size += c.cells.Bytes()
+	}
+	return work >= c.limits.Work || size >= c.limits.Bytes || c.matches >= c.limits.Matches
+}
+
+// Row takes the next row of the scan. The errors are record.ErrCorrupt and record.ErrPoison.
+func (c *Collector) Row(key, fragment []byte, shadow int64) error {
+	ev := &c.event
+	visible, err := ev.read(&c.row, fragment, shadow, c.call.Now)
+	if !visible || c.selective && !c.runner.Candidate(ev.Type, ev.Data) {
+		return err
+	}
+	if c.call.Role != Alone {
+		if record.Latest(fragment) >= c.call.RecentFrom {
+			c.reply.Recent = appendListed(c.reply.Recent, key, ev)
+			return nil
+		}
+		c.scratch = appendListed(c.scratch[:0], key, ev)
+		_, _ = c.digest.Write(c.scratch) // a hash returns no error
+	}
+	if c.call.Role == Follower {
+		return nil
+	}
+	if err := ev.identify(c.shape, key); err != nil {
+		return err
+	}
+	if c.cells != nil {
+		c.runner.Add(c.cells, ev.Stream, ev.Type, ev.Data, ev.ID.Time().UnixNano())
+	} else if c.runner.Matches(ev.Stream, ev.Type, ev.Data) {
+		c.reply.Result = appendListed(c.reply.Result, key, ev)
+		c.matches++
+	}
+	return nil
+}
+
+// Reply returns the reply, without End and statistics.
+func (c *Collector) Reply() Reply {
+	c.reply.Digest = c.digest.Sum64()
+	if c.cells != nil {
+		c.reply.Result = c.cells.Append(nil)
+	}
+	return c.reply
+}
+
+// read sets Type and Data from a stored row, if that is visible. It decodes into scratch.
+func (e *Event) read(scratch *record.Row, fragment []byte, shadow, now int64) (visible bool, err error) {
+	if err := record.DecodeRow(fragment, scratch); err != nil {
+		return false, err
+	}
+	if !scratch.Visible(shadow, now) {
+		return false, nil
+	}
+	e.Type, e.Data = valueOf(scratch.Cell(schema.EventsType)), valueOf(scratch.Cell(schema.EventsData))
+	return true, nil
+}
+
+func valueOf(c *record.Cell) []byte {
+	if c == nil {
+		return nil
+	}
+	return c.Value
+}
+
+// identify sets Stream and ID from a row's key.
+func (e *Event) identify(shape *record.Shape, key []byte) error {
+	k, err := record.ParseKey(key)
+	if err != nil {
+		return err
+	}
+	e.Stream = k.Partition
+	return shape.DecodeOnly(e.ID[:], k.Suffix)
+}

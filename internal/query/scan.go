@@ -1,0 +1,185 @@
+package query
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+const (
+	// A query has one round in flight for each member, within these limits.
+	lanesMin, lanesMax = 2, 12
+	// A seek for one stream costs about as much as passing a few hundred events of other streams.
+	listedStreamsMax  = 256
+	listedPrefixesMax = 4
+)
+
+// sink gathers the results of a scan's rounds.
+type sink interface {
+	add(*round.Result) error
+	// narrow returns the part of a span that can still change the result.
+	narrow(round.Span) round.Span
+	bytes() int
+}
+
+// scan runs one program.
+type scan struct {
+	*Engine
+	Options
+	request round.Request // the fields that all rounds share
+	lanes   []token.Set
+
+	// turn has one slot, whose holder may use the fields below. It is no mutex, since Hold may wait.
+	turn   chan struct{}
+	sink   sink
+	memory reservation
+}
+
+// reservation is the memory that a growing result has asked for.
+type reservation struct {
+	hold func(bytes int) error
+	held int
+}
+
+func (r *reservation) growTo(bytes int) error {
+	const step = 32 << 10
+	if r.hold == nil || bytes <= r.held {
+		return nil
+	}
+	more := bytes - r.held + step
+	r.held += more
+	return r.hold(more)
+}
+
+func (e *Engine) plan(ctx context.Context, program *logql.Program, o Options, into sink) (*scan, error) {
+	view := e.View()
+	if view == nil {
+		return nil, coordinator.ErrNoCatalog
+	}
+	if view.Features < schema.FeatureQueries {
+		return nil, ErrNotUpgraded
+	}
+	o.Progress = cmp.Or(o.Progress, new(Progress))
+	s := &scan{Engine: e, Options: o, turn: make(chan struct{}, 1), sink: into, memory: reservation{hold: o.Hold}}
+	s.request = round.Request{Program: program, Streams: s.listed(ctx, round.Select(program, o.Readable))}
+	s.lanes = divide(s.request.Streams.Ranges(), view, view.Current(o.Table))
+	return s, nil
+}
+
+// listed replaces prefixes by their streams, if those are few. A listing at the query's level has
+// each stream that the query must see. It only saves work, so its failure is no error.
+func (s *scan) listed(ctx context.Context, streams Streams) Streams {
+	if len(streams.Prefixes) > listedPrefixesMax || slices.Contains(streams.Prefixes, "") {
+		return streams
+	}
+	names := slices.Clone(streams.Names)
+	for _, prefix := range streams.Prefixes {
+		page, err := s.Coordinator.List(ctx, &coordinator.ListRequest{Table: s.Table, Prefix: []byte(prefix), MaxRows: listedStreamsMax, Level: &s.Level})
+		if err != nil || page.Next != nil {
+			return streams
+		}
+		for _, p := range page.Partitions {
+			names = append(names, string(p.Name))
+		}
+	}
+	slices.Sort(names)
+	return Streams{Names: slices.Compact(names)}
+}
+
+// divide deals ranges out to lanes. Ranges with the same replicas stay together as far as
+// possible, since they share their requests.
+func divide(ranges token.Set, view *schema.View, table *schema.TableView) []token.Set {
+	if table == nil {
+		return []token.Set{ranges} // the first round reports that the table is gone
+	}
+	total := ranges.Len()
+	lanes := make([]token.Set, min(max(view.Ring.Members(), lanesMin), lanesMax, total))
+	for dealt := 0; dealt < total; {
+		first, _ := ranges.From(0)
+		alike := ranges.And(view.Ring.Alike(table.Placement, first))
+		for id := range alike.All() {
+			lanes[dealt*len(lanes)/total].Add(id)
+			dealt++
+		}
+		ranges = ranges.Without(alike)
+	}
+	return lanes
+}
+
+// run scans a span, which is a share of the query's work.
+func (s *scan) run(ctx context.Context, span round.Span, share float64) error {
+	group, laneCtx := errgroup.WithContext(ctx)
+	for _, ranges := range s.lanes {
+		first := task{Scope: round.Scope{Ranges: ranges, Span: span}, share: share / float64(len(s.lanes))}
+		group.Go(func() error {
+			return s.Panics.Do(panics.Coordinator, func() error { return s.runLane(laneCtx, first) })
+		})
+	}
+	if err := group.Wait(); err != nil {
+		return cmp.Or(ctx.Err(), err) // a round reports the end of ctx as a timeout of replicas
+	}
+	return nil
+}
+
+func (s *scan) runLane(ctx context.Context, first task) error {
+	for tasks := []task{first}; len(tasks) > 0; {
+		rest, err := s.step(ctx, tasks[0])
+		if err != nil {
+			return err
+		}
+		finished := tasks[0].share
+		for i := range rest {
+			finished -= rest[i].share
+		}
+		s.Progress.done.Add(int64(finished * progressScale))
+		tasks = append(rest, tasks[1:]...)
+	}
+	return nil
+}
+
+// step runs one round of a task, and returns what is left of the task.
+func (s *scan) step(ctx context.Context, t task) ([]task, error) {
+	t.Span = s.narrow(t.Span)
+	if t.Span.Empty() || t.Ranges.Empty() {
+		return nil, nil
+	}
+	request := s.request
+	request.Scope, request.Mismatches = t.Scope, t.mismatches
+	result, err := s.Coordinator.QueryRound(ctx, s.Table, s.Level, &request)
+	if err != nil {
+		return nil, err
+	}
+	s.Progress.busy.Add(int64(result.Busy))
+	if result.Outcome == round.Complete {
+		err = s.add(result)
+	}
+	return t.rest(result, request.Backward), err
+}
+
+func (s *scan) narrow(span round.Span) round.Span {
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	return s.sink.narrow(span)
+}
+
+func (s *scan) add(result *round.Result) error {
+	s.Progress.examined.Add(int64(result.Examined))
+	if s.Readable == nil { // a skipped pack may have events of any stream
+		s.Progress.examined.Add(int64(result.Skipped))
+	}
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	if err := s.sink.add(result); err != nil {
+		return err
+	}
+	return s.memory.growTo(s.sink.bytes())
+}

@@ -1,0 +1,73 @@
+package query
+
+import (
+	"bytes"
+
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// task is a part of a scan that no complete round has covered.
+type task struct {
+	round.Scope
+	mismatches int // how often the replicas' digests of these events have differed
+
+	share   float64 // of the query's work; an estimate for Progress
+	reached float64 // round.Result.Reached of the round that has left this task
+}
+
+// rest returns the tasks that a round has left of t, in the order in which to run them.
+func (t task) rest(r *round.Result, backward bool) (rest []task) {
+	// The round has covered one replica set. Other ranges go on from where the task began.
+	others := t
+	others.Ranges = t.Ranges.Without(r.Ranges)
+	others.share *= float64(others.Ranges.Len()) / float64(t.Ranges.Len())
+	t.Ranges = r.Ranges
+	t.share -= others.share
+
+	covered, later := t, t
+	if r.End != nil {
+		covered.Until, later.From = r.End, r.End
+		later.reached = max(t.reached, r.Reached)
+		later.share *= (1 - later.reached) / (1 - t.reached)
+		covered.share -= later.share
+	}
+	if r.Outcome == round.Mismatch {
+		covered.mismatches++
+	}
+	if r.Outcome != round.Complete {
+		rest = append(rest, covered)
+	}
+	switch {
+	case r.End == nil:
+	case backward:
+		rest = append(rest, later.newerHalfFirst(r.Events)...)
+	default:
+		rest = append(rest, later)
+	}
+	if !others.Ranges.Empty() {
+		rest = append(rest, others)
+	}
+	return rest
+}
+
+// newerHalfFirst halves the times of a task if one stream has filled the previous round.
+//
+// Replicas read a stream from its oldest event on. In a search for the newest events, each match
+// would then displace an earlier match from the page, up to the end of the stream. Bisection finds
+// that end in a few rounds, and the full page then rules out the older halves.
+func (t task) newerHalfFirst(matches []round.Event) []task {
+	if !round.Fills(matches) {
+		return []task{t}
+	}
+	first, last := &matches[0], &matches[len(matches)-1]
+	at := last.ID.Time()
+	half := min(t.Span.Last.Time().Sub(at), schema.EventsWindow) / 2
+	if !bytes.Equal(first.Stream, last.Stream) || half <= at.Sub(first.ID.Time()).Abs() {
+		return []task{t}
+	}
+	t.share /= 2
+	older, newer := t, t
+	older.Span, newer.Span = t.Span.Cut(at.Add(half))
+	return []task{newer, older}
+}

@@ -1,0 +1,13 @@
+package node
+
+import (
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/transport"
+)
+
+// queryMethod carries the calls of a query's rounds. It needs schema.FeatureQueries.
+var queryMethod = transport.Method[round.Call, round.Reply]{
+	Kind: 8, Name: "scan",
+	AppendRequest: round.AppendCall, DecodeRequest: round.DecodeCall,
+	EncodeResponse: round.EncodeReply, DecodeResponse: round.DecodeReply,
+}

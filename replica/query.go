@@ -1,0 +1,130 @@
+package replica
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+const (
+	// queryRoundTime ends a leader's scan whose rows are costly: on a cold disk, or with slow patterns.
+	queryRoundTime = 50 * time.Millisecond
+	// clockWork is the work between two readings of the clock.
+	clockWork = 512
+)
+
+// Query serves a call of a query's round. The error is a *wire.Error.
+func (r *Replica) Query(ctx context.Context, from ring.NodeID, call *round.Call) (round.Reply, error) {
+	reply, verdict := r.query(ctx, from, call)
+	if verdict.Code != wire.OK {
+		r.metrics.refusedReads.WithLabelValues(verdict.Code.String()).Inc()
+		return round.Reply{}, verdict.Err()
+	}
+	return reply, nil
+}
+
+func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call) (reply round.Reply, verdict wire.Verdict) {
+	t, verdict := r.admitAll(ctx, from, call.Version, call.Table, &call.Ranges)
+	if verdict.Code != wire.OK {
+		return reply, verdict
+	}
+	if !r.queries.enter(ctx) {
+		return round.Reply{Crowded: true}, verdict
+	}
+	defer r.queries.leave()
+
+	start := time.Now()
+	var gaps storage.Gaps
+	err := r.beside(&gaps, func() (err error) {
+		reply = round.Reply{Damaged: call.Ranges.And(gaps.Ranges(&t.Shape))}
+		switch {
+		case !reply.Damaged.Empty():
+		case call.Role == round.Fetch:
+			reply.Rows, err = r.fetch(ctx, t, call.Keys)
+		default:
+			reply, err = r.search(ctx, t, call)
+		}
+		return err
+	})
+	reply.Busy = time.Since(start)
+	reply.Pause = r.queries.charge(reply.Busy, r.engine.WritesWait())
+	r.metrics.queryBusy.Add(reply.Busy.Seconds())
+	r.metrics.queryRows.Add(float64(reply.Examined + reply.Skipped))
+	if err != nil {
+		return reply, r.failure("query", t.ID, failedAt(err, storage.SearchFailedAt(err)).Range(), err)
+	}
+	// A range may have moved away meanwhile, and its rows with it.
+	_, verdict = r.admitAll(ctx, from, call.Version, call.Table, &call.Ranges)
+	return reply, verdict
+}
+
+func (r *Replica) queryLimits() round.Limits {
+	limits := round.DefaultLimits()
+	limits.Work = min(limits.Work, r.cfg.MaxLooked)
+	limits.Bytes = min(limits.Bytes, r.cfg.MaxBytes)
+	limits.Matches = min(limits.Matches, r.cfg.MaxRows)
+	return limits
+}
+
+func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.Call) (round.Reply, error) {
+	collector, err := round.NewCollector(call, &t.Shape, r.queryLimits())
+	if err != nil {
+		return round.Reply{}, err
+	}
+	q := storage.SearchRequest{
+		Shape: &t.Shape, Ranges: call.Ranges, Floor: t.Floor, Backward: call.Backward, From: call.From, Until: call.Until, Words: collector.Words(),
+	}
+	if q.Span, err = call.Span.Suffixes(&t.Shape); err != nil {
+		return round.Reply{}, err
+	}
+	if len(call.Streams.Prefixes) == 0 {
+		q.Partitions = append([]string{}, call.Streams.Names...)
+	}
+	timed := &timedCollector{Collector: collector, limit: queryRoundTime, nextReading: clockWork}
+	if call.Role == round.Follower {
+		timed.limit *= round.FollowerSlack
+	}
+	found, err := r.engine.Search(ctx, &q, timed)
+	reply := collector.Reply()
+	reply.End = found.End
+	reply.Statistics = round.Statistics{Examined: found.Examined, Skipped: found.Skipped, Reached: found.Reached}
+	return reply, err
+}
+
+// timedCollector adds a limit of time. The time begins after the first rows: each round opens all
+// runs again, and if that used up the time, the query would hardly advance.
+type timedCollector struct {
+	*round.Collector
+	limit       time.Duration
+	start       time.Time
+	nextReading int // in units of work
+}
+
+// Full implements storage.SearchVisitor.
+func (c *timedCollector) Full(work int) bool {
+	if work < c.nextReading {
+		return c.Collector.Full(work)
+	}
+	c.nextReading = work + clockWork
+	if c.start.IsZero() {
+		c.start = time.Now()
+	}
+	return time.Since(c.start) >= c.limit || c.Collector.Full(work)
+}
+
+// fetch reads the rows of the first keys, up to the limits of a round.
+func (r *Replica) fetch(ctx context.Context, t *schema.TableView, keys [][]byte) (rows []round.Stored, err error) {
+	room, start := r.queryLimits().Bytes, time.Now()
+	err = r.engine.Lookup(ctx, keys, t.Floor, func(fragment []byte, shadow int64) (more bool) {
+		rows = append(rows, round.Stored{Shadow: shadow, Fragment: bytes.Clone(fragment)})
+		room -= len(fragment)
+		return room > 0 && time.Since(start) < queryRoundTime
+	})
+	return rows, err
+}

@@ -1,0 +1,48 @@
+package replica
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestQueriesKeepTheirShare(t *testing.T) {
+	const call, period = 10 * time.Millisecond, 2 * time.Minute
+	for writesWait, want := range map[bool]float64{false: 1.5, true: 1.5 / writesWaitDivisor} {
+		synctest.Test(t, func(t *testing.T) {
+			share := newQueryShare(25, 6)
+			var calls, running, crowded atomic.Int64
+			var lanes sync.WaitGroup
+			end := time.Now().Add(period)
+			for range 40 {
+				lanes.Go(func() {
+					for time.Now().Before(end) {
+						if !share.enter(t.Context()) {
+							crowded.Add(1)
+							time.Sleep(call)
+							continue
+						}
+						if n := running.Add(1); n > 2 {
+							t.Errorf("%d calls run at once", n)
+						}
+						time.Sleep(call)
+						calls.Add(1)
+						running.Add(-1)
+						share.leave()
+						time.Sleep(share.charge(call, writesWait))
+					}
+				})
+			}
+			time.Sleep(period / 2)
+			if pause := share.charge(100*time.Microsecond, writesWait); pause > 50*time.Millisecond {
+				t.Errorf("a small query waits %s", pause)
+			}
+			lanes.Wait()
+			if cores := float64(calls.Load()) * call.Seconds() / period.Seconds(); cores < 0.95*want || cores > 1.05*want || crowded.Load() == 0 {
+				t.Errorf("queries have used %.2f cores, want %.2f; %d calls found the replica crowded", cores, want, crowded.Load())
+			}
+		})
+	}
+}

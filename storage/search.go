@@ -1,0 +1,295 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// SearchRequest says which rows of a windowed table a search visits. Unlike a scan, a search
+// follows the order on disk: window by window, and by key within each window.
+type SearchRequest struct {
+	Shape      *record.Shape
+	Ranges     token.Set   // none may have a gap (Gaps.Ranges)
+	Partitions []string    // if not nil, only these
+	Span       record.Span // of each partition; End is not nil
+	Floor      uint32
+	Backward   bool // the newest window comes first. Keys still ascend within a window
+	// From (inclusive) and Until (exclusive) are keys of rows, or the End of another search; nil is open.
+	From, Until []byte
+	// Words, if any, allow the search to leave out each row in whose JSON none of them occurs.
+	Words [][]byte
+}
+
+// SearchVisitor receives the rows of a search. The slices are valid only during a call.
+type SearchVisitor interface {
+	Wants(partition []byte) bool
+	// Row takes a merged row, and its record.Head.ShadowAt.
+	Row(key, fragment []byte, shadow int64) error
+	// Full reports whether to end the search, which has done as much work as for so many small rows.
+	Full(work int) bool
+}
+
+// SearchResult says how far a search has come.
+type SearchResult struct {
+	End      []byte  // the From of the next search, which is after this one's; nil: nothing is left
+	Reached  float64 // End as a fraction of the ranges and windows; below 1
+	Examined int     // rows of wanted partitions in the span
+	Skipped  int     // rows in packs without the words
+}
+
+// The work of a step, in small rows.
+const (
+	openWork     = 8  // for turning to other keys
+	skipPackWork = 32 // for searching the text of a pack
+	bytesPerWork = 512
+)
+
+// search is one Search in progress.
+type search struct {
+	SearchResult
+	ctx     context.Context
+	q       *SearchRequest
+	visitor SearchVisitor
+	words   *runs.Words // nil: there are none
+
+	rows    *Cursor
+	whole   *Cursor // skips no pack; nil without words
+	shadows shadows
+
+	work, steps int
+	first       []byte // the first position of the search, at which it must not end
+	bounds      Span
+	wholeBound  bool   // whole has the bounds
+	stem        []byte // the key of the current row, without its suffix
+	wanted      bool   // of that partition
+	// skippedThrough is the last key of the skipped packs. Up to it, a row of the cursor may lack a
+	// tombstone or a newer version.
+	skippedThrough []byte
+	target         []byte
+}
+
+// Search visits rows of one moment. The errors are those of Slice and of the visitor.
+func (e *Engine) Search(ctx context.Context, q *SearchRequest, visitor SearchVisitor) (_ SearchResult, err error) {
+	s := &search{ctx: ctx, q: q, visitor: visitor, words: runs.NewWords(q.Words)}
+	defer func() { err = failedSearch(cmp.Or(err, closeCursors(s.rows, s.whole, s.shadows.heads)), s.rows) }()
+	if err := s.open(e); err != nil {
+		return SearchResult{}, err
+	}
+	stretches := q.stretches(visitor)
+	windows := e.windowsOf(&SliceRequest{Shape: q.Shape, Floor: q.Floor, Reverse: q.Backward}, q.Span)
+	for i, window := range windows {
+		if err := s.window(window, stretches); err != nil {
+			return s.SearchResult, err
+		}
+		if s.End != nil {
+			t, _ := record.KeyToken(s.End)
+			passed := q.Ranges.Without(token.Between(t.Range(), token.Ranges-1)).Len()
+			s.Reached = (float64(i) + float64(passed)/float64(q.Ranges.Len())) / float64(len(windows))
+			break
+		}
+	}
+	return s.SearchResult, nil
+}
+
+func (s *search) open(e *Engine) (err error) {
+	if s.rows, s.shadows.heads, err = e.rowsAndHeads(); err != nil {
+		return err
+	}
+	s.rows.iter.OnlySuffixes(s.q.Span)
+	if s.words == nil {
+		return nil
+	}
+	if s.whole, err = s.rows.Clone(nil, []byte{0}); err != nil {
+		return err
+	}
+	s.whole.iter.OnlySuffixes(s.q.Span)
+	return nil
+}
+
+// stretches returns the keys to visit in each window, in order and without the window's prefix.
+// An Upper of nil is the end of the window.
+func (q *SearchRequest) stretches(visitor SearchVisitor) (all []Span) {
+	if q.Partitions == nil {
+		others := token.AllRanges().Without(q.Ranges)
+		for first, more := q.Ranges.From(0); more; {
+			stretch := Span{Lower: record.AppendPartition(nil, first.First(), nil)}
+			var end token.RangeID
+			if end, more = others.From(first); more {
+				stretch.Upper = record.AppendTokenPrefix(nil, end.First())
+				first, more = q.Ranges.From(end)
+			}
+			all = append(all, stretch)
+		}
+		return all
+	}
+	for _, name := range q.Partitions {
+		key := []byte(name)
+		if t := token.Of(key); q.Ranges.Has(t.Range()) && visitor.Wants(key) {
+			partition := record.AppendPartition(nil, t, key)
+			all = append(all, Span{Lower: slices.Concat(partition, q.Span.Start), Upper: slices.Concat(partition, q.Span.End)})
+		}
+	}
+	slices.SortFunc(all, func(a, b Span) int { return bytes.Compare(a.Lower, b.Lower) })
+	return all
+}
+
+// keysOf returns the keys of a window between From and Until.
+func (q *SearchRequest) keysOf(window uint32) (keys Span, ok bool) {
+	keys = Span{Lower: record.AppendWindowPrefix(nil, q.Shape.Table, window), Upper: afterWindow(q.Shape.Table, window)}
+	switch first, bounded := record.KeyWindow(q.From); {
+	case !bounded:
+	case window == first:
+		keys.Lower = q.From
+	case window < first != q.Backward:
+		return keys, false
+	}
+	switch last, bounded := record.KeyWindow(q.Until); {
+	case !bounded:
+	case window == last:
+		keys.Upper = q.Until
+	case window > last != q.Backward:
+		return keys, false
+	}
+	return keys, true
+}
+
+func (s *search) window(window uint32, stretches []Span) error {
+	keys, ok := s.q.keysOf(window)
+	if !ok {
+		return nil
+	}
+	prefix := record.AppendWindowPrefix(nil, s.q.Shape.Table, window)
+	for _, stretch := range stretches {
+		s.bounds = Span{Lower: slices.Concat(prefix, stretch.Lower), Upper: keys.Upper}
+		if stretch.Upper != nil {
+			s.bounds.Upper = slices.Concat(prefix, stretch.Upper)
+		}
+		if s.bounds = s.bounds.Both(keys); s.bounds.Empty() {
+			continue
+		}
+		if s.endsAt(s.bounds.Lower) {
+			return nil
+		}
+		s.shadows.begin(s.q.Shape.Table, stretch.Upper)
+		if err := s.walk(); err != nil || s.End != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endsAt ends the search before a key if the visitor is full, and if the search has advanced.
+func (s *search) endsAt(key []byte) bool {
+	if s.first == nil {
+		s.first = bytes.Clone(key)
+	}
+	if !s.visitor.Full(s.work) || bytes.Equal(key, s.first) {
+		return false
+	}
+	s.End = bytes.Clone(key)
+	return true
+}
+
+// walk visits the rows within the bounds.
+func (s *search) walk() (err error) {
+	s.work += openWork
+	s.stem, s.skippedThrough, s.wholeBound = s.stem[:0], s.skippedThrough[:0], false
+	s.rows.SetBounds(s.bounds.Lower, s.bounds.Upper)
+	for found := s.rows.Seek(s.bounds.Lower); found && !s.endsAt(s.rows.Key()); {
+		if err := looked(s.ctx, &s.steps); err != nil {
+			return err
+		}
+		s.work++
+		if found, err = s.step(s.rows.Key()); err != nil {
+			return err
+		}
+	}
+	return s.rows.Err()
+}
+
+// step visits or passes the cursor's key, and reports whether the cursor has another.
+func (s *search) step(key []byte) (found bool, err error) {
+	if len(s.stem) == 0 || !bytes.HasPrefix(key, s.stem) {
+		k, err := record.ParseKey(key)
+		if err != nil {
+			return false, undecodable("key", err)
+		}
+		s.stem = append(s.stem[:0], key[:len(key)-len(k.Suffix)]...)
+		s.wanted = s.visitor.Wants(k.Partition)
+	}
+	suffix := key[len(s.stem):]
+	switch {
+	case !s.wanted || bytes.Compare(suffix, s.q.Span.End) >= 0:
+		return s.seekSuffix(partitionEnd), nil
+	case bytes.Compare(suffix, s.q.Span.Start) < 0:
+		return s.seekSuffix(s.q.Span.Start...), nil
+	case s.words != nil && s.skipPack():
+		return s.rows.iter.Valid(), nil
+	}
+	if err := s.visit(key, suffix); err != nil {
+		return false, err
+	}
+	return s.rows.Next(), nil
+}
+
+func (s *search) seekSuffix(suffix ...byte) bool {
+	s.target = append(append(s.target[:0], s.stem...), suffix...)
+	return s.rows.Seek(s.target)
+}
+
+// skipPack passes the rest of the current row's pack if that lacks the words, and reports whether it did.
+func (s *search) skipPack() bool {
+	last, rows := s.rows.iter.PackWithout(s.words)
+	if rows == 0 {
+		return false
+	}
+	if bytes.Compare(last, s.skippedThrough) > 0 {
+		s.skippedThrough = append(s.skippedThrough[:0], last...)
+	}
+	s.Skipped += rows
+	s.work += skipPackWork
+	s.rows.at = append(append(s.rows.at[:0], last...), 0) // where damage in the next pack is looked for
+	s.rows.iter.SkipPack()
+	return true
+}
+
+func (s *search) visit(key, suffix []byte) error {
+	fragment, err := s.rows.Value()
+	if err != nil {
+		return err
+	}
+	s.Examined++
+	s.work += len(fragment) / bytesPerWork
+	// A cell that wins among all sources and has a word is in no skipped pack, so it is in this fragment.
+	if s.words != nil && !s.words.MayOccurIn(fragment) {
+		return nil
+	}
+	if bytes.Compare(key, s.skippedThrough) <= 0 {
+		if fragment, err = s.readWhole(key); err != nil {
+			return err
+		}
+	}
+	shadow, err := s.shadows.at(record.PartitionOf(key, suffix), suffix)
+	if err != nil {
+		return err
+	}
+	return s.visitor.Row(key, fragment, shadow)
+}
+
+// readWhole reads a row from all sources. The cursors are of one moment, so the row is there.
+func (s *search) readWhole(key []byte) ([]byte, error) {
+	if !s.wholeBound {
+		s.whole.SetBounds(s.bounds.Lower, s.bounds.Upper)
+		s.wholeBound = true
+	}
+	if !s.whole.Seek(key) || !bytes.Equal(s.whole.Key(), key) {
+		return nil, cmp.Or(s.whole.Err(), ErrGap) // its pack was masked as damaged meanwhile
+	}
+	return s.whole.Value()
+}
