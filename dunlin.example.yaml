@@ -196,6 +196,12 @@ hints:
   # --hints-replay-rate, DUNLIN_HINTS_REPLAY_RATE
   replay_rate: 16MiB
 
+query:
+  # Maximum CPU use of searches and counts on this node's replica, in percent of all cores. 0 means the default.
+  # While writes wait, queries get a quarter of that.
+  # --query-cpu-percent, DUNLIN_QUERY_CPU_PERCENT
+  cpu_percent: 25
+
 antientropy:
   # Compare and repair replicas in the background.
   # Turn it off only for testing: topology changes need it.

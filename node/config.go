@@ -215,6 +215,9 @@ func (c Config) Validate() error {
 	if p := c.Rebalance.LatencyPercent; p != 0 && (p < 120 || p > 10_000) {
 		bad("rebalance.latency_percent", "is %d: give 120 to 10000, or 0 to turn the throttle off", p)
 	}
+	if p := c.QueryCPUPercent; p < 0 || p > 100 {
+		bad("query.cpu_percent", "is %d: give 1 to 100, percent of all cores", p)
+	}
 	if c.JoinCount < 1 || c.JoinCount > 64 {
 		bad("join_count", "is %d: give 1 to 64", c.JoinCount)
 	}
@@ -298,9 +301,6 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 	}
 	if p := c.AntiEntropy.CPUPercent; p < 0 || p > 100 {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core, or 0 to follow the number of cores", p)
-	}
-	if p := c.QueryCPUPercent; p < 0 || p > 100 {
-		bad("query.cpu_percent", "is %d: give 1 to 100, percent of all cores", p)
 	}
 	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
 		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", d)
