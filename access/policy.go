@@ -98,6 +98,18 @@ func (r *Role) MaySome(right Right) bool {
 	return slices.ContainsFunc(r.all, some) || r.May(&Grant{right, Streams("")})
 }
 
+// Streams returns the names and the prefixes of streams on which the user has a right, in any
+// order. A right on all streams is not among them: ask May for that.
+func (r *Role) Streams(right Right) (names, prefixes []string) {
+	for _, role := range r.all {
+		for name := range role.reach[right].streams {
+			names = append(names, name)
+		}
+		prefixes = append(prefixes, role.reach[right].prefixes...)
+	}
+	return names, prefixes
+}
+
 // DeniedError says which right a user lacks.
 type DeniedError struct {
 	User  string

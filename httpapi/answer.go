@@ -28,6 +28,7 @@ type answer struct {
 	clock  hlc.Timestamp // at least this is what Dunlin-Clock must show
 	behind int64         // milliseconds that the client's timestamp lies far behind; 0: it does not
 	unread time.Duration // how long the client may leave a piece unread
+	level  string        // of a path that begins with /r/LEVEL
 
 	caller login.Caller
 	grant  access.Grant // that the request needs
@@ -266,7 +267,9 @@ func setReceipt(h http.Header, r *coordinator.Receipt) error {
 // fail answers a request with a problem, unless its answer has begun.
 func (a *API) fail(out *answer, r *http.Request, err error) {
 	p := problem.Of(err)
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+	if isLoki(r) {
+		p = lokiProblem(err)
+	} else if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		p = problem.OfWrite(err)
 	}
 	if p.Type == problem.TypePrefix+"internal" && !out.gone {
@@ -312,6 +315,9 @@ func (w *answer) problem(r *http.Request, p client.Problem) {
 func problemBody(r *http.Request, p client.Problem) (media string, body []byte) {
 	if r.URL.Path == logsPath && r.Method == http.MethodPost {
 		return logsError(r, p)
+	}
+	if wantsPlainErrors(r) {
+		return "text/plain; charset=utf-8", []byte(p.Detail + "\n")
 	}
 	body, _ = json.Marshal(p) // no field of a problem can fail
 	return "application/problem+json", append(body, '\n')

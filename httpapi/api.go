@@ -25,7 +25,7 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes and Panics is needed.
+// Env is what the front door uses of the node around it. Every field but Prefixes, Queries and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -34,6 +34,8 @@ type Env struct {
 	Logins      *login.Logins
 	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
 	Prefixes PrefixErasure
+	// Queries serves /loki. Nil: those routes respond with 501.
+	Queries queryEngine
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
 	// Physical reads the wall clock, for events that name no time.
@@ -81,6 +83,8 @@ type API struct {
 	tails   *tail.Tailer
 	limits  rows.Limits
 
+	searches *searchLimiter
+
 	draining atomic.Bool // responses close their connections
 
 	connections, requests, zstd, memory *bounds.Bound
@@ -115,6 +119,9 @@ func New(cfg Config, env Env) (*API, error) {
 	a.nameSize.bytes.Store(64)
 	routes := a.routes()
 	var err error
+	if a.searches, err = newSearchLimiter(env.Registerer); err != nil {
+		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
+	}
 	if a.metrics, err = newMetrics(env.Registerer, a, routes); err != nil {
 		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
 	}
@@ -152,12 +159,15 @@ func (a *API) dispatch(out *answer, r *http.Request) {
 	if r.Body != nil && r.Body != http.NoBody {
 		out.rc.SetReadDeadline(time.Now().Add(a.cfg.BodyTimeout))
 	}
+	out.level = levelInPath(r.URL.EscapedPath())
 	switch err := a.guard.Check(r); {
 	case err != nil:
 		stranger := a.env.Logins.Anonymous(r.RemoteAddr)
 		a.fail(out, r, stranger.Refuse("request", "", err))
 	case !canonical(r.URL.EscapedPath()):
 		a.fail(out, r, &problem.NotFoundError{Detail: `the path has an empty, "." or ".." segment: pass such a name in ?stream=`})
+	case out.level != "":
+		http.StripPrefix("/r/"+out.level, a.mux).ServeHTTP(out, r)
 	default:
 		a.mux.ServeHTTP(out, r)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
+	engine "github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/schema"
@@ -57,7 +58,8 @@ func newAPIOn(t testing.TB, c rows.Coordinator, store *fakeStore, change func(*C
 	f.api, err = New(cfg, Env{
 		Erasure: keeping{}, Prefixes: keeping{}, Logins: f.users.Logins,
 		Coordinator: c, Changes: store, View: func() *schema.View { return store.view }, Physical: store.now,
-		IDs: event.NewIDs(7), Logger: slog.New(slog.NewTextHandler(f.log, nil)), Registerer: f.registry,
+		Queries: &engine.Engine{Coordinator: store, View: func() *schema.View { return store.view }},
+		IDs:     event.NewIDs(7), Logger: slog.New(slog.NewTextHandler(f.log, nil)), Registerer: f.registry,
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -9,11 +9,11 @@
 // Invariants:
 //   - A write is answered only when its level is reached. Every answer carries
 //     Dunlin-Clock, and every error is application/problem+json, made in one place. Only
-//     /v1/logs sends its errors as google.rpc.Status, as OTLP requires.
+//     /v1/logs sends its errors as google.rpc.Status, as OTLP requires, and /loki as plain text.
 //   - No page of another site can use a node that its reader can reach: unknown names
 //     of the node, foreign origins and Content-Types that need no preflight are refused.
 //   - Nothing that is not understood is ignored: unknown parameters, fields and
-//     conditions are refused by name.
+//     conditions are refused by name. Only /loki ignores unknown parameters, as its clients expect.
 //   - A write with If-Match or If-None-Match is one Update of the coordinator, and needs
 //     the permission to read too. Its Decide may run several times, and keeps all in its answer.
 //   - Bulk ingest takes constant memory however long its body is: a few chunks of
@@ -24,5 +24,6 @@
 //
 // Goroutines: net/http's, one a connection. A bulk request has two more, which
 // read its body and write its answers, and one for each batch on its way; it ends
-// after all of them. Run owns the server and waits for its requests.
+// after all of them. A query may have one that reports its progress.
+// Run owns the server and waits for its requests.
 package httpapi

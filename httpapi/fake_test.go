@@ -13,6 +13,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/ring"
@@ -71,7 +72,10 @@ func newCoordinator(t testing.TB, view func() *schema.View, peers coordinator.Pe
 	c, err := coordinator.New(cfg, coordinator.Env{
 		Self: kit.Node(1), View: view, Peers: peers, Liveness: allAlive{}, Clock: clock,
 		CatchUp: func(context.Context, ring.NodeID, uint64) error { return nil },
-		Rand:    rand.New(rand.NewPCG(1, 2)), Logger: kit.Logger(), Registerer: prometheus.NewRegistry(),
+		Query: func(ctx context.Context, _ ring.NodeID, call *round.Call) (round.Reply, error) {
+			return peers.(*onePeer).replica.Query(ctx, kit.Node(1), call)
+		},
+		Rand: rand.New(rand.NewPCG(1, 2)), Logger: kit.Logger(), Registerer: prometheus.NewRegistry(),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -59,7 +59,7 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		}),
 	}
 	for _, c := range []prometheus.Collector{
-		requests, duration, m.behind, m.pauses, bounds.Collector("dunlin_httpapi", a.connections, a.requests, a.zstd, a.memory, a.pages),
+		requests, duration, m.behind, m.pauses, bounds.Collector("dunlin_httpapi", a.connections, a.requests, a.zstd, a.memory, a.pages, a.searches.running),
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "dunlin_httpapi_requests_in_flight", Help: "HTTP requests in progress.",
 		}, func() float64 { return float64(a.requests.Load().Used) }),
@@ -72,6 +72,9 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		name := rt.pattern
 		if name == "" {
 			name = "none"
+		}
+		if rt.need.on == selected {
+			name = lokiPath + "*" // a label for each would add hundreds of series
 		}
 		rm := &routeMetrics{duration: duration.WithLabelValues(name)}
 		for i, class := range classes {

@@ -28,6 +28,9 @@ info:
 
     **Errors** are `application/problem+json` (RFC 9457). Unknown parameters and fields are refused.
 
+    **Queries** under `/loki` follow Grafana Loki's HTTP API, and ignore unknown parameters. A prefix such as `/r/one` before `/loki` sets `r`.
+    With either method they need `read` on some stream, and cover only the streams that the user may read.
+
     **Ordering.** Responses carry a `Dunlin-Clock` header, unless the node's clock is skewed. Send the last value back with your next request,
     to any node, and that request gets a timestamp later than everything you have seen. This does not affect other clients' writes.
 
@@ -569,6 +572,130 @@ paths:
     put: *putValue
     get: *getValue
     delete: *deleteValue
+  /loki/api/v1/query_range:
+    get:
+      summary: Search events, or evaluate a metric query over time.
+      parameters:
+        - {$ref: "#/components/parameters/logql"}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/since"}
+        - {name: step, in: query, description: "the distance between points, as seconds or a duration; default: about 250 points", schema: {type: string}}
+        - {name: direction, in: query, description: "the order of events, by id and then by stream", schema: {enum: [backward, forward], default: backward}}
+        - {name: limit, in: query, description: events in a page, schema: {type: integer, minimum: 1, maximum: 5000, default: 100}}
+        - {name: cursor, in: query, description: Dunlin-Next of the previous page, schema: {type: string}}
+        - {name: X-Loki-Response-Encoding-Flags, in: header, description: "gives each entry a third element, with the event's id and the parsed labels", schema: {enum: [categorize-labels]}}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {$ref: "#/components/parameters/progress"}
+      responses:
+        "200":
+          description: |
+            `data.resultType` is `streams` or `matrix`. With `Accept: application/x-ndjson`, a log query returns one event a line, with its
+            `stream`, and with `line` after a `line_format`. Such a page ends at 16 MiB; in Loki's form, a larger page is a 400.
+          headers:
+            Dunlin-Next: {description: "`cursor` of the next page, if more events may match", schema: {type: string}}
+            Dunlin-Examined: {description: how many events the query has examined, schema: {type: integer}}
+          content:
+            application/json: {schema: {type: object}}
+            application/x-ndjson: {schema: {$ref: "#/components/schemas/Event"}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: &queryForm
+      summary: The same as GET, with the parameters in a form.
+      requestBody: {content: {application/x-www-form-urlencoded: {schema: {type: object}}}}
+      responses:
+        "200": {description: As for GET.}
+        default: {$ref: "#/components/responses/QueryError"}
+  /loki/api/v1/query:
+    get:
+      summary: Evaluate a metric query at one time.
+      parameters:
+        - {$ref: "#/components/parameters/logql"}
+        - {name: time, in: query, description: "default: now", schema: {type: string}}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {$ref: "#/components/parameters/progress"}
+      responses:
+        "200":
+          description: '`data.resultType` is `vector` or `scalar`.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
+  /loki/api/v1/labels:
+    get:
+      summary: List the names of labels.
+      responses:
+        "200":
+          description: '`data` is always `detected_level`, `stream` and `type`.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
+  /loki/api/v1/label/{name}/values:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get:
+      summary: List the values of a label.
+      description: For `stream`, up to 10,000 names, whatever the times and types of their events. For other labels, the values in the newest 5,000 events.
+      parameters:
+        - {$ref: "#/components/parameters/selector"}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/since"}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {$ref: "#/components/parameters/progress"}
+      responses:
+        "200":
+          description: '`data` has the values, and `warnings` says if there may be more.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
+  /loki/api/v1/series:
+    get:
+      summary: List the sets of labels in the newest 5,000 events of each selector.
+      parameters:
+        - {name: "match[]", in: query, description: "selectors; `match` is an alias", schema: {type: array, maxItems: 8, items: {type: string}}}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/since"}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {$ref: "#/components/parameters/progress"}
+      responses:
+        "200":
+          description: '`data` has the sets, and `warnings` says if there may be more.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
+  /loki/api/v1/detected_fields:
+    get:
+      summary: Describe the JSON fields of the newest events.
+      parameters: &fieldParameters
+        - {$ref: "#/components/parameters/selector"}
+        - {$ref: "#/components/parameters/start"}
+        - {$ref: "#/components/parameters/end"}
+        - {$ref: "#/components/parameters/since"}
+        - {name: line_limit, in: query, description: events to examine, schema: {type: integer, minimum: 1, maximum: 5000, default: 1000}}
+        - {name: limit, in: query, description: fields or values to return, schema: {type: integer, minimum: 1, maximum: 1000000, default: 1000}}
+        - {$ref: "#/components/parameters/r"}
+        - {$ref: "#/components/parameters/queryTimeout"}
+        - {$ref: "#/components/parameters/progress"}
+      responses:
+        "200":
+          description: 'Each of `fields` has `label`, `type`, `cardinality`, `parsers` and `jsonPath`.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
+  /loki/api/v1/detected_field/{name}/values:
+    parameters: [{name: name, in: path, required: true, schema: {type: string}}]
+    get:
+      summary: List the values of a JSON field in the newest events.
+      parameters: *fieldParameters
+      responses:
+        "200":
+          description: '`values` has the values.'
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/QueryError"}
+    post: *queryForm
   /v1/keys:
     get:
       summary: List keys.
@@ -654,6 +781,13 @@ components:
     tz: {name: tz, in: query, description: "the time zone for times without one, such as Europe/Berlin or -05:00", schema: {type: string, default: UTC}}
     limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 10000, default: 100}}
     cursor: {name: cursor, in: query, description: "`next` from the previous page", schema: {type: string}}
+    logql: {name: query, in: query, required: true, description: "LogQL, of at most 8 KiB", schema: {type: string}}
+    selector: {name: query, in: query, description: "a log query; default: all streams", schema: {type: string}}
+    start: {name: start, in: query, description: "Unix time or RFC 3339, inclusive; default: `since` before `end`, or before now if that is earlier", schema: {type: string}}
+    end: {name: end, in: query, description: "exclusive for events, inclusive for points; default: now", schema: {type: string}}
+    since: {name: since, in: query, description: "a duration; default: 1h for queries, 6h for labels and fields", schema: {type: string}}
+    queryTimeout: {name: timeout, in: query, description: "seconds or a duration, at most 1h", schema: {type: string, default: 30s}}
+    progress: {name: progress, in: query, description: "send a 102 response each second, with the headers Dunlin-Examined and Dunlin-Progress (0 to 1)", schema: {enum: [0, 1]}}
     clock: {name: Dunlin-Clock, in: header, description: the last Dunlin-Clock that this client received, schema: {type: integer}}
     timestamp: {name: Dunlin-Timestamp, in: header, description: "write timestamp in microseconds since 1970; a retry may reuse the timestamp of the first response", schema: {type: integer}}
     ifMatch:
@@ -840,6 +974,11 @@ components:
               acks: {type: integer}
               replicas: {type: integer}
               receipt: {$ref: "#/components/schemas/Receipt"}
+    QueryError:
+      description: Plain text, unless the request accepts `application/problem+json` or `application/x-ndjson`. 501 until all nodes are upgraded.
+      content:
+        text/plain: {schema: {type: string}}
+        application/problem+json: {schema: {$ref: "#/components/schemas/Problem"}}
     ConditionFailed:
       description: The condition does not hold, and nothing was written.
       headers: {ETag: {description: "the current version, if something is stored", schema: {type: string}}}

@@ -23,6 +23,7 @@ const (
 	oneStream                    // that its path or query names
 	prefix                       // the streams that begin with that of its query
 	eachLine                     // the streams that its body names: they are checked as they come
+	selected                     // the streams that a query selects: those without the right are left out
 	values                       // keys and values
 )
 
@@ -43,6 +44,8 @@ func (n need) grant(r *http.Request) access.Grant {
 		}
 	case prefix:
 		g.On = access.Streams(parameter(r.URL.RawQuery, "prefix"))
+	case selected:
+		g.On = access.Streams("")
 	case values:
 		g.On = access.Scope{Keyspace: schema.BuiltinKeyspace, Table: "kv"}
 	}
@@ -70,7 +73,7 @@ func (a *API) admit(w *answer, r *http.Request, n need) error {
 		}
 		w.holder.For(w.caller.Name)
 		check := w.caller.Check
-		if n.on == eachLine {
+		if n.on == eachLine || n.on == selected {
 			check = w.caller.CheckSome
 		}
 		if err := check(&w.grant); err != nil {

@@ -44,6 +44,14 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 		list("DELETE "+at+"/events/{id}", "write s", query)
 		list("DELETE "+at, "write s", query)
 	}
+	for _, at := range []string{"query", "query_range", "labels", "label/{name}/values", "series", "detected_fields", "detected_field/{name}/values"} {
+		query := `query={stream="s"}`
+		if at == "query" {
+			query = `query=rate({stream="s"}[1m])`
+		}
+		list("GET "+lokiPath+at, "read s", query)
+		list("POST "+lokiPath+at, "read s", query)
+	}
 	f := start(t, newFakeStore(t), nil)
 	logins := map[string]string{"no login": "Accept: */*", "a wrong secret": kit.Basic("u0", "")}
 	for i, grant := range []string{"read s", "read s*", "append s", "write s", "read other*", "write other*", "read" + kv, "append" + kv, "write" + kv} {
@@ -66,6 +74,9 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			fallthrough
 		case "POST /v1/ingest":
 			media, refusals = typeJSON, []int{503}
+		}
+		if rt.need.on == selected {
+			media = typeForm
 		}
 		for has, login := range logins {
 			if strings.HasPrefix(has, "write s*") && !strings.Contains(rt.pattern, "/prefix/") {

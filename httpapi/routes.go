@@ -57,7 +57,7 @@ func (a *API) routes() []route {
 			{"GET " + at + "/tail", need{access.Read, oneStream}, a.followStream},
 		}...)
 	}
-	return routes
+	return append(routes, a.lokiRoutes()...)
 }
 
 // getRoot is for whoever tries the port, and for health checks of balancers and shippers.
@@ -118,6 +118,9 @@ func (a *API) wrongMethod(allowed string) func(*answer, *http.Request) error {
 }
 
 func (a *API) noSuchPath(_ *answer, r *http.Request) error {
+	if isLoki(r) {
+		return noSuchLokiPath(r.URL.Path)
+	}
 	return &problem.NotFoundError{Detail: "no such path: " + problem.Quoted(r.URL.Path) + "; /v1/openapi.yaml lists the routes of this port. Status, metrics and operations are on the admin port"}
 }
 

@@ -63,6 +63,8 @@ func (a *API) Run(ctx context.Context, l net.Listener) error {
 	}
 	a.bulk.Stop()
 	a.tails.Stop()
+	// Short queries finish. The others fail in time for their clients to hear why.
+	defer time.AfterFunc(a.cfg.StopTimeout/3, a.searches.stop).Stop()
 	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), a.cfg.StopTimeout)
 	defer cancel()
 	err := server.Shutdown(drain)

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/internal/console"
+	"github.com/dunlindb/dunlin/internal/query"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -94,6 +95,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 	return httpapi.New(cfg, httpapi.Env{
 		Coordinator: n.coordinator, Changes: n.coordinator, Self: n.Self(), Erasure: n.survey, Prefixes: n.survey, View: n.catalog.View, Physical: n.wall.Now,
 		Logins: n.logins, IDs: n.ids, Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
+		Queries: &query.Engine{Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics},
 	})
 }
 

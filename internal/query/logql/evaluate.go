@@ -79,8 +79,13 @@ func pipelineError(reason string) error {
 		string(labelSizeError):   "an event's labels exceed 2 MiB; extract fewer fields",
 		string(lineSizeError):    "a formatted line exceeds 2 MiB; shorten line_format",
 	}[reason]
-	return fmt.Errorf("an event has the label __error__=%.40q: %s", reason, explanation)
+	return &EventError{fmt.Sprintf("an event has the label __error__=%.40q: %s", reason, explanation)}
 }
+
+// EventError says that an event which a stage could not process has reached a metric.
+type EventError struct{ message string }
+
+func (e *EventError) Error() string { return e.message }
 
 // slide returns the points of one series, by moving a window over its cells.
 //

@@ -102,6 +102,7 @@ var layers = [][]string{
 		"internal/backup/create",
 		"internal/backup/remote: the commands' connection to a cluster",
 		"internal/backup/restore",
+		"internal/query/loki: the parameters and encodings of Loki's API",
 		"internal/backup/source: a node's side of a backup",
 		"internal/backup/target: a node's side of a restore",
 	},

@@ -1,0 +1,128 @@
+package httpapi
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/loki"
+)
+
+// This file has the routes of Loki's query API, their forms and their errors. search.go runs a request.
+
+const (
+	lokiPath = "/loki/api/v1/"
+	typeForm = "application/x-www-form-urlencoded"
+	// formBytes has room for the longest query and a cursor, escaped.
+	formBytes = 128 << 10
+)
+
+func (a *API) lokiRoutes() (routes []route) {
+	for _, at := range []struct {
+		path  string
+		route loki.Route
+	}{
+		{"query", loki.Instant},
+		{"query_range", loki.Range},
+		{"labels", loki.Labels},
+		{"label/{name}/values", loki.LabelValues},
+		{"series", loki.Series},
+		{"detected_fields", loki.Fields},
+		{"detected_field/{name}/values", loki.FieldValues},
+	} {
+		handle := func(w *answer, r *http.Request) error { return a.serveSearch(w, r, at.route) }
+		for _, method := range []string{"GET ", "POST "} {
+			routes = append(routes, route{method + lokiPath + at.path, need{access.Read, selected}, handle})
+		}
+	}
+	return routes
+}
+
+// levelInPath returns the level of /r/LEVEL/loki/…, or "". Grafana keeps the path of a data source's
+// URL, and drops its query string.
+func levelInPath(path string) string {
+	rest, found := strings.CutPrefix(path, "/r/")
+	level, rest, _ := strings.Cut(rest, "/")
+	if !found || !strings.HasPrefix(rest, "loki/") {
+		return ""
+	}
+	return level
+}
+
+func isLoki(r *http.Request) bool {
+	return strings.HasPrefix(r.URL.Path, "/loki/") || levelInPath(r.URL.Path) != ""
+}
+
+// lokiLevel reads the level from the path or from the parameter r.
+func lokiLevel(inPath, inForm string) (quorum.Level, error) {
+	if inPath != "" && inForm != "" && inPath != inForm {
+		return 0, problem.BadInput("r", "differs from the level in the path: give only one of them")
+	}
+	return quorum.ParseLevel(cmp.Or(inPath, inForm))
+}
+
+// readForm returns the parameters of the URL and of the body.
+func (a *API) readForm(w *answer, r *http.Request) (url.Values, error) {
+	encoded := r.URL.RawQuery
+	if r.ContentLength != 0 {
+		if media, _ := mediaType(r.Header); media != typeForm {
+			return nil, &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeForm}
+		}
+		body, err := a.readWhole(w, r, whole{what: "form", limit: formBytes}, unfolding{free: unfoldFree})
+		if err != nil {
+			return nil, err
+		}
+		encoded += "&" + string(body)
+	}
+	form, err := url.ParseQuery(encoded)
+	if err != nil {
+		return nil, problem.BadInput("form", "is malformed: "+err.Error())
+	}
+	return form, nil
+}
+
+// noSuchLokiPath names Dunlin's own way for the parts of Loki's API that it lacks.
+func noSuchLokiPath(path string) error {
+	advice := "the routes under " + lokiPath + " are query, query_range, labels, label/NAME/values, series, detected_fields and detected_field/NAME/values"
+	switch strings.TrimPrefix(path, lokiPath) {
+	case "tail":
+		advice = "follow events with dunlin event tail, or GET /v1/events"
+	case "push":
+		advice = "send events to /v1/ingest as JSON, or to /v1/logs as OTLP"
+	}
+	return &problem.NotFoundError{Detail: "Dunlin does not serve " + problem.Quoted(path) + ": " + advice}
+}
+
+// lokiProblem is problem.Of with the errors of queries.
+func lokiProblem(err error) client.Problem {
+	if wrong, ok := errors.AsType[*loki.ParameterError](err); ok {
+		return problem.Of(problem.BadInput(wrong.Name, wrong.Reason))
+	}
+	switch {
+	case errors.As(err, new(*logql.EventError)):
+		return problem.Of(problem.BadInput("query", "has failed: "+err.Error()))
+	case errors.As(err, new(*logql.LimitError)):
+		return problem.Of(problem.BadInput("query", "has reached a limit: "+err.Error()))
+	case errors.Is(err, engine.ErrNotUpgraded):
+		return problem.Of(&problem.NotImplementedError{Detail: err.Error()})
+	case errors.Is(err, errQueryTimeout):
+		p := problem.New("timeout", http.StatusGatewayTimeout, err.Error())
+		p.Title = "The query has timed out"
+		return p
+	}
+	return problem.Of(err)
+}
+
+// wantsPlainErrors reports whether the client is one of Loki's, which display an error's body as it is.
+func wantsPlainErrors(r *http.Request) bool {
+	return isLoki(r) && !accepts(r.Header, ingest.MediaType) && !accepts(r.Header, "application/problem+json")
+}

@@ -1,0 +1,225 @@
+package httpapi
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/input/units"
+	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/loki"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// queryEngine runs queries: *query.Engine.
+type queryEngine interface {
+	Logs(context.Context, *engine.LogsRequest) (*engine.Page, error)
+	Metric(context.Context, *logql.Query, logql.Grid, engine.Options) ([]logql.Series, error)
+}
+
+const (
+	headerExamined = "Dunlin-Examined"
+	headerProgress = "Dunlin-Progress"
+)
+
+var errQueryTimeout = errors.New("the query has not finished")
+
+// search is one request to a route of Loki's API.
+type search struct {
+	*loki.Request
+	api   *API
+	w     *answer
+	r     *http.Request
+	route loki.Route
+	began time.Time
+
+	options engine.Options
+	bytes   int // of memory that the result needs
+}
+
+// searchResult is a complete result. The response begins only then, so that every failure has a status.
+type searchResult struct {
+	media string
+	next  *engine.Position
+	write func(*bufio.Writer)
+}
+
+func (a *API) serveSearch(w *answer, r *http.Request, route loki.Route) (err error) {
+	s := &search{api: a, w: w, r: r, route: route, began: time.Now()}
+	outcome := "failed" // by a panic
+	defer func() { a.searches.requests.WithLabelValues(outcome).Inc() }()
+	err = s.serve()
+	outcome = outcomeOf(err, w.gone)
+	return err
+}
+
+func (s *search) serve() error {
+	if err := s.prepare(); err != nil {
+		return err
+	}
+	result, err := s.run()
+	if err != nil {
+		return err
+	}
+	// A query may run for an hour, and so outlast a grant.
+	if err := s.w.checkStillReadable(s.options.Readable); err != nil {
+		return err
+	}
+	h := s.w.Header()
+	h.Set("Content-Type", result.media)
+	h.Set("Cache-Control", "no-store")
+	h.Set(headerExamined, strconv.FormatInt(s.options.Progress.Examined(), 10))
+	if result.next != nil {
+		h.Set(headerNext, loki.Cursor(result.next))
+	}
+	s.w.WriteHeader(http.StatusOK)
+	out := bufio.NewWriterSize(s.w, pieceBytes)
+	result.write(out)
+	return out.Flush()
+}
+
+// prepare admits the request, and reads its parameters and the caller's rights.
+func (s *search) prepare() error {
+	form, err := s.api.readForm(s.w, s.r)
+	if err != nil {
+		return err
+	}
+	if err := s.api.searches.admit(s.w.holder); err != nil {
+		return err
+	}
+	if s.Request, err = loki.Parse(s.route, form, s.api.env.Physical()); err != nil {
+		return err
+	}
+	s.options.Progress = new(engine.Progress)
+	if s.options.Level, err = lokiLevel(s.w.level, s.Level); err != nil {
+		return err
+	}
+	if s.options.Table, err = rows.Table(s.api.env.View(), schema.EventsTable); err != nil {
+		return err
+	}
+	s.options.Readable, err = s.w.readable(s.Programs)
+	return err
+}
+
+// run computes the result, until the timeout passes, the client leaves or the node stops.
+func (s *search) run() (*searchResult, error) {
+	limiter := s.api.searches
+	if s.api.env.Queries == nil {
+		return nil, engine.ErrNotUpgraded
+	}
+	ctx, cancel := context.WithCancelCause(s.r.Context())
+	defer cancel(nil)
+	defer context.AfterFunc(limiter.stopping, func() { cancel(coordinator.ErrStopping) })()
+	// A deadline would also end the current round, whose error blames the replicas.
+	defer time.AfterFunc(s.Timeout, func() { cancel(s.timeoutError()) }).Stop()
+	s.w.rc.SetReadDeadline(time.Time{}) // the server's deadlines are for shorter requests
+	s.w.rc.SetWriteDeadline(time.Time{})
+	defer s.reportProgress(ctx)()
+
+	if err := limiter.acquire(ctx, s.w.holder); err != nil {
+		return nil, err
+	}
+	defer limiter.running.Give(s.w.holder, 1)
+	s.options.Hold = func(bytes int) error { return s.hold(ctx, bytes) }
+	kind, compute := "labels", s.describe
+	if s.Metric != nil {
+		kind, compute = "metric", s.metric
+	} else if s.route == loki.Range {
+		kind, compute = "logs", s.logs
+	}
+	result, err := compute(ctx)
+	limiter.duration.WithLabelValues(kind).Observe(time.Since(s.began).Seconds())
+	if err != nil && ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	return result, err
+}
+
+func (s *search) timeoutError() error {
+	return fmt.Errorf("%w within %s, and was about %.0f%% done: select fewer streams or a shorter time range, or raise the timeout",
+		errQueryTimeout, units.FormatDuration(s.Timeout), 100*s.options.Progress.Done())
+}
+
+// reportProgress sends an informational response each second, if the client has asked for that.
+// Until stop returns, its goroutine owns the response.
+func (s *search) reportProgress(ctx context.Context) (stop func()) {
+	if !s.Progress || !s.r.ProtoAtLeast(1, 1) {
+		return func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	var reporter sync.WaitGroup
+	reporter.Go(func() {
+		h := s.w.Header()
+		for conc.Sleep(ctx, time.Second) == nil {
+			h.Set(headerExamined, strconv.FormatInt(s.options.Progress.Examined(), 10))
+			h.Set(headerProgress, strconv.FormatFloat(s.options.Progress.Done(), 'f', 3, 64))
+			s.w.rc.SetWriteDeadline(time.Now().Add(s.w.unread))
+			s.w.WriteHeader(http.StatusProcessing)
+			s.w.rc.SetWriteDeadline(time.Time{})
+		}
+		h.Del(headerExamined)
+		h.Del(headerProgress)
+	})
+	return func() {
+		cancel()
+		reporter.Wait()
+	}
+}
+
+func (s *search) stats() loki.Stats {
+	return loki.Stats{Examined: s.options.Progress.Examined(), Duration: time.Since(s.began)}
+}
+
+func (s *search) page(ctx context.Context, program *logql.Program, entries bool) (*engine.Page, error) {
+	request := s.Page
+	request.Options = s.options
+	request.Program = program
+	request.Entries = entries
+	return s.api.env.Queries.Logs(ctx, &request)
+}
+
+func (s *search) logs(ctx context.Context) (*searchResult, error) {
+	program := s.Programs[0]
+	asLines := accepts(s.r.Header, ingest.MediaType)
+	page, err := s.page(ctx, program, !asLines || program.HasLineFormat())
+	if err != nil {
+		return nil, err
+	}
+	if asLines {
+		return &searchResult{ingest.MediaType, page.Next, func(w *bufio.Writer) { loki.WriteLines(w, page.Events, program.HasLineFormat()) }}, nil
+	}
+	// Loki's clients know no cursor, and would take a short page for all that matches.
+	if n := len(page.Events); page.Next != nil && n < s.Page.Limit {
+		return nil, problem.BadInput("limit", fmt.Sprintf("is %d, and only %d of these events fit into a response of %d MiB: lower the limit, or use dunlin query",
+			s.Page.Limit, n, engine.MaxPageBytes>>20))
+	}
+	categorized := strings.Contains(s.r.Header.Get("X-Loki-Response-Encoding-Flags"), "categorize-labels")
+	return &searchResult{typeJSON, page.Next, func(w *bufio.Writer) { loki.WriteStreams(w, page.Events, categorized, s.stats()) }}, nil
+}
+
+func (s *search) metric(ctx context.Context) (*searchResult, error) {
+	series, err := s.api.env.Queries.Metric(ctx, s.Metric, s.Grid, s.options)
+	if err != nil {
+		return nil, err
+	}
+	// The points replace the partial results, and can be many more.
+	const pointBytes = 16
+	size := 0
+	for i := range series {
+		size += pointBytes * len(series[i].Points)
+	}
+	write := func(w *bufio.Writer) { loki.WriteSeries(w, s.route, s.Metric, series, s.stats()) }
+	return &searchResult{media: typeJSON, write: write}, s.hold(ctx, max(size-s.bytes, 0))
+}

@@ -1,0 +1,150 @@
+package loki
+
+import (
+	"bufio"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+// The functions of this file write one event or point at a time, so a response needs no memory
+// beside its result. The writer keeps the first error for its Flush.
+
+// Stats is what a query has cost.
+type Stats struct {
+	Examined int64
+	Duration time.Duration
+}
+
+// WriteLines writes events as NDJSON. If withLine is set, each has the line of its entry.
+func WriteLines(w *bufio.Writer, events []query.Event, withLine bool) {
+	var text []byte
+	for i := range events {
+		e := &events[i]
+		text = event.AppendLine(text[:0], e.Stream, e.ID, e.Type, e.Data)
+		if withLine {
+			text = append(text[:len(text)-len("}\n")], `,"line":`...)
+			text = append(appendString(text, e.Entry.Line), "}\n"...)
+		}
+		w.Write(text)
+	}
+}
+
+// WriteStreams writes events with entries, grouped by their labels. If categorized is set, the
+// labels from json belong to each entry, and do not split the groups.
+func WriteStreams(w *bufio.Writer, events []query.Event, categorized bool, stats Stats) {
+	var order []string
+	groups := map[string][]*query.Event{}
+	for i := range events {
+		parsed := events[i].Entry.Parsed
+		if categorized {
+			parsed = nil
+		}
+		labels := string(appendLabels(nil, events[i].Entry.Labels, parsed))
+		if groups[labels] == nil {
+			order = append(order, labels)
+		}
+		groups[labels] = append(groups[labels], &events[i])
+	}
+
+	w.WriteString(`{"status":"success","data":{"resultType":"streams",`)
+	if categorized {
+		w.WriteString(`"encodingFlags":["categorize-labels"],`) // Grafana needs it before the result
+	}
+	w.WriteString(`"result":`)
+	writeArray(w, order, func(labels string) {
+		w.WriteString(`{"stream":` + labels + `,"values":`)
+		writeArray(w, groups[labels], func(e *query.Event) { w.Write(appendEntry(w.AvailableBuffer(), e, categorized)) })
+		w.WriteByte('}')
+	})
+	writeEnd(w, stats, len(events))
+}
+
+func appendEntry(dst []byte, e *query.Event, categorized bool) []byte {
+	dst = strconv.AppendInt(append(dst, `["`...), e.ID.Time().UnixNano(), 10)
+	dst = appendString(append(dst, `",`...), e.Entry.Line)
+	if categorized {
+		dst = e.ID.AppendText(append(dst, `,{"structuredMetadata":{"id":"`...))
+		dst = appendLabels(append(dst, `"},"parsed":`...), e.Entry.Parsed)
+		dst = append(dst, '}')
+	}
+	return append(dst, ']')
+}
+
+// WriteSeries writes the result of a metric query: a matrix for Range, and else a vector or a scalar.
+func WriteSeries(w *bufio.Writer, route Route, q *logql.Query, series []logql.Series, stats Stats) {
+	writePoint := func(p logql.Point) { w.Write(appendPoint(w.AvailableBuffer(), p)) }
+	writeOne := func(s logql.Series) {
+		w.WriteString(`{"metric":`)
+		w.Write(appendLabels(w.AvailableBuffer(), s.Labels))
+		if route == Range {
+			w.WriteString(`,"values":`)
+			writeArray(w, s.Points, writePoint)
+		} else {
+			w.WriteString(`,"value":`)
+			writePoint(s.Points[0])
+		}
+		w.WriteByte('}')
+	}
+	w.WriteString(`{"status":"success","data":{"resultType":`)
+	switch {
+	case route == Range:
+		w.WriteString(`"matrix","result":`)
+		writeArray(w, series, writeOne)
+	case q.IsScalar():
+		w.WriteString(`"scalar","result":`)
+		writePoint(series[0].Points[0])
+	default:
+		w.WriteString(`"vector","result":`)
+		writeArray(w, series, writeOne)
+	}
+	writeEnd(w, stats, len(series))
+}
+
+// appendPoint appends [1767225600.5,"17"]. Times are cut to milliseconds, as in Prometheus.
+func appendPoint(dst []byte, p logql.Point) []byte {
+	seconds := float64(time.Unix(0, p.Time).UnixMilli()) / 1000
+	dst = strconv.AppendFloat(append(dst, '['), seconds, 'f', -1, 64)
+	dst = strconv.AppendFloat(append(dst, `,"`...), p.Value, 'f', -1, 64)
+	return append(dst, `"]`...)
+}
+
+func writeEnd(w *bufio.Writer, stats Stats, returned int) {
+	fmt.Fprintf(w, `,"stats":{"summary":{"totalLinesProcessed":%d,"totalEntriesReturned":%d,"execTime":%.6f}}}}`+"\n",
+		stats.Examined, returned, stats.Duration.Seconds())
+}
+
+func writeArray[T any](w *bufio.Writer, items []T, write func(T)) {
+	w.WriteByte('[')
+	for i, item := range items {
+		if i > 0 {
+			w.WriteByte(',')
+		}
+		write(item)
+	}
+	w.WriteByte(']')
+}
+
+// appendLabels appends one object with the labels of sets that share no name.
+func appendLabels(dst []byte, sets ...logql.Labels) []byte {
+	dst = append(dst, '{')
+	separator := ""
+	for _, labels := range sets {
+		for _, l := range labels {
+			dst = appendString(append(dst, separator...), l.Name)
+			dst = appendString(append(dst, ':'), l.Value)
+			separator = ","
+		}
+	}
+	return append(dst, '}')
+}
+
+// appendString repairs invalid UTF-8, which an escape in line_format can make.
+func appendString(dst []byte, s string) []byte {
+	return event.AppendString(dst, []byte(strings.ToValidUTF8(s, "\uFFFD")))
+}

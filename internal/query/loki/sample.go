@@ -1,0 +1,129 @@
+package loki
+
+import (
+	"hash/maphash"
+	"maps"
+	"slices"
+
+	"github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+// This file describes a sample of events, for pickers and completion.
+
+// LabelNames are the labels that events have without a pipeline.
+func LabelNames() []string { return []string{"detected_level", "stream", "type"} }
+
+func labelsOf(e *query.Event) logql.Labels {
+	all := logql.Labels{
+		{Name: "detected_level", Value: logql.DetectedLevel(string(e.Type))},
+		{Name: "stream", Value: string(e.Stream)},
+		{Name: "type", Value: string(e.Type)},
+	}
+	return slices.DeleteFunc(all, func(l logql.Label) bool { return l.Value == "" })
+}
+
+// List is the response with labels, values or series.
+type List[T any] struct {
+	Status   string   `json:"status"`
+	Data     []T      `json:"data"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// NewList returns a response. Warnings say why the list may be incomplete.
+func NewList[T any](items []T, warnings ...string) List[T] {
+	return List[T]{"success", append([]T{}, items...), warnings}
+}
+
+// ValuesOf returns the distinct values of a label, sorted.
+func ValuesOf(events []query.Event, label string) []string {
+	values := map[string]bool{}
+	for i := range events {
+		values[labelsOf(&events[i]).Get(label)] = true
+	}
+	delete(values, "")
+	return slices.Sorted(maps.Keys(values))
+}
+
+// SeriesOf returns the distinct sets of labels, sorted.
+func SeriesOf(events []query.Event) (series []map[string]string) {
+	sets := map[string]logql.Labels{}
+	for i := range events {
+		labels := labelsOf(&events[i])
+		sets[labels.String()] = labels
+	}
+	for _, key := range slices.Sorted(maps.Keys(sets)) {
+		series = append(series, sets[key].Map())
+	}
+	return series
+}
+
+// Field describes a label that the json stage extracts.
+type Field struct {
+	Label       string   `json:"label"`
+	Type        string   `json:"type"`
+	Cardinality int      `json:"cardinality"`
+	Parsers     []string `json:"parsers"`
+	Path        []string `json:"jsonPath"`
+}
+
+// maxFieldBytes ends the description of a sample. Nested names can be far larger than their events.
+const maxFieldBytes = 4 << 20
+
+// FieldsOf describes the first fields that it meets, up to a limit, sorted by name.
+func FieldsOf(events []query.Event, limit int) []Field {
+	const fieldOverhead, valueOverhead = 256, 24
+	fields := map[string]*Field{}
+	seen, seed := map[uint64]bool{}, maphash.MakeSeed() // hashes of a name and a value
+	for i, size := 0, 0; i < len(events) && size < maxFieldBytes; i++ {
+		for _, found := range logql.Fields(events[i].Data) {
+			field := fields[found.Name]
+			if field == nil && len(fields) == limit {
+				continue
+			}
+			if field == nil {
+				field = &Field{Label: found.Name, Type: found.Type, Parsers: []string{"json"}, Path: found.Path}
+				fields[found.Name] = field
+				size += fieldOverhead + 2*len(found.Name)
+			}
+			field.Type = commonType(field.Type, found.Type)
+			if hash := maphash.Comparable(seed, [2]string{found.Name, found.Value}); !seen[hash] {
+				seen[hash] = true
+				field.Cardinality++
+				size += valueOverhead
+			}
+		}
+	}
+	sorted := []Field{}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		sorted = append(sorted, *fields[name])
+	}
+	return sorted
+}
+
+func commonType(a, b string) string {
+	switch {
+	case a == b:
+		return a
+	case a == "int" && b == "float", a == "float" && b == "int":
+		return "float"
+	}
+	return "string"
+}
+
+// FieldValuesOf returns the first distinct values of a field or a label, up to a limit, sorted.
+func FieldValuesOf(events []query.Event, name string, limit int) []string {
+	values := map[string]bool{}
+	for i := 0; i < len(events) && len(values) < limit; i++ {
+		value := labelsOf(&events[i]).Get(name)
+		for _, field := range logql.Fields(events[i].Data) {
+			if field.Name == name && value == "" {
+				value = field.Value
+			}
+		}
+		if value != "" {
+			values[value] = true
+		}
+	}
+	return append([]string{}, slices.Sorted(maps.Keys(values))...)
+}
