@@ -39,6 +39,7 @@ func (w *world) streamRequest(method, stream, rest string) *request {
 // draft is an event that a user is about to send.
 type draft struct {
 	stream, key, marker string
+	kind                string
 	data                string    // JSON
 	time                time.Time // zero: the node chooses
 	id                  string    // empty: the node chooses
@@ -81,7 +82,7 @@ func (w *world) newDraft(stream string) *draft {
 // fill gives a draft new data. The space after the colon shows whether the node has encoded it again.
 func (w *world) fill(d *draft, padding int) {
 	d.marker = randomText(w.draw, markerLength)
-	d.data = fmt.Sprintf(`{"m": "~%s~%s","pad":"%s"}`, d.key, d.marker, randomText(w.draw, padding))
+	d.data = fmt.Sprintf(`{"m": "~%s~%s","n":%d,"pad":"%s"}`, d.key, d.marker, numberOf(d.marker), randomText(w.draw, padding))
 }
 
 func (w *world) drawKind() string { return oneOf(w.draw, "", "INFO", "ERROR") }
@@ -92,8 +93,9 @@ func (w *world) encode(d *draft, r *request, withStream bool) string {
 	if withStream {
 		fields += `,"stream":` + mustJSON(d.stream)
 	}
-	if kind := w.drawKind(); kind != "" {
-		fields += `,"type":` + mustJSON(kind)
+	d.kind = w.drawKind()
+	if d.kind != "" {
+		fields += `,"type":` + mustJSON(d.kind)
 	}
 	switch form := w.draw.IntN(6); {
 	case d.invalid:
@@ -133,6 +135,7 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 		r.at.to = r.at.to.Add(time.Minute)
 	}
 	v := w.version(d.marker, p)
+	v.kind = d.kind
 	v.unnamed = d.copied
 	if d.exact {
 		v.payload = d.data

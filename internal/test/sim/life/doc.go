@@ -20,6 +20,7 @@
 //   - a valid request is refused, or an invalid request is accepted;
 //   - a request gets 500 without a damaged file, or fails at all while the cluster is healthy;
 //   - a read shows a value that was refused, or an older value than its level allows;
+//   - a query differs from a plain evaluation of the model, or shows what its user may not read;
 //   - a row is lost although some replica's copy was in no damaged file;
 //   - a full node keeps a deleted stream, or an erased stream is still in a file;
 //   - the cluster does not heal within the time and the work that heal.go states.

@@ -220,6 +220,10 @@ func (w *world) readEverything() {
 			w.pinPartition(w.tables[name], partition)
 		}
 	}
+	for range 10 { // now the model allows only one result
+		w.searchEvents()
+		w.countEvents()
+	}
 	w.happened("healing")
 }
 

@@ -59,6 +59,8 @@ type world struct {
 	session string // the last Dunlin-Clock
 	catalog uint64 // a node gets requests only once it has this catalog version
 
+	analystSecret string
+
 	tables   map[string]*table
 	offline  map[uint32]*offlineTable
 	repo     *backup.Repository

@@ -147,7 +147,7 @@ func checkNotIdle(t *testing.T, r Report) {
 	if r.Judged < 200 {
 		t.Errorf("only %d rows were judged, and %d excused", r.Judged, r.Excused)
 	}
-	for _, event := range []string{"healing", "seal", "scrub"} {
+	for _, event := range []string{"healing", "seal", "scrub", "event found by a query", "exact point"} {
 		if r.Happened[event] == 0 {
 			t.Errorf("this life had no %s", event)
 		}

@@ -23,6 +23,7 @@ func (w *world) found() {
 	first.member = true
 	w.start(first)
 	w.addOperator(first)
+	w.addAnalyst(first)
 	w.configure(first, false, "")
 	if w.settings.Protected {
 		w.expect(w.send(adminRequest(first, http.MethodPost, "/v1/auth", struct{}{})), http.StatusOK)

@@ -13,6 +13,7 @@ import (
 type version struct {
 	value   string    // the marker that reads find; empty in a tombstone
 	payload string    // the exact bytes, if the API promises to keep them
+	kind    string    // the type of an event
 	expires time.Time // zero: never
 	written time.Time
 	promise

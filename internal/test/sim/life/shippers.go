@@ -65,7 +65,8 @@ func (w *world) shipJSON() {
 	drafts := w.drawDrafts(stream)
 	var records []string
 	for _, d := range drafts {
-		record := fmt.Sprintf(`{"log":%s,"level":%q,"meta":{"service":%s}`, d.data, w.drawKind(), mustJSON(d.stream))
+		d.kind = w.drawKind()
+		record := fmt.Sprintf(`{"log":%s,"level":%q,"meta":{"service":%s}`, d.data, d.kind, mustJSON(d.stream))
 		switch {
 		case d.invalid:
 			record += `,"at":"yesterday"`
@@ -96,6 +97,7 @@ func (w *world) shipLogs() {
 	drafts := w.drawDrafts("")
 	var resources []string
 	for _, d := range drafts {
+		d.kind = w.drawKind()
 		at := int64(0)
 		switch {
 		case d.invalid:
@@ -106,7 +108,7 @@ func (w *world) shipLogs() {
 		resources = append(resources, fmt.Sprintf(
 			`{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":%s}}]},`+
 				`"scopeLogs":[{"logRecords":[{"timeUnixNano":"%d","severityText":%q,"body":{"stringValue":%s}}]}]}`,
-			mustJSON(d.stream), at, w.drawKind(), mustJSON(d.data)))
+			mustJSON(d.stream), at, d.kind, mustJSON(d.data)))
 	}
 	r.setBody("application/json", `{"resourceLogs":[`+strings.Join(resources, ",")+`]}`)
 	unmarshal := protojson.Unmarshal
@@ -148,6 +150,7 @@ func (w *world) shipCloudEvents() {
 	drafts := w.drawDrafts(stream)
 	var encoded []string
 	for _, d := range drafts {
+		d.kind = "INFO"
 		encoded = append(encoded, cloudEvent(d))
 	}
 	switch {
