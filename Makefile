@@ -154,6 +154,11 @@ senders: ## send events with real programs while nodes are killed: Telegraf, the
 	bash scripts/senders/get.sh
 	$(GO) test ./internal/test/e2e -run TestSenders -count=1 -v -timeout 20m -args -senders ../../../bin/senders
 
+.PHONY: queries
+queries: build ## check queries with ClickHouse, Grafana's LogQL grammar, and the clients of Perses and Prometheus
+	bash scripts/queries/get.sh
+	$(GO) test -C scripts/compare -count=1 -v -timeout 20m ./querycheck
+
 .PHONY: drivers
 drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while nodes die, move and join
 	bash scripts/drivers/get.sh
@@ -281,6 +286,17 @@ bench-backup: ## increments, restore time, compression and memory of backups, wi
 .PHONY: bench-sustained
 bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h
 	bash scripts/sustained.sh -size $(or $(SIZE),4GB) $(if $(LOADS),-loads $(LOADS)) $(ARGS)
+
+bin/query/dunlin-0.3:
+	mkdir -p bin/query/.source && git archive $$(awk '$$1 == "0.3" { print $$2 }' scripts/compat/releases) | tar -x -C bin/query/.source
+	$(GO) build -C bin/query/.source -buildvcs=false -o ../dunlin-0.3 ./cmd/dunlin
+	rm -rf bin/query/.source
+
+.PHONY: bench-query
+bench-query: build bin/query/dunlin-0.3 ## queries against ClickHouse and release 0.3, and beside appends: EVENTS=3000000 KEEP=dir PROFILES=dir ARGS=-h
+	bash scripts/queries/get.sh chdb
+	$(GO) build -C scripts/compare -o ../../bin/query/ ./query
+	bin/query/query $(if $(EVENTS),-events $(EVENTS)) -keep '$(KEEP)' -profiles '$(PROFILES)' $(ARGS)
 
 .PHONY: bench-wide
 bench-wide: build ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
