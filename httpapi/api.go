@@ -119,7 +119,7 @@ func New(cfg Config, env Env) (*API, error) {
 	a.nameSize.bytes.Store(64)
 	routes := a.routes()
 	var err error
-	if a.searches, err = newSearchLimiter(env.Registerer); err != nil {
+	if a.searches, err = newSearchLimiter(env.Registerer, cfg.MemoryBytes); err != nil {
 		return nil, fmt.Errorf("httpapi: register metrics: %w", err)
 	}
 	if a.metrics, err = newMetrics(env.Registerer, a, routes); err != nil {

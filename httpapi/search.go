@@ -34,6 +34,9 @@ const (
 	headerProgress = "Dunlin-Progress"
 )
 
+// cursorPageBytes limits a page that need not be complete, so that several fit into memory.
+const cursorPageBytes = 4 << 20
+
 var errQueryTimeout = errors.New("the query has not finished")
 
 // search is one request to a route of Loki's API.
@@ -132,6 +135,9 @@ func (s *search) run() (*searchResult, error) {
 		return nil, err
 	}
 	defer limiter.running.Give(s.w.holder, 1)
+	for _, program := range s.Programs {
+		program.InterruptOn(ctx.Done())
+	}
 	s.options.Hold = func(bytes int) error { return s.hold(ctx, bytes) }
 	kind, compute := "labels", s.describe
 	if s.Metric != nil {
@@ -141,7 +147,7 @@ func (s *search) run() (*searchResult, error) {
 	}
 	result, err := compute(ctx)
 	limiter.duration.WithLabelValues(kind).Observe(time.Since(s.began).Seconds())
-	if err != nil && ctx.Err() != nil {
+	if ctx.Err() != nil { // also without an error: an interrupted program has no valid result
 		return nil, context.Cause(ctx)
 	}
 	return result, err
@@ -193,6 +199,9 @@ func (s *search) page(ctx context.Context, program *logql.Program, entries bool)
 func (s *search) logs(ctx context.Context) (*searchResult, error) {
 	program := s.Programs[0]
 	asLines := accepts(s.r.Header, ingest.MediaType)
+	if asLines {
+		s.Page.MaxBytes = cursorPageBytes
+	}
 	page, err := s.page(ctx, program, !asLines || program.HasLineFormat())
 	if err != nil {
 		return nil, err

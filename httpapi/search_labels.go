@@ -46,6 +46,7 @@ func (s *search) describe(ctx context.Context) (*searchResult, error) {
 func (s *search) describeSample(ctx context.Context, name string) (any, error) {
 	var events []engine.Event
 	var warnings []string
+	s.Page.MaxBytes = cursorPageBytes
 	for _, program := range s.Programs {
 		page, err := s.page(ctx, program, false)
 		if err != nil {

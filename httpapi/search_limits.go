@@ -27,6 +27,8 @@ const (
 type searchLimiter struct {
 	// Both are strict, so no user gets the last permit: a query cannot be evicted, and may run for an hour.
 	admitted, running *bounds.Bound
+	// results is apart from the memory of other requests, which must not wait for a long query.
+	results *bounds.Bound
 
 	stopping context.Context // ends all queries
 	stop     context.CancelFunc
@@ -35,11 +37,12 @@ type searchLimiter struct {
 	duration *prometheus.HistogramVec
 }
 
-func newSearchLimiter(registerer prometheus.Registerer) (*searchLimiter, error) {
+func newSearchLimiter(registerer prometheus.Registerer, memoryBytes int64) (*searchLimiter, error) {
 	set := metric.NewSet(registerer, "dunlin_query_")
 	l := &searchLimiter{
 		admitted: bounds.NewStrict(admittedQueries, maxAdmittedQueries),
 		running:  bounds.NewStrict(runningQueries, maxRunningQueries),
+		results:  bounds.New("bytes of query results", memoryBytes, memoryPatience),
 		requests: set.Counters("requests_total",
 			"Query requests, by outcome: ok, invalid (also forbidden, or over a limit), refused (the node is busy), timeout, canceled or failed.", "outcome"),
 		duration: metric.Add(set, prometheus.NewHistogramVec(prometheus.HistogramOpts{
@@ -88,16 +91,9 @@ func outcomeOf(err error, clientGone bool) string {
 	return "failed"
 }
 
-// hold takes further memory, until the client has read the response. A large result counts among
-// the large pages, which leave a quarter of the memory to writes. As with a huge body, one result
-// at a time may exceed their limit.
+// hold takes further memory, until the client has read the response. As with a huge body, one
+// result at a time may exceed the limit.
 func (s *search) hold(ctx context.Context, more int) error {
 	s.bytes += more
-	if s.bytes > max(largeBytes, s.w.large) {
-		if err := s.api.pages.Take(ctx, s.w.holder, int64(s.bytes-s.w.large)); err != nil {
-			return err
-		}
-		s.w.large = s.bytes
-	}
-	return s.w.hold(ctx, min(s.bytes, int(s.api.cfg.MemoryBytes/2)))
+	return s.api.searches.results.Take(ctx, s.w.holder, int64(more))
 }

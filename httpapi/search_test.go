@@ -41,7 +41,7 @@ func inVirtualTime(t *testing.T, queries scriptedEngine, test func(*testing.T, *
 		f := newAPI(t, store, nil)
 		f.api.env.Queries = queries
 		test(t, f)
-		if used := f.api.searches.admitted.Load().Used + f.api.memory.Load().Used + f.api.pages.Load().Used; used != 0 {
+		if used := f.api.searches.admitted.Load().Used + f.api.memory.Load().Used + f.api.searches.results.Load().Used; used != 0 {
 			t.Errorf("%d permits or bytes are still held", used)
 		}
 	})
@@ -121,7 +121,10 @@ func TestQueriesLeaveMemoryToWrites(t *testing.T) {
 		}
 		inVirtualTime(t, hungry, func(t *testing.T, f *front) {
 			wait := f.startQueries(t.Context(), 8, "")
-			if used, size := f.api.memory.Load().Used, f.api.cfg.MemoryBytes; used < size/4 || used > size/4*3 {
+			if used := f.api.memory.Load().Used + f.api.pages.Load().Used; used > 0 {
+				t.Errorf("queries hold %d bytes of the memory of other requests", used)
+			}
+			if used, size := f.api.searches.results.Load().Used, f.api.cfg.MemoryBytes; used < size/4 || used > max(size, int64(bytes)) {
 				t.Errorf("queries of %d bytes hold %d of %d", bytes, used, size)
 			}
 			if got := wait(); got[200] == 0 || got[429] == 0 {

@@ -2,10 +2,12 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -17,6 +19,8 @@ const (
 	queryRoundTime = 50 * time.Millisecond
 	// clockWork is the work between two readings of the clock.
 	clockWork = 512
+	// cheapPatternSize is the size of regular expressions beyond which the clock is read more often.
+	cheapPatternSize = 32
 )
 
 // Query serves a call of a query's round. The error is a *wire.Error.
@@ -34,6 +38,10 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 	if verdict.Code != wire.OK {
 		return reply, verdict
 	}
+	span, err := call.Span.Suffixes(&t.Shape)
+	if err != nil {
+		return reply, wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+	}
 	if !r.queries.enter(ctx) {
 		return round.Reply{Crowded: true}, verdict
 	}
@@ -41,14 +49,14 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 
 	start := time.Now()
 	var gaps storage.Gaps
-	err := r.beside(&gaps, func() (err error) {
-		reply = round.Reply{Damaged: call.Ranges.And(gaps.Ranges(&t.Shape))}
+	err = r.beside(&gaps, func() (err error) {
+		reply = round.Reply{Damaged: call.Ranges.And(gaps.RangesWithin(&t.Shape, span))}
 		switch {
 		case !reply.Damaged.Empty():
 		case call.Role == round.Fetch:
 			reply.Rows, err = r.fetch(ctx, t, call.Keys)
 		default:
-			reply, err = r.search(ctx, t, call)
+			reply, err = r.search(ctx, t, call, span)
 		}
 		return err
 	})
@@ -72,21 +80,22 @@ func (r *Replica) queryLimits() round.Limits {
 	return limits
 }
 
-func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.Call) (round.Reply, error) {
+func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.Call, span record.Span) (round.Reply, error) {
 	collector, err := round.NewCollector(call, &t.Shape, r.queryLimits())
 	if err != nil {
 		return round.Reply{}, err
 	}
+	program := collector.Program()
+	program.InterruptOn(ctx.Done())
 	q := storage.SearchRequest{
-		Shape: &t.Shape, Ranges: call.Ranges, Floor: t.Floor, Backward: call.Backward, From: call.From, Until: call.Until, Words: collector.Words(),
-	}
-	if q.Span, err = call.Span.Suffixes(&t.Shape); err != nil {
-		return round.Reply{}, err
+		Shape: &t.Shape, Ranges: call.Ranges, Span: span, Floor: t.Floor,
+		Backward: call.Backward, From: call.From, Until: call.Until, Words: program.Words(),
 	}
 	if len(call.Streams.Prefixes) == 0 {
 		q.Partitions = append([]string{}, call.Streams.Names...)
 	}
-	timed := &timedCollector{Collector: collector, limit: queryRoundTime, nextReading: clockWork}
+	every := max(clockWork/max(program.PatternSize()/cheapPatternSize, 1), 1)
+	timed := &timedCollector{Collector: collector, limit: queryRoundTime, every: every, nextReading: every}
 	if call.Role == round.Follower {
 		timed.limit *= round.FollowerSlack
 	}
@@ -94,16 +103,16 @@ func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.C
 	reply := collector.Reply()
 	reply.End = found.End
 	reply.Statistics = round.Statistics{Examined: found.Examined, Skipped: found.Skipped, Reached: found.Reached}
-	return reply, err
+	return reply, cmp.Or(err, ctx.Err()) // an interrupted program has no valid result
 }
 
 // timedCollector adds a limit of time. The time begins after the first rows: each round opens all
 // runs again, and if that used up the time, the query would hardly advance.
 type timedCollector struct {
 	*round.Collector
-	limit       time.Duration
-	start       time.Time
-	nextReading int // in units of work
+	limit              time.Duration
+	start              time.Time
+	every, nextReading int // in units of work
 }
 
 // Full implements storage.SearchVisitor.
@@ -111,7 +120,7 @@ func (c *timedCollector) Full(work int) bool {
 	if work < c.nextReading {
 		return c.Collector.Full(work)
 	}
-	c.nextReading = work + clockWork
+	c.nextReading = work + c.every
 	if c.start.IsZero() {
 		c.start = time.Now()
 	}

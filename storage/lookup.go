@@ -11,8 +11,8 @@ import (
 )
 
 // Lookup gives visit the row and the record.Head.ShadowAt of each key, all of one moment, until visit
-// returns false. The fragment is empty if there is no row, or if its window is below floor. No key's
-// range may have a gap. The errors are those of Slice.
+// returns false. The fragment is empty if there is no row, or if its window is below floor. No key
+// may be near a gap (Gaps.RangesWithin). The errors are those of Slice.
 func (e *Engine) Lookup(ctx context.Context, keys [][]byte, floor uint32, visit func(fragment []byte, shadow int64) (more bool)) (err error) {
 	rows, heads, err := e.rowsAndHeads()
 	defer func() { err = failedSearch(cmp.Or(err, closeCursors(rows, heads)), rows) }()

@@ -15,7 +15,7 @@ import (
 // follows the order on disk: window by window, and by key within each window.
 type SearchRequest struct {
 	Shape      *record.Shape
-	Ranges     token.Set   // none may have a gap (Gaps.Ranges)
+	Ranges     token.Set   // none may have a gap (Gaps.RangesWithin)
 	Partitions []string    // if not nil, only these
 	Span       record.Span // of each partition; End is not nil
 	Floor      uint32
@@ -24,6 +24,18 @@ type SearchRequest struct {
 	From, Until []byte
 	// Words, if any, allow the search to leave out each row in whose JSON none of them occurs.
 	Words [][]byte
+}
+
+// RangesWithin is Ranges for the partition headers of a windowed table, and the windows of a span.
+func (g Gaps) RangesWithin(shape *record.Shape, span record.Span) token.Set {
+	first, last := shape.WindowBounds(span.Start, span.End)
+	heads := Span{Lower: record.AppendSpacePrefix(nil, shape.Table, record.SpaceHeads), Upper: record.AppendSpacePrefix(nil, shape.Table, record.SpaceHeads+1)}
+	windows := Span{Lower: record.AppendWindowPrefix(nil, shape.Table, first), Upper: afterWindow(shape.Table, last)}
+	var parts Gaps
+	for _, gap := range g {
+		parts = append(parts, gap.Both(heads), gap.Both(windows))
+	}
+	return parts.Ranges(shape)
 }
 
 // SearchVisitor receives the rows of a search. The slices are valid only during a call.

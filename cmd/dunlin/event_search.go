@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"net/http"
 	"regexp"
 	"slices"
 	"time"
@@ -63,7 +64,7 @@ func (s *eventSearch) events(ctx context.Context, c *client.Client) iter.Seq2[cl
 	return func(yield func(client.Event, error) bool) {
 		started := false
 		for ev, err := range s.byQuery(ctx, c, plan) {
-			if !started && errors.Is(err, client.ErrNoQueries) {
+			if !started && readsMaySucceed(err) {
 				s.byReads(ctx, c)(yield)
 				return
 			}
@@ -73,6 +74,13 @@ func (s *eventSearch) events(ctx context.Context, c *client.Client) iter.Seq2[cl
 			}
 		}
 	}
+}
+
+// readsMaySucceed reports whether an error is that of queries alone. A query by prefix needs its level
+// on all ranges and a permit for queries, whereas reads need only the replicas of their streams.
+func readsMaySucceed(err error) bool {
+	p, isProblem := errors.AsType[*client.Problem](err)
+	return errors.Is(err, client.ErrNoQueries) || isProblem && (p.Status == http.StatusTooManyRequests || p.Status >= http.StatusInternalServerError)
 }
 
 // byReads reads every event of the time range, and filters here.
@@ -122,16 +130,17 @@ type queryRange struct {
 // planQuery reports false if reads are the better path, or the only one. That includes invalid
 // options, so that their errors are the same on every cluster.
 func (s *eventSearch) planQuery() (plan queryPlan, ok bool) {
-	plainRead := !s.many && s.filter == eventFilter{} // which seeks, and has nothing to merge
+	// Reads seek in one stream. They also pass over many whole streams once, and a query does for each page.
+	plainRead := s.filter == eventFilter{} && (!s.many || s.options.Limit == 0 && s.options.From == "")
 	if plainRead || slices.Contains(serialLevels, s.options.Level) || !utf8.ValidString(s.name) {
 		return plan, false
 	}
 	streams := "stream=" + logql.Quote(s.name)
 	if s.many {
-		streams = "stream=~" + logql.Quote(regexp.QuoteMeta(s.name)+"(?s:.*)") // CQL allows line breaks in names
+		streams = "stream=~" + logql.Quote(regexp.QuoteMeta(s.name)+".*")
 	}
 	if s.many && s.name == "" {
-		streams = `stream=~"(?s:.+)"`
+		streams = `stream=~".+"`
 	}
 	plan.logql = s.filter.logql(streams)
 	if _, err := logql.Parse(plan.logql); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
@@ -127,7 +128,7 @@ func TestPartlyReadablePrefixIsRefused(t *testing.T) {
 // TestPrefixBecomesASelector: it selects every name with the prefix, and lets nodes skip the others.
 func TestPrefixBecomesASelector(t *testing.T) {
 	for _, prefix := range []string{"", "shop/", `a.b(["\*`, "é|"} {
-		plan, ok := (&eventSearch{name: prefix, many: true}).planQuery()
+		plan, ok := (&eventSearch{name: prefix, many: true, options: client.ReadOptions{Limit: 1}}).planQuery()
 		query, err := logql.Parse(plan.logql)
 		if !ok || err != nil {
 			t.Fatalf("%q: %v, %v", prefix, ok, err)

@@ -11,6 +11,7 @@ import (
 // best is the sink of a log query. It keeps the matches that come first in the page's order.
 type best struct {
 	limit    int
+	maxBytes int
 	backward bool
 	after    *round.Event // the end of the previous page; nil: there is none
 
@@ -22,7 +23,7 @@ type best struct {
 }
 
 func newBest(q *LogsRequest) *best {
-	b := &best{limit: min(max(q.Limit, 1), MaxPageEvents), backward: q.Backward}
+	b := &best{limit: min(max(q.Limit, 1), MaxPageEvents), maxBytes: q.maxBytes(), backward: q.Backward}
 	if q.After != nil {
 		b.after = &round.Event{ID: q.After.ID, Stream: []byte(q.After.Stream)}
 	}
@@ -47,7 +48,7 @@ func (b *best) add(r *round.Result) error {
 	}
 	slices.SortFunc(fresh, b.compare)
 	b.merge(fresh)
-	for n := len(b.events); n > b.limit || n > 1 && b.size > MaxPageBytes; n-- {
+	for n := len(b.events); n > b.limit || n > 1 && b.size > b.maxBytes; n-- {
 		last := b.events[n-1]
 		b.excluded = &last
 		b.size -= last.Bytes()

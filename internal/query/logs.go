@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -25,9 +26,12 @@ type LogsRequest struct {
 	From, To int64          // event times [From, To), in Unix nanoseconds
 	Backward bool           // the newest first
 	Limit    int            // 1 to MaxPageEvents
+	MaxBytes int            // 0: MaxPageBytes
 	After    *Position      // the Next of the previous page; nil: the first page
 	Entries  bool           // Event.Entry is wanted
 }
+
+func (q *LogsRequest) maxBytes() int { return cmp.Or(q.MaxBytes, MaxPageBytes) }
 
 // Position is where a page has ended.
 type Position struct {
@@ -45,7 +49,7 @@ type Event struct {
 }
 
 // Page is the result of a LogsRequest. With a Next, it has fewer events than the limit only if
-// MaxPageBytes has ended it.
+// MaxBytes has ended it.
 type Page struct {
 	Events []Event
 	Next   *Position // nil: no further event matches
@@ -65,7 +69,7 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (*Page, error) {
 			return nil, err
 		}
 	}
-	return q.page(best.events, best.excluded != nil)
+	return q.page(ctx, best.events, best.excluded != nil)
 }
 
 // spans returns the times to scan, in order. A page probably covers about as much time as the
@@ -84,14 +88,14 @@ func (q *LogsRequest) spans() []round.Span {
 	return []round.Span{older, newer}
 }
 
-func (q *LogsRequest) page(matches []round.Event, more bool) (*Page, error) {
+func (q *LogsRequest) page(ctx context.Context, matches []round.Event, more bool) (*Page, error) {
 	events := make([]Event, len(matches))
 	for i, m := range matches {
 		events[i] = Event{ID: m.ID, Stream: m.Stream, Type: m.Type, Data: m.Data}
 	}
 	p := &Page{Events: events}
 	if q.Entries {
-		n, err := q.addEntries(events)
+		n, err := q.addEntries(ctx, events)
 		if err != nil {
 			return nil, err
 		}
@@ -105,14 +109,14 @@ func (q *LogsRequest) page(matches []round.Event, more bool) (*Page, error) {
 }
 
 // addEntries returns how many events have got an entry. Labels can be far larger than their event.
-func (q *LogsRequest) addEntries(events []Event) (n int, err error) {
+func (q *LogsRequest) addEntries(ctx context.Context, events []Event) (n int, err error) {
 	runner := q.Program.NewRunner()
 	memory := reservation{hold: q.Hold}
-	for size := 0; n < len(events) && size < MaxPageBytes; n++ {
+	for size := 0; n < len(events) && size < q.maxBytes(); n++ {
 		ev := &events[n]
 		ev.Entry, _ = runner.Entry(ev.Stream, ev.Type, ev.Data)
 		size += ev.Entry.Bytes()
-		if err := memory.growTo(size); err != nil {
+		if err := cmp.Or(ctx.Err(), memory.growTo(size)); err != nil {
 			return 0, err
 		}
 	}

@@ -13,6 +13,9 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 	cells := make([]*logql.Cells, len(programs))
 	for i, program := range programs {
 		cells[i] = logql.NewCells(program, grid)
+		if i > 0 {
+			cells[i].ShareLimit(cells[i-1])
+		}
 		s, err := e.plan(ctx, program, o, totals{cells[i]})
 		if err != nil {
 			return nil, err

@@ -88,6 +88,20 @@ func TestEachEventCountsOnceWhileReplicasFail(t *testing.T) {
 	})
 }
 
+func TestQueryOutlastsBriefOverload(t *testing.T) {
+	inCluster(t, 3, 100, func(t *testing.T, c *cluster) {
+		c.fill(5, 50)
+		until := time.Now().Add(time.Second)
+		c.before = func(context.Context, int, *round.Call) error {
+			if time.Now().Before(until) {
+				return wire.Verdict{Code: wire.Overloaded}.Err()
+			}
+			return nil
+		}
+		c.wantCount(everything, c.options(), 50)
+	})
+}
+
 func TestQueryGoesAroundDamage(t *testing.T) {
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
 		c.fill(30, 90)
@@ -109,6 +123,11 @@ func TestQueryGoesAroundDamage(t *testing.T) {
 			t.Errorf("with one replica of a range: %d events, and error %v", n, err)
 		}
 		c.wantCount(`{stream=~"s.*"}`, Options{Table: c.table, Level: quorum.One}, 90)
+		later := c.logs(everything, 10)
+		later.From = idAt(0).Time().Add(schema.EventsWindow).UnixNano()
+		if _, err := c.Logs(t.Context(), later); err != nil {
+			t.Errorf("in windows without damage: %v", err)
+		}
 	})
 }
 
@@ -232,20 +251,17 @@ func TestPageOfALongStreamReadsLittle(t *testing.T) {
 
 // A page ends at its limit of bytes, and no later small event takes the room that is left.
 func TestLargeEvents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("writes 40 MiB")
-	}
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
 		const events = 20
 		for i := range events {
 			c.put("s", idAt(i), 1, `"small"`)
 			if i%10 != 9 {
-				c.put("s", idAt(i), 2, `"`+strings.Repeat("x", 1<<20)+`"`, 0)
+				c.put("s", idAt(i), 2, `"`+strings.Repeat("x", 1<<10)+`"`, 0)
 			}
 			c.flush()
 		}
 		q := c.logs(`{stream="s"}`, 100)
-		q.Level = quorum.All
+		q.Level, q.MaxBytes = quorum.All, 15<<10
 		page := must(c.Logs(t.Context(), q))
 		q.After = page.Next
 		if rest := c.allPages(q); page.Next == nil || len(page.Events)+len(rest) != events {

@@ -3,11 +3,15 @@ package query
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
@@ -21,6 +25,8 @@ const (
 	// A seek for one stream costs about as much as passing a few hundred events of other streams.
 	listedStreamsMax  = 256
 	listedPrefixesMax = 4
+	// overloadRetries of a round take about five seconds.
+	overloadRetries = 6
 )
 
 // sink gathers the results of a scan's rounds.
@@ -154,7 +160,7 @@ func (s *scan) step(ctx context.Context, t task) ([]task, error) {
 	}
 	request := s.request
 	request.Scope, request.Mismatches = t.Scope, t.mismatches
-	result, err := s.Coordinator.QueryRound(ctx, s.Table, s.Level, &request)
+	result, err := s.round(ctx, &request)
 	if err != nil {
 		return nil, err
 	}
@@ -163,6 +169,19 @@ func (s *scan) step(ctx context.Context, t task) ([]task, error) {
 		err = s.add(result)
 	}
 	return t.rest(result, request.Backward), err
+}
+
+// round waits out a brief overload, which would otherwise cost a long query all its work.
+func (s *scan) round(ctx context.Context, request *round.Request) (*round.Result, error) {
+	for retries := 0; ; retries++ {
+		result, err := s.Coordinator.QueryRound(ctx, s.Table, s.Level, request)
+		if _, overloaded := errors.AsType[*quorum.OverloadedError](err); !overloaded || retries == overloadRetries {
+			return result, err
+		}
+		if err := conc.Sleep(ctx, conc.Backoff(100*time.Millisecond, 2*time.Second, retries)); err != nil {
+			return nil, err
+		}
+	}
 }
 
 func (s *scan) narrow(span round.Span) round.Span {

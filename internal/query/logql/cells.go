@@ -18,8 +18,9 @@ type Cells struct {
 	byID   map[cellID]uint32 // indexes into cells
 	recent uint32            // the series of the last sample
 
-	bytes int
-	full  bool // a limit was reached, and samples are missing
+	bytes   int
+	earlier int  // bytes of the query's other cells
+	full    bool // a limit was reached, and samples are missing
 }
 
 type cellSeries struct {
@@ -47,6 +48,9 @@ const (
 func NewCells(p *Program, g Grid) *Cells {
 	return &Cells{program: p, buckets: newBuckets(g, p.window), byKey: map[string]uint32{}, byID: map[cellID]uint32{}}
 }
+
+// ShareLimit counts the cells of the query's previous program, and of those before it, toward MaxCellBytes.
+func (c *Cells) ShareLimit(previous *Cells) { c.earlier = previous.earlier + previous.bytes }
 
 // Len returns the number of cells.
 func (c *Cells) Len() int { return len(c.cells) }
@@ -116,7 +120,7 @@ func (c *Cells) addCell(id cellID, p partial) bool {
 
 // reserve makes room for one more cell.
 func (c *Cells) reserve(size int) bool {
-	if len(c.cells) >= MaxCells || c.bytes+size > MaxCellBytes {
+	if len(c.cells) >= MaxCells || c.earlier+c.bytes+size > MaxCellBytes {
 		c.full = true
 		return false
 	}

@@ -45,7 +45,7 @@ func TestLimitsOfText(t *testing.T) {
 		{long(MaxText), long(MaxText + 1), "8193 bytes"},
 		{scans(8), scans(9), "more than 8 selectors"},
 		{"1" + strings.Repeat("+1", 64), "1" + strings.Repeat("+1", 65), "more than 64 operators"},
-		{repeats(10), repeats(11), "too large"},
+		{repeats(2), repeats(3), "too large"},
 		{`{a="\xff"}`, "{a=\"\xff\"}", "UTF-8"},
 		{"{a=\"b\"} # c\n  | json", "{a=\"b\"} # c\n  | logfmt", "line 2, column 5"},
 	} {

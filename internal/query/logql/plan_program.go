@@ -183,6 +183,7 @@ func (b *builder) pattern(operator string, value syntax.Token, whole bool) (*pat
 		return nil, syntax.Errorf(value.Pos, "%v", err)
 	}
 	b.patternSize += p.Size()
+	b.p.patterns = append(b.p.patterns, p)
 	return p, nil
 }
 

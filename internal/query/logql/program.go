@@ -20,7 +20,7 @@ const (
 
 var fixedNames = [fixedSlots]string{"stream", "type", "detected_level", "__error__"}
 
-// Program is the part of a query that runs on each event of one scan. It is immutable.
+// Program is the part of a query that runs on each event of one scan. It is safe for concurrent use.
 type Program struct {
 	text string
 
@@ -32,6 +32,8 @@ type Program struct {
 	// No stage before a line filter can change the line, so all line filters run first.
 	lineFilters []lineFilter
 	stages      []stage
+
+	patterns []*pattern.Pattern // all regular expressions
 
 	names     []string // by slot
 	slots     map[string]int
@@ -89,6 +91,22 @@ func (p *Program) Text() string { return p.text }
 
 // IsMetric reports whether the program yields cells, and not events.
 func (p *Program) IsMetric() bool { return p.function != nil }
+
+// InterruptOn makes regular expressions give up once done is closed. Results from then on are
+// meaningless. It must be called before the program is used.
+func (p *Program) InterruptOn(done <-chan struct{}) {
+	for _, pattern := range p.patterns {
+		pattern.InterruptOn(done)
+	}
+}
+
+// PatternSize returns the size of the program's regular expressions, with which an event's cost can grow.
+func (p *Program) PatternSize() (size int) {
+	for _, pattern := range p.patterns {
+		size += pattern.Size()
+	}
+	return size
+}
 
 // HasLineFormat reports whether the pipeline rewrites the line.
 func (p *Program) HasLineFormat() bool { return p.formatted }

@@ -21,11 +21,11 @@ const (
 	MaxPoints    = 11_000   // in a grid
 	MaxSeries    = 1_000    // in a result
 	MaxCells     = 250_000  // of a program
-	MaxCellBytes = 32 << 20 // of a program
+	MaxCellBytes = 32 << 20 // of a query
 
 	maxPrograms    = 8
 	maxOperators   = 64
-	maxPatternSize = 20_000    // instructions of all regular expressions
+	maxPatternSize = 20_000    // pattern.Size of all regular expressions
 	maxSamples     = 2_000_000 // points of all series, before the outer operators
 	maxLabelBytes  = 2 << 20   // of an event's extracted labels, and of a formatted line
 )

@@ -39,7 +39,7 @@ const (
 	defaultFields  = 1000 // fields or values in a response, and events in their sample
 	maxSelectors   = 8
 
-	allStreams = `{stream=~"(?s).+"}`
+	allStreams = `{stream=~".+"}`
 )
 
 // Request is the parameters of a request, with defaults for those that are missing.

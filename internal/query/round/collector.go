@@ -73,8 +73,8 @@ func NewCollector(call *Call, shape *record.Shape, limits Limits) (*Collector, e
 	return c, nil
 }
 
-// Words returns the program's words.
-func (c *Collector) Words() [][]byte { return c.program.Words() }
+// Program returns the call's program.
+func (c *Collector) Program() *logql.Program { return c.program }
 
 // Wants reports whether the call covers a stream.
 func (c *Collector) Wants(stream []byte) bool {

@@ -2,8 +2,10 @@ package pattern
 
 import (
 	"bytes"
+	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -149,15 +151,30 @@ func (p *Pattern) analyzePrefix(re *syntax.Regexp) {
 	if len(parts) != 1 || parts[0].Op != syntax.OpStar && parts[0].Op != syntax.OpPlus {
 		return
 	}
-	p.anyTail = parts[0].Sub[0].Op == syntax.OpAnyCharNotNL
+	p.anyTail = parts[0].Sub[0].Op == syntax.OpAnyChar
 	if parts[0].Op == syntax.OpPlus {
 		p.minTail = 1
 	}
 }
 
-// size estimates instructions without compiling: 8 KiB of repeats would compile to 50 MB.
+// wideRange finds the ranges of characters that may end beyond ASCII.
+var wideRange = regexp.MustCompile(`-(?:\\x\{|[^\x00-\x7f])`)
+
+// foldingSize is the cost of parsing wide ranges after (?i), which visits each of their characters.
+func foldingSize(expr string) int {
+	if !strings.Contains(expr, "(?") {
+		return 0
+	}
+	return 1000 * len(wideRange.FindAllStringIndex(expr, -1))
+}
+
+// operatorSize is the size of anything but a literal. All operators can be active at each byte of a
+// text, whereas a long list of names is cheap.
+const operatorSize = 8
+
+// size estimates the cost without compiling: 8 KiB of repeats would compile to 50 MB.
 func size(re *syntax.Regexp) int {
-	n := 1
+	n := operatorSize
 	if re.Op == syntax.OpLiteral {
 		n = len(re.Rune)
 	}

@@ -13,11 +13,12 @@ import (
 	"slices"
 )
 
-// Pattern is immutable, and safe for concurrent use.
+// Pattern is safe for concurrent use.
 type Pattern struct {
 	whole bool           // the pattern must match all of the text
 	re    *regexp.Regexp // nil for a literal
 	size  int
+	done  <-chan struct{} // see InterruptOn
 
 	// Every match contains one of needles. Nil: no such literals are known.
 	needles []needle
@@ -38,21 +39,31 @@ func Literal(text string, whole bool) *Pattern {
 	return &Pattern{whole: whole, needles: []needle{n}, complete: true}
 }
 
-// Regexp compiles an expression of at most maxSize instructions. With whole it is anchored at both ends.
+var errTooLarge = errors.New("the regular expressions are too large: use smaller repeat counts")
+
+// Regexp compiles an expression of at most maxSize. With whole it is anchored at both ends, and a dot
+// also matches a line break, so that .+ matches every name.
 func Regexp(expr string, whole bool, maxSize int) (*Pattern, error) {
-	tree, err := syntax.Parse(expr, syntax.Perl)
+	folding := foldingSize(expr)
+	if folding > maxSize {
+		return nil, errTooLarge
+	}
+	flags := syntax.Perl
+	if whole {
+		flags |= syntax.DotNL
+	}
+	tree, err := syntax.Parse(expr, flags)
 	if err != nil {
 		return nil, invalid(err)
 	}
-	p := &Pattern{whole: whole, size: size(tree)}
+	p := &Pattern{whole: whole, size: size(tree) + folding}
 	if p.size > maxSize {
-		return nil, errors.New("the regular expressions are too large: use smaller repeat counts")
+		return nil, errTooLarge
 	}
 	if whole {
-		expr = `^(?:` + tree.String() + `)$` // the user's own text may end inside \Q
 		p.analyzePrefix(tree)
 	}
-	if p.re, err = regexp.Compile(expr); err != nil {
+	if p.re, err = compile(expr, whole); err != nil {
 		return nil, invalid(err)
 	}
 	if p.needles = enumerate(tree); p.needles != nil {
@@ -66,6 +77,16 @@ func Regexp(expr string, whole bool, maxSize int) (*Pattern, error) {
 	return p, nil
 }
 
+func compile(expr string, whole bool) (*regexp.Regexp, error) {
+	if !whole {
+		return regexp.Compile(expr)
+	}
+	if re, err := regexp.Compile(`^(?s:` + expr + `)$`); err == nil {
+		return re, nil
+	}
+	return regexp.Compile(`^(?s:` + expr + `\E)$`) // the expression is valid alone, so it ends inside \Q
+}
+
 func invalid(err error) error {
 	if e, ok := errors.AsType[*syntax.Error](err); ok {
 		return fmt.Errorf("the regular expression is invalid: %s: %.40q", e.Code, e.Expr)
@@ -73,7 +94,7 @@ func invalid(err error) error {
 	return err
 }
 
-// Size estimates the instructions of the compiled expression.
+// Size estimates the cost of the expression. A literal character counts 1, and a Literal nothing.
 func (p *Pattern) Size() int { return p.size }
 
 // Match reports whether text matches.
@@ -87,10 +108,10 @@ func (p *Pattern) Match(text []byte) bool {
 func (p *Pattern) matchWhole(text []byte) bool {
 	if p.anyTail {
 		tail, ok := bytes.CutPrefix(text, p.prefix)
-		return ok && len(tail) >= p.minTail && bytes.IndexByte(tail, '\n') < 0
+		return ok && len(tail) >= p.minTail
 	}
 	if !p.complete {
-		return p.mayContain(text) && p.re.Match(text)
+		return p.mayContain(text) && p.run(text)
 	}
 	for i := range p.needles {
 		if n := &p.needles[i]; n.fold && bytes.EqualFold(text, n.text) || bytes.Equal(text, n.text) {
@@ -102,14 +123,14 @@ func (p *Pattern) matchWhole(text []byte) bool {
 
 func (p *Pattern) search(text []byte) bool {
 	if !p.complete {
-		return p.mayContain(text) && p.re.Match(text)
+		return p.mayContain(text) && p.run(text)
 	}
 	for i := range p.needles {
 		if p.needles[i].in(text) {
 			return true
 		}
 	}
-	return p.mayFoldBeyondASCII(text) && p.re.Match(text)
+	return p.mayFoldBeyondASCII(text) && p.run(text)
 }
 
 // mayContain is false only if the text has none of the needles.

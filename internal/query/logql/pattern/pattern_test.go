@@ -21,9 +21,9 @@ func check(t rapid.TB, expr string, texts []string) {
 	for _, whole := range []bool{false, true} {
 		re := anywhere
 		if whole {
-			re = regexp.MustCompile(`^(?:` + expr + `)$`)
+			re = regexp.MustCompile(`^(?s:` + expr + `)$`)
 		}
-		p, err := Regexp(expr, whole, 1000)
+		p, err := Regexp(expr, whole, 20_000)
 		if err != nil {
 			t.Fatalf("%q: %v", expr, err)
 		}
@@ -51,5 +51,26 @@ func TestPatternsAgreeWithRegexp(t *testing.T) {
 	})
 	for _, expr := range []string{"(?i)ak", "(?i)s1", "a.*", "a.+"} {
 		check(t, expr, []string{"A\u212a", "\u017f1", "xxAK", "a", "a\n"})
+	}
+}
+
+func TestCostlyPatterns(t *testing.T) {
+	for _, expr := range []string{strings.Repeat(".{0,1000}", 2), "(?i)" + strings.Repeat(`[B-\x{1e942}]`, 50)} {
+		if _, err := Regexp(expr, false, 20_000); err == nil {
+			t.Errorf("%.30s is accepted", expr)
+		}
+	}
+	p, err := Regexp(`.*\d{100}\Qa)`, true, 20_000)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text, done := []byte(strings.Repeat("x", 10_000)+strings.Repeat("1", 100)+"a)"), make(chan struct{})
+	p.InterruptOn(done)
+	if !p.Match(text) {
+		t.Error("a long text does not match")
+	}
+	close(done)
+	if p.Match(text) {
+		t.Error("an interrupted match has read its text")
 	}
 }

@@ -1,0 +1,37 @@
+package pattern
+
+import (
+	"bytes"
+	"io"
+)
+
+// uninterruptedMax is the most bytes times size that a match takes without looking up: about 10 ms.
+const uninterruptedMax = 4 << 20
+
+// InterruptOn makes long matches end early, with any result, once done is closed. It must be called
+// before the first match.
+func (p *Pattern) InterruptOn(done <-chan struct{}) { p.done = done }
+
+// run runs the regular expression. A large expression can take a minute for a large event.
+func (p *Pattern) run(text []byte) bool {
+	if p.done == nil || len(text) <= uninterruptedMax/p.size {
+		return p.re.Match(text)
+	}
+	return p.re.MatchReader(interruptible{bytes.NewReader(text), p.done})
+}
+
+// interruptible is a text that ends when done is closed.
+type interruptible struct {
+	text *bytes.Reader
+	done <-chan struct{}
+}
+
+// ReadRune implements io.RuneReader.
+func (r interruptible) ReadRune() (char rune, size int, err error) {
+	select {
+	case <-r.done:
+		return 0, 0, io.EOF
+	default:
+		return r.text.ReadRune()
+	}
+}
