@@ -49,7 +49,6 @@ type search struct {
 	began time.Time
 
 	options engine.Options
-	bytes   int // of memory that the result needs
 }
 
 // searchResult is a complete result. The response begins only then, so that every failure has a status.
@@ -223,12 +222,6 @@ func (s *search) metric(ctx context.Context) (*searchResult, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The points replace the partial results, and can be many more.
-	const pointBytes = 16
-	size := 0
-	for i := range series {
-		size += pointBytes * len(series[i].Points)
-	}
 	write := func(w *bufio.Writer) { loki.WriteSeries(w, s.route, s.Metric, series, s.stats()) }
-	return &searchResult{media: typeJSON, write: write}, s.hold(ctx, max(size-s.bytes, 0))
+	return &searchResult{media: typeJSON, write: write}, nil
 }

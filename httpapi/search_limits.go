@@ -94,6 +94,5 @@ func outcomeOf(err error, clientGone bool) string {
 // hold takes further memory, until the client has read the response. As with a huge body, one
 // result at a time may exceed the limit.
 func (s *search) hold(ctx context.Context, more int) error {
-	s.bytes += more
 	return s.api.searches.results.Take(ctx, s.w.holder, int64(more))
 }

@@ -19,8 +19,8 @@ const (
 	queryRoundTime = 50 * time.Millisecond
 	// clockWork is the work between two readings of the clock.
 	clockWork = 512
-	// cheapPatternSize is the size of regular expressions beyond which the clock is read more often.
-	cheapPatternSize = 32
+	// cheapProgramSize is the logql.Program.Size beyond which the clock is read more often.
+	cheapProgramSize = 32
 )
 
 // Query serves a call of a query's round. The error is a *wire.Error.
@@ -94,7 +94,7 @@ func (r *Replica) search(ctx context.Context, t *schema.TableView, call *round.C
 	if len(call.Streams.Prefixes) == 0 {
 		q.Partitions = append([]string{}, call.Streams.Names...)
 	}
-	every := max(clockWork/max(program.PatternSize()/cheapPatternSize, 1), 1)
+	every := max(clockWork/max(program.Size()/cheapProgramSize, 1), 1)
 	timed := &timedCollector{Collector: collector, limit: queryRoundTime, every: every, nextReading: every}
 	if call.Role == round.Follower {
 		timed.limit *= round.FollowerSlack

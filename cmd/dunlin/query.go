@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -56,6 +57,9 @@ func newQueryCommand() *cobra.Command {
 			o, err := f.options(query, cmd.Flags().Changed, time.Now())
 			if err != nil {
 				return err
+			}
+			if slices.ContainsFunc(query.Programs(), (*logql.Program).NeedsUnknownLabel) {
+				fmt.Fprintln(cmd.ErrOrStderr(), `A selector knows only the labels stream, type and detected_level. For a field of the data, write {stream=~".+"} | json | name="value".`)
 			}
 			r := queryRun{cmd: cmd, logql: args[0], options: o}
 			r.table = output.value == "table" || output.value == "auto" && outIsTerminal()
@@ -139,9 +143,9 @@ func (r *queryRun) printMetric(c *client.Client, out *bufio.Writer) (remark stri
 	case err != nil:
 		return "", err
 	case len(series) == 0 && o.Step == 0:
-		return fmt.Sprintf("No events match in the query's range before %s. --until sets this time.", text.Time(&o.To)), nil
+		return fmt.Sprintf("No series has a value for the query's range before %s. --until sets this time.", text.Time(&o.To)), nil
 	case len(series) == 0:
-		return fmt.Sprintf("No events match at the points from %s to %s. --since and --until set these times.", text.Time(&o.From), text.Time(&o.To)), nil
+		return fmt.Sprintf("No series has a value at the points from %s to %s. --since and --until set these times.", text.Time(&o.From), text.Time(&o.To)), nil
 	case !r.table:
 		return "", queryprint.PointLines(out, series)
 	case o.Step == 0:

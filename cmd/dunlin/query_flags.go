@@ -88,16 +88,18 @@ func (f *queryFlags) withPoints(o client.QueryOptions, query *logql.Query) (clie
 	if o.Step == 0 {
 		o.Step = shortestRange(query, o.To.Sub(o.From))
 	}
-	if f.until == "" { // points at round times are easier to read, and stay the same from run to run
-		past := time.Duration(o.To.UnixNano()) % o.Step
-		o.To = o.To.Add((o.Step - past) % o.Step)
+	end := o.To
+	// Whole seconds are easier to read. At a multiple of the step, the last point would lie in the future, and be too low.
+	if f.until == "" {
+		unit := min(o.Step, time.Second)
+		end = end.Add(unit - 1).Truncate(unit)
 	}
 	steps := (o.To.Sub(o.From) - 1) / o.Step
 	if steps >= logql.MaxPoints {
 		return o, &usageError{fmt.Errorf("a step of %s gives %d points, and the limit is %d: give a later --since, or a longer --step and [range]",
 			units.FormatDuration(o.Step), steps+1, logql.MaxPoints)}
 	}
-	o.From = o.To.Add(-steps * o.Step)
+	o.From, o.To = end.Add(-steps*o.Step), end
 	return o, nil
 }
 

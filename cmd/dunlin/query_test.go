@@ -28,8 +28,8 @@ func TestQueryTimes(t *testing.T) {
 		{someLogs, "--until 2026-03-14T03:00:00Z", "02:00:00 03:00:00 0s"},
 		{someLogs, "--since 2026-03-14 --tz -01:00", "01:00:00 06:02:30 0s"},
 		{someCount, "", "05:02:30 06:02:30 0s"},
-		{someCount, "--step 1m", "05:03:00 06:03:00 1m0s"},
-		{someCount, "--since 2026-03-14", "00:05:00 06:05:00 5m0s"},
+		{someCount, "--step 1m", "05:03:30 06:02:30 1m0s"},
+		{someCount, "--since 2026-03-14", "00:02:30 06:02:30 5m0s"},
 		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z", "00:02:00 00:12:00 5m0s"},
 		{someCount, "--since 2026-03-14 --until 2026-03-14T00:12:00Z --step 1h", "00:12:00 00:12:00 1h0m0s"},
 	} {

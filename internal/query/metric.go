@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/dunlindb/dunlin/internal/query/logql"
@@ -25,7 +26,8 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 			return nil, err
 		}
 	}
-	return q.Evaluate(grid, cells)
+	memory := reservation{hold: o.Hold}
+	return q.Evaluate(grid, cells, func(bytes int) error { return cmp.Or(ctx.Err(), memory.growTo(bytes)) })
 }
 
 // totals is the sink of a metric.

@@ -155,7 +155,7 @@ func (m *model) check(text string) {
 	}
 	q.Progress = new(Progress)
 	got, err := m.Metric(m.t.Context(), metric, grid, q.Options)
-	if want := must(metric.Evaluate(grid, []*logql.Cells{cells})); err != nil || !reflect.DeepEqual(got, want) {
+	if want := must(metric.Evaluate(grid, []*logql.Cells{cells}, nil)); err != nil || !reflect.DeepEqual(got, want) {
 		m.t.Fatalf("%s: error %v, and\n%v, want\n%v", text, err, got, want)
 	}
 	if done := q.Progress.Done(); len(got) > 0 && done < 0.999 {

@@ -27,17 +27,38 @@ type evaluation struct {
 	grid    Grid
 	cells   []*Cells
 	samples int // the points that scans have yielded
+	reserve func(bytes int) error
+}
+
+// pointBytes is the memory of a point, and of its copy in an aggregation.
+const pointBytes = 48
+
+func (e *evaluation) proceed() error {
+	if e.reserve == nil {
+		return nil
+	}
+	return e.reserve(e.samples * pointBytes)
+}
+
+// input evaluates the argument of an aggregation.
+func (e *evaluation) input(n node) ([]Series, error) {
+	series, err := n.evaluate(e)
+	if err != nil {
+		return nil, err
+	}
+	return series, e.proceed()
 }
 
 // Evaluate returns the result of a metric query, sorted by labels. cells[i] belongs to Programs()[i].
-func (q *Query) Evaluate(g Grid, cells []*Cells) ([]Series, error) {
+// If reserve is not nil, it hears between the steps how much memory they need in all. Its error ends the evaluation.
+func (q *Query) Evaluate(g Grid, cells []*Cells, reserve func(bytes int) error) ([]Series, error) {
 	if !q.IsMetric() || len(cells) != len(q.programs) {
 		return nil, errors.New("only a metric query with the cells of all its programs can be evaluated")
 	}
 	if err := g.Validate(); err != nil {
 		return nil, err
 	}
-	result, err := q.root.evaluate(&evaluation{grid: g, cells: cells})
+	result, err := q.root.evaluate(&evaluation{grid: g, cells: cells, reserve: reserve})
 	if len(result) > MaxSeries {
 		return nil, limitErrorf("the result has %d series, and the limit is %d: group by fewer labels, as in sum by (type) (…), or use topk", len(result), MaxSeries)
 	}
@@ -64,6 +85,9 @@ func (n *scanNode) evaluate(e *evaluation) ([]Series, error) {
 		result[i].Points = slide(c.program, e.grid, s.cells)
 		if e.samples += len(result[i].Points); e.samples > maxSamples {
 			return nil, limitErrorf("the query's series have more than %d points in all: group by fewer labels, or use a longer step", maxSamples)
+		}
+		if err := e.proceed(); err != nil {
+			return nil, err
 		}
 	}
 	slices.SortFunc(result, func(a, b Series) int { return compareLabels(a.Labels, b.Labels) })

@@ -88,7 +88,7 @@ type aggregateNode struct {
 }
 
 func (n *aggregateNode) evaluate(e *evaluation) ([]Series, error) {
-	input, err := n.input.evaluate(e)
+	input, err := e.input(n.input)
 	if err != nil {
 		return nil, err
 	}
@@ -122,7 +122,7 @@ type topkNode struct {
 }
 
 func (n *topkNode) evaluate(e *evaluation) ([]Series, error) {
-	input, err := n.input.evaluate(e)
+	input, err := e.input(n.input)
 	if err != nil {
 		return nil, err
 	}

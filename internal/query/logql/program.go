@@ -100,13 +100,17 @@ func (p *Program) InterruptOn(done <-chan struct{}) {
 	}
 }
 
-// PatternSize returns the size of the program's regular expressions, with which an event's cost can grow.
-func (p *Program) PatternSize() (size int) {
+// Size grows with what an event can cost at worst. A program with a few simple stages has about 32.
+func (p *Program) Size() int {
+	size := len(p.text) / 8 // for its literals and stages
 	for _, pattern := range p.patterns {
 		size += pattern.Size()
 	}
 	return size
 }
+
+// NeedsUnknownLabel reports whether the selector requires a label that no event has.
+func (p *Program) NeedsUnknownLabel() bool { return p.matchesNothing }
 
 // HasLineFormat reports whether the pipeline rewrites the line.
 func (p *Program) HasLineFormat() bool { return p.formatted }

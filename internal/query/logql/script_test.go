@@ -134,5 +134,5 @@ func evaluateSplit(t rapid.TB, q *Query, g Grid, events []testEvent, replicas in
 		}
 		totals = append(totals, total)
 	}
-	return q.Evaluate(g, totals)
+	return q.Evaluate(g, totals, nil)
 }

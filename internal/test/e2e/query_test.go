@@ -138,7 +138,7 @@ func TestQueryCommand(t *testing.T) {
 		`dunlin query '{stream=~"shop/.*", type="ERROR"} | json | status >= 500' --r one`: failure,
 		`dunlin event read 'shop/*' --since 1h --type ERROR --grep timeout`:               failure,
 		`dunlin query 'sum by (type) (count_over_time({stream=~".+"}[1m]))' --since 1h --step 1m`: "" +
-			`{"labels":{"type":"ERROR"},"time":"…:00Z","value":1}` + "\n" + `{"labels":{"type":"INFO"},"time":"…:00Z","value":6000}` + "\n",
+			`{"labels":{"type":"ERROR"},"time":"…Z","value":1}` + "\n" + `{"labels":{"type":"INFO"},"time":"…Z","value":6000}` + "\n",
 		`dunlin query '{stream=~".+"}' --limit 0 > all; wc -l < all; sort -u all | wc -l`:  "6001\n6001\n",
 		`dunlin query '{stream=~".+"}' | wc -l`:                                            "Stopped at --limit 100: …\n100\n",
 		`dunlin query '{stream=~".+"}' --limit 0 | head -1 | wc -l; echo ${PIPESTATUS[0]}`: "1\n141\n",

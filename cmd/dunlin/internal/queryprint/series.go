@@ -94,7 +94,11 @@ func (a Axis) format(t time.Time) string {
 // TimeSeries prints a table with a column for each series, if that fits, and then a chart of each.
 func TimeSeries(out io.Writer, all []client.Series, axis Axis, width int) error {
 	footer := fmt.Sprintf("Charts: %s to %s, each scaled to its maximum.\n", axis.format(axis.First), axis.format(axis.Last))
-	if values := valueTable(all, axis); values.width()-gap > width {
+	var values *table
+	if len(all)*gap < width { // else its columns cannot fit, and it could take hundreds of MB
+		values = valueTable(all, axis)
+	}
+	if values == nil || values.width()-gap > width {
 		footer += "The values of so many series do not fit a table: -o ndjson prints them.\n"
 	} else {
 		values.add(make([]string, len(all)+1)...) // an empty line

@@ -72,6 +72,10 @@ func Regexp(expr string, whole bool, maxSize int) (*Pattern, error) {
 		p.needles = required(tree)
 	}
 	for i := range p.needles {
+		// A search that ignores case is quadratic at worst, and cannot be interrupted.
+		if n := &p.needles[i]; n.fold && len(n.text) > maxAnchored {
+			n.text, p.complete = n.text[:maxAnchored], false
+		}
 		p.needles[i].prepare()
 	}
 	return p, nil
