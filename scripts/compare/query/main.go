@@ -110,8 +110,12 @@ func (b *bench) print() {
 		for i := range c.measured {
 			ratios = append(ratios, c.measured[i]/c.reference[i])
 		}
+		outcome := verdict(median(ratios) <= c.limit)
+		if slices.Min(slices.Concat(c.measured, c.reference)) <= 0 {
+			outcome = "UNKNOWN: the queries cost less than the noise of the appends; use more events"
+		}
 		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%.2f–%.2f\t≤ %g: %s\n", c.title, median(c.measured), median(c.reference),
-			median(ratios), slices.Min(ratios), slices.Max(ratios), c.limit, verdict(median(ratios) <= c.limit))
+			median(ratios), slices.Min(ratios), slices.Max(ratios), c.limit, outcome)
 	}
 	_ = table.Flush() // there is nowhere else to report to
 	fmt.Println(strings.Join(b.notes, "\n"))
