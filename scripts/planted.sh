@@ -1059,6 +1059,17 @@ scenario=TestScansAgreeWhateverRunsTheySkip
 plant 'query engine: the digest of a scan depends on runs' storage/scan.go '' 's/s.passes = scanPasses/s.passes = 0/'
 scenario=TestQueryGoesAroundDamage
 plant 'query engine: a damaged replica counts' replica/query.go '' 's/case !reply.Damaged.Empty():/case false:/'
+package=./httpapi scenario=TestLokiRequests
+plant 'loki: a grant on a name lists its prefix' httpapi/search_labels.go '' 's/(!oneName || /(true || /'
+scenario=TestQueryLosesItsRight
+plant 'loki: a query outlasts its grant' httpapi/search.go '' 's/checkStillReadable(s.options.Readable)/checkStillReadable(new(engine.Streams))/'
+life=1
+plant 'loki: a query ignores rights' httpapi/search.go 'outside the range|points without events|and the model| of .* has "' \
+  's/^\ts.options.Readable, err = /\t_, err = /; s/checkStillReadable(s.options.Readable)/checkStillReadable(new(engine.Streams))/'
+life=2
+plant 'loki: a page skips the events of its last time' internal/query/loki/parameters.go 'is missing at|twice|out of order' 's/{ID: id, Stream/{ID: event.LastID(id.Time()), Stream/'
+life=
+
 package=./internal/query/logql scenario=TestPointsEqualAPlainEvaluation
 plant 'logql: a window includes its start' internal/query/logql/grid.go '' 's/if offset >= b.window {/if offset > b.window {/'
 scenario=TestPushedGroupingChangesNoResult

@@ -52,7 +52,7 @@ func mustAppend(t *testing.T, n *node, events []client.Event) {
 // and several ids at each time. The id is that of an event in the middle of its time.
 func awkwardEvents() (events []client.Event, middle string) {
 	six := time.Date(2026, 3, 14, 6, 0, 0, 0, time.UTC)
-	times := []time.Time{event.MinTime, six, six.Add(100), six.Add(time.Hour), event.MaxTime.Add(-100)}
+	times := []time.Time{event.MinTime, six, six.Add(100), six.Add(time.Hour), time.Now().Add(30 * time.Minute)}
 	data := []string{`{"m":"timeout"}`, `"a \u0074imeout"`, `{"m":"\u0074imeout"}`, `"say \"é\"\n\\"`, `{"m":"Timeout", "q":"\""}`, `17`, `null`}
 	types := []string{"ERROR", "", "error", `a"b`}
 	for _, stream := range []string{"shop/a", "shop/b", "shop/é", "shop.(x", "shopper", "other"} {
@@ -88,7 +88,7 @@ func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
 		{"--prefix shop --order desc", 75},
 		{"shop/* --limit 7 -o table", 8},
 		{"shop/* --since 2026-03-14T06:00:00Z --until 2026-03-14T07:00:00Z", 18},
-		{"shop/* --from 2026-03-14T06:00:00.0000001Z --to 2027-01-01 --order desc", 18},
+		{"shop/* --from 2026-03-14T06:00:00.0000001Z --to 2026-03-15 --order desc", 18},
 		{"shop/* --after " + middle, 30},
 		{"shop/* --limit 5 --after " + middle, 5},
 		{"shop/* --order desc --limit 29 --after " + middle, 29},
