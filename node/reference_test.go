@@ -41,6 +41,7 @@ var referenceSections = []struct {
 	{"Backup", []string{"backup"}},
 	{"HTTP API", []string{"httpapi"}},
 	{"Tailing", []string{"tail"}},
+	{"Queries", []string{"query"}},
 	{"CQL", []string{"cql"}},
 	{"Admin API", []string{"admin"}},
 	{"Authentication and TLS", []string{"login", "tls"}},
