@@ -21,6 +21,8 @@ interface Options {
   headers?: Record<string, string>;
   body?: string;
   signal?: AbortSignal;
+  /** How long the request allows the node to work, if that is longer than usual. */
+  workMs?: number;
   /** Error statuses that the caller handles. */
   expect?: number[];
 }
@@ -79,7 +81,7 @@ export async function request(path: string, options: Options = {}): Promise<Resp
   const headers = { ...(authorization && { Authorization: authorization }), ...options.headers };
   // The timeout ends with the header, because a tail's body has no end.
   const timeout = new AbortController();
-  const timer = setTimeout(() => timeout.abort(), responseTimeoutMs);
+  const timer = setTimeout(() => timeout.abort(), (options.workMs ?? 0) + responseTimeoutMs);
   let response: Response;
   try {
     response = await fetch(path + queryString(query), {

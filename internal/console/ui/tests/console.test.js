@@ -233,6 +233,8 @@ browserTest("the consistency view times each replica, and shows the advisor", as
   assert.match(page.url(), /w=quorum&r=one/);
   await button(page, "Write and read").click();
   await see(page, "Write at quorum");
+  const overflowing = (bars) => bars.filter((bar) => bar.offsetHeight > bar.closest("li").offsetHeight).length;
+  assert.equal(await page.locator(".timeline .track > *").evaluateAll(overflowing), 0);
   await page.evaluate(() => scrollTo(0, 0));
   await screenshot(page, "consistency");
 });

@@ -22,13 +22,16 @@ export const iso = (time: number) => new Date(time).toISOString();
 /** The bounds of a search without a range. */
 export const always = { start: "0", end: iso(endOfTime) };
 
+/** Far above the node's default: a scan may take minutes, and the user can cancel it. */
+const workMs = 10 * 60_000;
+
 /** A form, because a query may be longer than a proxy allows for a URL. */
 async function post(form: Record<string, string | number | undefined>, signal: AbortSignal): Promise<Response> {
-  const given = Object.entries(form).filter(([, value]) => value !== undefined);
+  const given = Object.entries({ ...form, timeout: `${workMs}ms` }).filter(([, value]) => value !== undefined);
   const body = new URLSearchParams(given.map(([name, value]) => [name, String(value)])).toString();
   const headers = { ...ndjson, "Content-Type": "application/x-www-form-urlencoded" };
   try {
-    return await request("loki/api/v1/query_range", { method: "POST", headers, body, signal });
+    return await request("loki/api/v1/query_range", { method: "POST", headers, body, signal, workMs });
   } catch (thrown) {
     // The usual message for a POST warns that it may have been applied, but a search changes nothing.
     throw thrown instanceof ApiError && thrown.status === 0 ? new ApiError("This node does not respond.", 0) : thrown;

@@ -44,7 +44,7 @@ export function Outcome<T>({ task, doing, query, children }: Props<T>) {
     return <Failure error={task.error} query={query} retry={task.reload} />;
   }
   return (
-    <div class="pending" role="status">
+    <div class="searching" role="status">
       {task.canceled ? "Canceled" : <Elapsed doing={doing} />}
       <button onClick={task.canceled ? task.reload : task.cancel}>{task.canceled ? "Run again" : "Cancel"}</button>
     </div>
