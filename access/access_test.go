@@ -82,21 +82,21 @@ func TestTheLifeOfAUser(t *testing.T) {
 		Change
 		want string // the user's salts and grants, or the error
 	}{
-		{Change{AddUser, "a:b", nil, Hash{}}, "not a valid user name"},
-		{Change{AddGrants, "u", harbour, Hash{}}, "there is no user u"},
-		{Change{AddUser, "u", harbour, Hash{Salt: "1"}}, "[1 --read 'harbour/*']"},
-		{Change{AddUser, "u", nil, Hash{}}, "already"},
-		{Change{AddGrants, "u", []Grant{{Admin, Stream("x")}}, Hash{}}, "admin applies only to keyspace:*"},
-		{Change{AddGrants, "u", []Grant{{Right: Read}}, Hash{}}, "a permission and a resource"},
-		{Change{AddGrants, "u", harbour, Hash{}}, "[1 --read 'harbour/*']"},
-		{Change{RevokeGrants, "u", tugs, Hash{}}, "exactly as it was granted"},
-		{Change{RevokeGrants, "u", harbour, Hash{}}, "[1 ]"},
-		{Change{DropOldSecret, "u", nil, Hash{}}, "which stays valid"},
-		{Change{AddSecret, "u", nil, Hash{Salt: "2"}}, "[12 ]"},
-		{Change{AddSecret, "u", nil, Hash{Salt: "3"}}, "already has two passwords"},
-		{Change{DropOldSecret, "u", nil, Hash{}}, "[2 ]"},
-		{Change{AddGrants, "u", []Grant{{Read, Stream(strings.Repeat("<", bytesMax/5))}}, Hash{}}, "at most"},
-		{Change{DropUser, "u", nil, Hash{}}, "[]"},
+		{Change{Kind: AddUser, Name: "a:b"}, "not a valid user name"},
+		{Change{Kind: AddGrants, Name: "u", Grants: harbour}, "there is no user u"},
+		{Change{Kind: AddUser, Name: "u", Grants: harbour, Secret: Hash{Salt: "1"}}, "[1 --read 'harbour/*']"},
+		{Change{Kind: AddUser, Name: "u"}, "already"},
+		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Admin, Stream("x")}}}, "admin applies only to keyspace:*"},
+		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Right: Read}}}, "a permission and a resource"},
+		{Change{Kind: AddGrants, Name: "u", Grants: harbour}, "[1 --read 'harbour/*']"},
+		{Change{Kind: RevokeGrants, Name: "u", Grants: tugs}, "exactly as it was granted"},
+		{Change{Kind: RevokeGrants, Name: "u", Grants: harbour}, "[1 ]"},
+		{Change{Kind: DropOldSecret, Name: "u"}, "which stays valid"},
+		{Change{Kind: AddSecret, Name: "u", Secret: Hash{Salt: "2"}}, "[12 ]"},
+		{Change{Kind: AddSecret, Name: "u", Secret: Hash{Salt: "3"}}, "already has two passwords"},
+		{Change{Kind: DropOldSecret, Name: "u"}, "[2 ]"},
+		{Change{Kind: AddGrants, Name: "u", Grants: []Grant{{Read, Stream(strings.Repeat("<", bytesMax/5))}}}, "at most"},
+		{Change{Kind: DropUser, Name: "u"}, "[]"},
 	} {
 		before, _ := json.Marshal(all)
 		next, err := step.Apply(all)

@@ -41,7 +41,7 @@ func (all Users) Put(u User) (Users, error) {
 	} else {
 		all = slices.Insert(all, at, u)
 	}
-	return all, cmp.Or((&Change{Kind: AddUser, Name: u.Name, Grants: u.Grants}).validate(), all.checkBounds())
+	return all, cmp.Or((&Change{Kind: AddUser, Name: u.Name, Grants: u.Grants}).validate(), checkWriteRate(u.WriteRate), all.checkBounds())
 }
 
 // Without returns the users but one. Its members do not become those of the next of that name.

@@ -16,6 +16,8 @@ type User struct {
 	Grants  []Grant  `json:"grants,omitempty"`
 	Roles   []string `json:"roles,omitempty"` // whose rights it has too, in order
 	NoLogin bool     `json:"no_login,omitempty"`
+	// WriteRate limits the bytes per second that the user writes through each node; 0 is no limit.
+	WriteRate int64 `json:"write_rate,omitempty"`
 }
 
 // Users are all of a cluster, in the order of their names.
@@ -44,6 +46,7 @@ const (
 	AddSecret     Kind = "secret"
 	DropOldSecret Kind = "drop-old-secret"
 	DropUser      Kind = "drop"
+	SetLimit      Kind = "limit"
 )
 
 // Change is one change of one user.
@@ -52,6 +55,8 @@ type Change struct {
 	Name   string  `json:"name"`
 	Grants []Grant `json:"grants,omitempty"`
 	Secret Hash    `json:"-"` // if it NeedsSecret
+	// WriteRate is the new User.WriteRate of SetLimit; 0 lifts the limit.
+	WriteRate int64 `json:"write_rate,omitempty"`
 }
 
 // NeedsSecret reports whether the user gets a secret by the change.
@@ -79,6 +84,8 @@ func (c *Change) validate() error {
 		return fmt.Errorf("there is nothing to %s: pass --read, --append, --write, --ddl or --administrator", c.Kind)
 	case !ofGrants && c.Kind != AddUser && len(c.Grants) > 0:
 		return fmt.Errorf("permissions cannot be combined with %q", c.Kind)
+	case c.Kind != SetLimit && c.WriteRate != 0:
+		return fmt.Errorf("a write rate cannot be combined with %.70q: set it with %q", c.Kind, SetLimit)
 	}
 	for _, g := range c.Grants {
 		if g.Right == 0 || g.On == (Scope{}) || g.Right == Admin && g != Administer() {
@@ -88,7 +95,7 @@ func (c *Change) validate() error {
 			return fmt.Errorf("%.70q is a stream: define applies only to table:KEYSPACE.TABLE or keyspace:KEYSPACE", g.On)
 		}
 	}
-	return nil
+	return checkWriteRate(c.WriteRate)
 }
 
 // Apply returns the users after the change.
@@ -141,8 +148,10 @@ func (c *Change) edit(u *User) error {
 			return conflictf(`%[1]s has only one password, which stays valid: first generate a new one with "dunlin user secret %[1]s"`, u.Name)
 		}
 		u.Secrets = u.Secrets[1:]
+	case SetLimit:
+		return u.setWriteRate(c.WriteRate)
 	default:
-		return fmt.Errorf("%.70q is not a user operation: use add, grant, revoke, secret, drop-old-secret or drop", c.Kind)
+		return fmt.Errorf("%.70q is not a user operation: use add, grant, revoke, secret, drop-old-secret, limit or drop", c.Kind)
 	}
 	return nil
 }

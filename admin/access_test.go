@@ -100,6 +100,8 @@ func TestChangesAreAudited(t *testing.T) {
 	s := newServer(t, n, nil)
 	root := n.users.Add("root", "admin keyspace:*")
 	for _, c := range [][3]string{
+		{"POST /v1/users", `{"kind":"limit","name":"ali","write_rate":5000000}`, `did="user limit" on="ali --write-rate 5MB" ok=true`},
+		{"POST /v1/users", `{"kind":"limit","name":"ali"}`, `did="user limit" on="ali --write-rate unlimited" ok=true`},
 		{"POST /v1/users", `{"kind":"add","name":"ali","password":"sesame","grants":[{"right":"read","on":"a/*"}]}`, `did="user add" on="ali --read 'a/*'" ok=true`},
 		{"PUT /v1/tables/dunlin.events", `{"sloppy":true}`, `did="table set" on="dunlin.events {\"sloppy\":true}" ok=true`},
 		{"POST /v1/layout/changes", `{"kind":"remove","node":"a"}`, `did="layout change"`},

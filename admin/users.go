@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Protecting is the part of a node that says who may do what, and what clients trust.
@@ -26,10 +27,21 @@ func (s *Server) users(w http.ResponseWriter, _ *http.Request) { answer(w, s.env
 func (s *Server) changeUser(w http.ResponseWriter, r *http.Request) {
 	var c client.UserChange
 	if readBody(w, r, &c) {
-		operate(w, r, "user "+string(c.Kind), strings.TrimSpace(c.Name+" "+access.Flags(c.Grants)), func(ctx context.Context) (client.AccessChanged, error) {
+		operate(w, r, "user "+string(c.Kind), auditedArguments(&c.Change), func(ctx context.Context) (client.AccessChanged, error) {
 			return s.env.Access.ChangeUser(ctx, c)
 		})
 	}
+}
+
+// auditedArguments writes a change as the arguments of its command.
+func auditedArguments(c *access.Change) string {
+	switch {
+	case c.Kind != access.SetLimit:
+		return strings.TrimSpace(c.Name + " " + access.Flags(c.Grants))
+	case c.WriteRate == 0:
+		return c.Name + " --write-rate unlimited"
+	}
+	return c.Name + " --write-rate " + units.FormatSize(c.WriteRate)
 }
 
 func (s *Server) protect(w http.ResponseWriter, r *http.Request) {

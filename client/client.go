@@ -26,7 +26,8 @@ type Config struct {
 	// Login is for a protected cluster, whose URLs begin with https.
 	Login Login
 	// Attempts is how often a request is tried in all; of Load, how often in a row
-	// without progress.
+	// without progress. Unless Attempts is 1, a refusal by the user's write rate limit
+	// does not count: the call goes on until its context ends.
 	Attempts int
 	// Timeout bounds one attempt, so that a node that hangs is left for another. It
 	// should exceed the nodes' own deadlines.

@@ -93,7 +93,7 @@ func (l *loader) run(ctx context.Context) error {
 		case final(err) && !c.forgetClock(err):
 			return err
 		}
-		if l.decided() > before {
+		if l.decided() > before || c.waitsOut(err) {
 			pauses, barren = 0, 0
 		} else if barren++; barren >= c.cfg.Attempts {
 			return fmt.Errorf("client: no progress after %d attempts: %w", barren, l.reason(err))

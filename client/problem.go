@@ -26,6 +26,7 @@ type Problem struct {
 	Datacenter     string `json:"datacenter,omitempty"`       // where they are too few, if the level counts by datacenter
 	MayHaveApplied bool   `json:"may_have_applied,omitempty"` // the write may be stored, or yet be
 	DiskFull       bool   `json:"disk_full,omitempty"`        // a replica has refused it because its disk is full
+	RateLimited    bool   `json:"rate_limited,omitempty"`     // the user is over its write rate limit
 	RetryAfter     int    `json:"retry_after,omitempty"`      // seconds
 	Version        string `json:"version,omitempty"`          // the current one, if a condition has failed; empty: nothing is stored
 
@@ -85,6 +86,13 @@ func retryAfter(err error) time.Duration {
 		return 0
 	}
 	return min(time.Duration(min(p.RetryAfter, 3600))*time.Second, retryAfterMax)
+}
+
+// waitsOut reports whether an error is a refusal by the user's write rate limit that does not count as
+// an attempt. Such a refusal is back-pressure from a healthy node, and the request's turn will come.
+func (c *Client) waitsOut(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && p.RateLimited && c.cfg.Attempts > 1
 }
 
 // final reports an error that no other attempt can change.

@@ -138,7 +138,8 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 	}
 	var last error
 	var asked time.Duration
-	for attempt := range c.cfg.Attempts {
+	allowed := c.cfg.Attempts
+	for attempt := 0; attempt < allowed; attempt++ {
 		if attempt > 0 && attempt%len(c.nodes) == 0 {
 			if err := c.pause(ctx, attempt/len(c.nodes)-1, asked); err != nil {
 				return nil, errors.Join(err, last)
@@ -150,6 +151,9 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 			return a, nil
 		}
 		last = err
+		if c.waitsOut(err) {
+			allowed++
+		}
 		if r.mayRetry != nil && !r.mayRetry(err) {
 			break
 		}

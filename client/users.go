@@ -15,6 +15,8 @@ type User struct {
 	Grants  []access.Grant `json:"grants"`
 	Roles   []string       `json:"roles,omitempty"` // whose rights it has too
 	NoLogin bool           `json:"no_login,omitempty"`
+	// WriteRate limits the bytes per second that the user writes through each node; 0 is no limit.
+	WriteRate int64 `json:"write_rate,omitempty"`
 }
 
 // UserChange asks for a change of a user.

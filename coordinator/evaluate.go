@@ -188,5 +188,5 @@ func (a *attempt) decide(u *update, current visibleRows, last hlc.Timestamp) eff
 	if err != nil || len(w.added) == 0 {
 		return effect{answer: answer, err: err}
 	}
-	return effect{answer: answer, timestamp: w.timestamp, rows: w.Rows(), entries: bytes.Clone(w.added)}
+	return effect{answer: answer, timestamp: w.timestamp, rows: w.Rows(), bytes: w.Bytes(), entries: bytes.Clone(w.added)}
 }

@@ -51,6 +51,7 @@ type effect struct {
 	err       error         // of decide
 	timestamp hlc.Timestamp // 0: it writes nothing
 	rows      int
+	bytes     int    // of those rows
 	entries   []byte // once they are in the proposal, only if the update has to commit them again
 
 	born   hlc.Timestamp // of the attempt that was decided

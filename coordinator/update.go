@@ -47,6 +47,8 @@ type UpdateResult struct {
 	Clock hlc.Timestamp
 	// Acks is how many of Replicas had acknowledged the commit.
 	Acks, Replicas int
+	// Rows and Bytes are those of the Write of that call.
+	Rows, Bytes int
 }
 
 // ErrSerialNeedsUpgrade means that the cluster is below schema.FeatureConditionalWrites.
@@ -101,7 +103,7 @@ func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 	}
 	return &UpdateResult{
 		Answer: out.answer, Timestamp: out.timestamp, Clock: max(c.Clock(), out.timestamp),
-		Acks: out.commit.Acks, Replicas: out.commit.Replicas,
+		Acks: out.commit.Acks, Replicas: out.commit.Replicas, Rows: out.rows, Bytes: out.bytes,
 	}, nil
 }
 

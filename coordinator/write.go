@@ -207,6 +207,9 @@ func (c *Coordinator) takeWrite() *Write {
 // Rows returns the number of rows.
 func (w *Write) Rows() int { return len(w.rows) }
 
+// Bytes returns the size of the encoded rows, with their keys.
+func (w *Write) Bytes() int { return len(w.added) }
+
 // View returns the catalog view by which the write is routed.
 func (w *Write) View() *schema.View { return w.terms.view }
 

@@ -22,7 +22,8 @@ type Config struct {
 	Statements  int // that run at once; writes that run together are one, a large page is several
 	FrameBytes  int // the body of one request
 	// MemoryBytes is for requests until they are answered, and for answers until
-	// their clients have read them. Requests of more than 2 MiB have four fifths as much again.
+	// their clients have read them. Requests of more than 2 MiB have four fifths as much again,
+	// and requests that wait for a user's write rate limit have a tenth.
 	MemoryBytes int64
 	// StatementTimeout bounds the time from a request to its answer. With 0 that goes by the
 	// client's driver, and is ReplicaTimeout at least.

@@ -11,5 +11,6 @@
 //   - Until it has logged in, a connection has little time and small frames.
 //   - A request takes its memory, then a place to run in, then the memory of its
 //     answer: always in this order, so that none waits for another in a circle.
+//   - A write that waits for its user's rate limit holds none of those.
 //   - A connection whose login holds no more runs nothing, and hears no events.
 package cql

@@ -13,6 +13,10 @@ type job struct {
 	calls   []*call
 	blind   bool
 	session exec.Session
+
+	conn    *conn
+	permits int64 // of Server.statements
+	delayed int64 // of Server.delayed
 }
 
 // rowsPatience is how long rows wait for the memory of their answer. Meanwhile they keep a place

@@ -304,13 +304,16 @@ func (r *reader) start(j *job) {
 		r.refuse(refusal, j.calls...)
 		return
 	}
+	j.conn = r.conn
+	j.permits = places
+	j.session.Permits = j
 	j.session.Arrived = r.arrived
 	j.session.Releases = true
 	r.jobs.Add(1)
 	r.server.workers.Go(func() {
 		defer r.jobs.Done()
 		r.run(j)
-		r.server.statements.Give(r.traffic, places)
+		j.releasePermits()
 		r.end()
 	})
 }

@@ -28,6 +28,7 @@ type Server struct {
 	segments, requests, answers memory
 	bulkRequests                memory
 	waiting                     memory       // large rows that wait for the memory of answers
+	delayed                     memory       // requests that wait for their user's write rate limit
 	calls                       sync.Pool    // of *call
 	buffers                     sync.Pool    // of *buffer
 	workers                     workers.Pool // for jobs; open during Run
@@ -65,10 +66,11 @@ func New(cfg Config, env Env) (_ *Server, err error) {
 		bulkRequests: newMemory("bytes of large requests", cfg.MemoryBytes/5*4),
 		answers:      newMemory("bytes of answers", cfg.MemoryBytes/5*2),
 		waiting:      newMemory("bytes of waiting answers", int64(cfg.Statements)*waitingBytes),
+		delayed:      newMemory("bytes of rate-limited requests", cfg.MemoryBytes/10),
 		calls:        sync.Pool{New: func() any { return new(call) }},
 		buffers:      sync.Pool{New: func() any { return new(buffer) }},
 	}
-	limiters := []*bounds.Bound{s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.bulkRequests.Bound, s.answers.Bound, s.waiting.Bound}
+	limiters := []*bounds.Bound{s.connections, s.statements, s.segments.Bound, s.requests.Bound, s.bulkRequests.Bound, s.answers.Bound, s.waiting.Bound, s.delayed.Bound}
 	if e, ok := env.Executor.(*exec.Executor); ok {
 		limiters = append(limiters, e.Limiters()...)
 	}

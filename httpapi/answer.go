@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -32,6 +33,7 @@ type answer struct {
 
 	caller login.Caller
 	grant  access.Grant // that the request needs
+	usage  usage.Write
 
 	holder  *bounds.Holder // the request
 	asked   bool           // for its place

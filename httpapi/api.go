@@ -144,6 +144,7 @@ func New(cfg Config, env Env) (*API, error) {
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out := a.newAnswer(w, r)
 	defer out.holder.Close()
+	defer out.usage.Close()
 	if err := a.env.Panics.Run(panics.HTTP, func() { a.dispatch(out, r) }); err != nil {
 		a.fail(out, r, err)
 	}

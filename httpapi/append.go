@@ -85,6 +85,7 @@ func (a *API) write(ctx context.Context, w *answer, opts coordinator.WriteOption
 	if err := add(wr, m); err != nil {
 		return nil, err
 	}
+	w.usage.Charge(wr.Rows(), wr.Bytes())
 	// From here on the write may be applied, whatever its outcome: a retry with
 	// this timestamp changes nothing that came later.
 	w.clock = timestamp

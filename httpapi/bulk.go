@@ -67,6 +67,7 @@ func (a *API) prepareBulk(w *answer, r *http.Request, q *request, bulk *ingest.R
 	}
 	bulk.Stamped = w.seen
 	bulk.Holder = w.holder
+	bulk.Usage = &w.usage
 	bulk.Allowed = w.allowedOn
 	return a.checkLevel(bulk.Options.Level)
 }

@@ -919,6 +919,7 @@ components:
         got: {type: integer, description: replicas that responded in time}
         datacenter: {type: string, description: "the datacenter with too few replicas, if the level counts by datacenter"}
         may_have_applied: {type: boolean, description: the write may have been applied or may still be applied}
+        rate_limited: {type: boolean, description: "with `overloaded`: the user is over its write rate limit on this node"}
         disk_full: {type: boolean, description: "with `unavailable`: a replica has refused the write because its disk is full"}
         retry_after: {type: integer, description: seconds}
         version: {type: string, description: "with `condition-failed`: the current version, without quotes; absent if nothing is stored"}

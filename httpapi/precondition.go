@@ -119,6 +119,7 @@ func (a *API) update(w *answer, r *http.Request, req *coordinator.UpdateRequest)
 		return decision{}, nil, err
 	}
 	w.seen(result.Clock)
+	w.usage.Charge(result.Rows, result.Bytes)
 	o := result.Answer.(decision)
 	if o.applied {
 		w.Header().Set(headerTimestamp, clockText(result.Timestamp))

@@ -80,6 +80,11 @@ func (a *API) admit(w *answer, r *http.Request, n need) error {
 			return err
 		}
 	}
+	if n.writes(r) {
+		if err := w.admitWrite(r); err != nil {
+			return err
+		}
+	}
 	return w.place(r)
 }
 

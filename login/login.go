@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 )
 
 // Why a caller is not known. One that is known and lacks a right gets an *access.DeniedError.
@@ -44,6 +45,7 @@ type Logins struct {
 	flood    flood
 	refusals *prometheus.CounterVec
 	slow     prometheus.Counter
+	usage    *usage.Meter
 
 	ticketKey []byte    // never leaves the process
 	started   time.Time // tickets count their expiry from here
@@ -65,7 +67,9 @@ func New(env Env) (*Logins, error) {
 	for _, reason := range []string{"missing", "wrong", "plain", "denied", "busy"} {
 		l.refusals.WithLabelValues(reason)
 	}
-	return l, set.Err()
+	var err error
+	l.usage, err = usage.NewMeter(env.Registerer, l.writeRate)
+	return l, cmp.Or(set.Err(), err)
 }
 
 // Protected reports whether clients have to log in.

@@ -10,6 +10,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/httpapi"
 	"github.com/dunlindb/dunlin/internal/console"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -32,13 +33,13 @@ func (n *Node) consoleCluster() (name string, users access.Users) {
 }
 
 // executeForConsole runs a statement with the executor of the CQL port, and so with its permission checks.
-func (n *Node) executeForConsole(ctx context.Context, caller login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+func (n *Node) executeForConsole(ctx context.Context, caller login.Caller, r *wire.Request, permits usage.Permits) (wire.Result, []string, *wire.Error) {
 	if !n.catalog.Upgraded() {
 		return nil, nil, wire.Errorf(wire.CodeBootstrapping, "CQL is not available until all members run a version that supports it: finish the upgrade")
 	}
 	cfg := n.cfg.cql()
 	session := &exec.Session{
-		Keyspace: string(r.Keyspace), Caller: caller, Version: 5, Arrived: time.Now(),
+		Keyspace: string(r.Keyspace), Caller: caller, Version: 5, Arrived: time.Now(), Permits: permits,
 		Timeout: cmp.Or(cfg.StatementTimeout, max(consoleStatementTimeout, cfg.ReplicaTimeout)),
 	}
 	answer := n.cql.executor.Do(ctx, session, r)

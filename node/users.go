@@ -24,7 +24,7 @@ func (n *Node) Users() []client.User {
 }
 
 func shown(u access.User) client.User {
-	s := client.User{Name: u.Name, Grants: append([]access.Grant{}, u.Grants...), Roles: u.Roles, NoLogin: u.NoLogin, Secrets: []string{}}
+	s := client.User{Name: u.Name, Grants: append([]access.Grant{}, u.Grants...), Roles: u.Roles, NoLogin: u.NoLogin, WriteRate: u.WriteRate, Secrets: []string{}}
 	for _, h := range u.Secrets {
 		s.Secrets = append(s.Secrets, map[bool]string{false: "generated", true: "chosen"}[h.Slow()])
 	}

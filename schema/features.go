@@ -39,6 +39,8 @@ const (
 	FeatureQueries = FeatureReopenedWindows
 	// FeatureMerges has tombstones kept for merging a truncated table's rows back. It is the same level.
 	FeatureMerges = FeatureReopenedWindows
+	// FeatureUserLimits allows a write rate limit for each user. It is the same level.
+	FeatureUserLimits = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.
 	FeatureQueuedReplication = FeatureReopenedWindows
 	// FeatureExtendedRuns allows directory format 5, and the requests that use it. It is the same level.

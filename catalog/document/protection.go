@@ -46,6 +46,9 @@ func (d Document) ChangeUser(c *access.Change) (_ Document, err error) {
 	if !d.Upgraded() && d.Users.NeedCQL() {
 		return d, Conflictf("the define permission can be granted only when all members run this release of Dunlin: finish the upgrade first")
 	}
+	if c.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
+		return d, Conflictf(`a user can be limited only when all members run this release: finish the upgrade ("dunlin status" shows the feature level)`)
+	}
 	missing := d.missing()
 	for _, g := range c.Grants {
 		if c.Kind != access.RevokeGrants && missing(g.On) {

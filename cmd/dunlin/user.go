@@ -23,7 +23,7 @@ import (
 func newUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
-		Short: "Manage users, passwords and permissions",
+		Short: "Manage users, passwords, permissions and limits",
 		Long: `Users authenticate with a name and a password: by HTTP Basic, by CQL, or for this
 command by DUNLIN_USER and DUNLIN_PASSWORD. Changes need a majority of the members,
 and take effect at once, also on open connections.`,
@@ -36,6 +36,7 @@ and take effect at once, also on open connections.`,
 		newUserChange(access.RevokeGrants, "Revoke permissions, exactly as they were granted", "tugs --read 'weather/*'"),
 		newUserChange(access.AddSecret, "Rotate a password: add a second one, then remove the first with --drop-old", "tugs"),
 		newUserChange(access.DropUser, "Remove a user", "tugs"),
+		newUserLimit(),
 		newUserList(),
 	)
 	return cmd
@@ -170,6 +171,9 @@ func printUserChange(cmd *cobra.Command, c *client.UserChange, done *client.Acce
 	case done.User == nil:
 		fmt.Fprintf(out, "%s is dropped.\n", c.Name)
 		meanwhile = "still accepts the user"
+	case c.Kind == access.SetLimit:
+		fmt.Fprintf(out, "The write rate of %s is now %s.\n", c.Name, writeLimit(done.User))
+		meanwhile = "keeps the old limit"
 	default:
 		fmt.Fprintf(out, "%s has %s, and these permissions: %s\n", c.Name, text.Count(len(done.User.Secrets), "password", "passwords"), text.Plain(rights(done.User)))
 	}
@@ -200,12 +204,17 @@ func printUnreached(out io.Writer, hosts []string, meanwhile string) {
 }
 
 func newUserList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List users and their permissions", Example: "  dunlin user list -o json", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List users with their permissions and limits", Example: "  dunlin user list -o json", Args: cobra.NoArgs}
 	return asking(cmd, "text", func(c *client.Admin, _ []string) ([]client.User, error) { return c.Users(cmd.Context()) }, func(out io.Writer, all []client.User) error {
+		header := []string{"USER", "PASSWORDS", "PERMISSIONS"}
+		if slices.ContainsFunc(all, func(u client.User) bool { return u.WriteRate != 0 }) {
+			header = append(header, "WRITE RATE")
+		}
 		var rows [][]string
 		for _, u := range all {
-			rows = append(rows, []string{u.Name, strings.Join(u.Secrets, ", "), rights(&u)})
+			row := []string{u.Name, strings.Join(u.Secrets, ", "), rights(&u), writeLimit(&u)}
+			rows = append(rows, row[:len(header)])
 		}
-		return text.Table(out, []string{"USER", "PASSWORDS", "PERMISSIONS"}, rows)
+		return text.Table(out, header, rows)
 	})
 }

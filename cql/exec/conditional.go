@@ -136,6 +136,7 @@ func (w *conditionalWrite) update(request *coordinator.UpdateRequest, permit siz
 		result, err := rows.Update(c.ctx, c.env.Coordinator, request)
 		c.noWait = false
 		if err == nil {
+			c.usage.Charge(result.Rows, result.Bytes)
 			return result.Answer.(verdict), nil
 		}
 		needed, ok := errors.AsType[permitError](err)

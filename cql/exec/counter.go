@@ -54,6 +54,7 @@ func (c *call) writeCounters(all []bound, first *plan.Write) error {
 	if err := w.add(c, all); err != nil {
 		return err
 	}
+	c.usage.Charge(w.write.Rows(), w.write.Bytes())
 	c.writing = wire.WriteCounter
 	err = counters.CommitCounters(c.ctx, w.write)
 	if large, ok := errors.AsType[*coordinator.TooLargeError](err); ok {

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
@@ -45,7 +46,7 @@ func (c *call) tell(err error) *wire.Error {
 	case c.tellOfReplicas(told, err):
 	case c.sent: // whatever went wrong: only a timeout says that a write may be stored
 		c.timedOut(told, 1, 0)
-	case is[*quorum.OverloadedError](err), is[*bounds.FullError](err), errors.Is(err, hlc.ErrCeiling):
+	case is[*quorum.OverloadedError](err), is[*bounds.FullError](err), is[*usage.LimitError](err), errors.Is(err, hlc.ErrCeiling):
 		told.Code = wire.CodeOverloaded
 	case is[*coordinator.SkewedError](err), errors.Is(err, coordinator.ErrNoCatalog), errors.Is(err, coordinator.ErrStopping):
 		told.Code = wire.CodeBootstrapping // drivers go to the next node, whatever the statement

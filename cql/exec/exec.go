@@ -26,6 +26,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/login"
@@ -99,6 +100,9 @@ type Session struct {
 	Arrived  time.Time     // of the requests at hand
 	Releases bool          // the caller calls Answer.Release
 	Warned   *Warned       // shared by the sessions of a connection; nil repeats all warnings
+	Permits  usage.Permits // are suspended while a write waits for its user's limit; nil: it does not wait
+
+	admitted bool // that limit has admitted the request at hand, together with others
 }
 
 // Deadline is when the requests at hand are answered at the latest.
@@ -168,6 +172,8 @@ type call struct {
 	warnings     []string
 	size         size           // of the permit that it has
 	lease        *bounds.Holder // holds its permits; nil while it is small
+	usage        usage.Write
+	admitted     bool // admitWrite has run
 }
 
 // Do runs a request. The answer may alias it.
@@ -177,6 +183,7 @@ func (e *Executor) Do(ctx context.Context, s *Session, r *wire.Request) (a Answe
 	c, began := call{Executor: e, ctx: ctx, session: s, request: r}, time.Now()
 	c.input = inputBytes(r)
 	c.bulk = c.input > bulk.Threshold
+	defer c.usage.Close()
 	defer func() {
 		if s.Releases && c.size == huge && a.Result != nil {
 			a.Release = c.shrink

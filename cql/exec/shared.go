@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -48,24 +49,29 @@ type share struct {
 // DoAll runs blind requests. Those of one level are one write of the coordinator, as far as they
 // fit, which costs little more than one of them. Each succeeds or fails by itself.
 func (e *Executor) DoAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
+	used := s.Caller.Usage().NewWrite()
+	defer used.Close()
+	if !e.admitAll(ctx, s, &used, requests, answers) {
+		return
+	}
 	// A write's own timeout will do, which saves a timer, unless it ends too late or writes may wait for one another.
 	if len(requests) > readsAtOnce || time.Until(s.Deadline()) < e.env.Timeout-s.Timeout/50 {
 		bounded, cancel := context.WithDeadline(ctx, s.Deadline())
 		defer cancel()
-		e.doAll(bounded, s, requests, answers)
+		e.doAll(bounded, s, &used, requests, answers)
 		return
 	}
-	e.doAll(ctx, s, requests, answers)
+	e.doAll(ctx, s, &used, requests, answers)
 }
 
-func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Request, answers []Answer) {
+func (e *Executor) doAll(ctx context.Context, s *Session, used *usage.Write, requests []*wire.Request, answers []Answer) {
 	shares := make([]share, len(requests))
 	for i, r := range requests {
 		shares[i] = share{call: call{Executor: e, ctx: ctx, session: s, request: r, writing: wire.WriteSimple}, answer: &answers[i]}
 	}
 	slices.SortStableFunc(shares, func(a, b share) int { return cmp.Compare(a.request.Consistency, b.request.Consistency) })
 	began := time.Now()
-	e.writeShares(ctx, shares)
+	e.writeShares(ctx, used, shares)
 	took := time.Since(began)
 	var alone errgroup.Group
 	alone.SetLimit(readsAtOnce)
@@ -73,6 +79,7 @@ func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Reque
 	for i := range shares {
 		if sh := &shares[i]; errors.Is(sh.err, errAlone) || gone(sh.err) {
 			own := *s
+			own.admitted = true
 			alone.Go(func() error { *sh.answer = e.Do(ctx, &own, sh.request); return nil })
 		} else {
 			*sh.answer = sh.call.answer(nil, sh.err, took)
@@ -80,7 +87,7 @@ func (e *Executor) doAll(ctx context.Context, s *Session, requests []*wire.Reque
 	}
 }
 
-func (e *Executor) writeShares(ctx context.Context, shares []share) {
+func (e *Executor) writeShares(ctx context.Context, used *usage.Write, shares []share) {
 	var others errgroup.Group
 	others.SetLimit(readsAtOnce)
 	defer others.Wait()
@@ -91,6 +98,7 @@ func (e *Executor) writeShares(ctx context.Context, shares []share) {
 			continue
 		}
 		taken := w.take(shares)
+		used.Charge(w.write.Rows(), w.write.Bytes())
 		if shares = shares[len(taken):]; len(shares) == 0 {
 			w.commitShares(ctx, taken)
 		} else {

@@ -52,6 +52,9 @@ func (c *call) batch() (wire.Result, error) {
 
 // mutate runs the statements of a request that writes. Only conditional ones have a result.
 func (c *call) mutate(all []bound, logged bool) (wire.Result, error) {
+	if err := c.admitWrite(); err != nil {
+		return nil, err
+	}
 	if slices.ContainsFunc(all, func(b bound) bool { return b.Conditional }) {
 		return c.writeIf(all)
 	}
@@ -79,6 +82,7 @@ func (c *call) write(all []bound, logged bool) error {
 	if err := w.add(c, all); err != nil {
 		return err
 	}
+	c.usage.Charge(w.write.Rows(), w.write.Bytes())
 	c.writing = wire.WriteSimple
 	several := len(w.partitions) > 1
 	if several {

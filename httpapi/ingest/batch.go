@@ -85,6 +85,9 @@ func (b *bulk) send() {
 		b.ids.reset() // see claimID
 	}
 	b.g.metrics.batches.Observe(float64(len(x.lines)))
+	if x.write != nil && b.request.Usage != nil {
+		b.request.Usage.Charge(x.write.Rows(), x.write.Bytes())
+	}
 	if x.write == nil {
 		x.done <- struct{}{}
 	} else {

@@ -54,6 +54,9 @@ type bulk struct {
 	queue    chan *batch   // that were sent, in the order of their lines
 	pipeline chan struct{} // a place for each batch
 	trouble  trouble
+
+	pacing     pacing
+	batchBytes int // Config.BatchBytes, or less while the request is paced
 }
 
 // chunk is a piece of the body, and the error that ended it.
@@ -321,7 +324,10 @@ func (b *bulk) put(r Record) error {
 	if stream == nil {
 		stream = b.request.Stream // which its refusal names
 	}
-	err := b.request.Allowed(stream)
+	err := b.pace(len(r.Text))
+	if err == nil {
+		err = b.request.Allowed(stream)
+	}
 	if err == nil && b.open == nil {
 		err = b.openBatch()
 	}
@@ -340,7 +346,7 @@ func (b *bulk) put(r Record) error {
 	if b.held > 0 {
 		b.open.held += b.takeHeld()
 	}
-	if len(b.open.lines) >= b.g.cfg.BatchLines || b.open.bytes >= b.g.cfg.BatchBytes {
+	if len(b.open.lines) >= b.g.cfg.BatchLines || b.open.bytes >= b.batchBytes {
 		b.send()
 	}
 	return b.despair(l.err)

@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/rows"
 )
@@ -98,6 +99,7 @@ type Request struct {
 	Acks    bool                // with Lines: a stored line also has its timestamp, acks and replicas
 	Stamped func(hlc.Timestamp) // hears the timestamp of each batch before its lines are answered
 	Holder  *bounds.Holder
+	Usage   *usage.Write // counts and paces the rows; nil: neither
 	// Allowed is asked before each line is written, with its stream; with nil if none is known. An
 	// error ends the request.
 	Allowed func(stream []byte) error
@@ -146,6 +148,9 @@ func (g *Ingester) Serve(w http.ResponseWriter, r *http.Request, body io.ReadClo
 		queue:    make(chan *batch, g.cfg.Pipeline),
 		pipeline: make(chan struct{}, g.cfg.Pipeline),
 		trouble:  trouble{giveUp: make(chan error, 1)},
+
+		pacing:     pacingOf(&request, r.ContentLength),
+		batchBytes: g.cfg.BatchBytes,
 	}
 	if request.Mapping != nil {
 		b.split = loosejson.Values(g.limits.EventBytes)

@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/survey"
@@ -110,6 +111,13 @@ func requestProblem(err error) (client.Problem, bool) {
 
 // callerProblem maps why a caller is not let in.
 func callerProblem(err error) (client.Problem, bool) {
+	if limited, ok := errors.AsType[*usage.LimitError](err); ok {
+		p := New("overloaded", http.StatusTooManyRequests, err.Error()) // the type that programs already retry on
+		p.Title = "The user is over its write rate limit"
+		p.RateLimited = true
+		p.RetryAfter = limited.RetryAfter
+		return p, true
+	}
 	switch {
 	case errors.Is(err, login.ErrMissing), errors.Is(err, login.ErrWrong):
 		return New("no-login", http.StatusUnauthorized, err.Error()), true

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -19,7 +20,7 @@ type Env struct {
 	// Data is the data API. It checks origins, logins and permissions itself.
 	Data http.Handler
 	// Execute runs a CQL statement with the caller's permissions.
-	Execute func(context.Context, login.Caller, *wire.Request) (_ wire.Result, warnings []string, _ *wire.Error)
+	Execute func(context.Context, login.Caller, *wire.Request, usage.Permits) (_ wire.Result, warnings []string, _ *wire.Error)
 	Guard   Guard
 	Logins  *login.Logins
 	// Cluster returns zero values until the node is a member.

@@ -22,6 +22,7 @@ import (
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/httpapi"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/types"
@@ -48,7 +49,7 @@ func newFixture(t *testing.T) *fixture {
 	f := &fixture{users: kit.NewUsers(t)}
 	f.Console = New(Env{
 		Data: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { f.reached = true }),
-		Execute: func(_ context.Context, caller login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+		Execute: func(_ context.Context, caller login.Caller, r *wire.Request, _ usage.Permits) (wire.Result, []string, *wire.Error) {
 			f.reached, f.request, f.caller = true, r, caller.Name
 			return f.result, nil, f.failure
 		},
@@ -282,7 +283,7 @@ func TestCQLResults(t *testing.T) {
 func TestFullLastPageHasNoCursor(t *testing.T) {
 	for total, want := range map[int]string{2: `"next":null`, 3: `"next":"Ag=="`} {
 		f := newFixture(t)
-		f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+		f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request, _ usage.Permits) (wire.Result, []string, *wire.Error) {
 			given := 0
 			if r.PagingState != nil {
 				given = int(r.PagingState[0])
@@ -303,7 +304,7 @@ func TestFullLastPageHasNoCursor(t *testing.T) {
 func TestLargeRowsMakeShorterPages(t *testing.T) {
 	f := newFixture(t)
 	value := make([]byte, maxResultBytes/7) // twice as long in hex, so three fit
-	f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request) (wire.Result, []string, *wire.Error) {
+	f.env.Execute = func(_ context.Context, _ login.Caller, r *wire.Request, _ usage.Permits) (wire.Result, []string, *wire.Error) {
 		rows := min(r.PageSize, 7)
 		return &wire.Rows{Columns: []wire.Column{{Type: types.Blob}}, Values: slices.Repeat([][]byte{value}, rows), PagingState: []byte{byte(rows)}}, nil, nil
 	}

@@ -10,12 +10,14 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/dunlindb/dunlin/bounds"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/measure/usage"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -73,7 +75,8 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 	if !ok {
 		return
 	}
-	if c.Statements.TakeBy(r.Context(), holder, 1, time.Now().Add(permitTimeout)) != nil {
+	permit := statementPermit{r.Context(), c.Statements, holder}
+	if permit.take() != nil {
 		w.Header().Set("Retry-After", "1")
 		fail(w, http.StatusTooManyRequests, fmt.Sprintf("this node already runs %d statements for the admin port: try again, or use the CQL port", maxStatements))
 		return
@@ -83,9 +86,12 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 		failLogin(w, r, caller.Refuse("login", "", login.ErrWrong))
 		return
 	}
-	response, failure := c.execute(r.Context(), caller, request)
+	response, failure := c.execute(r.Context(), caller, request, permit)
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(transferTimeout))
 	if failure != nil {
+		if failure.Code == wire.CodeOverloaded {
+			w.Header().Set("Retry-After", strconv.Itoa(caller.Usage().RetryAfter()))
+		}
 		problem{Status: statusOf(failure.Code), Detail: failure.Message, Code: failure.Code.String()}.write(w)
 		return
 	}
@@ -95,9 +101,9 @@ func (c *Console) serveCQL(w http.ResponseWriter, r *http.Request) {
 // execute runs a statement. A page that is too large as text cannot be cut, because only the executor
 // makes cursors, so it is read again with the number of rows that fit. Writes return no rows, and
 // are therefore never repeated.
-func (c *Console) execute(ctx context.Context, caller login.Caller, request *wire.Request) (*cqlResponse, *wire.Error) {
+func (c *Console) execute(ctx context.Context, caller login.Caller, request *wire.Request, permits usage.Permits) (*cqlResponse, *wire.Error) {
 	for {
-		result, warnings, failure := c.env.Execute(ctx, caller, request)
+		result, warnings, failure := c.env.Execute(ctx, caller, request, permits)
 		if failure != nil {
 			return nil, failure
 		}
@@ -127,7 +133,7 @@ func (c *Console) endsAt(ctx context.Context, caller login.Caller, request wire.
 		return true
 	}
 	request.PageSize, request.PagingState = 1, cursor
-	result, _, failure := c.env.Execute(ctx, caller, &request)
+	result, _, failure := c.env.Execute(ctx, caller, &request, nil)
 	rows, ok := result.(*wire.Rows)
 	return failure == nil && ok && rows.Len() == 0 && rows.PagingState == nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // addedUsers is what addUsers has done.
@@ -35,6 +36,10 @@ func addUsers(d document.Document, users []access.User) (_ document.Document, di
 			did.notes = append(did.notes, fmt.Sprintf("user %s does not get permissions on what the cluster lacks: %s", u.Name, access.Flags(omitted)))
 		}
 		u.Grants = granted
+		if u.WriteRate != 0 && d.FeatureLevel() < schema.FeatureUserLimits {
+			did.notes = append(did.notes, fmt.Sprintf(`user %[1]s does not get its limit: finish the upgrade, and run "dunlin user limit %[1]s --write-rate %[2]d"`, u.Name, u.WriteRate))
+			u.WriteRate = 0
+		}
 		if err = checkUser(&u, users); err == nil {
 			d.Users, err = d.Users.Put(u)
 		}

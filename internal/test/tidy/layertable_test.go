@@ -47,6 +47,7 @@ var layers = [][]string{
 		"paxos: for the catalog",
 		"access: users and permissions",
 		"certs",
+		"internal/measure/usage: usage and rate limits by user",
 		"internal/replication/tally: sums of applied writes",
 		"internal/query/logql: the query language",
 	},
