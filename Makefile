@@ -83,7 +83,7 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
-  ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
+  ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
   ./internal/query ./internal/replication/members ./scrub ./storage ./survey ./transport
 
 .PHONY: race
@@ -282,6 +282,10 @@ bench-scale: ## fill a node, then read, delete, kill, join, back up and check ea
 .PHONY: bench-backup
 bench-backup: ## increments, restore time, compression and memory of backups, with 4 and 100,000 streams: SIZE=1GB of JSON
 	$(GOTEST) ./internal/test/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
+
+.PHONY: bench-limits
+bench-limits: ## one user's p99 while another offers ten times its write rate limit: LIMIT=500KB BATCH=100
+	$(GOTEST) ./internal/test/e2e -run TestNoisyNeighbor -count=1 -v -args -noisy-limit $(or $(LIMIT),500KB) -noisy-batch $(or $(BATCH),100)
 
 .PHONY: bench-sustained
 bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h

@@ -1034,6 +1034,23 @@ plant 'head start: listed runs are merged' antientropy/packs_serve.go '' '/Engin
 scenario=TestHeadStartFromSeveralSourcesReadsNoSealedRow
 plant 'head start: unsealed rows are found by reading' antientropy/packs_copy.go '' 's/if len(parts) == 0 {/if len(parts) >= 0 {/'
 
+package=./internal/measure/usage scenario=TestUsersGetTheirRate
+plant 'user limit: an estimate is not refunded' internal/measure/usage/write.go '' '/w.paidTo.spend/d'
+plant 'user limit: only the estimate is charged' internal/measure/usage/write.go '' 's/l.spend(bytes - covered)/l.spend(0)/'
+package=./httpapi scenario=TestAPacedStreamYieldsItsPermit
+plant 'user limit: a paced stream keeps its permits' internal/measure/usage/evictable.go '' '/e.Holder.Wait()/d'
+package=./internal/test/sim scenario=TestEveryWritePathIsCountedAndLimited
+plant 'user limit: counters are free' cql/exec/counter.go '' '/c.usage.Charge/d'
+plant 'user limit: a large statement waits for its own estimate' cql/exec/shared.go '' '/own.admitted = true/d'
+scenario=TestRequestsThatWaitForALimitHoldNoPermits
+plant 'user limit: a waiting statement keeps its permits' cql/ratelimit.go '' '/server.statements.Give(traffic/d'
+scenario=TestALimitedShipperStoresEachEventOnce
+plant 'user limit: a shipper is paced past its timeout' httpapi/ingest/pace.go '' 's/credit: unpacedBytes, //'
+scenario=TestTheGoClientFinishesUnderALimit
+plant 'user limit: refusals use up the attempts' httpapi/problem/mapping.go '' '/p.RateLimited = true/d'
+package=./internal/test/sim/life scenario=TestLimitedUsers
+plant 'user limit: lines are free' httpapi/bulk.go '' '/bulk.Usage = /d'
+
 package=./internal/console scenario=TestATicketEnds
 plant 'ticket: it outlasts its password' login/ticket.go '' 's/mac.Write(password\[:\])/mac.Write(password[:0])/'
 plant 'ticket: a connection remembers it' login/http.go '' 's/ && !c.byTicket//'

@@ -48,6 +48,7 @@ func operatorActions() []action {
 	return []action{
 		{"look at the cluster", 20, (*world).inspect},
 		{"hurry background work", 3, (*world).hurry},
+		{"limit a user", 3, (*world).limitUser},
 		{"manage access", 2, (*world).manageAccess},
 		{"change retention", 9, (*world).changeRetention},
 		{"change table settings", 2, (*world).changeSettings},
