@@ -21,6 +21,7 @@ func rows() []row {
 		{"Replicas", replicas()},
 		{"Staleness", staleness()},
 		{"Tables", tables()},
+		{"Users", users()},
 		{"Storage and resources", storage()},
 	}
 }
@@ -149,6 +150,24 @@ func tables() panels {
 			query{topTen(sumBy(labels, "dunlin_table_disk_bytes")), legend}),
 		graph("Offline tables", units.BytesIEC, "Tables that are dropped but recoverable, or being restored. dunlin table offline lists them.",
 			query{sumBy("instance", "dunlin_table_offline_disk_bytes"), "{{instance}}"}),
+	}
+}
+
+func users() panels {
+	byUser := func(counter string) query { return query{topTen(sumBy("user", rate(counter))), "{{user}}"} }
+	return panels{
+		graph("Bytes written by user", units.BytesPerSecondSI, "Before compression and replication. A write rate limit applies to each node, so choose one node to compare.",
+			byUser("dunlin_user_written_bytes_total")),
+		graph("Rows written by user", units.RowsPerSecond, "The ten busiest users. Without authentication, all clients are (anonymous).",
+			byUser("dunlin_user_written_rows_total")),
+		graph("Requests waiting for a rate limit", units.Number, "The average number. Above 0, the user writes at its limit.",
+			byUser("dunlin_user_limit_wait_seconds_total")),
+		graph("Refusals by a rate limit", units.RequestsPerSecond, "Clients retry these requests. If refusals last, their buffers fill.",
+			byUser("dunlin_user_limit_refusals_total")),
+		graph("Events examined by user", units.RowsPerSecond, "For searches and counts of events.",
+			byUser("dunlin_user_query_examined_events_total")),
+		graph("Running queries by user", units.Number, "The average number. A query counts when it ends.",
+			byUser("dunlin_user_query_seconds_total")),
 	}
 }
 

@@ -476,10 +476,12 @@ browserTest("a protected cluster asks for a login, which outlasts a reload", asy
 browserTest("an administrator sees users and their grants", async (page) => {
   const password = await addUser("harbourmaster", "--administrator");
   await addUser("pilot", "--read", "harbour/*", "--read", markup, "--append", "harbour/pilots", "--write", "table:dunlin.kv");
+  await cluster.command("user", "limit", "pilot", "--write-rate", "5MB");
   await open(page, "users");
   await logIn(page, "harbourmaster", password);
   await see(rows(page, "Users").filter({ hasText: "harbourmaster" }), "Administrator");
   await see(rows(page, "Users").filter({ hasText: "pilot" }), markup);
+  await see(rows(page, "Users").filter({ hasText: "pilot" }), "5 MB/s");
   assert.equal(await page.locator("main img, main script").count(), 0);
   await screenshot(page, "users");
   await page.getByLabel("Filter by name or grant").fill("dunlin.kv");

@@ -15,6 +15,8 @@ interface User {
   grants: Grant[] | null;
   roles?: string[];
   no_login?: boolean;
+  /** Bytes per second on each node. */
+  write_rate?: number;
 }
 
 const everyMs = 10_000;
@@ -43,6 +45,9 @@ export function Users({ params }: { params: Params }) {
           <Fact label="Grant more">
             <Code text="dunlin user grant NAME --read table:KEYSPACE.TABLE" />
           </Fact>
+          <Fact label="Limit writes">
+            <Code text="dunlin user limit NAME --write-rate 5MB" />
+          </Fact>
           <Fact label="New password">
             <Code text="dunlin user secret NAME" />
           </Fact>
@@ -66,6 +71,7 @@ function UserTable({ users, filter, self }: { users: User[]; filter: string; sel
           <tr>
             <th>Name</th>
             <th>Password</th>
+            <th>Write rate</th>
             <th>Grants</th>
           </tr>
         </thead>
@@ -80,6 +86,9 @@ function UserTable({ users, filter, self }: { users: User[]; filter: string; sel
               </td>
               <td data-label="Password">
                 <Password user={user} />
+              </td>
+              <td data-label="Write rate">
+                <WriteRate limit={user.write_rate} />
               </td>
               <td class="fill wrap wide">
                 <Grants user={user} />
@@ -101,6 +110,21 @@ function Password({ user }: { user: User }) {
     <>
       {capitalize(newest)}
       {user.secrets!.length > 1 && <small>the old one still works</small>}
+    </>
+  );
+}
+
+const sizeUnits = Object.entries({ GiB: 2 ** 30, GB: 1e9, MiB: 2 ** 20, MB: 1e6, KiB: 2 ** 10, KB: 1e3 });
+
+/** Shows a limit exactly, so that 5MB does not come back as 4.8 MiB. */
+function WriteRate({ limit }: { limit?: number }) {
+  if (!limit) {
+    return <span class="muted">Unlimited</span>;
+  }
+  const [unit, size] = sizeUnits.find(([, bytes]) => limit % bytes === 0) ?? ["B", 1];
+  return (
+    <>
+      {limit / size} {unit}/s<small>per node</small>
     </>
   );
 }
