@@ -186,15 +186,20 @@ func TestEveryWritePathIsCountedAndLimited(t *testing.T) {
 		s.succeeds(s.request("GET /v1/kv/b/large", ""))
 		s.succeeds(s.statement(driver.Query("SELECT * FROM k.t")))
 
-		s.limit(200_000) // less than the large requests have
+		const rate = 200_000 // less than the large requests have
+		s.limit(rate)
+		s.succeeds(s.request("PUT /v1/kv/b/burst", strings.Repeat("x", rate))) // the burst would hide a needless wait
 		for _, path := range paths {
-			rows, bytes := s.used("written_rows"), s.used("written_bytes")
+			rows, bytes, waited := s.used("written_rows"), s.used("written_bytes"), s.used("limit_wait_seconds")
 			got := path.send()
 			rows, bytes = s.used("written_rows")-rows, s.used("written_bytes")-bytes
 			if got != "ok" || rows != path.rows || bytes == 0 {
 				t.Errorf("%s within the limit: %s, with %v rows of %v bytes", path.name, got, rows, bytes)
 			}
-			time.Sleep(time.Duration(max(bytes-200_000, 0)) * time.Second / 200_000) // leaves no burst after a large request
+			if waited = s.used("limit_wait_seconds") - waited; waited > 0.1 {
+				t.Errorf("%s waited %.2f s, although its user had no debt", path.name, waited)
+			}
+			time.Sleep(time.Duration(bytes) * time.Second / rate)
 		}
 	})
 }
