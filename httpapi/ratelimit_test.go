@@ -3,11 +3,25 @@ package httpapi
 import (
 	"io"
 	"net/http"
+	"net/url"
 	"strings"
 	"testing"
 
 	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/internal/test/kit"
 )
+
+func TestQueryCostIsCountedByUser(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	f.want(f.do("POST /v1/events", lokiEvents, "Content-Type: application/x-ndjson"), http.StatusOK)
+	count := "GET /loki/api/v1/query?time=2026-03-15&query=" + url.QueryEscape(`count_over_time({stream=~"shop/.*"}[1d])`)
+	f.want(f.do(count, "", f.users.Add("shop", "read shop/*")), http.StatusOK)
+	events := kit.Metric(t, f.users.Metrics, "dunlin_user_query_examined_events_total", "shop")
+	seconds := kit.Metric(t, f.users.Metrics, "dunlin_user_query_seconds_total", "shop")
+	if events != 3 || seconds == 0 {
+		t.Errorf("the query has cost %v events and %v s", events, seconds)
+	}
+}
 
 // The stream has the only permit for bulk requests, and lines for more than an hour at its limit.
 func TestAPacedStreamYieldsItsPermit(t *testing.T) {

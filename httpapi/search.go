@@ -144,7 +144,9 @@ func (s *search) run() (*searchResult, error) {
 	} else if s.route == loki.Range {
 		kind, compute = "logs", s.logs
 	}
+	admitted := time.Now() // waiting behind the queries of others is no cost of this user
 	result, err := compute(ctx)
+	s.w.caller.Usage().RecordQuery(s.options.Progress.Examined(), time.Since(admitted))
 	limiter.duration.WithLabelValues(kind).Observe(time.Since(s.began).Seconds())
 	if ctx.Err() != nil { // also without an error: an interrupted program has no valid result
 		return nil, context.Cause(ctx)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
@@ -66,9 +67,11 @@ func (p *producer) run(ctx context.Context, perSecond float64, length time.Durat
 	latencies := make([]time.Duration, int(perSecond*length.Seconds()))
 	var running sync.WaitGroup
 	began := time.Now()
-	for i := 0; i < len(latencies) && ctx.Err() == nil; i++ {
+	for i := range latencies {
 		due := began.Add(time.Duration(float64(i) / perSecond * float64(time.Second)))
-		time.Sleep(time.Until(due))
+		if conc.Sleep(ctx, time.Until(due)) != nil {
+			break
+		}
 		running.Go(func() {
 			p.post(p.nodes[i%len(p.nodes)])
 			latencies[i] = time.Since(due)
