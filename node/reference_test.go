@@ -45,6 +45,7 @@ var referenceSections = []struct {
 	{"CQL", []string{"cql"}},
 	{"Admin API", []string{"admin"}},
 	{"Authentication and TLS", []string{"login", "tls"}},
+	{"Usage by user", []string{"user"}},
 	{"Coordinator", []string{"coordinator"}},
 	{"Replica", []string{"replica"}},
 	{"Storage", []string{"storage"}},
