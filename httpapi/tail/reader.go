@@ -69,6 +69,8 @@ type reader struct {
 	lacks  token.Set     // ranges that can have nothing of this slice: they are further behind
 	closed hlc.Timestamp // the latest mark that was told
 	some   bool          // events were written
+	// unmarked says that events wait for their watermark. They may be of an earlier page of the slice.
+	unmarked bool
 
 	// stuck are ranges that stood still when this reader read by itself. Until a time it does not
 	// ask for them again.
@@ -167,14 +169,14 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 			d.lacks = d.cursor.Before(b.after)
 		}
 	}
-	events, err := d.write(ctx, b, func(l *line) bool { return !d.lacks.Has(l.id) && l.place > d.cursor.Of(l.id) })
+	_, err := d.write(ctx, b, func(l *line) bool { return !d.lacks.Has(l.id) && l.place > d.cursor.Of(l.id) })
 	if err != nil {
 		return err
 	}
 	if !b.whole.Empty() {
 		d.cursor.Move(b.whole.And(d.ranges).Without(d.lacks), b.mark)
 		d.closed = max(d.closed, b.mark)
-		if events > 0 && d.q.Wait == 0 {
+		if d.unmarked && d.q.Wait == 0 {
 			return d.mark(ctx)
 		}
 	}
@@ -207,6 +209,7 @@ func (d *reader) write(ctx context.Context, b *batch, isNew func(*line) bool) (e
 		return 0, nil
 	}
 	d.some = true
+	d.unmarked = true
 	d.t.metrics.events.Add(float64(events))
 	return events, d.out.events(ctx, b.text)
 }
@@ -217,6 +220,7 @@ func (d *reader) mark(ctx context.Context) error {
 	if d.closed > 0 {
 		m.Complete = string(event.AppendTime(nil, min(d.cursor.Low(), d.closed).Time()))
 	}
+	d.unmarked = false
 	return d.out.mark(ctx, &m)
 }
 

@@ -204,6 +204,29 @@ func TestMiddleOfASlice(t *testing.T) {
 	})
 }
 
+// A group's worker handles events only at their watermark, which must not wait for the idle timer.
+func TestWatermarkFollowsEventsOfAnEarlierPage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSource(t)
+		n, _ := newNode(t, s, nil)
+		begin := s.Clock()
+		l, all := &listener{events: map[string]int{}, header: http.Header{}}, token.AllRanges()
+		d := &reader{t: n, q: &Request{}, ranges: all, cursor: cursor.At(begin, cursor.Part{}), out: output{w: l, marked: time.Now()}}
+		text := []byte(`{"id":"a"}` + "\n")
+		for _, b := range []*batch{
+			{number: 1, slice: 1, ranges: all, after: begin, text: text, lines: []line{{end: len(text), place: begin + 1}}},
+			{number: 2, slice: 1, ranges: all, after: begin, whole: all, mark: begin + 2},
+		} {
+			if err := d.take(t.Context(), b); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if l.events["a"] != 1 {
+			t.Errorf("no watermark follows %q", l.open)
+		}
+	})
+}
+
 // TestSlowerThanTheLog: a reader that has the first page of a slice, but finds the next one gone
 // from the log, reads the slice by itself.
 func TestSlowerThanTheLog(t *testing.T) {
