@@ -1,0 +1,203 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupsync"
+)
+
+// Batch is events of one part of a consumer group, in the tail's order: at least one, and up to
+// 1,000 or about 4 MiB.
+type Batch struct {
+	Events []Event
+	Part   int // from 1
+	// Token is a fencing token: a later owner of the part has a higher one.
+	Token int64
+}
+
+// ConsumeOptions adapt Consume. The zero value is ready to use.
+type ConsumeOptions struct {
+	// Worker names this worker for people; empty: the host name. A random suffix makes it unique.
+	Worker string
+	// StopTimeout is how long handlers may go on after the context has ended; 0: 20 seconds.
+	StopTimeout time.Duration
+	// OnError is told the errors after which Consume goes on, one at a time. It must not block.
+	OnError func(error)
+}
+
+const (
+	stopTimeoutDefault = 20 * time.Second
+	leaveTimeout       = 10 * time.Second
+)
+
+// Consume runs a worker of a consumer group. Each part that the worker owns has a goroutine that
+// calls handle with one batch after another. A batch is committed after handle has returned nil.
+// After an error, handle gets the same batch again, with back-off, and its part waits. The
+// handler's context ends when the worker loses the part.
+//
+// When ctx ends, Consume lets the handlers finish, commits, hands the parts over, and returns nil if
+// the commit has succeeded. It returns an error if its first request fails, the group is dropped, or
+// the user loses access. It waits out all other failures. No handler runs after it has returned.
+func (c *Client) Consume(ctx context.Context, group string, o ConsumeOptions, handle func(context.Context, Batch) error) error {
+	host, _ := os.Hostname() // the suffix alone identifies the worker
+	w := &worker{
+		c: c, group: group, handle: handle, onError: o.OnError,
+		id:          cmp.Or(o.Worker, host) + "/" + rand.Text()[:10],
+		syncTimeout: c.cfg.Timeout,
+		parts:       map[int]*partReader{},
+		wake:        make(chan struct{}, 1),
+	}
+	// Handlers and syncs outlive ctx: a batch that was broken off would be handled twice.
+	working, abort := context.WithCancel(context.WithoutCancel(ctx))
+	defer w.running.Wait()
+	defer abort()
+	w.running.Go(func() {
+		_ = conc.SleepOrWake(working, conc.Forever, ctx.Done()) // both sleeps fail only after an abort
+		conc.Signal(w.wake)
+		_ = conc.Sleep(working, cmp.Or(o.StopTimeout, stopTimeoutDefault))
+		abort()
+	})
+	if err := w.run(ctx, working); err != nil {
+		return err
+	}
+	return w.leave(ctx)
+}
+
+// worker is one call of Consume.
+type worker struct {
+	c         *Client
+	group, id string
+	handle    func(context.Context, Batch) error
+	wake      chan struct{} // a reader has ended, or the worker is to stop
+	running   sync.WaitGroup
+
+	// Only the goroutine of Consume uses these.
+	seq         int64
+	syncTimeout time.Duration // of one attempt
+	parts       map[int]*partReader
+
+	reporting sync.Mutex // serializes the calls of onError
+	onError   func(error)
+}
+
+func (w *worker) report(err error) {
+	if w.onError == nil {
+		return
+	}
+	w.reporting.Lock()
+	defer w.reporting.Unlock()
+	w.onError(err)
+}
+
+// run syncs until wanted has ended and all readers have finished, or until working ends.
+func (w *worker) run(wanted, working context.Context) error {
+	for working.Err() == nil && (wanted.Err() == nil || w.reading()) {
+		commits := w.commits()
+		response, sent, err := w.sync(working, groupsync.Request{Parts: commits})
+		pause := w.c.cfg.PauseMax
+		switch {
+		case err == nil:
+			validUntil := sent.Add(fromSeconds(response.ValidSeconds))
+			w.reconcile(commits, &response, validUntil)
+			w.startReaders(wanted, working, &response, validUntil)
+			// A node that hangs must leave time to renew the lease at another.
+			w.syncTimeout = min(w.c.cfg.Timeout, fromSeconds(response.ValidSeconds)/3)
+			pause = time.Until(sent.Add(fromSeconds(response.SyncSeconds)))
+		case w.seq == 1, rejected(err):
+			return err
+		default:
+			w.report(fmt.Errorf("cannot commit or renew the lease: %w", err))
+		}
+		if wanted.Err() == nil || w.reading() {
+			_ = conc.SleepOrWake(working, pause, w.wake) // the loop's condition sees the error
+		}
+	}
+	return nil
+}
+
+// rejected reports whether all nodes would reject the request. A 500 may be the fault of one.
+func rejected(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && !p.Retryable() && p.Status < http.StatusInternalServerError
+}
+
+func fromSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
+
+func (w *worker) reading() bool {
+	for _, r := range w.parts {
+		if !r.progress().Release {
+			return true
+		}
+	}
+	return false
+}
+
+func (w *worker) commits() (all []groupsync.Commit) {
+	for _, r := range w.parts {
+		all = append(all, r.progress())
+	}
+	return all
+}
+
+// sync also returns when the last attempt was sent.
+func (w *worker) sync(ctx context.Context, body groupsync.Request) (response groupsync.Response, sent time.Time, err error) {
+	w.seq++
+	body.Worker = w.id
+	body.Seq = w.seq
+	r := &request{method: http.MethodPost, path: "/sync"}
+	r.limit = func(ctx context.Context) (context.Context, context.CancelFunc) {
+		sent = time.Now()
+		return context.WithTimeout(ctx, w.syncTimeout)
+	}
+	response, err = parsed[groupsync.Response](w.c.doGroup(ctx, r, w.group, body))
+	return response, sent, err
+}
+
+// reconcile applies a response to the readers whose commits were sent. A reader that has lost its
+// part stays in w.parts until it has ended, so that two handlers never run for one part.
+func (w *worker) reconcile(sent []groupsync.Commit, response *groupsync.Response, validUntil time.Time) {
+	for _, commit := range sent {
+		r := w.parts[commit.Part]
+		i := slices.IndexFunc(response.Parts, func(g groupsync.Grant) bool { return g.Part == commit.Part && g.Token == commit.Token })
+		switch {
+		case commit.Release:
+			delete(w.parts, commit.Part)
+		case i < 0:
+			r.abort(errRevoked)
+		default:
+			r.renew(response.Parts[i], validUntil)
+		}
+	}
+}
+
+// startReaders starts a reader for each granted part that has none.
+func (w *worker) startReaders(wanted, working context.Context, response *groupsync.Response, validUntil time.Time) {
+	for _, grant := range response.Parts {
+		if w.parts[grant.Part] != nil || wanted.Err() != nil {
+			continue
+		}
+		r := newPartReader(wanted, working, w, response, grant)
+		r.renew(grant, validUntil)
+		w.parts[grant.Part] = r
+		w.running.Go(r.run)
+	}
+}
+
+func (w *worker) leave(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
+	defer cancel()
+	if _, _, err := w.sync(ctx, groupsync.Request{Parts: w.commits(), Leave: true}); err != nil {
+		return fmt.Errorf("client: the last commit has failed, so some events may be handled again: %w", err)
+	}
+	return nil
+}

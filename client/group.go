@@ -1,0 +1,115 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// GroupConfig defines a consumer group. It cannot be changed later.
+type GroupConfig struct {
+	Prefix string `json:"prefix"`         // of the streams; empty: all streams
+	Type   string `json:"type,omitempty"` // of the events; empty: any
+	// Parts is the most workers that can share the work: 1 to 64, by default 8.
+	Parts int `json:"parts,omitempty"`
+	// From is where the group begins: "start", an RFC 3339 time, or "now", the default.
+	From string `json:"from,omitempty"`
+	// Level is that of the workers' tails: each_quorum, the default, quorum, local_quorum or all.
+	Level string `json:"r,omitempty"`
+	// LeaseSeconds is how long a silent worker keeps its parts: 15 to 600, by default 30.
+	LeaseSeconds int `json:"lease_seconds,omitempty"`
+	// Users are the users and roles that may use the group, beside its creator and administrators.
+	Users []string `json:"users,omitempty"`
+}
+
+// Group is a consumer group and its progress.
+type Group struct {
+	Name string `json:"name"`
+	GroupConfig
+	Creator      string `json:"creator,omitempty"`
+	Workers      int    `json:"workers"` // whose lease has not ended
+	UnownedParts int    `json:"unowned_parts"`
+	// GroupProgress has the worst values of all parts.
+	GroupProgress
+	// Positions has every part. A list of groups leaves it out.
+	Positions []GroupPosition `json:"positions,omitempty"`
+	// Unreadable says why the group's row cannot be decoded. Then only Name is set beside it.
+	Unreadable string `json:"unreadable,omitempty"`
+}
+
+// GroupProgress says how far a consumer group, or one of its parts, has come.
+type GroupProgress struct {
+	// Complete is the committed watermark: no event that was written up to then is still to come.
+	Complete time.Time `json:"complete,omitzero"`
+	// LagSeconds is the age of Complete, or the time since the creation or the last seek if that is less.
+	LagSeconds float64 `json:"lag_seconds"`
+	// ProgressAgeSeconds is the time since the cursor has changed. A worker moves it without events too.
+	ProgressAgeSeconds float64 `json:"progress_age_seconds"`
+}
+
+// GroupPosition is the state of one part of a consumer group.
+type GroupPosition struct {
+	Part   int    `json:"part"`             // from 1
+	Worker string `json:"worker,omitempty"` // empty: the part has no owner
+	After  string `json:"after"`            // the committed cursor
+	GroupProgress
+}
+
+// GroupSeek moves the cursors of a consumer group.
+type GroupSeek struct {
+	To   string `json:"to"`             // "start", "now", an RFC 3339 time, or a cursor of Part
+	Part int    `json:"part,omitempty"` // 0: all parts
+}
+
+// CreateGroup creates a consumer group. If the group exists with the same configuration, apart from
+// From, it keeps its cursors and created is false. That is also the result of a retry whose first
+// response was lost. Another configuration is a *Problem with status 409.
+func (c *Client) CreateGroup(ctx context.Context, name string, cfg GroupConfig) (g Group, created bool, err error) {
+	response, err := parsed[struct {
+		Group
+		Created bool `json:"created"`
+	}](c.doGroup(ctx, &request{method: http.MethodPut}, name, cfg))
+	return response.Group, response.Created, err
+}
+
+// Group describes a consumer group, with all its parts.
+func (c *Client) Group(ctx context.Context, name string) (Group, error) {
+	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodGet}, name, nil))
+}
+
+// Groups lists the consumer groups that the user may use, by name.
+func (c *Client) Groups(ctx context.Context) ([]Group, error) {
+	list, err := parsed[struct{ Groups []Group }](c.do(ctx, &request{method: http.MethodGet, path: "/v1/groups"}))
+	return list.Groups, err
+}
+
+// SeekGroup moves cursors, to repeat events or to skip them. Running workers follow at their next sync.
+func (c *Client) SeekGroup(ctx context.Context, name string, seek GroupSeek) (Group, error) {
+	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodPost, path: "/seek"}, name, seek))
+}
+
+// DropGroup deletes a consumer group, which ends its workers, and returns its last state.
+func (c *Client) DropGroup(ctx context.Context, name string) (Group, error) {
+	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodDelete}, name, nil))
+}
+
+var errNoGroupName = errors.New("client: the name of the consumer group is empty")
+
+// doGroup sends a request whose path is relative to a group, with a JSON body unless that is nil.
+func (c *Client) doGroup(ctx context.Context, r *request, name string, body any) (_ *answer, err error) {
+	if name == "" {
+		return nil, errNoGroupName
+	}
+	r.path = "/v1/groups/" + url.PathEscape(name) + r.path
+	if body != nil {
+		r.header = map[string]string{"Content-Type": "application/json"}
+		if r.body, err = json.Marshal(body); err != nil {
+			return nil, fmt.Errorf("client: %w", err)
+		}
+	}
+	return c.do(ctx, r)
+}
