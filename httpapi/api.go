@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupstore"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/rows"
@@ -25,7 +26,7 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes, Queries and Panics is needed.
+// Env is what the front door uses of the node around it. Every field but Prefixes, Queries, Groups and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -36,6 +37,8 @@ type Env struct {
 	Prefixes PrefixErasure
 	// Queries serves /loki. Nil: those routes respond with 501.
 	Queries queryEngine
+	// Groups serves /v1/groups. Nil: those routes respond with 501.
+	Groups *groupstore.Store
 	// View is the catalog's present view; nil before this node joined a cluster.
 	View func() *schema.View
 	// Physical reads the wall clock, for events that name no time.

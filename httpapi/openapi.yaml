@@ -507,6 +507,72 @@ paths:
   /v1/stream/tail:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
     get: {summary: "Tail a stream, with the stream name in the query.", parameters: *tailStream, responses: *tail}
+  /v1/groups:
+    get:
+      summary: List the consumer groups that the caller may use.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      responses:
+        "200":
+          description: The groups by name, without `positions`.
+          content: {application/json: {schema: {type: object, required: [groups], properties: {groups: {type: array, items: {$ref: "#/components/schemas/Group"}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    put:
+      summary: Create a consumer group.
+      description: |
+        Needs `read` on the prefix. All later requests need it too, and are open only to the creator, the `users` and administrators.
+        If the group exists with the same settings, apart from `from`, it keeps its cursors. Other settings get 409.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/GroupConfig"}}}}
+      responses:
+        "200":
+          description: The group, and whether this request has created it.
+          content: {application/json: {schema: {allOf: [{$ref: "#/components/schemas/Group"}], required: [created], properties: {created: {type: boolean}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: Show a consumer group's parts and lag.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      responses:
+        "200":
+          description: The group.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Drop a consumer group. No event is deleted.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      responses:
+        "200":
+          description: The last state of the group.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/seek:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Move a consumer group's cursors.
+      description: The parts get new tokens, so running workers continue from the new cursors after their next sync.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/GroupSeek"}}}}
+      responses:
+        "200":
+          description: The group after the seek.
+          content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/sync:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      summary: Commit a worker's cursors, renew its lease, and learn its parts.
+      description: |
+        The worker tails each listed part with `GET /v1/events`, and stops a tail whose token is no longer listed: that part's commit was ignored.
+        It stops all tails `valid_seconds` after it sent the last request that succeeded.
+        A request is safe to repeat. One whose `seq` is below the worker's last gets 409. A dropped group gives 404.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/GroupSync"}}}}
+      responses:
+        "200":
+          description: All parts that the worker owns.
+          content: {application/json: {schema: {$ref: "#/components/schemas/GroupGrants"}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/kv/{bucket}/{key}:
     parameters:
       - {name: bucket, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
@@ -746,6 +812,7 @@ components:
         but newer writes shadow it.
       schema: {type: integer}
   parameters:
+    group: {name: group, in: path, required: true, schema: {type: string, pattern: "^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$"}}
     stream: {name: stream, in: path, required: true, schema: {$ref: "#/components/schemas/Name"}}
     streamQuery: {name: stream, in: query, required: true, schema: {$ref: "#/components/schemas/Name"}}
     id: {name: id, in: path, required: true, schema: {type: string, format: uuid}}
@@ -806,6 +873,81 @@ components:
       description: with 1, the request is refused if no condition arrives, or the node would ignore it. A proxy may remove the header, and release 0.2 ignores it on appends
       schema: {enum: [1]}
   schemas:
+    GroupConfig:
+      type: object
+      properties:
+        prefix: {type: string, description: "of the streams, without a star; empty: all streams"}
+        type: {type: string, description: only events of this type}
+        parts: {type: integer, minimum: 1, maximum: 64, default: 8}
+        from: {type: string, default: now, writeOnly: true, description: "`start`, `now`, or an ingest time"}
+        r: {enum: [each_quorum, quorum, local_quorum, all], default: each_quorum}
+        lease_seconds: {type: integer, minimum: 15, maximum: 600, default: 30}
+        users: {type: array, maxItems: 32, items: {type: string}, description: users and roles that may use the group}
+    GroupProgress:
+      type: object
+      description: Of a part, or the worst values of a group's parts.
+      properties:
+        complete: {type: string, format: date-time, description: the committed watermark}
+        lag_seconds: {type: number, description: "its age, but at most the time since the creation or the last seek"}
+        progress_age_seconds: {type: number, description: time since the cursor has changed}
+    Group:
+      allOf: [{$ref: "#/components/schemas/GroupConfig"}, {$ref: "#/components/schemas/GroupProgress"}]
+      required: [name]
+      properties:
+        name: {type: string}
+        creator: {type: string}
+        workers: {type: integer}
+        unowned_parts: {type: integer}
+        unreadable: {type: string, description: "why the group's row cannot be decoded; then only `name` has a meaning"}
+        positions:
+          type: array
+          items:
+            allOf: [{$ref: "#/components/schemas/GroupProgress"}]
+            required: [part, after]
+            properties: {part: {type: integer}, worker: {type: string}, after: {type: string}}
+    GroupSeek:
+      type: object
+      required: [to]
+      properties:
+        to: {type: string, description: "`start`, `now`, an ingest time, or a cursor of `part`"}
+        part: {type: integer, minimum: 1, description: "default: all parts"}
+    GroupSync:
+      type: object
+      required: [worker, seq]
+      properties:
+        worker: {type: string, maxLength: 128, description: new for each start of a process}
+        seq: {type: integer, minimum: 1, description: rises with each new request of the worker}
+        leave: {type: boolean, description: release all parts after the commits}
+        parts:
+          type: array
+          items:
+            type: object
+            required: [part, token, after]
+            properties:
+              part: {type: integer}
+              token: {type: string}
+              after: {type: string, description: of the last watermark whose events have all been handled}
+              release: {type: boolean}
+    GroupGrants:
+      type: object
+      required: [prefix, type, r, of, valid_seconds, sync_seconds, parts]
+      properties:
+        prefix: {type: string}
+        type: {type: string}
+        r: {type: string}
+        of: {type: integer, description: "the number of parts, for `part=PART/OF`"}
+        valid_seconds: {type: number}
+        sync_seconds: {type: number, description: when the next request is due}
+        parts:
+          type: array
+          items:
+            type: object
+            required: [part, token, after]
+            properties:
+              part: {type: integer}
+              token: {type: string, description: a decimal 64-bit fencing token that rises with each grant of the part}
+              after: {type: string, description: the committed cursor}
+              give_up: {type: boolean, description: "finish the batch, and send the part with `release`"}
     Name: {type: string, minLength: 1, maxLength: 1024, description: UTF-8 of 1 to 1024 bytes}
     Level: {type: string, examples: [one, quorum, all, local_quorum, each_quorum, "2"], default: quorum}
     Time: {type: string, description: "RFC 3339, Unix time, or another unambiguous format", examples: ["2026-01-02T03:04:05.678Z", "2026-01-02", "1767323045", "1767323045678"]}

@@ -24,6 +24,7 @@ const (
 	prefix                       // the streams that begin with that of its query
 	eachLine                     // the streams that its body names: they are checked as they come
 	selected                     // the streams that a query selects: those without the right are left out
+	someGroup                    // the streams of a consumer group, which the handler checks
 	values                       // keys and values
 )
 
@@ -44,7 +45,7 @@ func (n need) grant(r *http.Request) access.Grant {
 		}
 	case prefix:
 		g.On = access.Streams(parameter(r.URL.RawQuery, "prefix"))
-	case selected:
+	case selected, someGroup:
 		g.On = access.Streams("")
 	case values:
 		g.On = access.Scope{Keyspace: schema.BuiltinKeyspace, Table: "kv"}
@@ -73,7 +74,7 @@ func (a *API) admit(w *answer, r *http.Request, n need) error {
 		}
 		w.holder.For(w.caller.Name)
 		check := w.caller.Check
-		if n.on == eachLine || n.on == selected {
+		if n.on == eachLine || n.on == selected || n.on == someGroup {
 			check = w.caller.CheckSome
 		}
 		if err := check(&w.grant); err != nil {

@@ -63,6 +63,10 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	wider := map[string]string{"read s": "read s*", "append s": "write s"}
 	fill := strings.NewReplacer("{$}", "", "{stream}", "s", "{bucket}", "s", "{key}", "s", "{id}", "5bb8c44c-e712-11f1-8080-80809253c8f0").Replace
 	for _, rt := range f.api.routes() {
+		if rt.need.on == someGroup {
+			checkGroupRoute(f, rt.pattern, logins)
+			continue
+		}
 		want, ok := listed[rt.pattern]
 		if !ok {
 			t.Fatalf("which right does %s need?", rt.pattern)
@@ -99,6 +103,22 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	f.want(f.do("POST /v1/ingest?stream=payroll", "no event", appender), 503) // nor is it kept in that name
 	if program, browser := f.do("GET /v1/streams", ""), f.do("GET /v1/streams", "", "Sec-Fetch-Site: none"); program.Header.Get("WWW-Authenticate") == "" || browser.Header.Get("WWW-Authenticate") != "" {
 		t.Errorf("a program hears %v, a browser %v", program.Header, browser.Header)
+	}
+}
+
+// checkGroupRoute wants only readers of streams to reach the handler, which has no store here.
+// TestGroupCommands in e2e checks the rights on a stored group.
+func checkGroupRoute(f *front, pattern string, logins map[string]string) {
+	for has, login := range logins {
+		r := f.do(strings.ReplaceAll(pattern, "{group}", "g"), "", login)
+		audited := f.users.Audited()
+		right := (r.StatusCode == 401 || r.StatusCode == 403) && len(audited) == 1
+		if strings.Contains(has, "read") && !strings.Contains(has, "table:") {
+			right = r.StatusCode == http.StatusNotImplemented
+		}
+		if !right {
+			f.t.Errorf("%s with %s: %d %.300s %q", pattern, has, r.StatusCode, r.body, audited)
+		}
 	}
 }
 

@@ -38,6 +38,7 @@ func (a *API) routes() []route {
 		{"GET /v1/keys", need{access.Read, values}, a.getKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}
+	routes = append(routes, a.groupRoutes()...)
 	for _, at := range []string{"/v1/kv/{bucket}/{key}", "/v1/kv"} {
 		routes = append(routes, []route{
 			{"PUT " + at, need{access.Write, values}, a.putValue},

@@ -26,6 +26,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupstore"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
@@ -72,6 +73,7 @@ type Node struct {
 	survey      *survey.Surveyor
 	reopener    *reopen.Reopener
 	undo        *undo.Policy
+	consumers   *groupstore.Monitor
 	reporter    *report.Reporter
 	staleness   *staleness.Recorder
 	backups     *backupSource
@@ -162,6 +164,7 @@ func (n *Node) build() error {
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
 	n.undo = n.newUndo()
+	n.consumers = n.newConsumerGroups()
 	n.reporter = n.newReporter()
 	n.watch()
 	if n.doors, err = n.openFrontDoors(); err != nil {

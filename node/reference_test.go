@@ -42,6 +42,7 @@ var referenceSections = []struct {
 	{"HTTP API", []string{"httpapi"}},
 	{"Tailing", []string{"tail"}},
 	{"Queries", []string{"query"}},
+	{"Consumer groups", []string{"group"}},
 	{"CQL", []string{"cql"}},
 	{"Admin API", []string{"admin"}},
 	{"Authentication and TLS", []string{"login", "tls"}},

@@ -33,7 +33,14 @@ func (n *Node) newReporter() *report.Reporter {
 
 // Examine asks all members for their reports, at once. Members that are known to be unreachable
 // are not waited for.
-func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) { return n.reporter.Examine(ctx) }
+func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) {
+	s, err := n.reporter.Examine(ctx)
+	if err != nil {
+		return nil, err
+	}
+	s.Groups = n.consumers.Groups()
+	return s, nil
+}
 
 // Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
 // The error may be a *schema.NotFoundError.

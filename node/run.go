@@ -103,6 +103,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	g.start("indexes", n.job(n.indexJob()))
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.reporter.SampleHistory}))
 	n.startCoordinator(g)
+	g.start("consumer groups", n.job(n.consumerGroupsJob()))
 	g.start("http", n.doors.runHTTP)
 	g.start("console", n.doors.console.Open())
 	n.cql.start(g)

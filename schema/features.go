@@ -41,6 +41,9 @@ const (
 	FeatureMerges = FeatureReopenedWindows
 	// FeatureUserLimits allows a write rate limit for each user. It is the same level.
 	FeatureUserLimits = FeatureReopenedWindows
+	// FeatureConsumerGroups allows consumer groups: a worker would take an older node's 404 for a
+	// dropped group. It is the same level.
+	FeatureConsumerGroups = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.
 	FeatureQueuedReplication = FeatureReopenedWindows
 	// FeatureExtendedRuns allows directory format 5, and the requests that use it. It is the same level.

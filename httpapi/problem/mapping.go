@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/query/consumers/group"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/survey"
@@ -27,6 +28,9 @@ func Of(err error) client.Problem {
 	}
 	if p, ok := callerProblem(err); ok {
 		return p
+	}
+	if refused, ok := errors.AsType[*group.Error](err); ok {
+		return groupProblem(refused)
 	}
 	if p, ok := conditionProblem(err); ok {
 		return p

@@ -59,6 +59,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkRepair()
 	e.checkTombstoneGC()
 	e.checkBackup()
+	e.checkGroups()
 	e.checkVersions()
 	e.checkInsecure()
 

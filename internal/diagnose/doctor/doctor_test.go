@@ -134,6 +134,13 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 	switch f.words[0] {
 	case "backup": // AGE DESTINATION
 		s.LastBackup = &Backup{ID: "b7", Age: f.duration(1), Destination: f.rest(2)}
+	case "group": // NAME WORKERS LAG PROGRESS-AGE
+		s.Groups = append(s.Groups, client.Group{
+			Name: f.words[1], Workers: f.number(2), GroupConfig: client.GroupConfig{Parts: 8},
+			GroupProgress: client.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
+		})
+	case "events-retention":
+		s.View.Builtin(schema.EventsTable).Retention = schema.Seconds(f.duration(1))
 	case "endpoint": // of that backup
 		s.LastBackup.Endpoint = f.words[1]
 	case "replication": // KEYSPACE STATE [DETAIL]

@@ -35,6 +35,7 @@ var layers = [][]string{
 		"internal/input/timeparse",
 		"internal/input/units",
 		"internal/replication/bulk: large rows",
+		"internal/query/consumers/groupsync: the messages of a group's workers",
 		"internal/replication/shard: the parts of a counter",
 		"internal/backup/objstore: directories and S3",
 		"internal/measure/traffic: the console's counters",
@@ -72,6 +73,7 @@ var layers = [][]string{
 		"internal/replication/cas: Paxos for partitions",
 		"internal/replication/members: asks all members",
 		"internal/query/round: one step of a query",
+		"internal/query/consumers/group: the state of a consumer group",
 		"internal/backup/rowchunk: rows in backups",
 		"internal/measure/tablemetrics",
 		"internal/console/loginstatus",
@@ -101,6 +103,7 @@ var layers = [][]string{
 	},
 	7: {
 		"internal/backup/create",
+		"internal/query/consumers/groupstore: groups as rows",
 		"internal/backup/remote: the commands' connection to a cluster",
 		"internal/backup/restore",
 		"internal/query/loki: the parameters and encodings of Loki's API",

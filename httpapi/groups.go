@@ -1,0 +1,139 @@
+package httpapi
+
+import (
+	"cmp"
+	"strings"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/query/consumers/group"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupsync"
+	"github.com/dunlindb/dunlin/rows"
+)
+
+// groupRoutes admit every reader. The group's row decides the rest.
+func (a *API) groupRoutes() []route {
+	reader := need{access.Read, someGroup}
+	return []route{
+		{"GET /v1/groups", reader, a.serveGroup("", (*groupCall).list)},
+		{"GET /v1/groups/{group}", reader, a.serveGroup("", (*groupCall).get)},
+		{"PUT /v1/groups/{group}", reader, a.serveGroup("create group", (*groupCall).create)},
+		{"DELETE /v1/groups/{group}", reader, a.serveGroup("drop group", (*groupCall).drop)},
+		{"POST /v1/groups/{group}/seek", reader, a.serveGroup("seek group", (*groupCall).seek)},
+		{"POST /v1/groups/{group}/sync", reader, a.serveGroup("", (*groupCall).sync)},
+	}
+}
+
+func (c *groupCall) list() (any, error) {
+	groups, err := c.store.List(c.r.Context(), c.timeout, func(row *groupstore.Row) bool { return c.admit(row) == nil })
+	return map[string]any{"groups": groups}, err
+}
+
+func (c *groupCall) get() (any, error) {
+	row, err := c.store.Get(c.r.Context(), c.name, c.timeout)
+	if err != nil {
+		return nil, err
+	}
+	return row.Describe(c.store.Now()), c.open(row)
+}
+
+// createdGroup is the response to a PUT.
+type createdGroup struct {
+	client.Group
+	Created bool `json:"created"`
+}
+
+func (c *groupCall) create() (any, error) {
+	var given client.GroupConfig
+	if err := c.readJSON(&given); err != nil {
+		return nil, err
+	}
+	config, err := c.checkConfig(given)
+	if err != nil {
+		return nil, err
+	}
+	creator := c.w.caller.Name
+	return c.store.Create(c.r.Context(), c.name, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
+		after, err := groupPosition("from", cmp.Or(given.From, "now"), cursor.Part{}, at.Now)
+		if err != nil {
+			return nil, nil, err
+		}
+		if row == nil {
+			state := group.New(config, creator, after, at)
+			return state, createdGroup{Group: state.Describe(c.name, at.Now), Created: true}, nil
+		}
+		if err := c.open(row); err != nil {
+			return nil, nil, err
+		}
+		return row.State, createdGroup{Group: row.Describe(at.Now)}, row.State.CheckSame(config)
+	})
+}
+
+// checkConfig returns the normalized configuration, if the caller may create such a group.
+func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, error) {
+	read := access.Grant{Right: access.Read, On: access.Streams(given.Prefix)}
+	switch limit := c.w.api.cfg.KeyBytes; {
+	case len(given.Prefix) > limit:
+		return given, &rows.TooLargeError{Field: "prefix", Limit: limit}
+	case len(given.Type) > limit:
+		return given, &rows.TooLargeError{Field: "type", Limit: limit}
+	case strings.HasSuffix(given.Prefix, "*"): // such a group would pass all events by, and show no lag
+		return given, problem.BadInput("prefix", "ends with a star, which is no wildcard here: leave it out")
+	case c.user != nil && !c.user.May(&read):
+		return given, c.user.Deny(read)
+	}
+	return group.Normalize(given)
+}
+
+func (c *groupCall) drop() (any, error) {
+	return c.store.Update(c.r.Context(), c.name, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
+		return nil, row.Describe(at.Now), c.admit(row)
+	})
+}
+
+func (c *groupCall) seek() (any, error) {
+	var seek client.GroupSeek
+	if err := c.readJSON(&seek); err != nil {
+		return nil, err
+	}
+	c.noteSeek(seek)
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		after, err := groupPosition("to", seek.To, cursor.Part{Number: seek.Part, Of: len(state.Parts)}, at.Now)
+		if err != nil {
+			return nil, err
+		}
+		if err := state.Seek(seek.Part, after, at); err != nil {
+			return nil, err
+		}
+		return state.Describe(c.name, at.Now), nil
+	})
+}
+
+func (c *groupCall) sync() (any, error) {
+	var request groupsync.Request
+	if err := c.readJSON(&request); err != nil {
+		return nil, err
+	}
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		for _, commit := range request.Parts {
+			if err := checkCommit(state, commit, at.Now); err != nil {
+				return nil, err
+			}
+		}
+		return state.Sync(&request, at)
+	})
+}
+
+// update changes the state of a group that the caller may use.
+func (c *groupCall) update(change func(*group.State, group.Stamp) (response any, err error)) (any, error) {
+	return c.store.Update(c.r.Context(), c.name, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
+		if err := c.open(row); err != nil {
+			return nil, nil, err
+		}
+		response, err := change(row.State, at)
+		return row.State, response, err
+	})
+}

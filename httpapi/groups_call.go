@@ -1,0 +1,163 @@
+package httpapi
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/query/consumers/group"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupstore"
+	"github.com/dunlindb/dunlin/login"
+)
+
+// groupBodyMax has room for 64 cursors that each contain the longest name of a stream.
+const groupBodyMax = 4 << 20
+
+// groupCall is one request about consumer groups.
+type groupCall struct {
+	w       *answer
+	r       *http.Request
+	store   *groupstore.Store
+	name    string
+	timeout time.Duration
+	user    *access.Role // nil: the cluster is open
+	subject string       // of the audit line
+}
+
+// serveGroup makes a route's handler. change names the request in the audit log; if it is empty,
+// only denials are logged.
+func (a *API) serveGroup(change string, handle func(*groupCall) (any, error)) func(*answer, *http.Request) error {
+	return func(w *answer, r *http.Request) error {
+		c, err := a.newGroupCall(w, r)
+		if err != nil {
+			return err
+		}
+		response, err := handle(c)
+		c.audit(change, err)
+		if err != nil {
+			return err
+		}
+		body, err := json.Marshal(response)
+		if err != nil {
+			return err
+		}
+		if err := w.hold(r.Context(), len(body)); err != nil {
+			return err
+		}
+		return w.text(http.StatusOK, append(body, '\n'))
+	}
+}
+
+func (a *API) newGroupCall(w *answer, r *http.Request) (*groupCall, error) {
+	q, err := a.request(r)
+	if err != nil {
+		return nil, err
+	}
+	if r.Method != http.MethodGet && r.Method != http.MethodHead {
+		if err := cmp.Or(refuseConditions(r.Header), refuseDates(r.Header)); err != nil {
+			return nil, err
+		}
+	}
+	name := r.PathValue("group")
+	if err := group.CheckName(name); name != "" && err != nil {
+		return nil, err
+	}
+	if a.env.Groups == nil {
+		return nil, &problem.NotImplementedError{Detail: "this node has no consumer groups"}
+	}
+	c := &groupCall{w: w, r: r, store: a.env.Groups, name: name, timeout: q.timeout, subject: name}
+	return c, c.identify()
+}
+
+// identify takes a snapshot of the caller's rights, which a conditional write can check without I/O.
+func (c *groupCall) identify() error {
+	c.user = nil
+	if !c.w.api.env.Logins.Protected() {
+		return nil
+	}
+	if c.user = c.w.caller.Role(); c.user == nil {
+		return login.ErrWrong
+	}
+	return nil
+}
+
+// admit returns why the caller may not see or drop a group.
+func (c *groupCall) admit(row *groupstore.Row) error {
+	administer := access.Administer()
+	switch {
+	case c.user == nil, c.user.May(&administer):
+		return nil
+	case row.Unreadable != nil:
+		return unreadableGroup(row)
+	}
+	return row.State.Admit(c.user)
+}
+
+// open is admit for a request that needs the group's state.
+func (c *groupCall) open(row *groupstore.Row) error {
+	if row.Unreadable != nil {
+		return unreadableGroup(row)
+	}
+	return c.admit(row)
+}
+
+func unreadableGroup(row *groupstore.Row) error {
+	return group.Errorf(group.Conflict, "the row of %q in dunlin.consumer_groups is not a valid group (%.200v): "+
+		"an administrator can drop the group, or restore the table", row.Name, row.Unreadable)
+}
+
+func (c *groupCall) noteSeek(seek client.GroupSeek) {
+	if seek.Part != 0 {
+		c.subject += fmt.Sprintf(" part %d", seek.Part)
+	}
+	c.subject += " to " + problem.Printable(seek.To)
+}
+
+func (c *groupCall) audit(change string, err error) {
+	var failure client.Problem
+	if err != nil {
+		failure = problem.OfWrite(err)
+	}
+	switch {
+	case failure.Denied():
+		_ = c.w.caller.Refuse(cmp.Or(change, "use group"), c.subject, err) // it returns err
+	case change == "":
+	case err == nil, failure.MayHaveApplied:
+		c.w.caller.Audit(change, c.subject, err)
+	default:
+		c.w.caller.AuditFailure(change, c.subject, err)
+	}
+}
+
+// readJSON reads a body of one object, which has only known fields.
+func (c *groupCall) readJSON(into any) error {
+	if media, err := contentType(c.r.Header); err != nil || media != typeJSON {
+		return &problem.MediaTypeError{Header: "Content-Type", Value: c.r.Header.Get("Content-Type"), Want: typeJSON}
+	}
+	body, err := c.w.api.readText(c.w, c.r, "body", groupBodyMax)
+	if err != nil {
+		return err
+	}
+	if !json.Valid(body) || !utf8.Valid(body) || !bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
+		return problem.BadInput("body", "must be one JSON object, in UTF-8")
+	}
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.DisallowUnknownFields()
+	err = decoder.Decode(into)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		return problem.BadInput(wrong.Field, "cannot be a JSON "+problem.Printable(wrong.Value)+": /v1/openapi.yaml has the types")
+	}
+	if err != nil {
+		return problem.BadInput("body", "does not match /v1/openapi.yaml: "+problem.Printable(strings.TrimPrefix(err.Error(), "json: ")))
+	}
+	return c.identify() // again, since the body may have taken long
+}

@@ -1,0 +1,51 @@
+package httpapi
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
+	"github.com/dunlindb/dunlin/internal/input/timeparse"
+	"github.com/dunlindb/dunlin/internal/query/consumers/group"
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupsync"
+)
+
+// groupPosition turns start, now, a time or a cursor into the cursor that a group stores for a part.
+func groupPosition(field, text string, part cursor.Part, now time.Time) (string, error) {
+	var times timeparse.Parser
+	if at, err := times.ParseParameter(text); err == nil {
+		text = string(event.AppendTime(nil, at))
+	}
+	// As for a plain tail, "now" includes the last second, because clocks differ.
+	c, err := parsePartCursor(field, text, part, now.Add(-time.Second))
+	if err != nil {
+		return "", err
+	}
+	return c.String(), nil
+}
+
+// checkCommit refuses a cursor from which the part's next owner could not tail.
+func checkCommit(state *group.State, commit groupsync.Commit, now time.Time) error {
+	if err := state.CheckPart(commit.Part); err != nil {
+		return err
+	}
+	if commit.After == "start" || commit.After == "now" {
+		return problem.BadInput("after", "must be the `after` of a watermark: use seek to move a cursor")
+	}
+	_, err := parsePartCursor("after", commit.After, cursor.Part{Number: commit.Part, Of: len(state.Parts)}, now)
+	return err
+}
+
+func parsePartCursor(field, text string, part cursor.Part, now time.Time) (cursor.Cursor, error) {
+	c, err := cursor.Parse(text, hlc.FromTime(now))
+	if err != nil {
+		return c, problem.BadInput(field, err.Error())
+	}
+	if c.Part.Of != 0 && c.Part != part {
+		return c, problem.BadInput(field, fmt.Sprintf("is a cursor of part %s, and fits only that part: for others, use the time before the ~", c.Part))
+	}
+	return c, nil
+}

@@ -1,0 +1,52 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// The limits are those of the alert rules.
+const (
+	groupStalledMax = 10 * time.Minute
+	groupLagMax     = time.Hour
+)
+
+// checkGroups reports notes: one team's stopped consumer must not hold up scripts that wait for a
+// healthy cluster. A note becomes a warning when retention threatens events that were not handled.
+func (e *exam) checkGroups() {
+	retention := time.Duration(e.View.Builtin(schema.EventsTable).Retention)
+	for _, g := range e.Groups {
+		lag := time.Duration(g.LagSeconds) * time.Second
+		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
+		f := client.Finding{
+			Check: "group", Severity: client.SeverityNote,
+			Fixes: []client.Fix{{Description: "See its parts and workers", Command: "dunlin group show " + Quote(g.Name)}},
+		}
+		switch {
+		case g.Unreadable != "":
+			f.Summary = fmt.Sprintf("Consumer group %.64q cannot be read", g.Name)
+			f.Detail = "Its row in dunlin.consumer_groups is not a valid group. A CQL statement may have changed it."
+			f.Fixes = []client.Fix{{Description: "Drop it, and create it again", Command: "dunlin group drop " + Quote(g.Name)}}
+		case stalled > groupStalledMax && g.Workers == 0:
+			f.Summary = fmt.Sprintf("Consumer group %q has no worker, and is %s behind", g.Name, about(lag))
+			f.Detail = "Start a worker, or drop the group if it is no longer needed."
+		case stalled > groupStalledMax:
+			f.Summary = fmt.Sprintf("A part of consumer group %q has not moved for %s", g.Name, about(stalled))
+			f.Detail = "Its worker's handler fails or hangs, or its tail lacks replicas. The worker's log tells which."
+		case lag > groupLagMax:
+			f.Summary = fmt.Sprintf("Consumer group %q is %s behind", g.Name, about(lag))
+			f.Detail = fmt.Sprintf("It is making progress, with %s for %s.", units.Count(g.Workers, "worker", "workers"), units.Count(g.Parts, "part", "parts"))
+		default:
+			continue
+		}
+		if retention > 0 && lag > retention/2 {
+			f.Severity = client.SeverityWarning
+			f.Detail += fmt.Sprintf(" Retention deletes events after %s, whether they were handled or not.", about(retention))
+		}
+		e.add(f)
+	}
+}

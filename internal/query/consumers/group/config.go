@@ -1,0 +1,99 @@
+package group
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// GroupsMax limits the groups of a cluster, and so the series of their metrics.
+const GroupsMax = 256
+
+const (
+	partsDefault = 8
+	partsMax     = 64
+	workersMax   = 128
+	usersMax     = 32
+	textMax      = 128 // bytes of a worker's id or a user's name
+
+	leaseSecondsMin     = 15
+	leaseSecondsDefault = 30
+	leaseSecondsMax     = 600
+)
+
+// levels are those at which a tail covers some quorum writes. The first, the default, covers them
+// all, also after a datacenter has been added.
+var levels = []string{"each_quorum", "quorum", "local_quorum", "all"}
+
+var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
+
+// CheckName refuses a name that would need quoting in a path or a shell.
+func CheckName(name string) error {
+	if !validName.MatchString(name) {
+		return invalid("group", "is %.80q: use up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit", name)
+	}
+	return nil
+}
+
+// Normalize fills in the defaults of a configuration, and checks it. It drops From, which only the
+// first cursors keep.
+func Normalize(c client.GroupConfig) (client.GroupConfig, error) {
+	c.From = ""
+	c.Parts = cmp.Or(c.Parts, partsDefault)
+	c.Level = cmp.Or(strings.ToLower(c.Level), levels[0])
+	c.LeaseSeconds = cmp.Or(c.LeaseSeconds, leaseSecondsDefault)
+	c.Users = slices.Compact(slices.Sorted(slices.Values(c.Users)))
+	return c, checkConfig(&c)
+}
+
+func checkConfig(c *client.GroupConfig) error {
+	switch {
+	case c.Parts < 1 || c.Parts > partsMax:
+		return invalid("parts", "is %d: use 1 to %d", c.Parts, partsMax)
+	case c.LeaseSeconds < leaseSecondsMin || c.LeaseSeconds > leaseSecondsMax:
+		return invalid("lease_seconds", "is %d: use %d to %d", c.LeaseSeconds, leaseSecondsMin, leaseSecondsMax)
+	case !slices.Contains(levels, c.Level):
+		return invalid("r", "is %.40q: use one of %s; a lower level could miss acknowledged events", c.Level, strings.Join(levels, ", "))
+	case len(c.Users) > usersMax:
+		return invalid("users", "has %d names: give at most %d, or a role that they share", len(c.Users), usersMax)
+	}
+	for _, user := range c.Users {
+		if err := checkText("users", user); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func checkText(field, text string) error {
+	if text == "" || len(text) > textMax || strings.ContainsFunc(text, unicode.IsControl) {
+		return invalid(field, "has %.40q: use 1 to %d bytes without control characters", text, textMax)
+	}
+	return nil
+}
+
+// CheckSame refuses a normalized configuration that differs from the group's.
+func (s *State) CheckSame(c client.GroupConfig) error {
+	for _, setting := range []struct {
+		field      string
+		has, given any
+	}{
+		{"prefix", s.Config.Prefix, c.Prefix},
+		{"type", s.Config.Type, c.Type},
+		{"parts", s.Config.Parts, c.Parts},
+		{"r", s.Config.Level, c.Level},
+		{"lease_seconds", s.Config.LeaseSeconds, c.LeaseSeconds},
+		{"users", strings.Join(s.Config.Users, ", "), strings.Join(c.Users, ", ")},
+	} {
+		if setting.has != setting.given {
+			detail := fmt.Sprintf("the group exists, and has %s %#v, not %#v: choose another name, or drop the group first", setting.field, setting.has, setting.given)
+			return &Error{Kind: Conflict, Field: setting.field, Detail: detail}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,15 @@
+// Package group is the state machine of a consumer group: a cursor and an owner for each of a fixed
+// number of parts, and a lease for each worker.
+//
+//	client.Consume ── groupsync ──▶ httpapi ──▶ groupstore ──▶ one row, by conditional writes
+//	      └── a plain tail for each part            └── State.Sync, State.Seek
+//
+// Invariants:
+//   - A cursor is moved only by a seek, or by the part's owner with the part's token.
+//   - A part changes its owner only after the owner has released it, or has let its lease end.
+//   - The tokens of a part rise.
+//
+// Clocks decide only when a lease ends. A wrong clock can therefore repeat events, and skips none.
+//
+// The package is pure.
+package group

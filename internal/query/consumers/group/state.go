@@ -1,0 +1,173 @@
+package group
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+)
+
+// format is the version of the stored JSON. Another one needs a feature level.
+const format = 1
+
+// cursorMax keeps the state of a group below the 1 MiB of a row.
+const cursorMax = 8 << 10
+
+// State is all that is stored of a group.
+type State struct {
+	Format int `json:"format"`
+	// Table identifies the cluster and the table in which the state was written.
+	Table   string             `json:"table"`
+	Config  client.GroupConfig `json:"config"`
+	Creator string             `json:"creator,omitempty"`
+	Parts   []Part             `json:"parts"`
+	Workers map[string]Worker  `json:"workers"`
+}
+
+// Part is a fixed set of token ranges.
+type Part struct {
+	After string    `json:"after"`
+	Moved time.Time `json:"moved"` // when After last changed
+	Reset time.Time `json:"reset"` // when the group was created, or a seek set After
+	Owner string    `json:"owner,omitempty"`
+	Token int64     `json:"token,omitempty"`
+}
+
+// Worker is a member of a group.
+type Worker struct {
+	Seq     int64     `json:"seq"` // of its latest request
+	Renewed time.Time `json:"renewed"`
+}
+
+// Stamp identifies one write of a state.
+type Stamp struct {
+	Now time.Time
+	// Token is the write's timestamp. Unlike a counter in the state, it also rises across a drop
+	// or a restore.
+	Token int64
+}
+
+// New returns a group with a normalized configuration, whose parts begin after a cursor.
+func New(config client.GroupConfig, creator, after string, at Stamp) *State {
+	s := &State{Format: format, Config: config, Creator: creator, Parts: make([]Part, config.Parts), Workers: map[string]Worker{}}
+	for i := range s.Parts {
+		s.Parts[i].seek(after, at)
+	}
+	return s
+}
+
+// Encode returns the state as a table stores it.
+func (s *State) Encode(table string) ([]byte, error) {
+	s.Table = table
+	return json.Marshal(s)
+}
+
+// Decode reads a state from a table. It trusts nothing, because CQL can write the row.
+func Decode(text []byte, table string) (*State, error) {
+	s := new(State)
+	if err := json.Unmarshal(text, s); err != nil {
+		return nil, err
+	}
+	if s.Format != format {
+		return nil, fmt.Errorf("its format is %d, not %d", s.Format, format)
+	}
+	if err := checkConfig(&s.Config); err != nil {
+		return nil, err
+	}
+	if len(s.Parts) != s.Config.Parts {
+		return nil, fmt.Errorf("it has %d of %d parts", len(s.Parts), s.Config.Parts)
+	}
+	if i := slices.IndexFunc(s.Parts, func(p Part) bool { return p.complete().IsZero() }); i >= 0 {
+		return nil, fmt.Errorf("part %d has no valid cursor", i+1)
+	}
+	if s.Table != table || s.Workers == nil {
+		s.adoptRestored()
+	}
+	s.freeOrphans()
+	return s, nil
+}
+
+// adoptRestored drops what holds only in the table from which a restore has copied the state.
+func (s *State) adoptRestored() {
+	// The backup's workers may still run. With its grants, they would overwrite the restored cursors,
+	// or get tokens that their sinks have long fenced off.
+	s.Workers = map[string]Worker{}
+	// A position within a backlog contains the id of the events' table, which another cluster refuses.
+	for i := range s.Parts {
+		s.Parts[i].After = watermark(s.Parts[i].After)
+	}
+}
+
+// Admit returns why a user who is no administrator may not use the group. The right to read is not
+// enough, because a worker takes events away from the others.
+func (s *State) Admit(user *access.Role) error {
+	member := user.Is(s.Creator) || slices.ContainsFunc(s.Config.Users, user.Is)
+	if !member {
+		return Errorf(Denied, "%s may not use this consumer group: only its creator, the users that were named at its creation, and administrators may", user.Name)
+	}
+	read := access.Grant{Right: access.Read, On: access.Streams(s.Config.Prefix)}
+	if !user.May(&read) {
+		return user.Deny(read)
+	}
+	return nil
+}
+
+// Seek sets the cursor of a part, or of all parts if number is 0.
+func (s *State) Seek(number int, after string, at Stamp) error {
+	parts := s.Parts
+	if number != 0 {
+		if err := s.CheckPart(number); err != nil {
+			return err
+		}
+		parts = parts[number-1 : number]
+	}
+	for i := range parts {
+		parts[i].seek(after, at)
+	}
+	return nil
+}
+
+// CheckPart refuses the number of a part that the group does not have.
+func (s *State) CheckPart(number int) error {
+	if number < 1 || number > len(s.Parts) {
+		return invalid("part", "is %d: the group has parts 1 to %d", number, len(s.Parts))
+	}
+	return nil
+}
+
+// seek keeps the owner, which works on until its next sync. The new token voids its commits.
+func (p *Part) seek(after string, at Stamp) {
+	p.move(after, at.Now)
+	p.Reset = at.Now
+	p.Token = at.Token
+}
+
+func (p *Part) move(after string, now time.Time) {
+	if after != p.After {
+		p.Moved = now
+	}
+	if len(after) > cursorMax {
+		after = watermark(after) // a valid cursor too, which repeats some events
+	}
+	p.After = after
+}
+
+// complete is the time of the part's cursor; zero if the cursor is malformed.
+func (p *Part) complete() time.Time {
+	t, err := event.ParseTime(watermark(p.After))
+	if err != nil {
+		return time.Time{}
+	}
+	return t.UTC()
+}
+
+// watermark is the time with which every cursor begins.
+func watermark(cursor string) string {
+	text, _, _ := strings.Cut(cursor, "~")
+	return text
+}

@@ -1,0 +1,151 @@
+package group
+
+import (
+	"maps"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/query/consumers/groupsync"
+)
+
+const (
+	// leaseMargin is by how much a worker stops before its lease ends. The lease may be renewed by one
+	// node's clock and ended by another's, and those differ by up to 5 s by default.
+	leaseMargin = 6 * time.Second
+	// syncMax limits how much a crash repeats, however long the lease is.
+	syncMax       = 5 * time.Second
+	syncsPerLease = 6
+)
+
+// Sync applies a worker's request, whose cursors the caller has checked. Repeating the worker's
+// latest request is safe. After an error, the state must be discarded.
+func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error) {
+	if err := s.checkSync(r); err != nil {
+		return groupsync.Response{}, err
+	}
+	// A caller whose lease has ended keeps the parts that no other sync has freed: nobody has had them.
+	s.commit(r, at.Now)
+	s.Workers[r.Worker] = Worker{Seq: r.Seq, Renewed: at.Now}
+	if r.Leave {
+		delete(s.Workers, r.Worker)
+	}
+	s.expire(at.Now)
+	if len(s.Workers) > workersMax {
+		return groupsync.Response{}, Errorf(Conflict, "the group has %d workers, which is the limit: stop some, since only %d can have a part", workersMax, len(s.Parts))
+	}
+	response := groupsync.Response{
+		Prefix: s.Config.Prefix, Type: s.Config.Type, Level: s.Config.Level, Of: len(s.Parts),
+		ValidSeconds: (s.lease() - leaseMargin).Seconds(),
+		SyncSeconds:  s.syncInterval(at).Seconds(),
+		Parts:        []groupsync.Grant{},
+	}
+	if !r.Leave {
+		response.Parts = s.assign(r.Worker, at.Token)
+	}
+	return response, nil
+}
+
+func (s *State) checkSync(r *groupsync.Request) error {
+	if err := checkText("worker", r.Worker); err != nil {
+		return err
+	}
+	if r.Seq < 1 {
+		return invalid("seq", "is missing or below 1: number the requests of a worker from 1")
+	}
+	// A request that was delayed would move cursors back.
+	if last := s.Workers[r.Worker].Seq; r.Seq < last {
+		return Errorf(Conflict, "seq is %d, but this worker has already sent %d: give each process a new worker id at each start", r.Seq, last)
+	}
+	for _, c := range r.Parts {
+		if err := s.CheckPart(c.Part); err != nil {
+			return err
+		}
+		if c.Token == 0 {
+			return invalid("token", "is missing for part %d: send the token with which the part was granted", c.Part)
+		}
+	}
+	return nil
+}
+
+// commit skips the parts that the worker has lost. The response tells it so, by lacking their tokens.
+func (s *State) commit(r *groupsync.Request, now time.Time) {
+	for _, c := range r.Parts {
+		p := &s.Parts[c.Part-1]
+		if p.Owner != r.Worker || p.Token != c.Token {
+			continue
+		}
+		p.move(c.After, now)
+		if c.Release {
+			p.Owner = ""
+		}
+	}
+}
+
+func (s *State) lease() time.Duration { return time.Duration(s.Config.LeaseSeconds) * time.Second }
+
+// alive reports whether a worker's lease holds. A renewal far in the future came from a wrong clock,
+// and must not keep a dead worker's parts until then.
+func (s *State) alive(id string, now time.Time) bool {
+	w, known := s.Workers[id]
+	return known && now.Sub(w.Renewed).Abs() < s.lease()
+}
+
+func (s *State) expire(now time.Time) {
+	maps.DeleteFunc(s.Workers, func(id string, _ Worker) bool { return !s.alive(id, now) })
+	s.freeOrphans()
+}
+
+func (s *State) freeOrphans() {
+	for i := range s.Parts {
+		if _, known := s.Workers[s.Parts[i].Owner]; !known {
+			s.Parts[i].Owner = ""
+		}
+	}
+}
+
+// syncInterval is up to a tenth shorter by the token's last digits, so that workers that were
+// started together do not keep contending for the row.
+func (s *State) syncInterval(at Stamp) time.Duration {
+	interval := min(s.lease()/syncsPerLease, syncMax)
+	return (interval - interval*time.Duration(at.Token%100)/1000).Round(time.Millisecond)
+}
+
+// assign grants free parts to a worker up to its share, and lists all that it owns.
+func (s *State) assign(worker string, token int64) []groupsync.Grant {
+	share, owned := s.share(worker)
+	grants := []groupsync.Grant{}
+	for i := range s.Parts {
+		p := &s.Parts[i]
+		if p.Owner == "" && owned < share {
+			p.Owner = worker
+			p.Token = token
+			owned++
+		}
+		if p.Owner == worker {
+			grants = append(grants, groupsync.Grant{Part: i + 1, Token: p.Token, After: p.After, GiveUp: len(grants) >= share})
+		}
+	}
+	return grants
+}
+
+// share returns how many parts a worker should own, and how many it does. Each part of the remainder
+// goes to the first worker that asks, and stays there: reserving it for a certain worker would move
+// more parts, and that worker may be dead.
+func (s *State) share(worker string) (share, owned int) {
+	counts := map[string]int{}
+	for _, p := range s.Parts {
+		counts[p.Owner]++
+	}
+	owned = counts[worker]
+	share = len(s.Parts) / len(s.Workers)
+	remainder := len(s.Parts) % len(s.Workers)
+	for other := range s.Workers {
+		// If too many workers own more than the even share, the lowest ids keep their extra part.
+		if counts[other] > share && (owned <= share || other < worker) {
+			remainder--
+		}
+	}
+	if remainder > 0 {
+		share++
+	}
+	return share, owned
+}

@@ -1,0 +1,41 @@
+package groupstore
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/dunlindb/dunlin/internal/query/consumers/group"
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// fixedCatalog has no table of groups.
+type fixedCatalog struct {
+	Catalog
+	view    *schema.View
+	refresh error
+}
+
+func (c fixedCatalog) View() *schema.View            { return c.view }
+func (c fixedCatalog) Refresh(context.Context) error { return c.refresh }
+
+func TestOnlyACurrentCatalogDeniesAGroup(t *testing.T) {
+	for _, c := range []struct {
+		level   schema.FeatureLevel
+		refresh error
+		want    group.Kind
+	}{
+		{schema.FeatureConsumerGroups, nil, group.NotFound},
+		{schema.FeatureConsumerGroups, errors.New("no majority"), group.Unavailable},
+		{schema.FeatureConsumerGroups - 1, nil, group.Unsupported},
+	} {
+		view := kit.Cluster(t, kit.Members(1), 1).View()
+		view.Features = c.level
+		store := Store{Catalog: fixedCatalog{view: view, refresh: c.refresh}}
+		_, err := store.Update(t.Context(), "g", 0, nil)
+		if refused, ok := errors.AsType[*group.Error](err); !ok || refused.Kind != c.want {
+			t.Errorf("%+v: %v", c, err)
+		}
+	}
+}
