@@ -22,7 +22,7 @@ import (
 
 const tailHelp = `Print the events of one stream, of all streams with a prefix, or of all streams, in
 ingest order. Ctrl-C stops it and prints a watermark. Pass that to --after to resume
-without missing an event. To share the work, give each consumer its own --part.
+without missing an event. To share the work, use a consumer group: dunlin group.
 
 With --cursor-file, the same command line resumes after a crash: the file, once it
 exists, overrides --after. Some events come again. Behind a pipe, a watermark is saved
@@ -57,11 +57,8 @@ func newEventTail() *cobra.Command {
 			if o.Stream != "" && o.Part != "" {
 				return &usageError{errors.New("--part divides streams among consumers, so it cannot be used with a single stream")}
 			}
-			isCursor := o.After == "start" || o.After == "now" || strings.Contains(o.After, "~")
-			if !isCursor {
-				if err := times.resolve("--after", &o.After); err != nil {
-					return err
-				}
+			if err := times.resolvePosition("--after", &o.After); err != nil {
+				return err
 			}
 			f := &follower{out: bufio.NewWriter(cmd.OutOrStdout()), loud: cmd.ErrOrStderr(), lines: output.value == "ndjson"}
 			if err := cursor.open(cmd, f, &o); err != nil {
@@ -80,6 +77,14 @@ func newEventTail() *cobra.Command {
 	f.StringVar(&o.Part, "part", "", "tail only one `PART` of the streams, such as 2/8 for the second of eight")
 	f.StringVar(&o.Type, "type", "", "only events of this type")
 	return cmd
+}
+
+// resolvePosition is resolve for a position of a tail, which may also be start, now or a cursor.
+func (t *timeFlags) resolvePosition(flag string, value *string) error {
+	if *value == "start" || *value == "now" || strings.Contains(*value, "~") {
+		return nil
+	}
+	return t.resolve(flag, value)
 }
 
 // cursorFlags are --cursor-file and --cursor-idle.

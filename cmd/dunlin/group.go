@@ -1,0 +1,155 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+func newGroupCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "group",
+		Short: "Share the events of a prefix among workers",
+		Long: `A consumer group divides the streams of a prefix into parts. The cluster shares the
+parts among the group's workers, and keeps a cursor for each. Every event is handled
+at least once, and those of one stream in the tail's order.`,
+		Example: "  dunlin group create billing 'orders/*' --from start\n  dunlin group consume billing --exec ./bill.sh\n  dunlin group show billing",
+	}
+	cmd.AddCommand(newGroupCreate(), newGroupConsume(), newGroupShow(), newGroupList(), newGroupSeek(), newGroupDrop())
+	return cmd
+}
+
+// groupCommand completes a command that asks the HTTP API, and prints the result.
+func groupCommand[T any](cmd *cobra.Command, ask func(c *client.Client, args []string) (T, error), show func(io.Writer, T) error) *cobra.Command {
+	var nodes httpFlag
+	var output outputFlag
+	nodes.add(cmd)
+	output.add(cmd, "text", "json")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return nodes.with(cmd, func(c *client.Client) error {
+			result, err := ask(c, args)
+			if err != nil {
+				return err
+			}
+			return output.print(cmd, result, func(out io.Writer) error { return show(out, result) })
+		})
+	}
+	return cmd
+}
+
+func newGroupCreate() *cobra.Command {
+	var config client.GroupConfig
+	var lease time.Duration
+	var times timeFlags
+	cmd := &cobra.Command{
+		Use:   "create NAME PREFIX*",
+		Short: "Create a consumer group",
+		Long: `Create a group for the streams with a prefix, or with '*' for all streams. Its settings
+cannot be changed later. If it exists with the same settings, it keeps its cursors.`,
+		Example: "  dunlin group create billing 'orders/*' --parts 16 --from start --user biller",
+		Args:    cobra.ExactArgs(2),
+	}
+	times.add(cmd)
+	f := cmd.Flags()
+	f.IntVar(&config.Parts, "parts", 8, "number of parts, and so the most workers that share the work: 1 to 64")
+	f.StringVar(&config.From, "from", "now", "`POSITION` to start after: a time, 1h for an hour ago, start or now")
+	f.StringVar(&config.Type, "type", "", "only events of this type")
+	f.StringVar(&config.Level, "r", "each_quorum", "consistency `LEVEL` of the tails: each_quorum, quorum, local_quorum or all")
+	f.DurationVar(&lease, "lease", 30*time.Second, "how long a silent worker keeps its parts: 15s to 10m")
+	f.StringSliceVar(&config.Users, "user", nil, "`NAME` of a user or role that may use the group beside you; may be repeated")
+	return groupCommand(cmd, func(c *client.Client, args []string) (g client.Group, err error) {
+		prefix, starred := strings.CutSuffix(args[1], "*")
+		switch {
+		case !starred:
+			return g, &usageError{fmt.Errorf("%q is not a prefix: end it with a star, in quotes, such as 'orders/*'", args[1])}
+		case config.Parts < 1:
+			return g, &usageError{errors.New("--parts must be 1 to 64")}
+		case lease <= 0 || lease%time.Second != 0:
+			return g, &usageError{errors.New("--lease must be whole seconds, from 15s to 10m")}
+		case config.From == "":
+			return g, &usageError{errors.New("--from is empty: give a time, start or now")}
+		}
+		config.Prefix = prefix
+		config.LeaseSeconds = int(lease / time.Second)
+		if err := times.resolvePosition("--from", &config.From); err != nil {
+			return g, err
+		}
+		g, created, err := c.CreateGroup(cmd.Context(), args[0], config)
+		if err == nil && !created {
+			fmt.Fprintln(cmd.ErrOrStderr(), `The group already exists, and keeps its cursors. "dunlin group seek" moves them.`)
+		}
+		return g, err
+	}, printGroup)
+}
+
+func newGroupShow() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "show NAME",
+		Short: "Show the worker and the lag of each part",
+		Long: `Show a group's settings and parts. While a part works through a backlog, its watermark
+stands still and its lag grows, but MOVED stays recent.`,
+		Example: "  dunlin group show billing",
+		Args:    cobra.ExactArgs(1),
+	}
+	return groupCommand(cmd, func(c *client.Client, args []string) (client.Group, error) { return c.Group(cmd.Context(), args[0]) }, printGroup)
+}
+
+func newGroupList() *cobra.Command {
+	cmd := &cobra.Command{Use: "list", Short: "List the consumer groups that you may use", Example: "  dunlin group list", Args: cobra.NoArgs}
+	return groupCommand(cmd, func(c *client.Client, _ []string) ([]client.Group, error) { return c.Groups(cmd.Context()) }, printGroups)
+}
+
+func newGroupSeek() *cobra.Command {
+	var seek client.GroupSeek
+	var times timeFlags
+	cmd := &cobra.Command{
+		Use:   "seek NAME POSITION",
+		Short: "Move a group's cursors, to repeat or skip events",
+		Long: `Move the cursors to an ingest time, 1h for an hour ago, start or now. Running workers
+follow within seconds. The command prints the previous position, to which you can go back.`,
+		Example: "  dunlin group seek billing 2026-03-14T06:00:00Z\n  dunlin group seek billing now --part 2",
+		Args:    cobra.ExactArgs(2),
+	}
+	times.add(cmd)
+	cmd.Flags().IntVar(&seek.Part, "part", 0, "move only the part with this `NUMBER`, from 1")
+	return groupCommand(cmd, func(c *client.Client, args []string) (g client.Group, err error) {
+		if cmd.Flags().Changed("part") && seek.Part < 1 {
+			return g, &usageError{errors.New("--part counts from 1: leave it out to move all parts")}
+		}
+		seek.To = args[1]
+		if err := times.resolvePosition("the position", &seek.To); err != nil {
+			return g, err
+		}
+		before, err := c.Group(cmd.Context(), args[0])
+		if err != nil {
+			return g, err
+		}
+		previous := before.Complete
+		if seek.Part > 0 && seek.Part <= len(before.Positions) {
+			previous = before.Positions[seek.Part-1].Complete
+		}
+		// A seek that times out may still take effect, so the way back is printed first.
+		fmt.Fprintf(cmd.ErrOrStderr(), "Position before the seek: %s\n", positionText(previous, time.RFC3339Nano))
+		return c.SeekGroup(cmd.Context(), args[0], seek)
+	}, printGroup)
+}
+
+func newGroupDrop() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "drop NAME",
+		Short:   "Delete a consumer group, which ends its workers",
+		Long:    "Delete a group and its cursors, and print the position at which a new group can continue.\nNo event is deleted.",
+		Example: "  dunlin group drop billing",
+		Args:    cobra.ExactArgs(1),
+	}
+	drop := func(c *client.Client, args []string) (client.Group, error) {
+		return c.DropGroup(cmd.Context(), args[0])
+	}
+	return groupCommand(cmd, drop, printDroppedGroup)
+}
