@@ -238,6 +238,35 @@ groups:
           description: "A flush or compaction failed on {{ $labels.instance }} in the last hour."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinstorageerrors
 
+      # min: each node reads a group from one replica, which may be stale.
+      - alert: DunlinGroupStalled
+        expr: |
+          min by (cluster_name, cluster_id, consumer_group) (
+            dunlin_group_progress_age_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer group makes no progress.
+          description: "A part of group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} has not moved for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingroupstalled
+
+      - alert: DunlinGroupLagging
+        expr: |
+          min by (cluster_name, cluster_id, consumer_group) (
+            dunlin_group_lag_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A consumer group is more than an hour behind.
+          description: "Group {{ $labels.consumer_group }} in cluster {{ $labels.cluster_name }} is {{ $value | humanizeDuration }} behind."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouplagging
+
       - alert: DunlinBackupOld
         expr: |
           time() - max by (cluster_name, cluster_id) (

@@ -375,6 +375,48 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinstorageerrors
       - {alertname: DunlinStorageErrors, eval_time: 70m}
 
+  # Only one node's stale replica shows the group audit as behind.
+  - name: DunlinGroupStalled
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *a-n2
+      - {series: 'dunlin_group_progress_age_seconds{namespace="a",instance="n1",consumer_group="billing"}', values: 0+60x70 5x9}
+      - {series: 'dunlin_group_progress_age_seconds{namespace="a",instance="n1",consumer_group="audit"}', values: 0+60x80}
+      - {series: 'dunlin_group_progress_age_seconds{namespace="a",instance="n2",consumer_group="audit"}', values: 5x80}
+    alert_rule_test:
+      - {alertname: DunlinGroupStalled, eval_time: 15m}
+      - alertname: DunlinGroupStalled
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: billing}
+            exp_annotations:
+              summary: A consumer group makes no progress.
+              description: "A part of group billing in cluster dunlin has not moved for 16m 0s."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingroupstalled
+      - {alertname: DunlinGroupStalled, eval_time: 75m}
+
+  # Only one node's stale replica shows the group audit as behind.
+  - name: DunlinGroupLagging
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *a-n2
+      - {series: 'dunlin_group_lag_seconds{namespace="a",instance="n1",consumer_group="billing"}', values: 0+60x70 5x9}
+      - {series: 'dunlin_group_lag_seconds{namespace="a",instance="n1",consumer_group="audit"}', values: 0+60x80}
+      - {series: 'dunlin_group_lag_seconds{namespace="a",instance="n2",consumer_group="audit"}', values: 5x80}
+    alert_rule_test:
+      - {alertname: DunlinGroupLagging, eval_time: 65m}
+      - alertname: DunlinGroupLagging
+        eval_time: 66m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, consumer_group: billing}
+            exp_annotations:
+              summary: A consumer group is more than an hour behind.
+              description: "Group billing in cluster dunlin is 1h 6m 0s behind."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlingrouplagging
+      - {alertname: DunlinGroupLagging, eval_time: 75m}
+
   # Cluster b has never had a backup, which has its own alert.
   - name: DunlinBackupOld
     interval: 1m

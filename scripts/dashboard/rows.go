@@ -19,6 +19,7 @@ func rows() []row {
 		{"Requests", requests()},
 		{"Queries", queries()},
 		{"Replicas", replicas()},
+		{"Consumer groups", consumerGroups()},
 		{"Staleness", staleness()},
 		{"Tables", tables()},
 		{"Users", users()},
