@@ -6,6 +6,7 @@ import { Card } from "./components/layout";
 import { Empty } from "./components/states";
 import { Consistency } from "./consistency/consistency";
 import { capitalize } from "./format";
+import { Groups } from "./groups/groups";
 import { useLoad } from "./load";
 import { Backups } from "./operate/backups";
 import { Dropped } from "./operate/dropped";
@@ -24,7 +25,7 @@ import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
-const views = ["overview", "streams", "search", "consistency", "query", "users", "backups", "dropped"] as const;
+const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "backups", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
 const clusterViews = ["overview", "node", "users", "backups", "dropped"];
@@ -85,7 +86,7 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
       case "consistency":
         return <Consistency params={params} status={status.data} />;
     }
-    if (view !== "search" && view !== "streams" && view !== "query") {
+    if (view !== "search" && view !== "streams" && view !== "groups" && view !== "query") {
       return <Refused title="There is no such page" />;
     }
     if (session.data_refused) {
@@ -93,6 +94,9 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
     }
     if (view === "search") {
       return <SearchView params={params} />;
+    }
+    if (view === "groups") {
+      return <Groups params={params} />;
     }
     if (view === "query") {
       return <QueryView params={params} status={status} />;

@@ -3,6 +3,7 @@ const circle = (x: number, y: number, r: number) => `M${x - r} ${y}a${r} ${r} 0 
 const paths = {
   overview: "M2.5 2.5h4.5v6H2.5zM9.5 2.5h4v3.5h-4zM9.5 8.5h4v5h-4zM2.5 11h4.5v2.5H2.5z",
   streams: "M2 4c2-2 4 2 6 0s4 2 6 0M2 8c2-2 4 2 6 0s4 2 6 0M2 12c2-2 4 2 6 0s4 2 6 0",
+  groups: "M2 8h12M5 8c3 0 2-4.5 5-4.5h4M5 8c3 0 2 4.5 5 4.5h4",
   consistency: circle(5.75, 8, 4.25) + circle(10.25, 8, 4.25),
   query: "m3 4.5 3.5 3.5L3 11.5M8.5 12H13",
   table: "M2.5 3h11v10h-11zM2.5 6.5h11M6.5 6.5V13",
