@@ -1050,6 +1050,21 @@ scenario=TestTheGoClientFinishesUnderALimit
 plant 'user limit: refusals use up the attempts' httpapi/problem/mapping.go '' '/p.RateLimited = true/d'
 package=./internal/test/sim/life scenario=TestLimitedUsers
 plant 'user limit: lines are free' httpapi/bulk.go '' '/bulk.Usage = /d'
+package=./internal/query/consumers/group scenario=TestInvariants
+plant 'groups: a commit needs no token' internal/query/consumers/group/sync.go '' 's/ || p.Token != c.Token//'
+plant 'groups: a late request commits' internal/query/consumers/group/sync.go '' 's/r.Seq < last {/r.Seq < last-1000 {/'
+plant 'groups: nobody gets the remainder' internal/query/consumers/group/sync.go '' 's/if remainder > 0 {/if remainder > 64 {/'
+scenario=TestStories
+plant 'groups: a seek keeps the token' internal/query/consumers/group/state.go '' '/p.Token = at.Token/d'
+plant 'groups: a restore keeps the grants' internal/query/consumers/group/state.go '' 's/s.Table != table || //'
+package=./internal/test/sim/life scenario=TestGroupCommitsNoFailedBatch
+plant 'group worker: the cursor moves before the batch' client/consume_part.go '' 's/if !b.flush() {/if b.r.advance(m.After); !b.flush() {/'
+scenario=TestGroupHandoverInABacklogRepeatsNothing
+plant 'group worker: a handover does not wait for the watermark' client/consume_part.go '' 's/begun := r.midway.Swap(true)/begun := false/'
+scenario=TestGroupLeavesANodeThatIsCutOff
+plant 'group worker: it stays at a node that is cut off' client/consume_part.go '' 's/waitingMax = 10/waitingMax = 1000/'
+scenario=TestGroupWorkerStopsWithItsLease
+plant 'group worker: the lease never ends' client/consume_part.go '' 's/r.abort(errLeaseEnded)//'
 
 package=./internal/console scenario=TestATicketEnds
 plant 'ticket: it outlasts its password' login/ticket.go '' 's/mac.Write(password\[:\])/mac.Write(password[:0])/'

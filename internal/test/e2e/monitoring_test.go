@@ -40,6 +40,7 @@ const createShop = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStr
 // Every metric that an alert uses must be among them.
 func TestIdleSeries(t *testing.T) {
 	nodes := startNodes(t, 191, 3)
+	exportGroupMetrics(t, nodes...)
 	check := func() {
 		t.Helper()
 		for _, n := range nodes {
@@ -78,6 +79,8 @@ func TestMonitoring(t *testing.T) {
 	}
 	nodes := startNodes(t, 194, 3)
 	bystander := startNodes(t, 197, 1)[0]
+	exportGroupMetrics(t, nodes...)
+	exportGroupMetrics(t, bystander)
 	protect(t, nodes)
 	t.Setenv("DUNLIN_USER", nodes[0].login.User)
 	t.Setenv("DUNLIN_PASSWORD", nodes[0].login.Password)

@@ -27,6 +27,8 @@ func userActions() []action {
 		{"count events", 25, (*world).countEvents},
 		{"fill a picker of labels", 6, (*world).fillPicker},
 		{"tail", 15, (*world).tail},
+		{"consume as a group's worker", 10, (*world).consume},
+		{"manage the consumer group", 3, (*world).manageGroup},
 		{"put a value", 30, (*world).putValue},
 		{"get a value", 25, (*world).getValue},
 		{"delete a value", 10, (*world).deleteValue},

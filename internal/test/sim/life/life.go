@@ -66,6 +66,7 @@ type world struct {
 	repo     *backup.Repository
 	backups  []*savedBackup
 	erasures []*erasure
+	group    *consumerGroup // nil: its state is unknown
 	chores   []*chore
 	events   int // how many were made up
 	bursts   int
