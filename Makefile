@@ -164,6 +164,10 @@ drivers: ## use CQL with the Go, Python, Node and Java drivers and cqlsh while n
 	bash scripts/drivers/get.sh
 	$(GO) test ./internal/test/e2e -run TestDrivers -count=1 -v -timeout 20m -args -drivers ../../../bin/drivers
 
+.PHONY: workers
+workers: ## run the Python and Node workers of examples/ in one consumer group
+	$(GOTEST) ./internal/test/e2e -run TestExampleWorkers -v -args -workers
+
 .PHONY: gocql
 gocql: ## gocql's own cluster tests: PROTOCOL=v5 has LZ4 and three nodes, v4 and v3 no compression and one node
 	$(if $(filter-out v3 v4 v5,$(PROTOCOL)),$(error PROTOCOL is '$(PROTOCOL)': give v3, v4 or v5))
@@ -306,6 +310,11 @@ bench-query: build bin/query/dunlin-0.3 ## queries against ClickHouse and releas
 bench-wide: build ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
 	$(GO) build -C scripts/compare -o ../../bin/wide ./wide
 	bin/wide $(ARGS)
+
+.PHONY: bench-groups
+bench-groups: build ## server CPU for an event of a consumer group, a plain tail and a JetStream consumer: ARGS=-h
+	$(GO) build -C scripts/compare -o ../../bin/compare/ ./groups github.com/nats-io/nats-server/v2
+	bin/compare/groups $(ARGS)
 
 .PHONY: compare
 compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd in turns: ROUNDS=3 EACH=10s WARMUP=1m ARGS=-h (needs Java 17)

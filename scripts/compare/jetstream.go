@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -14,12 +13,6 @@ import (
 
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
-
-const natsConfig = `server_name: n%d
-listen: 127.0.0.1:%d
-cluster { name: compare, listen: 127.0.0.1:%d, routes: [%s] }
-jetstream { store_dir: %q%s }
-`
 
 // startJetStream starts NATS JetStream: one stream with three replicas, and a subject for each
 // of the load's streams. With sync, each write is synced before it is acknowledged, as in
@@ -31,29 +24,9 @@ func startJetStream(sync bool) func(context.Context, *system, *options, string) 
 }
 
 func launchJetStream(ctx context.Context, s *system, binary, dir string, sync bool) error {
-	ports, err := servers.FreePorts(6)
+	urls, err := s.nodes.LaunchNATS(binary, dir, sync)
 	if err != nil {
 		return err
-	}
-	var urls, routes []string
-	for i := range 3 {
-		urls = append(urls, fmt.Sprintf("nats://127.0.0.1:%d", ports[i]))
-		routes = append(routes, fmt.Sprintf("nats://127.0.0.1:%d", ports[3+i]))
-	}
-	synced := ""
-	if sync {
-		synced = ", sync_interval: always"
-	}
-	for i := range 3 {
-		name := fmt.Sprintf("nats%d", i+1)
-		file := filepath.Join(dir, name+".conf")
-		text := fmt.Sprintf(natsConfig, i+1, ports[i], ports[3+i], strings.Join(routes, ", "), filepath.Join(dir, name), synced)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			return err
-		}
-		if err := s.nodes.Launch(dir, name, binary, "-c", file); err != nil {
-			return err
-		}
 	}
 	t := new(jetstreamTarget)
 	s.one = t
