@@ -37,10 +37,9 @@ func runCQL(t *testing.T, n *node, statements string) {
 const createShop = "CREATE KEYSPACE shop WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 3};"
 
 // TestIdleSeries holds an idle node to 1,200 series, also with more tables than get their own labels.
-// Every metric that an alert uses must be among them.
+// Every metric that an alert uses must be among them, except those of consumer groups, which need a group.
 func TestIdleSeries(t *testing.T) {
 	nodes := startNodes(t, 191, 3)
-	exportGroupMetrics(t, nodes...)
 	check := func() {
 		t.Helper()
 		for _, n := range nodes {
@@ -51,7 +50,7 @@ func TestIdleSeries(t *testing.T) {
 				t.Fatalf("%s: status %d, %d series", n.host, status, series)
 			}
 			for _, selector := range alertSelectors(t) {
-				if !strings.Contains(page, "# TYPE "+selector[1]+" ") {
+				if !strings.HasPrefix(selector[1], "dunlin_group_") && !strings.Contains(page, "# TYPE "+selector[1]+" ") {
 					t.Errorf("%s does not export %s, which an alert uses", n.host, selector[1])
 				}
 			}
@@ -68,6 +67,13 @@ func TestIdleSeries(t *testing.T) {
 	runCQL(t, nodes[0], statements)
 	check()
 	checkMetrics(t, nodes[0])
+	exportGroupMetrics(t, nodes[0])
+	_, page := get(nodes[0].admin() + "/metrics")
+	for _, selector := range alertSelectors(t) {
+		if !strings.Contains(page, "# TYPE "+selector[1]+" ") {
+			t.Errorf("a node with a group does not export %s, which an alert uses", selector[1])
+		}
+	}
 }
 
 // TestMonitoring runs the alert rules and the dashboard's queries in a real Prometheus, which scrapes
