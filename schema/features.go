@@ -44,6 +44,8 @@ const (
 	// FeatureConsumerGroups allows consumer groups: a worker would take an older node's 404 for a
 	// dropped group. It is the same level.
 	FeatureConsumerGroups = FeatureReopenedWindows
+	// FeatureStreamRetention allows retention rules for stream prefixes. It is the same level.
+	FeatureStreamRetention = FeatureReopenedWindows
 	// FeatureQueuedReplication allows changes of replication that wait in the catalog. It is the same level.
 	FeatureQueuedReplication = FeatureReopenedWindows
 	// FeatureExtendedRuns allows directory format 5, and the requests that use it. It is the same level.

@@ -51,6 +51,7 @@ func BringOnline(id uint32, to Naming) Change {
 		t.Offline = nil
 		next.identify(t, was, holder)
 		if holder != nil {
+			t.StreamRules = holder.StreamRules
 			to.Undo.retire(&next, holder, ReasonReplace)
 			if was.Undoable() && was.Identity() == holder.Identity() {
 				to.Undo.link(&next, holder.ID, t.ID)

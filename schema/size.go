@@ -25,6 +25,7 @@ const (
 	leaseBytes    = 40 // of a table that a merge has written to
 	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	indexBytes    = 80
+	ruleBytes     = 70
 	typeBytes     = 64 // of one that has parts
 )
 
@@ -89,6 +90,9 @@ func (s *Schema) bytes() (n size) {
 		}
 		for name, value := range t.Options {
 			n.add(0, name, value)
+		}
+		for _, r := range t.StreamRules {
+			n.add(ruleBytes, r.Prefix)
 		}
 		for _, x := range t.Indexes {
 			n.add(indexBytes, x.Name, x.Class)

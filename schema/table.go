@@ -67,6 +67,10 @@ type Table struct {
 	// the windows below it. It is 0 otherwise.
 	RefusedBelow uint32 `json:"refused_below,omitempty"`
 
+	// StreamRules belong to the name dunlin.events: a table that takes the name takes the rules, and
+	// no other table has any.
+	StreamRules StreamRules `json:"stream_rules,omitempty"`
+
 	// MergingUntil is the Unix second before which a merge may write older rows. The table keeps its
 	// tombstones until the GC horizon has reached it.
 	MergingUntil int64 `json:"merging_until,omitempty"`
@@ -196,7 +200,7 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateIndexes, t.validateCounters} {
+	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateIndexes, t.validateCounters, t.StreamRules.validate} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

@@ -24,7 +24,9 @@ func (u Undo) retire(s *Schema, t *Table, reason OfflineReason) {
 		return
 	}
 	until := u.Now.Add(u.Window + time.Second - 1) // rounded up
-	s.edit(t).Offline = &Offline{Reason: reason, Since: wholeSeconds(u.Now), Until: wholeSeconds(until)}
+	t = s.edit(t)
+	t.StreamRules = nil
+	t.Offline = &Offline{Reason: reason, Since: wholeSeconds(u.Now), Until: wholeSeconds(until)}
 }
 
 // kept returns a cloned schema from which tables were retired. That never fails: if there is no

@@ -3,6 +3,7 @@ package schema
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/types"
@@ -95,13 +96,16 @@ func (s Schema) WithFloor(id, window uint32) (Schema, error) {
 	return next, nil
 }
 
-// RaiseFloors returns the schema with every floor where its table's retention
-// asks for it at a time, and whether any floor rose.
+// RaiseFloors returns the schema with every floor, and the cutoff of every stream rule, where its
+// period asks for it at a time, and whether any rose.
 func (s Schema) RaiseFloors(now time.Time) (Schema, bool) {
 	next, rose := s.Clone(), false
 	for _, t := range next.Tables {
-		if floor := t.RetiredAt(now); floor > t.Floor {
-			next.edit(t).Floor, rose = floor, true
+		floor, rules := t.RetiredAt(now), t.StreamRules.raised(now)
+		if floor > t.Floor || !slices.Equal(rules, t.StreamRules) {
+			t = next.edit(t)
+			t.Floor, t.StreamRules = floor, rules
+			rose = true
 		}
 	}
 	return next, rose

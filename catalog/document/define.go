@@ -40,6 +40,9 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.FeatureLevel() < schema.FeatureCounters && slices.ContainsFunc(d.Schema.Tables, (*schema.Table).HasCounters) {
 		return d, Conflictf(`counters need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}
+	if d.FeatureLevel() < schema.FeatureStreamRetention && len(d.Schema.StreamRules()) > 0 {
+		return d, Conflictf(`retention rules need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
+	}
 	if d.FeatureLevel() < schema.FeatureIndexes && d.Schema.HasIndexes() {
 		return d, Conflictf(`secondary indexes need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}

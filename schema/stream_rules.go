@@ -1,0 +1,172 @@
+package schema
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+)
+
+// The limits of retention rules.
+const (
+	streamRulesMax = 100
+	rulePrefixMax  = 1 << 10
+	ruleDaysMax    = 36500
+)
+
+const day = 24 * time.Hour
+
+// ErrNoStreamRule means that a prefix has no retention rule to drop.
+var ErrNoStreamRule = errors.New("there is no retention rule")
+
+// StreamRule is the retention period of the streams whose names have a prefix (ADR 75).
+type StreamRule struct {
+	Prefix string `json:"prefix"`
+	// Days is 0 for an exception, which keeps the rules of shorter prefixes from its streams.
+	Days int `json:"days,omitempty"`
+	// Cutoff is the Unix second before which events are deleted. Only RaiseFloors sets it, so the
+	// clocks of a majority have agreed on it. 0: nothing is deleted.
+	Cutoff int64 `json:"cutoff,omitempty"`
+}
+
+// Pattern is the prefix as users write it.
+func (r StreamRule) Pattern() string { return r.Prefix + "*" }
+
+// Period is the period as users write it.
+func (r StreamRule) Period() string {
+	if r.Days == 0 {
+		return "none"
+	}
+	return fmt.Sprintf("%dd", r.Days)
+}
+
+// CutoffAt is the cutoff that the period asks for at a time: a midnight in UTC, or 0.
+func (r StreamRule) CutoffAt(now time.Time) int64 {
+	if r.Days == 0 {
+		return 0
+	}
+	return max(0, now.Add(-time.Duration(r.Days)*day).Truncate(day).Unix())
+}
+
+// KeepsLessThan reports whether the period is shorter than another's. Any period is shorter than none.
+func (r StreamRule) KeepsLessThan(other StreamRule) bool {
+	return r.Days > 0 && (other.Days == 0 || r.Days < other.Days)
+}
+
+// StreamRules are sorted by prefix. Tables share them, so they are only ever replaced whole.
+type StreamRules []StreamRule
+
+// For returns the rule with the longest prefix of a name. Without such a rule the result is the
+// zero value, which deletes nothing.
+func (rules StreamRules) For(stream string) StreamRule {
+	for _, r := range slices.Backward(rules) { // a prefix sorts before its extensions
+		if strings.HasPrefix(stream, r.Prefix) {
+			return r
+		}
+	}
+	return StreamRule{}
+}
+
+// String lists the patterns and their periods.
+func (rules StreamRules) String() string {
+	var parts []string
+	for _, r := range rules {
+		parts = append(parts, fmt.Sprintf("%q %s", r.Pattern(), r.Period()))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (rules StreamRules) search(prefix string) (at int, found bool) {
+	return slices.BinarySearchFunc(rules, prefix, func(r StreamRule, prefix string) int { return strings.Compare(r.Prefix, prefix) })
+}
+
+// raised returns the rules with the cutoffs of a time. No cutoff moves back.
+func (rules StreamRules) raised(now time.Time) StreamRules {
+	next := slices.Clone(rules)
+	for i, r := range next {
+		next[i].Cutoff = max(r.Cutoff, r.CutoffAt(now))
+	}
+	return next
+}
+
+func (rules StreamRules) validate() error {
+	if len(rules) > streamRulesMax {
+		return fmt.Errorf("there can be at most %d retention rules: drop one, or give streams a common prefix", streamRulesMax)
+	}
+	for i, r := range rules {
+		switch {
+		case len(r.Prefix) > rulePrefixMax || !utf8.ValidString(r.Prefix):
+			return fmt.Errorf("the prefix of a retention rule must be UTF-8 of at most %d bytes", rulePrefixMax)
+		case r.Days < 0 || r.Days > ruleDaysMax:
+			return fmt.Errorf("a retention period of %d days: give 1 to %d, or none", r.Days, ruleDaysMax)
+		case r.Days == 0 && r.Cutoff != 0:
+			return fmt.Errorf("the retention rule for %q has a cutoff, but no period", r.Pattern())
+		case i > 0 && rules[i-1].Prefix >= r.Prefix:
+			return fmt.Errorf("the retention rule for %q is out of order", r.Pattern())
+		}
+	}
+	return nil
+}
+
+// StreamRules returns the retention rules of dunlin.events.
+func (s *Schema) StreamRules() StreamRules {
+	if t := s.events(); t != nil {
+		return t.StreamRules
+	}
+	return nil
+}
+
+func (s *Schema) events() *Table { return s.TableNamed(BuiltinKeyspace, builtinNames[EventsTable]) }
+
+// SetStreamRule gives a prefix a retention period; 0 days make an exception. A changed rule starts
+// without a cutoff, because the previous cutoff may be too late for the new period.
+func SetStreamRule(prefix string, days int) Change {
+	return changeStreamRules(func(t *Table) error {
+		at, found := t.StreamRules.search(prefix)
+		rule := StreamRule{Prefix: prefix, Days: days}
+		tableDays := int(t.Retention.Duration() / day)
+		switch {
+		case found && t.StreamRules[at].Days == days:
+			return ErrUnchanged
+		case t.Retention > 0 && days > tableDays:
+			return fmt.Errorf(`%[1]s keeps all events for only %[2]dd, which a rule cannot lengthen: first run "dunlin table set %[1]s --retention %[3]dd"`,
+				t.FullName(), tableDays, days)
+		case found:
+			t.StreamRules[at] = rule
+		default:
+			t.StreamRules = slices.Insert(t.StreamRules, at, rule)
+		}
+		return t.StreamRules.validate()
+	})
+}
+
+// DropStreamRule removes the rule of a prefix, whose streams then follow the next shorter prefix.
+// The error may be ErrNoStreamRule.
+func DropStreamRule(prefix string) Change {
+	return changeStreamRules(func(t *Table) error {
+		at, found := t.StreamRules.search(prefix)
+		if !found {
+			return fmt.Errorf(`%w for %q: "dunlin stream retention list" shows the rules`, ErrNoStreamRule, prefix+"*")
+		}
+		t.StreamRules = slices.Delete(t.StreamRules, at, at+1)
+		return nil
+	})
+}
+
+// changeStreamRules lets edit change a copy of the rules of dunlin.events.
+func changeStreamRules(edit func(*Table) error) Change {
+	return func(s Schema) (Schema, error) {
+		next := s.Clone()
+		t := next.edit(next.events())
+		if t == nil {
+			return s, &NotFoundError{Table: "dunlin.events"}
+		}
+		t.StreamRules = slices.Clone(t.StreamRules)
+		if err := edit(t); err != nil {
+			return s, err
+		}
+		return next.fit()
+	}
+}
