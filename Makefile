@@ -279,7 +279,7 @@ bench-growth: ## what each thing that users make many of costs at 1x and 10x: ON
 # The linker flag lets a case shrink the sizes of runs. The binary is otherwise that of "make build".
 .PHONY: bench-scale
 bench-scale: ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
-	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG' -o bin/scale/dunlin ./cmd/dunlin
+	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
 	$(GO) build -C scripts/compare -o ../../bin/scale/ ./scale
 	bin/scale/scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"time"
 )
 
@@ -16,6 +17,12 @@ const (
 	// power cut all clocks may be wrong alike, until a time server has set them.
 	settleTime = 5 * time.Minute
 )
+
+// trustVariable names an environment variable that makes a node confirm its own clock at once. Only
+// the linker sets the name, for benchmarks of retention (make bench-scale). A release has none.
+var trustVariable string
+
+func trustsOwnClock() bool { return os.Getenv(trustVariable) != "" }
 
 // loadConfirmed gives the clock the confirmed time of the previous process.
 func (m *Monitor) loadConfirmed() error {
@@ -38,7 +45,11 @@ func (m *Monitor) Confirm(ctx context.Context) (idle bool, err error) {
 		m.measureOffsets(ctx)
 	}
 	now := time.Now()
-	m.confirmed = m.confirmed.Next(m.env.Wall.Now(), now.Sub(m.confirmedAt), m.offsets())
+	offsets := m.offsets()
+	if trustsOwnClock() {
+		offsets = append(offsets, 0)
+	}
+	m.confirmed = m.confirmed.Next(m.env.Wall.Now(), now.Sub(m.confirmedAt), offsets)
 	m.confirmedAt = now
 	m.env.Clock.Confirm(m.confirmed)
 	if !due {
@@ -58,7 +69,7 @@ func (m *Monitor) Confirm(ctx context.Context) (idle bool, err error) {
 // Passed is the latest time by which data may be deleted. It is zero while no such time is known.
 func (m *Monitor) Passed() time.Time {
 	passed := m.env.Clock.Confirmed()
-	if passed == 0 || time.Since(m.env.Started) < settleTime {
+	if passed == 0 || time.Since(m.env.Started) < settleTime && !trustsOwnClock() {
 		return time.Time{}
 	}
 	return passed.Time()

@@ -150,13 +150,18 @@ func (s *session) checkOverride(l load) error {
 	if l.runs == "" {
 		return nil
 	}
+	return s.checkLinked(overrideVariable)
+}
+
+// checkLinked refuses a binary that does not read an environment variable.
+func (s *session) checkLinked(variable string) error {
 	for _, which := range s.sides() {
 		binary, err := os.ReadFile(s.binaries[which])
 		if err != nil {
 			return err
 		}
-		if !bytes.Contains(binary, []byte(overrideVariable)) {
-			return fmt.Errorf("%s does not read $%s: link it as make bench-scale does", s.binaries[which], overrideVariable)
+		if !bytes.Contains(binary, []byte(variable)) {
+			return fmt.Errorf("%s does not read $%s: link it as make bench-scale does", s.binaries[which], variable)
 		}
 	}
 	return nil

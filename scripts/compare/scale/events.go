@@ -21,11 +21,11 @@ type generator struct {
 }
 
 // newGenerator spreads the load's events over whole windows of the past. Appends to it go into
-// the newest of them.
+// the newest of them, which is old enough for a retention rule to delete.
 func newGenerator(l load, now time.Time) *generator {
 	window := int64(eventsWindow / time.Second)
 	planned := float64(l.events()) * 1.05
-	g := &generator{load: l, begin: time.Unix((now.Unix()/window-int64(l.windows))*window, 0)}
+	g := &generator{load: l, begin: time.Unix((now.Unix()/window-int64(l.windows)-1)*window, 0)}
 	if l.valueBytes > 0 {
 		planned *= 2 // values shrink on disk
 		g.text = randomText(64 << 20)

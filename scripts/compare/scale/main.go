@@ -108,6 +108,9 @@ func prepare(o *options) (s *session, loads []load, err error) {
 			return nil, nil, err
 		}
 	}
+	if err := s.trustClocks(); err != nil {
+		return nil, nil, err
+	}
 	if err := os.MkdirAll(o.out, 0o755); err != nil {
 		return nil, nil, err
 	}

@@ -30,6 +30,9 @@ var steps = map[string]func(*side, context.Context) error{
 	"backup": (*side).backup,
 	"append": (*side).appendMore,
 	"check":  (*side).check,
+
+	"expire-day": (*side).expireDay,
+	"expire":     (*side).expireAll,
 }
 
 func parseSteps(text string) ([]string, error) {
@@ -40,8 +43,10 @@ func parseSteps(text string) ([]string, error) {
 			return nil, errors.New("the step load comes first, and only once")
 		case name == "join" && slices.Contains(names[:i], name):
 			return nil, errors.New("the step join comes only once")
+		case name == "read" && slices.ContainsFunc(names[:i], expires):
+			return nil, errors.New("the step read comes before those that expire events")
 		case i > 0 && steps[name] == nil:
-			return nil, fmt.Errorf("unknown step %q: choose from %s", name, allSteps)
+			return nil, fmt.Errorf("unknown step %q: choose from %s,expire-day,expire", name, allSteps)
 		}
 	}
 	return names, nil

@@ -32,6 +32,7 @@ type side struct {
 	stored        int64 // events acknowledged
 	written       tally
 	deletedBefore int64     // the first event's stream was deleted when so many were stored
+	expired       int64     // the events before this one were deleted by retention
 	lastWrite     time.Time // or start
 	settled       int       // how often the step settle was done
 
@@ -86,6 +87,7 @@ const (
 	metricSealPending  = "dunlin_storage_seal_pending_bytes"
 	metricLeavesHashed = "dunlin_antientropy_hashed_leaves_total"
 	metricRowsRead     = "dunlin_antientropy_read_rows_total"
+	metricPurged       = "dunlin_replica_purged_keys_total"
 )
 
 // charge adds to the step what the nodes have used since the last call.

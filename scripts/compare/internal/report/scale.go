@@ -208,6 +208,14 @@ func (s *Scale) goals(c *Case) (rows []row) {
 		rows = append(rows, r)
 	}
 	cpu := func(s *Step) float64 { return s.CPU }
+	for i, p := range c.Steps {
+		if !strings.HasPrefix(p.Name, "expire") {
+			continue
+		}
+		ingest := s.total("", c.Steps[:min(max(c.find("settle", 0), 0), 1)+1], cpu).values[Candidate] / float64(c.Steps[0].Sides[Candidate].Events)
+		add("", p.Name+": CPU to expire an event ÷ to ingest one", i, i, func(s *Step) float64 { return s.CPU / float64(s.Events) / ingest })
+		rows[len(rows)-1].valueMax = 0.5
+	}
 	if c.find("settle", 0) == 1 {
 		events := float64(c.Steps[0].Sides[Candidate].Events) * float64(s.Nodes)
 		add("event", "CPU for an event on a replica, with merges and hashing, µs", 0, 1, func(s *Step) float64 { return s.CPU * 1e6 / events })
