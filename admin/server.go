@@ -70,6 +70,8 @@ type Env struct {
 	Data DataReadiness
 	// Tables plans changes of tables; nil: there are no dry runs of them.
 	Tables TablePlanner
+	// Retention manages the retention rules of streams. If it is nil, their routes are refused.
+	Retention RetentionRules
 	// Undo manages offline tables. If it is nil, their routes are refused.
 	Undo Undoer
 	// Backups records finished backups. If it is nil, reports are refused.
@@ -167,6 +169,8 @@ func (s *Server) routes() []route {
 		{"POST /v1/recover", keyHolders, timed(s.recoverCluster)},
 		{"PUT /v1/tables/{table}", administrators, timed(s.setTable)},
 		{"POST /v1/tables/{table}/plan", administrators, timed(s.planTable)},
+		{"GET /v1/stream-retention", onlookers, s.retaining(s.streamRetention)},
+		{"POST /v1/stream-retention", administrators, s.retaining(s.changeStreamRetention)},
 		{"GET /v1/offline-tables", onlookers, s.undoing(s.offlineTables)},
 		{"POST /v1/tables/{table}/undrop", administrators, s.undoing(s.undrop)},
 		{"POST /v1/tables/{table}/merge", administrators, s.undoing(s.merge)},

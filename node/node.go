@@ -29,6 +29,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/query/consumers/groupstore"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
@@ -72,6 +73,7 @@ type Node struct {
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
 	reopener    *reopen.Reopener
+	expirer     *expiry.Expirer
 	undo        *undo.Policy
 	consumers   *groupstore.Monitor
 	reporter    *report.Reporter
@@ -163,6 +165,7 @@ func (n *Node) build() error {
 	}
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
+	n.expirer = n.newExpirer()
 	n.undo = n.newUndo()
 	n.consumers = n.newConsumerGroups()
 	n.reporter = n.newReporter()

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -75,4 +76,12 @@ func (n *Node) advanceFloors(ctx context.Context) (idle bool, err error) {
 		err = nil // it is tried again
 	}
 	return true, err
+}
+
+// newExpirer builds what enforces the retention rules of stream prefixes.
+func (n *Node) newExpirer() *expiry.Expirer {
+	return expiry.New(expiry.Env{
+		Self: n.Self(), Catalog: n.catalog, Replica: n.replica, Coordinator: n.coordinator, Examine: n.Examine,
+		Now: n.wall.Now, Passed: n.fitness.Passed, MaxSkew: n.cfg.Clock.MaxSkew, Registerer: n.env.Registry,
+	})
 }

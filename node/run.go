@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/membership"
+	"github.com/dunlindb/dunlin/node/internal/expiry"
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
@@ -121,10 +122,11 @@ func (n *Node) startRetention(g *group) {
 	g.start("disk relief", n.job(job{name: "disk relief", every: undo.Every, step: n.undo.Relieve}))
 }
 
-// startCoordinator starts it, and the jobs that complete what other coordinators have left.
+// startCoordinator starts it, and the jobs that write through it.
 func (n *Node) startCoordinator(g *group) {
 	g.start("coordinator", n.coordinator.Run)
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
+	g.start("stream retention", n.job(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
 	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }
 

@@ -55,31 +55,13 @@ func firstNames(all [][]byte, most int) [][]byte {
 }
 
 func (r *Replica) indexedNames(table uint32, prefix, after []byte, most int) (found [][]byte, err error) {
-	if !r.directory.complete.Load() {
-		return nil, errNamesIncomplete
-	}
-	lower, upper := names.Bounds(table, prefix, after)
-	if bytes.Compare(lower, upper) >= 0 {
-		return nil, nil
-	}
-	cursor, err := r.engine.Cursor(lower, upper)
-	if err != nil {
-		return nil, err
-	}
-	for at := lower; len(found) < most && cursor.Seek(at); {
-		var e names.Entry
-		if err = e.Parse(cursor.Key()); err != nil {
-			break
+	err = r.VisitNames(table, prefix, after, func(name []byte, _ uint32) bool {
+		if len(found) == 0 || !bytes.Equal(name, found[len(found)-1]) {
+			found = append(found, bytes.Clone(name))
 		}
-		found = append(found, e.Name)
-		at = names.AppendBeyond(nil, table, e.Name)
-	}
-	damage := errors.Join(cursor.Err(), cursor.Close())
-	r.directory.unreadable(damage)
-	if err == nil && !r.directory.complete.Load() {
-		err = errNamesIncomplete
-	}
-	return found, errors.Join(err, damage)
+		return len(found) < most
+	})
+	return found, err
 }
 
 // eachPartition visits the names in a space that has one key for each partition, in token order.

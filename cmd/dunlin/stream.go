@@ -17,10 +17,10 @@ import (
 
 func newStreamCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "stream", Short: "List streams, find the busiest or largest, and erase them",
+		Use: "stream", Short: "List streams, find the busiest or largest, erase them, and set their retention",
 		Example: "  dunlin stream list harbour/ -l\n  dunlin stream top --by size\n  dunlin stream erase harbour/tugs --wait",
 	}
-	cmd.AddCommand(newStreamList(), newStreamTop(), newStreamErase())
+	cmd.AddCommand(newStreamList(), newStreamTop(), newStreamErase(), newStreamRetention())
 	return cmd
 }
 

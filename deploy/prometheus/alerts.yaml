@@ -325,6 +325,20 @@ groups:
           description: "A range of cluster {{ $labels.cluster_name }} has not been verified for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrepairlagging
 
+      - alert: DunlinRetentionOverdue
+        expr: |
+          max by (cluster_name, cluster_id) (
+            dunlin_retention_overdue_seconds
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 2 * 3600
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Events past their retention period are not being deleted.
+          description: "The retention rules of cluster {{ $labels.cluster_name }} have been overdue for {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionoverdue
+
       - alert: DunlinTombstoneGCBlocked
         expr: |
           max by (cluster_name, cluster_id) (

@@ -497,6 +497,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinrepairlagging
       - {alertname: DunlinRepairLagging, eval_time: 26m}
 
+  - name: DunlinRetentionOverdue
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_retention_overdue_seconds{namespace="a",instance="n1"}', values: 7000x4 10800x9 0x9}
+      - {series: 'dunlin_retention_overdue_seconds{namespace="b",instance="n1"}', values: 7000x25}
+    alert_rule_test:
+      - {alertname: DunlinRetentionOverdue, eval_time: 9m}
+      - alertname: DunlinRetentionOverdue
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a}
+            exp_annotations:
+              summary: Events past their retention period are not being deleted.
+              description: "The retention rules of cluster dunlin have been overdue for 3h 0m 0s."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionoverdue
+      - {alertname: DunlinRetentionOverdue, eval_time: 16m}
+
   - name: DunlinTombstoneGCBlocked
     interval: 1m
     input_series:

@@ -225,6 +225,9 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 		for _, name := range lostIndexes(holder, wanted) {
 			notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), name))
 		}
+		if holder.Identity() == schema.EventsTable {
+			notes = append(notes, streamRuleNotes(holder.StreamRules, wanted.StreamRules)...)
+		}
 	}
 	return notes
 }

@@ -58,6 +58,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkHints()
 	e.checkRepair()
 	e.checkTombstoneGC()
+	e.checkRetention()
 	e.checkBackup()
 	e.checkGroups()
 	e.checkVersions()

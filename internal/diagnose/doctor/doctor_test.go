@@ -226,6 +226,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Version, r.Uptime = f.words[2], f.duration(3)
 	case "move-idle":
 		r.MoveIdle = f.duration(2)
+	case "retention": // OVERDUE ERROR
+		r.Retention = Retention{Overdue: f.duration(2), LastError: f.rest(3)}
 	case "crashed": // AGE CAUSE
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE

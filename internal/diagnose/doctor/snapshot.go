@@ -26,6 +26,7 @@ type Report struct {
 	Disk        Disk         `json:"disk"`
 	Hints       []Hints      `json:"hints,omitempty"`
 	Repair      Repair       `json:"repair"`
+	Retention   Retention    `json:"retention,omitzero"`
 	Certificate *Certificate `json:"certificate,omitempty"` // nil: the node renews its own
 	// MoveIdle is how long it has received nothing of the ranges that it still has to take over.
 	MoveIdle time.Duration `json:"move_idle,omitempty"`

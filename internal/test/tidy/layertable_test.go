@@ -104,6 +104,7 @@ var layers = [][]string{
 	7: {
 		"internal/backup/create",
 		"internal/query/consumers/groupstore: groups as rows",
+		"node/internal/expiry: retention by stream prefix",
 		"internal/backup/remote: the commands' connection to a cluster",
 		"internal/backup/restore",
 		"internal/query/loki: the parameters and encodings of Loki's API",

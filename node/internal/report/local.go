@@ -35,6 +35,9 @@ func (r *Reporter) Local() *doctor.Report {
 	}
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
 	out.Clock = doctor.Clock{Machine: r.env.Physical(), MaxSkew: r.env.MaxSkew}
+	if r.env.Retention != nil {
+		out.Retention = r.env.Retention()
+	}
 	if err := r.env.ClockFault(); err != nil {
 		out.Clock.Fault = err.Error()
 	}

@@ -77,6 +77,7 @@ type Env struct {
 
 	// These are nil if the part is turned off.
 	Hints       func() []hinted.TargetStatus
+	Retention   func() doctor.Retention
 	AntiEntropy func() antientropy.Status
 	Move        func() rebalance.State
 }

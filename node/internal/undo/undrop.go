@@ -62,6 +62,9 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	for _, u := range plan {
+		if u.holder != nil && len(u.holder.StreamRules) > 0 {
+			done.Warnings = append(done.Warnings, fmt.Sprintf("the present retention rules also apply to the events that came back: %v", u.holder.StreamRules))
+		}
 		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
 			Replaced: p.replaced(ctx, u.holder),

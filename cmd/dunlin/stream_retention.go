@@ -1,0 +1,219 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+func newStreamRetention() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:     "retention",
+		Short:   "Give stream prefixes retention periods of their own",
+		Example: "  dunlin stream retention set 'debug/*' 3d\n  dunlin stream retention list",
+	}
+	canAsk := func() bool { return onTerminal(cmd) && interactive() }
+	cmd.AddCommand(newRetentionSet(canAsk), newRetentionList(), newRetentionDrop(canAsk))
+	return cmd
+}
+
+func newRetentionSet(canAsk func() bool) *cobra.Command {
+	r := &ruleCommand{canAsk: canAsk}
+	return r.addFlags(&cobra.Command{
+		Use:   "set 'PREFIX*' PERIOD",
+		Short: "Set how long the streams with a prefix keep their events",
+		Long: `Set how long the streams with a prefix keep their events. PERIOD is whole days, by event
+time. Older events are deleted permanently, also those that are stored already.
+
+The longest matching prefix decides. The period none makes an exception from the rules
+of shorter prefixes: set exceptions first. The table's period applies to all streams.
+
+The command shows what a shorter period deletes. On a terminal it asks first, unless
+--yes is given. In a script only the pattern '*' needs --yes.`,
+		Example: `  dunlin stream retention set 'debug/payments/*' none
+  dunlin stream retention set 'debug/*' 3d --dry-run
+  dunlin stream retention set 'debug/*' 3d`,
+		Args: cobra.ExactArgs(2),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return r.run(cmd, client.RetentionChange{Streams: args[0], Retention: args[1]})
+		},
+	})
+}
+
+func newRetentionDrop(canAsk func() bool) *cobra.Command {
+	r := &ruleCommand{canAsk: canAsk}
+	return r.addFlags(&cobra.Command{
+		Use:   "drop 'PREFIX*'",
+		Short: "Remove the retention rule of a prefix",
+		Long: `Remove the retention rule of a prefix. Its streams then follow the rule of the next shorter
+prefix, if there is one. If that deletes events, the command shows them and asks as set does.`,
+		Example: "  dunlin stream retention drop 'debug/*'",
+		Args:    cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return r.run(cmd, client.RetentionChange{Streams: args[0], Drop: true})
+		},
+	})
+}
+
+// ruleCommand is "stream retention set" or "drop".
+type ruleCommand struct {
+	port   adminFlag
+	output outputFlag
+	dryRun bool
+	yes    bool
+	canAsk func() bool
+}
+
+func (r *ruleCommand) addFlags(cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "show what would be deleted, and change nothing")
+	cmd.Flags().BoolVar(&r.yes, "yes", false, "do not ask before a shorter period deletes events")
+	r.output.add(cmd, "table", "json")
+	r.port.add(cmd)
+	return cmd
+}
+
+func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) error {
+	change.DryRun = r.dryRun
+	// In a script, "$TEAM*" with an unset variable would be all streams.
+	ask := !r.dryRun && !r.yes && (r.canAsk() || change.Streams == "*")
+	return r.port.with(cmd, func(c *client.Admin) error {
+		if ask {
+			if err := r.askFirst(cmd, c, change); err != nil {
+				return err
+			}
+		}
+		done, err := c.ChangeStreamRetention(cmd.Context(), change)
+		if err != nil {
+			return explainMissingRules(err)
+		}
+		out := cmd.OutOrStdout()
+		switch {
+		case r.output.json():
+			return printJSON(out, done)
+		case r.dryRun:
+			printStreamLoss(cmd, out, c, done)
+			_, err = fmt.Fprintln(out, "Nothing was changed (--dry-run).")
+			return err
+		case !ask && done.Deletes != nil:
+			printStreamLoss(cmd, cmd.ErrOrStderr(), c, done)
+		}
+		outcome := "retention set to " + change.Retention
+		if change.Drop {
+			outcome = "rule dropped"
+		}
+		_, err = fmt.Fprintln(out, text.Plain(change.Streams+": "+outcome))
+		return err
+	})
+}
+
+// askFirst returns nil if a change shortens no period, or if the person agrees to what it deletes.
+func (r *ruleCommand) askFirst(cmd *cobra.Command, c *client.Admin, change client.RetentionChange) error {
+	change.DryRun = true
+	plan, err := c.ChangeStreamRetention(cmd.Context(), change)
+	if err != nil || plan.Deletes == nil {
+		return explainMissingRules(err)
+	}
+	printStreamLoss(cmd, cmd.ErrOrStderr(), c, plan)
+	switch {
+	case !r.canAsk():
+		return errors.New("'*' matches all streams, and nothing was changed: confirm with --yes")
+	case change.Drop:
+		return confirm(cmd, "Drop this rule?")
+	}
+	return confirm(cmd, "Set this retention?")
+}
+
+// explainMissingRules replaces the 404 of a node that does not know the route.
+func explainMissingRules(err error) error {
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+		return errors.New("this node runs an older release, which has no retention rules: upgrade all members first")
+	}
+	return err
+}
+
+func printStreamLoss(cmd *cobra.Command, out io.Writer, c *client.Admin, plan client.RetentionChanged) {
+	loss, pattern := plan.Deletes, text.Plain(plan.Streams)
+	if loss == nil {
+		fmt.Fprintf(out, "%s: this change deletes nothing.\n", pattern)
+		return
+	}
+	cause := fmt.Sprintf("a retention of %dd", loss.Days)
+	if plan.Drop {
+		cause = fmt.Sprintf("the rule for %s then applies, whose retention of %dd", text.Plain(loss.Rule), loss.Days)
+	}
+	fmt.Fprintf(out, "%s: %s permanently deletes all events from before %s.\n", pattern, cause, text.Time(&loss.Before))
+	fmt.Fprintf(out, "Such events are in %d of %s.\n", loss.Streams, text.Count(loss.Examined, "stream", "streams"))
+	for _, name := range loss.Examples {
+		fmt.Fprintf(out, "  %s\n", text.Plain(name))
+	}
+	if more := loss.Streams - len(loss.Examples); more > 0 {
+		fmt.Fprintf(out, "  (%d more)\n", more)
+	}
+	if loss.Incomplete {
+		fmt.Fprintln(out, "It may be many more: the other streams were not examined, for lack of time or of a quorum.")
+	}
+	fmt.Fprintln(out, "Event-sourced streams need an exception: they lose their first events, and with the last their version.")
+	if s, err := nodeStatus(cmd.Context(), c); err == nil && len(s.Members) == 1 {
+		fmt.Fprintln(out, "A single node deletes a day later than the period says, and nothing until it has run for a day in total.")
+	}
+}
+
+func newRetentionList() *cobra.Command {
+	var port adminFlag
+	var output outputFlag
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the retention rules, and how far they are applied",
+		Example: "  dunlin stream retention list",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return port.with(cmd, func(c *client.Admin) error {
+				list, err := c.StreamRetention(cmd.Context())
+				if err != nil {
+					return explainMissingRules(err)
+				}
+				if output.json() {
+					return printJSON(cmd.OutOrStdout(), list)
+				}
+				return printRules(cmd.OutOrStdout(), list)
+			})
+		},
+	}
+	output.add(cmd, "table", "json")
+	port.add(cmd)
+	return cmd
+}
+
+func printRules(out io.Writer, list client.StreamRetention) error {
+	var rows [][]string
+	for _, r := range list.Rules {
+		period, cutoff, state := fmt.Sprintf("%dd", r.Days), r.Cutoff.Format(time.DateOnly), "applied"
+		switch {
+		case r.Days == 0:
+			period, cutoff, state = "none", "-", "exception"
+		case r.Cutoff.IsZero():
+			cutoff, state = "-", "waiting for a cutoff"
+		case r.MembersPending > 0:
+			state = "pending on " + text.Count(r.MembersPending, "member", "members")
+		}
+		rows = append(rows, []string{r.Streams, period, cutoff, state})
+	}
+	if len(rows) == 0 {
+		fmt.Fprintln(out, "There are no retention rules.")
+	} else if err := text.Table(out, []string{"STREAMS", "PERIOD", "CUTOFF", "STATE"}, rows); err != nil {
+		return err
+	}
+	period := "unlimited"
+	if list.TableRetentionSeconds > 0 {
+		period = daysText(list.TableRetentionSeconds)
+	}
+	_, err := fmt.Fprintf(out, "\nThe retention of dunlin.events, which applies to all streams, is %s.\n", period)
+	return err
+}

@@ -1,0 +1,98 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// ruled is a cluster in which every shorter period deletes events.
+type ruled struct {
+	schema  schema.Schema
+	changed bool
+}
+
+func (*ruled) Rules(context.Context) (client.StreamRetention, error) {
+	return client.StreamRetention{Rules: []client.RetentionRule{{Streams: "a/*", Days: 7, MembersPending: 3}}}, nil
+}
+
+func (r *ruled) Preview(_ context.Context, prefix string, change schema.Change) (*client.StreamLoss, error) {
+	next, err := change(r.schema)
+	rule := next.StreamRules().For(prefix)
+	if err != nil || !rule.KeepsLessThan(r.schema.StreamRules().For(prefix)) {
+		return nil, err
+	}
+	return &client.StreamLoss{Rule: rule.Pattern(), Days: rule.Days, Streams: 2, Examined: 3, Examples: []string{"a/\x1b[2J"}, Incomplete: true}, nil
+}
+
+func (r *ruled) Change(context.Context, schema.Change) error {
+	r.changed = true
+	return nil
+}
+
+func TestRetentionRuleCommands(t *testing.T) {
+	rules := &ruled{schema: schema.Builtin(3, "dc")}
+	rules.schema.Tables[0].StreamRules = schema.StreamRules{{Prefix: "a/", Days: 7}, {Prefix: "a/x/"}}
+	server, err := admin.New(admin.Env{
+		Node: &retained{fakeCluster: newFakeCluster(), members: 3}, Retention: rules,
+		Access: struct{ admin.Protecting }{}, Logins: kit.NewUsers(t).Logins, Key: "key", Gatherer: prometheus.NewRegistry(),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	port := httptest.NewServer(server)
+	defer port.Close()
+	t.Setenv("DUNLIN_DATA_DIR", runsIn(t, t.TempDir(), port.URL, "key"))
+	for _, c := range []struct {
+		line, typed, shows string // nothing is typed in a script
+		changes            bool
+	}{
+		{"set a/* 3d", "y\n", "in 2 of 3 streams.\n  a/\\x1b[2J\n  (1 more)\nIt may be many more", true},
+		{"set a/* 3d", "\n", "not confirmed", false},
+		{"set a/* 3d --yes", "\n", "permanently deletes", true},
+		{"set a/* 72h", "", "a retention of 3d", true},
+		{"set a/* 3d --dry-run --yes", "", "Nothing was changed", false},
+		{"set a/* 3d --dry-run -o json", "", `"examined"`, false},
+		{"set a/* 2w", "\n", "set to 2w", true},
+		{"set * 3d", "", "confirm with --yes", false},
+		{"set * 3d --yes", "", "set to 3d", true},
+		{"drop a/x/*", "n\n", "the rule for a/* then applies", false},
+		{"drop a/*", "\n", "rule dropped", true},
+		{"drop b/*", "", "there is no retention rule", false},
+		{"set a/ 3d", "", "one star at its end", false},
+		{"set a/*/x/* none", "", "one star at its end", false},
+		{"set $TEAM/* none", "", "placeholder", false},
+		{"set ‘a/*’ none", "", "quotes", false},
+		{"set \ufeffa/* none", "", "invisible", false},
+		{"set a/* 36h", "", "whole days", false},
+		{"set a/* 6m", "", "whole days", false},
+		{"set a/* 0", "", "whole days", false},
+		{"set a/* 3", "", "whole days", false},
+		{"list", "", "waiting for a cutoff", false},
+	} {
+		rules.changed = false
+		canAsk := func() bool { return c.typed != "" }
+		cmd := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
+		cmd.AddCommand(newRetentionSet(canAsk), newRetentionDrop(canAsk), newRetentionList())
+		var out bytes.Buffer
+		cmd.SetIn(strings.NewReader(c.typed))
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		cmd.SetArgs(append(strings.Fields(c.line), "--admin", port.URL))
+		fmt.Fprint(&out, cmd.ExecuteContext(t.Context()))
+		if !strings.Contains(out.String(), c.shows) || rules.changed != c.changes {
+			t.Errorf("%s, typed %q: changed is %v, and the output:\n%s", c.line, c.typed, rules.changed, &out)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// retentionOverdueMax is the limit of the alert DunlinRetentionOverdue.
+const retentionOverdueMax = 2 * time.Hour
+
+// Retention is how far a member is with the retention rules of stream prefixes.
+type Retention struct {
+	// Applied are the rules whose cutoffs it has applied to the ranges of which it is the first replica.
+	Applied   schema.StreamRules `json:"applied,omitempty"`
+	Overdue   time.Duration      `json:"overdue,omitempty"` // how long it has had work left
+	LastError string             `json:"last_error,omitempty"`
+}
+
+func (e *exam) checkRetention() {
+	late := e.where(func(m *Member) bool { return m.Report != nil && m.Report.Retention.Overdue > retentionOverdueMax })
+	if len(late) == 0 {
+		return
+	}
+	worst := late[0]
+	for _, m := range late {
+		if m.Report.Retention.Overdue > worst.Report.Retention.Overdue {
+			worst = m
+		}
+	}
+	state := worst.Report.Retention
+	cause := "is still working through its streams"
+	if state.LastError != "" {
+		cause = "reports: " + state.LastError
+	}
+	e.add(client.Finding{
+		Check: "retention", Severity: client.SeverityWarning, Nodes: ids(late),
+		Summary: "Retention rules have been overdue for " + about(state.Overdue),
+		Detail:  fmt.Sprintf("Events past their period may still be readable, and take disk space. Node %s %s.", worst.name(), cause),
+		Fixes:   []client.Fix{e.anywhere("Fix members that are down and wrong clocks first. Nodes then catch up by themselves", "dunlin stream retention list")},
+	})
+}
