@@ -992,6 +992,19 @@ life=3 fault=
 plant 'life: a lifted retention period keeps its cutoff' node/internal/reopen/attempt.go 'the retention cutoff of .*, and its period asks for' \
   's/case len(due) > 0:/case false:/'
 
+life='' fault='' package=./schema scenario=TestRulesNeverCutIntoTheirPeriods
+plant 'stream rules: the shortest prefix decides' schema/stream_rules.go '' 's/range slices.Backward(rules)/range rules/'
+plant 'stream rules: a longer period keeps the cutoff' schema/stream_rules.go '' 's/t.StreamRules\[at\] = rule/rule.Cutoff = t.StreamRules[at].Cutoff * int64(min(days, 1)); &/'
+plant 'stream rules: an undrop loses the rules' schema/online.go '' '/t.StreamRules = holder.StreamRules/d'
+package=./node/internal/expiry scenario=TestTombstonesPrecedeEveryFitClock
+plant 'stream rules: one clock stamps tombstones' node/internal/expiry/delete.go '' 's/Members() == 1/Members() > 0/'
+package=./internal/test/sim scenario=TestRulesOfAnOldCatalogDeleteNothing
+plant 'stream rules: an old catalog is trusted' node/internal/expiry/delete.go '' 's/e.env.Catalog.Refresh(ctx)/ctx.Err()/'
+scenario=TestRulesFollowTheLongestPrefix
+plant 'stream rules: the event at the cutoff goes' node/internal/expiry/delete.go '' 's/time.Unix(cutoff, 0)/time.Unix(cutoff, 1e6)/'
+scenario=TestRulesSpareABackfill
+plant 'stream rules: no replica stands in' node/internal/expiry/expirer.go '' 's/case rank > 0:/case false:/'
+
 life='' fault='' package=./antientropy scenario=TestHeadStartLeavesOutWhatTombstonesShadow
 plant 'head start: a deleted partition travels' storage/internal/runs/send.go '' 's/err == nil && !shadowed {/err == nil \&\& (!shadowed || true) {/'
 plant 'head start: a deleted row travels' antientropy/packs_serve.go '' 's/return !a.env.Tallies.MayHaveGarbage(l, expired)/return expired > 0/'

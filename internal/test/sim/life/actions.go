@@ -53,6 +53,7 @@ func operatorActions() []action {
 		{"limit a user", 3, (*world).limitUser},
 		{"manage access", 2, (*world).manageAccess},
 		{"change retention", 9, (*world).changeRetention},
+		{"change a retention rule", 4, (*world).changeRetentionRule},
 		{"change table settings", 2, (*world).changeSettings},
 		{"change a table's definition", 2, (*world).alterTable},
 		{"truncate or drop", 3, (*world).truncate},

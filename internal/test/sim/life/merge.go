@@ -37,6 +37,9 @@ func (t *table) merge(old *table, all reader, complete bool) {
 				}
 				versions = append(versions, v)
 			}
+			if r.at.from.Before(t.highestRuleCutoff) {
+				versions = append(versions, version{merged: true})
+			}
 			if t.window > 0 && r.at.from.Before(t.highestCutoff) {
 				versions = append(versions, version{cutOff: true, merged: true})
 			}

@@ -126,12 +126,14 @@ type table struct {
 	window     time.Duration // 0: none
 	retention  time.Duration // 0: unlimited
 	sloppy     bool
-	cutoff     time.Time // the latest retention cutoff that may be in force
+	rules      map[string]int // days by prefix, only ever replaced whole
+	cutoff     time.Time      // the latest retention cutoff that may be in force
 	partitions map[string]map[string]*row
 
 	// A merge of older rows needs these.
-	highestCutoff time.Time // that may ever have been in force
-	deletions     []deletion
+	highestCutoff     time.Time // that may ever have been in force
+	highestRuleCutoff time.Time // likewise, of any stream
+	deletions         []deletion
 }
 
 // emptied returns a table with the same settings and no rows.
@@ -140,6 +142,7 @@ func (t *table) emptied() *table {
 	empty.partitions = map[string]map[string]*row{}
 	empty.highestCutoff = t.cutoff
 	empty.deletions = nil
+	empty.highestRuleCutoff = time.Time{}
 	return &empty
 }
 
@@ -236,6 +239,7 @@ func (t *table) dueCutoff(now time.Time) time.Time {
 
 // age allows retention to have dropped the rows that are due.
 func (t *table) age(now time.Time) {
+	t.ageByRules(now)
 	due := t.dueCutoff(now.Add(time.Second)) // clocks differ a little
 	if due.IsZero() {
 		return

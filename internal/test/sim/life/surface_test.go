@@ -200,6 +200,7 @@ func (w *world) tour(done func() bool) {
 			w.resize()
 		case round < 4:
 			w.changeRetention()
+			w.setRule("web/", round)
 			w.backUp()
 			w.restore()
 			w.empty(valuesTable)

@@ -1,0 +1,104 @@
+package life
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+const rulesPath = "/v1/stream-retention"
+
+// ruleCutoff is the time before which the rules delete a stream's events; zero if they delete none.
+func (t *table) ruleCutoff(stream string, now time.Time) time.Time {
+	longest, days := -1, 0
+	for prefix, d := range t.rules {
+		if strings.HasPrefix(stream, prefix) && len(prefix) > longest {
+			longest, days = len(prefix), d
+		}
+	}
+	if days == 0 {
+		return time.Time{}
+	}
+	return time.Date(now.Year(), now.Month(), now.Day()-days, 0, 0, 0, 0, time.UTC)
+}
+
+// ageByRules allows the rules to have deleted the events that are due.
+func (t *table) ageByRules(now time.Time) {
+	for stream, partition := range t.partitions {
+		due := t.ruleCutoff(stream, now.Add(time.Second)) // clocks differ a little
+		if due.IsZero() {
+			continue
+		}
+		if due.After(t.highestRuleCutoff) {
+			t.highestRuleCutoff = due
+		}
+		for _, r := range partition {
+			if r.at.from.Before(due) && r.versions[len(r.versions)-1].value != "" {
+				r.versions = append(r.versions, version{written: now})
+			}
+		}
+	}
+}
+
+func (w *world) changeRetentionRule() {
+	days := oneOf(w.draw, dropRule, dropRule, 0, 1, 7, 20)
+	if limit := int(w.tables[eventsTable].retention / day); limit > 0 {
+		days = min(days, limit)
+	}
+	w.setRule(oneOf(w.draw, "", "web/", "web/1", "orders", "orders/", "größe/"), days)
+}
+
+// dropRule stands in for a number of days.
+const dropRule = -1
+
+func (w *world) setRule(prefix string, days int) {
+	change := client.RetentionChange{Streams: prefix + "*", Retention: fmt.Sprintf("%dd", days), DryRun: true}
+	allowed := []int{http.StatusOK}
+	rules := map[string]int{}
+	maps.Copy(rules, w.tables[eventsTable].rules)
+	rules[prefix] = days
+	switch days {
+	case 0:
+		change.Retention = "none"
+	case dropRule:
+		change.Retention, change.Drop = "", true
+		allowed = append(allowed, http.StatusNotFound)
+		delete(rules, prefix)
+	}
+	w.expect(w.send(adminRequest(w.connectedNode(), http.MethodPost, rulesPath, change)), allowed...)
+	w.unappliedRules() // the dry run has changed no rule
+	change.DryRun = false
+	w.insist("changing the rule of "+change.Streams, func(to *machine) bool {
+		return w.expect(w.send(adminRequest(to, http.MethodPost, rulesPath, change)), allowed...)
+	})
+	w.table(eventsTable).rules = rules
+}
+
+// unappliedRules holds the list of rules against the model, and waits until all members have applied
+// them. A node without a peer waits for a day first.
+func (w *world) unappliedRules() (pending string) {
+	var list client.StreamRetention
+	if !w.fetch(adminRequest(w.connectedNode(), http.MethodGet, rulesPath, nil), &list) {
+		return "no list of retention rules"
+	}
+	t := w.table(eventsTable)
+	listed := map[string]int{}
+	for _, r := range list.Rules {
+		prefix := strings.TrimSuffix(r.Streams, "*")
+		listed[prefix] = r.Days
+		if r.Cutoff.After(t.ruleCutoff(prefix, w.now().Add(time.Second))) {
+			w.violate("a retention rule has a later cutoff than its period asks for: %s", mustJSON(r))
+		}
+		if r.MembersPending > 0 && w.settings.Nodes > 1 {
+			pending = "a retention rule is not applied: " + mustJSON(r)
+		}
+	}
+	if !maps.Equal(listed, t.rules) {
+		w.violate("the retention rules are %v, and the operator has set %v", listed, t.rules)
+	}
+	return pending
+}
