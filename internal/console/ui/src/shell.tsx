@@ -10,6 +10,7 @@ import { Groups } from "./groups/groups";
 import { useLoad } from "./load";
 import { Backups } from "./operate/backups";
 import { Dropped } from "./operate/dropped";
+import { Retention } from "./operate/retention";
 import { Users } from "./operate/users";
 import { clusterEveryMs } from "./overview/cluster";
 import { NodePage } from "./overview/node";
@@ -26,9 +27,10 @@ import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
 const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "backups", "dropped"] as const;
+const views = ["overview", "streams", "search", "consistency", "query", "users", "backups", "retention", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
-const clusterViews = ["overview", "node", "users", "backups", "dropped"];
+const clusterViews = ["overview", "node", "users", "backups", "retention", "dropped"];
 
 const titleOf = (view: string) => (view === "dropped" ? "Dropped tables" : capitalize(view));
 
@@ -81,6 +83,8 @@ export function Shell({ onLogOut, onToggleTheme }: { onLogOut: () => void; onTog
         return <Users params={params} />;
       case "backups":
         return <Backups status={status} />;
+      case "retention":
+        return <Retention />;
       case "dropped":
         return <Dropped />;
       case "consistency":

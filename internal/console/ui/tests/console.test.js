@@ -292,6 +292,19 @@ browserTest("the editor asks before a DROP or TRUNCATE", async (page) => {
   await screenshot(page, "undo-open");
 });
 
+browserTest("retention rules are listed", async (page) => {
+  await open(page, "retention");
+  await see(page, "No retention rules");
+  await cluster.command("stream", "retention", "set", "debug/payments/*", "none");
+  await cluster.command("stream", "retention", "set", "debug/*", "3d");
+  await cluster.command("stream", "retention", "set", "x<b>y*", "2w");
+  await page.reload();
+  for (const text of ["Exception", "3 days", "x<b>y*", "14 days", "Unlimited"]) {
+    await see(rows(page, "Retention rules"), text);
+  }
+  await screenshot(page, "retention");
+});
+
 browserTest("a link from another site opens the console, but runs nothing", async (page) => {
   const statements = [];
   page.on("request", (request) => statements.push(request.postData() ?? ""));
@@ -539,7 +552,7 @@ browserTest("a user sees and does only what they may", async (page) => {
 
   await open(page, "streams?stream=sensors/buoy-10");
   await see(page.getByRole("alert"), "sensors/buoy-10");
-  for (const view of ["overview", "node", "users", "backups", "dropped"]) {
+  for (const view of ["overview", "node", "users", "backups", "retention", "dropped"]) {
     await open(page, view);
     await see(page, "This view is for administrators");
   }

@@ -1,0 +1,96 @@
+import { get } from "../api";
+import { Code } from "../components/controls";
+import { Badge, Card, Missing, PageHeader } from "../components/layout";
+import { Await, Empty } from "../components/states";
+import { plural } from "../format";
+import { useLoad } from "../load";
+
+interface Rule {
+  streams: string;
+  /** 0 is an exception from the rules of shorter prefixes. */
+  days: number;
+  cutoff?: string;
+  members_pending: number;
+}
+
+interface Listing {
+  rules: Rule[];
+  table_retention_seconds: number;
+}
+
+const everyMs = 10_000;
+const daySeconds = 86_400;
+
+export function Retention() {
+  const listing = useLoad([], (signal) => get<Listing>("v1/stream-retention", {}, signal), everyMs);
+  return (
+    <>
+      <PageHeader title="Retention" note="The longest matching prefix decides how long a stream keeps its events" />
+      <Card>
+        <Await loaded={listing}>{(data) => <Rules listing={data} />}</Await>
+      </Card>
+      <div class="stack tight">
+        <p class="hint">Rules are changed with a command, which shows what it would delete:</p>
+        <Code text="dunlin stream retention set 'debug/*' 3d --dry-run" />
+      </div>
+    </>
+  );
+}
+
+function Rules({ listing }: { listing: Listing }) {
+  const tableDays = listing.table_retention_seconds / daySeconds;
+  if (!listing.rules.length && !tableDays) {
+    return (
+      <Empty icon="retention" title="No retention rules">
+        All events are kept until they are deleted.
+      </Empty>
+    );
+  }
+  return (
+    <div class="scroll">
+      <table class="stacked" aria-label="Retention rules">
+        <thead>
+          <tr>
+            <th>Streams</th>
+            <th>State</th>
+            <th>Period</th>
+            <th>Cutoff (UTC)</th>
+          </tr>
+        </thead>
+        <tbody>
+          {listing.rules.map((rule) => (
+            <tr key={rule.streams}>
+              <td title={rule.streams}>
+                <strong class="clip">{rule.streams}</strong>
+              </td>
+              <td>
+                <State rule={rule} />
+              </td>
+              <td data-label="Period">{rule.days ? plural(rule.days, "day") : "As the table"}</td>
+              <td data-label="Cutoff">{rule.cutoff?.slice(0, 10) ?? <Missing />}</td>
+            </tr>
+          ))}
+          <tr>
+            <td>
+              All streams
+              <small>table dunlin.events</small>
+            </td>
+            <td />
+            <td data-label="Period">{tableDays ? plural(tableDays, "day") : "Unlimited"}</td>
+            <td data-label="Cutoff">{tableDays ? "By whole weeks" : <Missing />}</td>
+          </tr>
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+function State({ rule }: { rule: Rule }) {
+  if (!rule.days) {
+    return <Badge>Exception</Badge>;
+  }
+  if (!rule.cutoff) {
+    return <Badge tone="info">Waiting for a cutoff</Badge>;
+  }
+  return rule.members_pending ? <Badge tone="info">Pending on {plural(rule.members_pending, "node")}</Badge> : <Badge tone="good">Applied</Badge>;
+}
