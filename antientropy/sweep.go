@@ -12,14 +12,17 @@ import (
 )
 
 // purgeableMax bounds the keys of one piece that are purged.
-const purgeableMax = 512
+const purgeableMax = 1024
+
+// sweptAtOnce is how many partitions share one walk through each leaf.
+const sweptAtOnce = 16
 
 // sweep drops what heads of partitions hide, and then of the heads what may go.
 type sweep struct {
 	keys, heads [][]byte      // what is left to do: keys and fragments
-	leaves      []record.Leaf // of the first partition, that are left; nil: not looked up
-	all         []record.Leaf // of the first partition, with that of its head
-	begun       bool
+	partitions  [][]byte      // of the first keys, which are swept together; nil: not chosen yet
+	leaves      []record.Leaf // of those partitions, that are left
+	all         []record.Leaf // of those partitions, with that of their heads
 	after       []byte
 }
 
@@ -78,46 +81,89 @@ func (a *AntiEntropy) purgeRows(ctx context.Context, c *record.LeafCut, keys [][
 	return err
 }
 
-// sweepPiece drops a piece of what the first head hides; when all of it is gone,
-// what may go of the head.
+// sweepPiece drops a piece of what the first heads hide; when all of it is gone, what may go of
+// those heads.
 func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
-	h := &a.hashing
-	s, c := &h.sweep, h.current
-	if !s.begun {
-		leaves, err := a.env.Marks.Leaves(ctx, c.Range)
-		if err != nil {
+	s := &a.hashing.sweep
+	if len(s.partitions) == 0 {
+		if err := a.beginSweep(ctx); err != nil {
 			return err
 		}
-		s.begun, s.leaves = true, s.leaves[:0]
-		for i := range leaves {
-			if l := leaves[i].Leaf; l.HasRowsOf(c.Leaf) {
-				s.leaves = append(s.leaves, l)
-			}
-		}
-		s.all = append(slices.Clone(s.leaves), c.Leaf)
 	}
 	if len(s.leaves) == 0 {
-		done, err := a.env.Purger.PurgeHead(ctx, c.Range, s.keys[0], s.heads[0], h.form.PurgeForm)
-		a.notePurged(s.all, s.keys[0], s.keys[0])
-		c.Bytes -= min(c.Bytes, uint64(done.Bytes))
-		s.keys, s.heads, s.begun = s.keys[1:], s.heads[1:], false
-		if err == nil && len(s.heads) == 0 {
-			a.hashedPiece()
-		}
-		return err
+		return a.purgeHeads(ctx)
 	}
-	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partition: record.PartitionOf(s.keys[0], nil)}
-	at, err := a.walk(ctx, false, span, h.form, func([]byte, []byte, record.Digest, bool) bool { return true })
+	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partitions: s.partitions}
+	at, err := a.walk(ctx, false, span, a.hashing.form, visitAll)
 	if err != nil {
 		return err
 	}
 	if len(at.Purgeable) > 0 {
-		if _, err := a.env.Purger.PurgeRows(ctx, c.Range, at.Purgeable, h.form.PurgeForm); err != nil {
+		keys := append(at.Purgeable, a.purgeableNeighbors(ctx, &span, &at)...)
+		_, err := a.env.Purger.PurgeRows(ctx, span.Leaf.Range, keys, a.hashing.form.PurgeForm)
+		a.notePurged([]record.Leaf{span.Leaf}, keys[0], keys[len(keys)-1])
+		if err != nil {
 			return err
 		}
 	}
 	if s.after = at.Through; s.after == nil {
 		s.leaves = s.leaves[1:]
+	}
+	return nil
+}
+
+func visitAll([]byte, []byte, record.Digest, bool) bool { return true }
+
+// beginSweep chooses the heads that are swept together, and finds the leaves of their rows.
+func (a *AntiEntropy) beginSweep(ctx context.Context) error {
+	s, c := &a.hashing.sweep, a.hashing.current
+	leaves, err := a.env.Marks.Leaves(ctx, c.Range)
+	if err != nil {
+		return err
+	}
+	for i := range leaves {
+		if l := leaves[i].Leaf; l.HasRowsOf(c.Leaf) {
+			s.leaves = append(s.leaves, l)
+		}
+	}
+	s.all = append(slices.Clone(s.leaves), c.Leaf)
+	for _, key := range s.keys[:min(len(s.keys), sweptAtOnce)] {
+		s.partitions = append(s.partitions, record.PartitionOf(key, nil))
+	}
+	return nil
+}
+
+// purgeableNeighbors returns the purgeable rows of the piece that follows a finished walk. Where
+// several partitions were deleted from, their neighbors probably were too, and a pack that they
+// share should be rewritten once.
+func (a *AntiEntropy) purgeableNeighbors(ctx context.Context, swept *tree.Span, at *tree.Walked) [][]byte {
+	if swept.Leaf.Space != record.SpaceWindows || len(swept.Partitions) == 1 || at.Through != nil {
+		return nil
+	}
+	following := tree.Span{Leaf: swept.Leaf, After: at.Purgeable[len(at.Purgeable)-1]}
+	ahead, err := a.walk(ctx, false, following, a.hashing.form, visitAll)
+	if err != nil {
+		return nil // the neighbors' own sweeps will meet the error
+	}
+	return ahead.Purgeable
+}
+
+// purgeHeads drops what may go of the heads whose rows were swept.
+func (a *AntiEntropy) purgeHeads(ctx context.Context) error {
+	h := &a.hashing
+	s, c := &h.sweep, h.current
+	for range s.partitions {
+		done, err := a.env.Purger.PurgeHead(ctx, c.Range, s.keys[0], s.heads[0], h.form.PurgeForm)
+		a.notePurged(s.all, s.keys[0], s.keys[0])
+		if err != nil {
+			return err
+		}
+		c.Bytes -= min(c.Bytes, uint64(done.Bytes))
+		s.keys, s.heads = s.keys[1:], s.heads[1:]
+	}
+	s.partitions = nil
+	if len(s.heads) == 0 {
+		a.hashedPiece()
 	}
 	return nil
 }

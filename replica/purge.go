@@ -91,8 +91,13 @@ func (p *part) late() {
 	}
 }
 
-// purgeAtOnce bounds the keys that are read between two batches of a committer.
-const purgeAtOnce = 64
+// These limit what is read between two batches of a committer. Each purge of sealed rows rewrites a
+// pack of every run, so it takes enough small rows to fill several packs.
+const (
+	purgeAtOnce       = 64
+	purgeSealedAtOnce = 2048
+	purgeBytes        = 1 << 20
+)
 
 // PurgeRows drops what may go of rows of one range, in key order, as they are now:
 // each is read again where nothing else can write it. The error may be
@@ -103,18 +108,20 @@ func (r *Replica) PurgeRows(ctx context.Context, id token.RangeID, keys [][]byte
 	}
 	for len(keys) > 0 {
 		some := keys[:together(keys)]
-		keys = keys[len(some):]
+		read := len(some)
 		var done record.Purged
 		c := r.engine.CommitterOf(id)
-		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
+		err := r.engine.Rewrite(ctx, c, func(b *storage.Batch) (err error) {
 			if v := r.committers[c].view; v == nil || retired(v, some[0]) {
 				return nil // the window is about to go, or has gone
 			}
-			return r.purgeKeys(b, some, nil, form, &done)
+			read, err = r.purgeKeys(b, some, nil, form, &done)
+			return err
 		})
 		if err != nil {
 			return all, fmt.Errorf("replica: purge rows of range %d: %w", id, err)
 		}
+		keys = keys[read:]
 		r.purged(done)
 		all.Keys, all.Bytes = all.Keys+done.Keys, all.Bytes+done.Bytes
 	}
@@ -128,7 +135,8 @@ func (r *Replica) PurgeHead(ctx context.Context, id token.RangeID, key, was []by
 		return done, nil
 	}
 	err = r.engine.Rewrite(ctx, r.engine.CommitterOf(id), func(b *storage.Batch) error {
-		return r.purgeKeys(b, [][]byte{key}, was, form, &done)
+		_, err := r.purgeKeys(b, [][]byte{key}, was, form, &done)
+		return err
 	})
 	if err != nil {
 		return record.Purged{}, fmt.Errorf("replica: purge a head of range %d: %w", id, err)
@@ -140,8 +148,11 @@ func (r *Replica) PurgeHead(ctx context.Context, id token.RangeID, key, was []by
 // together counts the first keys that one purger reads: they are of one leaf.
 func together(keys [][]byte) int {
 	leaf, _ := record.LeafOf(keys[0])
-	n := 1
-	for ; n < min(len(keys), purgeAtOnce); n++ {
+	n, limit := 1, purgeAtOnce
+	if leaf.Space == record.SpaceWindows {
+		limit = purgeSealedAtOnce
+	}
+	for ; n < min(len(keys), limit); n++ {
 		if l, _ := record.LeafOf(keys[n]); l != leaf {
 			break
 		}
@@ -155,22 +166,23 @@ func (r *Replica) purged(done record.Purged) {
 }
 
 // purgeKeys replaces keys of one leaf by what is left of them; with was, only those that
-// are still that.
-func (r *Replica) purgeKeys(b *storage.Batch, keys [][]byte, was []byte, form record.PurgeForm, done *record.Purged) (err error) {
+// are still that. It returns how many of the keys it has read, which is at least one.
+func (r *Replica) purgeKeys(b *storage.Batch, keys [][]byte, was []byte, form record.PurgeForm, done *record.Purged) (read int, err error) {
 	leaf, ok := record.LeafOf(keys[0])
 	if !ok {
-		return storage.ErrCorrupt
+		return 0, storage.ErrCorrupt
 	}
 	w := storage.NewWalker(r.engine)
 	if err := w.Begin(storage.WalkRequest{Leaf: leaf, PurgeForm: form}); err != nil {
-		return err
+		return 0, err
 	}
-	for i := 0; i < len(keys) && err == nil; i++ {
-		if w.Find(keys[i]) && (was == nil || bytes.Equal(w.Fragment(), was)) {
+	for size := 0; read < len(keys) && size < purgeBytes && err == nil; read++ {
+		if w.Find(keys[read]) && (was == nil || bytes.Equal(w.Fragment(), was)) {
+			size += len(w.Fragment())
 			err = purgeKey(b, w, done)
 		}
 	}
-	return errors.Join(err, w.End())
+	return read, errors.Join(err, w.End())
 }
 
 // purgeKey replaces the key at hand by what is left of it.
@@ -180,7 +192,7 @@ func purgeKey(b *storage.Batch, w *storage.Walker, done *record.Purged) error {
 	case err != nil || !less:
 		return err
 	case len(left) == 0:
-		b.Delete(w.Key())
+		b.DeleteAt(w)
 		done.Bytes += len(w.Key())
 	default:
 		b.Set(w.Key(), left)

@@ -1004,6 +1004,10 @@ scenario=TestRulesFollowTheLongestPrefix
 plant 'stream rules: the event at the cutoff goes' node/internal/expiry/delete.go '' 's/time.Unix(cutoff, 0)/time.Unix(cutoff, 1e6)/'
 scenario=TestRulesSpareABackfill
 plant 'stream rules: no replica stands in' node/internal/expiry/expirer.go '' 's/case rank > 0:/case false:/'
+package=./antientropy scenario=TestSweepOfSharedPacks
+plant 'sweep: a purge forgets the keys beyond its limit' replica/purge.go '' 's/keys = keys\[read:\]/keys = keys[max(read, len(some)):]/'
+plant 'sweep: an ordinary row outlasts its tombstone' storage/batch.go '' 's/if w.rows.iter.OnlyInSources() {/if runs.Sealable(w.Key()) {/'
+plant 'sweep: a purge of only sealed rows is not applied' storage/committer.go '' 's/b.keys.Empty()/b.b.Empty()/'
 
 life='' fault='' package=./antientropy scenario=TestHeadStartLeavesOutWhatTombstonesShadow
 plant 'head start: a deleted partition travels' storage/internal/runs/send.go '' 's/err == nil && !shadowed {/err == nil \&\& (!shadowed || true) {/'

@@ -99,6 +99,15 @@ func (b *Batch) Delete(key []byte) {
 	b.keep(b.keys.Delete(key))
 }
 
+// DeleteAt is Delete for the key at hand of a walk that began in the same Rewrite.
+func (b *Batch) DeleteAt(w *Walker) {
+	if w.rows.iter.OnlyInSources() {
+		b.keep(b.keys.DeleteSealed(w.Key()))
+	} else {
+		b.Delete(w.Key())
+	}
+}
+
 // DeleteRange removes all keys from lower up to upper, exclusive, that nobody writes to
 // meanwhile: a fragment that came later would stay without what it was to be merged with.
 //

@@ -425,7 +425,7 @@ func (e *Engine) rewrite(f func(b *Batch) error) error {
 	err := f(b)
 	b.applyInserts()
 	b.sort()
-	if err = cmp.Or(err, b.failed); err != nil || b.b.Empty() {
+	if err = cmp.Or(err, b.failed); err != nil || b.keys.Empty() {
 		_ = b.b.Close() // closing only returns it to its pool
 		return err
 	}

@@ -85,6 +85,30 @@ func (w *Walker) Next() bool {
 	return w.moved(w.rows.Seek(w.q.Span.Lower))
 }
 
+// NextIn is Next for a walk that skips the keys outside some sorted, disjoint spans. The last span
+// must reach to the end of the walk.
+func (w *Walker) NextIn(spans []Span) bool {
+	if w.err != nil || w.rows == nil {
+		return false
+	}
+	var ok bool
+	if w.began {
+		ok = w.rows.Next()
+	} else {
+		ok = w.rows.Seek(w.q.Span.Lower)
+	}
+	w.began = true
+	for _, s := range spans {
+		if ok && bytes.Compare(w.rows.Key(), s.Lower) < 0 {
+			ok = w.rows.Seek(s.Lower)
+		}
+		if !ok || bytes.Compare(w.rows.Key(), s.Upper) < 0 {
+			break
+		}
+	}
+	return w.moved(ok)
+}
+
 // Find moves to a key, which is after the one at hand. false: it is not there, or End says why not.
 func (w *Walker) Find(key []byte) bool {
 	if w.err != nil || w.rows == nil {

@@ -16,6 +16,8 @@ type Span struct {
 	Leaf           record.Leaf
 	After, Through []byte
 	Partition      []byte
+	// Partitions are several of them in place of Partition, in key order.
+	Partitions [][]byte
 	// Gap is a key inside the span from which on something is missing; nil: nothing is.
 	Gap []byte
 }
@@ -45,6 +47,10 @@ func (s *Span) Bounds() (lower, upper []byte) {
 	lower, upper = s.Leaf.Bounds()
 	if s.Partition != nil {
 		lower, upper = s.Leaf.PartitionBounds(s.Partition)
+	}
+	if n := len(s.Partitions); n > 0 {
+		lower, _ = s.Leaf.PartitionBounds(s.Partitions[0])
+		_, upper = s.Leaf.PartitionBounds(s.Partitions[n-1])
 	}
 	if s.After != nil {
 		lower = append(bytes.Clone(s.After), 0)
@@ -105,7 +111,7 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 	if err := w.walk.Begin(q); err != nil {
 		return at, err
 	}
-	next := w.walk.Next
+	next := w.within(&s)
 	if f.Since > 0 && s.Gap == nil && !q.Span.Empty() { // only a walk through all keys comes to a gap
 		arrived, failed := w.engine.CursorSince(q.Span.Lower, q.Span.Upper, f.Since)
 		if failed != nil {
@@ -135,6 +141,18 @@ func (w *Walker) Walk(s Span, f Form, l Limits, see Visit) (at Walked, err error
 		at.Through = last
 	}
 	return at, errors.Join(err, end)
+}
+
+// within returns a function that moves the walk to the next key of a span.
+func (w *Walker) within(s *Span) func() bool {
+	if len(s.Partitions) == 0 {
+		return w.walk.Next
+	}
+	spans := make([]storage.Span, len(s.Partitions))
+	for i, p := range s.Partitions {
+		spans[i].Lower, spans[i].Upper = s.Leaf.PartitionBounds(p)
+	}
+	return func() bool { return w.walk.NextIn(spans) }
 }
 
 // among returns a function that moves the walk to the next of a cursor's keys that is stored.

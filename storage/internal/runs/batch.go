@@ -3,6 +3,7 @@ package runs
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -79,6 +80,16 @@ func (b *Batch) Delete(key []byte) error {
 	return b.remove(keySpan(key))
 }
 
+// DeleteSealed is Delete for a row of which Iter.OnlyInSources was true. It saves the tombstone of the
+// ordinary key, which costs Pebble more than the row's share of a pack.
+func (b *Batch) DeleteSealed(key []byte) error { return b.remove(keySpan(key)) }
+
+// OnlyInSources reports whether the row at hand of a forward walk has no ordinary key.
+func (it *Iter) OnlyInSources() bool {
+	mayBeOrdinary := func(c *child) bool { return c.source == nil && bytes.Compare(c.key, it.Key()) <= 0 }
+	return !it.plain && !slices.ContainsFunc(it.heap, mayBeOrdinary)
+}
+
 // DeleteRange removes the keys from lower (inclusive) to upper (exclusive). A bound inside a leaf
 // makes Apply read a pack of each run, and fail if it cannot.
 func (b *Batch) DeleteRange(lower, upper []byte) error {
@@ -99,6 +110,9 @@ func (b *Batch) remove(span Span) error {
 	b.garbage = append(b.garbage, physical)
 	return deleteSpan(b.batch, physical)
 }
+
+// Empty reports whether Apply has nothing to do. Removals from runs reach Pebble's batch only in Apply.
+func (b *Batch) Empty() bool { return b.batch.Empty() && len(b.removed) == 0 }
 
 // Apply completes the batch of Pebble and commits it with apply. garbage is the physical spans
 // of sources in which it has removed something. If it fails before apply, nothing is written.
