@@ -139,7 +139,9 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 			math.MaxUint32, text(), text(), slices.Repeat([]Column{column}, rapid.IntRange(0, 200).Draw(t, "columns")), math.MaxUint16, math.MaxInt64, math.MaxInt64,
 			math.MaxUint32, true, true, RepairBlocking, math.MaxUint64, math.MaxUint32, TTLMax, map[string]string{text(): text()},
 			slices.Repeat([]Index{{text(), math.MaxUint16, IndexEntries, text(), map[string]string{text(): text()}}}, rapid.IntRange(0, indexesMax).Draw(t, "indexes")),
-			nil, "", false, Restored{}, math.MaxUint32, rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "lease"),
+			nil, "", false, Restored{}, math.MaxUint32,
+			slices.Repeat(StreamRules{{text(), ruleDaysMax, math.MaxInt64}}, rapid.IntRange(0, streamRulesMax).Draw(t, "rules")),
+			rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "lease"),
 		}
 		if rapid.Bool().Draw(t, "restored") {
 			table.Restored = Restored{"x" + text(), math.MaxUint32, true, true}

@@ -83,7 +83,7 @@ func TestRulesFollowTheLongestPrefix(t *testing.T) {
 		s.run("TRUNCATE dunlin.events")
 		s.define(0, schema.SetStreamRule("debug/slow/", 0), schema.DropStreamRule("debug/pay/"))
 		if done := s.undrop(0, "dunlin.events", api.UndropOptions{}); len(done.Warnings) != 1 {
-			t.Errorf("the undrop warns %q", done.Warnings)
+			s.t.Errorf("the undrop warns %q", done.Warnings)
 		}
 		time.Sleep(12 * time.Minute)
 		s.keeps("debug/pay/", 0)
@@ -95,7 +95,7 @@ func TestRulesFollowTheLongestPrefix(t *testing.T) {
 			overdue += s.metric(i, "dunlin_retention_overdue_seconds")
 		}
 		if deletes != 2*ruleStreams || overdue != 0 {
-			t.Errorf("%v deletes for %d streams, and %v s overdue", deletes, 2*ruleStreams, overdue)
+			s.t.Errorf("%v deletes for %d streams, and %v s overdue", deletes, 2*ruleStreams, overdue)
 		}
 	})
 }
@@ -110,13 +110,13 @@ func TestRulesOfAnOldCatalogDeleteNothing(t *testing.T) {
 		s.define(0, schema.SetStreamRule("debug/pay/", 0))
 		time.Sleep(3 * time.Minute)
 		if overdue := s.metric(3, "dunlin_retention_overdue_seconds"); overdue < 120 {
-			t.Errorf("a node without a majority is %v s overdue", overdue)
+			s.t.Errorf("a node without a majority is %v s overdue", overdue)
 		}
 		mend3()
 		mend4()
 		s.awaitAlive()
-		if err := decommission(t.Context(), s.node(0), s.node(4).Self()); err != nil {
-			t.Fatal(err)
+		if err := decommission(s.t.Context(), s.node(0), s.node(4).Self()); err != nil {
+			s.t.Fatal(err)
 		}
 		s.settled(0, 10*time.Minute)
 		time.Sleep(3 * time.Minute)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -32,8 +33,8 @@ type index []string
 
 func (x index) VisitNames(_ uint32, prefix, after []byte, visit func([]byte, uint32) bool) error {
 	for _, name := range x {
-		for _, window := range []uint32{9000, 2, 1} {
-			listed := window == 9000 || !strings.HasSuffix(name, "new")
+		for _, window := range []uint32{math.MaxUint32, 2, 1} {
+			listed := window == math.MaxUint32 || !strings.HasSuffix(name, "new")
 			if listed && strings.HasPrefix(name, string(prefix)) && name > string(after) && !visit([]byte(name), window) {
 				return nil
 			}

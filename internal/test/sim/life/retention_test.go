@@ -24,35 +24,47 @@ func TestRulesAfterARestore(t *testing.T) {
 			w.backUp()
 			w.setRule("orders", dropRule)
 			w.setRule("web/1", 0)
-			var plan client.RetentionChanged
-			w.fetch(adminRequest(nil, http.MethodPost, rulesPath, client.RetentionChange{Streams: "web/*", Retention: "7d", DryRun: true}), &plan)
+			w.checkPreview()
 			w.setRule("web/", 7)
-			if len(w.backups) == 0 || plan.Deletes == nil {
-				w.violate("%d backups, and the preview %s", len(w.backups), mustJSON(plan))
+			if w.failed() {
 				return
 			}
 			w.restoreTable(w.backups[0], eventsTable)
 			due := w.now()
 			w.await(healPatience, 10*time.Second, w.unappliedRules)
-			if streams := w.requireDeletes(due); streams == 0 || streams != plan.Deletes.Streams {
-				w.violate("%d streams lose events, and the preview was %s", streams, mustJSON(plan))
-			}
+			w.requireDeletes(due)
 			w.readEverything()
 		})
 	})
 }
 
-// requireDeletes acknowledges the deletes of the events that were due at a time, and counts their streams.
-func (w *world) requireDeletes(at time.Time) int {
+// checkPreview counts the streams from which seven days for web/* delete events, with web/1* as an exception.
+func (w *world) checkPreview() {
+	w.readEverything() // settles the appends whose clients have left
+	planned := table{rules: map[string]int{"web/": 7, "web/1": 0}}
+	losing := map[string]bool{}
+	for stream, partition := range w.table(eventsTable).partitions {
+		for _, r := range partition {
+			if r.at.to.Before(planned.ruleCutoff(stream, w.now())) && !r.mayShow("", w.reader(w.settings.Replicas, w.now())) {
+				losing[stream] = true
+			}
+		}
+	}
+	var plan client.RetentionChanged
+	w.fetch(adminRequest(nil, http.MethodPost, rulesPath, client.RetentionChange{Streams: "web/*", Retention: "7d", DryRun: true}), &plan)
+	if len(losing) == 0 || plan.Deletes == nil || plan.Deletes.Streams != len(losing) {
+		w.violate("%v lose events, and the preview is %s", losing, mustJSON(plan))
+	}
+}
+
+// requireDeletes acknowledges the deletes of the events that were due at a time.
+func (w *world) requireDeletes(at time.Time) {
 	t := w.table(eventsTable)
-	streams := map[string]bool{}
 	for stream, partition := range t.partitions {
 		for _, r := range partition {
 			if r.at.to.Before(t.ruleCutoff(stream, at)) {
 				r.versions[len(r.versions)-1].promise = promise{acknowledged: true, copies: w.settings.Replicas}
-				streams[stream] = true
 			}
 		}
 	}
-	return len(streams)
 }
