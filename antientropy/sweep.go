@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"time"
@@ -21,6 +22,7 @@ const sweptAtOnce = 16
 type sweep struct {
 	keys, heads [][]byte      // what is left to do: keys and fragments
 	partitions  [][]byte      // of the first keys, which are swept together; nil: not chosen yet
+	end         []byte        // the suffix from which their heads hide nothing; nil: there is none
 	leaves      []record.Leaf // of those partitions, that are left
 	all         []record.Leaf // of those partitions, with that of their heads
 	after       []byte
@@ -93,7 +95,7 @@ func (a *AntiEntropy) sweepPiece(ctx context.Context) error {
 	if len(s.leaves) == 0 {
 		return a.purgeHeads(ctx)
 	}
-	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partitions: s.partitions}
+	span := tree.Span{Leaf: s.leaves[0], After: s.after, Partitions: s.partitions, End: s.end}
 	at, err := a.walk(ctx, false, span, a.hashing.form, visitAll)
 	if err != nil {
 		return err
@@ -121,16 +123,43 @@ func (a *AntiEntropy) beginSweep(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	count := min(len(s.keys), sweptAtOnce)
+	for _, key := range s.keys[:count] {
+		s.partitions = append(s.partitions, record.PartitionOf(key, nil))
+	}
 	for i := range leaves {
 		if l := leaves[i].Leaf; l.HasRowsOf(c.Leaf) {
 			s.leaves = append(s.leaves, l)
 		}
 	}
 	s.all = append(slices.Clone(s.leaves), c.Leaf)
-	for _, key := range s.keys[:min(len(s.keys), sweptAtOnce)] {
-		s.partitions = append(s.partitions, record.PartitionOf(key, nil))
+	// A daily delete of a stream's oldest events must not cost a read of all its later events.
+	s.end = nil
+	if t := a.env.Replica.View().Table(c.Table); t != nil && t.Windowed() {
+		s.end = shadowEnd(s.heads[:count])
+		first, last := t.Shape.WindowBounds(nil, s.end)
+		s.leaves = slices.DeleteFunc(s.leaves, func(l record.Leaf) bool { return l.Window < first || l.Window > last })
 	}
 	return nil
+}
+
+// shadowEnd returns a suffix from which some heads hide no row, or nil.
+func shadowEnd(heads [][]byte) (end []byte) {
+	for _, fragment := range heads {
+		var head record.Head
+		if record.DecodeHead(fragment, &head) != nil || !head.Deletion.IsZero() {
+			return nil
+		}
+		for _, r := range head.Ranges {
+			if len(r.End) == 0 {
+				return nil
+			}
+			if bytes.Compare(r.End, end) > 0 {
+				end = r.End
+			}
+		}
+	}
+	return end
 }
 
 // purgeableNeighbors returns the purgeable rows of the piece that follows a finished walk. Where

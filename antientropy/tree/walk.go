@@ -3,6 +3,7 @@ package tree
 import (
 	"bytes"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
@@ -18,6 +19,8 @@ type Span struct {
 	Partition      []byte
 	// Partitions are several of them in place of Partition, in key order.
 	Partitions [][]byte
+	// End is the suffix before which each of Partitions ends; nil: they are whole.
+	End []byte
 	// Gap is a key inside the span from which on something is missing; nil: nothing is.
 	Gap []byte
 }
@@ -50,7 +53,7 @@ func (s *Span) Bounds() (lower, upper []byte) {
 	}
 	if n := len(s.Partitions); n > 0 {
 		lower, _ = s.Leaf.PartitionBounds(s.Partitions[0])
-		_, upper = s.Leaf.PartitionBounds(s.Partitions[n-1])
+		upper = s.keysOf(s.Partitions[n-1]).Upper
 	}
 	if s.After != nil {
 		lower = append(bytes.Clone(s.After), 0)
@@ -59,6 +62,15 @@ func (s *Span) Bounds() (lower, upper []byte) {
 		upper = append(bytes.Clone(s.Through), 0)
 	}
 	return lower, upper
+}
+
+// keysOf returns the keys of one of Partitions.
+func (s *Span) keysOf(partition []byte) (keys storage.Span) {
+	keys.Lower, keys.Upper = s.Leaf.PartitionBounds(partition)
+	if s.End != nil {
+		keys.Upper = slices.Concat(keys.Lower, s.End)
+	}
+	return keys
 }
 
 // Visit takes a key of a walk, with its digest if counts is true: if not, nothing
@@ -150,7 +162,7 @@ func (w *Walker) within(s *Span) func() bool {
 	}
 	spans := make([]storage.Span, len(s.Partitions))
 	for i, p := range s.Partitions {
-		spans[i].Lower, spans[i].Upper = s.Leaf.PartitionBounds(p)
+		spans[i] = s.keysOf(p)
 	}
 	return func() bool { return w.walk.NextIn(spans) }
 }
