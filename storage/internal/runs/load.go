@@ -144,11 +144,31 @@ func (s *Store) findWindows(src *source, known []bounds) (found []bounds, err er
 	return found, iter.Close()
 }
 
+// isEmpty reports whether a source is known to have no rows. A purge deletes packs in key order, and
+// each of its batches leads here. So the search begins at the key that it found last: from the start,
+// it would step over all deleted packs every time.
+func (s *Store) isEmpty(src *source) bool {
+	spans := []PhysicalSpan{src.rows()}
+	if seen := src.seenKey.Load(); seen != nil {
+		spans = []PhysicalSpan{{Lower: *seen, Upper: src.rows().Upper}, src.rows()}
+	}
+	for _, span := range spans {
+		key, err := s.first(span)
+		if key != nil {
+			src.seenKey.Store(&key)
+		}
+		if key != nil || err != nil {
+			return false
+		}
+	}
+	return true
+}
+
 // measure estimates the raw bytes that are left of what was written to a source. It returns 0
 // only for an empty one.
 func (s *Store) measure(src *source, written volume) int64 {
 	rows := src.rows()
-	if key, err := s.first(rows); err == nil && key == nil {
+	if s.isEmpty(src) {
 		return 0
 	}
 	onDisk, err := s.db.EstimateDiskUsage(rows.Lower, rows.Upper)

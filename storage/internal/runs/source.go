@@ -22,6 +22,8 @@ type source struct {
 	noFilter atomic.Bool   // its filters cannot be read
 	// masks are the damaged spans of a run that reads skip, in order. See Store.Mask.
 	masks atomic.Pointer[[]PhysicalSpan]
+	// seenKey is the physical key that Store.isEmpty found last.
+	seenKey atomic.Pointer[[]byte]
 
 	// Store.mu guards the fields below.
 	volume       volume    // as written
