@@ -26,8 +26,7 @@ import { Stream } from "./streams/stream";
 import { ThemeContext } from "./theme";
 import type { Status } from "./types";
 
-const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "backups", "dropped"] as const;
-const views = ["overview", "streams", "search", "consistency", "query", "users", "backups", "retention", "dropped"] as const;
+const views = ["overview", "streams", "search", "groups", "consistency", "query", "users", "backups", "retention", "dropped"] as const;
 
 /** The views that need an administrator in a protected cluster. */
 const clusterViews = ["overview", "node", "users", "backups", "retention", "dropped"];
