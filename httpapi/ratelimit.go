@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"math"
 	"net/http"
 
 	"github.com/dunlindb/dunlin/access"
@@ -16,10 +17,22 @@ func (n need) writes(r *http.Request) bool {
 	return false
 }
 
+// typicalCompression is about the ratio at which logs compress.
+const typicalCompression = 10
+
+// estimateBytes guesses the size of a request's decoded body. The result is negative if the length is unknown.
+func estimateBytes(r *http.Request) int64 {
+	encoding := r.Header.Get("Content-Encoding")
+	if r.ContentLength < 0 || encoding == "" || encoding == "identity" {
+		return r.ContentLength
+	}
+	return min(r.ContentLength, math.MaxInt64/typicalCompression) * typicalCompression
+}
+
 // admitWrite applies the user's write rate limit. The request has no permit yet, and its body is unread.
 func (w *answer) admitWrite(r *http.Request) error {
 	w.usage = w.caller.Usage().NewWrite()
-	err := w.usage.Admit(r.Context(), r.ContentLength, usage.Evictable{Holder: w.holder})
+	err := w.usage.Admit(r.Context(), estimateBytes(r), usage.Evictable{Holder: w.holder})
 	if err == nil || r.ProtoMajor != 1 {
 		return err
 	}

@@ -23,6 +23,15 @@ func TestQueryCostIsCountedByUser(t *testing.T) {
 	}
 }
 
+func TestACompressedBodyReservesMoreThanItsLength(t *testing.T) {
+	for encoding, want := range map[string]int64{"": 100, "identity": 100, "gzip": 1000} {
+		r := &http.Request{ContentLength: 100, Header: http.Header{"Content-Encoding": {encoding}}}
+		if got := estimateBytes(r); got != want {
+			t.Errorf("encoding %q: %d bytes, want %d", encoding, got, want)
+		}
+	}
+}
+
 // The stream has the only permit for bulk requests, and lines for more than an hour at its limit.
 func TestAPacedStreamYieldsItsPermit(t *testing.T) {
 	f := start(t, newFakeStore(t), func(c *Config) { c.Bulk.Requests = 1 })

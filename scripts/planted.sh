@@ -1063,7 +1063,7 @@ plant 'user limit: a large statement waits for its own estimate' cql/exec/shared
 scenario=TestRequestsThatWaitForALimitHoldNoPermits
 plant 'user limit: a waiting statement keeps its permits' cql/ratelimit.go '' '/server.statements.Give(traffic/d'
 scenario=TestALimitedShipperStoresEachEventOnce
-plant 'user limit: a shipper is paced past its timeout' httpapi/ingest/pace.go '' 's/credit: unpacedBytes, //'
+plant 'user limit: a shipper is paced past its timeout' httpapi/ingest/pace.go '' 's/contentLength > unpacedBytes/contentLength > 0/'
 scenario=TestTheGoClientFinishesUnderALimit
 plant 'user limit: refusals use up the attempts' httpapi/problem/mapping.go '' '/p.RateLimited = true/d'
 package=./internal/test/sim/life scenario=TestLimitedUsers

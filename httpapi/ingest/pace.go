@@ -16,9 +16,10 @@ const (
 
 // pacing is how a user's write rate limit treats a request that it has admitted.
 type pacing struct {
-	never    bool
-	credit   int64         // bytes of lines that are still read at full speed
-	patience time.Duration // a longer wait ends the request
+	never      bool
+	credit     int64         // bytes of lines that are still read at full speed
+	defersDebt bool          // the request does not wait for the bytes of its credit
+	patience   time.Duration // a longer wait ends the request
 }
 
 // pacingOf decides by what the client does after a failure. contentLength is negative if unknown.
@@ -34,8 +35,10 @@ func pacingOf(request *Request, contentLength int64) pacing {
 		return pacing{patience: streamPatience}
 	case contentLength > unpacedBytes:
 		return pacing{patience: conc.Forever}
+	case contentLength >= 0: // however far the body decompresses
+		return pacing{never: true}
 	}
-	return pacing{credit: unpacedBytes, patience: conc.Forever}
+	return pacing{credit: unpacedBytes, defersDebt: true, patience: conc.Forever}
 }
 
 // pace is called for each line. It waits for the user's limit between batches, when the request
@@ -44,6 +47,9 @@ func (b *bulk) pace(lineBytes int) error {
 	b.pacing.credit -= int64(lineBytes)
 	if b.open != nil || b.request.Usage == nil || b.pacing.never || b.pacing.credit >= 0 {
 		return nil
+	}
+	if b.pacing.defersDebt {
+		b.request.Usage.DeferDebt()
 	}
 	allowed, err := b.request.Usage.Pace(b.reading, b.pacing.patience, usage.Evictable{Holder: b.request.Holder})
 	b.batchBytes = int(min(allowed, int64(b.g.cfg.BatchBytes)))

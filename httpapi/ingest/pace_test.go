@@ -17,11 +17,12 @@ func TestWhenPacingBegins(t *testing.T) {
 		form          Form
 		contentLength int64
 		unpacedMiB    int
+		took          time.Duration
 	}{
-		"a stream with progress":       {Errors, -1, 2}, // the burst, and one batch of debt
-		"a huge file":                  {Summary, 1 << 30, 2},
-		"a stream with a summary":      {Summary, -1, 64},
-		"a body that decompresses far": {Lines, mib, 64},
+		"a stream with progress":       {Errors, -1, 2, 98 * time.Second}, // the burst, and one batch of debt
+		"a huge file":                  {Summary, 1 << 30, 2, 98 * time.Second},
+		"a stream with a summary":      {Summary, -1, 65, 35 * 1250 * time.Millisecond}, // the rest at 80 % of the limit
+		"a body that decompresses far": {Lines, mib, 100, 0},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			meter, _ := usage.NewMeter(nil, func(string) (int64, bool) { return mib, true })
@@ -38,7 +39,7 @@ func TestWhenPacingBegins(t *testing.T) {
 					unpaced++
 				}
 			}
-			if unpaced != c.unpacedMiB || time.Since(began) != 98*time.Second {
+			if unpaced != c.unpacedMiB || time.Since(began).Round(time.Millisecond) != c.took {
 				t.Errorf("%s: %d MiB ran at full speed, and 100 MiB took %s", name, unpaced, time.Since(began))
 			}
 		})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
@@ -18,6 +19,8 @@ const (
 	// burst is how much idle time a user can save up. Retry-After is rounded up to whole seconds, and a
 	// client that obeys it would otherwise never reach its rate.
 	burst = time.Second
+	// maxJitter is the most seconds that are added to Retry-After.
+	maxJitter = 4
 )
 
 // LimitError refuses a request of a user who is over the write rate limit.
@@ -36,6 +39,7 @@ func (e *LimitError) Error() string {
 type limiter struct {
 	perSecond int64
 	debt      conc.Rate
+	retries   atomic.Uint32 // rotates the jitter of RetryAfter
 
 	mu sync.Mutex // makes reserve's check and charge one step
 }
@@ -71,13 +75,16 @@ func (l *limiter) reserve(bytes int) (wait time.Duration, ok bool) {
 
 func (l *limiter) spend(bytes int) { l.debt.Spend(bytes, float64(l.perSecond)) }
 
-// RetryAfter returns the seconds until the user's debt is paid, and at least 1.
+// RetryAfter returns the seconds until the user's debt is paid, and at least 1. Jitter keeps requests
+// that wait together from returning together. A lone client gets none, and so reaches its rate.
 func (a *Account) RetryAfter() int {
 	l := a.currentLimiter()
 	if l == nil {
 		return 1
 	}
-	return max(1, int(math.Ceil(l.debt.Owed().Seconds())))
+	others := max(0, int(a.waiting.Load())-1)
+	jitter := int(l.retries.Add(1) % uint32(1+min(others, maxJitter)))
+	return max(1, int(math.Ceil(l.debt.Owed().Seconds()))) + jitter
 }
 
 func (a *Account) refuse(l *limiter) error {

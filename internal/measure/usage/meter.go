@@ -110,6 +110,7 @@ type Account struct {
 	counters    [counterCount]prometheus.Counter
 	limiter     atomic.Pointer[limiter] // of the limit that was last seen; nil: there was none
 	waiting     atomic.Int32            // requests in Admit
+	streams     atomic.Int64            // requests between their first Pace and Close
 }
 
 // RecordQuery counts the cost of a query, whether or not the query succeeded.

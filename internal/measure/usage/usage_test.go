@@ -138,6 +138,64 @@ func TestAChangedLimitEndsTheWaitOfAStream(t *testing.T) {
 	})
 }
 
+func TestBodiesOfUnknownSizeAreSpacedOut(t *testing.T) {
+	inVirtualTime(t, func(t *testing.T, f *fixture) {
+		results := make(chan error, 100)
+		for range cap(results) {
+			go func() {
+				w := f.NewWrite()
+				results <- w.Admit(t.Context(), -1, &f.permits)
+			}()
+		}
+		admitted, retryAfters := 0, map[int]bool{}
+		for range cap(results) {
+			if refusal, ok := errors.AsType[*LimitError](<-results); ok {
+				retryAfters[refusal.RetryAfter] = true
+			} else {
+				admitted++
+			}
+		}
+		if admitted == 0 || admitted > 10 || len(retryAfters) < 3 {
+			t.Errorf("%d requests were admitted, and the others retry after %v", admitted, retryAfters)
+		}
+	})
+}
+
+// stream writes as much as Pace allows, until ctx ends.
+func (f *fixture) stream(ctx context.Context, w *Write) {
+	defer w.Close()
+	for ctx.Err() == nil {
+		bytes, _ := w.Pace(ctx, conc.Forever, &f.permits)
+		w.Charge(1, int(bytes))
+	}
+}
+
+func TestManyStreamsLeaveTurnsForOtherWrites(t *testing.T) {
+	for _, deferred := range []bool{false, true} {
+		inVirtualTime(t, func(t *testing.T, f *fixture) {
+			ctx, cancel := context.WithCancel(t.Context())
+			var running sync.WaitGroup
+			for range 30 {
+				w := f.NewWrite()
+				if deferred {
+					w.Charge(1, testRate/10)
+					w.DeferDebt()
+				}
+				running.Go(func() { f.stream(ctx, &w) })
+			}
+			time.Sleep(15 * time.Second)
+			if err := f.write(1, 1); err != nil {
+				t.Errorf("deferred debt %t: %v", deferred, err)
+			}
+			cancel()
+			running.Wait()
+			if left := f.streams.Load(); left != 0 {
+				t.Errorf("%d streams are still counted", left)
+			}
+		})
+	}
+}
+
 func TestLabelsAreCapped(t *testing.T) {
 	registry, users := prometheus.NewPedanticRegistry(), map[string]bool{}
 	meter, err := NewMeter(registry, func(user string) (int64, bool) { return 0, users[user] })

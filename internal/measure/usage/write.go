@@ -12,11 +12,16 @@ import (
 const (
 	// maxWaiting is how many requests of one user wait in Admit. Each has a goroutine and a connection.
 	maxWaiting = 256
-	// minEstimate is about the smallest row. It also stands in for a size that is not known.
+	// minEstimate is about the smallest row.
 	minEstimate = 64
-	// batchesPerSecond keeps the batches of a paced stream small. The debt of several streams then
+	// typicalBatch stands in for a size that is not known, up to a quarter of a second's share.
+	typicalBatch = 1 << 20
+	// batchesPerSecond keeps the batches of paced streams small. The debt of all streams together then
 	// stays within the horizon, and the user's other requests still get their turns.
 	batchesPerSecond = 20
+	// repayingShare is the part of the limit that streams use while they defer a debt. The rest pays
+	// the debt, which an endless stream would otherwise keep, blocking the user's other writes.
+	repayingShare = 0.8
 )
 
 // Permits are the shared resources that a request holds.
@@ -33,6 +38,10 @@ type Write struct {
 	account *Account
 	prepaid int      // bytes that Admit has reserved, and Charge has not used yet
 	paidTo  *limiter // has those bytes
+
+	paced      bool  // counts among the account's streams
+	sincePace  int64 // bytes charged since the last Pace
+	defersDebt bool
 }
 
 // NewWrite begins a request.
@@ -46,7 +55,7 @@ func (w *Write) currentLimiter() *limiter {
 }
 
 // Admit waits for the request's turn, for MaxWait at most. The error is a *LimitError, or that of
-// Resume. Close must follow in any case.
+// Resume. Close must follow in any case. A negative estimate means that the size is unknown.
 //
 // A request that cannot wait, as with nil permits, runs up to the horizon ahead of its turn. Refusing
 // it would let the user's small requests starve the large ones.
@@ -54,6 +63,9 @@ func (w *Write) Admit(ctx context.Context, estimate int64, permits Permits) erro
 	l := w.currentLimiter()
 	if l == nil {
 		return nil
+	}
+	if estimate < 0 {
+		estimate = min(typicalBatch, l.perSecond/4)
 	}
 	// The estimate only spaces out concurrent requests. It is the client's claim, so it is capped.
 	bytes := int(min(max(estimate, minEstimate), l.perSecond, math.MaxInt32))
@@ -97,6 +109,10 @@ func (w *Write) sleep(ctx context.Context, d time.Duration) bool {
 	return err == nil
 }
 
+// DeferDebt makes Pace wait only for the stream's own bytes since the previous Pace. A stream that has
+// run at full speed would otherwise stall for its whole debt at once.
+func (w *Write) DeferDebt() { w.defersDebt = true }
+
 // Pace makes an admitted stream wait until the user's present debt is paid, and returns how many bytes
 // the next batch may have. A debt of more than patience is a *LimitError.
 func (w *Write) Pace(ctx context.Context, patience time.Duration, permits Permits) (batchBytes int64, err error) {
@@ -104,8 +120,18 @@ func (w *Write) Pace(ctx context.Context, patience time.Duration, permits Permit
 	if l == nil {
 		return math.MaxInt64, nil
 	}
-	w.Close() // a stream pays as it goes, and must not wait for its own estimate
+	if !w.paced {
+		w.paced = true
+		w.sincePace = 0
+		w.account.streams.Add(1)
+	}
+	w.refund() // a stream pays as it goes, and must not wait for its own estimate
 	owed := l.debt.Owed()
+	if w.defersDebt {
+		perSecond := repayingShare * float64(l.perSecond) / float64(w.account.streams.Load())
+		owed = min(owed, time.Duration(float64(w.sincePace)/perSecond*float64(time.Second)))
+	}
+	w.sincePace = 0
 	if owed > patience {
 		return 0, w.account.refuse(l)
 	}
@@ -116,7 +142,7 @@ func (w *Write) Pace(ctx context.Context, patience time.Duration, permits Permit
 		}
 		err = cmp.Or(permits.Resume(), context.Cause(ctx))
 	}
-	return l.perSecond / batchesPerSecond, err
+	return l.perSecond / batchesPerSecond / w.account.streams.Load(), err
 }
 
 // Charge counts rows that the request submits, and adds their bytes to the user's debt. It never waits.
@@ -126,6 +152,7 @@ func (w *Write) Charge(rows, bytes int) {
 	}
 	w.account.counters[writtenRows].Add(float64(rows))
 	w.account.counters[writtenBytes].Add(float64(bytes))
+	w.sincePace += int64(bytes)
 	covered := min(bytes, w.prepaid)
 	w.prepaid -= covered
 	if l := w.currentLimiter(); l != nil {
@@ -133,8 +160,17 @@ func (w *Write) Charge(rows, bytes int) {
 	}
 }
 
-// Close refunds the part of the estimate that the request has not used.
+// Close ends the request.
 func (w *Write) Close() {
+	w.refund()
+	if w.paced {
+		w.paced = false
+		w.account.streams.Add(-1)
+	}
+}
+
+// refund returns the part of the estimate that the request has not used.
+func (w *Write) refund() {
 	if w.prepaid > 0 {
 		w.paidTo.spend(-w.prepaid)
 		w.prepaid = 0
