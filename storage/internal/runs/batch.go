@@ -84,10 +84,12 @@ func (b *Batch) Delete(key []byte) error {
 // ordinary key, which costs Pebble more than the row's share of a pack.
 func (b *Batch) DeleteSealed(key []byte) error { return b.remove(keySpan(key)) }
 
-// OnlyInSources reports whether the row at hand of a forward walk has no ordinary key.
+// OnlyInSources reports whether the row at hand of a forward walk has no ordinary key, and cannot get
+// one from a job, which makes ordinary keys of rows that are too large for a pack. A row that is whole
+// in one pack is not, and has no other fragment with which to grow.
 func (it *Iter) OnlyInSources() bool {
 	mayBeOrdinary := func(c *child) bool { return c.source == nil && bytes.Compare(c.key, it.Key()) <= 0 }
-	return !it.plain && !slices.ContainsFunc(it.heap, mayBeOrdinary)
+	return !it.plain && it.count(0) == 1 && it.heap[0].packed() && !slices.ContainsFunc(it.heap, mayBeOrdinary)
 }
 
 // DeleteRange removes the keys from lower (inclusive) to upper (exclusive). A bound inside a leaf
