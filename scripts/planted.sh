@@ -685,6 +685,12 @@ plant 'runs: a piece is installed after rows were removed from it' storage/inter
 plant 'runs: a piece is installed before the log is synced' storage/internal/runs/job.go '' \
   's/s.db.LogData(nil, pebble.Sync)/s.db.LogData(nil, pebble.NoSync)/'
 
+plant 'runs: received packs are installed before the log is synced' storage/internal/runs/receive.go '' \
+  's/s.db.LogData(nil, pebble.Sync)/s.db.LogData(nil, pebble.NoSync)/'
+
+plant 'runs: received packs lose their ingest times' storage/internal/runs/receive.go '' \
+  's/p.rows.add(key, suffix, value, record.Latest(value))/p.rows.add(key, suffix, value, 0)/'
+
 plant 'runs: a job that ends early drops its inputs' storage/internal/runs/job.go '' \
   's/^\tif !j.complete() {$/\tif false {/'
 

@@ -23,7 +23,7 @@ import (
 // counterKey is an ordinary key that every batch sets to its number.
 var counterKey = []byte("\x00\x00\x00\x00counter")
 
-// trial compares a store with a map, under random writes, removals, jobs and crashes.
+// trial compares a store with a map, under random writes, removals, jobs, received packs and crashes.
 type trial struct {
 	t      *testing.T
 	random *rand.Rand
@@ -32,10 +32,11 @@ type trial struct {
 	marks  atomic.Uint64
 
 	now     model
-	history []model           // after each batch
+	history []model           // after each batch or received piece
 	arrived map[string]uint64 // the mark before each key's last write
 	clock   int
 	copied  int64 // rows whose packs merges have copied
+	pieces  int   // that were received
 	// extendAt is the step until which runs are written as by release 0.3.
 	extendAt int
 	totals   *Stats
@@ -77,11 +78,16 @@ func (r *trial) open(disk *vfs.MemFS) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(60) == 0 {
-			r.crashes = append(r.crashes, crash{disk.CrashClone(vfs.CrashCloneCfg{}), r.synced})
+			r.noteCrash()
 		}
 		return nil
 	})), &r.marks)
 	r.store.cfg.SettleAfter, r.store.opened = r.store.cfg.IdleAfter, time.Time{}
+}
+
+// noteCrash keeps the durable part of the disk for examineCrashes. mu is held.
+func (r *trial) noteCrash() {
+	r.crashes = append(r.crashes, crash{r.disk.CrashClone(vfs.CrashCloneCfg{}), r.synced})
 }
 
 func (r *trial) locked(f func()) {
@@ -275,6 +281,9 @@ func (r *trial) recovered(s *testStore, synced int) (batch int) {
 	must(r.t, err)
 	_, err = fmt.Sscan(string(value), &batch)
 	must(r.t, errors.Join(err, closer.Close()))
+	if r.hasPieceAfter(s, batch) {
+		batch++
+	}
 	if batch < synced {
 		r.t.Fatalf("a crash went back to batch %d, though %d was synced", batch, synced)
 	}
@@ -337,6 +346,8 @@ func (r *trial) run(steps int) {
 			r.cut()
 		case n < 85:
 			r.readRecent()
+		case n < 88:
+			r.receive()
 		default:
 			r.read()
 		}
@@ -360,6 +371,7 @@ func TestModel(t *testing.T) {
 	var totals Stats
 	var sums sumChecks
 	var copied int64
+	var pieces int
 	for seed := range seeds {
 		ok := t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := &trial{
@@ -368,12 +380,13 @@ func TestModel(t *testing.T) {
 			}
 			r.run(150)
 			copied += r.copied
+			pieces += r.pieces
 		})
 		if !ok {
 			return
 		}
 	}
-	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 || copied == 0 {
-		t.Errorf("the trials were too tame: %+v, %+v, %d copied rows", totals, sums, copied)
+	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 || copied == 0 || pieces == 0 {
+		t.Errorf("the trials were too tame: %+v, %+v, %d copied rows, %d received pieces", totals, sums, copied, pieces)
 	}
 }
