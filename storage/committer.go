@@ -25,8 +25,10 @@ type Item interface {
 }
 
 const (
-	batchBytesMax = 1 << 20 // a batch beyond it is committed before more is staged
-	queueKept     = 4096    // an array of at most so many items or rows is reused
+	// A batch beyond batchBytesMax is committed before more is staged. With its last item the batch
+	// should stay within 1 MiB: Pebble doubles a buffer that is full, and reuses none that is larger.
+	batchBytesMax = 768 << 10
+	queueKept     = 4096 // an array of at most so many items or rows is reused
 )
 
 // committer writes the ranges that are its own.
