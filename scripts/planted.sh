@@ -691,6 +691,9 @@ plant 'runs: received packs are installed before the log is synced' storage/inte
 plant 'runs: received packs lose their ingest times' storage/internal/runs/receive.go '' \
   's/p.rows.add(key, suffix, value, record.Latest(value))/p.rows.add(key, suffix, value, 0)/'
 
+plant 'runs: a piece renews its snapshot after an edit' storage/internal/runs/inputs.go '' \
+  's/if r.job.edited != nil {/if false {/'
+
 plant 'runs: a job that ends early drops its inputs' storage/internal/runs/job.go '' \
   's/^\tif !j.complete() {$/\tif false {/'
 
@@ -702,6 +705,10 @@ plant 'runs: a range deletion spares the pack at its end' storage/internal/runs/
 
 plant 'runs: a merge forgets when its rows arrived' storage/internal/runs/worker.go '' \
   's/max(j.output.arrival.Load(), in.arrival.Load())/j.inputs[0].arrival.Load()/'
+
+scenario=TestJobsReleaseFlushedMemtables
+plant 'runs: a piece never renews its snapshot' storage/internal/runs/piece.go '' \
+  's/if in.outdated() {/if false {/'
 
 scenario=TestRangesMissNoRow
 plant 'runs: a time range shrinks to one that it contains' storage/internal/runs/times.go '' \

@@ -42,6 +42,9 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 		ended(info)
 		e.flushed.Store(e.flushing.Load())
 		e.bulkKeys.flushEnded()
+		if store := e.openedRuns.Load(); store != nil {
+			store.NoteFlush()
+		}
 	}
 	o.EventListener.CompactionBegin = e.bulkKeys.compactionBegan
 	o.EventListener.CompactionEnd = func(info pebble.CompactionInfo) {

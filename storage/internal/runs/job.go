@@ -120,16 +120,7 @@ func (j *job) copyWith(ctx context.Context, exclusively func(func() error) error
 	s := j.store
 	p := piece{job: j, table: s.newTable(pieceSuffix), bulk: s.db.NewBatch()}
 	defer p.discard()
-	var root *pebble.Iterator
-	err := exclusively(func() (err error) {
-		j.edited = nil
-		root, err = s.db.NewIter(nil)
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	if err := p.build(ctx, s.newIter(root, j.inputs, false, IterOptions{Lower: j.next})); err != nil {
+	if err := p.build(ctx, &inputReader{job: j, exclusively: exclusively}); err != nil {
 		return err
 	}
 	// The snapshot may show writes that are not synced. Through the piece, a part of such a batch

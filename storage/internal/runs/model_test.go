@@ -203,6 +203,9 @@ func (r *trial) job() {
 	defer cancel()
 	busy := r.random.IntN(2) == 0
 	r.store.writing = func() {
+		if r.random.IntN(3) == 0 {
+			r.store.NoteFlush()
+		}
 		switch n := r.random.IntN(40); {
 		case len(r.store.editLock) > 0:
 		case n == 0:

@@ -28,27 +28,37 @@ type piece struct {
 	leafEnd    []byte // the logical key at which the open pack must end
 }
 
-// build reads the piece from an iterator, which it closes.
-func (p *piece) build(ctx context.Context, it *Iter) error {
-	err := p.fill(ctx, it)
+// build reads the piece from the job's inputs. No snapshot is held during the file's sync.
+func (p *piece) build(ctx context.Context, in *inputReader) error {
+	if err := in.open(); err != nil {
+		return err
+	}
+	err := p.fill(ctx, in)
 	if err == nil {
 		err = p.endPack(p.job.writer.Len())
 	}
 	if err == nil {
-		err = p.checkCount(it)
+		err = p.checkCount(in.iter)
 	}
-	p.job.culprit = it.culprit
-	if err = cmp.Or(err, it.Close()); err != nil {
+	p.job.culprit = in.iter.culprit
+	p.sums.inputs.close()
+	if err = cmp.Or(err, in.iter.Close()); err != nil {
 		return err
 	}
 	return p.table.close()
 }
 
-func (p *piece) fill(ctx context.Context, it *Iter) error {
+func (p *piece) fill(ctx context.Context, in *inputReader) error {
 	w := &p.job.writer
 	w.Reset()
-	for ok := it.First(); ok; ok = it.NextPrefix() {
-		key := it.Key()
+	for ok := in.iter.First(); ok; ok = in.iter.NextPrefix() {
+		if in.outdated() {
+			p.sums.inputs.close() // beginSum opens another iterator
+			if err := in.renew(); err != nil {
+				return err
+			}
+		}
+		key := in.iter.Key()
 		if err := p.endPack(p.due(key)); err != nil {
 			return err
 		}
@@ -59,12 +69,12 @@ func (p *piece) fill(ctx context.Context, it *Iter) error {
 		if w.Len() == 0 {
 			p.leafEnd = appendPacksEnd(p.leafEnd[:0], key)
 		}
-		if err := cmp.Or(p.take(it), ctx.Err()); err != nil {
+		if err := cmp.Or(p.take(in.iter), ctx.Err()); err != nil {
 			return err
 		}
 	}
 	p.end = []byte(reserved)
-	return it.Error()
+	return in.iter.Error()
 }
 
 // take takes the row at an iterator, and perhaps the rest of its pack. See merge.go.

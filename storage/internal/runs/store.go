@@ -48,6 +48,7 @@ type Store struct {
 	sealing  atomic.Bool
 	extended atomic.Bool
 	temps    atomic.Uint64 // temporary files so far
+	flushes  atomic.Uint64 // calls of NoteFlush
 	room     atomic.Int64  // Env.Room, when a worker last asked
 	wake     chan struct{} // one slot: there may be a job
 	stop     context.CancelFunc

@@ -222,4 +222,5 @@ func (r *sumReader) close() {
 	if r.iter != nil {
 		_ = r.iter.Close() // its error has only cost sums
 	}
+	*r = sumReader{}
 }
