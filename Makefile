@@ -280,6 +280,13 @@ bench-growth: ## what each thing that users make many of costs at 1x and 10x: ON
 .PHONY: bench-scale
 bench-scale: ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
 	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
+# The linker flag lets a benchmark change the sizes of runs. The binary is otherwise that of "make build".
+.PHONY: bin/scale/dunlin
+bin/scale/dunlin:
+	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG' -o bin/scale/dunlin ./cmd/dunlin
+
+.PHONY: bench-scale
+bench-scale: bin/scale/dunlin ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
 	$(GO) build -C scripts/compare -o ../../bin/scale/ ./scale
 	bin/scale/scale $(if $(CASES),-cases $(CASES)) $(if $(STEPS),-steps $(STEPS)) $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 
@@ -307,7 +314,7 @@ bench-query: build bin/query/dunlin-0.3 ## queries against ClickHouse and releas
 	bin/query/query $(if $(EVENTS),-events $(EVENTS)) -keep '$(KEEP)' -profiles '$(PROFILES)' $(ARGS)
 
 .PHONY: bench-wide
-bench-wide: build ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
+bench-wide: bin/scale/dunlin ## CPU for an event with 3, 12 and 30 nodes, at the same total rate: ARGS=-h
 	$(GO) build -C scripts/compare -o ../../bin/wide ./wide
 	bin/wide $(ARGS)
 

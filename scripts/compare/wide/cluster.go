@@ -19,19 +19,17 @@ import (
 
 const (
 	replicas = 3
-	// idlePeriod is as long as the period of the connections' heartbeats.
-	idlePeriod = 5 * time.Second
+	// idlePeriod has one round of anti-entropy, and two of the connections' heartbeats.
+	idlePeriod = 10 * time.Second
 	// The cheapest of idlePeriods counts, since the first ones still have work of the joins.
-	idlePeriods = 5
-	// afterTurn is how long a cluster's CPU still counts after the last response: the third
-	// replica may be behind.
-	afterTurn = 300 * time.Millisecond
+	idlePeriods = 3
 )
 
 // cluster is the nodes of one size, and what was measured of them.
 type cluster struct {
 	*servers.Dunlin
 	client *client.Client
+	owners []int // the first replica of each range, as an index into Hosts
 
 	written int64             // events, which are numbered from 0
 	idle    []float64         // cores, in each idle period
@@ -70,6 +68,10 @@ func startCluster(ctx context.Context, o *options, parent string, firstHost, siz
 		return nil, err
 	}
 	c := &cluster{Dunlin: nodes, turns: map[string][]turn{}}
+	if c.owners, err = readOwners(ctx, hosts); err != nil {
+		nodes.Kill()
+		return nil, err
+	}
 	if c.client, err = client.New(client.Config{Nodes: nodes.URLs()}); err != nil {
 		nodes.Kill()
 		return nil, err
@@ -92,8 +94,11 @@ func checkFree(host string) error {
 // warmUp lets the nodes open their connections and grow their heaps and memtables.
 func (c *cluster) warmUp(ctx context.Context, o *options) error {
 	s := newSchedule(o, c.written, 0)
-	_, err := appendBatches(ctx, c, s)
+	if _, err := postBatches(ctx, c, s); err != nil {
+		return err
+	}
 	c.written += s.events.Load()
+	_, err := c.awaitSealed(ctx)
 	return err
 }
 
@@ -129,11 +134,12 @@ func (c *cluster) runTurn(ctx context.Context, o *options, l load, rate float64)
 	c.written += s.events.Load()
 	events := float64(s.events.Load())
 	t.rate = events / time.Since(s.began).Seconds()
-	if err := servers.Sleep(ctx, afterTurn); err != nil {
+	end, err := c.awaitSealed(ctx)
+	if err != nil {
 		return t, err
 	}
-	idle := slices.Min(c.idle) * time.Since(s.began).Seconds()
-	t.cpu = ((c.Usage().CPU - cpu).Seconds() - idle) * 1e6 / events
+	idle := slices.Min(c.idle) * end.at.Sub(s.began).Seconds()
+	t.cpu = ((end.cpu - cpu).Seconds() - idle) * 1e6 / events
 	if t.cpu <= 0 {
 		return t, errors.New("the load took less CPU than the idle nodes did: give a higher -rate")
 	}
@@ -141,11 +147,7 @@ func (c *cluster) runTurn(ctx context.Context, o *options, l load, rate float64)
 	if err := profiles.Wait(); err != nil {
 		return t, err
 	}
-	now, err := c.Metrics(ctx)
-	if err != nil {
-		return t, err
-	}
-	per100 := func(metric string) float64 { return (now[metric] - counted[metric]) * 100 / events }
+	per100 := func(metric string) float64 { return (end.metrics[metric] - counted[metric]) * 100 / events }
 	t.frames, t.commits = per100(framesMetric), per100(commitsMetric)
 	c.turns[l.name] = append(c.turns[l.name], t)
 	return t, c.Check()

@@ -36,6 +36,7 @@ var loads = []load{
 	{"batch", "Go client: `AppendBatch` of 100", 1.5, appendBatches},
 	{"append", "Go client: `Append`", 1.5, appendEach},
 	{"load", "Go client: `Load`", 1.5, loadLines},
+	{"routed", "plain HTTP: batches of 100, each to the first replica of its events", 0, postRouted},
 	{"lone", "plain HTTP: one client that waits for each response, at its own rate", 0, postAlone},
 }
 
@@ -108,7 +109,10 @@ func post(ctx context.Context, c *cluster, first int64) error {
 	for n := first; n < first+batchSize; n++ {
 		body = logs.AppendLine(body, n, time.Now())
 	}
-	node := c.URLs()[first/batchSize%int64(len(c.Hosts))]
+	return postLines(ctx, c.URLs()[first/batchSize%int64(len(c.Hosts))], body)
+}
+
+func postLines(ctx context.Context, node string, body []byte) error {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, node+"/v1/events?w=quorum", bytes.NewReader(body))
 	if err != nil {
 		return err

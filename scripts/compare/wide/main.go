@@ -3,7 +3,7 @@
 // rate is given, the largest cluster goes first, as fast as it can, and the others get its rate.
 //
 // Each cluster has three replicas, and each write waits for a quorum. The cost is the CPU time of
-// all nodes, without what they use when idle.
+// all nodes until the events are sealed, without what they use when idle.
 package main
 
 import (
@@ -48,14 +48,14 @@ func main() {
 
 func parseOptions() (*options, error) {
 	o := new(options)
-	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
+	flag.StringVar(&o.dunlin, "dunlin", "bin/scale/dunlin", "the binary")
 	flag.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
 	flag.StringVar(&o.network, "network", "127.0.70", "the first three parts of the nodes' loopback addresses")
 	flag.StringVar(&o.profiles, "profiles", "", "directory for the nodes' CPU profiles; they add to the measured cost")
 	flag.Float64Var(&o.rate, "rate", 0, "events a second, for all nodes together; 0 is the most that the largest cluster takes")
 	flag.IntVar(&o.callers, "callers", 64, "most batches in flight; single appends have 16 times as many callers")
 	flag.IntVar(&o.rounds, "rounds", 3, "turns of each load on each cluster")
-	flag.DurationVar(&o.each, "each", 3*time.Second, "length of a turn")
+	flag.DurationVar(&o.each, "each", 5*time.Second, "how long a turn writes")
 	sizes := flag.String("nodes", "3,12,30", "sizes of the clusters; ratios are to the smallest")
 	names := flag.String("loads", strings.Join(loadNames(), ","), "the loads")
 	flag.Parse()
@@ -83,6 +83,9 @@ func parseOptions() (*options, error) {
 }
 
 func run(ctx context.Context, o *options) (err error) {
+	if err := configureSealing(o.dunlin); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(o.dir, 0o755); err != nil {
 		return err
 	}
@@ -138,7 +141,7 @@ func measure(ctx context.Context, o *options, clusters []*cluster) error {
 					return fmt.Errorf("%s on %d nodes: %w", l.name, len(c.Hosts), err)
 				}
 				log.Printf("round %d, %-6s %3d nodes: %s", round+1, l.name, len(c.Hosts), t)
-				if rate == 0 && l.goal > 0 {
+				if rate == 0 {
 					rate = t.rate
 				}
 			}
