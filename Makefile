@@ -270,7 +270,7 @@ bench: ## the Go benchmarks, with allocations
 
 .PHONY: bench-growth
 bench-growth: ## what each thing that users make many of costs at 1x and 10x: ONLY=regexp picks cases, e.g. Data/map
-	{ $(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
+	{ [ '$(ONLY)' = Scale ] || $(GO) test -p 1 -run '^$$' -bench '^BenchmarkGrowth$(ONLY)' -benchtime 300ms -timeout 60m \
 	    $$(grep -rl --exclude-dir=bin --include='*_test.go' '^func BenchmarkGrowth' . | xargs -n 1 dirname | sort -u); \
 	  if [ "$$(uname)" = Linux ] && echo Scale | grep -Eq '^$(ONLY)'; then \
 	    $(MAKE) -s bench-scale CASES=files:50k,files:500k STEPS= BASELINE= ARGS='-growth -out bin/scale/growth' || echo FAIL; \
