@@ -276,14 +276,10 @@ bench-growth: ## what each thing that users make many of costs at 1x and 10x: ON
 	    $(MAKE) -s bench-scale CASES=files:50k,files:500k STEPS= BASELINE= ARGS='-growth -out bin/scale/growth' || echo FAIL; \
 	  fi; } | awk -f internal/test/growth/ratios.awk
 
-# The linker flag lets a case shrink the sizes of runs. The binary is otherwise that of "make build".
-.PHONY: bench-scale
-bench-scale: ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
-	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
-# The linker flag lets a benchmark change the sizes of runs. The binary is otherwise that of "make build".
+# The linker flags let a benchmark change the sizes of runs, and trust a single clock. The binary is otherwise that of "make build".
 .PHONY: bin/scale/dunlin
 bin/scale/dunlin:
-	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG' -o bin/scale/dunlin ./cmd/dunlin
+	$(GO) build -ldflags '$(LDFLAGS) -X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG -X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK' -o bin/scale/dunlin ./cmd/dunlin
 
 .PHONY: bench-scale
 bench-scale: bin/scale/dunlin ## fill a node, then read, delete, kill, join, back up and check each row: CASES=bytes:2GB,rows:3M,files STEPS=load,check BASELINE=binary ARGS=-h
