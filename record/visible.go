@@ -8,6 +8,11 @@ import (
 // expired reports whether a time to live has run out at now (Unix seconds).
 func expired(ttl uint32, expiry, now int64) bool { return ttl > 0 && expiry <= now }
 
+// absent reports whether a cell has no value at now.
+func (c *Cell) absent(now int64) bool {
+	return c.Tombstone || c.Hashed || expired(c.TTL, c.Expiry, now)
+}
+
 // Visible reduces a merged row to what a reader may see at now (Unix seconds):
 // what is deleted, shadowed by the partition's head (shadow is Head.ShadowAt) or
 // expired goes. It reports whether a row is left: a liveness or any value.
@@ -17,9 +22,12 @@ func (r *Row) Visible(shadow, now int64) bool {
 	if expired(r.Liveness.TTL, r.Liveness.Expiry, now) {
 		r.Liveness = Liveness{}
 	}
-	r.Cells = slices.DeleteFunc(r.Cells, func(c Cell) bool {
-		return c.Tombstone || c.Hashed || expired(c.TTL, c.Expiry, now)
-	})
+	for i := range r.Cells { // DeleteFunc copies each cell, and most rows lose none
+		if r.Cells[i].absent(now) {
+			r.Cells = slices.DeleteFunc(r.Cells, func(c Cell) bool { return c.absent(now) })
+			break
+		}
+	}
 	// Places alone are no row: the place of a first write outlives an overwrite that has a TTL.
 	return !r.Liveness.IsZero() || len(r.Cells) > r.places()
 }

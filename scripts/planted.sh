@@ -1111,7 +1111,7 @@ plant 'query engine: a merge ignores partition headers' internal/query/round/rec
 plant 'query engine: a repeated round counts later events twice' internal/query/task.go '' 's/covered.Until, later.From = r.End, r.End/later.From = r.End/'
 plant 'query engine: a skipped pack hides a tombstone' storage/search.go '' 's/bytes.Compare(key, s.skippedThrough) <= 0/false/'
 plant 'query engine: an escape hides a word' storage/internal/runs/pack/words.go '' 's/if escapesWordCharacter(/if false \&\& escapesWordCharacter(/'
-plant 'query engine: strings stored as numbers are not searched' storage/internal/runs/pack/words.go '' 's/|| w.short &&/|| false \&\&/'
+plant 'query engine: strings stored as numbers are not searched' storage/internal/runs/pack/words.go '' 's/ || p.values.mayHaveInNumbers(w)//'
 plant 'query engine: replicas ignore rights' internal/query/round/collector.go '' 's/c.call.Streams.Has(stream) && //'
 scenario=TestMatchThatNoReplicaHasAlone
 plant 'query engine: two columns choose candidates' internal/query/round/collector.go '' 's/c.runner.Candidate(ev.Type, ev.Data)/c.runner.Matches([]byte("s"), ev.Type, ev.Data)/'

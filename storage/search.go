@@ -83,6 +83,7 @@ type search struct {
 	// skippedThrough is the last key of the skipped packs. Up to it, a row of the cursor may lack a
 	// tombstone or a newer version.
 	skippedThrough []byte
+	skippedInARow  int // packs, since the last seek or hit
 	target         []byte
 }
 
@@ -241,7 +242,7 @@ func (s *search) step(key []byte) (found bool, err error) {
 		return s.seekSuffix(partitionEnd), nil
 	case bytes.Compare(suffix, s.q.Span.Start) < 0:
 		return s.seekSuffix(s.q.Span.Start...), nil
-	case s.words != nil && s.skipPack():
+	case s.words != nil && s.skipPacks():
 		return s.rows.iter.Valid(), nil
 	}
 	if err := s.visit(key, suffix); err != nil {
@@ -251,23 +252,27 @@ func (s *search) step(key []byte) (found bool, err error) {
 }
 
 func (s *search) seekSuffix(suffix ...byte) bool {
+	s.skippedInARow = 0
 	s.target = append(append(s.target[:0], s.stem...), suffix...)
 	return s.rows.Seek(s.target)
 }
 
-// skipPack passes the rest of the current row's pack if that lacks the words, and reports whether it did.
-func (s *search) skipPack() bool {
-	last, rows := s.rows.iter.PackWithout(s.words)
-	if rows == 0 {
+// skipPacks passes the rest of the current row's pack if that lacks the words, and reports whether it did.
+//
+// Packs that follow are cheaper to search without their keys, but the keys might have shown that a
+// seek can pass them unread. So the more packs in a row needed no seek, the more are searched so.
+func (s *search) skipPacks() bool {
+	skipped := s.rows.iter.SkipPacks(s.words, s.skippedInARow/2)
+	if skipped.Packs == 0 {
 		return false
 	}
-	if bytes.Compare(last, s.skippedThrough) > 0 {
-		s.skippedThrough = append(s.skippedThrough[:0], last...)
+	if bytes.Compare(skipped.Last, s.skippedThrough) > 0 {
+		s.skippedThrough = append(s.skippedThrough[:0], skipped.Last...)
 	}
-	s.Skipped += rows
-	s.work += skipPackWork
-	s.rows.at = append(append(s.rows.at[:0], last...), 0) // where damage in the next pack is looked for
-	s.rows.iter.SkipPack()
+	s.Skipped += skipped.Rows
+	s.skippedInARow += skipped.Packs
+	s.work += skipped.Packs * skipPackWork
+	s.rows.at = append(append(s.rows.at[:0], skipped.Last...), 0) // where damage in the next pack is looked for
 	return true
 }
 
@@ -282,6 +287,7 @@ func (s *search) visit(key, suffix []byte) error {
 	if s.words != nil && !s.words.MayOccurIn(fragment) {
 		return nil
 	}
+	s.skippedInARow = 0
 	if bytes.Compare(key, s.skippedThrough) <= 0 {
 		if fragment, err = s.readWhole(key); err != nil {
 			return err

@@ -185,6 +185,8 @@ func TestSearchSkipsPacks(t *testing.T) {
 	inCluster(t, 3, 20_000, func(t *testing.T, c *cluster) {
 		c.fill(1, 3000)
 		c.seal()
+		c.put("s0", idAt(2000), 0, `"an older version of number-1234"`) // which a skipped pack overwrites
+		c.flush()
 		q := c.logs(everything+` |= "number-1234"`, 10)
 		q.Readable = &Streams{Prefixes: []string{""}} // so skipped packs do not count
 		if found := c.allPages(q); len(found) != 1 || q.Progress.Examined() > 600 {

@@ -53,6 +53,8 @@ type Iter struct {
 	culprit *source // in which err was met
 	skipped int     // packs
 
+	skimming skimming
+
 	target  []byte
 	scratch boundsBuffer
 	merger  record.Merger

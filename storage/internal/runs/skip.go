@@ -24,23 +24,50 @@ type Words = pack.Words
 // NewWords is pack.NewWords.
 func NewWords(words [][]byte) *Words { return pack.NewWords(words) }
 
-// PackWithout returns the last key and the remaining rows of a pack that has the present key and
-// none of the words. rows is 0 if the first source of that key is no such pack.
-func (it *Iter) PackWithout(words *Words) (last []byte, rows int) {
-	if it.plain {
-		return nil, 0
-	}
-	c := it.heap[0]
-	if !c.packed() || c.pack.MayHave(words) {
-		return nil, 0
-	}
-	return lastKey(c.pack), c.pack.Len() - c.row
+// SkippedPacks are consecutive packs of one run.
+type SkippedPacks struct {
+	Packs, Rows int
+	Last        []byte // their last key; valid until the next SkipPacks
 }
 
-// SkipPack moves a forward walk past the pack that PackWithout has found. Other sources stay where
-// they are, so rows up to the pack's last key may then lack some of their fragments.
-func (it *Iter) SkipPack() {
-	c := it.heap[0]
+// skimming is the state of SkipPacks.
+type skimming struct {
+	SkippedPacks
+	words   *Words
+	left    int // how many more packs may be skimmed
+	skimmer pack.Skimmer
+}
+
+// skimmedMax limits how many packs all runs together skim ahead of the walk. The work is lost if the walk ends.
+const skimmedMax = 64
+
+// SkipPacks moves a forward walk past the pack that has the present key, if that lacks the words, and
+// past at most further such packs of its run. Other sources stay where they are, so rows up to the
+// last skipped key may then lack some of their fragments.
+func (it *Iter) SkipPacks(words *Words, further int) SkippedPacks {
+	if it.plain {
+		return SkippedPacks{}
+	}
+	c, s := it.heap[0], &it.skimming
+	if !c.packed() || c.pack.MayHave(words) {
+		return SkippedPacks{}
+	}
+	s.SkippedPacks = SkippedPacks{Packs: 1, Rows: c.pack.Len() - c.row, Last: append(s.Last[:0], lastKey(c.pack)...)}
+	s.words, s.left = words, min(further, skimmedMax/len(it.heap))
 	it.moved(it.standAt(c, c.pack.Len()))
+	s.words, s.left = nil, 0
 	it.settle()
+	return s.SkippedPacks
+}
+
+// skips reports whether SkipPacks passes a pack, and then counts the pack.
+func (s *skimming) skips(key, encoded []byte, rows int) bool {
+	if s.left == 0 || !s.skimmer.Lacks(encoded, s.words) {
+		return false
+	}
+	s.left--
+	s.Packs++
+	s.Rows += rows
+	s.Last = append(s.Last[:0], Logical(key)...)
+	return true
 }

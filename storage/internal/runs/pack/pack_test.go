@@ -166,8 +166,29 @@ func TestAnyRowsComeBack(t *testing.T) {
 		}
 		rows = sorted(rows)
 		level := rapid.SampledFrom([]Level{Fast, Small, Interim}).Draw(t, "level")
-		checkPacks(t, &p, [][]byte{encodeOne(t, &w, rows, level)}, rows)
+		encoded := encodeOne(t, &w, rows, level)
+		checkPacks(t, &p, [][]byte{encoded}, rows)
+		checkWords(t, &p, encoded, rows)
 	})
+}
+
+// checkWords searches a decoded pack and its encoding for each value, and for a word that none has.
+func checkWords(t fataler, p *Pack, encoded []byte, rows []row) {
+	var s Skimmer
+	if absent := NewWords([][]byte{[]byte("in-no-value")}); len(rows) > 0 && p.size <= chunkSize && (p.MayHave(absent) || !s.Lacks(encoded, absent)) {
+		t.Fatalf("a word that no value has is found")
+	}
+	for _, r := range rows[:min(len(rows), 10)] {
+		var decoded record.Row
+		if record.DecodeRow(r.value, &decoded) != nil {
+			continue
+		}
+		for _, cell := range decoded.Cells {
+			if w := NewWords([][]byte{cell.Value}); !p.MayHave(w) || s.Lacks(encoded, w) {
+				t.Fatalf("the value %q is not found", cell.Value)
+			}
+		}
+	}
 }
 
 // A row that is kept raw comes back too, so the test above cannot tell.

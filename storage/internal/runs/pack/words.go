@@ -7,8 +7,8 @@ import (
 
 // Words are strings of ASCII letters, digits, _ and -, which are sought in values of JSON.
 type Words struct {
-	words [][]byte
-	short bool // a word fits into a string that is stored as a number
+	words    [][]byte
+	shortest int // the length of the shortest word
 }
 
 // escape begins the only other spelling that JSON has for such characters.
@@ -19,7 +19,7 @@ func NewWords(words [][]byte) *Words {
 	if len(words) == 0 {
 		return nil
 	}
-	return &Words{words: words, short: slices.ContainsFunc(words, func(w []byte) bool { return len(w) <= widthMax })}
+	return &Words{words: words, shortest: len(slices.MinFunc(words, func(a, b []byte) int { return len(a) - len(b) }))}
 }
 
 // MayOccurIn reports whether a text has one of the words, or an escape that may be part of one.
@@ -52,7 +52,7 @@ func escapesWordCharacter(high, low byte) bool {
 func (p *Pack) MayHave(w *Words) bool {
 	if p.searched != w {
 		p.searched = w
-		p.hit = p.open() != nil || w.MayOccurIn(p.values.text) || w.short && p.values.mayHaveInNumbers(w)
+		p.hit = p.open() != nil || w.MayOccurIn(p.values.text) || p.values.mayHaveInNumbers(w)
 	}
 	return p.hit
 }
@@ -63,7 +63,7 @@ func (t *tableReader) mayHaveInNumbers(w *Words) bool {
 	for i := range t.groups {
 		g := &t.groups[i]
 		for field, form := range g.forms {
-			if form.inText() {
+			if form.inText() || int(form.width) < w.shortest {
 				continue
 			}
 			column := g.column(g.numbers + field)
