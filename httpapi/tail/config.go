@@ -11,7 +11,7 @@ type Config struct {
 	Readers   int   // at once
 	PageBytes int   // of rows, that are read at a time
 	KeptBytes int64 // of events, that all followers keep for their readers
-	// Every is how often followers ask for what is new, Marks the longest time without a mark.
+	// Every is how often followers ask for what is new, Marks the longest time without a line.
 	Every, Marks time.Duration
 }
 

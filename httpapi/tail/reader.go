@@ -71,6 +71,7 @@ type reader struct {
 	some   bool          // events were written
 	// unmarked says that events wait for their watermark. They may be of an earlier page of the slice.
 	unmarked bool
+	paged    time.Time // when events were last sent from the middle of a slice
 
 	// stuck are ranges that stood still when this reader read by itself. Until a time it does not
 	// ask for them again.
@@ -115,6 +116,10 @@ func (d *reader) run(ctx context.Context) error {
 // over reports whether an answer that was to have something has it.
 func (d *reader) over() bool { return d.q.Wait > 0 && d.some }
 
+// silence is how long the client has had no line. Events postpone the periodic watermark: between the
+// pages of a slice it would not cover them, and a client that stopped there would get them again.
+func (d *reader) silence() time.Duration { return min(time.Since(d.out.marked), time.Since(d.paged)) }
+
 // step takes the next batch, or waits for it. It reports whether the answer ends now.
 func (d *reader) step(ctx context.Context, f *follower) (ended bool, err error) {
 	b, news := f.next(d.next)
@@ -127,7 +132,7 @@ func (d *reader) step(ctx context.Context, f *follower) (ended bool, err error) 
 			return true, nil // in the middle of a slice the mark would lead back
 		}
 	}
-	if time.Since(d.out.marked) >= d.t.cfg.Marks && d.q.Wait == 0 {
+	if d.silence() >= d.t.cfg.Marks && d.q.Wait == 0 {
 		if err := d.mark(ctx); err != nil {
 			return false, err
 		}
@@ -135,7 +140,7 @@ func (d *reader) step(ctx context.Context, f *follower) (ended bool, err error) 
 	if b != nil {
 		return d.t.stopping.Err() != nil, ctx.Err()
 	}
-	pause := d.t.cfg.Marks - time.Since(d.out.marked)
+	pause := d.t.cfg.Marks - d.silence()
 	if d.q.Wait > 0 {
 		if pause = d.q.Wait - time.Since(d.started); pause <= 0 {
 			return true, nil
@@ -169,7 +174,7 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 			d.lacks = d.cursor.Before(b.after)
 		}
 	}
-	_, err := d.write(ctx, b, func(l *line) bool { return !d.lacks.Has(l.id) && l.place > d.cursor.Of(l.id) })
+	events, err := d.write(ctx, b, func(l *line) bool { return !d.lacks.Has(l.id) && l.place > d.cursor.Of(l.id) })
 	if err != nil {
 		return err
 	}
@@ -180,7 +185,11 @@ func (d *reader) take(ctx context.Context, b *batch) error {
 			return d.mark(ctx)
 		}
 	}
-	return d.out.send(ctx)
+	err = d.out.send(ctx)
+	if events > 0 {
+		d.paged = time.Now()
+	}
+	return err
 }
 
 func (d *reader) wants(l *line) bool {

@@ -174,6 +174,27 @@ func TestLag(t *testing.T) {
 	})
 }
 
+func TestNoWatermarkBetweenThePagesOfASlice(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSource(t)
+		n, _ := newNode(t, s, func(c *Config) { c.PageBytes = 1 << 10 })
+		l := &listener{slow: time.Second}
+		time.AfterFunc(10*time.Second, func() {
+			for _, name := range streams(200) {
+				s.write(name, "", 0)
+			}
+		})
+		if err := l.listen(n, 25*time.Second); err != nil { // it ends within the slice
+			t.Error(err)
+		}
+		if len(l.open) == 0 || len(l.events) > 0 {
+			t.Errorf("%d events came before a watermark, and %d after it", len(l.events), len(l.open))
+		}
+		n.Stop()
+		n.Wait()
+	})
+}
+
 // TestMiddleOfASlice: of a slice whose first pages are gone from the log a reader uses nothing. It
 // reads by itself what it lacks when the next slice comes.
 func TestMiddleOfASlice(t *testing.T) {
