@@ -139,6 +139,13 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 			Name: f.words[1], Workers: f.number(2), GroupConfig: client.GroupConfig{Parts: 8},
 			GroupProgress: client.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
 		})
+	case "group-watermark": // AGE, or "start", of that group
+		s.Now = time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC)
+		g := &s.Groups[len(s.Groups)-1]
+		g.Complete = time.Unix(0, 0)
+		if f.words[1] != "start" {
+			g.Complete = s.Now.Add(-f.duration(1))
+		}
 	case "events-retention":
 		s.View.Builtin(schema.EventsTable).Retention = schema.Seconds(f.duration(1))
 	case "endpoint": // of that backup

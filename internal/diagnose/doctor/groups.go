@@ -22,6 +22,8 @@ func (e *exam) checkGroups() {
 	for _, g := range e.Groups {
 		lag := time.Duration(g.LagSeconds) * time.Second
 		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
+		age := e.unhandledAge(g.GroupProgress)
+		threatened := retention > 0 && age > retention/2
 		f := client.Finding{
 			Check: "group", Severity: client.SeverityNote,
 			Fixes: []client.Fix{{Description: "See its parts and workers", Command: "dunlin group show " + Quote(g.Name)}},
@@ -40,13 +42,25 @@ func (e *exam) checkGroups() {
 		case lag > groupLagMax:
 			f.Summary = fmt.Sprintf("Consumer group %q is %s behind", g.Name, about(lag))
 			f.Detail = fmt.Sprintf("It is making progress, with %s for %s.", units.Count(g.Workers, "worker", "workers"), units.Count(g.Parts, "part", "parts"))
+		case threatened:
+			f.Summary = fmt.Sprintf("Consumer group %q has yet to handle events from %s ago", g.Name, about(age))
+			f.Detail = "It was recently created at that position, or moved there."
 		default:
 			continue
 		}
-		if retention > 0 && lag > retention/2 {
+		if threatened {
 			f.Severity = client.SeverityWarning
 			f.Detail += fmt.Sprintf(" Retention deletes events after %s, whether they were handled or not.", about(retention))
 		}
 		e.add(f)
 	}
+}
+
+// unhandledAge is the age of a group's watermark, which unlike its lag does not restart at a seek.
+// A cursor at the start has no meaningful age, so there the lag counts.
+func (e *exam) unhandledAge(p client.GroupProgress) time.Duration {
+	if p.Complete.Unix() <= 0 {
+		return time.Duration(p.LagSeconds) * time.Second
+	}
+	return e.Now.Sub(p.Complete)
 }

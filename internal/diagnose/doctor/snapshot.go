@@ -90,6 +90,7 @@ type Certificate struct {
 type Snapshot struct {
 	View    *schema.View
 	Self    ring.NodeID // the node that was asked
+	Now     time.Time   // by its clock
 	Members []Member    // in the order of View.Ring
 
 	Cluster    string // its name

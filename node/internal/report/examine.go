@@ -23,6 +23,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		return nil, errNoMember
 	}
 	s := &doctor.Snapshot{
+		Now:  r.env.Now(),
 		View: v, Self: r.env.Self,
 		Cluster: doc.Name, Protected: doc.Protected(), Shortages: doc.Shortages(true), GCBlockers: r.gcBlockers(),
 	}
