@@ -56,8 +56,12 @@ func (c *groupCall) create() (any, error) {
 		return nil, err
 	}
 	creator := c.w.caller.Name
-	return c.store.Create(c.r.Context(), c.name, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
-		after, err := groupPosition("from", cmp.Or(given.From, "now"), cursor.Part{}, at.Now)
+	limited := creator
+	if c.administers() {
+		limited = ""
+	}
+	return c.store.Create(c.r.Context(), c.name, limited, c.timeout, func(row *groupstore.Row, at group.Stamp) (*group.State, any, error) {
+		after, err := groupPosition("from", cmp.Or(given.From, "now"), config.Prefix, cursor.Part{}, at.Now)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -101,7 +105,7 @@ func (c *groupCall) seek() (any, error) {
 	}
 	c.noteSeek(seek)
 	return c.update(func(state *group.State, at group.Stamp) (any, error) {
-		after, err := groupPosition("to", seek.To, cursor.Part{Number: seek.Part, Of: len(state.Parts)}, at.Now)
+		after, err := groupPosition("to", seek.To, state.Config.Prefix, cursor.Part{Number: seek.Part, Of: len(state.Parts)}, at.Now)
 		if err != nil {
 			return nil, err
 		}

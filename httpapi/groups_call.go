@@ -90,11 +90,15 @@ func (c *groupCall) identify() error {
 	return nil
 }
 
+func (c *groupCall) administers() bool {
+	administer := access.Administer()
+	return c.user == nil || c.user.May(&administer)
+}
+
 // admit returns why the caller may not see or drop a group.
 func (c *groupCall) admit(row *groupstore.Row) error {
-	administer := access.Administer()
 	switch {
-	case c.user == nil, c.user.May(&administer):
+	case c.administers():
 		return nil
 	case row.Unreadable != nil:
 		return unreadableGroup(row)

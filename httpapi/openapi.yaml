@@ -523,6 +523,7 @@ paths:
       description: |
         Needs `read` on the prefix. All later requests need it too, and are open only to the creator, the `users` and administrators.
         If the group exists with the same settings, apart from `from`, it keeps its cursors. Other settings get 409.
+        So does a group beyond the limits: 256 in the cluster, and 32 for each creator who is no administrator.
       parameters: [{$ref: "#/components/parameters/timeout"}]
       requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/GroupConfig"}}}}
       responses:
@@ -917,6 +918,7 @@ components:
       properties:
         worker: {type: string, maxLength: 128, description: new for each start of a process}
         seq: {type: integer, minimum: 1, description: rises with each new request of the worker}
+        stopping: {type: boolean, description: "the worker is finishing its batches: grant it no more parts"}
         leave: {type: boolean, description: release all parts after the commits}
         parts:
           type: array

@@ -1087,6 +1087,7 @@ plant 'groups: a late request commits' internal/query/consumers/group/sync.go ''
 plant 'groups: nobody gets the remainder' internal/query/consumers/group/sync.go '' 's/if remainder > 0 {/if remainder > 64 {/'
 scenario=TestStories
 plant 'groups: a seek keeps the token' internal/query/consumers/group/state.go '' '/p.Token = at.Token/d'
+plant 'groups: an undone restore brings old tokens back' internal/query/consumers/group/sync.go '' '/s.fenceRollback(r, at.Token)/d'
 plant 'groups: a restore keeps the grants' internal/query/consumers/group/state.go '' 's/s.Table != table || //'
 package=./internal/test/sim/life scenario=TestGroupCommitsNoFailedBatch
 plant 'group worker: the cursor moves before the batch' client/consume_part.go '' 's/if !b.flush() {/if b.r.advance(m.After); !b.flush() {/'

@@ -14,6 +14,26 @@ import (
 // GroupsMax limits the groups of a cluster, and so the series of their metrics.
 const GroupsMax = 256
 
+// groupsPerUserMax keeps one user from taking all the groups of a cluster.
+const groupsPerUserMax = 32
+
+// CheckRoom refuses one more group. user is its creator, or empty for an administrator.
+func CheckRoom(existing []client.Group, user string) error {
+	if len(existing) >= GroupsMax {
+		return Errorf(Conflict, "the cluster has %d consumer groups, which is the limit: drop one first", len(existing))
+	}
+	created := 0
+	for _, g := range existing {
+		if g.Creator == user {
+			created++
+		}
+	}
+	if user != "" && created >= groupsPerUserMax {
+		return Errorf(Conflict, "%s has created %d consumer groups, which is the limit for a user: drop one, or ask an administrator to create this one", user, created)
+	}
+	return nil
+}
+
 const (
 	partsDefault = 8
 	partsMax     = 64

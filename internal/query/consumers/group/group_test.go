@@ -87,7 +87,7 @@ func TestStories(t *testing.T) {
 			g := s.state().Describe("g", s.at.Now)
 			fmt.Fprintf(&out, "workers=%d unowned=%d lag=%v progress=%v\n", g.Workers, g.UnownedParts, g.LagSeconds, g.ProgressAgeSeconds)
 		case "sync":
-			r := groupsync.Request{Worker: d.CmdArgs[0].Key, Leave: d.HasArg("leave")}
+			r := groupsync.Request{Worker: d.CmdArgs[0].Key, Leave: d.HasArg("leave"), Stopping: d.HasArg("stopping")}
 			d.ScanArgs(t, "seq", &r.Seq)
 			for line := range strings.Lines(d.Input) {
 				c := groupsync.Commit{Release: strings.Contains(line, "release")}
@@ -209,12 +209,21 @@ func TestInvariants(t *testing.T) {
 func TestTheLargestStateFitsARow(t *testing.T) {
 	s := &stored{t: t}
 	s.create(partsMax)
+	left := s.state()
+	for i := range 4 * workersMax {
+		_, err := left.Sync(&groupsync.Request{Worker: fmt.Sprintf("%s%03d", strings.Repeat(">", textMax-3), i), Seq: 1, Leave: true}, s.at)
+		s.must(err)
+	}
 	for i := range workersMax + 1 {
 		_, err := s.sync(groupsync.Request{Worker: fmt.Sprintf("%s%03d", strings.Repeat("<", textMax-3), i), Seq: 1})
 		if (err != nil) != (i == workersMax) {
 			t.Fatalf("worker %d: %v", i+1, err)
 		}
 	}
+	s.must(s.update(func(state *State) error {
+		state.Left = left.Left
+		return nil
+	}))
 	for _, length := range []int{cursorMax - len(position), 64 << 10} {
 		s.seek(0, strings.Repeat("x", length))
 		if len(s.text) > 900<<10 {

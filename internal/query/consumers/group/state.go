@@ -27,6 +27,8 @@ type State struct {
 	Creator string             `json:"creator,omitempty"`
 	Parts   []Part             `json:"parts"`
 	Workers map[string]Worker  `json:"workers"`
+	// Left has the workers that have left within the last lease, so that their delayed requests are refused.
+	Left map[string]Worker `json:"left,omitempty"`
 }
 
 // Part is a fixed set of token ranges.
@@ -40,8 +42,9 @@ type Part struct {
 
 // Worker is a member of a group.
 type Worker struct {
-	Seq     int64     `json:"seq"` // of its latest request
-	Renewed time.Time `json:"renewed"`
+	Seq      int64     `json:"seq"` // of its latest request
+	Renewed  time.Time `json:"renewed"`
+	Stopping bool      `json:"stopping,omitempty"`
 }
 
 // Stamp identifies one write of a state.

@@ -2,6 +2,7 @@ package group
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/query/consumers/groupsync"
@@ -22,11 +23,12 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 	if err := s.checkSync(r); err != nil {
 		return groupsync.Response{}, err
 	}
+	s.fenceRollback(r, at.Token)
 	// A caller whose lease has ended keeps the parts that no other sync has freed: nobody has had them.
 	s.commit(r, at.Now)
-	s.Workers[r.Worker] = Worker{Seq: r.Seq, Renewed: at.Now}
+	s.Workers[r.Worker] = Worker{Seq: r.Seq, Renewed: at.Now, Stopping: r.Stopping}
 	if r.Leave {
-		delete(s.Workers, r.Worker)
+		s.leave(r.Worker)
 	}
 	s.expire(at.Now)
 	if len(s.Workers) > workersMax {
@@ -52,7 +54,7 @@ func (s *State) checkSync(r *groupsync.Request) error {
 		return invalid("seq", "is missing or below 1: number the requests of a worker from 1")
 	}
 	// A request that was delayed would move cursors back.
-	if last := s.Workers[r.Worker].Seq; r.Seq < last {
+	if last := max(s.Workers[r.Worker].Seq, s.Left[r.Worker].Seq); r.Seq < last {
 		return Errorf(Conflict, "seq is %d, but this worker has already sent %d: give each process a new worker id at each start", r.Seq, last)
 	}
 	for _, c := range r.Parts {
@@ -64,6 +66,27 @@ func (s *State) checkSync(r *groupsync.Request) error {
 		}
 	}
 	return nil
+}
+
+// fenceRollback renews the tokens if a worker has a later one than the state, as after a restore was
+// undone. Sinks may have fenced off the stored token of any part, since parts have moved meanwhile.
+func (s *State) fenceRollback(r *groupsync.Request, token int64) {
+	if !slices.ContainsFunc(r.Parts, func(c groupsync.Commit) bool { return c.Token > s.Parts[c.Part-1].Token }) {
+		return
+	}
+	for i := range s.Parts {
+		s.Parts[i].Token = token
+	}
+}
+
+func (s *State) leave(worker string) {
+	if s.Left == nil {
+		s.Left = map[string]Worker{}
+	}
+	if len(s.Left) < workersMax { // beyond that, a delayed request can hold parts for one lease
+		s.Left[worker] = s.Workers[worker]
+	}
+	delete(s.Workers, worker)
 }
 
 // commit skips the parts that the worker has lost. The response tells it so, by lacking their tokens.
@@ -91,6 +114,7 @@ func (s *State) alive(id string, now time.Time) bool {
 
 func (s *State) expire(now time.Time) {
 	maps.DeleteFunc(s.Workers, func(id string, _ Worker) bool { return !s.alive(id, now) })
+	maps.DeleteFunc(s.Left, func(_ string, w Worker) bool { return now.Sub(w.Renewed).Abs() >= s.lease() })
 	s.freeOrphans()
 }
 
@@ -136,9 +160,14 @@ func (s *State) share(worker string) (share, owned int) {
 		counts[p.Owner]++
 	}
 	owned = counts[worker]
-	share = len(s.Parts) / len(s.Workers)
-	remainder := len(s.Parts) % len(s.Workers)
-	for other := range s.Workers {
+	if s.Workers[worker].Stopping {
+		return 0, owned
+	}
+	staying := maps.Clone(s.Workers)
+	maps.DeleteFunc(staying, func(_ string, w Worker) bool { return w.Stopping })
+	share = len(s.Parts) / len(staying)
+	remainder := len(s.Parts) % len(staying)
+	for other := range staying {
 		// If too many workers own more than the even share, the lowest ids keep their extra part.
 		if counts[other] > share && (owned <= share || other < worker) {
 			remainder--

@@ -55,8 +55,8 @@ func notFound(name string) error {
 }
 
 // Create is Update for a group that need not exist. Then change gets a nil row. Concurrent calls
-// can exceed the limit on groups by their number.
-func (s *Store) Create(ctx context.Context, name string, timeout time.Duration, change Change) (any, error) {
+// can exceed the limits on groups by their number. user is as for group.CheckRoom.
+func (s *Store) Create(ctx context.Context, name, user string, timeout time.Duration, change Change) (any, error) {
 	if err := s.ensureTable(ctx); err != nil {
 		return nil, err
 	}
@@ -65,8 +65,8 @@ func (s *Store) Create(ctx context.Context, name string, timeout time.Duration, 
 		return nil, err
 	}
 	return s.update(ctx, name, timeout, func(row *Row, at group.Stamp) (*group.State, any, error) {
-		if row == nil && len(existing) >= group.GroupsMax {
-			return nil, nil, group.Errorf(group.Conflict, "the cluster has %d consumer groups, which is the limit: drop one first", len(existing))
+		if err := group.CheckRoom(existing, user); row == nil && err != nil {
+			return nil, nil, err
 		}
 		return change(row, at)
 	})

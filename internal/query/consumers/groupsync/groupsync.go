@@ -9,6 +9,8 @@ type Request struct {
 	// Seq rises with each new request of the worker, from 1. A retry may keep it.
 	Seq   int64    `json:"seq"`
 	Parts []Commit `json:"parts,omitempty"`
+	// Stopping gives the worker's share to the others, while it finishes its batches.
+	Stopping bool `json:"stopping,omitempty"`
 	// Leave releases all the worker's parts, after the commits.
 	Leave bool `json:"leave,omitempty"`
 }

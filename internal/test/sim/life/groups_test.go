@@ -286,6 +286,25 @@ func (s *groupStory) want(route, body string, status int, text string) {
 	}
 }
 
+func TestGroupRefusesTheBacklogOfAnotherPrefix(t *testing.T) {
+	tellGroupStory(t, 1, func(s *groupStory) {
+		large := client.Event{Stream: "g/large", Data: []byte(strconv.Quote(strings.Repeat("x", 3<<10)))}
+		_, err := s.c.AppendBatch(s.ctx, slices.Repeat([]client.Event{large}, 200), "quorum")
+		s.check(err)
+		time.Sleep(10 * time.Second)
+		s.want("PUT /other", `{"prefix":"other/","parts":1}`, 200, "")
+		for line, err := range s.c.Tail(s.ctx, client.TailOptions{Prefix: "g/", Part: "1/1", After: "start"}) {
+			s.check(err)
+			if line.Mark != nil {
+				seek := `{"part":1,"to":"` + line.Mark.After + `"}`
+				s.want("POST /g/seek", seek, 200, "")
+				s.want("POST /other/seek", seek, 400, "other streams")
+				break
+			}
+		}
+	})
+}
+
 func TestGroupRefusesBadInput(t *testing.T) {
 	tellGroupStory(t, 2, func(s *groupStory) {
 		s.want("PUT /g", "\ufeff {\r\n\"prefix\": \"g/\", \"parts\": 2}\r\n", 200, `"created":false`)
