@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
@@ -31,6 +32,9 @@ type ConsumeOptions struct {
 	Worker string
 	// StopTimeout is how long handlers may go on after the context has ended; 0: 20 seconds.
 	StopTimeout time.Duration
+	// Serial runs one handler at a time. Prefer it to a lock in the handler, where a batch that only
+	// waits counts as begun, and delays a stop or a handover.
+	Serial bool
 	// OnError is told the errors after which Consume goes on, one at a time. It must not block.
 	OnError func(error)
 }
@@ -38,7 +42,11 @@ type ConsumeOptions struct {
 const (
 	stopTimeoutDefault = 20 * time.Second
 	leaveTimeout       = 10 * time.Second
+	// abortTimeout is how long the last commit waits for interrupted handlers.
+	abortTimeout = 3 * time.Second
 )
+
+var errStopTimeout = errors.New("the stop timeout has interrupted a batch, so some events will be handled again")
 
 // Consume runs a worker of a consumer group. Each part that the worker owns has a goroutine that
 // calls handle with one batch after another. A batch is committed after handle has returned nil.
@@ -46,8 +54,9 @@ const (
 // handler's context ends when the worker loses the part.
 //
 // When ctx ends, Consume lets the handlers finish, commits, hands the parts over, and returns nil if
-// the commit has succeeded. It returns an error if its first request fails, the group is dropped, or
-// the user loses access. It waits out all other failures. No handler runs after it has returned.
+// the commit has succeeded. It returns an error if StopTimeout interrupts a batch, its first request
+// fails, the group is dropped, or the user loses access. It waits out all other failures. No handler
+// runs after it has returned.
 func (c *Client) Consume(ctx context.Context, group string, o ConsumeOptions, handle func(context.Context, Batch) error) error {
 	host, _ := os.Hostname() // the suffix alone identifies the worker
 	w := &worker{
@@ -57,20 +66,28 @@ func (c *Client) Consume(ctx context.Context, group string, o ConsumeOptions, ha
 		parts:       map[int]*partReader{},
 		wake:        make(chan struct{}, 1),
 	}
+	if o.Serial {
+		w.turn = make(chan struct{}, 1)
+	}
 	// Handlers and syncs outlive ctx: a batch that was broken off would be handled twice.
-	working, abort := context.WithCancel(context.WithoutCancel(ctx))
+	working, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer w.running.Wait()
-	defer abort()
+	defer abort(nil)
 	w.running.Go(func() {
 		_ = conc.SleepOrWake(working, conc.Forever, ctx.Done()) // both sleeps fail only after an abort
 		conc.Signal(w.wake)
 		_ = conc.Sleep(working, cmp.Or(o.StopTimeout, stopTimeoutDefault))
-		abort()
+		abort(errStopTimeout)
 	})
 	if err := w.run(ctx, working); err != nil {
 		return err
 	}
-	return w.leave(ctx)
+	w.awaitReaders(ctx)
+	err := w.leave(ctx)
+	if w.reading() || w.interrupted.Load() {
+		return errors.Join(fmt.Errorf("client: %w", errStopTimeout), err)
+	}
+	return err
 }
 
 // worker is one call of Consume.
@@ -80,6 +97,9 @@ type worker struct {
 	handle    func(context.Context, Batch) error
 	wake      chan struct{} // a reader has ended, or the worker is to stop
 	running   sync.WaitGroup
+
+	turn        chan struct{} // the lock of Serial; nil without that option
+	interrupted atomic.Bool   // StopTimeout has ended a reader between a batch and its watermark
 
 	// Only the goroutine of Consume uses these.
 	seq         int64
@@ -103,7 +123,7 @@ func (w *worker) report(err error) {
 func (w *worker) run(wanted, working context.Context) error {
 	for working.Err() == nil && (wanted.Err() == nil || w.reading()) {
 		commits := w.commits()
-		response, sent, err := w.sync(working, groupsync.Request{Parts: commits})
+		response, sent, err := w.sync(working, groupsync.Request{Parts: commits, Stopping: wanted.Err() != nil})
 		pause := w.c.cfg.PauseMax
 		switch {
 		case err == nil:
@@ -193,10 +213,21 @@ func (w *worker) startReaders(wanted, working context.Context, response *groupsy
 	}
 }
 
+// awaitReaders gives the handlers that StopTimeout has interrupted some time to return.
+func (w *worker) awaitReaders(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
+	defer cancel()
+	for w.reading() && ctx.Err() == nil {
+		_ = conc.SleepOrWake(ctx, conc.Forever, w.wake) // the loop's condition sees the error
+	}
+}
+
+// leave makes the last commit. A part whose handler still runs is kept until the lease ends.
 func (w *worker) leave(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveTimeout)
 	defer cancel()
-	if _, _, err := w.sync(ctx, groupsync.Request{Parts: w.commits(), Leave: true}); err != nil {
+	ended := !w.reading() // before the cursors are read, so that they are final
+	if _, _, err := w.sync(ctx, groupsync.Request{Parts: w.commits(), Stopping: true, Leave: ended}); err != nil {
 		return fmt.Errorf("client: the last commit has failed, so some events may be handled again: %w", err)
 	}
 	return nil

@@ -41,6 +41,8 @@ type partReader struct {
 	finish context.CancelFunc
 	// midway says that the handler has had events that no watermark covers yet.
 	midway atomic.Bool
+	// hasTurn says that the reader holds w.turn. Only the reader's goroutine uses it.
+	hasTurn bool
 
 	mu         sync.Mutex       // guards the fields below
 	commit     groupsync.Commit // Release: the reader has ended, so the cursor is final
@@ -127,6 +129,7 @@ func (r *partReader) end() {
 func (r *partReader) tail() error {
 	ctx, disconnect := context.WithCancel(r.owned)
 	defer disconnect()
+	defer r.releaseTurn()
 	r.midway.Store(false)
 	defer context.AfterFunc(r.wanted, func() {
 		if !r.midway.Load() {
@@ -139,14 +142,41 @@ func (r *partReader) tail() error {
 	t.o.After = r.progress().After
 	err := t.once(ctx)
 	r.w.c.forgetClock(err)
+	if r.midway.Load() && errors.Is(context.Cause(r.owned), errStopTimeout) {
+		r.w.interrupted.Store(true)
+	}
 	if ctx.Err() != nil || errors.Is(err, errEnough) {
 		return nil
 	}
 	return err
 }
 
+// takeTurn waits for the turn of a serial worker, and gives up at a handover. The reader keeps the
+// turn up to its next watermark, so that a stop has only one part's batches to finish.
+func (r *partReader) takeTurn() bool {
+	if r.w.turn == nil || r.hasTurn {
+		return true
+	}
+	select {
+	case r.w.turn <- struct{}{}:
+		r.hasTurn = true
+	case <-r.wanted.Done():
+	}
+	return r.hasTurn
+}
+
+func (r *partReader) releaseTurn() {
+	if r.hasTurn {
+		r.hasTurn = false
+		<-r.w.turn
+	}
+}
+
 // deliver offers events to the handler until it succeeds, and reports whether it has.
 func (r *partReader) deliver(events []Event) bool {
+	if !r.takeTurn() {
+		return false
+	}
 	// midway is set before wanted is checked. So either the handover sees it and keeps the
 	// connection until the next watermark, or the batch is not begun.
 	begun := r.midway.Swap(true)
@@ -160,7 +190,8 @@ func (r *partReader) deliver(events []Event) bool {
 			return true
 		}
 		r.report(fmt.Errorf("a batch has failed, and will come again: %w", err))
-		if conc.Sleep(r.wanted, conc.Backoff(handlerPauseMin, handlerPauseMax, failures)) != nil {
+		r.releaseTurn() // a bad event must not hold up the other parts
+		if conc.Sleep(r.wanted, conc.Backoff(handlerPauseMin, handlerPauseMax, failures)) != nil || !r.takeTurn() {
 			break
 		}
 	}
@@ -194,6 +225,7 @@ func (b *batchBuilder) watermark(m *Mark) bool {
 	}
 	b.r.advance(m.After)
 	b.r.midway.Store(false)
+	b.r.releaseTurn()
 	if m.Waiting == nil {
 		b.whole = time.Now()
 	} else if time.Since(b.whole) >= waitingMax {

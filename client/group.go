@@ -92,9 +92,18 @@ func (c *Client) SeekGroup(ctx context.Context, name string, seek GroupSeek) (Gr
 	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodPost, path: "/seek"}, name, seek))
 }
 
-// DropGroup deletes a consumer group, which ends its workers, and returns its last state.
+// DropGroup deletes a consumer group, which ends its workers, and returns its last state. If
+// that response is lost, the result is the state just before the drop.
 func (c *Client) DropGroup(ctx context.Context, name string) (Group, error) {
-	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodDelete}, name, nil))
+	before, readErr := c.Group(ctx, name)
+	if readErr != nil && !rejected(readErr) { // an unreadable group can still be dropped
+		return Group{}, readErr
+	}
+	last, err := parsed[Group](c.doGroup(ctx, &request{method: http.MethodDelete}, name, nil))
+	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotFound && readErr == nil {
+		return before, nil
+	}
+	return last, err
 }
 
 var errNoGroupName = errors.New("client: the name of the consumer group is empty")

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,14 +25,16 @@ finishes the batches in progress, and hands the parts over.
 its standard input. Exit code 0 commits the batch. After any other, the batch comes again
 and its part waits; 126 and 127 (cannot run, not found) end the worker. The command gets
 DUNLIN_GROUP, DUNLIN_PART and the fencing token DUNLIN_PART_TOKEN in its environment.
+A command that succeeds with input unread ends the worker, and commits nothing. To ignore
+the events, begin the command with "cat >/dev/null;".
 
 Without --exec, a batch is committed once it is written to standard output, and synced if
 that is a file. A pipe does not acknowledge: if its reader crashes, events are lost.`
 
 func newGroupConsume() *cobra.Command {
 	var nodes httpFlag
-	var options client.ConsumeOptions
-	sink := batchSink{turn: make(chan struct{}, 1)}
+	options := client.ConsumeOptions{Serial: true}
+	var sink batchSink
 	cmd := &cobra.Command{
 		Use:     "consume NAME",
 		Short:   "Handle a group's events as one of its workers",
@@ -60,27 +63,21 @@ func newGroupConsume() *cobra.Command {
 	return cmd
 }
 
-// batchSink passes batches to a command, or to standard output.
+// batchSink passes batches to a command, or to standard output, one at a time.
 type batchSink struct {
 	group   string
 	command string // empty: standard output
 	timeout time.Duration
 	out     io.Writer
 
-	turn  chan struct{} // a lock whose wait a lost lease can end; it guards out and fatal
-	fatal error         // a failure that no retry will mend
+	output batchOutput
+	fatal  error // a failure that no retry will mend
 }
 
 func (s *batchSink) consume(ctx context.Context, c *client.Client, options client.ConsumeOptions) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 	err := c.Consume(ctx, s.group, options, func(ctx context.Context, b client.Batch) error {
-		select {
-		case s.turn <- struct{}{}:
-			defer func() { <-s.turn }()
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		}
 		err := s.handle(ctx, b)
 		if s.fatal != nil {
 			stop()
@@ -107,23 +104,11 @@ func (s *batchSink) handle(ctx context.Context, b client.Batch) error {
 	if s.command != "" {
 		return s.execute(ctx, b, &lines)
 	}
-	s.fatal = writeDurably(s.out, lines.Bytes())
-	return s.fatal
-}
-
-// writeDurably makes one write, so that workers can append to the same file.
-func writeDurably(out io.Writer, lines []byte) error {
-	if _, err := out.Write(lines); err != nil {
-		return err
+	err := s.output.write(ctx, s.out, lines.Bytes())
+	if !errors.Is(err, errOutputBlocked) {
+		s.fatal = err
 	}
-	file, ok := out.(*os.File)
-	if !ok {
-		return nil
-	}
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return err
-	}
-	return file.Sync()
+	return err
 }
 
 // The exit codes of a shell that could not start a command.
@@ -137,18 +122,42 @@ func (s *batchSink) execute(ctx context.Context, b client.Batch, lines io.Reader
 	defer cancel()
 	child := shellCommand(ctx, s.command)
 	child.Env = append(os.Environ(), "DUNLIN_GROUP="+s.group, fmt.Sprint("DUNLIN_PART=", b.Part), fmt.Sprint("DUNLIN_PART_TOKEN=", b.Token))
-	child.Stdin = lines
 	child.Stdout = s.out
 	child.Stderr = os.Stderr
 	child.WaitDelay = time.Second // a process that the command has left behind may hold a pipe
-	err := child.Run()
+	unread, err := runWithInput(child, lines)
 	switch code := child.ProcessState.ExitCode(); {
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
-		return nil
+		if unread > 0 { // each retry would handle the first events again
+			s.fatal = fmt.Errorf(`--exec %q has left %d bytes of its input unread, so the batch is not committed: `+
+				`read every line, or discard the rest with "cat >/dev/null"`, s.command, unread)
+		}
+		return s.fatal
 	case ctx.Err() != nil:
 		return fmt.Errorf("the command was killed: %w", context.Cause(ctx))
 	case code == exitCannotRun, code == exitNotFound, errors.Is(err, exec.ErrNotFound):
 		s.fatal = fmt.Errorf("cannot run --exec %q: %w", s.command, err)
 	}
 	return err
+}
+
+// runWithInput runs a command, and returns how many bytes of its input are left, apart from white space.
+func runWithInput(child *exec.Cmd, input io.Reader) (unread int, err error) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	fed := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(w, input)
+		fed <- errors.Join(err, w.Close())
+	}()
+	child.Stdin = r
+	runErr := child.Run()
+	rest, err := io.ReadAll(r)
+	if err != nil {
+		return 0, err
+	}
+	return len(bytes.TrimSpace(rest)), cmp.Or(<-fed, runErr)
 }
