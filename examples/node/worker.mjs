@@ -2,12 +2,12 @@
 //
 //   node worker.mjs GROUP [URL ...]
 //
-// It works in rounds of a few seconds: sync, then tail each part up to a watermark. A round must end
-// within the lease, so a slow handler needs a longer lease, or a loop of its own for the syncs.
+// It works in rounds of a few seconds: sync, then tail each part up to a watermark. During a long
+// round, further syncs renew the lease. An exception in the handler ends the worker.
 // With authentication, set DUNLIN_USER, DUNLIN_PASSWORD and NODE_EXTRA_CA_CERTS.
 import { randomInt, randomUUID } from "node:crypto";
 import { hostname } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate, setTimeout as sleep } from "node:timers/promises";
 
 /** @typedef {{part: number, token: string, after: string, give_up?: boolean}} Part */
 /** @typedef {{part: number, token: string, after: string, release?: boolean}} Commit */
@@ -27,6 +27,10 @@ const nodes = urls.length > 0 ? urls : ["http://127.0.0.1:7480"];
 const worker = `${hostname()}/${randomUUID().slice(-12)}`;
 let seq = 0;
 let stopping = false;
+/** @type {Map<string, number>} when each lease ends, by "PART TOKEN" */
+let leases = new Map();
+// An idle tail sends a watermark every five seconds.
+const timeoutMs = 10_000;
 
 /** @returns {number} seconds of a clock that does not jump */
 const now = () => performance.now() / 1000;
@@ -40,14 +44,13 @@ const fail = (message) => {
   process.exit(1);
 };
 
-/** @type {(path: string, seconds: number, body?: object) => Promise<Response>} */
-function request(path, seconds, body) {
+/** @type {(path: string, signal: AbortSignal, body?: object) => Promise<Response>} */
+function request(path, signal, body) {
   const { DUNLIN_USER: user, DUNLIN_PASSWORD: password = "" } = process.env;
   const headers = new Headers({ "Content-Type": "application/json" });
   if (user) {
     headers.set("Authorization", "Basic " + Buffer.from(`${user}:${password}`).toString("base64"));
   }
-  const signal = AbortSignal.timeout(Math.ceil(seconds * 1000));
   return fetch(nodes[randomInt(nodes.length)] + path, { method: body ? "POST" : "GET", headers, body: JSON.stringify(body), signal });
 }
 
@@ -60,10 +63,13 @@ async function sync(parts, leave) {
   for (let attemptsToStop = 5; attemptsToStop > 0; attemptsToStop -= stopping ? 1 : 0) {
     const sent = now();
     try {
-      const response = await request(`/v1/groups/${encodeURIComponent(group)}/sync`, 10, { worker, seq, parts, leave });
+      const response = await request(`/v1/groups/${encodeURIComponent(group)}/sync`, AbortSignal.timeout(timeoutMs), { worker, seq, parts, leave });
       const text = await response.text();
       if (response.ok) {
-        return { grants: JSON.parse(text), sent };
+        /** @type {Grants} */
+        const grants = JSON.parse(text);
+        leases = new Map(grants.parts.map(({ part, token }) => [`${part} ${token}`, sent + grants.valid_seconds]));
+        return { grants, sent };
       }
       if (response.status < 500 && response.status !== 429) {
         fail(text);
@@ -78,49 +84,56 @@ async function sync(parts, leave) {
 }
 
 /**
- * @param {Response} response
- * @returns {AsyncGenerator<string>} its complete lines
+ * @param {URLSearchParams} query
+ * @returns {AsyncGenerator<string>} the complete lines of a tail, until its connection fails
  */
-async function* lines(response) {
-  if (!response.ok || !response.body) {
-    throw new Error(await response.text());
-  }
-  const decoder = new TextDecoder();
-  let rest = "";
-  for await (const chunk of response.body) {
-    const pieces = (rest + decoder.decode(chunk, { stream: true })).split("\n");
-    rest = pieces.pop() ?? "";
-    yield* pieces;
+async function* lines(query) {
+  const connection = new AbortController();
+  const watch = () => setTimeout(() => connection.abort(new Error("the node is silent")), timeoutMs);
+  let silence = watch();
+  try {
+    const response = await request(`/v1/events?${query}`, connection.signal);
+    if (!response.ok || !response.body) {
+      throw new Error(await response.text());
+    }
+    const decoder = new TextDecoder();
+    let rest = "";
+    for await (const chunk of response.body) {
+      clearTimeout(silence); // the handler may take its time
+      const pieces = (rest + decoder.decode(chunk, { stream: true })).split("\n");
+      rest = pieces.pop() ?? "";
+      yield* pieces;
+      silence = watch();
+    }
+  } catch (error) {
+    console.error(`part ${query.get("part")}: ${error}`);
+  } finally {
+    clearTimeout(silence);
   }
 }
 
 /**
- * Handles a part's events until the next sync is due, and returns the part's commit.
- * @type {(grants: Grants, part: Part, sent: number) => Promise<Commit>}
+ * Handles a part's events until the next round is due, and advances the part's commit.
+ * @type {(grants: Grants, commit: Commit, sent: number) => Promise<void>}
  */
-async function tail(grants, part, sent) {
-  const commit = commitOf(part);
-  const query = new URLSearchParams({ prefix: grants.prefix, type: grants.type, r: grants.r, part: `${part.part}/${grants.of}`, after: part.after });
-  try {
-    for await (const text of lines(await request(`/v1/events?${query}`, grants.valid_seconds))) {
-      const elapsed = now() - sent;
-      if (elapsed >= grants.valid_seconds) {
-        break;
-      }
-      const line = JSON.parse(text);
-      if (line.id) {
-        await handle(text);
-        continue;
-      }
-      commit.after = line.after;
-      if (stopping || elapsed >= grants.sync_seconds) {
-        break;
-      }
+async function tail(grants, commit, sent) {
+  const part = `${commit.part}/${grants.of}`;
+  for await (const text of lines(new URLSearchParams({ prefix: grants.prefix, type: grants.type, r: grants.r, part, after: commit.after }))) {
+    if (now() >= (leases.get(`${commit.part} ${commit.token}`) ?? 0)) {
+      console.error(`part ${part}: its lease has ended`);
+      break;
     }
-  } catch (error) {
-    console.error(`part ${part.part}: ${error}`);
+    const line = JSON.parse(text);
+    if (line.id) {
+      await handle(text);
+      await setImmediate(); // a handler that never waits must not starve the syncs
+      continue;
+    }
+    commit.after = line.after;
+    if (stopping || now() - sent >= grants.sync_seconds) {
+      break;
+    }
   }
-  return commit;
 }
 
 if (!group) {
@@ -138,7 +151,10 @@ while (!stopping) {
   if (commits.some((commit) => commit.release)) {
     continue;
   }
-  commits = await Promise.all(grants.parts.map((part) => tail(grants, part, sent)));
+  const round = Promise.all(commits.map((commit) => tail(grants, commit, sent)));
+  while ((await Promise.race([round, sleep((grants.valid_seconds / 3) * 1000, "renew", { ref: false })])) === "renew") {
+    await sync(commits, false);
+  }
   if (!stopping) {
     await sleep(Math.max(0, sent + grants.sync_seconds - now()) * 1000);
   }

@@ -2,8 +2,8 @@
 
     python3 worker.py GROUP [URL ...]
 
-It works in rounds of a few seconds: sync, then tail each part up to a watermark. A round must end
-within the lease, so a slow handler needs a longer lease, or a thread of its own for the syncs.
+It works in rounds of a few seconds: sync, then tail each part up to a watermark. During a long
+round, further syncs renew the lease. An exception in the handler ends the worker.
 With authentication, set DUNLIN_USER, DUNLIN_PASSWORD and DUNLIN_CA.
 """
 
@@ -18,7 +18,8 @@ import sys
 import threading
 import time
 import uuid
-from concurrent.futures import ThreadPoolExecutor
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor, wait
 from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.error import HTTPError
@@ -43,6 +44,7 @@ class Worker:
         self.id = f"{socket.gethostname()}/{uuid.uuid4().hex[:12]}"
         self.seq = 0
         self.stopping = False
+        self.leases: dict[tuple[int, str], float] = {}  # when each ends, by part and token
         self.tls = ssl.create_default_context(cafile=os.environ.get("DUNLIN_CA"))
 
     def open(self, path: str, body: Json | None = None) -> HTTPResponse:
@@ -64,7 +66,9 @@ class Worker:
             sent = time.monotonic()
             try:
                 with self.open(f"/v1/groups/{quote(self.group, safe='')}/sync", body) as response:
-                    return json.load(response), sent
+                    grants = json.load(response)
+                self.leases = {(p["part"], p["token"]): sent + grants["valid_seconds"] for p in grants["parts"]}
+                return grants, sent
             except (OSError, HTTPException) as error:
                 if isinstance(error, HTTPError) and error.code < 500 and error.code != 429:
                     sys.exit(error.read().decode())
@@ -74,27 +78,28 @@ class Worker:
             time.sleep(1)
         sys.exit("the last commit has failed, so some events will come again")
 
-    def tail(self, grants: Json, part: Json, sent: float) -> Json:
-        """Handles a part's events until the next sync is due, and returns the part's commit."""
-        commit = commit_of(part)
-        query = {name: grants[name] for name in ("prefix", "type", "r")}
-        query |= {"part": f"{part['part']}/{grants['of']}", "after": part["after"]}
+    def lines(self, query: Json) -> Iterator[Json]:
+        """Yields the complete lines of a tail, until its connection fails."""
         try:
             with self.open("/v1/events?" + urlencode(query)) as response:
-                for text in response:
-                    elapsed = time.monotonic() - sent
-                    if not text.endswith(b"\n") or elapsed >= grants["valid_seconds"]:
-                        break
-                    line = json.loads(text)
-                    if "id" in line:
-                        handle(line)
-                        continue
-                    commit["after"] = line["after"]
-                    if self.stopping or elapsed >= grants["sync_seconds"]:
-                        break
+                yield from (json.loads(text) for text in response if text.endswith(b"\n"))
         except (OSError, HTTPException) as error:
-            print(f"part {part['part']}: {error}", file=sys.stderr)
-        return commit
+            print(f"part {query['part']}: {error}", file=sys.stderr)
+
+    def tail(self, grants: Json, commit: Json, sent: float) -> None:
+        """Handles a part's events until the next round is due, and advances the part's commit."""
+        query = {name: grants[name] for name in ("prefix", "type", "r")}
+        query |= {"part": f"{commit['part']}/{grants['of']}", "after": commit["after"]}
+        for line in self.lines(query):
+            if time.monotonic() >= self.leases.get((commit["part"], commit["token"]), 0):
+                print(f"part {query['part']}: its lease has ended", file=sys.stderr)
+                break
+            if "id" in line:
+                handle(line)
+                continue
+            commit["after"] = line["after"]
+            if self.stopping or time.monotonic() - sent >= grants["sync_seconds"]:
+                break
 
     def run(self) -> None:
         commits: list[Json] = []
@@ -104,8 +109,13 @@ class Worker:
                 commits = [commit_of(part) for part in grants["parts"]]
                 if any(commit["release"] for commit in commits):
                     continue
-                tails = [pool.submit(self.tail, grants, part, sent) for part in grants["parts"]]
-                commits = [tail.result() for tail in tails]
+                tails = [pool.submit(self.tail, grants, commit, sent) for commit in commits]
+                while wait(tails, timeout=grants["valid_seconds"] / 3).not_done:
+                    self.sync(commits)
+                if failures := [error for tail in tails if (error := tail.exception())]:
+                    self.stopping = True
+                    self.sync(commits, leave=True)
+                    raise failures[0]
                 if not self.stopping:
                     time.sleep(max(0, sent + grants["sync_seconds"] - time.monotonic()))
         self.sync(commits, leave=True)

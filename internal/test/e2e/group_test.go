@@ -6,9 +6,13 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -124,6 +128,12 @@ func TestGroupCommands(t *testing.T) {
 		as("reader", command, 1, "may not use this consumer group")
 	}
 	as("reader", "list", 0, "no consumer group")
+	for i := range 32 {
+		as("reader", fmt.Sprintf("create r%d orders/* --parts 1", i), 0, "")
+	}
+	as("reader", "create more orders/*", 1, "the limit for a user")
+	as("reader", "create r0 orders/* --parts 1", 0, "already exists")
+	as("owner", "create more orders/*", 0, "")
 	as("outsider", "consume g", 1, "--read 'orders/*'")
 	as(n.login.User, "list", 0, "earlier")
 	as("biller", "consume g --exec=", 2, "--exec is empty")
@@ -201,5 +211,52 @@ func TestExampleWorkers(t *testing.T) {
 	slices.Sort(got)
 	if !slices.Equal(got, want) {
 		t.Errorf("the workers have handled %d events, which are not the %d that were appended", len(got), len(want))
+	}
+}
+
+// serveLongPage imitates a node whose page ends only after four more syncs, which outlast a lease.
+func serveLongPage(t *testing.T, committed *atomic.Bool) (url string) {
+	synced := make(chan struct{})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost {
+			select {
+			case synced <- struct{}{}:
+			default: // no page is in progress
+			}
+			if body, _ := io.ReadAll(r.Body); strings.Contains(string(body), "page-end") {
+				committed.Store(true)
+			}
+			fmt.Fprint(w, `{"prefix":"","type":"","r":"all","of":1,"valid_seconds":3,"sync_seconds":0.5,"parts":[{"part":1,"token":"1","after":"start"}]}`)
+			return
+		}
+		for range 4 {
+			fmt.Fprintln(w, `{"id":"e"}`)
+			w.(http.Flusher).Flush()
+			select {
+			case <-synced:
+			case <-r.Context().Done():
+				return
+			}
+		}
+		fmt.Fprintln(w, `{"after":"page-end"}`)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestExampleWorkersInALongPage(t *testing.T) {
+	if !*exampleWorkers {
+		t.Skip("run it with make workers")
+	}
+	for program, script := range map[string]string{"python3": "../../../examples/python/worker.py", "node": "../../../examples/node/worker.mjs"} {
+		var committed atomic.Bool
+		url := serveLongPage(t, &committed)
+		startWorker(t, "sh", "-c", `"$@" | true`, "sh", program, script, "g", url).awaitEnd(groupPatience)
+		if committed.Load() {
+			t.Errorf("%s has committed events that it could not print", script)
+		}
+		w := startWorker(t, program, script, "g", url)
+		await(t, groupPatience, script+" to commit the page", committed.Load)
+		stopWorker(w)
 	}
 }
