@@ -94,6 +94,8 @@ type Merged struct {
 	Cutoff        time.Time `json:"cutoff,omitzero"`
 	// DroppedColumns were left out, because they have been dropped since.
 	DroppedColumns []string `json:"dropped_columns,omitempty"`
+	// RulesSuspended: the retention rules of stream prefixes delete nothing until they are set again.
+	RulesSuspended bool `json:"rules_suspended,omitempty"`
 	// Others are the ids of other offline tables of the name that can be merged.
 	Others []uint32 `json:"others,omitempty"`
 	// Next is empty when the merge is complete.

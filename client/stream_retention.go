@@ -21,6 +21,10 @@ type RetentionRule struct {
 	Cutoff time.Time `json:"cutoff,omitzero"`
 	// MembersPending have not reported that they have applied the cutoff to their share of the streams.
 	MembersPending int `json:"members_pending"`
+	// Suspended: since a recovery, undrop, merge or restore the rule deletes nothing, until it is set again.
+	Suspended bool `json:"suspended,omitempty"`
+	// Overridden: the table's period is shorter, so events are not kept for Days.
+	Overridden bool `json:"overridden,omitempty"`
 }
 
 // RetentionChange sets or drops one rule.

@@ -51,7 +51,7 @@ func BringOnline(id uint32, to Naming) Change {
 		t.Offline = nil
 		next.identify(t, was, holder)
 		if holder != nil {
-			t.StreamRules = holder.StreamRules
+			t.StreamRules = holder.StreamRules.suspended() // no preview has counted this table's events
 			to.Undo.retire(&next, holder, ReasonReplace)
 			if was.Undoable() && was.Identity() == holder.Identity() {
 				to.Undo.link(&next, holder.ID, t.ID)

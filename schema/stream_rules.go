@@ -29,6 +29,16 @@ type StreamRule struct {
 	// Cutoff is the Unix second before which events are deleted. Only RaiseFloors sets it, so the
 	// clocks of a majority have agreed on it. 0: nothing is deleted.
 	Cutoff int64 `json:"cutoff,omitempty"`
+	// Suspended rules get no cutoff until they are set again, which shows what they would delete.
+	Suspended bool `json:"suspended,omitempty"`
+}
+
+// Deletes reports whether the rule is neither an exception nor suspended.
+func (r StreamRule) Deletes() bool { return r.Days > 0 && !r.Suspended }
+
+// OverriddenBy reports whether a table's own period drops events that the rule's period would keep.
+func (r StreamRule) OverriddenBy(t *Table) bool {
+	return t.Retention > 0 && r.Days > int(t.Retention.Duration()/day)
 }
 
 // Pattern is the prefix as users write it.
@@ -44,15 +54,16 @@ func (r StreamRule) Period() string {
 
 // CutoffAt is the cutoff that the period asks for at a time: a midnight in UTC, or 0.
 func (r StreamRule) CutoffAt(now time.Time) int64 {
-	if r.Days == 0 {
+	if !r.Deletes() {
 		return 0
 	}
 	return max(0, now.Add(-time.Duration(r.Days)*day).Truncate(day).Unix())
 }
 
-// KeepsLessThan reports whether the period is shorter than another's. Any period is shorter than none.
+// KeepsLessThan reports whether the period is shorter than another's. Exceptions and
+// suspended rules keep all events.
 func (r StreamRule) KeepsLessThan(other StreamRule) bool {
-	return r.Days > 0 && (other.Days == 0 || r.Days < other.Days)
+	return r.Deletes() && (!other.Deletes() || r.Days < other.Days)
 }
 
 // StreamRules are sorted by prefix. Tables share them, so they are only ever replaced whole.
@@ -91,6 +102,15 @@ func (rules StreamRules) raised(now time.Time) StreamRules {
 	return next
 }
 
+// suspended returns the rules in a state in which none deletes.
+func (rules StreamRules) suspended() StreamRules {
+	next := slices.Clone(rules)
+	for i, r := range next {
+		next[i] = StreamRule{Prefix: r.Prefix, Days: r.Days, Suspended: r.Days > 0}
+	}
+	return next
+}
+
 func (rules StreamRules) validate() error {
 	if len(rules) > streamRulesMax {
 		return fmt.Errorf("there can be at most %d retention rules: drop one, or give streams a common prefix", streamRulesMax)
@@ -101,8 +121,8 @@ func (rules StreamRules) validate() error {
 			return fmt.Errorf("the prefix of a retention rule must be UTF-8 of at most %d bytes", rulePrefixMax)
 		case r.Days < 0 || r.Days > ruleDaysMax:
 			return fmt.Errorf("a retention period of %d days: give 1 to %d, or none", r.Days, ruleDaysMax)
-		case r.Days == 0 && r.Cutoff != 0:
-			return fmt.Errorf("the retention rule for %q has a cutoff, but no period", r.Pattern())
+		case !r.Deletes() && r.Cutoff != 0:
+			return fmt.Errorf("the retention rule for %q has a cutoff, but is an exception or suspended", r.Pattern())
 		case i > 0 && rules[i-1].Prefix >= r.Prefix:
 			return fmt.Errorf("the retention rule for %q is out of order", r.Pattern())
 		}
@@ -128,9 +148,9 @@ func SetStreamRule(prefix string, days int) Change {
 		rule := StreamRule{Prefix: prefix, Days: days}
 		tableDays := int(t.Retention.Duration() / day)
 		switch {
-		case found && t.StreamRules[at].Days == days:
+		case found && t.StreamRules[at].Days == days && !t.StreamRules[at].Suspended:
 			return ErrUnchanged
-		case t.Retention > 0 && days > tableDays:
+		case rule.OverriddenBy(t):
 			return fmt.Errorf(`%[1]s keeps all events for only %[2]dd, which a rule cannot lengthen: first run "dunlin table set %[1]s --retention %[3]dd"`,
 				t.FullName(), tableDays, days)
 		case found:
@@ -153,6 +173,18 @@ func DropStreamRule(prefix string) Change {
 		t.StreamRules = slices.Delete(t.StreamRules, at, at+1)
 		return nil
 	})
+}
+
+// WithStreamRulesSuspended returns the schema with no rule that deletes. Callers have rules that may
+// be out of date, or bring back events that no preview has counted.
+func (s Schema) WithStreamRulesSuspended() Schema {
+	rules := s.StreamRules()
+	if len(rules) == 0 {
+		return s
+	}
+	next := s.Clone()
+	next.edit(next.events()).StreamRules = rules.suspended()
+	return next
 }
 
 // changeStreamRules lets edit change a copy of the rules of dunlin.events.

@@ -44,8 +44,19 @@ func TestRulesNeverCutIntoTheirPeriods(t *testing.T) {
 				raised = true
 			},
 			"truncate": func(*rapid.T) { apply(undo.Truncate("dunlin", "events")) },
-			"undrop":   func(*rapid.T) { apply(BringOnline(EventsTable, Naming{Replaces: s.events().ID, Undo: undo})) },
+			"undrop": func(*rapid.T) {
+				holder := s.events().ID
+				apply(BringOnline(EventsTable, Naming{Replaces: holder, Undo: undo}))
+				if holder != EventsTable {
+					for prefix := range periods {
+						periods[prefix] = 0 // a suspended rule acts as an exception
+					}
+				}
+			},
 			"": func(t *rapid.T) {
+				if len(s.StreamRules()) != len(periods) {
+					t.Fatalf("the rules are %v, want %v", s.StreamRules(), periods)
+				}
 				stream := name.Draw(t, "stream")
 				got, want := s.StreamRules().For(stream).Cutoff, modelCutoff(periods, stream, now.UTC())
 				if got != want && (raised || got != 0) {

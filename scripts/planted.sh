@@ -1009,6 +1009,9 @@ life='' fault='' package=./schema scenario=TestRulesNeverCutIntoTheirPeriods
 plant 'stream rules: the shortest prefix decides' schema/stream_rules.go '' 's/range slices.Backward(rules)/range rules/'
 plant 'stream rules: a longer period keeps the cutoff' schema/stream_rules.go '' 's/t.StreamRules\[at\] = rule/rule.Cutoff = t.StreamRules[at].Cutoff * int64(min(days, 1)); &/'
 plant 'stream rules: an undrop loses the rules' schema/online.go '' '/t.StreamRules = holder.StreamRules/d'
+plant 'stream rules: an undrop keeps the cutoffs' schema/online.go '' 's/StreamRules.suspended()/StreamRules/'
+package=./catalog/document scenario=TestRecoverySuspendsRules
+plant 'stream rules: a recovery trusts old rules' catalog/document/change.go '' '/WithStreamRulesSuspended/d'
 package=./node/internal/expiry scenario=TestTombstonesPrecedeEveryFitClock
 plant 'stream rules: one clock stamps tombstones' node/internal/expiry/delete.go '' 's/Members() == 1/Members() > 0/'
 package=./internal/test/sim scenario=TestRulesOfAnOldCatalogDeleteNothing

@@ -248,6 +248,8 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 	}
 	d.requeue()
 	d.replicated(ring.Kept(placements))
+	// The lost majority may have added an exception, or dropped a rule, that no survivor knows of.
+	d.Schema = d.Schema.WithStreamRulesSuspended()
 	r.Generation = d.Generation + 1
 	d.Recoveries = append(d.Recoveries, r)
 	return d, nil

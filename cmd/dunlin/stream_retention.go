@@ -198,6 +198,10 @@ func printRules(out io.Writer, list client.StreamRetention) error {
 		switch {
 		case r.Days == 0:
 			period, cutoff, state = "none", "-", "exception"
+		case r.Overridden:
+			cutoff, state = "-", "overridden by the table's shorter period"
+		case r.Suspended:
+			cutoff, state = "-", "suspended until it is set again"
 		case r.Cutoff.IsZero():
 			cutoff, state = "-", "waiting for a cutoff"
 		case r.MembersPending > 0:

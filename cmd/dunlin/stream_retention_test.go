@@ -24,7 +24,9 @@ type ruled struct {
 }
 
 func (*ruled) Rules(context.Context) (client.StreamRetention, error) {
-	return client.StreamRetention{Rules: []client.RetentionRule{{Streams: "a/*", Days: 7, MembersPending: 3}}}, nil
+	return client.StreamRetention{Rules: []client.RetentionRule{
+		{Streams: "a/*", Days: 7, MembersPending: 3}, {Streams: "b/*", Days: 7, Suspended: true}, {Streams: "c/*", Days: 365, Overridden: true},
+	}}, nil
 }
 
 func (r *ruled) Preview(_ context.Context, prefix string, change schema.Change) (*client.StreamLoss, error) {
@@ -79,6 +81,8 @@ func TestRetentionRuleCommands(t *testing.T) {
 		{"set a/* 6m", "", "whole days", false},
 		{"set a/* 0", "", "whole days", false},
 		{"set a/* 3", "", "whole days", false},
+		{"list", "", "suspended until", false},
+		{"list", "", "overridden by", false},
 		{"list", "", "waiting for a cutoff", false},
 	} {
 		rules.changed = false

@@ -51,6 +51,10 @@ func mergedText(done client.Merged) string {
 	if len(done.DroppedColumns) > 0 {
 		fmt.Fprintf(&b, "Left out the columns that were dropped since: %s.\n", text.Plain(strings.Join(done.DroppedColumns, ", ")))
 	}
+	if done.RulesSuspended {
+		fmt.Fprintln(&b, `The retention rules are suspended until you set them again: see "dunlin stream retention list".`)
+		fmt.Fprintln(&b, "Their deletes since the TRUNCATE also hide merged events. To read those, undrop the offline copy with --as.")
+	}
 	fmt.Fprintf(&b, "The offline copy (id %d) is kept until %s.\n", done.ID, text.Time(&done.Until))
 	if len(done.Others) > 0 { // and forgetting this one would keep an older one from being merged
 		fmt.Fprintf(&b, "%s of this name can be merged with --id: see \"dunlin table offline\".\n", text.Count(len(done.Others), "other copy", "other copies"))

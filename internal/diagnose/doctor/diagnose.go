@@ -59,6 +59,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkRepair()
 	e.checkTombstoneGC()
 	e.checkRetention()
+	e.checkStreamRules()
 	e.checkBackup()
 	e.checkGroups()
 	e.checkVersions()

@@ -148,6 +148,11 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		}
 	case "events-retention":
 		s.View.Builtin(schema.EventsTable).Retention = schema.Seconds(f.duration(1))
+	case "rule": // DAYS STATE TABLE-PERIOD
+		events := s.View.Builtin(schema.EventsTable)
+		events.Table = new(*events.Table) // the catalog is shared
+		events.StreamRules = schema.StreamRules{{Prefix: "audit/", Days: f.number(1), Suspended: f.words[2] == "suspended"}}
+		events.Retention = schema.Seconds(f.duration(3))
 	case "endpoint": // of that backup
 		s.LastBackup.Endpoint = f.words[1]
 	case "replication": // KEYSPACE STATE [DETAIL]

@@ -42,3 +42,36 @@ func (e *exam) checkRetention() {
 		Fixes:   []client.Fix{e.anywhere("Fix members that are down and wrong clocks first. Nodes then catch up by themselves", "dunlin stream retention list")},
 	})
 }
+
+// checkStreamRules reports the rules whose periods are not in force.
+func (e *exam) checkStreamRules() {
+	t := e.View.Builtin(schema.EventsTable)
+	if t == nil {
+		return
+	}
+	var suspended, overridden schema.StreamRules
+	for _, r := range t.StreamRules {
+		switch {
+		case r.OverriddenBy(t.Table):
+			overridden = append(overridden, r)
+		case r.Suspended:
+			suspended = append(suspended, r)
+		}
+	}
+	warn := func(summary, detail, fix string) {
+		e.add(client.Finding{
+			Check: "retention", Severity: client.SeverityWarning, Summary: summary, Detail: detail,
+			Fixes: []client.Fix{e.anywhere(fix, "dunlin stream retention list")},
+		})
+	}
+	if len(overridden) > 0 {
+		warn("The period of dunlin.events overrides longer retention rules",
+			fmt.Sprintf("Events are deleted earlier than these rules say: %v.", overridden),
+			"Lengthen the table's period, or shorten these rules")
+	}
+	if len(suspended) > 0 {
+		warn("Retention rules are suspended",
+			fmt.Sprintf("Since a recovery, undrop, merge or restore, these rules delete nothing: %v.", suspended),
+			"Set any missing exceptions first, and then set each rule again, or drop it")
+	}
+}

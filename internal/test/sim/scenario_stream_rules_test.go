@@ -85,6 +85,9 @@ func TestRulesFollowTheLongestPrefix(t *testing.T) {
 		if done := s.undrop(0, "dunlin.events", api.UndropOptions{}); len(done.Warnings) != 1 {
 			s.t.Errorf("the undrop warns %q", done.Warnings)
 		}
+		time.Sleep(2 * time.Minute)
+		s.keeps("debug/pay/", ruleStreams)
+		s.limit("debug/", 0)
 		time.Sleep(12 * time.Minute)
 		s.keeps("debug/pay/", 0)
 		s.keeps("debug/slow/", ruleStreams)
@@ -97,6 +100,23 @@ func TestRulesFollowTheLongestPrefix(t *testing.T) {
 		if deletes != 2*ruleStreams || overdue != 0 {
 			s.t.Errorf("%v deletes for %d streams, and %v s overdue", deletes, 2*ruleStreams, overdue)
 		}
+	})
+}
+
+func TestRulesAreSuspendedByAMerge(t *testing.T) {
+	runRuleStory(t, 3, func(s ruleStory) {
+		s.fill("debug/")
+		s.run("TRUNCATE dunlin.events")
+		s.limit("debug/", 0)
+		done, err := s.node(0).MergeStep(s.t.Context(), "dunlin.events", api.MergeOptions{})
+		if err != nil || done.Next != "" || !done.RulesSuspended {
+			s.t.Fatalf("the merge returns %+v, %v", done, err)
+		}
+		time.Sleep(2 * time.Minute)
+		s.keeps("debug/", ruleStreams)
+		s.limit("debug/", 0)
+		time.Sleep(time.Minute)
+		s.keeps("debug/", 0)
 	})
 }
 

@@ -33,12 +33,12 @@ func (e *Expirer) Rules(ctx context.Context) (list client.StreamRetention, err e
 	list.Rules = []client.RetentionRule{}
 	list.TableRetentionSeconds = int64(t.Retention.Duration() / time.Second)
 	for _, r := range t.StreamRules {
-		shown := client.RetentionRule{Streams: r.Pattern(), Days: r.Days}
+		shown := client.RetentionRule{Streams: r.Pattern(), Days: r.Days, Suspended: r.Suspended, Overridden: r.OverriddenBy(t.Table)}
 		if r.Cutoff > 0 {
 			shown.Cutoff = time.Unix(r.Cutoff, 0).UTC()
 		}
 		for _, m := range cluster.Members {
-			if r.Days > 0 && (r.Cutoff == 0 || m.Report == nil || !slices.Contains(m.Report.Retention.Applied, r)) {
+			if r.Deletes() && (r.Cutoff == 0 || m.Report == nil || !slices.Contains(m.Report.Retention.Applied, r)) {
 				shown.MembersPending++
 			}
 		}

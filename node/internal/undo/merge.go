@@ -72,6 +72,9 @@ func (p *Policy) MergeStep(ctx context.Context, name string, options client.Merg
 	if err := p.lease(ctx, l); err != nil {
 		return done, err
 	}
+	if err := p.suspendRules(ctx, l); err != nil {
+		return done, err
+	}
 	at.Source, at.Target = l.Source().ID, l.Target().ID
 	more := true
 	for began := time.Now(); more && time.Since(began) < stepTime; {
@@ -177,6 +180,15 @@ func (p *Policy) lease(ctx context.Context, l schema.Lineage) error {
 	return err
 }
 
+// suspendRules keeps retention rules from deleting merged events, which no preview has counted.
+func (p *Policy) suspendRules(ctx context.Context, l schema.Lineage) error {
+	if !slices.ContainsFunc(l.Target().StreamRules, schema.StreamRule.Deletes) {
+		return nil
+	}
+	_, err := p.env.Catalog.Define(ctx, func(s schema.Schema) (schema.Schema, error) { return s.WithStreamRulesSuspended(), nil })
+	return err
+}
+
 // explainCopy tells the failures that a repetition gets past from those that it does not.
 func (p *Policy) explainCopy(l schema.Lineage, err error) error {
 	switch {
@@ -197,6 +209,7 @@ func describeMerge(done *client.Merged, v *schema.View, l schema.Lineage) {
 	done.Table = target.FullName()
 	done.Since = source.Offline.Since
 	done.Until = source.Offline.Until
+	done.RulesSuspended = slices.ContainsFunc(target.StreamRules, func(r schema.StreamRule) bool { return r.Suspended })
 	if window := l.Cutoff(); window > 0 {
 		done.Cutoff = target.Shape.WindowStart(window).UTC()
 	}

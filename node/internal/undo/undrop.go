@@ -62,8 +62,8 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 	ctx, cancel := context.WithTimeout(ctx, probePatience)
 	defer cancel()
 	for _, u := range plan {
-		if u.holder != nil && len(u.holder.StreamRules) > 0 {
-			done.Warnings = append(done.Warnings, fmt.Sprintf("the present retention rules also apply to the events that came back: %v", u.holder.StreamRules))
+		if u.holder != nil && slices.ContainsFunc(u.holder.StreamRules, hasPeriod) {
+			done.Warnings = append(done.Warnings, fmt.Sprintf(`the retention rules are suspended until you repeat "dunlin stream retention set": %v`, u.holder.StreamRules))
 		}
 		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
@@ -72,6 +72,8 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 	}
 	return done, nil
 }
+
+func hasPeriod(r schema.StreamRule) bool { return r.Days > 0 }
 
 // holdersOf lists the tables that lose their names.
 func holdersOf(plan []undropping) (holders []*schema.TableView) {

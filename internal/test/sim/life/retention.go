@@ -78,6 +78,24 @@ func (w *world) setRule(prefix string, days int) {
 	w.table(eventsTable).rules = rules
 }
 
+// renewRules sets the suspended and overridden rules again, as the doctor advises, and counts them.
+func (w *world) renewRules() (renewed int) {
+	var list client.StreamRetention
+	if w.failed() || !w.fetch(adminRequest(w.connectedNode(), http.MethodGet, rulesPath, nil), &list) {
+		return 0
+	}
+	for _, r := range list.Rules {
+		if r.Overridden {
+			r.Days = int(time.Duration(list.TableRetentionSeconds) * time.Second / day)
+		}
+		if r.Suspended || r.Overridden {
+			w.setRule(strings.TrimSuffix(r.Streams, "*"), r.Days)
+			renewed++
+		}
+	}
+	return renewed
+}
+
 // unappliedRules holds the list of rules against the model, and waits until all members have applied
 // them. A node without a peer waits for a day first.
 func (w *world) unappliedRules() (pending string) {

@@ -8,8 +8,9 @@ import (
 	"github.com/dunlindb/dunlin/client"
 )
 
-// TestRulesAfterARestore: the cluster's rules, and not the backup's, delete restored events. Without
-// faults the model can require those deletes, which in a random life it only allows.
+// TestRulesAfterARestore: the cluster's rules, and not the backup's, delete restored events once
+// they are set again. Without faults the model can require those deletes,
+// which in a random life it only allows.
 func TestRulesAfterARestore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("the cluster must run for minutes")
@@ -30,6 +31,9 @@ func TestRulesAfterARestore(t *testing.T) {
 				return
 			}
 			w.restoreTable(w.backups[0], eventsTable)
+			if n := w.renewRules(); n != 1 {
+				w.violate("the restore has suspended %d rules, want 1", n)
+			}
 			due := w.now()
 			w.await(healPatience, 10*time.Second, w.unappliedRules)
 			w.requireDeletes(due)
