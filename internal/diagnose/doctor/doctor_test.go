@@ -147,7 +147,9 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 			g.Complete = s.Now.Add(-f.duration(1))
 		}
 	case "events-retention":
-		s.View.Builtin(schema.EventsTable).Retention = schema.Seconds(f.duration(1))
+		events := s.View.Builtin(schema.EventsTable)
+		events.Table = new(*events.Table) // the catalog is shared
+		events.Retention = schema.Seconds(f.duration(1))
 	case "rule": // DAYS STATE TABLE-PERIOD
 		events := s.View.Builtin(schema.EventsTable)
 		events.Table = new(*events.Table) // the catalog is shared

@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -18,8 +19,9 @@ const (
 // checkGroups reports notes: one team's stopped consumer must not hold up scripts that wait for a
 // healthy cluster. A note becomes a warning when retention threatens events that were not handled.
 func (e *exam) checkGroups() {
-	retention := time.Duration(e.View.Builtin(schema.EventsTable).Retention)
+	events := e.View.Builtin(schema.EventsTable)
 	for _, g := range e.Groups {
+		retention := shortestRetention(time.Duration(events.Retention), events.StreamRules, g.Prefix)
 		lag := time.Duration(g.LagSeconds) * time.Second
 		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
 		age := e.unhandledAge(g.GroupProgress)
@@ -54,6 +56,20 @@ func (e *exam) checkGroups() {
 		}
 		e.add(f)
 	}
+}
+
+// shortestRetention returns the shortest period of any stream with a prefix; 0 if all are kept for ever.
+func shortestRetention(ofTable time.Duration, rules schema.StreamRules, prefix string) time.Duration {
+	shortest := ofTable
+	inherited := rules.For(prefix)
+	for _, r := range rules {
+		applies := r == inherited || strings.HasPrefix(r.Prefix, prefix)
+		period := time.Duration(r.Days) * 24 * time.Hour
+		if applies && r.Deletes() && (shortest == 0 || period < shortest) {
+			shortest = period
+		}
+	}
+	return shortest
 }
 
 // unhandledAge is the age of a group's watermark, which unlike its lag does not restart at a seek.

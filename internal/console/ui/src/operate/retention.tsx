@@ -10,6 +10,8 @@ interface Rule {
   /** 0 is an exception from the rules of shorter prefixes. */
   days: number;
   cutoff?: string;
+  suspended?: boolean;
+  overridden?: boolean;
   members_pending: number;
 }
 
@@ -88,6 +90,12 @@ function Rules({ listing }: { listing: Listing }) {
 function State({ rule }: { rule: Rule }) {
   if (!rule.days) {
     return <Badge>Exception</Badge>;
+  }
+  if (rule.overridden) {
+    return <Badge tone="warn">Overridden by the table</Badge>;
+  }
+  if (rule.suspended) {
+    return <Badge tone="warn">Suspended until set again</Badge>;
   }
   if (!rule.cutoff) {
     return <Badge tone="info">Waiting for a cutoff</Badge>;

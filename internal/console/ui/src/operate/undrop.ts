@@ -28,6 +28,7 @@ interface Merged {
   rows: number;
   past_retention?: number;
   dropped_columns?: string[];
+  rules_suspended?: boolean;
   next?: string;
 }
 
@@ -57,6 +58,9 @@ export async function merge(table: OfflineTable, onProgress: (rows: number) => v
   }
   if (step.dropped_columns?.length) {
     warnings.push(`Dropped columns were left out: ${step.dropped_columns.join(", ")}.`);
+  }
+  if (step.rules_suspended) {
+    warnings.push("The retention rules are suspended until you set them again.");
   }
   return { summary: `Merged ${plural(rows, "row")} into ${table.table}. The offline copy stays until its undo window ends.`, warnings };
 }
