@@ -92,10 +92,10 @@ function State({ rule }: { rule: Rule }) {
     return <Badge>Exception</Badge>;
   }
   if (rule.overridden) {
-    return <Badge tone="warn">Overridden by the table</Badge>;
+    return <Badge tone="warning">Overridden by the table</Badge>;
   }
   if (rule.suspended) {
-    return <Badge tone="warn">Suspended until set again</Badge>;
+    return <Badge tone="warning">Suspended until set again</Badge>;
   }
   if (!rule.cutoff) {
     return <Badge tone="info">Waiting for a cutoff</Badge>;
