@@ -122,6 +122,7 @@ func (f *readFlags) search() (*eventSearch, error) {
 		return nil, &usageError{badFilter}
 	}
 	err := cmp.Or(
+		f.times.checkUnit("--since", f.since), f.times.checkUnit("--until", f.until),
 		f.times.resolve("--from", &o.From), f.times.resolve("--since", &f.since),
 		f.times.resolve("--to", &o.To), f.times.resolve("--until", &f.until),
 	)

@@ -39,6 +39,15 @@ func explainStarredPrefix(prefix string, loud io.Writer) {
 	}
 }
 
+// warnOfRegexp is for a pattern such as 'shop/.*'. Without the slash, the dot is probably a separator.
+func warnOfRegexp(pattern string, loud io.Writer) {
+	stem, dotted := strings.CutSuffix(pattern, ".*")
+	if dotted && (stem == "" || strings.HasSuffix(stem, "/")) {
+		fmt.Fprintf(loud, "Warning: %s is a prefix, not a regular expression, and selects only names that start with %q. Did you mean %s?\n",
+			shellWord(pattern), stem+".", shellWord(stem+"*"))
+	}
+}
+
 // explainEmptyTail is explainNoEvents for a tail, which may well wait for a stream's first event.
 func explainEmptyTail(ctx context.Context, c *client.Client, name string, loud io.Writer) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)

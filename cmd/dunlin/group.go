@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,7 +36,7 @@ func groupCommand[T any](cmd *cobra.Command, ask func(c *client.Client, args []s
 		return nodes.with(cmd, func(c *client.Client) error {
 			result, err := ask(c, args)
 			if err != nil {
-				return err
+				return explainMissingGroups(err)
 			}
 			return output.print(cmd, result, func(out io.Writer) error { return show(out, result) })
 		})
@@ -77,9 +78,10 @@ cannot be changed later. If it exists with the same settings, it keeps its curso
 		}
 		config.Prefix = prefix
 		config.LeaseSeconds = int(lease / time.Second)
-		if err := times.resolvePosition("--from", &config.From); err != nil {
+		if err := cmp.Or(times.checkUnit("--from", config.From), times.resolvePosition("--from", &config.From)); err != nil {
 			return g, err
 		}
+		warnOfRegexp(args[1], cmd.ErrOrStderr())
 		g, created, err := c.CreateGroup(cmd.Context(), args[0], config)
 		if err == nil && !created {
 			fmt.Fprintln(cmd.ErrOrStderr(), `The group already exists, and keeps its cursors. "dunlin group seek" moves them.`)
@@ -123,7 +125,7 @@ follow within seconds. The command prints the previous position, to which you ca
 			return g, &usageError{errors.New("--part counts from 1: leave it out to move all parts")}
 		}
 		seek.To = args[1]
-		if err := times.resolvePosition("the position", &seek.To); err != nil {
+		if err := cmp.Or(times.checkUnit("the position", seek.To), times.resolvePosition("the position", &seek.To)); err != nil {
 			return g, err
 		}
 		before, err := c.Group(cmd.Context(), args[0])

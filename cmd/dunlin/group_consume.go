@@ -84,7 +84,7 @@ func (s *batchSink) consume(ctx context.Context, c *client.Client, options clien
 		}
 		return err
 	})
-	return errors.Join(s.fatal, err)
+	return errors.Join(s.fatal, explainMissingGroups(err))
 }
 
 func (s *batchSink) handle(ctx context.Context, b client.Batch) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
 	"strings"
 	"time"
 
@@ -113,6 +114,18 @@ func (t *timeFlags) at(flag, value string, ifEmpty time.Time) (time.Time, error)
 		return at, &usageError{fmt.Errorf("%s %w", flag, err)}
 	}
 	return at, nil
+}
+
+// checkUnit refuses a number that was meant as an age, and would be read as a Unix time around 1970.
+// Flags of release 0.3 and earlier must keep accepting such numbers.
+func (t *timeFlags) checkUnit(flag, value string) error {
+	number, notNumber := strconv.ParseFloat(strings.TrimSpace(value), 64)
+	at, notTime := t.at(flag, value, time.Time{})
+	small := notNumber == nil && notTime == nil && number != 0 && at.Year() <= 1970
+	if small && t.format == "" {
+		return &usageError{fmt.Errorf("%s is %q, which as a Unix time is in %d: give a unit, such as 24h", flag, value, at.Year())}
+	}
+	return nil
 }
 
 // parseAge reads the length of a relative time. An m alone means minutes, as in other log viewers.

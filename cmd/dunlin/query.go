@@ -62,6 +62,7 @@ func newQueryCommand() *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), `A selector knows only the labels stream, type and detected_level. For a field of the data, write {stream=~".+"} | json | name="value".`)
 			}
 			r := queryRun{cmd: cmd, logql: args[0], options: o}
+			r.earlyStart = f.earlyStart(query, o)
 			r.table = output.value == "table" || output.value == "auto" && outIsTerminal()
 			return nodes.with(cmd, func(c *client.Client) error { return r.run(c, query.IsMetric()) })
 		},
@@ -87,12 +88,16 @@ type queryRun struct {
 	logql   string
 	options client.QueryOptions
 	table   bool
+
+	earlyStart string // the remark on a first point that reaches before --since
 }
 
 func (r *queryRun) run(c *client.Client, metric bool) error {
 	progress := newQueryProgress(r.cmd)
 	r.options.Progress = progress.report
-	out := bufio.NewWriter(progress)
+	interruptible, release := newInterruptibleWriter(r.cmd.Context(), progress)
+	defer release()
+	out := bufio.NewWriter(interruptible)
 	printResult := r.printLogs
 	if metric {
 		printResult = r.printMetric
@@ -129,7 +134,7 @@ func (r *queryRun) printLogs(c *client.Client, out *bufio.Writer) (remark string
 	}
 	switch found {
 	case 0:
-		return fmt.Sprintf("No events match from %s to %s. --since and --until set these times.", text.Time(&r.options.From), text.Time(&r.options.To)), nil
+		return fmt.Sprintf("No events match from %s to %s. --since and --until set these times.", text.Time(&r.options.From), text.Time(&r.options.To)) + globHint(r.logql), nil
 	case r.options.Limit: // to know whether more follow could cost a scan of the whole range
 		return fmt.Sprintf("Stopped at --limit %d: more events may match. --limit 0 prints all.", found), nil
 	}
@@ -143,15 +148,15 @@ func (r *queryRun) printMetric(c *client.Client, out *bufio.Writer) (remark stri
 	case err != nil:
 		return "", err
 	case len(series) == 0 && o.Step == 0:
-		return fmt.Sprintf("No series has a value for the query's range before %s. --until sets this time.", text.Time(&o.To)), nil
+		return fmt.Sprintf("No series has a value for the query's range before %s. --until sets this time.", text.Time(&o.To)) + globHint(r.logql), nil
 	case len(series) == 0:
-		return fmt.Sprintf("No series has a value at the points from %s to %s. --since and --until set these times.", text.Time(&o.From), text.Time(&o.To)), nil
+		return fmt.Sprintf("No series has a value at the points from %s to %s. --since and --until set these times.", text.Time(&o.From), text.Time(&o.To)) + globHint(r.logql), nil
 	case !r.table:
-		return "", queryprint.PointLines(out, series)
+		return r.earlyStart, queryprint.PointLines(out, series)
 	case o.Step == 0:
 		return "", queryprint.Bars(out, series, outputWidth())
 	}
-	return "", queryprint.TimeSeries(out, series, queryprint.Axis{First: o.From, Last: o.To, Step: o.Step}, outputWidth())
+	return r.earlyStart, queryprint.TimeSeries(out, series, queryprint.Axis{First: o.From, Last: o.To, Step: o.Step}, outputWidth())
 }
 
 // explain says what to do about the failures that only queries have.
@@ -163,7 +168,7 @@ func (r *queryRun) explain(err error) error {
 		return fmt.Errorf("%w\nEach request may take %s (--timeout). Fewer streams, a shorter time range or --r one make a query faster",
 			err, units.FormatDuration(r.options.Timeout))
 	case errors.Is(err, client.ErrNoQueries):
-		return fmt.Errorf("%w\nUntil then, search with \"dunlin event read 'PREFIX*' --grep TEXT\"", err)
+		return fmt.Errorf("%w\nUntil then, search with \"dunlin event read 'PREFIX*' --grep TEXT\"", &restatedError{client.ErrNoQueries.Error(), err})
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -25,6 +26,8 @@ type queryFlags struct {
 	order        string
 	level        string
 	timeout      time.Duration
+
+	start time.Time // --since, once options has read the flag
 }
 
 func (f *queryFlags) add(cmd *cobra.Command) {
@@ -44,6 +47,9 @@ func (f *queryFlags) options(query *logql.Query, given func(flag string) bool, n
 	if err := f.check(query.IsMetric(), given); err != nil {
 		return o, &usageError{err}
 	}
+	if err := cmp.Or(f.times.checkUnit("--since", f.since), f.times.checkUnit("--until", f.until)); err != nil {
+		return o, err
+	}
 	o = client.QueryOptions{Level: f.level, Timeout: f.timeout}
 	if o.To, err = f.times.at("--until", f.until, now); err != nil {
 		return o, err
@@ -51,6 +57,7 @@ func (f *queryFlags) options(query *logql.Query, given func(flag string) bool, n
 	if o.From, err = f.times.at("--since", f.since, later(o.To.Add(-defaultQuerySpan), event.MinTime)); err != nil {
 		return o, err
 	}
+	f.start = o.From
 	if !o.From.Before(o.To) {
 		return o, &usageError{fmt.Errorf("--since is %s, which is not before --until, %s", client.FormatTime(o.From), client.FormatTime(o.To))}
 	}

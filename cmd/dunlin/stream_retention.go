@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -42,6 +43,7 @@ The command shows what a shorter period deletes. On a terminal it asks first, un
   dunlin stream retention set 'debug/*' 3d`,
 		Args: cobra.ExactArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			warnOfRegexp(args[0], cmd.ErrOrStderr())
 			return r.run(cmd, client.RetentionChange{Streams: args[0], Retention: args[1]})
 		},
 	})
@@ -91,7 +93,10 @@ func (r *ruleCommand) run(cmd *cobra.Command, change client.RetentionChange) err
 		}
 		done, err := c.ChangeStreamRetention(cmd.Context(), change)
 		if err != nil {
-			return explainMissingRules(err)
+			return explainRuleError(err)
+		}
+		if strings.EqualFold(change.Retention, "none") {
+			r.checkException(cmd.Context(), c, change.Streams, cmd.ErrOrStderr())
 		}
 		out := cmd.OutOrStdout()
 		switch {
@@ -118,7 +123,7 @@ func (r *ruleCommand) askFirst(cmd *cobra.Command, c *client.Admin, change clien
 	change.DryRun = true
 	plan, err := c.ChangeStreamRetention(cmd.Context(), change)
 	if err != nil || plan.Deletes == nil {
-		return explainMissingRules(err)
+		return explainRuleError(err)
 	}
 	printStreamLoss(cmd, cmd.ErrOrStderr(), c, plan)
 	switch {
@@ -128,6 +133,15 @@ func (r *ruleCommand) askFirst(cmd *cobra.Command, c *client.Admin, change clien
 		return confirm(cmd, "Drop this rule?")
 	}
 	return confirm(cmd, "Set this retention?")
+}
+
+// explainRuleError makes a usage error of a pattern or period that the node has refused.
+func explainRuleError(err error) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && p.Status == http.StatusBadRequest && (p.Field == "streams" || p.Field == "retention") {
+		return &usageError{err}
+	}
+	return explainMissingRules(err)
 }
 
 // explainMissingRules replaces the 404 of a node that does not know the route.

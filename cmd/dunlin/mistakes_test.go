@@ -1,0 +1,110 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+)
+
+func TestMistakesAreExplainedOnce(t *testing.T) {
+	const noGroups = `no such path: "/v1/groups"`
+	for _, c := range []struct {
+		line          string
+		status        int
+		detail, field string
+		code          int
+		want          string
+	}{
+		{"group seek f 1 --http", 400, "", "", 2, "give a unit"},
+		{"group create f a* --from 1 --http", 400, "", "", 2, "give a unit"},
+		{"query " + someLogs + " --since 24 --http", 400, "", "", 2, "give a unit"},
+		{"event read a --since 24 --http", 400, "", "", 2, "give a unit"},
+		{"event read a --from 24 --http", 400, "sent", "", 1, "sent"},
+		{"event read a --since 1773468000 --http", 400, "sent", "", 1, "sent"},
+		{"group create f a/.* --http", 400, "", "", 1, "not a regular expression"},
+		{"group list --http", 404, noGroups, "", 1, "upgrade"},
+		{"group show f --http", 404, "no such group", "", 1, "no such group"},
+		{"query " + someLogs + " --http", 501, client.ErrNoQueries.Error(), "", 1, "upgrade"},
+		{"user limit u --write-rate 5MB --admin", 400, `there is no field "write_rate"`, "", 1, "upgrade"},
+		{"stream retention set a 3d --admin", 400, "star", "streams", 2, "star"},
+		{"stream retention set a/.* 3 --admin", 400, "", "retention", 2, "not a regular expression"},
+	} {
+		node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(c.status)
+			fmt.Fprintf(w, `{"status":%d,"detail":%q,"field":%q}`, c.status, c.detail, c.field)
+		}))
+		var loud bytes.Buffer
+		code := run(t.Context(), append(strings.Fields(c.line), node.URL), io.Discard, &loud)
+		node.Close()
+		if code != c.code || strings.Count(loud.String(), c.want) != 1 {
+			t.Errorf("%s: %d %q", c.line, code, &loud)
+		}
+	}
+}
+
+func TestRetentionExceptionWithoutStreams(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.URL.Path != "/v1/streams":
+			fmt.Fprintf(w, `{"members":[{"self":true,"http":%[1]q,"admin":%[1]q}]}`, r.Host)
+		case r.FormValue("prefix") == "secret":
+			w.WriteHeader(http.StatusForbidden)
+		case r.FormValue("prefix") == "a.":
+			fmt.Fprint(w, `{"streams":["a."]}`)
+		default:
+			fmt.Fprint(w, `{"streams":[]}`)
+		}
+	}))
+	defer node.Close()
+	for pattern, want := range map[string]string{"a.*": "", "a./*": "the slash: 'a.*'", "b*": "no stream starts", "secret*": "Could not check"} {
+		var loud bytes.Buffer
+		code := run(t.Context(), []string{"stream", "retention", "set", pattern, "none", "--admin", node.URL}, io.Discard, &loud)
+		if code != 0 || !strings.Contains(loud.String(), want) || want == "" && loud.Len() > 0 {
+			t.Errorf("%s: %d %q", pattern, code, &loud)
+		}
+	}
+}
+
+func TestQueryRemarks(t *testing.T) {
+	for query, want := range map[string]bool{`{stream="a/*"}`: true, `{stream=~"a/*"}`: true, `{stream="a/.*"}`: true, `{stream=~"a/.*"}`: false} {
+		if hint := globHint(query); strings.Contains(hint, `=~"a/.*"`) != want {
+			t.Errorf("%s: %q", query, hint)
+		}
+	}
+	query, err := logql.Parse(`sum(count_over_time({stream="a"}[1d]))`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for until, want := range map[string]bool{"2026-03-16": false, "2026-03-16T05:00Z": true} {
+		f := queryFlags{since: "2026-03-14", until: until, order: "asc", timeout: time.Second}
+		o, err := f.options(query, func(flag string) bool { return flag == "since" }, time.Now())
+		if remark := f.earlyStart(query, o); err != nil || (remark != "") != want {
+			t.Errorf("%s: %q, %v", until, remark, err)
+		}
+	}
+}
+
+func TestQueryAbandonsAFullPipe(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		unread, pipe := io.Pipe()
+		defer unread.Close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		w, release := newInterruptibleWriter(ctx, pipe)
+		defer release()
+		if _, err := w.Write([]byte("x")); err == nil || ctx.Err() == nil {
+			t.Errorf("write: %v, context: %v", err, ctx.Err())
+		}
+	})
+}

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/url"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// checkException warns of an exception that matches no stream, because after a typo the rule of a
+// shorter prefix deletes the events. The check is optional: an admin key cannot list streams.
+func (r *ruleCommand) checkException(ctx context.Context, port *client.Admin, pattern string, loud io.Writer) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	c, err := r.port.httpClient(ctx, port)
+	if err == nil {
+		err = warnOfUnusedPrefix(ctx, c, strings.TrimSuffix(pattern, "*"), loud)
+	}
+	if err != nil {
+		fmt.Fprintf(loud, "Could not check that %s matches a stream: compare with \"dunlin stream list\".\n", shellWord(pattern))
+	}
+}
+
+func warnOfUnusedPrefix(ctx context.Context, c *client.Client, prefix string, loud io.Writer) error {
+	for _, err := range c.Streams(ctx, client.ListOptions{Prefix: prefix, Limit: 1}) {
+		return err
+	}
+	fmt.Fprintf(loud, "Warning: no stream starts with %q, so this exception protects no events yet.\n", prefix)
+	name, slashed := strings.CutSuffix(prefix, "/")
+	if !slashed {
+		return nil
+	}
+	for s, err := range c.Streams(ctx, client.ListOptions{Prefix: name, Limit: 1}) {
+		if err == nil && s.Name == name {
+			fmt.Fprintf(loud, "For the stream %q, leave out the slash: %s.\n", name, shellWord(name+"*"))
+		}
+	}
+	return nil
+}
+
+// httpClient connects to the HTTP API of the admin port's node. Only the port number comes from the
+// node, so that credentials go to no other host than the user has chosen.
+func (a *adminFlag) httpClient(ctx context.Context, port *client.Admin) (*client.Client, error) {
+	adminURL, login, _, err := a.resolve()
+	if err != nil {
+		return nil, err
+	}
+	u, err := url.Parse(adminURL)
+	if err != nil {
+		return nil, err
+	}
+	status, err := nodeStatus(ctx, port)
+	if err != nil {
+		return nil, err
+	}
+	for _, m := range status.Members {
+		_, number, err := net.SplitHostPort(m.HTTP)
+		// Beside a forwarded admin port, the number could belong to another cluster.
+		if err == nil && m.Self && strings.HasSuffix(m.Admin, ":"+u.Port()) {
+			u.Host = net.JoinHostPort(u.Hostname(), number)
+			return client.New(client.Config{Nodes: []string{u.String()}, Login: login})
+		}
+	}
+	return nil, errors.New("the node's HTTP port is unknown")
+}

@@ -1,0 +1,36 @@
+package main
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// restatedError replaces the message of an error, and keeps the node's response for -o json.
+type restatedError struct {
+	message string
+	cause   error
+}
+
+func (e *restatedError) Error() string { return e.message }
+func (e *restatedError) Unwrap() error { return e.cause }
+
+// explainMissingGroups replaces the 404 of a node that does not know the routes of groups.
+func explainMissingGroups(err error) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && p.Status == http.StatusNotFound && strings.HasPrefix(p.Detail, `no such path: "/v1/groups`) {
+		return &restatedError{"this node runs an older release, which has no consumer groups: upgrade all members first", err}
+	}
+	return err
+}
+
+// explainMissingLimits replaces the 400 of a node that does not know write rate limits.
+func explainMissingLimits(err error) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && p.Status == http.StatusBadRequest && strings.HasPrefix(p.Detail, `there is no field "write_rate"`) {
+		return &restatedError{"this node runs an older release, which has no write rate limits: upgrade all members first", err}
+	}
+	return err
+}
