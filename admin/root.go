@@ -28,6 +28,8 @@ JSON, for administrators if authentication is on:
   GET /v1/hints           hinted handoff (dunlin hints)
   GET /v1/repair          anti-entropy and tombstone GC (dunlin repair)
   GET /v1/streams/top     the busiest or largest streams (dunlin stream top)
+  GET /v1/stream-retention
+                          retention rules by prefix (dunlin stream retention list)
   GET /v1/traffic         each member's request counters and latencies
   GET /v1/users           users and permissions (dunlin user list)
   GET /v1/ca              the cluster's CA certificate (dunlin ca)

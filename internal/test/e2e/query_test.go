@@ -81,15 +81,15 @@ func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
 		args  string
 		lines int
 	}{
-		{"*", 90},
-		{"shop/*", 45},
-		{"shop.(*", 15},
-		{"nothing*", 0},
-		{"--prefix shop --order desc", 75},
+		{"* --limit 100", 90},
+		{"shop/* --limit 100", 45},
+		{"shop.(* --limit 100", 15},
+		{"nothing* --limit 100", 0},
+		{"--prefix shop --order desc --limit 100", 75},
 		{"shop/* --limit 7 -o table", 8},
 		{"shop/* --since 2026-03-14T06:00:00Z --until 2026-03-14T07:00:00Z", 18},
 		{"shop/* --from 2026-03-14T06:00:00.0000001Z --to 2026-03-15 --order desc", 18},
-		{"shop/* --after " + middle, 30},
+		{"shop/* --limit 100 --after " + middle, 30},
 		{"shop/* --limit 5 --after " + middle, 5},
 		{"shop/* --order desc --limit 29 --after " + middle, 29},
 		{"shop/* --since 2026-03-14T07:00:00Z --after " + middle, 18},
@@ -118,6 +118,10 @@ func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
 		if byQuery != byReads || lines != tc.lines || queries.Load() == 0 {
 			t.Errorf("%s: %d lines, want %d, from %d queries:\n%s\nfrom reads:\n%s", tc.args, lines, tc.lines, queries.Load(), byQuery, byReads)
 		}
+	}
+	queries.Store(0)
+	if code, out := cli(t, "event", "read", "--http", upgraded, "*"); code != 0 || strings.Count(out, "\n") != 90 || queries.Load() > 0 {
+		t.Errorf("whole streams are cheaper to read than to query: exit code %d after %d queries:\n%s", code, queries.Load(), out)
 	}
 }
 
