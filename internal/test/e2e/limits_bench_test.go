@@ -22,7 +22,7 @@ import (
 var (
 	noisyLimit  = flag.String("noisy-limit", "", "run TestNoisyNeighbor with this write rate limit, such as 500KB")
 	noisyBatch  = flag.Int("noisy-batch", 100, "events in each request of the noisy user")
-	noisyRounds = flag.Int("noisy-rounds", 5, "rounds of TestNoisyNeighbor, each of about 9 s")
+	noisyRounds = flag.Int("noisy-rounds", 5, "rounds of TestNoisyNeighbor, each of about 13 s")
 )
 
 // producer posts one body to all nodes in turn, at a fixed rate, whatever the responses are.
@@ -82,7 +82,8 @@ func (p *producer) run(ctx context.Context, perSecond float64, length time.Durat
 }
 
 // TestNoisyNeighbor is a benchmark. One user appends 500 single events a second: in turns alone, and
-// beside a user who offers ten times its limit and ignores Retry-After. The control is that load without a limit.
+// beside a user who offers ten times its limit and ignores Retry-After. The controls are a tenth of
+// that load, which a perfect limiter would admit too, and all of that load without a limit.
 func TestNoisyNeighbor(t *testing.T) {
 	if *noisyLimit == "" {
 		t.Skip("a benchmark: make bench-limits runs it")
@@ -108,12 +109,18 @@ func TestNoisyNeighbor(t *testing.T) {
 	turns := []struct {
 		name  string
 		noisy *producer
+		rate  float64
 		p99s  []time.Duration
-	}{{name: "alone"}, {name: "beside a limited user", noisy: limited}, {name: "beside an unlimited user", noisy: unlimited}}
+	}{
+		{name: "alone"},
+		{name: "beside a limited user", noisy: limited, rate: offered},
+		{name: "beside the allowed load", noisy: unlimited, rate: offered / 10},
+		{name: "beside an unlimited user", noisy: unlimited, rate: offered},
+	}
 	measure := func(turn int) {
 		var noise sync.WaitGroup
 		if noisy := turns[turn].noisy; noisy != nil {
-			noise.Go(func() { noisy.run(t.Context(), offered, warmUp+measured) })
+			noise.Go(func() { noisy.run(t.Context(), turns[turn].rate, warmUp+measured) })
 		}
 		quiet.run(t.Context(), 500, warmUp)
 		latencies := quiet.run(t.Context(), 500, measured)
@@ -124,12 +131,13 @@ func TestNoisyNeighbor(t *testing.T) {
 	for range *noisyRounds {
 		measure(0)
 		measure(1)
+		measure(2)
 	}
 	if refused := quiet.sent.Load() - quiet.accepted.Load(); refused+limited.failed.Load() > 0 {
 		t.Errorf("%d requests of the quiet user and %d of the limited user failed", refused, limited.failed.Load())
 	}
 	for range 3 { // last, because the nodes go on sealing that data afterward
-		measure(2)
+		measure(3)
 	}
 
 	middle := func(all []time.Duration) time.Duration { return slices.Sorted(slices.Values(all))[len(all)/2] }
