@@ -120,7 +120,7 @@ func TestEventReadIsTheSameOnBothPaths(t *testing.T) {
 		}
 	}
 	queries.Store(0)
-	if code, out := cli(t, "event", "read", "--http", upgraded, "*"); code != 0 || strings.Count(out, "\n") != 90 || queries.Load() > 0 {
+	if code, out := cli(t, "event", "read", "--http", upgraded, "*"); code != 0 || len(strings.Split(out, "\n")) != 90 || queries.Load() > 0 {
 		t.Errorf("whole streams are cheaper to read than to query: exit code %d after %d queries:\n%s", code, queries.Load(), out)
 	}
 }

@@ -98,8 +98,7 @@ func (r *trial) betweenPieces() {
 // hasPieceAfter reports whether a received piece follows a batch in the history, and a store has
 // exactly the rows of that step. A piece does not change counterKey, so only the rows can tell.
 func (r *trial) hasPieceAfter(s *testStore, batch int) bool {
-	counter := string(counterKey)
-	if batch+1 == len(r.history) || !bytes.Equal(r.history[batch][counter], r.history[batch+1][counter]) {
+	if batch+1 == len(r.history) || !bytes.Equal(r.history[batch][string(counterKey)], r.history[batch+1][string(counterKey)]) {
 		return false
 	}
 	it, stored := s.iter(IterOptions{}), model{}
