@@ -37,7 +37,6 @@ func (c *Coordinator) QueryRound(ctx context.Context, table *schema.TableView, l
 	if req.Mismatches > 0 {
 		c.metrics.unfilteredQueryRounds.Inc()
 	}
-	result.Busy = q.busy
 	if q.pause <= 0 {
 		return result, nil
 	}
@@ -55,7 +54,7 @@ type queryRound struct {
 	call        round.Call
 	leader      ring.NodeID
 	leaderReply *round.Reply
-	busy, pause time.Duration
+	pause       time.Duration
 }
 
 type queryCall = call[round.Call, round.Reply]
@@ -189,7 +188,6 @@ func (q *queryRound) ask(ctx context.Context, t target, request round.Call,
 		if err != nil {
 			return nil, err
 		}
-		q.busy += c.response.Busy
 		q.pause = max(q.pause, c.response.Pause)
 		switch damaged := c.response.Damaged.And(t.ranges); {
 		case damaged.Empty():

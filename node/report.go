@@ -19,7 +19,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Reachable: liveness{n}.Reachable, Alive: n.alive, Progress: n.Progress,
 		Unready: n.Unready, Insecurity: n.insecurity, ClockFault: n.fitness.Fault, Certificate: n.certificateReport, LastCrash: n.reportedCrash,
 		Disk: n.engine, Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
-		Samples: n.staleness, Traffic: n.metrics.traffic,
+		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints.Status
@@ -33,14 +33,7 @@ func (n *Node) newReporter() *report.Reporter {
 
 // Examine asks all members for their reports, at once. Members that are known to be unreachable
 // are not waited for.
-func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) {
-	s, err := n.reporter.Examine(ctx)
-	if err != nil {
-		return nil, err
-	}
-	s.Groups = n.consumers.Groups()
-	return s, nil
-}
+func (n *Node) Examine(ctx context.Context) (*doctor.Snapshot, error) { return n.reporter.Examine(ctx) }
 
 // Staleness asks all members at once about a table ("keyspace.table") and the samples of a window.
 // The error may be a *schema.NotFoundError.

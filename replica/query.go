@@ -60,9 +60,9 @@ func (r *Replica) query(ctx context.Context, from ring.NodeID, call *round.Call)
 		}
 		return err
 	})
-	reply.Busy = time.Since(start)
-	reply.Pause = r.queries.charge(reply.Busy, r.engine.WritesWait())
-	r.metrics.queryBusy.Add(reply.Busy.Seconds())
+	busy := time.Since(start)
+	reply.Pause = r.queries.charge(busy, r.engine.WritesWait())
+	r.metrics.queryBusy.Add(busy.Seconds())
 	r.metrics.queryRows.Add(float64(reply.Examined + reply.Skipped))
 	if err != nil {
 		return reply, r.failure("query", t.ID, failedAt(err, storage.SearchFailedAt(err)).Range(), err)

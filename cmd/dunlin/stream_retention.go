@@ -144,14 +144,6 @@ func explainRuleError(err error) error {
 	return explainMissingRules(err)
 }
 
-// explainMissingRules replaces the 404 of a node that does not know the route.
-func explainMissingRules(err error) error {
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
-		return errors.New("this node runs an older release, which has no retention rules: upgrade all members first")
-	}
-	return err
-}
-
 func printStreamLoss(cmd *cobra.Command, out io.Writer, c *client.Admin, plan client.RetentionChanged) {
 	loss, pattern := plan.Deletes, text.Plain(plan.Streams)
 	if loss == nil {

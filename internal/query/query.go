@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
@@ -50,7 +49,6 @@ type Options struct {
 // Progress says how far a query has come. Any goroutine may read it.
 type Progress struct {
 	examined atomic.Int64
-	busy     atomic.Int64
 	done     atomic.Int64 // in units of 1/progressScale
 }
 
@@ -58,9 +56,6 @@ const progressScale = 1 << 40
 
 // Examined returns how many events the query has examined. It counts no event that the user may not read.
 func (p *Progress) Examined() int64 { return p.examined.Load() }
-
-// Busy returns how long replicas have worked for the query.
-func (p *Progress) Busy() time.Duration { return time.Duration(p.busy.Load()) }
 
 // Done estimates the finished fraction, from 0 to 1.
 func (p *Progress) Done() float64 { return min(float64(p.done.Load())/progressScale, 1) }

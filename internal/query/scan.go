@@ -164,7 +164,6 @@ func (s *scan) step(ctx context.Context, t task) ([]task, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.Progress.busy.Add(int64(result.Busy))
 	if result.Outcome == round.Complete {
 		err = s.add(result)
 	}

@@ -52,9 +52,6 @@ func NewCells(p *Program, g Grid) *Cells {
 // ShareLimit counts the cells of the query's previous program, and of those before it, toward MaxCellBytes.
 func (c *Cells) ShareLimit(previous *Cells) { c.earlier = previous.earlier + previous.bytes }
 
-// Len returns the number of cells.
-func (c *Cells) Len() int { return len(c.cells) }
-
 // Bytes estimates the cells' memory. Their encoding is smaller, apart from a few bytes of header.
 func (c *Cells) Bytes() int { return c.bytes }
 
@@ -126,19 +123,6 @@ func (c *Cells) reserve(size int) bool {
 	}
 	c.bytes += size
 	return true
-}
-
-// MergeCells adds other cells of the same program and grid. The error is that of Err.
-func (c *Cells) MergeCells(other *Cells) error {
-	c.full = c.full || other.full
-	var key []byte
-	for _, cell := range other.cells {
-		key = append(key[:0], other.series[cell.id.series].key...)
-		if !c.add(key, cell.id.bucket, cell.partial) {
-			break
-		}
-	}
-	return c.Err()
 }
 
 // seriesCells are the cells of one series, in the order of time.

@@ -113,7 +113,7 @@ func TestCellsHaveOneEncoding(t *testing.T) {
 			r.Add(backward, e.stream, e.typ, e.data, e.at)
 		}
 		encoded := forward.Append(nil)
-		if err := merged.MergeCells(backward); err != nil || !bytes.Equal(merged.Append(nil), encoded) {
+		if err := merged.Merge(backward.Append(nil)); err != nil || !bytes.Equal(merged.Append(nil), encoded) {
 			t.Fatalf("the order of events changes the encoding: %v", err)
 		}
 		at := rapid.IntRange(0, len(encoded)-1).Draw(t, "at")

@@ -44,7 +44,7 @@ func DecodeCall(b []byte, c *Call) error {
 func EncodeReply(r Reply) []byte {
 	dst := make([]byte, 0, 256+len(r.End)+len(r.Result)+len(r.Recent))
 	dst = appendNumbers(dst, bit(r.Crowded), r.Digest, math.Float64bits(r.Reached))
-	dst = appendNumbers(dst, int64(r.Examined), int64(r.Skipped), int64(r.Busy), int64(r.Pause))
+	dst = appendNumbers(dst, int64(r.Examined), int64(r.Skipped), int64(r.Pause))
 	dst = appendNumbers(dst, r.Damaged[:]...)
 	dst = appendStrings(dst, r.End, r.Result, r.Recent)
 	dst = appendNumbers(dst, uint64(len(r.Rows)))
@@ -60,7 +60,7 @@ func DecodeReply(b []byte) (r Reply, err error) {
 	r.Crowded, r.Digest, r.Reached = d.UpTo(1) == 1, d.Uvarint(), math.Float64frombits(d.Uvarint())
 	d.Require(0 <= r.Reached && r.Reached < 1)
 	r.Examined, r.Skipped = int(d.UpTo(math.MaxInt32)), int(d.UpTo(math.MaxInt32))
-	r.Busy, r.Pause = time.Duration(d.signed()), time.Duration(d.signed())
+	r.Pause = time.Duration(d.signed())
 	r.Damaged = d.ranges()
 	r.End, r.Result, r.Recent = d.optional(), d.optional(), d.optional()
 	for range d.Count(2) {

@@ -57,10 +57,9 @@ type Result struct {
 
 // Statistics describe the work of a round.
 type Statistics struct {
-	Examined int           // rows of the selected streams and times
-	Skipped  int           // rows of any stream, in packs that lack the program's words
-	Reached  float64       // where the scan has ended among the keys of its ranges and times; below 1
-	Busy     time.Duration // of replicas
+	Examined int     // rows of the selected streams and times
+	Skipped  int     // rows of any stream, in packs that lack the program's words
+	Reached  float64 // where the scan has ended among the keys of its ranges and times; below 1
 }
 
 // Event is a visible event.

@@ -78,6 +78,7 @@ type Env struct {
 	// These are nil if the part is turned off.
 	Hints       func() []hinted.TargetStatus
 	Retention   func() doctor.Retention
+	Groups      func() []client.Group
 	AntiEntropy func() antientropy.Status
 	Move        func() rebalance.State
 }

@@ -12,11 +12,11 @@ const { members } = await load("json.ts");
 
 test("filters become LogQL, in which their text is only text", () => {
   const query = (streams, more) => logQuery({ scope: parseScope(streams), ...more });
-  assert.equal(query(""), '{stream=~"(?s).+"}');
-  assert.equal(query("a.b/"), "{stream=~`(?s)a\\.b/.*`}");
-  assert.equal(query("`.*"), '{stream=~"(?s)`\\\\..*"}');
+  assert.equal(query(""), '{stream=~".+"}');
+  assert.equal(query("a.b/"), "{stream=~`a\\.b/.*`}");
+  assert.equal(query("`.*"), '{stream=~"`\\\\..*"}');
   assert.equal(query('a"}', { type: "\\", text: "x\n" }), '{stream="a\\"}", type="\\\\"} |= "x\\n" or "x\\\\n"');
-  assert.equal(query("*", { text: "a|b", ignoreCase: true }), '{stream=~"(?s).+"} |~ `(?i)a\\|b`');
+  assert.equal(query("*", { text: "a|b", ignoreCase: true }), '{stream=~".+"} |~ `(?i)a\\|b`');
   assert.deepEqual(["# {\n {a}", "({a})", "sum({a})", "# {\n1"].map(isLogQuery), [true, true, false, false]);
   assert.equal(countQuery('{a} | line_format "|" # x', 5), "sum by (type) (count_over_time({a} \n| drop __error__ [5ms]))");
 });

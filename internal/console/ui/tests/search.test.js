@@ -179,7 +179,7 @@ browserTest("LogQL finds events, draws metrics, and shows where it is wrong", as
   await open(page, "search", { streams: "shop/*", text: "Payment", ...theHour });
   await page.getByRole("radio", { name: "LogQL" }).check();
   const editor = field(page, "LogQL query");
-  assert.equal(await editor.inputValue(), '{stream=~"(?s)shop/.*"} |= "Payment"');
+  assert.equal(await editor.inputValue(), '{stream=~"shop/.*"} |= "Payment"');
   const run = async (query) => {
     await editor.fill(query);
     await page.keyboard.press("Enter");

@@ -159,8 +159,8 @@ func TestLoadsPackSmall(t *testing.T) {
 	}
 }
 
-// BenchmarkLoads reports the time to encode a row, to decode a row of a whole pack, and to
-// read one row alone.
+// BenchmarkLoads reports the time to encode a row, to decode a row of a whole pack, to read one
+// row alone, and to search a pack with and without decoding its columns.
 func BenchmarkLoads(b *testing.B) {
 	for _, l := range loads(20_000, 2_000_000) {
 		for level, name := range []string{Fast: "fast", Small: "small"} {
@@ -192,6 +192,22 @@ func benchmarkLoad(b *testing.B, name string, rows []row, level Level) {
 				b.Fatal(err)
 			}
 			done += p.Len()
+		}
+	})
+	absent := NewWords([][]byte{[]byte("35b68519a190ac45")})
+	b.Run(name+"/search", func(b *testing.B) {
+		for i := 0; b.Loop(); i++ {
+			if err := p.Decode(packs[i%len(packs)]); err != nil || p.MayHave(absent) {
+				b.Fatalf("the pack is not ruled out: %v", err)
+			}
+		}
+	})
+	b.Run(name+"/skim", func(b *testing.B) {
+		var s Skimmer
+		for i := 0; b.Loop(); i++ {
+			if !s.Lacks(packs[i%len(packs)], absent) {
+				b.Fatal("the pack is not ruled out")
+			}
 		}
 	})
 	b.Run(name+"/one", func(b *testing.B) {

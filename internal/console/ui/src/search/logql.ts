@@ -27,8 +27,7 @@ export interface Filters {
 }
 
 export function logQuery({ scope, type, text, ignoreCase }: Filters): string {
-  // A name may contain a line break, which a dot matches only after (?s).
-  const pattern = scope.name ? `(?s)${escapePattern(scope.name)}.*` : "(?s).+";
+  const pattern = scope.name ? `${escapePattern(scope.name)}.*` : ".+";
   const matchers = [scope.prefix ? `stream=~${quotePattern(pattern)}` : `stream=${quote(scope.name)}`];
   if (type) {
     matchers.push(`type=${quote(type)}`);

@@ -34,3 +34,11 @@ func explainMissingLimits(err error) error {
 	}
 	return err
 }
+
+// explainMissingRules replaces the 404 of a node that does not know the route.
+func explainMissingRules(err error) error {
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+		return errors.New("this node runs an older release, which has no retention rules: upgrade all members first")
+	}
+	return err
+}
