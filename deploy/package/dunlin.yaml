@@ -1,4 +1,4 @@
-# Settings of this node. /usr/share/doc/dunlin/docs/install.md has the steps, and
+# Settings of this node. /usr/share/doc/dunlin/docs/systemd.md has the steps, and
 # /usr/share/doc/dunlin/dunlin.example.yaml lists all settings.
 # Check this file with: dunlin config check /etc/dunlin/dunlin.yaml
 

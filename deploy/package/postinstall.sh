@@ -12,4 +12,4 @@ if [ -d /run/systemd/system ]; then
     exit 0
   fi
 fi
-echo "Dunlin is installed, and not started. Next: /usr/share/doc/dunlin/docs/install.md"
+echo "Dunlin is installed, and not started. Next: /usr/share/doc/dunlin/docs/systemd.md"

@@ -1,4 +1,4 @@
-# The chart's values that neither the defaults nor docs/install.md exercise, for check-chart.sh.
+# The chart's values that neither the defaults nor docs/kubernetes.md exercise, for check-chart.sh.
 image: {tag: "1", pullPolicy: Always, pullSecrets: [registry]}
 replicas: 1
 autoInit: false

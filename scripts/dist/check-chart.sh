@@ -83,8 +83,8 @@ accepted() { render "$@" | strictly; }
 
 # The values that the install page shows, and then those that it does not.
 # shellcheck disable=SC2016 # the backticks end a block of Markdown
-sed -n '/^ *# values.yaml$/,/```/{/```/d;s/^   //;p}' docs/install.md >"$work/values.yaml"
-grep -q destination "$work/values.yaml" || fail "docs/install.md has no values.yaml"
+sed -n '/^ *# values.yaml$/,/```/{/```/d;s/^   //;p}' docs/kubernetes.md >"$work/values.yaml"
+grep -q destination "$work/values.yaml" || fail "docs/kubernetes.md has no values.yaml"
 helm lint --strict --quiet "$chart" --values "$work/values.yaml"
 accepted
 accepted --values "$work/values.yaml"

@@ -7,12 +7,12 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
-# Raise this to add nodes. Before you lower it, decommission the pods that will go: see docs/install.md.
+# Raise this to add nodes. Before you lower it, decommission the pods that will go: see docs/kubernetes.md.
 replicas: 3
 
 # With RollingUpdate, an upgrade restarts the pods one at a time, and a hook refuses it while that could
 # take a second replica down. With OnDelete there is no hook, and a pod changes only when you delete it.
-# Use that for an upgrade which repairs broken pods: see docs/install.md.
+# Use that for an upgrade which repairs broken pods: see docs/kubernetes.md.
 updateStrategy: RollingUpdate
 
 # Run "dunlin init" as each pod's startup probe. It bootstraps a cluster only if all pods respond and
@@ -66,7 +66,7 @@ spread:
 
 # The pod label that gives a node its zone, so that replicas are placed in distinct zones. Kubernetes
 # copies this one from the machine since 1.35. Where pods lack it, or if this is empty, all nodes are in
-# one zone. A member whose zone changes does not start: see docs/install.md.
+# one zone. A member whose zone changes does not start: see docs/kubernetes.md.
 zoneLabel: topology.kubernetes.io/zone
 
 podDisruptionBudget:

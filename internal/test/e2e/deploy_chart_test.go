@@ -56,8 +56,8 @@ type chartRelease struct {
 // documented runs a command of the install page in pod 0, with ID replaced.
 func (r *chartRelease) documented(command, id string) string {
 	r.t.Helper()
-	if !strings.Contains(contents("../../../docs/install.md"), "kubectl exec dunlin-0 -- "+command) {
-		r.t.Errorf("docs/install.md lacks the command %q", command)
+	if !strings.Contains(contents("../../../docs/kubernetes.md"), "kubectl exec dunlin-0 -- "+command) {
+		r.t.Errorf("docs/kubernetes.md lacks the command %q", command)
 	}
 	return r.pods[0].exec(strings.Fields(strings.NewReplacer("'", "", "ID", id).Replace(command))...)
 }
@@ -105,7 +105,7 @@ func chartZone(ordinal int) string { return fmt.Sprint("zone-", ordinal%3) }
 const chartHosts = "config.http.hosts={events.example}"
 
 // TestDeployChart runs the chart's commands, environment and probes on the image's file system,
-// through the procedures of docs/install.md.
+// through the procedures of docs/kubernetes.md.
 func TestDeployChart(t *testing.T) {
 	r := &chartRelease{kubelet: newKubelet(t, 8)}
 	for _, step := range []struct {

@@ -124,9 +124,9 @@ func (g *guest) awaitSettled() {
 // installStep is a command of the install page, with the machines that run it; or a file's name and text.
 var installStep = regexp.MustCompile("(?m)^ *(a|all)\\$ (.*)$|^ *# (/etc/dunlin/\\S+)\n((?s:.*?)) *```")
 
-// followInstallPage runs the page's section on systemd. Only passwords and each machine's settings differ.
+// followInstallPage runs the steps of docs/systemd.md. Only passwords and each machine's settings differ.
 func followInstallPage(t *testing.T, guests []*guest) {
-	_, section, _ := strings.Cut(contents("../../../docs/install.md"), "\n## With systemd\n")
+	_, section, _ := strings.Cut(contents("../../../docs/systemd.md"), "\n## Install\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	password := ""
 	for _, step := range installStep.FindAllStringSubmatch(section, -1) {
@@ -175,7 +175,7 @@ func moveDataDirectory(g *guest) {
 		systemctl restart dunlin`)
 }
 
-// TestDeploySystemd follows docs/install.md with the .deb on three machines under systemd, and then
+// TestDeploySystemd follows docs/systemd.md with the .deb on three machines under systemd, and then
 // reloads, kills, upgrades and removes a node.
 func TestDeploySystemd(t *testing.T) {
 	shared := t.TempDir()

@@ -37,7 +37,7 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 
 {{/* What the containers of the nodes and the jobs share. */}}
 {{- define "dunlin.container" -}}
-{{- $repository := required "image.repository is not set. No Dunlin image is published: push the one from \"make dist\" to your registry, and name it here (docs/install.md)" .Values.image.repository -}}
+{{- $repository := required "image.repository is not set. No Dunlin image is published: push the one from \"make dist\" to your registry, and name it here (docs/kubernetes.md)" .Values.image.repository -}}
 {{- if contains ":" (base $repository) -}}
   {{- fail (printf "image.repository is %q, which includes a tag or a digest: put the tag into image.tag" $repository) -}}
 {{- end -}}

@@ -27,7 +27,7 @@ volumeMounts:
 {{- end -}}
 {{- if .destination -}}
 {{- if not .existingSecret -}}
-  {{- fail "backup.existingSecret is not set: name a Secret with DUNLIN_USER, DUNLIN_PASSWORD and ca.pem (docs/install.md)" -}}
+  {{- fail "backup.existingSecret is not set: name a Secret with DUNLIN_USER, DUNLIN_PASSWORD and ca.pem (docs/kubernetes.md)" -}}
 {{- end -}}
 {{- if not (or (hasPrefix "s3://" .destination) (and .existingClaim (printf "%s/" (clean .destination) | hasPrefix "/backup/"))) -}}
   {{- fail (printf "backup.destination is %q, which would not outlive the pod: give s3://BUCKET/PATH, or a directory under /backup with backup.existingClaim" .destination) -}}
