@@ -131,6 +131,25 @@ func read(tb testing.TB, paths ...string) (all string) {
 	return all
 }
 
+// sqlExample is a statement of the manual. Its subject is the nearest comment above it.
+type sqlExample struct{ subject, statement string }
+
+// sqlExamples reads the sql blocks of a section, which have one statement or comment a line.
+func sqlExamples(section string) (examples []sqlExample) {
+	for _, block := range regexp.MustCompile("(?ms)^```sql\n(.*?)^```").FindAllStringSubmatch(section, -1) {
+		subject := ""
+		for line := range strings.SplitSeq(block[1], "\n") {
+			switch comment, isComment := strings.CutPrefix(line, "-- "); {
+			case isComment:
+				subject = comment
+			case line != "":
+				examples = append(examples, sqlExample{subject: subject, statement: line})
+			}
+		}
+	}
+	return examples
+}
+
 func TestTheReferenceSaysWhatTheParserDoes(t *testing.T) {
 	refusals := map[string]string{"Supported": "", "Differs": "", "Never": " are not supported by Dunlin:"}
 	listed := map[string]bool{}
@@ -140,16 +159,14 @@ func TestTheReferenceSaysWhatTheParserDoes(t *testing.T) {
 		if !checked {
 			continue
 		}
-		for _, row := range regexp.MustCompile("(?m)^\\| ([^|]+) \\| `([^|]+)` \\|").FindAllStringSubmatch(section, -1) {
-			for example := range strings.SplitSeq(row[2], "` `") {
-				switch stmt, _, err := Parse(example); {
-				case refusal == "" && err == nil:
-					listed[reflect.TypeOf(stmt).Elem().Name()] = true
-				case refusal != "" && strings.HasPrefix(outcome("parse", example), "invalid: "+row[1]+refusal):
-					listed[row[1]] = true
-				default:
-					t.Errorf("%s, %s: %s: the parser says %v", title, row[1], example, err)
-				}
+		for _, ex := range sqlExamples(section) {
+			switch stmt, _, err := Parse(ex.statement); {
+			case refusal == "" && err == nil:
+				listed[reflect.TypeOf(stmt).Elem().Name()] = true
+			case refusal != "" && strings.HasPrefix(outcome("parse", ex.statement), "invalid: "+ex.subject+refusal):
+				listed[ex.subject] = true
+			default:
+				t.Errorf("%s, %s: %s: the parser says %v", title, ex.subject, ex.statement, err)
 			}
 		}
 	}
