@@ -55,6 +55,7 @@ type node struct {
 	id     ring.NodeID
 	view   *schema.View
 	hints  fakeHints
+	sums   sumWatch
 	purge  time.Time // it exchanges with the others about purging again
 
 	registry *prometheus.Registry
@@ -308,20 +309,16 @@ func (n *node) checkClean(tb testing.TB) (clean int) {
 			tb.Fatal(err)
 		}
 		for _, l := range leaves {
-			var fresh record.LeafContent
-			if _, err := w.Walk(tree.Span{Leaf: l.Leaf}, tree.Form{}, everything, func(_, _ []byte, sum record.Digest, counts bool) bool {
-				if counts {
-					fresh.Add(sum)
-				}
-				return true
-			}); err != nil {
+			fresh, err := readLeaf(w, l.Leaf)
+			if err != nil {
 				tb.Fatal(err)
 			}
-			if l.Clean {
-				clean++
-				if !fresh.Equal(&l.LeafContent) {
-					tb.Errorf("node %d: leaf %+v is called clean, with other content", n.number, l.Leaf)
-				}
+			if !l.Clean {
+				continue
+			}
+			clean++
+			if want := n.sums.expected(l.LeafContent); !fresh.Equal(&want) {
+				tb.Errorf("node %d: leaf %+v is called clean, with other content: recorded %+v, read %+v", n.number, l.Leaf, l.LeafContent, fresh)
 			}
 		}
 	}

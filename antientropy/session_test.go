@@ -312,6 +312,7 @@ func TestCrashes(t *testing.T) {
 	change := func(cfg *Config) { cfg.Settle, cfg.Round = time.Second, time.Second }
 	bubble(t, change, func(t *testing.T, c *cluster, a, b *node) {
 		rng := rand.New(rand.NewPCG(5, 5))
+		a.watchSums()
 		for range 15 {
 			for range 40 {
 				c.nodes[rng.IntN(2)].apply(t, anything(rng))
@@ -323,6 +324,7 @@ func TestCrashes(t *testing.T) {
 			a.close(t)
 			a.fs = clone
 			c.open(t, a)
+			a.watchSums()
 			a.checkClean(t)
 		}
 		c.run(t, 5*time.Minute)

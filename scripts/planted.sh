@@ -1020,7 +1020,10 @@ scenario=TestRulesFollowTheLongestPrefix
 plant 'stream rules: the event at the cutoff goes' node/internal/expiry/delete.go '' 's/time.Unix(cutoff, 0)/time.Unix(cutoff, 1e6)/'
 scenario=TestRulesSpareABackfill
 plant 'stream rules: no replica stands in' node/internal/expiry/expirer.go '' 's/case rank > 0:/case false:/'
-package=./antientropy scenario=TestSweepOfSharedPacks
+package=./antientropy scenario=TestCrashes
+plant 'marks: a leaf of a window stays clean after a write' replica/marks.go '' \
+  '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+scenario=TestSweepOfSharedPacks
 plant 'sweep: a purge forgets the keys beyond its limit' replica/purge.go '' 's/keys = keys\[read:\]/keys = keys[max(read, len(some)):]/'
 plant 'sweep: an ordinary row outlasts its tombstone' storage/batch.go '' 's/if w.rows.iter.OnlyInSources() {/if runs.Sealable(w.Key()) {/'
 plant 'sweep: the first tombstone ends the walk of all' antientropy/sweep.go '' 's/if bytes.Compare(r.End, end) > 0 {/if bytes.Equal(end, nil) {/; s/len(swept.Partitions) == 1/true/'

@@ -1,0 +1,80 @@
+package antientropy
+
+import (
+	"context"
+	"sync"
+
+	"github.com/dunlindb/dunlin/antientropy/tree"
+	"github.com/dunlindb/dunlin/record"
+)
+
+// sumWatch remembers which rows each hash by sums stands for. Such a hash counts an overwritten row
+// once for each run that has some of it, so a later read of the leaf cannot tell whether the hash is stale.
+type sumWatch struct {
+	Marks
+	node *node
+
+	mu    sync.Mutex // guards the fields below
+	atCut map[leafTicket]record.LeafContent
+	rows  map[record.Digest]record.LeafContent // by the hash by sums
+}
+
+type leafTicket struct {
+	leaf   record.Leaf
+	ticket uint64
+}
+
+// watchSums lets checkClean judge leaves whose sealed rows are overwritten. It must follow each start of the node.
+func (n *node) watchSums() {
+	w := &n.sums
+	if w.rows == nil {
+		w.rows = map[record.Digest]record.LeafContent{}
+	}
+	w.Marks, w.node, w.atCut = n.Replica, n, map[leafTicket]record.LeafContent{}
+	n.ae.env.Marks = w
+}
+
+func (w *sumWatch) CutLeaf(ctx context.Context, l record.Leaf) (uint64, error) {
+	ticket, err := w.Marks.CutLeaf(ctx, l)
+	if err != nil {
+		return 0, err
+	}
+	content, err := readLeaf(tree.NewWalker(w.node.engine), l)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.atCut[leafTicket{l, ticket}] = content
+	return ticket, err
+}
+
+// KeepLeaves notes the hashes first, since a crash or a cancellation may hide that they were recorded.
+func (w *sumWatch) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (int, error) {
+	w.mu.Lock()
+	for _, cut := range cuts {
+		if cut.Summed {
+			w.rows[cut.Sum] = w.atCut[leafTicket{cut.Leaf, cut.Ticket}]
+		}
+	}
+	w.mu.Unlock()
+	return w.Marks.KeepLeaves(ctx, cuts)
+}
+
+// expected is the content that a read of a clean leaf must find.
+func (w *sumWatch) expected(recorded record.LeafContent) record.LeafContent {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if rows, found := w.rows[recorded.Sum]; found && recorded.Summed && recorded.Keys > rows.Keys {
+		return rows
+	}
+	return recorded
+}
+
+// readLeaf hashes the rows of a leaf.
+func readLeaf(w *tree.Walker, l record.Leaf) (content record.LeafContent, err error) {
+	_, err = w.Walk(tree.Span{Leaf: l}, tree.Form{}, everything, func(_, _ []byte, sum record.Digest, counts bool) bool {
+		if counts {
+			content.Add(sum)
+		}
+		return true
+	})
+	return content, err
+}
