@@ -659,7 +659,7 @@ paths:
         "200":
           description: |
             `data.resultType` is `streams` or `matrix`. With `Accept: application/x-ndjson`, a log query returns one event a line, with its
-            `stream`, and with `line` after a `line_format`. Such a page ends at 16 MiB; in Loki's form, a larger page is a 400.
+            `stream`, and with `line` after a `line_format`. Such a page ends at 4 MiB. In Loki's form, a page over 16 MiB is a 400.
           headers:
             Dunlin-Next: {description: "`cursor` of the next page, if more events may match", schema: {type: string}}
             Dunlin-Examined: {description: how many events the query has examined, schema: {type: integer}}
