@@ -1028,6 +1028,8 @@ plant 'sweep: a purge forgets the keys beyond its limit' replica/purge.go '' 's/
 plant 'sweep: an ordinary row outlasts its tombstone' storage/batch.go '' 's/if w.rows.iter.OnlyInSources() {/if runs.Sealable(w.Key()) {/'
 plant 'sweep: the first tombstone ends the walk of all' antientropy/sweep.go '' 's/if bytes.Compare(r.End, end) > 0 {/if bytes.Equal(end, nil) {/; s/len(swept.Partitions) == 1/true/'
 plant 'sweep: a purge of only sealed rows is not applied' storage/committer.go '' 's/b.keys.Empty()/b.b.Empty()/'
+package=./storage/internal/runs scenario=TestPurgeOfARowThatOutgrowsPacks
+plant 'sweep: a row that a seal moves outlasts its tombstone' storage/internal/runs/batch.go '' 's/ && it.count(0) == 1 && it.heap\[0\].packed()//'
 
 life='' fault='' package=./antientropy scenario=TestHeadStartLeavesOutWhatTombstonesShadow
 plant 'head start: a deleted partition travels' storage/internal/runs/send.go '' 's/err == nil && !shadowed {/err == nil \&\& (!shadowed || true) {/'

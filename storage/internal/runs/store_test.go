@@ -120,6 +120,30 @@ func TestRowThatOutgrowsPacks(t *testing.T) {
 	}
 }
 
+// TestPurgeOfARowThatOutgrowsPacks: a seal makes the row an ordinary key between the purge's read and its write.
+func TestPurgeOfARowThatOutgrowsPacks(t *testing.T) {
+	s := newStore(t)
+	key := rowKey(1, 0, 7, 1)
+	for column := range 2 {
+		value := fragment(2+column, 5, make([]byte, bulk.Threshold*2/3))
+		s.write(pebble.NoSync, func(b *Batch) { must(t, b.Merge(key, value, 5)) })
+	}
+	span := keySpan(key)
+	it := s.iter(IterOptions{Lower: span.Lower, Upper: span.Upper})
+	if !it.First() {
+		t.Fatal("the row is missing")
+	}
+	remove := (*Batch).Delete
+	if it.OnlyInSources() {
+		remove = (*Batch).DeleteSealed
+	}
+	must(t, it.Close())
+
+	s.drain(true)
+	s.write(pebble.NoSync, func(b *Batch) { must(t, remove(b, key)) })
+	s.check(model{})
+}
+
 // TestFullDisk: jobs write nothing, hold no writes back, and go on when there is room.
 func TestFullDisk(t *testing.T) {
 	s, m := newStore(t), model{}
