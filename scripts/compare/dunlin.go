@@ -16,10 +16,10 @@ import (
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
-// startDunlin starts a cluster with the default settings on 127.0.network.1 to 3.
-func startDunlin(network int, connect func(context.Context, *system, *servers.Dunlin) error) func(context.Context, *system, *options, string) error {
+// startDunlin starts a cluster on 127.0.network.1 to 3, with the default settings except for flags.
+func startDunlin(network int, connect func(context.Context, *system, *servers.Dunlin) error, flags ...string) func(context.Context, *system, *options, string) error {
 	return func(ctx context.Context, s *system, o *options, dir string) error {
-		cluster, err := servers.StartDunlin(ctx, o.dunlin, dir, network)
+		cluster, err := servers.StartDunlin(ctx, o.dunlin, dir, network, flags...)
 		if err != nil {
 			return err
 		}

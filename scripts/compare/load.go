@@ -3,8 +3,10 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -25,6 +27,9 @@ type load struct {
 	mode           bench.Mode
 	clients, batch int
 	quorum         bool // of reads
+	// sameMemory is for Cassandra and a Dunlin with as much memory. They have a load of their own, so
+	// that most other systems have stopped by then: all together would need about 25 GB.
+	sameMemory bool
 	// statements replace the reads and writes of events. They take turns, as systems do, so that
 	// their costs can be compared.
 	statements []statement
@@ -39,6 +44,7 @@ var loads = []load{
 	{name: "Write single events, 256 clients", mode: bench.Write, clients: clientsMax, batch: 1},
 	{name: "Write single events, one client", mode: bench.Write, clients: 1, batch: 1},
 	batches,
+	{name: "Write batches of 100" + report.SameMemorySuffix, mode: bench.Write, clients: 64, batch: 100, sameMemory: true},
 }
 
 var batches = load{name: "Write batches of 100, 64 clients", mode: bench.Write, clients: 64, batch: 100}
@@ -55,6 +61,7 @@ func (l load) config(d time.Duration) bench.Config {
 // contender is what has a turn in each round of a load: a system, or one statement on a system.
 type contender struct {
 	name    string
+	variant string // of the statement
 	system  *system
 	target  bench.Target
 	prepare func(context.Context) error
@@ -70,6 +77,7 @@ func (l load) contenders(o *options, systems []*system) (all []contender) {
 			target := &statementTarget{cqlTarget{session: s.session}, st}
 			all = append(all, contender{
 				name:    strings.TrimSuffix(s.name+", "+st.variant, ", "),
+				variant: st.variant,
 				system:  s,
 				target:  &fairTarget{Target: target},
 				prepare: func(ctx context.Context) error { return st.prepare(ctx, s) },
@@ -80,7 +88,7 @@ func (l load) contenders(o *options, systems []*system) (all []contender) {
 			target = s.quorum
 		}
 		if l.statements == nil && target != nil {
-			all = append(all, contender{s.name, s, target, func(ctx context.Context) error { return l.prepare(ctx, o, s) }})
+			all = append(all, contender{s.name, "", s, target, func(ctx context.Context) error { return l.prepare(ctx, o, s) }})
 		}
 	}
 	return all
@@ -98,51 +106,62 @@ func (l load) prepare(ctx context.Context, o *options, s *system) error {
 	return nil
 }
 
-// run warms up each contender, and then gives them turns. It saves each result at once.
-func (l load) run(ctx context.Context, o *options, systems []*system, all *report.Compared) error {
+// run warms up each contender, and then gives them turns. It saves each result at once. A contender
+// that fails leaves this load, and the others go on.
+func (l load) run(ctx context.Context, o *options, systems []*system, all *report.Compared) (failures error) {
 	contenders := l.contenders(o, systems)
-	fmt.Printf("== %s: warming up\n", l.name)
-	for _, c := range contenders {
-		if err := l.warmUp(ctx, o, c); err != nil {
-			return fmt.Errorf("%s: %w", c.name, err)
-		}
-	}
-	for round := 1; round <= o.rounds; round++ {
-		fmt.Printf("== %s: round %d\n", l.name, round)
+	each := func(step func(contender) error) {
+		var left []contender
 		for _, c := range contenders {
+			if ctx.Err() != nil {
+				break
+			}
+			if err := step(c); err != nil {
+				fmt.Printf("%s FAILED: %v\n", c.name, err)
+				failures = errors.Join(failures, fmt.Errorf("%s: %s: %w", l.name, c.name, err))
+				continue
+			}
+			left = append(left, c)
+		}
+		contenders = left
+	}
+	fmt.Printf("== %s: warming up\n", l.name)
+	each(func(c contender) error { return l.warmUp(ctx, o, c) })
+	for round := 1; round <= o.rounds && len(contenders) > 0; round++ {
+		fmt.Printf("== %s: round %d\n", l.name, round)
+		each(func(c contender) error {
+			others := nodesExcept(systems, c.system)
+			before, began := others.Usage(), time.Now()
 			result, err := l.measure(ctx, c, o.each)
 			if err != nil {
-				return fmt.Errorf("%s: %w", c.name, err)
-			}
-			result.Round = round
-			fmt.Println(result)
-			all.Results = append(all.Results, result)
-			if err := report.Save(filepath.Join(o.out, report.ComparedFile), all); err != nil {
 				return err
 			}
-		}
+			used := others.Usage().Since(before)
+			result.Round = round
+			result.Others = float64(used.CPU+used.JIT) / float64(time.Since(began))
+			fmt.Printf("%s; other systems %.2f cores\n", result, result.Others)
+			all.Results = append(all.Results, result)
+			return report.Save(filepath.Join(o.out, report.ComparedFile), all)
+		})
 	}
-	return nil
+	return failures
 }
 
-func (l load) warmUp(ctx context.Context, o *options, c contender) error {
-	if err := c.prepare(ctx); err != nil {
-		return err
+func nodesExcept(systems []*system, except *system) (nodes servers.Group) {
+	for _, s := range systems {
+		if s != except {
+			nodes = slices.Concat(nodes, s.nodes)
+		}
 	}
-	d := min(o.each, time.Second)
-	if c.system.jvm {
-		d = o.warmup
-	}
-	result, err := l.measure(ctx, c, d)
-	if err == nil && c.system.jvm {
-		fmt.Println(result)
-	}
-	return err
+	return nodes
 }
 
 // measure puts the load on a system for one turn.
 func (l load) measure(ctx context.Context, c contender, d time.Duration) (report.Result, error) {
 	s, config := c.system, l.config(d)
+	if err := cmp.Or(s.nodes.Check(), s.nodes.ResetPeakMemory()); err != nil {
+		return report.Result{}, err
+	}
 	began := sync.OnceValue(s.nodes.Usage) // when the load begins, which may look for ids first
 	config.CPU = func(context.Context) (time.Duration, error) { return began().CPU, nil }
 	got, err := bench.Run(ctx, config, c.target, nil)
@@ -159,7 +178,7 @@ func (l load) measure(ctx context.Context, c contender, d time.Duration) (report
 		return report.Result{}, err
 	}
 	result := newResult(&got, s.nodes.Usage().Since(began()))
-	result.System, result.Load = c.name, l.name
+	result.System, result.Load = s.name, strings.TrimSuffix(l.name+", "+c.variant, ", ")
 	return result, nil
 }
 

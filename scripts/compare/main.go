@@ -1,7 +1,7 @@
 // Compare puts the same loads on three nodes of Dunlin, Cassandra, NATS JetStream and etcd,
 // and measures what clients see and what the servers spend.
 //
-//	make compare ROUNDS=3 EACH=10s
+//	make compare ROUNDS=3 EACH=20s
 //
 // Machines are noisy, so all systems stay up, and take turns under each load. They share this
 // machine with the clients. Work that a turn leaves, such as compactions, is awaited and counted.
@@ -43,8 +43,8 @@ func main() {
 	flag.TextVar(o.only, "only", regexp.MustCompile(""), "compare only the systems that match this `regexp`")
 	flag.TextVar(o.loads, "loads", regexp.MustCompile(""), "run only the loads that match this `regexp`")
 	flag.IntVar(&o.rounds, "rounds", 3, "turns that each system has under each load")
-	flag.DurationVar(&o.each, "each", 10*time.Second, "duration of a turn")
-	flag.DurationVar(&o.warmup, "warmup", time.Minute, "how long Cassandra gets each load before it is measured")
+	flag.DurationVar(&o.each, "each", 20*time.Second, "duration of a turn")
+	flag.DurationVar(&o.warmup, "warmup", time.Minute, "longest warm-up of Cassandra under each load; it ends sooner once the JIT compiler is nearly idle")
 	flag.Int64Var(&o.stored, "stored", 600_000, "events that each system holds when it is read, and rows of the larger indexed table")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -91,13 +91,27 @@ func run(ctx context.Context, o *options) error {
 	if slices.ContainsFunc(running, func(s *system) bool { return s.jvm }) {
 		all.Warmup = o.warmup.String()
 	}
-	for _, l := range chosen {
-		if err == nil {
-			err = l.run(ctx, o, running, all)
+	for i, l := range chosen {
+		if ctx.Err() != nil {
+			break
 		}
+		running = stopFinished(running, chosen[i:])
+		err = errors.Join(err, l.run(ctx, o, running, all))
 	}
 	fmt.Print("\n", all.Table())
-	return errors.Join(err, all.Render(o.out))
+	return errors.Join(err, ctx.Err(), all.Render(o.out))
+}
+
+// stopFinished frees the memory of the systems that take none of the remaining loads, and returns the others.
+func stopFinished(running []*system, remaining []load) (needed []*system) {
+	for _, s := range running {
+		if slices.ContainsFunc(remaining, s.takes) {
+			needed = append(needed, s)
+		} else {
+			s.stop()
+		}
+	}
+	return needed
 }
 
 // versions names the servers that are installed.

@@ -22,6 +22,8 @@ type system struct {
 	start func(ctx context.Context, s *system, o *options, dir string) error
 	jvm   bool
 	cql   bool // it sets session, and takes the loads that are statements
+	// large is set for the Dunlin that has Cassandra's memory. It takes only the load for that comparison.
+	large bool
 
 	nodes servers.Group
 	// Both targets wait for two replicas when they write. They read from one, or from a
@@ -37,6 +39,7 @@ func systems() []*system {
 		{name: "Dunlin, HTTP", start: startDunlin(61, connectHTTP)},
 		{name: "Dunlin, Go client", start: startDunlin(62, connectClient)},
 		{name: "Dunlin, CQL", start: startDunlin(63, connectDunlinCQL), cql: true},
+		{name: "Dunlin, CQL, 2.5 GiB", start: startDunlin(65, connectDunlinCQL, "--memory-budget="+cassandraMemory), large: true},
 		{name: "Cassandra", start: startCassandra, jvm: true, cql: true},
 		{name: "JetStream, sync", start: startJetStream(true)},
 		{name: "JetStream, no sync", start: startJetStream(false)},
@@ -69,8 +72,14 @@ func (s *system) launch(ctx context.Context, o *options, parent string) error {
 	return nil
 }
 
-func (s *system) takes(l load) bool { return s.cql || l.statements == nil }
+func (s *system) takes(l load) bool {
+	if l.sameMemory {
+		return s.large || s.jvm
+	}
+	return !s.large && (s.cql || l.statements == nil)
+}
 
+// stop may be called twice.
 func (s *system) stop() { s.nodes.Kill() }
 
 // acknowledged returns how many of some events were stored: all, or none after an error.

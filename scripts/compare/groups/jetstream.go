@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"log"
 	"time"
 
 	"github.com/nats-io/nats.go"
@@ -68,6 +69,13 @@ func pull(ctx context.Context, o *options, stream jetstream.Stream, config jetst
 	if err != nil {
 		return err
 	}
+	defer func() { // its Raft group's heartbeats would be charged to later turns
+		ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		if err := stream.DeleteConsumer(ctx, config.Durable); err != nil {
+			log.Print("delete a consumer: ", err)
+		}
+	}()
 	messages, err := durable.Messages(jetstream.PullMaxMessages(batchEvents))
 	if err != nil {
 		return err

@@ -16,19 +16,21 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 type options struct {
 	dunlin, nats, dir              string
 	network, events, parts, rounds int
+	each                           time.Duration
 }
 
 // consumer is one way to read the backlog.
 type consumer struct {
 	name    string
 	servers servers.Group
-	// consume returns when all events have come and are committed. The name is new in each turn.
+	// consume returns when all events have come and are committed. The name is new in each call.
 	consume func(ctx context.Context, name string) error
 }
 
@@ -45,6 +47,7 @@ func main() {
 	flag.IntVar(&o.events, "events", 200_000, "events in the backlog")
 	flag.IntVar(&o.parts, "parts", 8, "parts of the group")
 	flag.IntVar(&o.rounds, "rounds", 5, "turns of each consumer")
+	flag.DurationVar(&o.each, "each", 0, "least duration of a turn; the backlog is read again until it has passed")
 	flag.Parse()
 	if o.events < 1 || o.parts < 1 || o.rounds < 1 || flag.NArg() > 0 {
 		log.Fatal("groups: give -events, -parts and -rounds of at least 1, and no arguments")
@@ -74,6 +77,7 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
+	lastWrite := time.Now()
 	var nats servers.Group
 	urls, err := nats.LaunchNATS(o.nats, dir, false)
 	defer nats.Kill()
@@ -84,7 +88,8 @@ func run(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := cluster.AwaitQuiet(ctx, time.Minute); err != nil {
+	log.Print("waiting for seals and merges")
+	if err := cluster.AwaitSettled(ctx, lastWrite); err != nil {
 		return err
 	}
 	return measure(ctx, o, append(ours, theirs...))
@@ -101,13 +106,18 @@ func logEvent(n int) (stream int, data []byte) {
 func measure(ctx context.Context, o *options, consumers []consumer) error {
 	costs := make([][]float64, len(consumers))
 	ratios := make([][]float64, len(consumers))
+	names := 0
 	for round := range o.rounds {
 		for i, c := range consumers {
 			before := c.servers.Usage()
-			if err := errors.Join(c.consume(ctx, fmt.Sprintf("turn-%d-%d", round, i)), c.servers.Check()); err != nil {
+			passes, err := servers.Repeat(o.each, func() error {
+				names++
+				return errors.Join(c.consume(ctx, fmt.Sprint("pass-", names)), c.servers.Check())
+			})
+			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
-			cost := float64(c.servers.Usage().Since(before).CPU.Microseconds()) / float64(o.events)
+			cost := float64(c.servers.Usage().Since(before).CPU.Microseconds()) / float64(passes*o.events)
 			log.Printf("round %d, %s: %.2f µs", round+1, c.name, cost)
 			costs[i] = append(costs[i], cost)
 			ratios[i] = append(ratios[i], costs[0][round]/cost)
@@ -115,9 +125,8 @@ func measure(ctx context.Context, o *options, consumers []consumer) error {
 	}
 	fmt.Println("| consumer | server CPU for an event | group ÷ this (range) |\n|---|---|---|")
 	for i, c := range consumers {
-		slices.Sort(costs[i])
 		slices.Sort(ratios[i])
-		fmt.Printf("| %s | %.1f µs | %.2f (%.2f–%.2f) |\n", c.name, costs[i][o.rounds/2], ratios[i][o.rounds/2], ratios[i][0], ratios[i][o.rounds-1])
+		fmt.Printf("| %s | %.1f µs | %.2f (%.2f–%.2f) |\n", c.name, report.Median(costs[i]), report.Median(ratios[i]), ratios[i][0], ratios[i][o.rounds-1])
 	}
 	return nil
 }

@@ -114,13 +114,17 @@ func (b *bench) queriesBesideAppends(ctx context.Context) error {
 	q.at = end.Add(time.Hour)
 	rounds, unfiltered := counts{}, counts{} // by level
 	at := func(level string) turn {
-		return func(ctx context.Context) (time.Duration, error) {
+		return func(ctx context.Context, least time.Duration) (time.Duration, error) {
 			earlier, err := b.cluster.Metrics(ctx)
 			if err != nil {
 				return 0, err
 			}
 			before, began := b.cluster.Usage(), time.Now()
-			if _, err := q.askDunlin(ctx, a.urls[0], level); err != nil {
+			requests, err := servers.Repeat(least, func() error {
+				_, err := q.askDunlin(ctx, a.urls[0], level)
+				return err
+			})
+			if err != nil {
 				return 0, err
 			}
 			cpu := b.cluster.Usage().Since(before).CPU - time.Duration(appendCores*float64(time.Since(began)))
@@ -128,7 +132,7 @@ func (b *bench) queriesBesideAppends(ctx context.Context) error {
 			added := func(name string) float64 { return later[name] - earlier[name] }
 			rounds[level] += added("dunlin_coordinator_query_rounds_total")
 			unfiltered[level] += added("dunlin_coordinator_query_unfiltered_rounds_total")
-			return cpu, err
+			return cpu / time.Duration(requests), err
 		}
 	}
 	if err := b.compare(ctx, "count by type beside appends, quorum ÷ one", 3, at("quorum"), at("one")); err != nil {
@@ -155,18 +159,18 @@ func (b *bench) appendsBesideQueries(ctx context.Context) error {
 	accepted := int64(len(a.run(ctx, 0, 2*b.each))) - a.refused.Swap(0)
 	rate := float64(accepted*batchEvents) / time.Since(began).Seconds() / 2
 
-	alone := func(ctx context.Context) (time.Duration, error) {
+	alone := func(ctx context.Context, least time.Duration) (time.Duration, error) {
 		// Queries use up the throttle's burst in this time, as endless queries would have.
-		a.run(ctx, rate, b.each/2)
-		latencies := a.run(ctx, rate, b.each)
+		a.run(ctx, rate, least/2)
+		latencies := a.run(ctx, rate, least)
 		if len(latencies) == 0 {
 			return 0, errors.New("no batch was sent")
 		}
 		return latencies[len(latencies)*99/100], errors.Join(ctx.Err(), cluster.Check())
 	}
-	beside := func(ctx context.Context) (time.Duration, error) {
+	beside := func(ctx context.Context, least time.Duration) (time.Duration, error) {
 		stop := startQueries(ctx, a.urls)
-		p99, err := alone(ctx)
+		p99, err := alone(ctx, least)
 		return p99, errors.Join(err, stop())
 	}
 	if err := b.compare(ctx, "p99 of appends, beside eight queries ÷ alone", 2, beside, alone); err != nil {

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -84,10 +85,33 @@ func (b *bench) startCopy(ctx context.Context, s store, flags ...string) (*serve
 	return s.start(ctx, b.scratch, flags...)
 }
 
-// prepare loads all stores, unless an earlier run has.
+// stores lists the clusters that the chosen goals need.
+func (b *bench) stores() []store {
+	stores := []store{b.large()}
+	if slices.Contains(b.goals, "recent") {
+		stores = append(stores, b.small())
+	}
+	if slices.Contains(b.goals, "types") {
+		stores = append(stores, b.released())
+	}
+	return stores
+}
+
+// kept reports whether an earlier run has loaded all that this run needs.
+func (b *bench) kept() bool {
+	missing := func(name string) bool {
+		_, err := os.Stat(filepath.Join(b.stored, name))
+		return err != nil
+	}
+	return !missing(completeFile) && !slices.ContainsFunc(b.stores(), func(s store) bool { return missing(s.name) })
+}
+
+// completeFile marks stores that are loaded and merged.
+const completeFile = "merged"
+
+// prepare loads the stores, unless an earlier run has.
 func (b *bench) prepare(ctx context.Context) error {
-	complete := filepath.Join(b.stored, "complete")
-	if _, err := os.Stat(complete); err == nil {
+	if b.kept() {
 		log.Printf("using the events in %s", b.stored)
 		return nil
 	}
@@ -95,7 +119,7 @@ func (b *bench) prepare(ctx context.Context) error {
 		return err
 	}
 	var clusters []*servers.Dunlin
-	for _, s := range []store{b.large(), b.small(), b.released()} {
+	for _, s := range b.stores() {
 		log.Printf("loading the %s cluster", s.name)
 		cluster, err := s.start(ctx, b.stored)
 		if err != nil {
@@ -107,18 +131,22 @@ func (b *bench) prepare(ctx context.Context) error {
 		}
 		clusters = append(clusters, cluster)
 	}
+	lastWrite := time.Now()
 	log.Print("loading ClickHouse")
 	if err := b.loadClickHouse(ctx); err != nil {
 		return err
 	}
-	log.Print("waiting for seals")
+	log.Print("waiting for seals and merges")
 	for _, cluster := range clusters {
+		if err := cluster.AwaitSettled(ctx, lastWrite); err != nil {
+			return err
+		}
 		if err := cluster.AwaitSealed(ctx); err != nil {
 			return err
 		}
 		cluster.Stop()
 	}
-	return os.WriteFile(complete, nil, 0o600)
+	return os.WriteFile(filepath.Join(b.stored, completeFile), nil, 0o600)
 }
 
 func (b *bench) load(ctx context.Context, cluster *servers.Dunlin, first int64) error {

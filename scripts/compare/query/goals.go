@@ -21,6 +21,9 @@ import (
 // unthrottled shortens the goals that measure CPU time.
 const unthrottled = "--query-cpu-percent=100"
 
+// shortTurn is the least duration of the turns that do not count.
+const shortTurn = time.Second
+
 // bench is one run.
 type bench struct {
 	*options
@@ -34,8 +37,8 @@ type bench struct {
 	notes   []string
 }
 
-// turn measures one side of a goal once.
-type turn func(context.Context) (time.Duration, error)
+// turn measures one side of a goal once, for at least a time.
+type turn func(ctx context.Context, least time.Duration) (time.Duration, error)
 
 func (b *bench) measure(ctx context.Context) (err error) {
 	b.answers = map[question]counts{}
@@ -53,11 +56,15 @@ func (b *bench) measure(ctx context.Context) (err error) {
 		if !slices.Contains(b.goals, name) {
 			continue
 		}
-		if err := b.measureGoal(ctx, name); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+		if failure := b.measureGoal(ctx, name); failure != nil {
+			log.Printf("%s FAILED: %v", name, failure)
+			err = errors.Join(err, fmt.Errorf("%s: %w", name, failure))
+		}
+		if ctx.Err() != nil {
+			break
 		}
 	}
-	return nil
+	return errors.Join(err, ctx.Err())
 }
 
 func (b *bench) measureGoal(ctx context.Context, name string) error {
@@ -69,6 +76,8 @@ func (b *bench) measureGoal(ctx context.Context, name string) error {
 		return b.profile(ctx, name, measured)
 	}
 	switch name {
+	case "disk":
+		return b.measureDisk()
 	case "id":
 		q := findID(b.traceID())
 		return compareCPU("find an id ÷ ClickHouse", 2.5, q, "one", b.clickHouseTurn(q))
@@ -101,11 +110,15 @@ func (b *bench) measureGoal(ctx context.Context, name string) error {
 func (b *bench) compare(ctx context.Context, title string, limit float64, measured, reference turn) error {
 	c := comparison{title: title, limit: limit}
 	for round := range b.rounds + 1 {
-		m, err := measured(ctx)
+		least := b.each
+		if round == 0 {
+			least = shortTurn
+		}
+		m, err := measured(ctx, least)
 		if err != nil {
 			return err
 		}
-		r, err := reference(ctx)
+		r, err := reference(ctx, least)
 		if err != nil {
 			return err
 		}
@@ -121,15 +134,14 @@ func (b *bench) compare(ctx context.Context, title string, limit float64, measur
 
 // cpuTurn measures the CPU time of all nodes for one request. It repeats a short request.
 func cpuTurn(cluster *servers.Dunlin, request func(context.Context) error) turn {
-	return func(ctx context.Context) (time.Duration, error) {
+	return func(ctx context.Context, least time.Duration) (time.Duration, error) {
 		if err := cluster.AwaitQuiet(ctx, 30*time.Second); err != nil {
 			return 0, err
 		}
-		before, requests := cluster.Usage(), 0
-		for began := time.Now(); time.Since(began) < 500*time.Millisecond; requests++ {
-			if err := request(ctx); err != nil {
-				return 0, err
-			}
+		before := cluster.Usage()
+		requests, err := servers.Repeat(least, func() error { return request(ctx) })
+		if err != nil {
+			return 0, err
 		}
 		return cluster.Usage().Since(before).CPU / time.Duration(requests), cluster.Check()
 	}
@@ -146,9 +158,14 @@ func (b *bench) queryTurn(cluster *servers.Dunlin, q question, level string) tur
 }
 
 func (b *bench) clickHouseTurn(q question) turn {
-	return func(context.Context) (time.Duration, error) {
-		_, cpu, err := q.askClickHouse(b.clickHouse)
-		return cpu, err
+	return func(_ context.Context, least time.Duration) (time.Duration, error) {
+		var sum time.Duration
+		requests, err := servers.Repeat(least, func() error {
+			_, cpu, err := q.askClickHouse(b.clickHouse)
+			sum += cpu
+			return err
+		})
+		return sum / time.Duration(requests), err
 	}
 }
 
@@ -171,7 +188,7 @@ func (b *bench) profile(ctx context.Context, name string, t turn) error {
 	}
 	group.Go(func() (err error) {
 		for began := time.Now(); err == nil && time.Since(began) < seconds*time.Second; {
-			_, err = t(ctx)
+			_, err = t(ctx, shortTurn)
 		}
 		return err
 	})

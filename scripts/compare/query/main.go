@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"text/tabwriter"
 	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
 type options struct {
@@ -29,7 +31,7 @@ type options struct {
 }
 
 // goalNames are in the order of a run. The last two append events.
-var goalNames = []string{"id", "field", "types", "recent", "quorum", "busy", "appends"}
+var goalNames = []string{"disk", "id", "field", "types", "recent", "quorum", "busy", "appends"}
 
 func main() {
 	log.SetFlags(log.Ltime)
@@ -54,7 +56,7 @@ func parseOptions() (*options, error) {
 	flag.Int64Var(&o.events, "events", 3_000_000, "number of sealed events")
 	flag.IntVar(&o.network, "network", 84, "the clusters use 127.0.N.x, with this N and the next two")
 	flag.IntVar(&o.rounds, "rounds", 3, "turns of each side of a goal")
-	flag.DurationVar(&o.each, "each", 4*time.Second, "length of a turn of appends")
+	flag.DurationVar(&o.each, "each", 4*time.Second, "least duration of a turn; a query is repeated, and its cost is the mean")
 	goals := flag.String("goals", strings.Join(goalNames, ","), "the goals to measure")
 	flag.Parse()
 	if o.events < 50_000 || o.rounds < 1 || o.each < time.Second || flag.NArg() > 0 {
@@ -97,11 +99,6 @@ type comparison struct {
 	measured, reference []float64 // milliseconds
 }
 
-func median(values []float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return (sorted[len(sorted)/2] + sorted[(len(sorted)-1)/2]) / 2
-}
-
 func (b *bench) print() {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(table, "%d events, medians of %d turns\tms\t÷ ms\tratio\trange\tgoal\n", b.events, b.rounds)
@@ -110,12 +107,12 @@ func (b *bench) print() {
 		for i := range c.measured {
 			ratios = append(ratios, c.measured[i]/c.reference[i])
 		}
-		outcome := verdict(median(ratios) <= c.limit)
+		outcome := verdict(report.Median(ratios) <= c.limit)
 		if slices.Min(slices.Concat(c.measured, c.reference)) <= 0 {
 			outcome = "UNKNOWN: the queries cost less than the noise of the appends; use more events"
 		}
-		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%.2f–%.2f\t≤ %g: %s\n", c.title, median(c.measured), median(c.reference),
-			median(ratios), slices.Min(ratios), slices.Max(ratios), c.limit, outcome)
+		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%.2f–%.2f\t≤ %g: %s\n", c.title, report.Median(c.measured), report.Median(c.reference),
+			report.Median(ratios), slices.Min(ratios), slices.Max(ratios), c.limit, outcome)
 	}
 	_ = table.Flush() // there is nowhere else to report to
 	fmt.Println(strings.Join(b.notes, "\n"))

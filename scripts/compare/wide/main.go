@@ -107,16 +107,28 @@ func run(ctx context.Context, o *options) (err error) {
 		clusters = append(clusters, c)
 		firstHost += size
 	}
-	if err := measure(ctx, o, clusters); err != nil {
+	err = measure(ctx, o, clusters)
+	fmt.Print(table(o, clusters)) // also the turns before a failure
+	if err != nil {
 		return err
 	}
+	return readBack(ctx, clusters)
+}
+
+// readBack verifies the clusters, smallest first. It stops each afterward, which leaves the cores to the larger ones.
+func readBack(ctx context.Context, clusters []*cluster) (failures error) {
 	for _, c := range clusters {
-		if err := c.verify(ctx); err != nil {
-			return fmt.Errorf("%d nodes: %w", len(c.Hosts), err)
+		reading, cancel := context.WithTimeout(ctx, time.Minute)
+		err := c.verify(reading)
+		cancel()
+		c.Kill()
+		if err != nil {
+			failures = errors.Join(failures, fmt.Errorf("read back from %d nodes: %w", len(c.Hosts), err))
+			continue
 		}
+		fmt.Printf("%d nodes have applied all %d events, and returned the sampled streams whole.\n", len(c.Hosts), c.written)
 	}
-	fmt.Print(table(o, clusters))
-	return nil
+	return failures
 }
 
 // measure runs the rounds. It takes the idle cost before the first write: a node that has been

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"log"
 	"os"
 	"slices"
 	"time"
@@ -20,6 +21,10 @@ const (
 	sealAfter = 2 * time.Second
 	// busyCores is how far above its idle cost a cluster counts as sealing.
 	busyCores = 0.4
+
+	// busyLimit is how long a cluster may be busy before its metrics are read anyway. Throttled
+	// background work of thirty nodes can exceed busyCores.
+	busyLimit = 20 * time.Second
 
 	overrideVariable = "RUNS_CONFIG"
 	unsealedMetric   = "dunlin_storage_unsealed_bytes"
@@ -54,15 +59,21 @@ func (c *cluster) awaitSealed(ctx context.Context) (r reading, err error) {
 	if err := servers.Sleep(ctx, sealAfter); err != nil {
 		return r, err
 	}
+	asked := time.Now()
 	for {
 		before := c.Usage().CPU
 		if err := servers.Sleep(ctx, interval); err != nil {
 			return r, fmt.Errorf("wait for the nodes to seal their rows: %w", err)
 		}
 		r = reading{at: time.Now(), cpu: c.Usage().CPU}
-		if float64(r.cpu-before)/float64(interval) > slices.Min(c.idle)+busyCores {
+		busy := float64(r.cpu-before)/float64(interval) > slices.Min(c.idle)+busyCores
+		if busy && time.Since(asked) < busyLimit {
 			continue
 		}
+		if busy {
+			log.Printf("%d nodes are still busy after %s: this turn's cost may include background work", len(c.Hosts), busyLimit)
+		}
+		asked = time.Now()
 		r.metrics, err = c.Metrics(ctx)
 		if err != nil || r.metrics[unsealedMetric] == 0 {
 			return r, err

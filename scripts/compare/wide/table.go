@@ -25,7 +25,7 @@ func medianOf(turns []turn, of func(turn) float64) float64 {
 	for _, t := range turns {
 		values = append(values, of(t))
 	}
-	return quantile(values, 0.5)
+	return report.Median(values)
 }
 
 // costRatio is the median of the rounds' ratios, in which the machine's drift cancels.
@@ -34,7 +34,7 @@ func costRatio(turns, base []turn) float64 {
 	for i := range turns {
 		ratios = append(ratios, turns[i].cpu/base[i].cpu)
 	}
-	return quantile(ratios, 0.5)
+	return report.Median(ratios)
 }
 
 // verdict says whether a load met its goal.
@@ -56,8 +56,12 @@ func table(o *options, clusters []*cluster) string {
 	b.WriteString("| load | nodes | CPU for an event, µs | ratio | events a second | p50, ms | p99, ms | frames for 100 events | commits for 100 events | goal |\n")
 	b.WriteString("|" + strings.Repeat("---|", 10) + "\n")
 	for _, l := range o.loads {
+		rounds := len(clusters[0].turns[l.name]) // the smallest cluster goes last, so all have had these
+		if rounds == 0 {
+			continue
+		}
 		for i, c := range clusters {
-			turns := c.turns[l.name]
+			turns := c.turns[l.name][:rounds]
 			ratio := costRatio(turns, clusters[0].turns[l.name])
 			rate := medianOf(turns, func(t turn) float64 { return t.rate })
 			goal := ""
@@ -73,7 +77,9 @@ func table(o *options, clusters []*cluster) string {
 	}
 	b.WriteByte('\n')
 	for _, c := range clusters {
-		fmt.Fprintf(&b, "%d nodes use %.3f cores when idle, which is subtracted. They have stored all %d events.\n", len(c.Hosts), slices.Min(c.idle), c.written)
+		if len(c.idle) > 0 {
+			fmt.Fprintf(&b, "%d nodes use %.3f cores when idle, which is subtracted.\n", len(c.Hosts), slices.Min(c.idle))
+		}
 	}
 	return b.String()
 }

@@ -5,15 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"github.com/go-analyze/charts"
 )
 
 const (
-	panelWidth  = 480
-	panelHeight = 280
+	panelWidth  = 530
+	linesHeight = 280
 )
 
 var (
@@ -27,7 +25,7 @@ var (
 type panel func(*charts.Painter) error
 
 // draw writes panels into an SVG file, in rows of so many.
-func draw(file string, across int, panels []panel) error {
+func draw(file string, across, panelHeight int, panels []panel) error {
 	if len(panels) == 0 {
 		return nil
 	}
@@ -49,56 +47,19 @@ func draw(file string, across int, panels []panel) error {
 }
 
 func title(text string) charts.TitleOption {
-	return charts.TitleOption{Text: text, FontStyle: charts.FontStyle{FontSize: 11}}
+	return charts.TitleOption{Text: text, FontStyle: charts.FontStyle{FontSize: 10}}
 }
 
 // Render writes the table and the charts into a directory.
 func (c *Compared) Render(dir string) error {
 	err := os.WriteFile(filepath.Join(dir, "results.md"), []byte(c.Table()), 0o644)
-	panels := map[string][]panel{} // by file
-	for _, load := range c.loads() {
-		for _, col := range columns {
-			file := col.file
-			if file == "" {
-				continue
-			}
-			if strings.HasPrefix(load, CQLPrefix) {
-				file = "cql-" + file
-			}
-			panels[file] = append(panels[file], c.bars(load, col))
+	events := c.only(func(r Result) bool { return !ofCQL(r) })
+	for _, f := range figures {
+		if f.file != "" {
+			err = errors.Join(err, events.drawBars(filepath.Join(dir, f.file), f), c.only(ofCQL).drawBars(filepath.Join(dir, "cql-"+f.file), f))
 		}
-	}
-	for file := range panels {
-		err = errors.Join(err, draw(filepath.Join(dir, file), 2, panels[file]))
 	}
 	return err
-}
-
-// bars draws the median of each system under one load.
-func (c *Compared) bars(load string, col column) panel {
-	systems := c.systems(load)
-	slices.Reverse(systems) // the axis goes upwards
-	var most float64
-	series := make([][]float64, 2) // Dunlin's bars and the others', for two colors
-	for _, system := range systems {
-		value := median(c.values(system, load, col))
-		most = max(most, value)
-		pair := []float64{charts.GetNullValue(), value}
-		if strings.HasPrefix(system, "Dunlin") {
-			slices.Reverse(pair)
-		}
-		series[0], series[1] = append(series[0], pair[0]), append(series[1], pair[1])
-	}
-	opt := charts.NewBarChartOptionWithData(series)
-	opt.Theme = charts.GetDefaultTheme().WithSeriesColors([]charts.Color{ours, others})
-	opt.Title, opt.Padding = title(load+": "+col.unit), padding
-	opt.Horizontal, opt.StackSeries = true, charts.Ptr(true)
-	opt.CategoryAxis = charts.CategoryAxisOption{Labels: systems, LabelCount: len(systems), LabelFontStyle: font}
-	opt.ValueAxis = []charts.ValueAxisOption{{Show: charts.Ptr(false), Min: charts.Ptr(0.0), Max: charts.Ptr(most*1.2 + 1e-9)}}
-	for i := range opt.SeriesList {
-		opt.SeriesList[i].Label = charts.SeriesLabel{Show: charts.Ptr(true), ValueFormatter: short, FontStyle: font}
-	}
-	return func(p *charts.Painter) error { return p.BarChart(opt) }
 }
 
 // Render writes the table and the chart into a directory.
@@ -108,12 +69,12 @@ func (s *Sustained) Render(dir string) error {
 		if l := &s.Loads[i]; len(l.Sides[Candidate].Turns) > 1 {
 			panels = append(panels,
 				s.lines(l, "CPU of all nodes for an event, µs", Turn.CPUEach),
-				s.lines(l, "bytes written for an event on a replica", Turn.writtenEach))
+				s.lines(l, "bytes a replica writes for an event", Turn.writtenEach))
 		}
 	}
 	return errors.Join(
 		os.WriteFile(filepath.Join(dir, "sustained.md"), []byte(s.Table()), 0o644),
-		draw(filepath.Join(dir, "sustained.svg"), 2, panels),
+		draw(filepath.Join(dir, "sustained.svg"), 2, linesHeight, panels),
 	)
 }
 
@@ -131,7 +92,7 @@ func (s *Sustained) lines(l *Load, unit string, of func(Turn) float64) panel {
 	}
 	opt := charts.NewLineChartOptionWithData(series)
 	opt.Theme = charts.GetDefaultTheme().WithSeriesColors([]charts.Color{others, ours})
-	opt.Title, opt.Padding = title(l.Name+": "+unit), padding
+	opt.Title, opt.Padding = title(l.Name+": "+unit+" (lower is better)"), padding
 	opt.Legend = charts.LegendOption{
 		SeriesNames: []string{s.Versions[Baseline], "this version"},
 		FontStyle:   font, Offset: charts.OffsetStr{Top: "24"}, Padding: charts.Box{Bottom: 8, IsSet: true},

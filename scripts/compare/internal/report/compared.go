@@ -18,6 +18,9 @@ type Compared struct {
 // CQLPrefix begins the names of the loads that only CQL has. They get charts of their own.
 const CQLPrefix = "CQL: "
 
+// SameMemorySuffix ends the name of the load in which Dunlin has Cassandra's memory. It gets tables of its own.
+const SameMemorySuffix = ", same memory"
+
 // Result is what one load did to one system in one round.
 type Result struct {
 	System string `json:"system"`
@@ -33,40 +36,64 @@ type Result struct {
 	CPU       float64 `json:"cpu_us_each"`           // of all nodes, without JIT
 	JIT       float64 `json:"jit_us_each,omitempty"` // near 0 once a JVM has warmed up
 	Written   float64 `json:"written_bytes_each"`    // by all nodes
-	Memory    float64 `json:"memory_mib"`            // the highest peak of a node so far
+	Memory    float64 `json:"memory_mib"`            // the highest peak of a node in the turn
+	Others    float64 `json:"other_systems_cores"`   // what the systems that had no turn used meanwhile
+}
+
+// JITPercent is the JIT compiler's share of all the nodes' CPU.
+func (r Result) JITPercent() float64 {
+	if r.JIT == 0 {
+		return 0
+	}
+	return 100 * r.JIT / (r.CPU + r.JIT)
 }
 
 // String describes the result in one line.
 func (r Result) String() string {
-	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.1f) and %5.0f bytes written; p50 %.2f, p99 %.2f ms; %4.0f MiB, %d failed",
-		r.System, r.PerSecond, r.CPU, r.JIT, r.Written, r.P50, r.P99, r.Memory, r.Failed)
+	return fmt.Sprintf("%-26s %8.0f/s, each %7.1f µs CPU (JIT %.0f %%) and %5.0f bytes written; p50 %.2f, p99 %.2f ms; %4.0f MiB, %d failed",
+		r.System, r.PerSecond, r.CPU, r.JITPercent(), r.Written, r.P50, r.P99, r.Memory, r.Failed)
 }
 
-// column is a figure of the comparison. It gets a chart if it has a file.
-type column struct {
-	name, file, unit string
-	of               func(Result) float64
+// figure is one measure of the comparison. It gets a table, and a chart if it has a file.
+type figure struct {
+	name, better, file string
+	of                 func(Result) float64
 }
 
-var columns = []column{
-	{"events or requests a second", "throughput.svg", "per second", func(r Result) float64 { return r.PerSecond }},
-	{"CPU of all nodes for each, µs", "cpu.svg", "CPU each, µs", func(r Result) float64 { return r.CPU }},
-	{"p50, ms", "", "", func(r Result) float64 { return r.P50 }},
-	{"p99, ms", "p99.svg", "p99, ms", func(r Result) float64 { return r.P99 }},
-	{"bytes written for each", "", "", func(r Result) float64 { return r.Written }},
-	{"memory of a node, MiB", "", "", func(r Result) float64 { return r.Memory }},
-	{"failed requests", "", "", func(r Result) float64 { return float64(r.Failed) }},
+func (f figure) title() string { return f.name + " (" + f.better + " is better)" }
+
+var figures = []figure{
+	{"Events or requests a second", "higher", "throughput.svg", func(r Result) float64 { return r.PerSecond }},
+	{"CPU of all nodes for an event or request, µs", "lower", "cpu.svg", func(r Result) float64 { return r.CPU }},
+	{"p99 of a request, ms", "lower", "p99.svg", func(r Result) float64 { return r.P99 }},
+	{"Peak resident memory of a node, MiB", "lower", "", func(r Result) float64 { return r.Memory }},
+	{"The JIT compiler's share of the CPU in measured turns, %", "lower", "", Result.JITPercent},
+	{"p50 of a request, ms", "lower", "", func(r Result) float64 { return r.P50 }},
+	{"Bytes written for an event or request", "lower", "", func(r Result) float64 { return r.Written }},
+	{"Failed requests", "lower", "", func(r Result) float64 { return float64(r.Failed) }},
+	{"Cores that the other systems used meanwhile", "lower", "", func(r Result) float64 { return r.Others }},
 }
 
-// loads lists the loads in the order in which they ran.
+// loads lists the loads: batches, other writes of events, and then the rest in the order in which they ran.
 func (c *Compared) loads() (names []string) {
-	for _, r := range c.Results {
-		if !slices.Contains(names, r.Load) {
-			names = append(names, r.Load)
+	for _, prefix := range []string{"Write batches", "Write", ""} {
+		for _, r := range c.Results {
+			if strings.HasPrefix(r.Load, prefix) && !slices.Contains(names, r.Load) {
+				names = append(names, r.Load)
+			}
 		}
 	}
 	return names
 }
+
+// only returns the results that keep accepts.
+func (c *Compared) only(keep func(Result) bool) *Compared {
+	return &Compared{Results: slices.DeleteFunc(slices.Clone(c.Results), func(r Result) bool { return !keep(r) })}
+}
+
+func ofCQL(r Result) bool        { return strings.HasPrefix(r.Load, CQLPrefix) }
+func ofSameMemory(r Result) bool { return strings.HasSuffix(r.Load, SameMemorySuffix) }
+func ofEvents(r Result) bool     { return !ofCQL(r) && !ofSameMemory(r) }
 
 // systems lists the systems that took part in a load.
 func (c *Compared) systems(load string) (names []string) {
@@ -79,10 +106,10 @@ func (c *Compared) systems(load string) (names []string) {
 }
 
 // values returns a figure of each round.
-func (c *Compared) values(system, load string, of column) (values []float64) {
+func (c *Compared) values(system, load string, f figure) (values []float64) {
 	for _, r := range c.Results {
 		if r.System == system && r.Load == load {
-			values = append(values, of.of(r))
+			values = append(values, f.of(r))
 		}
 	}
 	return values
@@ -94,29 +121,45 @@ func (c *Compared) Table() string {
 	fmt.Fprintf(&b, "%s. Three nodes of each, and their clients, on one machine: %s. Each turn lasted %s.\n",
 		strings.Join(c.Versions, ", "), c.Machine, c.Each)
 	if c.Warmup != "" {
-		fmt.Fprintf(&b, "Cassandra had %s of each load first, to warm up.\n", c.Warmup)
+		fmt.Fprintf(&b, "Cassandra had up to %s of each load first, to warm up.\n", c.Warmup)
 	}
-	for _, load := range c.loads() {
-		fmt.Fprintf(&b, "\n**%s**\n\n| |", load)
-		for _, col := range columns {
-			fmt.Fprintf(&b, " %s |", col.name)
-		}
-		b.WriteString("\n|---|" + strings.Repeat("---|", len(columns)) + "\n")
-		for _, system := range c.systems(load) {
-			fmt.Fprintf(&b, "| %s |", system)
-			for _, col := range columns {
-				fmt.Fprintf(&b, " %s |", withRange(c.values(system, load, col)))
-			}
-			b.WriteByte('\n')
+	b.WriteString("A cell has the median of the rounds, and their range.\n")
+	for _, section := range []func(Result) bool{ofEvents, ofSameMemory, ofCQL} {
+		for _, f := range figures {
+			c.only(section).writeTable(&b, f)
 		}
 	}
 	return b.String()
 }
 
+// writeTable writes a row for each load, and a column for each system whose figure is not always 0.
+func (c *Compared) writeTable(b *strings.Builder, f figure) {
+	var systems []string
+	for _, r := range c.Results {
+		if f.of(r) != 0 && !slices.Contains(systems, r.System) {
+			systems = append(systems, r.System)
+		}
+	}
+	if len(systems) == 0 {
+		return
+	}
+	fmt.Fprintf(b, "\n| %s | %s |\n|---|%s\n", f.title(), strings.Join(systems, " | "), strings.Repeat("---|", len(systems)))
+	for _, load := range c.loads() {
+		fmt.Fprintf(b, "| %s |", load)
+		for _, system := range systems {
+			fmt.Fprintf(b, " %s |", withRange(c.values(system, load, f)))
+		}
+		b.WriteByte('\n')
+	}
+}
+
 func withRange(values []float64) string {
+	if len(values) == 0 {
+		return "–"
+	}
 	least, most := short(slices.Min(values)), short(slices.Max(values))
 	if least == most {
 		return least
 	}
-	return fmt.Sprintf("%s (%s–%s)", short(median(values)), least, most)
+	return fmt.Sprintf("%s (%s–%s)", short(Median(values)), least, most)
 }

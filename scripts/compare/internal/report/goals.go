@@ -51,7 +51,7 @@ func inTurns(name string, baseline, candidate []float64) row {
 	for i := range min(len(baseline), len(candidate)) {
 		ratios = append(ratios, candidate[i]/baseline[i])
 	}
-	return row{name: name, values: [2]float64{median(baseline), median(candidate)}, ratio: median(ratios)}
+	return row{name: name, values: [2]float64{Median(baseline), Median(candidate)}, ratio: Median(ratios)}
 }
 
 func (l *Load) series(name string, of func(*Side) []float64) row {

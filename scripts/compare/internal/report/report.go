@@ -52,8 +52,8 @@ func Machine() string {
 	return fmt.Sprintf("%d cores, %s, %s, %s", runtime.NumCPU(), model, runtime.GOOS, time.Now().Format(time.DateOnly))
 }
 
-// median returns NaN if there are no values.
-func median(values []float64) float64 {
+// Median returns NaN if there are no values.
+func Median(values []float64) float64 {
 	if len(values) == 0 {
 		return math.NaN()
 	}

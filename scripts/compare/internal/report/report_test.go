@@ -82,3 +82,29 @@ func TestLoadsOfCQLHaveTheirOwnCharts(t *testing.T) {
 		}
 	}
 }
+
+func TestComparisonShowsWritesFirstWithDirectionAndRange(t *testing.T) {
+	dir := t.TempDir()
+	compared := Compared{Results: []Result{
+		{System: "etcd", Load: "Read one", CPU: 1},
+		{System: "Cassandra", Load: "Write one", CPU: 30, JIT: 10},
+		{System: "Cassandra", Load: "Write one", CPU: 90, JIT: 10},
+	}}
+	if err := compared.Render(dir); err != nil {
+		t.Fatal(err)
+	}
+	for file, wants := range map[string][]string{
+		"cpu.svg":    {"Write one", "lower is better", "60.0 (30.0–90.0)", "Read one"},
+		"results.md": {"| Write one | – | 60.0 (30.0–90.0) |\n| Read one | 1.00 | – |", "JIT", "| Write one | 17.5 (10.0–25.0) |"},
+	} {
+		text, _ := os.ReadFile(filepath.Join(dir, file))
+		rest := string(text)
+		for _, want := range wants {
+			_, after, found := strings.Cut(rest, want)
+			if !found {
+				t.Fatalf("%s lacks %q, or has it too early:\n%s", file, want, text)
+			}
+			rest = after
+		}
+	}
+}

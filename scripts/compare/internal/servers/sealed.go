@@ -19,3 +19,12 @@ func (d *Dunlin) AwaitSealed(ctx context.Context) error {
 		return err
 	})
 }
+
+// AwaitSettled waits until the nodes have packed their interim runs again, which they begin a minute
+// after the last write. Until then the files are larger, and that work would fall into a turn.
+func (d *Dunlin) AwaitSettled(ctx context.Context, lastWrite time.Time) error {
+	if err := Sleep(ctx, time.Until(lastWrite.Add(63*time.Second))); err != nil {
+		return err
+	}
+	return d.AwaitQuiet(ctx, 2*time.Minute)
+}

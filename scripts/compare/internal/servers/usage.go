@@ -66,16 +66,40 @@ func ProcessCPU(pid int) time.Duration {
 
 // jitTime returns the CPU time of a JVM's compiler threads, or 0 for another program.
 func jitTime(dir string) (sum time.Duration) {
+	for _, thread := range jitThreads(dir) {
+		sum += time.Duration(field(thread+"/schedstat", ""))
+	}
+	return sum
+}
+
+// jitThreads returns the directories of a JVM's compiler threads.
+func jitThreads(dir string) (found []string) {
 	if name, _ := os.ReadFile(dir + "comm"); string(name) != "java\n" {
-		return 0
+		return nil
 	}
 	threads, _ := filepath.Glob(dir + "task/*")
 	for _, thread := range threads {
 		if name, _ := os.ReadFile(thread + "/comm"); strings.Contains(string(name), "CompilerThre") {
-			sum += time.Duration(field(thread+"/schedstat", ""))
+			found = append(found, thread)
 		}
 	}
-	return sum
+	return found
+}
+
+// NiceJIT sets the nice value of the JVMs' compiler threads. Lowering it needs CAP_SYS_NICE.
+func (g Group) NiceJIT(nice int) error {
+	for _, p := range g {
+		for _, thread := range jitThreads(fmt.Sprintf("/proc/%d/", p.cmd.Process.Pid)) {
+			id, err := strconv.Atoi(filepath.Base(thread))
+			if err != nil {
+				return err
+			}
+			if err := unix.Setpriority(unix.PRIO_PROCESS, id, nice); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // field returns the number that follows a name in a file.
@@ -102,4 +126,12 @@ func (g Group) AwaitQuiet(ctx context.Context, limit time.Duration) error {
 		before = now
 	}
 	return g.Check()
+}
+
+// Repeat calls do at least once, and until a time has passed. It returns the number of calls.
+func Repeat(least time.Duration, do func() error) (calls int, err error) {
+	for began := time.Now(); err == nil && (calls == 0 || time.Since(began) < least); calls++ {
+		err = do()
+	}
+	return calls, err
 }
