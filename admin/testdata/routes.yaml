@@ -20,14 +20,14 @@
         members: If `all`, each member is asked for its version, disk and hints.
       response: admin.Status
     - pattern: GET /v1/doctor
-      does: Says what is wrong with the cluster, and how to fix it.
+      does: Says what is wrong with the cluster, and how to fix it. The status is 200 whatever the findings are.
       parameters:
-        backup_max_age: How old the last backup may be, such as `8d`. `0` turns the check off.
+        backup_max_age: How old the last backup may be, such as `8d`. The default is `26h`, and `0` turns the check off.
       response: client.Diagnosis
     - pattern: GET /v1/doctor/safe-to-stop
       does: "Says whether nodes can be stopped now. The status is 200 either way: read `safe`."
       parameters:
-        node: A node's address, or the start of its id. May be repeated.
+        node: A node's address, the start of its id, or `self`. Required, and may be repeated.
         ignore_keyspace: A keyspace that may lose its quorum. May be repeated.
       response: client.StopVerdict
     - pattern: GET /v1/staleness
@@ -61,26 +61,26 @@
       request: client.ChangeRequest
       response: client.LayoutPlan
     - pattern: POST /v1/layout/changes
-      does: Begins a topology change, and responds with 202, or with 200 if nothing is left to do. `kind` is `decommission`, `remove` or `replace`, with `node`; `zone`, with `node` and `zone`; or `replication`, with `keyspace` and `factors`.
+      does: Begins a topology change, and responds with 202, or with 200 if nothing is left to do. `kind` is `decommission`, `remove` or `replace`, with `node`; `zone`, with `node` and `zone`; or `replication`, with `keyspace` and `factors`. Unlike the command, this route queues a change of replication only with `queue`, and changes the strategy only with `strategy`. `replication_changes` in the status lists a queued change until its last step has finished.
       request: client.ChangeRequest
       response: client.LayoutPlan
     - pattern: GET /v1/layout/change
       does: Returns the progress of the topology change, or 204 if there is none.
       response: client.ChangeProgress
     - pattern: DELETE /v1/layout/change
-      does: Aborts the topology change. It is refused once reads use the new replicas.
+      does: Aborts the topology change or a pending replacement. Changes of replication are aborted together with their whole queue. A change cannot be aborted once reads use the new replicas.
       response: client.Aborted
     - pattern: POST /v1/init
       does: Bootstraps a cluster, unless the node is a member of one. Send `{}`.
       response: client.Invitation
     - pattern: POST /v1/invitations
-      does: Creates a join token.
+      does: Creates a join token. `seconds` is required, from 10 seconds to 30 days.
       request: client.InviteRequest
       response: client.Invitation
     - pattern: DELETE /v1/invitations
-      does: Revokes the join tokens, and responds with `{}`.
+      does: Revokes the join tokens, except those in token files, and responds with `{}`.
     - pattern: POST /v1/recover
-      does: Makes the survivors the only members, after a majority is lost for good. It responds with 204.
+      does: Makes the survivors the only members, after a majority is lost for good. It responds with 204. Unless `dry_run` is set, it acts at once, and cannot be undone.
       request: client.RecoverRequest
 
 - title: Tables and retention
@@ -99,7 +99,7 @@
       does: Lists the retention rules of stream prefixes.
       response: client.StreamRetention
     - pattern: POST /v1/stream-retention
-      does: Sets, drops or previews a prefix's retention rule.
+      does: Sets, drops or previews a prefix's retention rule. Counting the affected streams takes up to four seconds.
       request: client.RetentionChange
       response: client.RetentionChanged
     - pattern: GET /v1/offline-tables
@@ -110,7 +110,7 @@
       request: client.UndropOptions
       response: client.Undropped
     - pattern: POST /v1/tables/{table}/merge
-      does: Merges one part of a truncated table's rows into its successor. `{table}` is `keyspace.table`. Continue by sending the response's `id`, and its `next` as `after`.
+      does: Merges one part of a truncated table's rows into its successor. `{table}` is `keyspace.table`. Continue by sending the response's `id`, and its `next` as `after`, to any node, until there is no `next`. Each request copies for about two seconds.
       request: client.MergeOptions
       response: client.Merged
     - pattern: POST /v1/tables/{table}/forget
@@ -132,7 +132,7 @@
     - pattern: POST /v1/repair
       does: Starts anti-entropy on this node now, and does not wait for it.
       parameters:
-        table: Repair only this `keyspace.table`.
+        table: Repair only the keyspace of this `keyspace.table`.
       response: admin.Repair
     - pattern: POST /v1/repair/accept-loss
       does: Gives up, for good, this node's damaged rows that no replica can read.
@@ -151,10 +151,10 @@
       does: Turns authentication on, which cannot be undone. Send `{}`.
       response: client.AccessChanged
     - pattern: GET /v1/ca
-      does: Returns the cluster's CA certificate.
+      does: Returns the cluster's CA certificate, and during a rotation the next one too. It responds with 409 while authentication is off.
       response: client.Authority
     - pattern: POST /v1/ca
-      does: Creates a new CA, which takes over after seven days by default.
+      does: Creates a new CA, which takes over after `seconds`. Send `{}` for seven days.
       request: client.RotateRequest
       response: client.Authority
 
