@@ -131,6 +131,15 @@ func read(tb testing.TB, paths ...string) (all string) {
 	return all
 }
 
+// TestAcceptedStatements covers forms that the manual does not show. The file has one a line.
+func TestAcceptedStatements(t *testing.T) {
+	for statement := range strings.SplitSeq(strings.TrimSpace(read(t, "testdata/accepted")), "\n") {
+		if _, _, err := Parse(statement); err != nil {
+			t.Errorf("%s: %v", statement, err)
+		}
+	}
+}
+
 // sqlExample is a statement of the manual. Its subject is the nearest comment above it.
 type sqlExample struct{ subject, statement string }
 
