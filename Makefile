@@ -196,6 +196,11 @@ spark: ## write and read a table with Spark's connector (needs Java 17)
 	bash scripts/drivers/get.sh spark
 	$(GO) test ./internal/test/e2e -run TestSpark -count=1 -v -args -drivers ../../../bin/drivers
 
+.PHONY: recipes
+recipes: ## follow docs/move-from-cassandra.md and docs/duckdb.md with Cassandra, DSBulk and DuckDB (needs Java 17)
+	bash scripts/drivers/get.sh cassandra dsbulk python duckdb
+	$(GOTEST) ./internal/test/e2e -run TestRecipes -v -timeout 20m -args -drivers ../../../bin/drivers
+
 .PHONY: s3
 s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
 s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), and restore from it

@@ -1,0 +1,16 @@
+<project>
+  <modelVersion>4.0.0</modelVersion>
+  <groupId>dunlin</groupId>
+  <artifactId>dsbulk</artifactId>
+  <version>0</version>
+  <properties><dsbulk>1.10.0</dsbulk></properties>
+  <dependencies>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-runner</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-workflow-load</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-workflow-unload</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-connectors-csv</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-connectors-json</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-executor-reactor</artifactId><version>${dsbulk}</version></dependency>
+    <dependency><groupId>com.datastax.oss</groupId><artifactId>dsbulk-batcher-reactor</artifactId><version>${dsbulk}</version></dependency>
+  </dependencies>
+</project>
