@@ -50,7 +50,7 @@ func TestSweepOfSharedPacks(t *testing.T) {
 			var rows [][]byte
 			for row := range 150 {
 				text := "text"
-				if p == 1 && row == 7 { // it stays an ordinary key, and ends a purge's batch
+				if p == 1 && row == 7 { // it stays an ordinary key
 					text = strings.Repeat("x", bulk.Threshold+1)
 				}
 				key, _ := shape.AppendRowKey(nil, token.Of([]byte(name)), []byte(name), suffixOf(row))

@@ -226,6 +226,29 @@ func TestPurgeMayLengthen(t *testing.T) {
 	}
 }
 
+// TestPurgeOfMoreThanABatch: a row that the purge left out would be visible once its tombstone has gone.
+func TestPurgeOfMoreThanABatch(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t, vfs.NewMem(), 1, nil)
+		defer f.stop(t)
+		var keys [][]byte
+		for row := range 12 {
+			keys = append(keys, kit.Rows.Key("p", row))
+			f.write(t, keys[row], cells(cell(3, 10, strings.Repeat("x", purgeBytes/10))))
+			synctest.Wait() // for flushes, which could refuse the next write
+		}
+		head := record.Head{Deletion: record.Deletion{Timestamp: 20, Seconds: 100}}
+		f.write(t, kit.Rows.HeadKey("p"), head.Append(nil))
+
+		f.purge(t, "p", record.PurgeForm{Horizon: 100}, keys...)
+		for row, key := range keys {
+			if f.stored(t, key) != nil {
+				t.Errorf("row %d is still stored", row)
+			}
+		}
+	})
+}
+
 // TestPurgeKeepsNewerWrites: those that came after the caller's look, that are queued
 // in front of the purge, and behind it.
 func TestPurgeKeepsNewerWrites(t *testing.T) {

@@ -1023,8 +1023,9 @@ plant 'stream rules: no replica stands in' node/internal/expiry/expirer.go '' 's
 package=./antientropy scenario=TestCrashes
 plant 'marks: a leaf of a window stays clean after a write' replica/marks.go '' \
   '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
-scenario=TestSweepOfSharedPacks
+package=./replica scenario=TestPurgeOfMoreThanABatch
 plant 'sweep: a purge forgets the keys beyond its limit' replica/purge.go '' 's/keys = keys\[read:\]/keys = keys[max(read, len(some)):]/'
+package=./antientropy scenario=TestSweepOfSharedPacks
 plant 'sweep: an ordinary row outlasts its tombstone' storage/batch.go '' 's/if w.rows.iter.OnlyInSources() {/if runs.Sealable(w.Key()) {/'
 plant 'sweep: the first tombstone ends the walk of all' antientropy/sweep.go '' 's/if bytes.Compare(r.End, end) > 0 {/if bytes.Equal(end, nil) {/; s/len(swept.Partitions) == 1/true/'
 plant 'sweep: a purge of only sealed rows is not applied' storage/committer.go '' 's/b.keys.Empty()/b.b.Empty()/'
