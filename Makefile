@@ -78,6 +78,10 @@ vet: ## gofmt and go vet (the house rules are tests: internal/test/tidy)
 lint: vet ## vet and staticcheck
 	$(GO) tool staticcheck -tags surface ./...
 
+.PHONY: audit
+audit: ## known vulnerabilities, by govulncheck and npm audit; fails if it cannot reach their databases: VULNDB=URL
+	VULNDB='$(VULNDB)' bash scripts/audit.sh
+
 # The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
@@ -247,7 +251,7 @@ deploy-files:
 	scripts/dist/debian.sh $(DEBIAN)
 	scripts/dist/check-files.sh $(DEBIAN)
 
-# Follow docs/install.md with the .deb, on three systems that systemd-nspawn boots.
+# Follow docs/systemd.md with the .deb, on three systems that systemd-nspawn boots.
 deploy-systemd:
 	scripts/dist/tools.sh ip
 	scripts/dist/debian.sh $(DEBIAN)
@@ -296,8 +300,8 @@ bench-backup: ## increments, restore time, compression and memory of backups, wi
 	$(GOTEST) ./internal/test/e2e -run TestBackupRatios -v -timeout 3h -args -backup-size $(or $(SIZE),1GB)
 
 .PHONY: bench-limits
-bench-limits: ## one user's p99 while another offers ten times its write rate limit: LIMIT=500KB BATCH=100
-	$(GOTEST) ./internal/test/e2e -run TestNoisyNeighbor -count=1 -v -args -noisy-limit $(or $(LIMIT),500KB) -noisy-batch $(or $(BATCH),100)
+bench-limits: ## one user's p99 while another offers ten times its write rate limit: LIMIT=500KB BATCH=100 ARGS='-noisy-each 20s'
+	$(GOTEST) ./internal/test/e2e -run TestNoisyNeighbor -count=1 -v -args -noisy-limit $(or $(LIMIT),500KB) -noisy-batch $(or $(BATCH),100) $(ARGS)
 
 .PHONY: bench-sustained
 bench-sustained: build ## ingest against release 0.2, in turns, as the store grows: SIZE=4GB LOADS=scattered,grouped,sensors,single,steady ARGS=-h
@@ -325,11 +329,11 @@ bench-groups: build ## server CPU for an event of a consumer group, a plain tail
 	bin/compare/groups $(ARGS)
 
 .PHONY: compare
-compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd in turns: ROUNDS=3 EACH=10s WARMUP=1m ARGS=-h (needs Java 17)
+compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd in turns: ROUNDS=3 EACH=20s WARMUP=1m ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra
 	cd scripts/compare && $(GO) build -o ../../bin/compare/ . github.com/nats-io/nats-server/v2
 	cd scripts/compare && $(GO) build -o ../../bin/compare/etcd go.etcd.io/etcd/server/v3
-	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),10s) -warmup $(or $(WARMUP),1m) $(ARGS)
+	bin/compare/compare -rounds $(or $(ROUNDS),3) -each $(or $(EACH),20s) -warmup $(or $(WARMUP),1m) $(ARGS)
 
 .PHONY: charts
 charts: ## make the tables and charts of the benchmarks from their JSON files in DIR=docs/benchmarks

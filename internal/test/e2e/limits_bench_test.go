@@ -22,7 +22,8 @@ import (
 var (
 	noisyLimit  = flag.String("noisy-limit", "", "run TestNoisyNeighbor with this write rate limit, such as 500KB")
 	noisyBatch  = flag.Int("noisy-batch", 100, "events in each request of the noisy user")
-	noisyRounds = flag.Int("noisy-rounds", 5, "rounds of TestNoisyNeighbor, each of about 13 s")
+	noisyRounds = flag.Int("noisy-rounds", 5, "rounds of TestNoisyNeighbor")
+	noisyEach   = flag.Duration("noisy-each", 3*time.Second, "length of a turn of TestNoisyNeighbor")
 )
 
 // producer posts one body to all nodes in turn, at a fixed rate, whatever the responses are.
@@ -88,7 +89,8 @@ func TestNoisyNeighbor(t *testing.T) {
 	if *noisyLimit == "" {
 		t.Skip("a benchmark: make bench-limits runs it")
 	}
-	const warmUp, measured = time.Second, 3 * time.Second
+	const warmUp = time.Second
+	measured := *noisyEach
 	limit, err := units.ParseRate(*noisyLimit)
 	if err != nil {
 		t.Fatal(err)
