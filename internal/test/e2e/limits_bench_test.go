@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -119,7 +121,11 @@ func TestNoisyNeighbor(t *testing.T) {
 		{name: "beside the allowed load", noisy: unlimited, rate: offered / 10},
 		{name: "beside an unlimited user", noisy: unlimited, rate: offered},
 	}
+	// Both users share this process, and the noisy user's garbage must not delay the quiet user.
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(2 << 30))
 	measure := func(turn int) {
+		runtime.GC()
 		var noise sync.WaitGroup
 		if noisy := turns[turn].noisy; noisy != nil {
 			noise.Go(func() { noisy.run(t.Context(), turns[turn].rate, warmUp+measured) })
