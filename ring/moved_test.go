@@ -6,7 +6,7 @@ import (
 )
 
 // TestMovedByJoin: one more node moves hardly more than what it gets, in clusters of
-// all usual sizes. The figures are in docs/performance.md: -run MovedByJoin -v.
+// all usual sizes. With -v the test prints the figures.
 func TestMovedByJoin(t *testing.T) {
 	const most = 1.05
 	placements := []Placement{simple(3)}

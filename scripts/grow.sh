@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures changes of the layout for docs/performance.md: three nodes are filled for
+# Measures changes of the layout: three nodes are filled for
 # PRELOAD seconds; a fourth joins while a client goes on at RATE operations a second
 # (every second one is a read), then one is lost for good and a fresh one replaces it.
 # Last, a fourth joins three others that have no clients. Linux; needs a built bin/dunlin.

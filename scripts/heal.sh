@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures how fast replicas heal, for docs/performance.md: a node of three is away for
+# Measures how fast replicas heal: a node of three is away for
 # OUTAGE seconds at RATE events a second (256 bytes), on top of BASE_SECONDS of full
 # load before; then it comes back, once with hints and once without, by
 # anti-entropy alone. Before that: how much anti-entropy reads while nothing fails. Linux; needs a built bin/dunlin.

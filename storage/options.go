@@ -25,8 +25,8 @@ const l0CompactionThreshold = 8
 // also waits for as many changes as there are files, so the rewrites cost a constant for each change.
 const manifestBytes = 1 << 20
 
-// rowOptions are Pebble's options for the row store; docs/performance.md and the
-// decisions beside it say where the numbers come from.
+// rowOptions are Pebble's options for the row store. The decisions in docs/adr say where the
+// numbers come from.
 func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options {
 	o := e.baseOptions(cache, openFiles)
 	e.pace = o.Experimental.CompactionScheduler.(*scheduler)
