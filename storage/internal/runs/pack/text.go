@@ -60,6 +60,7 @@ func (c *compressor) compress(chunk []byte, level Level) (codec byte, stored []b
 	short := len(chunk) < zstdMin
 	if level != Small || short {
 		c.chunk = resize(c.chunk, s2.MaxEncodedLen(len(chunk)))
+		//lint:ignore SA1019 The pack format fixes this codec.
 		stored = s2.Encode(c.chunk, chunk)
 		if level == Fast || short || len(stored) <= len(chunk)*3/4 {
 			c.fast = c.fast || !short
