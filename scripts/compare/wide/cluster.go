@@ -180,7 +180,7 @@ func (c *cluster) startProfiles(ctx context.Context, o *options, l load) *errgro
 }
 
 // verify checks that the replicas have applied three rows for each event, and reads one stream
-// in 1,999 back from all its replicas.
+// in 199 back from all its replicas.
 func (c *cluster) verify(ctx context.Context) error {
 	counted, err := c.Metrics(ctx)
 	if err != nil {
@@ -191,7 +191,7 @@ func (c *cluster) verify(ctx context.Context) error {
 	}
 	sample := map[int][]int64{}
 	for n := range c.written {
-		if stream := logs.Stream(n); stream%1999 == 0 {
+		if stream := logs.Stream(n); stream%199 == 0 {
 			sample[stream] = append(sample[stream], n)
 		}
 	}

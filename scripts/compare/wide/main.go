@@ -118,7 +118,7 @@ func run(ctx context.Context, o *options) (err error) {
 // readBack verifies the clusters, smallest first. It stops each afterward, which leaves the cores to the larger ones.
 func readBack(ctx context.Context, clusters []*cluster) (failures error) {
 	for _, c := range clusters {
-		reading, cancel := context.WithTimeout(ctx, time.Minute)
+		reading, cancel := context.WithTimeout(ctx, 5*time.Minute)
 		err := c.verify(reading)
 		cancel()
 		c.Kill()
