@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/antientropy/tree"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica"
@@ -70,7 +71,7 @@ func newCluster(tb testing.TB, nodes int, change func(*Config)) *cluster {
 	}
 	v := c.catalog.View()
 	for i := range nodes {
-		n := &node{number: i, id: kit.Node(i + 1), fs: vfs.NewCrashableMem(), view: v}
+		n := &node{number: i, id: kit.Node(i + 1), fs: crashfs.New(), view: v}
 		c.nodes = append(c.nodes, n)
 		c.open(tb, n)
 	}

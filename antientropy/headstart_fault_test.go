@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 )
@@ -91,7 +92,7 @@ func TestHeadStartSurvivesCrashes(t *testing.T) {
 		var pieces atomic.Int32
 		var mu sync.Mutex // guards crashed
 		var crashed []vfs.FS
-		disk := vfs.NewCrashableMem()
+		disk := crashfs.New()
 		j.moveTo(t, watch(disk, func(op errorfs.Op) error {
 			if copying.Load() && createsPiece(op) {
 				pieces.Add(1)

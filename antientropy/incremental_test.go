@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
@@ -183,7 +184,7 @@ func TestFaultsUnderSteadyWrites(t *testing.T) {
 			s.restart(b, b.fs)
 		},
 		"verified rows are taken back": func(s *steady, _, b *node) {
-			earlier := b.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{})
+			earlier := b.fs.(*crashfs.FS).CrashClone(vfs.CrashCloneCfg{})
 			s.write(80 * time.Second)
 			s.restart(b, earlier)
 		},

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
@@ -42,7 +43,7 @@ func TestRestartDoesNotReadTheStore(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			before := b.counter(b.ae.metrics.rowsRead)
-			s.restart(a, a.fs.(*vfs.MemFS).CrashClone(vfs.CrashCloneCfg{}))
+			s.restart(a, a.fs.(*crashfs.FS).CrashClone(vfs.CrashCloneCfg{}))
 			restarted := time.Now()
 			time.Sleep(time.Minute) // the leaf has settled
 			read := s.rowsRead() - before

@@ -17,6 +17,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/wire"
@@ -25,7 +26,7 @@ import (
 // holder is a log on a disk that can crash. Batches are known by when they were born.
 type holder struct {
 	*Log
-	fs       *vfs.MemFS
+	fs       *crashfs.FS
 	registry *prometheus.Registry
 	stop     func() // of Run
 	close    func() error
@@ -123,7 +124,7 @@ func (h *holder) do(t *testing.T, line string) (said any) {
 func TestStories(t *testing.T) {
 	datadriven.RunTest(t, "testdata/stories", func(t *testing.T, d *datadriven.TestData) (out string) {
 		synctest.Test(t, func(t *testing.T) {
-			h := &holder{fs: vfs.NewCrashableMem(), fails: map[hlc.Timestamp]error{}}
+			h := &holder{fs: crashfs.New(), fails: map[hlc.Timestamp]error{}}
 			h.open(t)
 			h.run(t)
 			defer h.end(t)
@@ -140,7 +141,7 @@ func TestStories(t *testing.T) {
 
 // TestBeforeTheDisk: what waits for the disk is bounded, is not acknowledged, and holds the promise back.
 func TestBeforeTheDisk(t *testing.T) {
-	h := &holder{fs: vfs.NewMem()}
+	h := &holder{fs: crashfs.New()}
 	h.open(t)
 	heard := make(wire.Verdicts, 2)
 	h.Hold(group(10, 400), time.Now(), heard, 0)

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	events "github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica"
@@ -76,7 +77,7 @@ type machine struct {
 	*schedule
 	id      ring.NodeID
 	offset  time.Duration
-	fs      *vfs.MemFS
+	fs      *crashfs.FS
 	ceiling hlc.Timestamp // on disk
 
 	lock sync.Mutex // guards now
@@ -360,7 +361,7 @@ func runSchedule(t *testing.T, seed uint64, without string) string {
 	s := &schedule{t: t, without: without, random: rand.New(rand.NewPCG(seed, 1)), acked: map[events.ID][]hlc.Timestamp{}, first: map[string][]byte{}}
 	s.view = kit.Cluster(t, kit.Members(3), 3).View()
 	for i := range 3 {
-		m := &machine{schedule: s, id: kit.Node(i + 1), fs: vfs.NewCrashableMem(), offset: time.Duration(s.roll(int64(4800*time.Millisecond))) - 2400*time.Millisecond}
+		m := &machine{schedule: s, id: kit.Node(i + 1), fs: crashfs.New(), offset: time.Duration(s.roll(int64(4800*time.Millisecond))) - 2400*time.Millisecond}
 		s.machine = append(s.machine, m)
 		m.start()
 	}

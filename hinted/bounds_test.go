@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
@@ -270,7 +271,7 @@ func TestCountedBytes(t *testing.T) {
 // kept by refusing older groups, also after a crash.
 func TestPromise(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		fs := vfs.NewCrashableMem()
+		fs := crashfs.New()
 		w := openWorld(t, fs, testConfig())
 		w.setDead(true, 2)
 		w.run()

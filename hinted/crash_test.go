@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
@@ -94,7 +95,7 @@ func TestReopen(t *testing.T) {
 func TestTicker(t *testing.T) {
 	left := func(interval time.Duration) (hints int64) {
 		synctest.Test(t, func(t *testing.T) {
-			fs := vfs.NewCrashableMem()
+			fs := crashfs.New()
 			cfg := testConfig()
 			cfg.SyncInterval = interval
 			w := openWorld(t, fs, cfg)
@@ -137,7 +138,7 @@ type plan struct {
 func (p plan) live(t *testing.T) (wrong string) {
 	synctest.Test(t, func(t *testing.T) {
 		random := rand.New(rand.NewPCG(p.seed, 1))
-		fs := vfs.NewCrashableMem()
+		fs := crashfs.New()
 		cfg := testConfig()
 		cfg.SegmentBytes, cfg.ReplayBytes = 1500, 700
 		w := openWorld(t, fs, cfg)
@@ -245,7 +246,7 @@ func TestCrashes(t *testing.T) {
 	for seed := range uint64(10) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
-			fs := vfs.NewCrashableMem()
+			fs := crashfs.New()
 			w := openWorld(t, fs, testConfig())
 			w.setDead(true, 2)
 			w.run()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -83,7 +84,7 @@ func periodic(_ *Config, s *storage.Config) {
 }
 
 func TestVotesAreSyncedWithPeriodicDurability(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	f := newFixture(t, fs, 2, periodic)
 	f.expectVote(t, cas.Accept, 10, 0)
 	crashed := fs.CrashClone(vfs.CrashCloneCfg{})

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -52,7 +53,7 @@ func TestApply(t *testing.T) {
 
 // TestAcknowledgedSurvivesCrash: what the sink has heard of is on disk.
 func TestAcknowledgedSurvivesCrash(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	f := newFixture(t, fs, 2, nil)
 	var wg sync.WaitGroup
 	for i := range 8 {

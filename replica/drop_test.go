@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/wire"
@@ -91,7 +92,7 @@ func TestDropAndCrash(t *testing.T) {
 	undone := 0
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 3))
-		fs := vfs.NewCrashableMem()
+		fs := crashfs.New()
 		f := newFixture(t, fs, 3, nil)
 		f.fill(t)
 		if err := f.Adopt(t.Context(), f.first.Drop(kit.Rows).View()); err != nil {

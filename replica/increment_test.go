@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -97,7 +98,7 @@ func TestIncrementsOfOneRequest(t *testing.T) {
 // TestShardsOutliveOnlyCleanStops: a replica that comes back with an older total must not
 // replace the newer one that others have.
 func TestShardsOutliveOnlyCleanStops(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	periodic := func(_ *Config, store *storage.Config) { store.Durability = storage.Periodic }
 	var other shardSink
 	f := newFixture(t, fs, 2, periodic)

@@ -20,6 +20,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -156,7 +157,7 @@ func TestFenceRises(t *testing.T) {
 // TestFenceSurvivesACrash, also with another number of committers; one that cannot
 // be read is no reason to take late groups.
 func TestFenceSurvivesACrash(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	f := newFixture(t, fs, 2, nil)
 	f.mustRaise(t, 7e6)
 	clone := fs.CrashClone(vfs.CrashCloneCfg{})

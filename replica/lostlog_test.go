@@ -14,6 +14,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/replication/cas"
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
@@ -21,16 +22,16 @@ import (
 )
 
 // endings are the ways in which a node ends. Each returns what is left on its disk.
-var endings = map[string]func(t *testing.T, f *fixture, fs *vfs.MemFS) *vfs.MemFS{
-	"clean stop": func(t *testing.T, f *fixture, fs *vfs.MemFS) *vfs.MemFS {
+var endings = map[string]func(t *testing.T, f *fixture, fs *crashfs.FS) *crashfs.FS{
+	"clean stop": func(t *testing.T, f *fixture, fs *crashfs.FS) *crashfs.FS {
 		f.stop(t)
 		return fs.CrashClone(vfs.CrashCloneCfg{})
 	},
-	"kill": func(t *testing.T, f *fixture, fs *vfs.MemFS) *vfs.MemFS {
+	"kill": func(t *testing.T, f *fixture, fs *crashfs.FS) *crashfs.FS {
 		defer f.stop(t)
 		return fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 2))})
 	},
-	"power loss after two seconds": func(t *testing.T, f *fixture, fs *vfs.MemFS) *vfs.MemFS {
+	"power loss after two seconds": func(t *testing.T, f *fixture, fs *crashfs.FS) *crashfs.FS {
 		defer f.stop(t)
 		time.Sleep(2 * time.Second)
 		return fs.CrashClone(vfs.CrashCloneCfg{})
@@ -38,8 +39,8 @@ var endings = map[string]func(t *testing.T, f *fixture, fs *vfs.MemFS) *vfs.MemF
 }
 
 // restarted is a replica after its second start. Pebble's first log has an older format.
-func restarted(t *testing.T, change func(*Config, *storage.Config)) (*fixture, *vfs.MemFS) {
-	fs := vfs.NewCrashableMem()
+func restarted(t *testing.T, change func(*Config, *storage.Config)) (*fixture, *crashfs.FS) {
+	fs := crashfs.New()
 	newFixture(t, fs, 2, change).stop(t)
 	return newFixture(t, fs, 2, change), fs
 }

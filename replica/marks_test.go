@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage"
@@ -265,12 +266,12 @@ func TestNoCrashLeavesAStaleCleanLeaf(t *testing.T) {
 	}
 	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 7))
-		fs := vfs.NewCrashableMem()
+		fs := crashfs.New()
 		f := newFixture(t, fs, 1, nil)
 		leaf := rowsLeaf("p")
 		f.mustApply(t, group(entry("p", 0)))
 		written := 1
-		var clones []*vfs.MemFS
+		var clones []*crashfs.FS
 		for range 20 {
 			if rng.IntN(3) > 0 {
 				// The number of rows stands for the content.

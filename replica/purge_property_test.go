@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
@@ -298,7 +299,7 @@ func TestCrashWhilePurging(t *testing.T) {
 func purgeCrashRun(t *testing.T, seed uint64, headFirst bool) (shown, gone int) {
 	const rows, live = 150, 15
 	rng := rand.New(rand.NewPCG(seed, 11))
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	f := newFixture(t, fs, 1, nil)
 	head := record.Head{Deletion: record.Deletion{Timestamp: 20, Seconds: 100}}
 	f.write(t, kit.Rows.HeadKey("p"), head.Append(nil))
@@ -312,7 +313,7 @@ func purgeCrashRun(t *testing.T, seed uint64, headFirst bool) (shown, gone int) 
 		entries = append(entries, record.AppendEntry(nil, keys[n], fragment))
 	}
 	f.mustApply(t, group(entries...))
-	var clones []*vfs.MemFS
+	var clones []*crashfs.FS
 	crash := func() {
 		clones = append(clones, fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng}))
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -53,7 +54,7 @@ func (i *increment) Done(err error) {
 
 func TestItemsThatReadSeeEachOtherAndAreSynced(t *testing.T) {
 	const items = 200
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	cfg := testConfig()
 	cfg.Durability, cfg.SyncInterval = Periodic, time.Minute
 	e := mustOpen(t, cfg, fs)

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
@@ -166,13 +167,13 @@ func TestPartialDirectoriesAreRefused(t *testing.T) {
 // returns how many acknowledged writes are gone.
 func crashRun(t *testing.T, cfg Config, seed uint64, keep int) (acked, lost int) {
 	t.Helper()
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	e := mustOpen(t, cfg, fs)
 	shape := record.Shape{Table: 9, Clustering: []record.Component{{Type: types.Int}}}
 	random := rand.New(rand.NewPCG(seed, 1))
 	const writers, crashAfter = 6, 1500
 	var total atomic.Int64
-	var clone *vfs.MemFS
+	var clone *crashfs.FS
 	stop := make(chan struct{})
 	ackedBefore := make([][][]byte, writers)
 	var wg sync.WaitGroup

@@ -16,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/types"
@@ -83,7 +84,7 @@ func TestPeriodicLosesAtMostAnInterval(t *testing.T) {
 			const bound = 10 * time.Millisecond
 			cfg := testConfig()
 			cfg.Durability, cfg.SyncInterval = Periodic, interval
-			fs := vfs.NewCrashableMem()
+			fs := crashfs.New()
 			e := mustOpen(t, cfg, fs)
 			acked := map[string]time.Time{}
 			for i := range 200 {
@@ -127,7 +128,7 @@ func TestPeriodicLosesAtMostAnInterval(t *testing.T) {
 func TestPeriodicCloseSyncs(t *testing.T) {
 	cfg := testConfig()
 	cfg.Durability, cfg.SyncInterval = Periodic, time.Hour
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	e := mustOpen(t, cfg, fs)
 	key := rowKey(t, &plainShape, []byte("p"), 1)
 	put(t, e, key, liveRow(1))
@@ -232,7 +233,7 @@ func TestLogErrorsAreFatal(t *testing.T) {
 
 func logErrorRun(t *testing.T, durability Durability, hit func(errorfs.Op) bool) {
 	broken := errors.New("broken disk")
-	base := vfs.NewCrashableMem()
+	base := crashfs.New()
 	fs := newFaultyFS(base, func(op errorfs.Op) error {
 		if strings.Contains(op.Path, "rows") && strings.HasSuffix(op.Path, ".log") && hit(op) {
 			return broken
@@ -470,13 +471,13 @@ func TestCrashesWhileOpening(t *testing.T) {
 	for _, second := range []bool{false, true} {
 		for n := 0; ; n += stride {
 			random := rand.New(rand.NewPCG(uint64(n), 3))
-			base := vfs.NewCrashableMem()
+			base := crashfs.New()
 			if second {
 				if err := mustOpen(t, testConfig(), base).Close(); err != nil {
 					t.Fatal(err)
 				}
 			}
-			var clone *vfs.MemFS
+			var clone *crashfs.FS
 			var at atomic.Int64
 			fs := newFaultyFS(base, func(errorfs.Op) error {
 				if at.Add(1) == int64(n)+1 {

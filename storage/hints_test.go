@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 )
 
 func hintPairs(from, to int) []HintPair {
@@ -64,7 +66,7 @@ func TestHintsInOrder(t *testing.T) {
 // TestHintsAndCrashes: what was synced survives, by its own write or by Sync, and
 // what was not is gone here.
 func TestHintsAndCrashes(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	e := mustOpen(t, testConfig(), fs)
 	h := e.Hints()
 	if err := errors.Join(h.Write(hintPairs(1, 3), false), h.Sync(), h.Write(hintPairs(3, 4), false), h.Write(hintPairs(4, 5), true)); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -48,7 +49,7 @@ func held(c *committer, b *Batch) int {
 // Yet they are durable with their item.
 func TestInsertedKeysAreNotHeld(t *testing.T) {
 	const items, keysEach, keyBytes = 3, 2000, 1000
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	e := mustOpen(t, testConfig(), fs)
 	prefix := record.AppendSpacePrefix(make([]byte, 0, keyBytes), 1, 4)
 	var inserted uint32

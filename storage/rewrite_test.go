@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -244,7 +245,7 @@ func TestRewriteWhileTheDiskIsFull(t *testing.T) {
 // TestRewriteIsDurableWithTheNextSync: a crash after a later write was acknowledged
 // finds what was rewritten before it.
 func TestRewriteIsDurableWithTheNextSync(t *testing.T) {
-	fs := vfs.NewCrashableMem()
+	fs := crashfs.New()
 	e := mustOpen(t, testConfig(), fs)
 	key := rowKey(t, &plainShape, []byte("p"), 1)
 	put(t, e, key, cellRow(1, 1, "old"))
@@ -257,7 +258,7 @@ func TestRewriteIsDurableWithTheNextSync(t *testing.T) {
 	if err := e.Close(); err != nil {
 		t.Fatal(err)
 	}
-	for want, clone := range map[string]*vfs.MemFS{"old": lost, "new": kept} {
+	for want, clone := range map[string]*crashfs.FS{"old": lost, "new": kept} {
 		e := mustOpen(t, testConfig(), clone)
 		if row, _ := stored(t, e, key); len(row.Cells) != 1 || string(row.Cells[0].Value) != want {
 			t.Errorf("%+v is stored, want %s", row, want)

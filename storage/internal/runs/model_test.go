@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -28,7 +29,7 @@ type trial struct {
 	t      *testing.T
 	random *rand.Rand
 	store  *testStore
-	disk   *vfs.MemFS
+	disk   *crashfs.FS
 	marks  atomic.Uint64
 
 	now     model
@@ -51,30 +52,13 @@ type trial struct {
 
 // crash is what was durable before some operation on the disk.
 type crash struct {
-	disk   *vfs.MemFS
+	disk   *crashfs.FS
 	synced int
 }
 
-// uncloned keeps the trial from cloning a disk during the operations in which MemFS takes its lock
-// against clones twice. A clone that began in between would deadlock.
-type uncloned struct {
-	vfs.FS
-	trial *trial
-}
-
-func (u uncloned) Link(from, to string) (err error) {
-	u.trial.locked(func() { err = u.FS.Link(from, to) })
-	return err
-}
-
-func (u uncloned) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (file vfs.File, err error) {
-	u.trial.locked(func() { file, err = u.FS.ReuseForWrite(from, to, category) })
-	return file, err
-}
-
-func (r *trial) open(disk *vfs.MemFS) {
+func (r *trial) open(disk *crashfs.FS) {
 	r.disk = disk
-	r.store = openStore(r.t, errorfs.Wrap(uncloned{disk, r}, errorfs.InjectorFunc(func(op errorfs.Op) error {
+	r.store = openStore(r.t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.armed && op.Kind.ReadOrWrite() == errorfs.OpIsWrite && op.Kind != errorfs.OpFileWrite && r.chance.IntN(60) == 0 {
@@ -327,7 +311,7 @@ func (r *trial) close() {
 }
 
 func (r *trial) run(steps int) {
-	r.open(vfs.NewCrashableMem())
+	r.open(crashfs.New())
 	defer r.close()
 	for range 5 { // these rows stay ordinary keys
 		r.batch(false, pebble.Sync)

@@ -25,6 +25,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 )
 
 // Op is an operation that an injector may fail.
@@ -40,7 +42,7 @@ type Disk struct {
 	slow atomic.Int64 // the least time between two syncs of a log, in nanoseconds
 
 	mu       sync.Mutex // guards the fields below
-	mem      *vfs.MemFS
+	mem      *crashfs.FS
 	injector Injector
 	room     uint64 // bytes that are free; 0: plenty
 	failing  bool
@@ -53,7 +55,7 @@ type Disk struct {
 
 // New makes an empty disk.
 func New(seed uint64) *Disk {
-	return &Disk{rand: rand.New(rand.NewPCG(seed, 0xd15c)), mem: vfs.NewCrashableMem(), unsynced: map[string]bool{}}
+	return &Disk{rand: rand.New(rand.NewPCG(seed, 0xd15c)), mem: crashfs.New(), unsynced: map[string]bool{}}
 }
 
 // FS returns the file system as this boot sees it. After a Crash, a new boot
@@ -292,18 +294,18 @@ func flip(fs vfs.FS, path string, text []byte, after int) (hit bool, err error) 
 }
 
 // Wipe leaves an empty disk.
-func (d *Disk) Wipe() { d.Restore(vfs.NewCrashableMem()) }
+func (d *Disk) Wipe() { d.Restore(crashfs.New()) }
 
 // Copy returns an image of the disk as it is, to be put back with Restore: a
 // backup of the kind that operators make of virtual machines.
-func (d *Disk) Copy() *vfs.MemFS {
+func (d *Disk) Copy() *crashfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: d.rand})
 }
 
 // Restore replaces the content by an image. The node must not be running.
-func (d *Disk) Restore(image *vfs.MemFS) {
+func (d *Disk) Restore(image *crashfs.FS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mem = image

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/test/crashfs"
 )
 
 // File is a copy of a file's content.
@@ -17,7 +19,7 @@ type File struct {
 // node removes meanwhile is left out.
 func (d *Disk) Files(dir string) []File { return filesBelow(d.current(), dir) }
 
-func (d *Disk) current() *vfs.MemFS {
+func (d *Disk) current() *crashfs.FS {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.mem
