@@ -9,9 +9,24 @@ cd "$(dirname "$0")/.."
 only=${1:-}
 PART=${PART:-1/1}
 count=0
-export RAPID_NOFAILFILE=true # failures are wanted here, and not to be kept
+# Failures are wanted here, so property tests neither keep nor shrink them.
+export RAPID_NOFAILFILE=true RAPID_SHRINKTIME=1ms
 work=$(mktemp -d)
-trap 'rm -rf "$work"' EXIT
+
+# miss MESSAGE: a bug was not found. The run is long, so it goes on, and fails at its end.
+missed=()
+miss() {
+  echo "planted: $1" >&2
+  missed+=("$1")
+}
+
+finish() {
+  rm -rf "$work"
+  ((${#missed[@]} > 0)) || return 0
+  printf 'not found: %s\n' "${missed[@]}" >&2
+  exit 1
+}
+trap finish EXIT
 
 # require_pass NAME GO_TEST_ARGUMENT...: the test must pass without a planted bug. Otherwise its
 # failure says nothing about the bug NAME. Each test runs once, however many bugs it finds.
@@ -43,8 +58,7 @@ find_in_lives() {
     fi
     echo "not with seed $seed $(grep -m 1 -a 'violation: ' "$work/out" | cut -c1-200)"
   done
-  echo "planted: no life has found '$1'" >&2
-  exit 1
+  miss "no life has found '$1'"
 }
 
 # plant NAME FILE PROMISES SED [CODE]: the bug in FILE must break one of PROMISES
@@ -88,20 +102,23 @@ plant() {
   fi
   if [[ -n $scenario ]]; then
     # In GOFLAGS, the overlay also reaches the binary that internal/test/e2e builds.
-    if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 -timeout 30m >"$work/out" 2>&1; then
-      echo "planted: $scenario does not find '$name'" >&2
-      exit 1
+    if GOFLAGS="$(go env GOFLAGS) -overlay=$work/overlay.json" go test -vet=off "$package" -run "^$scenario\$" -count=1 -failfast -timeout 30m >"$work/out" 2>&1; then
+      miss "$scenario does not find '$name'"
+      return
     fi
     if ! grep -m 1 -aE '_test.go:[0-9]+: ' "$work/out" | cut -c1-200; then
       tail -n 40 "$work/out" >&2
-      echo "planted: no check of $scenario has reported '$name': the bug does not compile, or ends the test" >&2
-      exit 1
+      miss "no check of $scenario has reported '$name': the bug does not compile, or ends the test"
+      return
     fi
     require_pass "$name" "$package" -run "^$scenario\$"
     return
   fi
-  go test -vet=off -overlay "$work/overlay.json" ./internal/test/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
-    tee "$work/out" | grep -aE 'seed [0-9]+:|not found|^(ok|FAIL|panic)' | cut -c1-200
+  if ! go test -vet=off -overlay "$work/overlay.json" ./internal/test/sim -run '^TestPlanted$' -count=1 -v -args -planted "$promises" $layout |
+    tee "$work/out" | grep -aE 'seed [0-9]+:|not found|^(ok|FAIL|panic)' | cut -c1-200; then
+    miss "no simulation has found '$name'"
+    return
+  fi
   local seed
   seed=$(sed -nE 's/^ *planted_test.go:[0-9]+: seed ([0-9]+): .*/\1/p' "$work/out")
   require_pass "$name" ./internal/test/sim -run '^TestUnplanted$' -args -unplanted "$seed" $layout
