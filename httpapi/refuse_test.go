@@ -335,3 +335,12 @@ func TestConfigIsChecked(t *testing.T) {
 		t.Error("an empty Env was accepted")
 	}
 }
+
+func TestUnescapedSlashIsExplained(t *testing.T) {
+	f := start(t, newFakeStore(t), nil)
+	for _, path := range []string{"/v1/streams/harbour/tugs/events", "/v1/kv/bucket/a/b"} {
+		if r := f.do("GET "+path, ""); r.StatusCode != http.StatusNotFound || !strings.Contains(r.body, "%2F") {
+			t.Errorf("%s: %d %s", path, r.StatusCode, r.body)
+		}
+	}
+}

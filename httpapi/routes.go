@@ -122,7 +122,11 @@ func (a *API) noSuchPath(_ *answer, r *http.Request) error {
 	if isLoki(r) {
 		return noSuchLokiPath(r.URL.Path)
 	}
-	return &problem.NotFoundError{Detail: "no such path: " + problem.Quoted(r.URL.Path) + "; /v1/openapi.yaml lists the routes of this port. Status, metrics and operations are on the admin port"}
+	advice := "Status, metrics and operations are on the admin port"
+	if strings.HasPrefix(r.URL.Path, "/v1/streams/") || strings.HasPrefix(r.URL.Path, "/v1/kv/") {
+		advice = "Write a slash in a name as %2F"
+	}
+	return &problem.NotFoundError{Detail: "no such path: " + problem.Quoted(r.URL.Path) + "; /v1/openapi.yaml lists the routes of this port. " + advice}
 }
 
 // canonical reports whether a path is what the mux would leave it. Others would

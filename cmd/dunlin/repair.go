@@ -60,8 +60,11 @@ func printRepair(out io.Writer, r admin.Repair) error {
 		return err
 	}
 	left := "not known yet"
-	if r.RemainingSeconds > 0 {
+	switch {
+	case r.RemainingSeconds > 0:
 		left = text.Seconds(r.RemainingSeconds)
+	case r.Ranges > 0 && r.Verified == r.Ranges:
+		left = "none"
 	}
 	fmt.Fprintf(out, "complete rounds: %d; this round: %d of %d ranges (by keyspace and peer) verified, remaining: %s\n\n",
 		r.Round, r.Verified, r.Ranges, left)

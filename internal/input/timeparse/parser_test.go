@@ -221,6 +221,9 @@ func TestRelativeArguments(t *testing.T) {
 			t.Errorf("%s: %v, %v", s, got, err)
 		}
 	}
+	if _, err := p.ParseArgument("yesterday", time.ParseDuration); err == nil || !strings.Contains(err.Error(), "24h") {
+		t.Errorf("a word does not lead to durations: %v", err)
+	}
 }
 
 // TestWhatGoWritesIsReadBack, detected and with the layout named, in any zone.

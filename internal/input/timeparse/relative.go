@@ -15,6 +15,9 @@ func (p *Parser) ParseArgument(s string, parseDuration func(string) (time.Durati
 		return t, nil
 	}
 	length, sign, relative := splitRelative(s)
+	if !relative && !strings.ContainsAny(s, "0123456789") { // a word, such as "yesterday"
+		return t, fmt.Errorf("%w. A duration such as 24h counts back from now", err)
+	}
 	if !relative {
 		return t, err
 	}

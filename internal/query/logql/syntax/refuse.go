@@ -133,14 +133,16 @@ func advice(before []Token) string {
 	case last == "|":
 		return ": expected json, drop, keep, line_format, unwrap or a label filter"
 	case slices.Contains([]string{"|=", "|~", "=~", "!~", "line_format"}, last), open == "{" && slices.Contains(comparisons, last):
-		return ": expected a string in double quotes"
+		return ": expected a string in double quotes. In a shell, put the query in single quotes"
 	case slices.Contains(comparisons, last):
 		return ": expected a string in double quotes, or a number"
 	case last == "{", open == "{" && last == ",", last == "drop", last == "keep", last == "unwrap":
 		return ": expected a label's name"
 	case last == "by", last == "without":
 		return ": expected labels in parentheses"
-	case isName(last) && last != "json" && (open == "{" || valueAt(before, len(before)-2) == "|"):
+	case isName(last) && last != "json" && valueAt(before, len(before)-2) == "|":
+		return ": " + Show(last) + " is not a stage such as json, and no comparison follows it. A label's name has only letters, digits and _"
+	case isName(last) && last != "json" && open == "{":
 		return ": expected a comparison after the label " + Show(last) + ". A label's name has only letters, digits and _"
 	case slices.Contains([]string{"+", "-", "*", "/", "(", ",", "and", "or"}, last):
 		return " after " + Show(last)
