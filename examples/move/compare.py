@@ -84,6 +84,10 @@ def differences(old: Row, new: Row, values_only: list[str], slack: int) -> Itera
                 yield f"expiry of {column}", a.expiries, b.expiries
 
 
+def lost_ttl(old: Row, new: Row) -> bool:
+    return any(any(cell.expiries) and not any(new.cells[column].expiries) for column, cell in old.cells.items())
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     for name in ("cassandra", "dunlin", "keyspace", "table"):
@@ -98,16 +102,20 @@ def main() -> None:
         parser.error(f"Cassandra has no table {args.keyspace}.{args.table}")
 
     rows = 0
+    rows_with_lost_ttl = 0
     found: Counter[str] = Counter()
     # Both scan in the order of Murmur3 tokens, so no table has to fit into memory.
     for old, new in zip_longest(scan(source, table), scan(target, table), fillvalue=Row("no more rows", {})):
         if old.key != new.key:
             sys.exit(f"a row is missing on one side: after {rows} rows, Cassandra has {old.key} and Dunlin has {new.key}")
         rows += 1
+        rows_with_lost_ttl += lost_ttl(old, new)
         for what, a, b in differences(old, new, metadata.protect_names(args.values_only), args.ttl_slack):
             found[what] += 1
             if found[what] <= EXAMPLES:
                 print(f"{old.key} {what}: {a} in Cassandra, {b} in Dunlin")
+    if rows_with_lost_ttl:  # even with --values-only, because such data stays for ever
+        print(f"warning: {rows_with_lost_ttl} rows have a cell that expires only in Cassandra")
     print(f"rows: {rows}, differences: {found.total()}")
     sys.exit(1 if found else 0)
 
