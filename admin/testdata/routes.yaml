@@ -177,7 +177,7 @@
       request: internal/backup/protocol.CatalogRequest
       response: internal/backup/protocol.Catalog
     - pattern: POST /v1/backup/segments
-      does: Returns the next segment of a table, in a [binary encoding](../../internal/backup/protocol).
+      does: Returns the next segment of a table, in a [binary encoding](../../internal/backup/protocol/encode.go).
       request: internal/backup/protocol.Request
     - pattern: POST /v1/backups
       does: Reports a finished backup. Only a backup of all tables is recorded.

@@ -26,6 +26,7 @@ contents:
   - {src: httpapi, dst: /usr/share/doc/dunlin/httpapi, type: tree}
   - {src: cql, dst: /usr/share/doc/dunlin/cql, type: tree}
   - {src: internal, dst: /usr/share/doc/dunlin/internal, type: tree}
+  - {src: storage, dst: /usr/share/doc/dunlin/storage, type: tree}
   - {src: scripts, dst: /usr/share/doc/dunlin/scripts, type: tree}
   - {src: "*.md", dst: /usr/share/doc/dunlin/}
   - {src: dunlin.example.yaml, dst: /usr/share/doc/dunlin/dunlin.example.yaml}

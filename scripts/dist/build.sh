@@ -43,13 +43,22 @@ mkdir "$out"
 export SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct 2>/dev/null || date +%s)}
 pack() { tar --sort=name --mtime="@$SOURCE_DATE_EPOCH" --numeric-owner --owner=0 --group=0 "$@"; }
 
+# stage_linked DIR adds the files that the pages in DIR link to.
+stage_linked() {
+  local page target file
+  while IFS=: read -r page target; do
+    file=$(realpath --relative-to=. "${page%/*}/$target")
+    [[ -e $1/$file ]] || cp --parents "$file" "$1"
+  done < <(cd "$1" && grep -roP --include='*.md' '\]\(\K[^):#]+(?=[)#])' .)
+}
+
 # stage DIR adds what all archives have beside the binary. The list keeps out local files, such as deploy/.env.
 stage() {
   cp -R README.md CHANGELOG.md CONTRIBUTING.md dunlin.example.yaml docs "$work/completions" "$1"
   cp -R --parents deploy/{compose.yaml,compose,systemd,package,prometheus/alerts.yaml,grafana/dunlin.json} "$1"
-  # What the manual links to.
   cp --parents examples/{README.md,haproxy.cfg,schema.cql,go/{go.*,*.go},java/*.java,node/*.{js,json},python/*.py} \
-    httpapi/openapi.yaml cql/system/tables.cql internal/test/conformance/doc.go scripts/drivers/{README.md,gocql-left-out.txt} "$1"
+    scripts/drivers/README.md "$1"
+  stage_linked "$1"
   chmod -R u=rwX,go=rX "$1"
 }
 
