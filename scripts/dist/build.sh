@@ -64,6 +64,7 @@ stage() {
 
 # crane builds images in a registry, so one runs on loopback, in memory.
 start_registry() {
+  touch "$work/registry.log" # or sed can fail before the background job has opened the file
   crane registry serve --address 127.0.0.1:0 2>"$work/registry.log" &
   local port
   for _ in {1..300}; do
