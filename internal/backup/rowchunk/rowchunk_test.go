@@ -194,6 +194,11 @@ func TestExpiredAndDroppedCellsAreLeftOut(t *testing.T) {
 	if err != nil || row != nil {
 		t.Errorf("at the expiry: %v, %v", row, err)
 	}
+	r.Marker = Stamp{Timestamp: 1}
+	row, err = c.ToRow(r, 100)
+	if err != nil || row == nil || len(row.Cells) != 0 {
+		t.Errorf("in a row that outlives the cell: %v, %v", row, err)
+	}
 }
 
 func TestRecordsThatDoNotFitTheTableAreRefused(t *testing.T) {
