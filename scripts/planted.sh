@@ -598,6 +598,10 @@ plant 'skipping: the rows that were read are not compared' internal/backup/segme
   's/if read == nil || !slices.Equal.*/if read == nil {/'
 plant 'skipping: a changed layer loses its skipped rows' internal/backup/segment/skip.go '' \
   's/if !kept && /if false \&\& !kept \&\& /'
+scenario=TestSkippingSeesAnEmptiedRange
+plant 'skipping: a changed range loses its total' internal/backup/create/recorded.go '' \
+  's/l.changed\[first\] = append.*/for _, w := range windows { delete(l.totals[first], w) }/'
+
 scenario=TestSkippingReadsMergedLayers
 plant 'skipping: merged layers lose their skipped rows' internal/backup/create/recorded.go '' \
   's/delete(windows, g.Window)/_ = g/'

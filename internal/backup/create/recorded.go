@@ -23,6 +23,9 @@ type lookahead struct {
 	waiting []*task
 	size    int                                // of waiting, as maxAhead counts
 	totals  map[token.RangeID]segment.Recorded // of all tasks that were planned
+	// changed has the windows in which a range differs from its total. The total must stay: a sum
+	// over several ranges that lacked it would match replicas that have deleted the range's rows.
+	changed map[token.RangeID][]uint32
 }
 
 // exhausted reports whether next has returned the last task.
@@ -95,10 +98,14 @@ func (l *lookahead) recordedFor(t *task) segment.Recorded {
 		}
 	}
 	first, last := t.span.Ranges()
+	for _, window := range l.changed[first] {
+		delete(windows, window)
+	}
 	recorded := segment.Recorded{}
 	for id, total := range l.totals {
 		if id < first {
 			delete(l.totals, id)
+			delete(l.changed, id)
 		}
 		if id < first || id > last {
 			continue
@@ -119,7 +126,8 @@ func (l *lookahead) noteChanged(span segment.Span, windows []uint32) {
 	if first != last {
 		return // the change may be in another range
 	}
-	for _, window := range windows {
-		delete(l.totals[first], window)
+	if l.changed == nil {
+		l.changed = map[token.RangeID][]uint32{}
 	}
+	l.changed[first] = append(l.changed[first], windows...)
 }

@@ -233,6 +233,20 @@ func TestSkippingSeesEveryChange(t *testing.T) {
 	}
 }
 
+// TestSkippingSeesAnEmptiedRange: a range has several segments, and its last reaches into the next
+// range. An empty range adds nothing to the replicas' sums, so the recorded sum must include it.
+func TestSkippingSeesAnEmptiedRange(t *testing.T) {
+	for id := range token.RangeID(3) {
+		d := newDays(t)
+		d.backUp(false)
+		maps.DeleteFunc(d.rows, func(key string, _ record.Row) bool {
+			at, _ := segment.Key(key).Parse()
+			return at.Token.Range() == id
+		})
+		d.backUp(false)
+	}
+}
+
 // TestSkippingReadsMergedLayers: the node is not told of layers that are merged, so it must not skip
 // a window that they share with a layer that stays.
 func TestSkippingReadsMergedLayers(t *testing.T) {
