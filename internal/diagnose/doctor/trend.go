@@ -56,6 +56,8 @@ func (t DiskTrend) FullIn(room uint64) time.Duration {
 		// The space must be going in both halves: one large file is a step, not a trend.
 		middle := len(samples) / 2
 		rate := min(consumption(samples), 2*consumption(samples[:middle+1]), 2*consumption(samples[middle:]))
+		// The space must also stay used: files that came and went tilt a fitted line too.
+		rate = min(rate, 2*consumption([]diskSample{samples[0], samples[len(samples)-1]}))
 		reach := min(trendHorizon, trendReach*observed)
 		if rate <= 0 || float64(room) > rate*reach.Seconds() {
 			continue

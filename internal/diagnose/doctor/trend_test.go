@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"math"
 	"testing"
 	"time"
 )
@@ -24,6 +25,12 @@ func TestDiskTrend(t *testing.T) {
 		{"a flood after a calm", 8 * time.Hour, func(h float64) float64 { return 100 * max(0, h-7.7) }, 200 * gib, 2 * time.Hour},
 		{"one large file", 8 * time.Hour, func(h float64) float64 { return 100 * float64(int(h/7.9)) }, 10 * gib, 0},
 		{"growth that has ended", 8 * time.Hour, func(h float64) float64 { return 10 * min(h, 4) }, 10 * gib, 0},
+		{"two large files that are deleted again", time.Hour, func(h float64) float64 {
+			if part := math.Mod(h, 0.5); part > 0.35 && part < 0.45 {
+				return 900
+			}
+			return 0
+		}, 1000 * gib, 0},
 	} {
 		var trend DiskTrend
 		for at := time.Duration(0); at <= c.observed; at += 20 * time.Second {
