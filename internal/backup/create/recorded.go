@@ -9,7 +9,8 @@ import (
 )
 
 // maxAhead limits the layers and groups that wait in a lookahead, to about 50 MB. Beyond it, a
-// range's sums lack some segments. They then match no replica's, and the range is read.
+// range's sums lack other segments, and the range is read while those have rows. A task's own
+// segment must never be missing: the sums would match once its rows were deleted.
 const maxAhead = 1 << 19
 
 // lookahead gives each task of a planner the sums that let a node skip windows (ADR 53). Replicas
