@@ -967,7 +967,12 @@ scenario=TestErasureReachesOverwrittenRows package=./replica
 plant 'erasure: an overwritten event stays in its run' replica/left.go '' \
   's/ \&\& cursor.Scattered() {/ \&\& false {/'
 
-package=./storage scenario=TestStartFindsDeletionsWithoutReadingTheStore
+package=./storage scenario=TestDamagedManifestIsRefused
+plant 'manifest: any invalid last record counts as torn' storage/manifestcheck.go '' 's/!m.looksTorn(at) || //'
+scenario=TestDamageInManifests
+plant 'manifest: a later record proves no sync' storage/manifestcheck.go '' 's/ || m.recordBeginsAfter(at)//'
+
+scenario=TestStartFindsDeletionsWithoutReadingTheStore
 plant 'reclaim: a start misses tombstones' storage/sweep.go '' \
   's/return record.Frees(space, c.Value)/return space > 99/'
 

@@ -206,7 +206,11 @@ func (e *Engine) openStores() error {
 		{rowsDir, &e.rows, rowOptions},
 	} {
 		s.options.ErrorIfNotExists = existing
-		db, err := pebble.Open(filepath.Join(e.cfg.Dir, s.dir), s.options)
+		path := filepath.Join(e.cfg.Dir, s.dir)
+		if err := checkManifest(e.env.FS, path); err != nil {
+			return e.openError(s.dir, err)
+		}
+		db, err := pebble.Open(path, s.options)
 		if err != nil {
 			return e.openError(s.dir, err)
 		}

@@ -44,6 +44,8 @@ type Stopped struct {
 	Format uint64
 	// LostRows and LostHints say that a log is damaged: the store lacks what that log had after the damage.
 	LostRows, LostHints bool
+	// LostFiles says that Rescue met a damaged manifest: a store lacks the table files that were added later.
+	LostFiles bool
 
 	salvaged *[]string // behind a pointer, because a released type must stay comparable
 }
@@ -63,7 +65,8 @@ func (w *Workspace) Open(dir string) (*Stopped, error) { return w.open(dir, fals
 
 // Rescue is Open for a directory whose rows or hints may be damaged. It reads all their table files
 // first, and leaves out the blocks that cannot be read, with any tombstones and newer versions in
-// them. It reads a damaged log up to the damage. The workspace needs room for a copy of each damaged file.
+// them. It reads a damaged log or manifest up to the damage. The workspace needs room for a copy of
+// each damaged file.
 func (w *Workspace) Rescue(dir string) (*Stopped, error) { return w.open(dir, true) }
 
 func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
@@ -103,7 +106,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	if err := e.openRunsToRead(); err != nil {
 		return nil, err
 	}
-	intact := len(s.Salvaged()) == 0 // else the store's own keys may be among the lost ones
+	intact := len(s.Salvaged()) == 0 && !s.LostFiles // else the store's own keys may be among the lost ones
 	if !s.LostRows && intact {
 		if s.LostRows, err = e.lacksSyncedBatch(); err != nil {
 			return nil, err
@@ -130,6 +133,12 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	}
 	if err != nil {
 		return nil, false, err
+	}
+	switch err := checkManifest(vfs.Default, source); {
+	case salvage && errors.Is(err, ErrCorrupt):
+		s.LostFiles = true
+	case err != nil:
+		return nil, false, e.openError(name, err)
 	}
 	if lost, err = newestLogHasHole(source); err != nil {
 		return nil, false, err

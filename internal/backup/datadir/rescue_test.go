@@ -220,6 +220,24 @@ func TestRescueOfADamagedLog(t *testing.T) {
 	}
 }
 
+func TestRescueOfADamagedManifest(t *testing.T) {
+	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
+	d.fill(kit.Rows, "flushed", 10, 1)
+	d.seal(t)
+	d.must(d.engine.Close())
+	names, err := filepath.Glob(filepath.Join(d.path, "rows", "MANIFEST-*"))
+	d.must(err)
+	name := slices.Max(names)
+	data, err := os.ReadFile(name)
+	d.must(err)
+	data[len(data)-1] ^= 0x10
+	d.must(os.WriteFile(name, data, 0o600))
+
+	_, err = tryOpen(t, levelOne(), d)
+	expectError(t, err, filepath.Base(name), "damaged record")
+	open(t, rescuing(), d).expectWarning(rescueWarning, "keep the directory")
+}
+
 func TestRescueOfQuarantinedAndUndecodableRows(t *testing.T) {
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
 	d.write(kit.Rows.Entry("p", 1, 1, "before"), record.AppendEntry(nil, kit.Rows.Key("p", 2), []byte("garbage")),

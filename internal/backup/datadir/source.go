@@ -165,6 +165,10 @@ func (s *Source) add(d *directory) error {
 	if files := d.store.Salvaged(); len(files) > 0 {
 		s.warnOfRescue("%s has damaged files, of which only the readable blocks were used: %s", d.path, listSome(files))
 	}
+	if d.store.LostFiles {
+		s.warnOfRescue("a MANIFEST file in %s is damaged, so newer table files were not read. They may be intact, and may hold "+
+			"most of the rows: keep the directory", d.path)
+	}
 	if d.store.LostRows && s.opts.Rescue {
 		s.warnOfRescue("the log of %s is damaged, and was read up to the damage: the writes and deletes that followed in that log "+
 			"are missing, unless another replica has them. They are among the node's last before %s", d.path, formatTime(d.lastRun))

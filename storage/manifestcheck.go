@@ -1,0 +1,169 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A manifest lists a store's table files. It has the blocks of a log, with a shorter chunk header:
+//
+//	checksum u32 | length u16 | type u8
+const (
+	manifestHeaderSize = 7
+	manifestTypeFull   = 1
+	manifestTypeFirst  = 2
+	manifestTypeLast   = 4
+
+	// sectorSize is the smallest part of a write that a power loss keeps or loses as a whole.
+	sectorSize = 512
+)
+
+// checkManifest returns ErrCorrupt if the manifest of the store in dir is damaged.
+//
+// The check must precede pebble.Open. Pebble takes any invalid record of a manifest for the torn end
+// of a crash. It then opens an earlier state of the store, and deletes all newer table files.
+func checkManifest(fs FS, dir string) error {
+	path, data, err := readManifest(fs, dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil // pebble.Open creates the store, or reports the missing file
+	}
+	if err != nil {
+		return err
+	}
+	if at, damaged := data.damage(); damaged {
+		return fmt.Errorf("%w: %s has a damaged record at byte %d", ErrCorrupt, fs.PathBase(path), at)
+	}
+	return nil
+}
+
+func readManifest(fs FS, dir string) (path string, data manifestFile, err error) {
+	store, err := pebble.Peek(dir, fs)
+	if err != nil {
+		return "", nil, err
+	}
+	if !store.Exists {
+		return "", nil, os.ErrNotExist
+	}
+	file, err := fs.Open(store.ManifestFilename)
+	if err != nil {
+		return "", nil, err
+	}
+	data, err = io.ReadAll(file)
+	return store.ManifestFilename, data, errors.Join(err, file.Close())
+}
+
+type manifestFile []byte
+
+// damage finds the first invalid chunk, and reports whether no crash can explain that chunk.
+//
+// Pebble syncs the first record before it uses a manifest, and each record before it appends the next.
+// So a crash can tear only the last record, and never the first. A disk that truncates a manifest, or
+// zeroes its end, can still pass for a crash. A file system that shows stale blocks in place of unwritten
+// blocks makes a crash pass for damage, which is the safer error: a refusal deletes nothing.
+func (m manifestFile) damage() (at int, damaged bool) {
+	at, records := m.readableEnd()
+	switch {
+	case records == 0:
+		return at, true
+	case at >= len(m):
+		return at, false
+	}
+	return at, !m.looksTorn(at) || m.recordBeginsAfter(at)
+}
+
+// readableEnd returns the offset of the first invalid chunk, and the number of whole records before it.
+func (m manifestFile) readableEnd() (at, records int) {
+	for at < len(m) {
+		if rest := logBlockSize - at%logBlockSize; rest < manifestHeaderSize {
+			at += rest // padding
+			continue
+		}
+		size, chunkType := m.chunkAt(at)
+		if size == 0 {
+			break
+		}
+		if chunkType == manifestTypeFull || chunkType == manifestTypeLast {
+			records++
+		}
+		at += size
+	}
+	return at, records
+}
+
+// looksTorn reports whether an invalid chunk looks like a part of an unfinished record: the file ends
+// within the chunk, or a sector was never written, and reads as zeros.
+func (m manifestFile) looksTorn(at int) bool {
+	chunk := m.restOfBlock(at) // nothing follows an unfinished record
+	if len(chunk) < manifestHeaderSize {
+		return true
+	}
+	if manifestChecksumMatches(chunk) {
+		return false // the chunk is whole, and its length is damaged: the checksum does not cover the length
+	}
+	if m.hasZeroedSector(at, at+manifestHeaderSize) {
+		return true
+	}
+	// A crash would have left this header as Pebble wrote it.
+	size := manifestChunkSize(chunk)
+	if !isManifestType(chunk[6]) || size < len(chunk) || at%logBlockSize+size > logBlockSize {
+		return false
+	}
+	return size > len(chunk) || m.hasZeroedSector(at, at+size)
+}
+
+// hasZeroedSector reports whether a span touches a sector that has only zeros. Bytes before the span
+// do not count, since they may belong to a synced record.
+func (m manifestFile) hasZeroedSector(from, to int) bool {
+	for from < to {
+		next := min(len(m), from+sectorSize-from%sectorSize)
+		if bytes.Count(m[from:next], []byte{0}) == next-from {
+			return true
+		}
+		from = next
+	}
+	return false
+}
+
+// recordBeginsAfter ignores the later chunks of a record, which may have overtaken its earlier
+// chunks on the way to the disk.
+func (m manifestFile) recordBeginsAfter(invalid int) bool {
+	for at := invalid + 1; at < len(m); at++ {
+		if _, chunkType := m.chunkAt(at); chunkType == manifestTypeFull || chunkType == manifestTypeFirst {
+			return true
+		}
+	}
+	return false
+}
+
+// chunkAt returns the size and type of a valid chunk, and zeros otherwise.
+func (m manifestFile) chunkAt(at int) (size int, chunkType byte) {
+	b := m.restOfBlock(at)
+	if len(b) < manifestHeaderSize || !isManifestType(b[6]) {
+		return 0, 0
+	}
+	size = manifestChunkSize(b)
+	if size > len(b) || !manifestChecksumMatches(b[:size]) {
+		return 0, 0
+	}
+	return size, b[6]
+}
+
+func (m manifestFile) restOfBlock(at int) []byte {
+	return m[at:min(len(m), at+logBlockSize-at%logBlockSize)]
+}
+
+func isManifestType(t byte) bool { return t >= manifestTypeFull && t <= manifestTypeLast }
+
+func manifestChunkSize(header []byte) int {
+	return manifestHeaderSize + int(binary.LittleEndian.Uint16(header[4:]))
+}
+
+func manifestChecksumMatches(chunk []byte) bool {
+	return binary.LittleEndian.Uint32(chunk) == logChecksum(chunk[6:])
+}

@@ -1,0 +1,168 @@
+package storage
+
+import (
+	"bytes"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2"
+	pebblerecord "github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// drawManifest writes random records with Pebble's writer, and returns the size of the file before the
+// last record too. Some records span blocks, and some leave padding.
+func drawManifest(t *testing.T, rng *rand.Rand) (m manifestFile, synced int) {
+	var file bytes.Buffer
+	w := pebblerecord.NewWriter(&file)
+	for range 2 + rng.IntN(4) {
+		synced = file.Len()
+		toBlockEnd := max(1, logBlockSize-synced%logBlockSize-rng.IntN(3*manifestHeaderSize))
+		sizes := []int{1 + rng.IntN(200), 1 + rng.IntN(3000), 1 + rng.IntN(3*logBlockSize), toBlockEnd}
+		payload := make([]byte, sizes[rng.IntN(len(sizes))])
+		for i := range payload {
+			payload[i] = byte(rng.Uint32())
+		}
+		_, err := w.WriteRecord(payload)
+		succeed(t, errors.Join(err, w.Flush()))
+	}
+	return file.Bytes(), synced
+}
+
+func TestTornManifestIsNotDamaged(t *testing.T) {
+	for seed := range uint64(500) {
+		rng := rand.New(rand.NewPCG(seed, 1))
+		m, synced := drawManifest(t, rng)
+		check := func(state string, m manifestFile) {
+			if at, damaged := m.damage(); damaged {
+				t.Fatalf("seed %d: %s, %d of %d bytes synced: damage at %d", seed, state, synced, len(m), at)
+			}
+		}
+		check("intact", m)
+		for end := synced; end < min(len(m), synced+3*manifestHeaderSize); end++ {
+			check("cut in a header", m[:end])
+		}
+		for range 3 {
+			check("cut", m[:synced+rng.IntN(len(m)-synced)])
+			sector := (synced + rng.IntN(len(m)-synced)) / sectorSize * sectorSize
+			clear(m[max(synced, sector):min(len(m), sector+sectorSize)])
+			check("a sector is lost", m)
+		}
+	}
+}
+
+func TestDamageInManifests(t *testing.T) {
+	for seed := range uint64(200) {
+		rng := rand.New(rand.NewPCG(seed, 2))
+		m, synced := drawManifest(t, rng)
+		places := []int{rng.IntN(synced), synced + rng.IntN(len(m)-synced), len(m) - 1}
+		for i := range manifestHeaderSize {
+			places = append(places, i, synced+i)
+		}
+		for _, at := range places {
+			if logBlockSize-at%logBlockSize < manifestHeaderSize {
+				continue // the byte may be padding
+			}
+			bit := byte(1) << rng.IntN(8)
+			m[at] ^= bit
+			if _, damaged := m.damage(); !damaged {
+				t.Errorf("seed %d: the flipped bit %#x in byte %d of %d is not found", seed, bit, at, len(m))
+			}
+			m[at] ^= bit
+		}
+		first, _ := m.chunkAt(0)
+		if _, damaged := m[:rng.IntN(first)].damage(); !damaged {
+			t.Errorf("seed %d: a cut in the first record is not found", seed)
+		}
+		clear(m[max(0, synced-2*sectorSize):synced])
+		if _, damaged := m.damage(); !damaged {
+			t.Errorf("seed %d: a zeroed sector before the last record is not found", seed)
+		}
+	}
+}
+
+func TestOverwrittenEndOfManifest(t *testing.T) {
+	var file bytes.Buffer
+	w := pebblerecord.NewWriter(&file)
+	const size = 100
+	for range 20 {
+		_, err := w.WriteRecord(bytes.Repeat([]byte{'x'}, size-manifestHeaderSize))
+		succeed(t, err)
+	}
+	for _, c := range []struct {
+		name string
+		from int
+		with []byte
+	}{
+		{"zeros over several records", 2 * sectorSize, make([]byte, file.Len())},
+		{"an unknown type", 19 * size, []byte{9, 9, 9, 9, 9, 9, 9}},
+		{"a length beyond the block", 19 * size, []byte{9, 9, 9, 9, 0xff, 0xff}},
+	} {
+		m := manifestFile(bytes.Clone(file.Bytes()))
+		copy(m[c.from:], c.with)
+		if at, damaged := m.damage(); !damaged || at != c.from/size*size {
+			t.Errorf("%s: damaged is %t, at %d", c.name, damaged, at)
+		}
+	}
+}
+
+// The last record of each manifest adds the table file that holds the store's newest write.
+func TestDamagedManifestIsRefused(t *testing.T) {
+	for _, name := range []string{metaDir, hintsDir, rowsDir} {
+		cfg := testConfig()
+		cfg.Dir = filepath.Join(t.TempDir(), "data")
+		cfg.DiskReserve = 0
+		fs := unsyncedFS{linkFS{vfs.Default}}
+		key := rowKey(t, &plainShape, []byte(name), 1)
+		e := mustOpen(t, cfg, fs)
+		succeed(t, storeOf(e, name).Set(key, liveRow(1), nil))
+		succeed(t, storeOf(e, name).Flush())
+		succeed(t, e.Close())
+		path, intact, err := readManifest(fs, filepath.Join(cfg.Dir, name))
+		succeed(t, err)
+		flipped := slices.Clone(intact)
+		flipped[len(flipped)-10] ^= 1
+		succeed(t, os.WriteFile(path, flipped, 0o600))
+
+		if _, err := Open(cfg, testEnv(fs)); !errors.Is(err, ErrCorrupt) || !strings.Contains(err.Error(), filepath.Base(path)) {
+			t.Fatalf("a start with a damaged manifest of %s: %v", name, err)
+		}
+		checkWorkspaceSeesManifest(t, cfg.Dir, name)
+
+		succeed(t, os.WriteFile(path, intact, 0o600))
+		e = mustOpen(t, cfg, fs)
+		if _, found, err := get(storeOf(e, name), key); err != nil || !found {
+			t.Errorf("the refused start has cost %s its newest write: %v", name, err)
+		}
+		succeed(t, e.Close())
+	}
+}
+
+func storeOf(e *Engine, name string) *pebble.DB {
+	return map[string]*pebble.DB{metaDir: e.meta, hintsDir: e.hints, rowsDir: e.rows}[name]
+}
+
+func checkWorkspaceSeesManifest(t *testing.T, dir, store string) {
+	w, err := NewWorkspace()
+	succeed(t, err)
+	defer w.Close()
+	if _, err := w.Open(dir); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("a workspace with a damaged manifest of %s: %v", store, err)
+	}
+	s, err := w.Rescue(dir)
+	if store == metaDir {
+		if !errors.Is(err, ErrCorrupt) {
+			t.Errorf("a rescue with a damaged manifest of %s: %v", store, err)
+		}
+		return
+	}
+	succeed(t, err)
+	if !s.LostFiles {
+		t.Errorf("a rescue does not report the damaged manifest of %s", store)
+	}
+}
