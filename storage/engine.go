@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -144,45 +143,6 @@ func newEngine(cfg Config, env Env) *Engine {
 		runtime.GC()
 	}
 	return e
-}
-
-// makeDir makes a directory that survives a crash: its parent is synced.
-func makeDir(fs FS, dir string) error {
-	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	return syncDir(fs, filepath.Dir(filepath.Clean(dir)))
-}
-
-// keepPrivate closes the stores to other accounts, and the data directory too unless it
-// holds something else: then it may be anything, such as /tmp.
-func (e *Engine) keepPrivate() error {
-	if e.env.Simulated {
-		return nil
-	}
-	names, err := e.env.FS.List(e.cfg.Dir)
-	if err != nil {
-		return fmt.Errorf("storage: list the data directory: %w", err)
-	}
-	dirs := []string{metaDir, rowsDir, hintsDir}
-	ours := append(slices.Clone(dirs), complete, "lost+found")
-	if !slices.ContainsFunc(names, func(n string) bool { return !slices.Contains(ours, strings.TrimSuffix(n, "/")) }) {
-		dirs = append(dirs, "")
-	}
-	for _, dir := range dirs {
-		if err := makePrivate(filepath.Join(e.cfg.Dir, dir)); err != nil {
-			return fmt.Errorf("storage: restrict the permissions of the data directory: %w", err)
-		}
-	}
-	return nil
-}
-
-func syncDir(fs FS, dir string) error {
-	d, err := fs.OpenDir(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
 }
 
 // openStores opens meta first: its lock guards the directory.
