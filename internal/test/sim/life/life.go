@@ -73,6 +73,7 @@ type world struct {
 
 	troubled time.Time // when a fault was last seen to be in force
 	moving   int       // topology changes in progress
+	vacancy  bool      // a dead node may still be a voter, because its replacement has not finished
 	filling  bool      // a disk is full, or about to be
 	sent     int       // bytes of all requests
 

@@ -110,6 +110,7 @@ func (w *world) awaitTopology(event string) {
 			return false
 		}
 		w.moving--
+		w.vacancy = w.vacancy && w.moving > 0
 		w.happened(event)
 		return true
 	})
@@ -162,6 +163,7 @@ func (w *world) replace(m *machine) {
 	m.doubted = nil
 	w.eachVersion(func(v *version) { v.harmed |= 1 << m.index })
 	w.moving++
+	w.vacancy = true
 	change := client.ChangeRequest{Kind: client.KindReplace, Node: dead, AcceptDataLoss: w.settings.Replicas == 1}
 	w.later("replacing a node", 10*time.Second, func() bool {
 		if !w.changeTopology(change) || !w.join(m) {

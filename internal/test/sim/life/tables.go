@@ -35,9 +35,23 @@ func (w *world) insist(name string, attempt func(to *machine) bool) (atOnce bool
 		if to := w.connectedNode(); to != nil && attempt(to) && w.learnSchema(to) {
 			return ""
 		}
+		w.restoreMajority()
 		return name + " has not succeeded"
 	})
 	return attempts == 1
+}
+
+// restoreMajority starts a stopped node early during a replacement, as the refusal of a change advises.
+// The stopped node and the dead node may be two of three voters, and no chore runs during a step.
+func (w *world) restoreMajority() {
+	if !w.vacancy {
+		return
+	}
+	for _, m := range w.members() {
+		if m.down {
+			w.start(m)
+		}
+	}
 }
 
 func (w *world) define(text string) (atOnce bool) {
