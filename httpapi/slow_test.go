@@ -78,7 +78,7 @@ func TestClientsThatDoNotReadTheirAnswersAreCutOff(t *testing.T) {
 		if waited := time.Since(start); waited < 10*time.Second || waited > 30*time.Second {
 			t.Errorf("cut off after %s", waited)
 		}
-		if sent > 10_000 {
+		if sent > 550 { // four batches of 130 such lines fill the pipeline, and a few chunks are read ahead
 			t.Errorf("%d lines were read on while answers were not", sent)
 		}
 		conn.Close()

@@ -249,6 +249,11 @@ func (b *bulk) hold() error {
 
 // next returns the next chunk. While none is there, the open batch is sent.
 func (b *bulk) next(full <-chan chunk) (chunk, error) {
+	// A client that sends without a pause never lets this function wait, where it would hear the stop.
+	if b.reading.Err() != nil {
+		b.request.Holder.Wait()
+		return chunk{}, b.stopCause()
+	}
 	select {
 	case c := <-full:
 		return c, nil
@@ -273,11 +278,14 @@ func (b *bulk) next(full <-chan chunk) (chunk, error) {
 	case c := <-full:
 		return c, b.request.Holder.Work()
 	case <-b.reading.Done():
-		if err := b.request.Holder.Work(); err != nil {
-			return chunk{}, err
-		}
-		return chunk{}, context.Cause(b.reading)
+		return chunk{}, b.stopCause()
 	}
+}
+
+// stopCause ends a wait of the holder, and says why reading has stopped. If the request was
+// interrupted, only the holder knows.
+func (b *bulk) stopCause() error {
+	return cmp.Or(b.request.Holder.Work(), context.Cause(b.reading))
 }
 
 // take adds a line to the open batch. The error ends the request.
