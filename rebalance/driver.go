@@ -263,7 +263,10 @@ func (d *Driver) Step(ctx context.Context) (idle bool, err error) {
 	if !d.drives(v) {
 		return true, nil
 	}
-	return d.drive(ctx, v, c)
+	idle, err = d.drive(ctx, v, c)
+	// The catalog reports success for a step that was decided already, even if this node has not adopted
+	// that version yet. Until the view changes, another step would only repeat this one.
+	return idle || d.env.Replica.View() == v, err
 }
 
 // drives reports whether this node drives: the live voter with the smallest id that

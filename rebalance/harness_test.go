@@ -28,6 +28,7 @@ type world struct {
 	verified func(id token.RangeID, peer ring.NodeID) bool
 	damaged  map[token.RangeID]bool // in quarantine at this member
 	held     int64
+	lagging  bool // this member adopts no new version
 }
 
 // newWorld is a cluster of so many members with three replicas, seen by member self.
@@ -55,7 +56,10 @@ func newWorld(t *testing.T, members, self int) *world {
 // adopt has all serve by a version of the catalog.
 func (w *world) adopt(c kit.Catalog) {
 	w.t.Helper()
-	w.catalog, w.view = c, c.View()
+	w.catalog = c
+	if !w.lagging {
+		w.view = c.View()
+	}
 }
 
 func (w *world) announce(p ring.Plan) {
