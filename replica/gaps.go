@@ -306,7 +306,7 @@ func (r *Replica) disown(ctx context.Context, parts []storage.Gap) error {
 		leaves[p.Leaf.Range] = append(leaves[p.Leaf.Range], p.Leaf)
 	}
 	for id := range rangesOf(parts).All() {
-		if _, err := r.disownLeaves(ctx, id, leaves[id], nil); err != nil {
+		if _, err := r.disownLeaves(ctx, deferrable, id, leaves[id], nil); err != nil {
 			return fmt.Errorf("replica: drop damaged data: %w", err)
 		}
 	}

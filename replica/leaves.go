@@ -188,10 +188,19 @@ func (r *Replica) RotateLeaves(ctx context.Context) error {
 	return nil
 }
 
+// urgency says whether a full disk may refuse a change of marks.
+type urgency int
+
+const (
+	deferrable urgency = iota // a background job tries again
+	essential                 // the adoption of a view waits for it, and so does the start of the node
+)
+
 // markItem stages changes of a committer's marks. It is a storage.Item.
 type markItem struct {
 	marks   *marks
 	run     func(*storage.Batch, *marks)
+	urgency urgency
 	changed []token.RangeID
 	done    chan error
 }
@@ -202,6 +211,9 @@ func (i *markItem) Bytes() int { return 1 << 10 }
 // Reclaims lets marks be written on a disk that refuses even deletes: deleted rows are dropped when
 // their leaf is hashed, which needs a mark.
 func (i *markItem) Reclaims() {}
+
+// Essential reports whether the item is written however little of the disk is free.
+func (i *markItem) Essential() bool { return i.urgency == essential }
 
 // Stage runs on the committer's goroutine.
 func (i *markItem) Stage(b *storage.Batch) {
@@ -223,7 +235,12 @@ func (i *markItem) Done(err error) {
 
 // stage changes a committer's marks and waits until that is on disk.
 func (r *Replica) stage(ctx context.Context, committer int, run func(*storage.Batch, *marks)) error {
-	item := &markItem{marks: r.committers[committer].marks, run: run, done: make(chan error, 1)}
+	return r.stageAs(ctx, deferrable, committer, run)
+}
+
+// stageAs is stage with a chosen urgency.
+func (r *Replica) stageAs(ctx context.Context, u urgency, committer int, run func(*storage.Batch, *marks)) error {
+	item := &markItem{marks: r.committers[committer].marks, run: run, urgency: u, done: make(chan error, 1)}
 	if err := r.engine.Submit(committer, item); err != nil {
 		return err
 	}

@@ -38,7 +38,11 @@ func (r *Replica) raiseFence(ctx context.Context, to hlc.Timestamp, joining bool
 	if frozen := v != nil && v.Ring.Change() != nil && !joining; frozen || to <= r.Fence() {
 		return nil
 	}
-	if err := r.setFence(ctx, to); err != nil {
+	u := deferrable
+	if joining {
+		u = essential
+	}
+	if err := r.setFence(ctx, u, to); err != nil {
 		return fmt.Errorf("replica: raise the fence: %w", err)
 	}
 	if err := r.engine.Meta().Set(fenceKey, binary.BigEndian.AppendUint64(nil, uint64(to))); err != nil {
@@ -54,9 +58,9 @@ func (r *Replica) Fence() hlc.Timestamp { return hlc.Timestamp(r.fence.Load()) }
 
 // setFence has committers refuse what was born at or below a timestamp. What they took before
 // is on disk when it returns: a session that begins then counts on it.
-func (r *Replica) setFence(ctx context.Context, to hlc.Timestamp) error {
+func (r *Replica) setFence(ctx context.Context, u urgency, to hlc.Timestamp) error {
 	for i := range r.committers {
-		err := r.stage(ctx, i, func(*storage.Batch, *marks) { r.committers[i].fence = to })
+		err := r.stageAs(ctx, u, i, func(*storage.Batch, *marks) { r.committers[i].fence = to })
 		if err != nil {
 			return err
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -219,7 +220,14 @@ func (r *Replica) takeOverLineage(ctx context.Context, v *schema.View, l lineage
 	}
 	next, empty := before.renew(v, tables[0].Placement, r.env.Self, known)
 	for _, id := range empty {
-		if _, err := r.empty(ctx, v, id, func(t *schema.TableView) bool { return slices.Contains(tables, t) }); err != nil {
+		if _, err := r.empty(ctx, essential, v, id, func(t *schema.TableView) bool { return slices.Contains(tables, t) }); err != nil {
+			return nil, false, err
+		}
+	}
+	// With periodic durability, a power loss could keep the new tenures and bring the old rows back.
+	// That is also true of rows that CleanUp has just removed.
+	if len(empty) > 0 {
+		if err := r.engine.Sync(); err != nil {
 			return nil, false, err
 		}
 	}
@@ -230,7 +238,7 @@ func (r *Replica) takeOverLineage(ctx context.Context, v *schema.View, l lineage
 // meanwhile, and reports whether there was anything. It stages deletions as any write:
 // cutting the range out of the tables would flush what is in memory, with all
 // committers at rest, once for each range.
-func (r *Replica) empty(ctx context.Context, v *schema.View, id token.RangeID, of func(*schema.TableView) bool) (found bool, err error) {
+func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token.RangeID, of func(*schema.TableView) bool) (found bool, err error) {
 	// What was queued before is to be in the list.
 	if err := r.engine.Between(ctx, r.engine.CommitterOf(id), func() error { return nil }); err != nil {
 		return false, err
@@ -248,9 +256,13 @@ func (r *Replica) empty(ctx context.Context, v *schema.View, id token.RangeID, o
 	if len(leaves) == 0 {
 		return false, nil
 	}
-	cuts, err := r.disownLeaves(ctx, id, leaves, func(b *storage.Batch, l record.Leaf) { b.DeleteRange(l.Bounds()) })
-	if err == nil {
-		_, err = r.KeepLeaves(ctx, cuts)
+	cuts, err := r.disownLeaves(ctx, u, id, leaves, func(b *storage.Batch, l record.Leaf) { b.DeleteRange(l.Bounds()) })
+	if err != nil {
+		return true, err
+	}
+	_, err = r.KeepLeaves(ctx, cuts)
+	if errors.As(err, new(*storage.DiskFullError)) {
+		return true, nil // the leaves stay dirty, and hashing finds them empty
 	}
 	return true, err
 }
@@ -258,10 +270,10 @@ func (r *Replica) empty(ctx context.Context, v *schema.View, id token.RangeID, o
 // disownLeaves records that what is known of leaves of a range is not right any more,
 // and does whatever else is to be in the same batch. What it returns keeps those as
 // empty that are not written meanwhile.
-func (r *Replica) disownLeaves(ctx context.Context, id token.RangeID, leaves []record.Leaf, also func(*storage.Batch, record.Leaf)) (cuts []record.LeafCut, err error) {
+func (r *Replica) disownLeaves(ctx context.Context, u urgency, id token.RangeID, leaves []record.Leaf, also func(*storage.Batch, record.Leaf)) (cuts []record.LeafCut, err error) {
 	staged := make([]record.LeafCut, len(leaves)) // a caller that gives up does not see it
 	c := r.engine.CommitterOf(id)
-	err = r.stage(ctx, c, func(b *storage.Batch, m *marks) {
+	err = r.stageAs(ctx, u, c, func(b *storage.Batch, m *marks) {
 		r.committers[c].tallies.forget(b, id)
 		r.shardIDs.forget(id)
 		for i, l := range leaves {
@@ -313,7 +325,7 @@ func (r *Replica) emptyUnheld(ctx context.Context, v *schema.View, placement int
 	if r.adopted.Load() != v {
 		return false, nil
 	}
-	return r.empty(ctx, v, id, func(t *schema.TableView) bool { return t.Placement == placement })
+	return r.empty(ctx, deferrable, v, id, func(t *schema.TableView) bool { return t.Placement == placement })
 }
 
 // AllLeaves lists every leaf that has rows.

@@ -3,10 +3,15 @@ package replica
 import (
 	"slices"
 	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -136,4 +141,61 @@ func TestCleanUpByAnOlderView(t *testing.T) {
 	if removed, err := f.emptyUnheld(t.Context(), old, 7, 0); removed || err != nil {
 		t.Errorf("removed %v, %v", removed, err)
 	}
+}
+
+// leaveOutdatedRow stores a durable row in the partition "p", and records that no range is held. The
+// next start, or the next layout, begins a new tenure.
+func (f *fixture) leaveOutdatedRow(t *testing.T) {
+	t.Helper()
+	f.mustApply(t, group(entry("p", 1)))
+	if err := f.engine.Sync(); err != nil {
+		t.Fatal(err)
+	}
+	if err := f.engine.Meta().Set(tenurePrefix+schema.BuiltinKeyspace, new(tenures).encode()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func TestTakeOverWithoutRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := &brimming{FS: vfs.NewMem()}
+		f := newFixture(t, disk, 1, nil)
+		f.leaveOutdatedRow(t)
+		f.stop(t)
+
+		disk.full.Store(true)
+		f = newFixture(t, disk, 1, nil)
+		defer f.stop(t)
+		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
+			t.Errorf("%d rows of the earlier tenure are left", rows)
+		}
+		if err := f.RaiseFence(t.Context(), 7); err == nil {
+			t.Error("the full disk took a write that could wait")
+		}
+		if err := f.raiseFence(t.Context(), 7, true); err != nil {
+			t.Errorf("the fence of a joining node: %v", err)
+		}
+	})
+}
+
+func TestTakeOverSurvivesAPowerLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewCrashableMem()
+		f := newFixture(t, disk, 1, func(_ *Config, store *storage.Config) {
+			store.Durability = storage.Periodic
+			store.SyncInterval = time.Second
+		})
+		f.leaveOutdatedRow(t)
+		if err := f.Adopt(t.Context(), f.first.Move().At(4).View()); err != nil {
+			t.Fatal(err)
+		}
+		synced := disk.CrashClone(vfs.CrashCloneCfg{})
+		f.stop(t)
+
+		f = newFixture(t, synced, 1, nil)
+		defer f.stop(t)
+		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
+			t.Errorf("%d rows of the earlier tenure are back", rows)
+		}
+	})
 }

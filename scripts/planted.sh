@@ -1179,3 +1179,10 @@ scenario=TestLimitsOfMetrics
 plant 'logql: a replica does not report its limit' internal/query/logql/cells_encoding.go '' 's/if c.full {/if false {/'
 package=./internal/query/logql/pattern scenario=TestPatternsAgreeWithRegexp
 plant 'logql: only ASCII letters fold' internal/query/logql/pattern/pattern.go '' 's/if p.needles\[i\].hasKOrS {/if i < 0 {/'
+
+package=./replica scenario=TestTakeOverWithoutRoom
+plant 'takeover: a full disk refuses it' replica/tenure.go '' 's/r.empty(ctx, essential,/r.empty(ctx, deferrable,/'
+scenario=TestTakeOverSurvivesAPowerLoss
+plant 'takeover: deletions are not synced' replica/tenure.go '' 's/if len(empty) > 0 {/if false {/'
+package=./rebalance scenario=TestDriverIdlesUntilItsViewChanges
+plant 'takeover: the driver spins on an old view' rebalance/driver.go '' 's/ || d.env.Replica.View() == v//'

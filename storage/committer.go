@@ -256,10 +256,17 @@ type Freeing interface{ Frees() bool }
 // reclaiming is an Item without which the rows of accepted deletes cannot be dropped.
 type reclaiming interface{ Reclaims() }
 
+// essential is an Item that may say that the node cannot serve without it, not even reads. No
+// reserve holds such an item back, so it must be small and rare.
+type essential interface{ Essential() bool }
+
 // refused says why an item is not taken: the disk is full.
 func (c *committer) refused(it Item) error {
 	err := c.full
 	if err == nil {
+		return nil
+	}
+	if e, ok := it.(essential); ok && e.Essential() {
 		return nil
 	}
 	if _, ok := it.(reclaiming); ok {
