@@ -263,10 +263,7 @@ func (d *Driver) Step(ctx context.Context) (idle bool, err error) {
 	if !d.drives(v) {
 		return true, nil
 	}
-	idle, err = d.drive(ctx, v, c)
-	// The catalog reports success for a step that was decided already, even if this node has not adopted
-	// that version yet. Until the view changes, another step would only repeat this one.
-	return idle || d.env.Replica.View() == v, err
+	return d.drive(ctx, v, c)
 }
 
 // drives reports whether this node drives: the live voter with the smallest id that
@@ -301,12 +298,12 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 	if v.Ring.Expects() > 0 && time.Since(d.since) > d.cfg.GiveUp {
 		d.env.Logger.Warn("topology change aborted: not all expected nodes asked to join", "missing", v.Ring.Expects(), "for", d.cfg.GiveUp)
 		d.metrics.aborts.Inc()
-		return false, d.env.Catalog.Abort(ctx, c.ID)
+		return true, d.env.Catalog.Abort(ctx, c.ID)
 	}
 	if gone := d.lost(v, c); gone != nil {
 		d.env.Logger.Warn("topology change aborted: a joining node does not respond", "node", *gone, "for", d.cfg.GiveUp, "change", c.Kind)
 		d.metrics.aborts.Inc()
-		return false, d.env.Catalog.Abort(ctx, c.ID)
+		return true, d.env.Catalog.Abort(ctx, c.ID)
 	}
 	if d.arrivals.expected(v.Ring, time.Now()) {
 		return true, nil
@@ -326,6 +323,11 @@ func (d *Driver) drive(ctx context.Context, v *schema.View, c *ring.Change) (idl
 	}
 	if err := d.env.Catalog.Advance(ctx, c.ID, c.Phase, fence); err != nil {
 		return true, fmt.Errorf("rebalance: advance the change %q from phase %s: %w", c.Kind, c.Phase, err)
+	}
+	// During an adoption the replica shows the new version before the catalog does. The catalog then
+	// finds another phase than c's, and reports success without deciding anything.
+	if d.env.Replica.View() == v {
+		return true, nil
 	}
 	d.metrics.steps.WithLabelValues(string(c.Phase)).Inc()
 	d.env.Logger.Info("topology change finished a phase", "done", c.Phase, "change", c.Kind, "id", c.ID, "took", time.Since(d.since).Round(time.Millisecond))

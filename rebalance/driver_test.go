@@ -170,18 +170,14 @@ func TestQuarantine(t *testing.T) {
 	})
 }
 
-// TestDriverIdlesUntilItsViewChanges: a driver that has not adopted its own decision must not spin.
+// TestDriverIdlesUntilItsViewChanges: a driver whose step the catalog ignored must not spin.
 func TestDriverIdlesUntilItsViewChanges(t *testing.T) {
 	for _, lagging := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld(t, 4, 1)
 			w.announce(ring.Plan{Kind: "decommission", Leave: []ring.NodeID{kit.Node(3)}})
 			w.lagging = lagging
-			idle := w.step()
-			if w.catalog.Layout.Change.Phase == ring.Announced {
-				t.Fatal("the change did not advance")
-			}
-			if idle != lagging {
+			if idle := w.step(); idle != lagging {
 				t.Errorf("idle is %v while lagging is %v", idle, lagging)
 			}
 		})

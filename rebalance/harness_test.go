@@ -28,7 +28,7 @@ type world struct {
 	verified func(id token.RangeID, peer ring.NodeID) bool
 	damaged  map[token.RangeID]bool // in quarantine at this member
 	held     int64
-	lagging  bool // this member adopts no new version
+	lagging  bool // the catalog is behind the view, so Advance decides nothing
 }
 
 // newWorld is a cluster of so many members with three replicas, seen by member self.
@@ -56,10 +56,7 @@ func newWorld(t *testing.T, members, self int) *world {
 // adopt has all serve by a version of the catalog.
 func (w *world) adopt(c kit.Catalog) {
 	w.t.Helper()
-	w.catalog = c
-	if !w.lagging {
-		w.view = c.View()
-	}
+	w.catalog, w.view = c, c.View()
 }
 
 func (w *world) announce(p ring.Plan) {
@@ -122,7 +119,9 @@ func (w *world) Advance(_ context.Context, change uint64, from ring.Phase, fence
 	if c := w.catalog.Layout.Change; c == nil || c.ID != change || c.Phase != from || from == ring.Announced && fence != frozen {
 		return fmt.Errorf("advance %d from %s", change, from)
 	}
-	w.adopt(w.catalog.Advance())
+	if !w.lagging {
+		w.adopt(w.catalog.Advance())
+	}
 	return nil
 }
 
