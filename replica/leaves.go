@@ -188,7 +188,7 @@ func (r *Replica) RotateLeaves(ctx context.Context) error {
 	return nil
 }
 
-// urgency says whether a full disk may refuse a change of marks.
+// urgency says whether a full disk or overload may refuse a change of marks.
 type urgency int
 
 const (
@@ -212,7 +212,7 @@ func (i *markItem) Bytes() int { return 1 << 10 }
 // their leaf is hashed, which needs a mark.
 func (i *markItem) Reclaims() {}
 
-// Essential reports whether the item is written however little of the disk is free.
+// Essential reports whether the item is written however full the disk and the queue are.
 func (i *markItem) Essential() bool { return i.urgency == essential }
 
 // Stage runs on the committer's goroutine.

@@ -164,9 +164,8 @@ func New(cfg Config, env Env) (*Replica, error) {
 	if env.View == nil || env.View() == nil {
 		return r, nil
 	}
-	ctx, cancel := context.WithTimeout(r.ctx, cfg.CatchUpTimeout)
-	defer cancel()
-	if err := r.Adopt(ctx, env.View()); err != nil {
+	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.
+	if err := r.Adopt(r.ctx, env.View()); err != nil {
 		return nil, err
 	}
 	return r, nil

@@ -261,7 +261,7 @@ func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token
 		return true, err
 	}
 	_, err = r.KeepLeaves(ctx, cuts)
-	if errors.As(err, new(*storage.DiskFullError)) {
+	if errors.Is(err, storage.ErrOverloaded) || errors.As(err, new(*storage.DiskFullError)) {
 		return true, nil // the leaves stay dirty, and hashing finds them empty
 	}
 	return true, err

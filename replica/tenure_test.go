@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -196,6 +197,22 @@ func TestTakeOverSurvivesAPowerLoss(t *testing.T) {
 		defer f.stop(t)
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
 			t.Errorf("%d rows of the earlier tenure are back", rows)
+		}
+	})
+}
+
+func TestEssentialMarksPassAFullQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := start(t, 1, func(_ *Config, store *storage.Config) { store.QueueItems = 1 })
+		slow := func(*storage.Batch, *marks) { time.Sleep(time.Second) }
+		synctest.Wait()
+		go func() { _ = f.stage(t.Context(), 0, slow) }()
+		synctest.Wait()
+		if err := f.stageAs(t.Context(), deferrable, 0, slow); !errors.Is(err, storage.ErrOverloaded) {
+			t.Errorf("a deferrable change: %v", err)
+		}
+		if err := f.stageAs(t.Context(), essential, 0, slow); err != nil {
+			t.Errorf("an essential change: %v", err)
 		}
 	})
 }

@@ -256,17 +256,19 @@ type Freeing interface{ Frees() bool }
 // reclaiming is an Item without which the rows of accepted deletes cannot be dropped.
 type reclaiming interface{ Reclaims() }
 
-// essential is an Item that may say that the node cannot serve without it, not even reads. No
-// reserve holds such an item back, so it must be small and rare.
+// essential is an Item that may say that the node cannot serve without it, not even reads. Neither
+// a reserve nor overload holds such an item back, so it must be small, and its sender must wait for it.
 type essential interface{ Essential() bool }
+
+func isEssential(it Item) bool {
+	e, ok := it.(essential)
+	return ok && e.Essential()
+}
 
 // refused says why an item is not taken: the disk is full.
 func (c *committer) refused(it Item) error {
 	err := c.full
-	if err == nil {
-		return nil
-	}
-	if e, ok := it.(essential); ok && e.Essential() {
+	if err == nil || isEssential(it) {
 		return nil
 	}
 	if _, ok := it.(reclaiming); ok {
@@ -397,7 +399,7 @@ func (e *Engine) Committers() int { return len(e.committers) }
 // Submit queues an item for a committer and does not wait. The errors are
 // ErrOverloaded and ErrClosed; then Done is not called.
 func (e *Engine) Submit(committer int, it Item) error {
-	return e.committers[committer].submit(it, true)
+	return e.committers[committer].submit(it, !isEssential(it))
 }
 
 // Between runs f on a committer's goroutine, after everything queued before and
