@@ -36,6 +36,10 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 		if !next.at().After(cur.at()) {
 			return c.agree(cur, next)
 		}
+		// OnAdopt has failed for a later version, and may have applied a part of it. There is no way back.
+		if stored := c.durable.Load(); stored.at().After(next.at()) {
+			next = stored
+		}
 	}
 	if cur == nil && c.was.at().After(next.at()) {
 		return fmt.Errorf("catalog: version %s is older than the version in which this node joined", next.doc.Version)

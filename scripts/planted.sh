@@ -1185,4 +1185,6 @@ plant 'takeover: a full disk refuses it' replica/tenure.go '' 's/r.empty(ctx, es
 scenario=TestTakeOverSurvivesAPowerLoss
 plant 'takeover: deletions are not synced' replica/tenure.go '' 's/if len(empty) > 0 {/if false {/'
 package=./rebalance scenario=TestDriverIdlesUntilItsViewChanges
-plant 'takeover: the driver spins on an old view' rebalance/driver.go '' 's/ || d.env.Replica.View() == v//'
+plant 'takeover: the driver spins on an old view' rebalance/driver.go '' 's/if d.env.Replica.View() == v {/if false {/'
+package=./catalog scenario=TestFailedAdoptionIsNotUndone
+plant 'takeover: the stored catalog goes back' catalog/adopt.go '' 's/^\t\t\tnext = stored$//'
