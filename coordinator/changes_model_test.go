@@ -33,9 +33,13 @@ import (
 // that go from node to node with nothing but their last mark. Without any one of the rules a mark is
 // wrong soon.
 func TestMarksAreTrue(t *testing.T) {
-	for rule, seeds := range map[string]int{
-		"": 8, "late appends do not count": 20, "places stay": 20, "late rows get another place": 20, "quorums overlap": 20,
-	} {
+	// A seed does not fix the order of goroutines, so each schedule is a random trial. One in six
+	// shows the rarest fault. The intact code gets as many schedules as a broken rule may need.
+	seeds := 80
+	if testing.Short() {
+		seeds = 8
+	}
+	for _, rule := range []string{"", "late appends do not count", "places stay", "late rows get another place", "quorums overlap"} {
 		t.Run("without "+rule, func(t *testing.T) {
 			if testing.Short() && rule != "" {
 				t.Skip("long: make test-all shows that the model finds each broken rule")
