@@ -12,10 +12,15 @@ const recovery = time.Minute
 
 // healthy reports whether no fault can explain the failure of a request.
 func (w *world) healthy() bool {
+	w.observeFaults()
+	return time.Since(w.troubled) > recovery
+}
+
+// observeFaults records the time if a fault is in force.
+func (w *world) observeFaults() {
 	if w.outage() || w.moving > 0 || w.anyDiskFull() || w.damagedMachines() != 0 {
 		w.troubled = time.Now()
 	}
-	return time.Since(w.troubled) > recovery
 }
 
 // outage reports whether a member is down or cut off. Faults leave a majority, so that the operator

@@ -198,12 +198,13 @@ func (w *world) tend() {
 			continue
 		}
 		c.due = time.Now().Add(3 * time.Second)
+		w.observeFaults() // the chore may end a fault, and the time for recovery counts from then
 		if c.poll() {
 			w.note("done: %s", c.name)
 			w.chores = slices.DeleteFunc(w.chores, func(other *chore) bool { return other == c })
 		}
 	}
-	w.healthy()
+	w.observeFaults()
 }
 
 // await polls until nothing is pending, and reports a violation if that takes too long. pending
