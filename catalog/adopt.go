@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -41,7 +42,7 @@ func (c *Catalog) adopt(ctx context.Context, raw []byte, from string) error {
 			next = stored
 		}
 	}
-	if cur == nil && c.was.at().After(next.at()) {
+	if cur == nil && cmp.Or(c.durable.Load(), c.was).at().After(next.at()) {
 		return fmt.Errorf("catalog: version %s is older than the version in which this node joined", next.doc.Version)
 	}
 	if _, ok := next.doc.Member(c.self); !ok || cur != nil && next.doc.GaveUp(c.self, cur.doc.Generation) {

@@ -9,6 +9,10 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
+var errCommittersBusy = errors.New("committers are busy")
+
+func failAdoption(*schema.View) error { return errCommittersBusy }
+
 // TestFailedAdoptionIsNotUndone: a late message with an older version does not replace a version
 // that the node has stored, and may have applied in part.
 func TestFailedAdoptionIsNotUndone(t *testing.T) {
@@ -27,9 +31,8 @@ func TestFailedAdoptionIsNotUndone(t *testing.T) {
 		newer := decide()
 
 		behind := nodes[2]
-		busy := errors.New("committers are busy")
-		behind.adopt = func(*schema.View) error { return busy }
-		if err := behind.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, busy) {
+		behind.adopt = failAdoption
+		if err := behind.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
 			t.Fatalf("the first adoption: %v", err)
 		}
 		behind.adopt = nil
@@ -38,6 +41,71 @@ func TestFailedAdoptionIsNotUndone(t *testing.T) {
 		}
 		if got := behind.catalog.Version(); got != newer.doc.Number {
 			t.Errorf("version %d is served after version %d was stored", got, newer.doc.Number)
+		}
+	})
+}
+
+// TestFailedFirstAdoptionIsNotUndone: the same holds for a joiner, which serves no version yet.
+func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFabric(t, 15)
+		seed := f.cluster(1)[0]
+		joiner := f.node(2)
+		joiner.adopt = failAdoption
+		defer stopAll([]*node{seed, joiner.start()})
+		if err := joiner.catalog.Join(within(t, time.Second), []string{seed.address}); err == nil {
+			t.Fatal("the node joined without an adoption")
+		}
+		older := seed.catalog.current.Load()
+		if err := seed.catalog.Confirm(within(t, time.Minute)); err != nil {
+			t.Fatal(err)
+		}
+		newer := seed.catalog.current.Load()
+		if err := joiner.catalog.adopt(t.Context(), newer.raw, ""); !errors.Is(err, errCommittersBusy) {
+			t.Fatalf("the adoption of the newer version: %v", err)
+		}
+
+		if err := joiner.catalog.adopt(t.Context(), older.raw, ""); err == nil {
+			t.Error("the older version was adopted")
+		}
+		if got := joiner.catalog.durable.Load().at(); got != newer.at() {
+			t.Errorf("version %s replaced the stored version %s", got, newer.at())
+		}
+	})
+}
+
+// TestStoredRecoveryIsDecided: an arbiter that stored a recovery, and failed to apply it, approves
+// no other recovery. The repeated command completes the stored recovery.
+func TestStoredRecoveryIsDecided(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, nodes, survivors := lost(t, 16)
+		defer func() { stopAll(nodes) }()
+		arbiter, other := nodes[0], nodes[1]
+		if arbiter.catalog.Self() != sorted(survivors)[0] {
+			arbiter, other = other, arbiter
+		}
+		recoverFor := func(reason string) error {
+			return other.catalog.Recover(within(t, time.Minute), survivors, reason, time.Now(), nobody)
+		}
+		_, rival, err := other.catalog.prepared(t.Context(), sorted(survivors), "flood", time.Now(), nobody)
+		if err != nil {
+			t.Fatal(err)
+		}
+		arbiter.adopt = failAdoption
+		if err := recoverFor("fire"); err == nil {
+			t.Fatal("the recovery succeeded without an adoption")
+		}
+		arbiter.adopt = nil
+
+		if err := arbiter.catalog.handleRecover(t.Context(), other.catalog.Hello(), rival); err == nil {
+			t.Error("the arbiter approved a second recovery")
+		}
+		if err := recoverFor("repeated"); err != nil {
+			t.Fatal(err)
+		}
+		f.settle(nodes[:2])
+		if got := other.catalog.Document().Recoveries; len(got) != 1 || got[0].Reason != "fire" {
+			t.Errorf("recoveries: %+v", got)
 		}
 	})
 }

@@ -149,6 +149,14 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 	if _, ok := cur.doc.Member(from.Node); !ok || next.doc.Cluster != cur.doc.Cluster || next.doc.Generation == 0 {
 		return document.Invalidf("node %s is recovering another cluster", from.Node)
 	}
+	// A stored version is decided, even if OnAdopt has failed for it. If that version is a recovery,
+	// this node may have the only copy, and no message would complete the adoption.
+	if stored := c.durable.Load(); stored != cur {
+		if err := c.adopt(context.WithoutCancel(ctx), stored.raw, ""); err != nil {
+			return err
+		}
+		cur = c.current.Load()
+	}
 	if cur.hash != next.hash && cur.at().After(schema.Version{Generation: next.doc.Generation - 1, Number: next.doc.Number - 1}) {
 		return document.Conflictf("node %s already has catalog version %s, from another recovery or change",
 			c.self, cur.doc.Version)

@@ -1188,3 +1188,7 @@ package=./rebalance scenario=TestDriverIdlesUntilItsViewChanges
 plant 'takeover: the driver spins on an old view' rebalance/driver.go '' 's/if d.env.Replica.View() == v {/if false {/'
 package=./catalog scenario=TestFailedAdoptionIsNotUndone
 plant 'takeover: the stored catalog goes back' catalog/adopt.go '' 's/^\t\t\tnext = stored$//'
+scenario=TestFailedFirstAdoptionIsNotUndone
+plant 'takeover: the stored catalog of a joiner goes back' catalog/adopt.go '' 's/cmp.Or(c.durable.Load(), c.was)/cmp.Or(c.was)/'
+scenario=TestStoredRecoveryIsDecided
+plant 'takeover: a stored recovery is replaced' catalog/recover.go '' 's/; stored != cur {/; false {/'
