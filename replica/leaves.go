@@ -151,6 +151,11 @@ func (r *Replica) CopyLeaves(ctx context.Context, leaves []record.Leaf) (ticket 
 // KeepLeaves records leaves as clean that were read whole since their cuts, except
 // those that were written since, and returns how many it recorded.
 func (r *Replica) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (kept int, err error) {
+	return r.keepLeaves(ctx, deferrable, cuts)
+}
+
+// keepLeaves is KeepLeaves with a chosen urgency.
+func (r *Replica) keepLeaves(ctx context.Context, u urgency, cuts []record.LeafCut) (kept int, err error) {
 	var total atomic.Int64
 	for c := range r.committers {
 		var own []record.LeafCut
@@ -162,7 +167,7 @@ func (r *Replica) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (kept i
 		if len(own) == 0 {
 			continue
 		}
-		err = errors.Join(err, r.stage(ctx, c, func(b *storage.Batch, m *marks) {
+		err = errors.Join(err, r.stageAs(ctx, u, c, func(b *storage.Batch, m *marks) {
 			for i := range own {
 				if m.keep(b, &own[i]) {
 					total.Add(1)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -260,10 +259,8 @@ func (r *Replica) empty(ctx context.Context, u urgency, v *schema.View, id token
 	if err != nil {
 		return true, err
 	}
-	_, err = r.KeepLeaves(ctx, cuts)
-	if errors.Is(err, storage.ErrOverloaded) || errors.As(err, new(*storage.DiskFullError)) {
-		return true, nil // the leaves stay dirty, and hashing finds them empty
-	}
+	// The emptied leaves leave the list, so a takeover that ran out of time continues with the next range.
+	_, err = r.keepLeaves(ctx, u, cuts)
 	return true, err
 }
 

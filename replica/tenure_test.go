@@ -170,6 +170,9 @@ func TestTakeOverWithoutRoom(t *testing.T) {
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 0 {
 			t.Errorf("%d rows of the earlier tenure are left", rows)
 		}
+		if leaves, err := f.AllLeaves(t.Context()); len(leaves) > 0 || err != nil {
+			t.Errorf("a repeated takeover would empty these leaves again: %v, %v", leaves, err)
+		}
 		if err := f.RaiseFence(t.Context(), 7); err == nil {
 			t.Error("the full disk took a write that could wait")
 		}
