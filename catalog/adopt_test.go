@@ -75,7 +75,7 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 }
 
 // TestStoredRecoveryIsDecided: an arbiter that stored a recovery, and failed to apply it, approves
-// no other recovery. The repeated command completes the stored recovery.
+// no other recovery.
 func TestStoredRecoveryIsDecided(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f, nodes, survivors := lost(t, 16)
@@ -105,6 +105,27 @@ func TestStoredRecoveryIsDecided(t *testing.T) {
 		}
 		f.settle(nodes[:2])
 		if got := other.catalog.Document().Recoveries; len(got) != 1 || got[0].Reason != "fire" {
+			t.Errorf("recoveries: %+v", got)
+		}
+	})
+}
+
+func TestRepeatCompletesAStoredRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes, survivors := lost(t, 17)
+		defer func() { stopAll(nodes) }()
+		nodes[1].crash()
+		sole := nodes[0]
+		sole.adopt = failAdoption
+		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
+			t.Fatal("the recovery succeeded without an adoption")
+		}
+		sole.adopt = nil
+
+		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "repeated", time.Now(), nobody); err != nil {
+			t.Error(err)
+		}
+		if got := sole.catalog.Document().Recoveries; len(got) != 1 || got[0].Reason != "fire" {
 			t.Errorf("recoveries: %+v", got)
 		}
 	})

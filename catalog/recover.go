@@ -24,6 +24,9 @@ import (
 // which recovery it is if there are several at once. Calls may be repeated, at any
 // survivor.
 func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason string, now time.Time, alive func(ring.NodeID) bool) error {
+	if err := c.adoptStored(ctx); err != nil {
+		return err
+	}
 	survivors = sorted(survivors)
 	cur, raw, err := c.prepared(ctx, survivors, reason, now, alive)
 	switch {
@@ -45,6 +48,15 @@ func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason s
 		return err
 	}
 	return c.spread(ctx, survivors)
+}
+
+// adoptStored completes a member's adoption for which OnAdopt has failed. A stored version is decided,
+// and this node may have the only copy of a stored recovery, so no message would bring that again.
+func (c *Catalog) adoptStored(ctx context.Context) error {
+	if c.current.Load() == nil {
+		return nil
+	}
+	return c.adopt(context.WithoutCancel(ctx), c.durable.Load().raw, "")
 }
 
 // CheckRecovery returns what would keep Recover from its work. Nothing is recovered.
@@ -142,20 +154,15 @@ func (c *Catalog) handleRecover(ctx context.Context, from wire.Hello, raw []byte
 		return fmt.Errorf("catalog: waiting for another recovery: %w", err)
 	}
 	defer c.recovering.release()
+	if err := c.adoptStored(ctx); err != nil {
+		return err
+	}
 	cur := c.current.Load()
 	if cur == nil {
 		return ErrNoCatalog
 	}
 	if _, ok := cur.doc.Member(from.Node); !ok || next.doc.Cluster != cur.doc.Cluster || next.doc.Generation == 0 {
 		return document.Invalidf("node %s is recovering another cluster", from.Node)
-	}
-	// A stored version is decided, even if OnAdopt has failed for it. If that version is a recovery,
-	// this node may have the only copy, and no message would complete the adoption.
-	if stored := c.durable.Load(); stored != cur {
-		if err := c.adopt(context.WithoutCancel(ctx), stored.raw, ""); err != nil {
-			return err
-		}
-		cur = c.current.Load()
 	}
 	if cur.hash != next.hash && cur.at().After(schema.Version{Generation: next.doc.Generation - 1, Number: next.doc.Number - 1}) {
 		return document.Conflictf("node %s already has catalog version %s, from another recovery or change",

@@ -1191,6 +1191,6 @@ plant 'takeover: the stored catalog goes back' catalog/adopt.go '' 's/^\t\t\tnex
 scenario=TestFailedFirstAdoptionIsNotUndone
 plant 'takeover: the stored catalog of a joiner goes back' catalog/adopt.go '' 's/cmp.Or(c.durable.Load(), c.was)/cmp.Or(c.was)/'
 scenario=TestStoredRecoveryIsDecided
-plant 'takeover: a stored recovery is replaced' catalog/recover.go '' 's/; stored != cur {/; false {/'
+plant 'takeover: a stored recovery is replaced' catalog/recover.go '' 's/c.durable.Load().raw/c.current.Load().raw/'
 package=./replica scenario=TestTakeOverWithoutRoom
 plant 'takeover: emptied leaves stay listed' replica/tenure.go '' 's/_, err = r.keepLeaves(ctx, u, cuts)/_, _ = r.KeepLeaves(ctx, cuts)/'
