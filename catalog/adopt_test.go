@@ -2,11 +2,13 @@ package catalog
 
 import (
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 var errCommittersBusy = errors.New("committers are busy")
@@ -70,6 +72,28 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 		}
 		if got := joiner.catalog.durable.Load().at(); got != newer.at() {
 			t.Errorf("version %s replaced the stored version %s", got, newer.at())
+		}
+	})
+}
+
+// TestJoinerIsAdmittedDuringItsFirstAdoption: a node dials its peers from OnAdopt, before it serves
+// any version. Its hello must name the cluster by then.
+func TestJoinerIsAdmittedDuringItsFirstAdoption(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFabric(t, 17)
+		seed := f.cluster(1)[0]
+		joiner := f.node(2)
+		var first atomic.Pointer[wire.Hello]
+		joiner.adopt = func(*schema.View) error {
+			first.CompareAndSwap(nil, new(joiner.catalog.Hello()))
+			return nil
+		}
+		defer stopAll([]*node{seed, joiner.start()})
+		if err := joiner.catalog.Join(within(t, time.Minute), []string{seed.address}); err != nil {
+			t.Fatal(err)
+		}
+		if err := seed.catalog.Admit(*first.Load()); err != nil {
+			t.Error(err)
 		}
 	})
 }

@@ -1194,3 +1194,5 @@ scenario=TestStoredRecoveryIsDecided
 plant 'takeover: a stored recovery is replaced' catalog/recover.go '' 's/c.durable.Load().raw/c.current.Load().raw/'
 package=./replica scenario=TestTakeOverWithoutRoom
 plant 'takeover: emptied leaves stay listed' replica/tenure.go '' 's/_, err = r.keepLeaves(ctx, u, cuts)/_, _ = r.KeepLeaves(ctx, cuts)/'
+package=./catalog scenario=TestJoinerIsAdmittedDuringItsFirstAdoption
+plant 'hello: a joiner names no cluster' catalog/catalog.go '' 's/cmp.Or(c.current.Load(), c.durable.Load(), c.was)/cmp.Or(c.current.Load(), c.was)/'
