@@ -56,33 +56,44 @@ func TestConverge(t *testing.T) {
 	long(t)
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				rng := rand.New(rand.NewPCG(seed, 1))
-				c := newCluster(t, 2+int(seed%2), func(cfg *Config) { cfg.PieceRows = 1 + rng.IntN(50) })
-				for range 150 + rng.IntN(150) {
-					fragment := anything(rng)
-					for i, n := range c.nodes {
-						if rng.IntN(4) > 0 || i == 0 && rng.IntN(2) == 0 {
-							n.apply(t, fragment)
-						}
-					}
-				}
-				c.run(t, 3*time.Minute)
-				c.checkEqual(t)
-				for _, n := range c.nodes {
-					n.checkClean(t)
-					for id := range token.RangeID(token.Ranges) {
-						for _, other := range c.nodes {
-							if n != other && n.verified(id, other.number).IsZero() {
-								t.Fatalf("node %d has not verified range %d with node %d", n.number, id, other.number)
-							}
-						}
-					}
-				}
-				c.checkQuiet(t)
-			})
+			synctest.Test(t, func(t *testing.T) { checkConverges(t, seed, 0) })
 		})
 	}
+	// Idle stores seal during the pause. This history then overwrites a sealed row on all replicas.
+	t.Run("overwritten sealed row", func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) { checkConverges(t, 11, time.Minute) })
+	})
+}
+
+// checkConverges applies a random history with one pause in it, and runs anti-entropy.
+func checkConverges(t *testing.T, seed uint64, pause time.Duration) {
+	rng := rand.New(rand.NewPCG(seed, 1))
+	c := newCluster(t, 2+int(seed%2), func(cfg *Config) { cfg.PieceRows = 1 + rng.IntN(50) })
+	c.watchSums()
+	for written := range 150 + rng.IntN(150) {
+		if written == 100 {
+			time.Sleep(pause)
+		}
+		fragment := anything(rng)
+		for i, n := range c.nodes {
+			if rng.IntN(4) > 0 || i == 0 && rng.IntN(2) == 0 {
+				n.apply(t, fragment)
+			}
+		}
+	}
+	c.run(t, 3*time.Minute)
+	c.checkEqual(t)
+	for _, n := range c.nodes {
+		n.checkClean(t)
+		for id := range token.RangeID(token.Ranges) {
+			for _, other := range c.nodes {
+				if n != other && n.verified(id, other.number).IsZero() {
+					t.Fatalf("node %d has not verified range %d with node %d", n.number, id, other.number)
+				}
+			}
+		}
+	}
+	c.checkQuiet(t)
 }
 
 // checkQuiet: replicas that are equal and have settled compare roots alone.

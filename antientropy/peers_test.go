@@ -135,6 +135,7 @@ func TestCopiesAreKnown(t *testing.T) {
 			if joins {
 				c.secondJoins(t)
 			}
+			c.watchSums()
 			for range 500 {
 				entry := anything(rng)
 				key, _, _, _ := record.NextEntry(entry)

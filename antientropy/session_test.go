@@ -164,6 +164,7 @@ func TestOrderOfArrivalMakesNoDifference(t *testing.T) {
 	for seed := range uint64(6) {
 		bubble(t, nil, func(t *testing.T, c *cluster, a, b *node) {
 			rng := rand.New(rand.NewPCG(seed, 3))
+			c.watchSums()
 			var all [][]byte
 			for range 300 {
 				all = append(all, anything(rng))
@@ -243,6 +244,7 @@ func TestConcurrentWrites(t *testing.T) {
 		}
 		bubble(t, change, func(t *testing.T, c *cluster, a, b *node) {
 			rng := rand.New(rand.NewPCG(seed, 11))
+			c.watchSums()
 			c.intercept = func(from, to int, kind string, _ []byte) error {
 				if rng.IntN(3) == 0 { // between question and answer
 					c.nodes[rng.IntN(2)].apply(t, anything(rng))
@@ -280,6 +282,7 @@ func TestConcurrentWrites(t *testing.T) {
 func TestNodesAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(cfg *Config) { cfg.Settle, cfg.Round, cfg.Deferrals = time.Second, time.Second, 2 })
+		c.watchSums()
 		c.intercept = func(int, int, string, []byte) error {
 			time.Sleep(time.Millisecond)
 			return nil

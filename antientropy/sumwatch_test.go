@@ -24,6 +24,14 @@ type leafTicket struct {
 	ticket uint64
 }
 
+// watchSums is for tests that overwrite rows of windows: the scheduler decides whether a seal falls
+// between two versions of a row.
+func (c *cluster) watchSums() {
+	for _, n := range c.nodes {
+		n.watchSums()
+	}
+}
+
 // watchSums lets checkClean judge leaves whose sealed rows are overwritten. It must follow each start of the node.
 func (n *node) watchSums() {
 	w := &n.sums

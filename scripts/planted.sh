@@ -1196,3 +1196,6 @@ package=./replica scenario=TestTakeOverWithoutRoom
 plant 'takeover: emptied leaves stay listed' replica/tenure.go '' 's/_, err = r.keepLeaves(ctx, u, cuts)/_, _ = r.KeepLeaves(ctx, cuts)/'
 package=./catalog scenario=TestJoinerIsAdmittedDuringItsFirstAdoption
 plant 'hello: a joiner names no cluster' catalog/catalog.go '' 's/cmp.Or(c.current.Load(), c.durable.Load(), c.was)/cmp.Or(c.current.Load(), c.was)/'
+package=./antientropy scenario=TestConverge
+plant 'marks: a summed leaf stays clean after a repair' replica/marks.go '' \
+  '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
