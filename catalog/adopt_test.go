@@ -77,23 +77,29 @@ func TestFailedFirstAdoptionIsNotUndone(t *testing.T) {
 }
 
 // TestJoinerIsAdmittedDuringItsFirstAdoption: a node dials its peers from OnAdopt, before it serves
-// any version. Its hello must name the cluster by then.
+// any version. Its hello must name the cluster and the version by then.
 func TestJoinerIsAdmittedDuringItsFirstAdoption(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFabric(t, 17)
-		seed := f.cluster(1)[0]
-		joiner := f.node(2)
+		nodes := f.cluster(3)
+		f.settle(nodes)
+		seed, behind := nodes[0], nodes[2]
+		joiner := f.node(4)
+		f.cut([]*node{seed, nodes[1], joiner})
 		var first atomic.Pointer[wire.Hello]
 		joiner.adopt = func(*schema.View) error {
 			first.CompareAndSwap(nil, new(joiner.catalog.Hello()))
 			return nil
 		}
-		defer stopAll([]*node{seed, joiner.start()})
+		defer stopAll(append(nodes, joiner.start()))
 		if err := joiner.catalog.Join(within(t, time.Minute), []string{seed.address}); err != nil {
 			t.Fatal(err)
 		}
 		if err := seed.catalog.Admit(*first.Load()); err != nil {
 			t.Error(err)
+		}
+		if err := behind.catalog.Admit(*first.Load()); !Transient(err) {
+			t.Errorf("a member that has missed the join responds with: %v", err)
 		}
 	})
 }

@@ -389,7 +389,9 @@ func (c *Catalog) Hello() wire.Hello {
 		Node: c.self, Key: c.env.Key, Store: c.env.Store, Boot: c.env.Boot, Start: c.startID, Ceiling: c.env.Ceiling, Addresses: c.cfg.Addresses,
 	}
 	// A joiner dials its peers from its first OnAdopt, when the document is stored but not served yet.
-	if known := cmp.Or(c.current.Load(), c.durable.Load(), c.was); known != nil {
+	confirmed := cmp.Or(c.current.Load(), c.durable.Load())
+	h.Version = confirmed.at().Number
+	if known := cmp.Or(confirmed, c.was); known != nil {
 		h.Cluster, h.ClusterName, h.Generation = known.doc.Cluster, known.doc.Name, known.doc.Generation
 	}
 	return h

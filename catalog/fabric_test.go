@@ -281,7 +281,6 @@ func (r *run) call(ctx context.Context, address, kind string, serve func(*Catalo
 		return errors.New("connection refused")
 	}
 	h := from.Hello()
-	h.Version = from.Version()
 	h.Binding = r.f.binding(n.address, address)
 	err := serve(to, h)
 	if !n.f.travel(ctx, address, n.address, kind) || n.f.at(address) != to || r.over() {
@@ -343,7 +342,7 @@ func (r *run) Knock(ctx context.Context, address, kind string, body func(wire.He
 		return nil, errors.New("connection refused")
 	}
 	h := to.Hello()
-	h.Version, h.Binding = to.Version(), r.f.binding(r.address, address)
+	h.Binding = r.f.binding(r.address, address)
 	text, err := body(h)
 	if err != nil {
 		return nil, err
@@ -366,7 +365,6 @@ func (f *fabric) binding(from, to string) [32]byte { return sha256.Sum256([]byte
 func (r *run) Probe(ctx context.Context, address string) (h wire.Hello, err error) {
 	err = r.call(ctx, address, "hello", func(to *Catalog, _ wire.Hello) error {
 		h = to.Hello()
-		h.Version = to.Version()
 		return nil
 	})
 	return h, err

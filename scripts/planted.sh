@@ -1195,7 +1195,8 @@ plant 'takeover: a stored recovery is replaced' catalog/recover.go '' 's/c.durab
 package=./replica scenario=TestTakeOverWithoutRoom
 plant 'takeover: emptied leaves stay listed' replica/tenure.go '' 's/_, err = r.keepLeaves(ctx, u, cuts)/_, _ = r.KeepLeaves(ctx, cuts)/'
 package=./catalog scenario=TestJoinerIsAdmittedDuringItsFirstAdoption
-plant 'hello: a joiner names no cluster' catalog/catalog.go '' 's/cmp.Or(c.current.Load(), c.durable.Load(), c.was)/cmp.Or(c.current.Load(), c.was)/'
+plant 'hello: a joiner names no cluster' catalog/catalog.go '' 's/cmp.Or(c.current.Load(), c.durable.Load())/c.current.Load()/'
+plant 'hello: a joiner names no version' catalog/catalog.go '' 's/h.Version = confirmed.at().Number/h.Version = c.Version()/'
 package=./antientropy scenario=TestConverge
 plant 'marks: a summed leaf stays clean after a repair' replica/marks.go '' \
   '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'

@@ -16,7 +16,8 @@ import (
 // ownHello is what this node says now on a connection for some purpose.
 func (t *Transport) ownHello(purpose wire.Purpose) wire.Hello {
 	h := t.env.Hello()
-	h.Node, h.Version = t.env.Self, t.env.CatalogVersion()
+	h.Node = t.env.Self
+	h.Version = max(h.Version, t.env.CatalogVersion()) // a joiner has stored a version before it serves any
 	h.Protocol, h.Features, h.Limits = wire.Protocol, wire.Features|featureLanes, t.cfg.limits(purpose)
 	h.Purpose = purpose
 	return h

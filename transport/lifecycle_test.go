@@ -242,6 +242,26 @@ func TestAdmissionHeals(t *testing.T) {
 	})
 }
 
+// TestHelloKeepsAStoredVersion: a joiner announces the version that makes it a member before it serves any.
+func TestHelloKeepsAStoredVersion(t *testing.T) {
+	cluster(t, func(x *fixture) {
+		joiner, member := x.add(1), x.add(2)
+		joiner.hello.Version = 7
+		joiner.env.CatalogVersion = func() uint64 { return 0 }
+		member.env.Admit = func(h wire.Hello) error {
+			if h.Version != 7 {
+				return errors.New("unknown member")
+			}
+			return nil
+		}
+		x.run(joiner)
+		x.run(member)
+		joiner.SetPeers([]Peer{{id(2), address(2)}})
+		time.Sleep(time.Second)
+		x.expectConnected(joiner, 2, true)
+	})
+}
+
 func TestSetPeers(t *testing.T) {
 	cluster(t, func(x *fixture) {
 		a, b := x.pair()
