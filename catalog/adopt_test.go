@@ -160,3 +160,21 @@ func TestRepeatCompletesAStoredRecovery(t *testing.T) {
 		}
 	})
 }
+
+// TestDryRunSeesAStoredRecovery: a dry run does not approve a survivor that a stored recovery has given up.
+func TestDryRunSeesAStoredRecovery(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, nodes, survivors := lost(t, 18)
+		defer func() { stopAll(nodes) }()
+		sole := nodes[0]
+		sole.adopt = failAdoption
+		if err := sole.catalog.Recover(within(t, time.Minute), survivors[:1], "fire", time.Now(), nobody); err == nil {
+			t.Fatal("the recovery succeeded without an adoption")
+		}
+		sole.adopt = nil
+
+		if err := sole.catalog.CheckRecovery(within(t, time.Minute), survivors, "flood", time.Now(), nobody); err == nil {
+			t.Error("the dry run approved a recovery that contradicts the stored recovery")
+		}
+	})
+}

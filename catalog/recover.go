@@ -24,9 +24,6 @@ import (
 // which recovery it is if there are several at once. Calls may be repeated, at any
 // survivor.
 func (c *Catalog) Recover(ctx context.Context, survivors []ring.NodeID, reason string, now time.Time, alive func(ring.NodeID) bool) error {
-	if err := c.adoptStored(ctx); err != nil {
-		return err
-	}
 	survivors = sorted(survivors)
 	cur, raw, err := c.prepared(ctx, survivors, reason, now, alive)
 	switch {
@@ -59,7 +56,8 @@ func (c *Catalog) adoptStored(ctx context.Context) error {
 	return c.adopt(context.WithoutCancel(ctx), c.durable.Load().raw, "")
 }
 
-// CheckRecovery returns what would keep Recover from its work. Nothing is recovered.
+// CheckRecovery returns what would keep Recover from its work. It decides no recovery, but
+// catches up with the versions that are decided already.
 func (c *Catalog) CheckRecovery(ctx context.Context, survivors []ring.NodeID, reason string, now time.Time, alive func(ring.NodeID) bool) error {
 	if _, _, err := c.prepared(ctx, sorted(survivors), reason, now, alive); !errors.Is(err, document.ErrUnchanged) {
 		return err
@@ -70,6 +68,9 @@ func (c *Catalog) CheckRecovery(ctx context.Context, survivors []ring.NodeID, re
 // prepared is what is recovered, and what it becomes: ErrUnchanged if it was recovered
 // already.
 func (c *Catalog) prepared(ctx context.Context, survivors []ring.NodeID, reason string, now time.Time, alive func(ring.NodeID) bool) (cur *decided, raw []byte, err error) {
+	if err := c.adoptStored(ctx); err != nil {
+		return nil, nil, err
+	}
 	if cur, err = c.newestOf(ctx, survivors); err != nil {
 		return nil, nil, err
 	}
