@@ -245,7 +245,11 @@ func TestConcurrentWrites(t *testing.T) {
 		bubble(t, change, func(t *testing.T, c *cluster, a, b *node) {
 			rng := rand.New(rand.NewPCG(seed, 11))
 			c.watchSums()
+			var drawing sync.Mutex // guards rng: both nodes call at once
 			c.intercept = func(from, to int, kind string, _ []byte) error {
+				drawing.Lock()
+				rng := rand.New(rand.NewPCG(seed, rng.Uint64()))
+				drawing.Unlock()
 				if rng.IntN(3) == 0 { // between question and answer
 					c.nodes[rng.IntN(2)].apply(t, anything(rng))
 				}

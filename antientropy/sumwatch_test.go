@@ -17,6 +17,7 @@ type sumWatch struct {
 	mu    sync.Mutex // guards the fields below
 	atCut map[leafTicket]record.LeafContent
 	rows  map[record.Digest]record.LeafContent // by the hash by sums
+	kept  map[record.Digest]bool               // these hashes stand for their rows for good
 }
 
 type leafTicket struct {
@@ -37,6 +38,7 @@ func (n *node) watchSums() {
 	w := &n.sums
 	if w.rows == nil {
 		w.rows = map[record.Digest]record.LeafContent{}
+		w.kept = map[record.Digest]bool{}
 	}
 	w.Marks, w.node, w.atCut = n.Replica, n, map[leafTicket]record.LeafContent{}
 	n.ae.env.Marks = w
@@ -58,12 +60,24 @@ func (w *sumWatch) CutLeaf(ctx context.Context, l record.Leaf) (uint64, error) {
 func (w *sumWatch) KeepLeaves(ctx context.Context, cuts []record.LeafCut) (int, error) {
 	w.mu.Lock()
 	for _, cut := range cuts {
-		if cut.Summed {
+		if cut.Summed && !w.kept[cut.Sum] {
 			w.rows[cut.Sum] = w.atCut[leafTicket{cut.Leaf, cut.Ticket}]
 		}
 	}
 	w.mu.Unlock()
-	return w.Marks.KeepLeaves(ctx, cuts)
+
+	kept, err := w.Marks.KeepLeaves(ctx, cuts)
+	if kept < len(cuts) {
+		return kept, err // a refused hash may include writes that followed its cut
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, cut := range cuts {
+		if cut.Summed {
+			w.kept[cut.Sum] = true
+		}
+	}
+	return kept, err
 }
 
 // expected is the content that a read of a clean leaf must find.
