@@ -135,25 +135,30 @@ func (w *world) partition() {
 	if m == nil || w.settings.Nodes == 1 {
 		return
 	}
-	set := func(cutOff bool) {
-		m.cutOff = cutOff
-		change := w.cluster.Network().Unblock
-		if cutOff {
-			change = w.cluster.Network().Block
-		}
-		for _, other := range w.machines {
-			if other != m {
-				change(w.cluster.Address(m.index), w.cluster.Address(other.index))
-				change(w.cluster.Address(other.index), w.cluster.Address(m.index))
-			}
-		}
-		w.note("machine %d is cut off: %v", m.index, cutOff)
-	}
-	set(true)
+	w.setCutOff(m, true)
 	w.later("mending the network", w.upTo(time.Minute), func() bool {
-		set(false)
+		w.setCutOff(m, false)
 		return true
 	})
+}
+
+// setCutOff blocks or unblocks the links between a machine and all other machines.
+func (w *world) setCutOff(m *machine, cutOff bool) {
+	if m.cutOff == cutOff {
+		return
+	}
+	m.cutOff = cutOff
+	change := w.cluster.Network().Unblock
+	if cutOff {
+		change = w.cluster.Network().Block
+	}
+	for _, other := range w.machines {
+		if other != m {
+			change(w.cluster.Address(m.index), w.cluster.Address(other.index))
+			change(w.cluster.Address(other.index), w.cluster.Address(m.index))
+		}
+	}
+	w.note("machine %d is cut off: %v", m.index, cutOff)
 }
 
 // fillDisk fills a disk for some minutes, during which the operator tries to free space.

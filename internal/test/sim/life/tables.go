@@ -41,13 +41,14 @@ func (w *world) insist(name string, attempt func(to *machine) bool) (atOnce bool
 	return attempts == 1
 }
 
-// restoreMajority starts a stopped node early during a replacement, as the refusal of a change advises.
-// The stopped node and the dead node may be two of three voters, and no chore runs during a step.
+// restoreMajority ends an outage early during a replacement, as the refusal of a change advises. The
+// voters may lack a majority without the dead node and a second node, and no chore runs during a step.
 func (w *world) restoreMajority() {
 	if !w.vacancy {
 		return
 	}
 	for _, m := range w.members() {
+		w.setCutOff(m, false)
 		if m.down {
 			w.start(m)
 		}

@@ -25,3 +25,20 @@ func TestCrashDuringAReplacement(t *testing.T) {
 		})
 	})
 }
+
+// The dead node is still a voter when a second voter is cut off, so a change needs the network back.
+func TestPartitionDuringAReplacement(t *testing.T) {
+	simulate(t, Options{Seed: 1798547467016}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() {
+			w.appendLines()
+			w.replace(w.machines[0])
+			w.setCutOff(w.machines[1], true)
+			w.changeSettings()
+			if w.machines[1].cutOff {
+				t.Error("a change succeeded while two of three voters were unreachable")
+			}
+			w.heal()
+		})
+	})
+}
