@@ -44,9 +44,6 @@ type fanoutSpec[Q, A any] struct {
 	// ownLimit says that replicas limit these requests apart from others. One that refuses them as
 	// overloaded is not avoided for it: that would send all reads to farther replicas.
 	ownLimit bool
-	// endOnStale ends the attempt once one replica has a newer catalog. The attempt would otherwise
-	// wait until its deadline for a replica that hangs, if all others have refused it.
-	endOnStale bool
 }
 
 // call is one request and its outcome.
@@ -112,7 +109,9 @@ func (d *driver[Q, A]) next() (*call[Q, A], error) {
 			if d.receive(c) {
 				return c, nil
 			}
-			timedOut = d.ctx.Err() != nil || d.endOnStale && d.stale.version > 0
+			// One replica with a newer catalog ends the attempt. The quorum may now depend on a replica
+			// that hangs, and waiting for that replica would leave no time for the retry.
+			timedOut = d.ctx.Err() != nil || d.stale.version > 0
 		case <-hedge:
 			d.machine.Hedge()
 		case <-d.ctx.Done():

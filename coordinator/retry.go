@@ -43,10 +43,34 @@ func (s *staleGroups) note(i int32, g *group, tries int) {
 	}
 }
 
+// betterRetried reports whether a retry could store every undecided group without the replicas that
+// are still silent. The write must have been sent.
+func (w *Write) betterRetried() bool {
+	if w.terms.allLive {
+		return false
+	}
+	return !slices.ContainsFunc(w.groups, func(g *group) bool { return g.needsSilentReplica(w.tries) })
+}
+
+// needsSilentReplica reports whether only a replica that has not responded can still give the group
+// its level, after some tries.
+func (g *group) needsSilentReplica(tries int) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.err != nil || g.decided {
+		return false
+	}
+	limit := triesLate
+	if g.tracker.Retry() {
+		limit = triesStale
+	}
+	return tries >= limit || !g.tracker.RetrySuffices()
+}
+
 // retry sends stale and late groups again, within the same deadline: routed by a newer catalog, and
 // with a new ingest time.
 func (w *Write) retry(ctx context.Context, stale *staleGroups) {
-	if len(stale.groups) == 0 || time.Now().After(w.deadline) {
+	if len(stale.groups) == 0 || !time.Now().Before(w.deadline) {
 		return
 	}
 	ctx, cancel := context.WithDeadline(ctx, w.deadline)

@@ -52,8 +52,8 @@ type WriteOptions struct {
 //     sent. Until then Commit cannot return, not even at its deadline.
 //  3. Waiting. Each group decrements undecided when its quorum is reached or lost. The last one
 //     signals wake, and drops the delivery's user.
-//  4. Answered. On wake, or earlier at the deadline, Commit copies the groups' state into the result,
-//     and tells the delivery that it will not look at them again.
+//  4. Answered. On wake, or earlier at the deadline or for a retry, Commit copies the groups' state
+//     into the result, and tells the delivery that it will not look at them again.
 //  5. Recycled, when users is 0. After a timeout that is later than Release: groups still point here.
 type Write struct {
 	c               *Coordinator
@@ -374,26 +374,40 @@ func (w *Write) answer() *Result {
 
 // wait returns when every group is decided, at the deadline, or when ctx ends; but not
 // before the rows are sent, which never takes long.
+//
+// A stale or late refusal can leave the quorum to a replica that has just died. The write then keeps
+// half of its time for the retry. An immediate retry would repeat the many writes that a healthy
+// replica is about to acknowledge.
 func (w *Write) wait(ctx context.Context) {
 	select {
 	case <-w.wake:
 		return
 	default:
 	}
-	left := time.Until(w.deadline)
+	if w.awaitDecision(ctx, time.Until(w.deadline)/2) {
+		return
+	}
+	<-w.sent
+	if !w.betterRetried() {
+		w.awaitDecision(ctx, time.Until(w.deadline))
+	}
+}
+
+// awaitDecision reports whether every group is decided within the timeout, and before ctx ends.
+func (w *Write) awaitDecision(ctx context.Context, timeout time.Duration) (decided bool) {
 	if w.timer == nil {
-		w.timer = time.NewTimer(left)
+		w.timer = time.NewTimer(timeout)
 	} else {
-		w.timer.Reset(left)
+		w.timer.Reset(timeout)
 	}
 	select {
 	case <-w.wake:
+		decided = true
 	case <-w.timer.C:
-		<-w.sent
 	case <-ctx.Done():
-		<-w.sent
 	}
 	w.timer.Stop()
+	return decided
 }
 
 // decide notes that one more group is decided, and wakes Commit after the last.

@@ -1200,3 +1200,10 @@ plant 'hello: a joiner names no version' catalog/catalog.go '' 's/h.Version = co
 package=./antientropy scenario=TestConverge
 plant 'marks: a summed leaf stays clean after a repair' replica/marks.go '' \
   '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+package=./coordinator scenario=TestWriteRetriesWithoutASilentReplica
+plant 'silent: a refused write waits until its deadline' coordinator/write.go '' 's/if !w.betterRetried() {/if true {/'
+plant 'silent: a write gives up a replica that it needs' coordinator/retry.go '' 's/ || !g.tracker.RetrySuffices()//'
+scenario=TestLastTryWaitsForASlowReplica
+plant 'silent: the last try ends early' coordinator/retry.go '' 's/limit = triesStale/limit = triesLate/'
+scenario=TestEveryReadRetriesWithoutASilentReplica
+plant 'silent: a refused read waits until its deadline' coordinator/driver.go '' 's/ || d.stale.version > 0//'
