@@ -44,6 +44,8 @@ type fanoutSpec[Q, A any] struct {
 	// ownLimit says that replicas limit these requests apart from others. One that refuses them as
 	// overloaded is not avoided for it: that would send all reads to farther replicas.
 	ownLimit bool
+	// endOnStale ends the attempt once one replica has a newer catalog, without waiting for staleCheck.
+	endOnStale bool
 }
 
 // call is one request and its outcome.
@@ -93,7 +95,7 @@ func (d *driver[Q, A]) wait(inspect func(*call[Q, A])) error {
 }
 
 // next sends what is needed, and returns the next response. The error says why the quorum
-// cannot be reached, or not in time.
+// cannot be reached, or not in time, or that the attempt is to be repeated by a newer catalog.
 func (d *driver[Q, A]) next() (*call[Q, A], error) {
 	for timedOut := false; ; {
 		if err := d.machine.Err(timedOut, d.op == opWrite, d.table.ID); err != nil {
@@ -109,15 +111,28 @@ func (d *driver[Q, A]) next() (*call[Q, A], error) {
 			if d.receive(c) {
 				return c, nil
 			}
-			// One replica with a newer catalog ends the attempt. The quorum may now depend on a replica
-			// that hangs, and waiting for that replica would leave no time for the retry.
-			timedOut = d.ctx.Err() != nil || d.stale.version > 0
+			timedOut = d.ctx.Err() != nil || d.endOnStale && d.stale.version > 0
+		case <-d.staleCheck():
+			timedOut = d.c.caughtUp(d.view, d.stale)
 		case <-hedge:
 			d.machine.Hedge()
 		case <-d.ctx.Done():
 			timedOut = true
 		}
 	}
+}
+
+// staleInterval is how long the other replicas get after a stale refusal, and between two checks.
+const staleInterval = 50 * time.Millisecond
+
+// staleCheck fires when it is time to look for the newer catalog that a replica has asked for. After
+// that refusal the quorum may depend on a replica that has just died, and waiting until the deadline
+// would leave no time for the retry.
+func (d *driver[Q, A]) staleCheck() <-chan time.Time {
+	if d.stale.version == 0 {
+		return nil
+	}
+	return time.After(staleInterval)
 }
 
 // dispatch sends requests, and gives them the hedge delay.

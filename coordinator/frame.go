@@ -120,11 +120,19 @@ func (s staleCatalog) wrap(err error) error {
 	return &retryError{error: err, stale: s}
 }
 
+// caughtUp reports whether newer would return at once. A refusal carries the replica's version, so the
+// catalog fetches that version by itself. The fetch may fail: a request that can still reach its quorum
+// is not given up for a retry before then.
+func (c *Coordinator) caughtUp(than *schema.View, stale staleCatalog) bool {
+	v := c.env.View()
+	return v.Newer(than) && v.Version.Number >= stale.version
+}
+
 // newer returns a view that has the version which a replica asked for, and is newer than the given
 // one. It reports false if there is none before ctx ends.
 func (c *Coordinator) newer(ctx context.Context, than *schema.View, stale staleCatalog) (*schema.View, bool) {
-	if v := c.env.View(); v.Newer(than) && v.Version.Number >= stale.version {
-		return v, true
+	if c.caughtUp(than, stale) {
+		return c.env.View(), true
 	}
 	if err := c.env.CatchUp(ctx, stale.from, stale.version); err != nil {
 		c.env.Logger.Warn("cannot fetch a newer catalog version from a replica",

@@ -177,6 +177,7 @@ func (q *queryRound) ask(ctx context.Context, t target, request round.Call,
 		build:      func(fanout.Request) round.Call { return request },
 		send:       send,
 		hedgeDelay: min(queryHedgeDelay, q.c.cfg.ReadTimeout/4),
+		endOnStale: true,
 	})
 	if err != nil {
 		return nil, err

@@ -43,28 +43,26 @@ func (s *staleGroups) note(i int32, g *group, tries int) {
 	}
 }
 
-// betterRetried reports whether a retry could store every undecided group without the replicas that
-// are still silent. The write must have been sent.
+// betterRetried reports whether a retry by a newer catalog could store every undecided group without
+// the replicas that are still silent. The write must have been sent.
+//
+// Late groups keep waiting. Appends are late when replicas are slow, and a retry would give a slow
+// replica more work and less time.
 func (w *Write) betterRetried() bool {
-	if w.terms.allLive {
+	if w.tries >= triesStale {
 		return false
 	}
-	return !slices.ContainsFunc(w.groups, func(g *group) bool { return g.needsSilentReplica(w.tries) })
+	return !slices.ContainsFunc(w.groups, w.needsSilentReplica)
 }
 
-// needsSilentReplica reports whether only a replica that has not responded can still give the group
-// its level, after some tries.
-func (g *group) needsSilentReplica(tries int) bool {
+// needsSilentReplica reports whether a group's level depends on a replica that has not responded.
+func (w *Write) needsSilentReplica(g *group) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.err != nil || g.decided {
 		return false
 	}
-	limit := triesLate
-	if g.tracker.Retry() {
-		limit = triesStale
-	}
-	return tries >= limit || !g.tracker.RetrySuffices()
+	return !g.tracker.RetrySuffices() || !w.c.caughtUp(w.terms.view, g.stale)
 }
 
 // retry sends stale and late groups again, within the same deadline: routed by a newer catalog, and

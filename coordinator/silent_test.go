@@ -12,47 +12,62 @@ import (
 	"github.com/dunlindb/dunlin/wire"
 )
 
-// refuseOnFirstNode makes the first replica refuse requests until its coordinator has caught up.
-func (cl *cluster) refuseOnFirstNode(code wire.Code) {
+// refuseOnFirstNode makes the first replica refuse requests until the next catalog arrives by itself,
+// after a delay. The coordinator cannot fetch that catalog.
+func (cl *cluster) refuseOnFirstNode(t *testing.T, code wire.Code, delay time.Duration) {
 	first := cl.nodes[0]
 	next := *cl.current()
 	next.Version.Number++
 	first.refuses = &wire.Verdict{Code: code, Version: next.Version.Number}
 	first.coordinator.env.CatchUp = func(context.Context, ring.NodeID, uint64) error {
+		return errors.New("no member supplies the catalog")
+	}
+	arrival := time.AfterFunc(delay, func() {
 		cl.adopt(&next)
 		first.behave(func(n *node) { n.refuses = nil })
-		return nil
-	}
+	})
+	t.Cleanup(func() { arrival.Stop() })
 }
 
-// The first replica refuses for a moment, the second acknowledges, and the third is slow or silent.
+// The first replica refuses, the second acknowledges, and the third is slow or silent.
 func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
-	const timeout = 2 * time.Second
+	const (
+		timeout = 2 * time.Second
+		soon    = timeout / 4
+		slow    = timeout * 3 / 4
+		never   = 2 * timeout
+	)
 	for _, test := range []struct {
-		name        string
-		refusal     wire.Code
-		third, took time.Duration
-		sends       int
+		name                 string
+		refusal              wire.Code
+		catalog, third, took time.Duration
+		sends                int
+		change               func(*Write)
 	}{
-		{"stale", wire.StaleCatalog, 2 * timeout, timeout / 2, 2},
-		{"late", wire.Late, 2 * timeout, timeout / 2, 2},
-		{"the third replica is in time", wire.Late, timeout / 4, timeout / 4, 1},
-		{"no retry would help", wire.Overloaded, timeout * 3 / 4, timeout * 3 / 4, 1},
+		{"the third replica is silent", wire.StaleCatalog, soon, never, timeout / 2, 2, nil},
+		{"the third replica is in time", wire.StaleCatalog, soon / 2, soon, soon, 1, nil},
+		{"the catalog does not arrive", wire.StaleCatalog, never, slow, slow, 1, nil},
+		{"the append is late", wire.Late, soon, slow, slow, 1, nil},
+		{"no try is left", wire.StaleCatalog, soon, slow, slow, 1, func(w *Write) { w.tries = triesStale }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				cl := newCluster(t, 3, 3, nil)
 				first := cl.nodes[0]
-				cl.refuseOnFirstNode(test.refusal)
+				cl.refuseOnFirstNode(t, test.refusal, test.catalog)
 				cl.nodes[2].delay = test.third
-				time.AfterFunc(time.Millisecond, func() { first.behave(func(n *node) { n.refuses = nil }) })
 				start := time.Now()
-				res, err := first.write(t, WriteOptions{Level: quorum.Quorum, Timeout: timeout}, func(w *Write) { put(t, w, "p", 1, "v") })
+				res, err := first.write(t, WriteOptions{Level: quorum.Quorum, Timeout: timeout}, func(w *Write) {
+					put(t, w, "p", 1, "v")
+					if test.change != nil {
+						test.change(w)
+					}
+				})
 				if err = errors.Join(err, resErr(res)); err != nil {
 					t.Error(err)
 				}
 				took := time.Since(start)
-				time.Sleep(3 * timeout)
+				time.Sleep(2 * never)
 				first.behave(func(n *node) {
 					if took != test.took || n.applies != test.sends {
 						t.Errorf("took %s and %d sends, want %s and %d", took, n.applies, test.took, test.sends)
@@ -63,31 +78,38 @@ func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 	}
 }
 
-// A write without further tries gives the slow replica all the remaining time.
-func TestLastTryWaitsForASlowReplica(t *testing.T) {
+// A retry at the deadline would replace the first try's acknowledgements with none.
+func TestNoRetryAtTheDeadline(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cl := newCluster(t, 3, 3, nil)
-		first := cl.nodes[0]
-		cl.refuseOnFirstNode(wire.StaleCatalog)
-		cl.nodes[2].delay = 1500 * time.Millisecond
-		res, err := first.write(t, WriteOptions{Level: quorum.Quorum, Timeout: 2 * time.Second}, func(w *Write) {
-			put(t, w, "p", 1, "v")
-			w.tries = triesStale
-		})
-		if err = errors.Join(err, resErr(res)); err != nil {
-			t.Error(err)
+		cl.refuseOnFirstNode(t, wire.Late, time.Hour)
+		cl.nodes[2].hangs = true
+		res, err := cl.nodes[0].write(t, WriteOptions{Level: quorum.Quorum}, func(w *Write) { put(t, w, "p", 1, "v") })
+		err = errors.Join(err, resErr(res))
+		if timeout, ok := errors.AsType[*quorum.TimeoutError](err); !ok || timeout.Got != 1 {
+			t.Errorf("got %v, want a timeout with one acknowledgement", err)
 		}
 	})
 }
 
 func TestEveryReadRetriesWithoutASilentReplica(t *testing.T) {
 	eachRead(t, func(t *testing.T, cl *cluster, _ string, read func()) {
-		cl.refuseOnFirstNode(wire.StaleCatalog)
+		const arrival = 3 * staleInterval
+		cl.refuseOnFirstNode(t, wire.StaleCatalog, arrival)
 		cl.nodes[2].hangs = true
 		start := time.Now()
 		read()
-		if took := time.Since(start); took > DefaultConfig().HedgeDelay {
+		if took := time.Since(start); took > arrival+staleInterval+DefaultConfig().HedgeDelay {
 			t.Errorf("took %s", took)
 		}
+	})
+}
+
+func TestEveryReadWaitsWithoutTheNewerCatalog(t *testing.T) {
+	eachRead(t, func(t *testing.T, cl *cluster, _ string, read func()) {
+		cl.refuseOnFirstNode(t, wire.StaleCatalog, time.Hour)
+		cl.nodes[1].delay = 5 * staleInterval
+		cl.nodes[2].delay = 5 * staleInterval
+		read()
 	})
 }

@@ -54,7 +54,7 @@ type WriteOptions struct {
 //     signals wake, and drops the delivery's user.
 //  4. Answered. On wake, or earlier at the deadline or for a retry, Commit copies the groups' state
 //     into the result, and tells the delivery that it will not look at them again.
-//  5. Recycled, when users is 0. After a timeout that is later than Release: groups still point here.
+//  5. Recycled, when users is 0. Without wake that may be later than Release: groups still point here.
 type Write struct {
 	c               *Coordinator
 	terms           terms
@@ -372,10 +372,10 @@ func (w *Write) answer() *Result {
 	return &w.result
 }
 
-// wait returns when every group is decided, at the deadline, or when ctx ends; but not
-// before the rows are sent, which never takes long.
+// wait returns when every group is decided or better retried, at the deadline, or when ctx ends; but
+// not before the rows are sent, which never takes long.
 //
-// A stale or late refusal can leave the quorum to a replica that has just died. The write then keeps
+// A stale refusal can leave the quorum to a replica that has just died. The write then keeps
 // half of its time for the retry. An immediate retry would repeat the many writes that a healthy
 // replica is about to acknowledge.
 func (w *Write) wait(ctx context.Context) {

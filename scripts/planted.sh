@@ -1202,8 +1202,10 @@ plant 'marks: a summed leaf stays clean after a repair' replica/marks.go '' \
   '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
 package=./coordinator scenario=TestWriteRetriesWithoutASilentReplica
 plant 'silent: a refused write waits until its deadline' coordinator/write.go '' 's/if !w.betterRetried() {/if true {/'
-plant 'silent: a write gives up a replica that it needs' coordinator/retry.go '' 's/ || !g.tracker.RetrySuffices()//'
-scenario=TestLastTryWaitsForASlowReplica
-plant 'silent: the last try ends early' coordinator/retry.go '' 's/limit = triesStale/limit = triesLate/'
+plant 'silent: a write gives up a replica that it needs' coordinator/retry.go '' 's/!g.tracker.RetrySuffices() || //'
+plant 'silent: a write counts on a catalog that is not there' coordinator/retry.go '' 's/ || !w.c.caughtUp(w.terms.view, g.stale)//'
+plant 'silent: the last try ends early' coordinator/retry.go '' 's/w.tries >= triesStale/false/'
 scenario=TestEveryReadRetriesWithoutASilentReplica
-plant 'silent: a refused read waits until its deadline' coordinator/driver.go '' 's/ || d.stale.version > 0//'
+plant 'silent: a refused read waits until its deadline' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/false/'
+scenario=TestEveryReadWaitsWithoutTheNewerCatalog
+plant 'silent: a read counts on a catalog that is not there' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/true/'

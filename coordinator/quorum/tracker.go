@@ -84,8 +84,8 @@ func (t *Tracker) Retry() bool {
 func (t *Tracker) Late() bool { return t.missed != 0 && t.Outcome() != Reached }
 
 // RetrySuffices reports whether the replicas that have responded would be a quorum, if those that
-// found the request stale or late acknowledged a retry.
-func (t *Tracker) RetrySuffices() bool { return t.sets.Reached(t.Acks | t.stale | t.missed) }
+// found the request stale acknowledged a retry.
+func (t *Tracker) RetrySuffices() bool { return t.sets.Reached(t.Acks | t.stale) }
 
 // Err explains a quorum that was not reached: open at the deadline, or earlier.
 // detail is what a failed replica said.
