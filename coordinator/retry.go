@@ -19,19 +19,16 @@ type staleGroups struct {
 	catalog staleCatalog
 }
 
-// The most tries that follow the first one. The watermark keeps moving, so a group may be late
-// more than once.
-const (
-	triesStale = 1
-	triesLate  = 4
-)
+// retriesMax is the most tries that follow the first one. The watermark keeps moving, and catalog
+// versions can be milliseconds apart, so a group may be late or stale more than once.
+const retriesMax = 4
 
 // note adds a group that has failed, after some tries, if replicas have found it stale or late.
 func (s *staleGroups) note(i int32, g *group, tries int) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	stale := g.tracker.Retry() && tries < triesStale
-	if !stale && (!g.tracker.Late() || tries >= triesLate) {
+	stale := g.tracker.Retry()
+	if tries >= retriesMax || !stale && !g.tracker.Late() {
 		return
 	}
 	if s.groups == nil {
@@ -49,7 +46,7 @@ func (s *staleGroups) note(i int32, g *group, tries int) {
 // Late groups keep waiting. Appends are late when replicas are slow, and a retry would give a slow
 // replica more work and less time.
 func (w *Write) betterRetried() bool {
-	if w.tries >= triesStale {
+	if w.tries >= retriesMax {
 		return false
 	}
 	return !slices.ContainsFunc(w.groups, w.needsSilentReplica)

@@ -134,7 +134,7 @@ func TestMutationsAreWhole(t *testing.T) {
 		}
 		code, copies := wire.OK, 3
 		if rapid.Bool().Draw(t, "late") {
-			code, copies = wire.Late, 3*(1+triesLate)
+			code, copies = wire.Late, 3*(1+retriesMax)
 		}
 		p.seen, p.answer = nil, func(tapped) wire.Code { return code }
 		var writing sync.WaitGroup

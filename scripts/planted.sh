@@ -1204,8 +1204,10 @@ package=./coordinator scenario=TestWriteRetriesWithoutASilentReplica
 plant 'silent: a refused write waits until its deadline' coordinator/write.go '' 's/if !w.betterRetried() {/if true {/'
 plant 'silent: a write gives up a replica that it needs' coordinator/retry.go '' 's/!g.tracker.RetrySuffices() || //'
 plant 'silent: a write counts on a catalog that is not there' coordinator/retry.go '' 's/ || !w.c.caughtUp(w.terms.view, g.stale)//'
-plant 'silent: the last try ends early' coordinator/retry.go '' 's/w.tries >= triesStale/false/'
+plant 'silent: the last try ends early' coordinator/retry.go '' 's/w.tries >= retriesMax/false/'
 scenario=TestEveryReadRetriesWithoutASilentReplica
 plant 'silent: a refused read waits until its deadline' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/false/'
 scenario=TestEveryReadWaitsWithoutTheNewerCatalog
 plant 'silent: a read counts on a catalog that is not there' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/true/'
+scenario=TestWriteFollowsSeveralCatalogs
+plant 'silent: a write follows only one catalog' coordinator/retry.go '' 's/stale := g.tracker.Retry()/& \&\& tries == 0/'

@@ -48,7 +48,7 @@ func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 		{"the third replica is in time", wire.StaleCatalog, soon / 2, soon, soon, 1, nil},
 		{"the catalog does not arrive", wire.StaleCatalog, never, slow, slow, 1, nil},
 		{"the append is late", wire.Late, soon, slow, slow, 1, nil},
-		{"no try is left", wire.StaleCatalog, soon, slow, slow, 1, func(w *Write) { w.tries = triesStale }},
+		{"no try is left", wire.StaleCatalog, soon, slow, slow, 1, func(w *Write) { w.tries = retriesMax }},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -74,6 +74,34 @@ func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 					}
 				})
 			})
+		})
+	}
+}
+
+// The catalog changes again before each retry arrives.
+func TestWriteFollowsSeveralCatalogs(t *testing.T) {
+	for changes, succeeds := range map[uint64]bool{2: true, retriesMax: true, retriesMax + 1: false} {
+		synctest.Test(t, func(t *testing.T) {
+			cl := newCluster(t, 3, 3, nil)
+			first := cl.nodes[0]
+			last := cl.current().Version.Number + changes
+			first.refuses = &wire.Verdict{Code: wire.StaleCatalog, Version: cl.current().Version.Number + 1}
+			first.coordinator.env.CatchUp = func(_ context.Context, _ ring.NodeID, version uint64) error {
+				next := *cl.current()
+				next.Version.Number = version
+				cl.adopt(&next)
+				first.behave(func(n *node) {
+					n.refuses = nil
+					if version < last {
+						n.refuses = &wire.Verdict{Code: wire.StaleCatalog, Version: version + 1}
+					}
+				})
+				return nil
+			}
+			res, err := first.write(t, WriteOptions{Level: quorum.All}, func(w *Write) { put(t, w, "p", 1, "v") })
+			if err = errors.Join(err, resErr(res)); (err == nil) != succeeds {
+				t.Errorf("after %d changes: %v", changes, err)
+			}
 		})
 	}
 }
