@@ -33,6 +33,7 @@ func (cl *cluster) refuseOnFirstNode(t *testing.T, code wire.Code, delay time.Du
 func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 	const (
 		timeout = 2 * time.Second
+		check   = timeout / 10
 		soon    = timeout / 4
 		slow    = timeout * 3 / 4
 		never   = 2 * timeout
@@ -44,8 +45,9 @@ func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 		sends                int
 		change               func(*Write)
 	}{
-		{"the third replica is silent", wire.StaleCatalog, soon, never, timeout / 2, 2, nil},
-		{"the third replica is in time", wire.StaleCatalog, soon / 2, soon, soon, 1, nil},
+		{"the third replica is silent", wire.StaleCatalog, soon, never, 3 * check, 2, nil},
+		{"the third replica is in time", wire.StaleCatalog, check / 4, check / 2, check / 2, 1, nil},
+		{"less than half of the time is left", wire.StaleCatalog, timeout/2 + check/2, slow, slow, 1, nil},
 		{"the catalog does not arrive", wire.StaleCatalog, never, slow, slow, 1, nil},
 		{"the append is late", wire.Late, soon, slow, slow, 1, nil},
 		{"no try is left", wire.StaleCatalog, soon, slow, slow, 1, func(w *Write) { w.tries = retriesMax }},
@@ -73,6 +75,33 @@ func TestWriteRetriesWithoutASilentReplica(t *testing.T) {
 						t.Errorf("took %s and %d sends, want %s and %d", took, n.applies, test.took, test.sends)
 					}
 				})
+			})
+		})
+	}
+}
+
+// The replica that refused is no help to the retry, which needs more than half of the timeout.
+func TestRetryHasTimeForASlowReplica(t *testing.T) {
+	const (
+		timeout = 2 * time.Second
+		slow    = timeout * 3 / 4
+	)
+	for name, fault := range map[string]func(*node){
+		"slow":       func(n *node) { n.delay = slow },
+		"overloaded": func(n *node) { n.refuses = &wire.Verdict{Code: wire.Overloaded} },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				cl := newCluster(t, 3, 3, nil)
+				first := cl.nodes[0]
+				cl.refuseOnFirstNode(t, wire.StaleCatalog, time.Millisecond)
+				time.AfterFunc(2*time.Millisecond, func() { first.behave(fault) })
+				cl.nodes[2].delay = slow
+				res, err := first.write(t, WriteOptions{Level: quorum.Quorum, Timeout: timeout}, func(w *Write) { put(t, w, "p", 1, "v") })
+				if err = errors.Join(err, resErr(res)); err != nil {
+					t.Error(err)
+				}
+				time.Sleep(timeout)
 			})
 		})
 	}

@@ -375,22 +375,30 @@ func (w *Write) answer() *Result {
 // wait returns when every group is decided or better retried, at the deadline, or when ctx ends; but
 // not before the rows are sent, which never takes long.
 //
-// A stale refusal can leave the quorum to a replica that has just died. The write then keeps
-// half of its time for the retry. An immediate retry would repeat the many writes that a healthy
-// replica is about to acknowledge.
+// A stale refusal can leave the quorum to a replica that has just died. The write checks for that
+// after each tenth of its time: an immediate retry would repeat the many writes that a healthy replica
+// is about to acknowledge. A retry discards this try's acknowledgements, so the checks end at half time,
+// while the replicas that have responded still have the time to respond again.
 func (w *Write) wait(ctx context.Context) {
 	select {
 	case <-w.wake:
 		return
 	default:
 	}
-	if w.awaitDecision(ctx, time.Until(w.deadline)/2) {
-		return
+	const checks = 5
+	interval := time.Until(w.deadline) / 2 / checks
+	for check := range checks {
+		if w.awaitDecision(ctx, min(interval, time.Until(w.deadline))) {
+			return
+		}
+		if check == 0 {
+			<-w.sent
+		}
+		if w.betterRetried() {
+			return
+		}
 	}
-	<-w.sent
-	if !w.betterRetried() {
-		w.awaitDecision(ctx, time.Until(w.deadline))
-	}
+	w.awaitDecision(ctx, time.Until(w.deadline))
 }
 
 // awaitDecision reports whether every group is decided within the timeout, and before ctx ends.

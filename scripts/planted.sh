@@ -1201,10 +1201,13 @@ package=./antientropy scenario=TestConverge
 plant 'marks: a summed leaf stays clean after a repair' replica/marks.go '' \
   '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
 package=./coordinator scenario=TestWriteRetriesWithoutASilentReplica
-plant 'silent: a refused write waits until its deadline' coordinator/write.go '' 's/if !w.betterRetried() {/if true {/'
+plant 'silent: a refused write waits until its deadline' coordinator/write.go '' 's/if w.betterRetried() {/if false {/'
+plant 'silent: a write retries with too little time' coordinator/write.go '' 's|/ 2 / checks|/ checks|'
 plant 'silent: a write gives up a replica that it needs' coordinator/retry.go '' 's/!g.tracker.RetrySuffices() || //'
 plant 'silent: a write counts on a catalog that is not there' coordinator/retry.go '' 's/ || !w.c.caughtUp(w.terms.view, g.stale)//'
 plant 'silent: the last try ends early' coordinator/retry.go '' 's/w.tries >= retriesMax/false/'
+scenario=TestRetryHasTimeForASlowReplica
+plant 'silent: a write spends half of its time before the retry' coordinator/write.go '' 's/const checks = 5/const checks = 1/'
 scenario=TestEveryReadRetriesWithoutASilentReplica
 plant 'silent: a refused read waits until its deadline' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/false/'
 scenario=TestEveryReadWaitsWithoutTheNewerCatalog
