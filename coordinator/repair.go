@@ -190,7 +190,9 @@ func (p *repair) Done(index uint32, v wire.Verdict) {
 	g := &p.groups[index]
 	if v.Code != wire.OK {
 		p.c.metrics.repairFailures.WithLabelValues(v.Code.String()).Inc()
-		if hintable(v.Code) {
+		// A full disk refuses for a long time, and each read would store the same rows again: a tail
+		// several times a second. The write's own hint or anti-entropy delivers those rows.
+		if hintable(v.Code) && !v.DiskFull() {
 			p.c.storeHint(g.to.node, &g.wire)
 		}
 	}

@@ -1214,3 +1214,5 @@ scenario=TestEveryReadWaitsWithoutTheNewerCatalog
 plant 'silent: a read counts on a catalog that is not there' coordinator/driver.go '' 's/d.c.caughtUp(d.view, d.stale)/true/'
 scenario=TestWriteFollowsSeveralCatalogs
 plant 'silent: a write follows only one catalog' coordinator/retry.go '' 's/stale := g.tracker.Retry()/& \&\& tries == 0/'
+package=./internal/test/sim/life scenario=TestTailDoesNotMultiplyHintsForAFullDisk
+plant 'full tail: each refused repair leaves a hint' coordinator/repair.go '' 's/ && !v.DiskFull()//'
