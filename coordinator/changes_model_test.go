@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -61,6 +62,7 @@ type schedule struct {
 	without string // a rule that does not hold
 	view    *schema.View
 	machine []*machine
+	healed  atomic.Bool // messages are no longer late or lost
 
 	mu      sync.Mutex // guards the rest
 	random  *rand.Rand
@@ -176,7 +178,7 @@ func (n *started) Alive(id ring.NodeID) bool { return n.Reachable(id) }
 func (n *started) travel(to *machine) *started {
 	clock := n.clock.Last()
 	switch p := n.roll(100); {
-	case to == n.machine:
+	case to == n.machine, n.healed.Load():
 	case p < 80:
 		time.Sleep(time.Duration(n.roll(int64(3 * time.Millisecond))))
 	case p < 93:
@@ -360,6 +362,23 @@ func (s *schedule) read(r *reading) {
 	s.check()
 }
 
+// catchUp gives each reader one slice without faults. A reader gives up its slice when a page stalls,
+// so message loss can hold it back for any length of time.
+func (s *schedule) catchUp() {
+	s.healed.Store(true)
+	for _, r := range s.readers {
+		before := r.mark
+		time.Sleep(10 * time.Second) // more than the clocks differ
+		for _, m := range s.machine {
+			m.running().reserve()
+		}
+		s.read(r)
+		if r.mark == before {
+			s.t.Errorf("a reader stays at %d on a healthy network", before)
+		}
+	}
+}
+
 // runSchedule returns what went wrong.
 func runSchedule(t *testing.T, seed uint64, without string) string {
 	s := &schedule{t: t, without: without, random: rand.New(rand.NewPCG(seed, 1)), acked: map[events.ID][]hlc.Timestamp{}, first: map[string][]byte{}}
@@ -410,6 +429,8 @@ func runSchedule(t *testing.T, seed uint64, without string) string {
 		}
 	})
 	running.Wait()
+	underFaults := s.readers[0].mark
+	s.catchUp()
 	time.Sleep(length) // until no message is on its way
 	for _, m := range s.machine {
 		m.running().stop()
@@ -421,8 +442,8 @@ func runSchedule(t *testing.T, seed uint64, without string) string {
 			}
 		}
 	}
-	if len(s.acked) < 20 || s.readers[0].mark == 0 {
-		t.Errorf("only %d events were acknowledged, and %d is complete", len(s.acked), s.readers[0].mark)
+	if len(s.acked) < 20 || underFaults == 0 {
+		t.Errorf("only %d events were acknowledged, and %d is complete", len(s.acked), underFaults)
 	}
 	return s.fault
 }
