@@ -362,16 +362,37 @@ func (s *schedule) read(r *reading) {
 	s.check()
 }
 
-// catchUp gives each reader one slice without faults. A reader gives up its slice when a page stalls,
-// so message loss can hold it back for any length of time.
+// finishReading requires that a reader gets every acknowledged event while messages are still lost.
+// The reader gives up its slice when a page stalls, so a long slice can take many attempts.
+func (s *schedule) finishReading(reader int) {
+	r := s.readers[reader]
+	attempts := 200
+	for id := range s.acked {
+		for ; !r.came[id] && s.fault == "" && attempts > 0; attempts-- {
+			s.reserveClocks()
+			s.read(r)
+		}
+		if !r.came[id] && s.fault == "" {
+			s.fault = fmt.Sprintf("reader %d never got %s; it is at %d", reader, id, r.mark)
+		}
+	}
+}
+
+func (s *schedule) reserveClocks() {
+	for _, m := range s.machine {
+		if n := m.running(); n != nil {
+			n.reserve()
+		}
+	}
+}
+
+// catchUp requires that each reader advances at its first attempt without faults.
 func (s *schedule) catchUp() {
 	s.healed.Store(true)
 	for _, r := range s.readers {
 		before := r.mark
 		time.Sleep(10 * time.Second) // more than the clocks differ
-		for _, m := range s.machine {
-			m.running().reserve()
-		}
+		s.reserveClocks()
 		s.read(r)
 		if r.mark == before {
 			s.t.Errorf("a reader stays at %d on a healthy network", before)
@@ -421,26 +442,16 @@ func runSchedule(t *testing.T, seed uint64, without string) string {
 		time.Sleep(time.Duration(s.roll(int64(time.Second))))
 		m.start()
 	})
-	every(end.Add(length), 100*time.Millisecond, func() {
-		for _, m := range s.machine {
-			if n := m.running(); n != nil {
-				n.reserve()
-			}
-		}
-	})
+	every(end.Add(length), 100*time.Millisecond, s.reserveClocks)
 	running.Wait()
 	underFaults := s.readers[0].mark
+	for reader := range s.readers {
+		s.finishReading(reader)
+	}
 	s.catchUp()
 	time.Sleep(length) // until no message is on its way
 	for _, m := range s.machine {
 		m.running().stop()
-	}
-	for i, r := range s.readers {
-		for id := range s.acked {
-			if !r.came[id] && s.fault == "" {
-				s.fault = fmt.Sprintf("reader %d never got %s; it is at %d", i, id, r.mark)
-			}
-		}
 	}
 	if len(s.acked) < 20 || underFaults == 0 {
 		t.Errorf("only %d events were acknowledged, and %d is complete", len(s.acked), underFaults)
