@@ -9,9 +9,8 @@ plant 'life: a damaged block condemns all rows around it' \
   --life 50 'wrong rows, such as .* is missing at' \
   --edit replica/gaps.go 's|return \(r.engine.DropDamage(.*)\)|return errors.Join(\1, r.engine.Cut(g.Lower, g.Upper))|'
 
-# The ranges stay in quarantine. A healing reports that, unless it first waits for a merge that needs them.
 plant 'life: damaged replicas wait for each other' \
-  --life 17 'ranges in quarantine, .*"phase":"waiting"|a merge is unfinished' --fault 'flip a bit on each replica' \
+  --life 17 'ranges in quarantine, .*"phase":"waiting"' --fault 'flip a bit on each replica' \
   --edit antientropy/loss.go 's/return allDamaged$/return undecided/' \
   --edit replica/narrow.go 's/if !d.Filtered() ||/if true ||/'
 

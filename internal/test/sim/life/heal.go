@@ -40,7 +40,10 @@ func (w *world) heal() {
 			for _, m := range w.members() {
 				w.acceptLoss(m)
 			}
-			return pending()
+			if reason := pending(); reason != "" {
+				return reason + w.describeQuarantine()
+			}
+			return ""
 		})
 	}
 	wait(func() string { return pendingUnless(!w.filling && !w.outage(), "a fault has not ended") })
@@ -77,6 +80,24 @@ func (w *world) unfinishedChores() string {
 	return w.unsettledMembers()
 }
 
+// describeQuarantine returns a sentence about a damaged machine that has ranges in quarantine, or "".
+// Erasures, merges and changes of the topology wait for such ranges, and would hide the cause.
+func (w *world) describeQuarantine() string {
+	for _, m := range w.members() {
+		if !m.damaged || m.down || m.id == "" {
+			continue
+		}
+		if ranges := w.repairOf(m).Quarantined; len(ranges) > 0 {
+			return " Meanwhile " + quarantineOf(m, ranges)
+		}
+	}
+	return ""
+}
+
+func quarantineOf(m *machine, ranges []admin.Quarantined) string {
+	return fmt.Sprintf("machine %d has %d ranges in quarantine, such as %s", m.index, len(ranges), mustJSON(ranges[0]))
+}
+
 // repairOf returns a node's repair status, which is empty if the node gives none.
 func (w *world) repairOf(m *machine) (repair admin.Repair) {
 	w.fetch(adminRequest(m, http.MethodGet, "/v1/repair", nil), &repair)
@@ -99,7 +120,7 @@ func (w *world) unrepaired(since time.Time) func() string {
 				return fmt.Sprintf("machine %d has not finished a scrub: %s", m.index, mustJSON(repair.Scrub))
 			}
 			if len(repair.Quarantined) > 0 {
-				return fmt.Sprintf("machine %d has %d ranges in quarantine, such as %s", m.index, len(repair.Quarantined), mustJSON(repair.Quarantined[0]))
+				return quarantineOf(m, repair.Quarantined)
 			}
 			var hints admin.Hints
 			w.fetch(adminRequest(m, http.MethodGet, "/v1/hints", nil), &hints)
