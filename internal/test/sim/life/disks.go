@@ -6,8 +6,11 @@ import (
 	"time"
 )
 
-// diskReserve is the free space below which a node refuses writes. Deletes work down to half of it.
-const diskReserve = 256 << 20
+// The free space below which a node refuses writes, and deletes too.
+const (
+	diskReserve   = 256 << 20
+	deleteReserve = diskReserve / 2
+)
 
 // fillDisk leaves a disk little room for some minutes, during which the operator tries to free space.
 // Mostly the cluster's own writes use up that room. Otherwise another program has taken part of the

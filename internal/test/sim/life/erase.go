@@ -171,6 +171,11 @@ func (w *world) freeSpace(m *machine) {
 	if got.status != http.StatusOK || t.sloppy { // a hint may have counted for the full node
 		return
 	}
+	if w.cluster.Disk(m.index).Free() < deleteReserve {
+		// The node has accepted the delete only because it had not measured its disk yet. It has no
+		// room to carry the delete out, and the manual says to grow the volume first.
+		return
+	}
 	started, deleted := m.started, time.Now()
 	w.later("waiting for a full node to free a stream", reclaimPatience, func() bool {
 		if time.Since(deleted) < reclaimPatience { // the schedule was behind the clock

@@ -1,8 +1,12 @@
 package life
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // A slow chore can outlast a partition, so that no step sees the partition in force.
@@ -24,6 +28,61 @@ func TestRecoveryCountsFromTheEndOfAFault(t *testing.T) {
 				t.Error("the partition still excuses failures after the time for recovery")
 			}
 			w.probeForData(w.anyNode())
+		})
+	})
+}
+
+// A node measures its disk once a second, so it may accept a delete that it has no room to carry out.
+// The model must allow that, and the node must free the stream once it has room for deletes again.
+func TestDeleteJustAfterADiskLosesItsReserve(t *testing.T) {
+	simulate(t, Options{Seed: 1, Eras: 1}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() {
+			full := w.members()[0]
+			w.loadLargeStream(false)
+			time.Sleep(5 * time.Minute)
+			for range 40 { // the node must record the hashes of these rows before it comes to the stream
+				w.putValue()
+				time.Sleep(time.Second)
+			}
+			w.cluster.Disk(full.index).FillUpTo(4 << 20)
+			w.freeSpace(full)
+			w.await(2*reclaimPatience, time.Second, func() string {
+				w.tend()
+				return pendingUnless(len(w.chores) == 0, "the operator still has a chore")
+			})
+			w.cluster.Disk(full.index).FillUpTo(200 << 20)
+			w.await(2*reclaimPatience, time.Second, func() string {
+				left := len(markersIn(w.allMarkers(), w.rowFiles(full)...))
+				return pendingUnless(left < 1000, "the node keeps the deleted stream")
+			})
+		})
+	})
+}
+
+// The unfinished merge of an older copy holds a newer copy too, but only until the older one is forgotten.
+func TestHeldTableIsNoUnfinishedMerge(t *testing.T) {
+	simulate(t, Options{Seed: 1}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() {
+			truncate := func() (uint32, *offlineTable) {
+				w.empty(valuesTable)
+				id := slices.Max(slices.Collect(maps.Keys(w.offline)))
+				return id, w.offline[id]
+			}
+			olderID, older := truncate()
+			for patience := time.Millisecond; !older.unfinished && patience < time.Second; patience += time.Millisecond {
+				w.mergeTable(olderID, patience)
+			}
+			newerID, newer := truncate()
+			listed, _ := w.listOffline(w.anyNode())
+			if !slices.ContainsFunc(listed, func(o client.OfflineTable) bool { return o.ID == newerID && o.Merging }) {
+				t.Errorf("the older merge does not hold table %d: %s", newerID, mustJSON(listed))
+			}
+			w.noteUnfinished(newer, newerID, w.anyNode())
+			if newer.unfinished {
+				t.Error("the model expects the end of a merge that nobody has begun")
+			}
 		})
 	})
 }

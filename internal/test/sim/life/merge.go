@@ -157,11 +157,12 @@ func (w *world) sendMerge(old *offlineTable, id uint32, patience time.Duration) 
 }
 
 // noteUnfinished finds out whether a merge that has not succeeded has begun. Its first act is to
-// extend the undo window.
+// extend the undo window. The listing's Merging proves nothing here: the unfinished merge of an older
+// copy sets it too, and the table is free again once the operator has forgotten that copy.
 func (w *world) noteUnfinished(old *offlineTable, id uint32, through *machine) {
 	tables, _ := w.listOffline(through)
 	for _, listed := range tables {
-		if listed.ID == id && !old.unfinished && (listed.Merging || listed.Until.After(old.until)) {
+		if listed.ID == id && !old.unfinished && listed.Until.After(old.until) {
 			old.unfinished = true
 			w.exposed = true
 			w.happened("unfinished merge")
