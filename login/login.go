@@ -28,9 +28,14 @@ var (
 	ErrPlain   = errors.New(`this cluster needs TLS: use https, and trust the CA certificate that "dunlin ca" prints`)
 )
 
+// ErrNotJoined says that a node cannot judge credentials yet. They may be right.
+var ErrNotJoined = errors.New("this node has not joined a cluster yet, so it knows no users: try again later, or use another node")
+
 // Env is what Logins uses of the node around it.
 type Env struct {
 	Policy func() *access.Policy // of the present catalog; never nil
+	// Joined reports whether Policy has the users of a cluster. It may be nil, which means yes.
+	Joined func() bool
 	// Plain allows logins without TLS from other machines: a proxy has ended it.
 	Plain      bool
 	Audit      *slog.Logger
@@ -109,8 +114,11 @@ func (c *Caller) Welcome() bool {
 	return !c.policy.Protected || c.role != nil
 }
 
-// Login checks a name and a secret. The errors are ErrWrong, *bounds.FullError, and why ctx ended.
+// Login checks a name and a secret. The errors are ErrWrong, ErrNotJoined, *bounds.FullError, and why ctx ended.
 func (c *Caller) Login(ctx context.Context, name, secret string) (err error) {
+	if joined := c.logins.env.Joined; joined != nil && !joined() {
+		return ErrNotJoined
+	}
 	policy := c.logins.env.Policy()
 	role := policy.Role(name)
 	if role == nil || role.NoLogin {

@@ -76,7 +76,10 @@ func (n *Node) openFrontDoors() (*frontDoors, error) {
 
 // openProtection builds what all front doors share: logins, and a certificate for some names.
 func (n *Node) openProtection(hosts []string) (_ *certs.Keeper, err error) {
-	n.logins, err = login.New(login.Env{Policy: n.catalog.Policy, Plain: n.cfg.Insecure, Audit: cmp.Or(n.env.Audit, n.env.Logger), Registerer: n.env.Registry})
+	n.logins, err = login.New(login.Env{
+		Policy: n.catalog.Policy, Joined: func() bool { return n.View() != nil }, Plain: n.cfg.Insecure,
+		Audit: cmp.Or(n.env.Audit, n.env.Logger), Registerer: n.env.Registry,
+	})
 	if err != nil {
 		return nil, err
 	}

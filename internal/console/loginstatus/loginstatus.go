@@ -16,6 +16,8 @@ func Prepare(response http.Header, r *http.Request, err error) int {
 	case errors.Is(err, login.ErrMissing), errors.Is(err, login.ErrWrong):
 		login.Challenge(response, r)
 		return http.StatusUnauthorized
+	case errors.Is(err, login.ErrNotJoined):
+		return http.StatusServiceUnavailable
 	case errors.As(err, new(*bounds.FullError)):
 		return http.StatusTooManyRequests
 	}

@@ -1,6 +1,8 @@
 package life
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -39,6 +41,35 @@ func TestPartitionDuringAReplacement(t *testing.T) {
 				t.Error("a change succeeded while two of three voters were unreachable")
 			}
 			w.heal()
+		})
+	})
+}
+
+// A node that restarts during its join has no users until a member has confirmed it.
+func TestLoginBeforeAJoinIsNotCalledWrong(t *testing.T) {
+	simulate(t, Options{Seed: 1}, func(o Options) Report {
+		w := newWorld(o)
+		w.settings.Protected = true
+		return w.live(func() {
+			joining := w.machines[w.settings.Nodes]
+			w.join(joining)
+			w.await(time.Minute, time.Millisecond, func() string {
+				status := w.status(joining)
+				return pendingUnless(status != nil && status.Protected, "the node has no catalog")
+			})
+			w.setCutOff(joining, true)
+			w.stop(joining)
+			w.start(joining)
+			time.Sleep(time.Second)
+			got := w.send(adminRequest(joining, http.MethodGet, "/v1/status", nil))
+			if got.status != http.StatusServiceUnavailable || !strings.Contains(string(got.body), "knows no users") {
+				t.Errorf("want 503 and the reason, got %s", got)
+			}
+			w.setCutOff(joining, false)
+			w.await(time.Minute, time.Second, func() string {
+				got := w.send(adminRequest(joining, http.MethodGet, "/v1/status", nil))
+				return pendingUnless(got.status == http.StatusOK, got.String())
+			})
 		})
 	})
 }
