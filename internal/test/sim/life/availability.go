@@ -70,12 +70,18 @@ type demand struct {
 	through  *machine // nil: no node was in service
 	replicas int
 	reads    bool // and neither writes nor votes
+	widened  bool // see widens
 }
+
+// widens reports whether a read may ask one replica more than its level needs. Between the cutover of
+// a topology change and its end, a read above ONE also asks the old replicas (ADR 15). So with a
+// replication factor of 1, a read at all merges two copies, and may have to repair one.
+func (w *world) widens(l level) bool { return w.moving > 0 && !strings.HasSuffix(l.name, "one") }
 
 // isUsable reports whether a machine must be able to serve as a replica of the request.
 func (d demand) isUsable(m *machine) bool {
 	apart := m != d.through && (recent(m.last.cutOff) || m.member && recent(d.through.last.cutOff))
-	needsSpace := !d.reads || d.replicas > 1 // a read of several replicas may have to repair them
+	needsSpace := !d.reads || d.replicas > 1 || d.widened // a read of several replicas may have to repair them
 	sick := m.flipped || recent(m.last.hung) || needsSpace && recent(m.last.full)
 	return !apart && !sick && !recent(m.last.away)
 }

@@ -35,3 +35,24 @@ func TestAFaultExcusesOnlyWhatItMust(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullDiskExcusesAReadOfOneReplicaOnlyInATopologyChange(t *testing.T) {
+	machines := []*machine{{member: true}, {member: true, last: faultTimes{full: time.Now()}}}
+	for _, c := range []struct {
+		level       string
+		moving      int
+		mustSucceed bool
+	}{
+		{"all", 0, true},
+		{"all", 1, false},
+		{"quorum", 1, false},
+		{"one", 1, true},
+		{"local_one", 1, true},
+	} {
+		w := &world{moving: c.moving}
+		d := demand{through: machines[0], replicas: 1, reads: true, widened: w.widens(level{c.level, 1})}
+		if got := d.isMet(1, machines); got != c.mustSucceed {
+			t.Errorf("a read at %s during %d topology changes must succeed: %v", c.level, c.moving, got)
+		}
+	}
+}

@@ -155,6 +155,7 @@ func (w *world) demandOfStatement(s statement) demand {
 		d.replicas = max(d.replicas, w.settings.quorum())
 	case strings.HasPrefix(s.text, "SELECT"):
 		d.reads = s.level.name != "serial"
+		d.widened = w.widens(s.level)
 	}
 	return d
 }

@@ -41,6 +41,7 @@ type request struct {
 	needs           int // replicas; 0: a quorum
 	needsAllMembers bool
 	reads           bool // and neither writes nor votes
+	widened         bool // see widens
 }
 
 func newRequest(method, path string) *request {
@@ -240,7 +241,7 @@ func (w *world) demandOf(r *request) demand {
 	if r.needsAllMembers {
 		return demand{through: r.to, replicas: wholeCluster}
 	}
-	return demand{through: r.to, replicas: cmp.Or(r.needs, w.settings.quorum()), reads: r.reads}
+	return demand{through: r.to, replicas: cmp.Or(r.needs, w.settings.quorum()), reads: r.reads, widened: r.widened}
 }
 
 // fetch sends a request that should get 200, and decodes the JSON of the response.
@@ -338,6 +339,7 @@ func (w *world) withReadLevel(r *request, serial bool) int {
 	r.query.Set("r", l.name)
 	r.needs = l.replicas
 	r.reads = !strings.HasSuffix(l.name, "serial")
+	r.widened = w.widens(l)
 	return l.replicas
 }
 
