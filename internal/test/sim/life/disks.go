@@ -74,6 +74,9 @@ func (w *world) hangDisk() {
 		if m.down || m.started.After(began) || time.Until(m.last.hung) < atOnce {
 			return true
 		}
+		if m.hangBegan.After(began) { // this hang is over, and the next one has a probe of its own
+			return true
+		}
 		if time.Since(began) < hangNoticed {
 			return false
 		}
