@@ -117,6 +117,7 @@ func (c *Caller) Welcome() bool {
 // Login checks a name and a secret. The errors are ErrWrong, ErrNotJoined, *bounds.FullError, and why ctx ended.
 func (c *Caller) Login(ctx context.Context, name, secret string) (err error) {
 	if joined := c.logins.env.Joined; joined != nil && !joined() {
+		c.AuditFailure("login", "", ErrNotJoined) // and no refusal is counted: the credentials were not judged
 		return ErrNotJoined
 	}
 	policy := c.logins.env.Policy()
