@@ -75,7 +75,8 @@ type demand struct {
 
 // widens reports whether a read may ask one replica more than its level needs. Between the cutover of
 // a topology change and its end, a read above ONE also asks the old replicas (ADR 15). So with a
-// replication factor of 1, a read at all merges two copies, and may have to repair one.
+// replication factor of 1, a read at all merges two copies, and may have to repair one. The model
+// does not follow the phases of a change, so it allows that throughout.
 func (w *world) widens(l level) bool { return w.moving > 0 && !strings.HasSuffix(l.name, "one") }
 
 // isUsable reports whether a machine must be able to serve as a replica of the request.

@@ -12,6 +12,9 @@ const (
 	deleteReserve = diskReserve / 2
 )
 
+// diskMeasured is how long a node may take to notice that its disk has filled.
+const diskMeasured = time.Second
+
 // fillDisk leaves a disk little room for some minutes, during which the operator tries to free space.
 // Mostly the cluster's own writes use up that room. Otherwise another program has taken part of the
 // reserve, or nearly all of it.
@@ -26,7 +29,9 @@ func (w *world) fillDisk() {
 		w.loadLargeStream(false)
 	}
 	disk, node := w.cluster.Disk(m.index), m.id
+	var filled time.Time
 	w.later("filling a disk", 15*time.Second, func() bool {
+		filled = time.Now()
 		if m.id == node {
 			disk.Limit(disk.Used() + free)
 			w.note("the disk of machine %d has %d KiB beyond its reserve", m.index, (int64(free)-diskReserve)>>10)
@@ -36,7 +41,7 @@ func (w *world) fillDisk() {
 	w.later("freeing space", 45*time.Second, func() bool {
 		if w.isFull(m) {
 			w.happened(map[bool]string{true: "disk filled by the cluster", false: "disk filled by a program"}[free > diskReserve])
-			w.freeSpace(m)
+			w.freeSpace(m, filled)
 		}
 		return true
 	})
@@ -74,7 +79,7 @@ func (w *world) hangDisk() {
 		if m.down || m.started.After(began) || time.Until(m.last.hung) < atOnce {
 			return true
 		}
-		if m.hangBegan.After(began) { // this hang is over, and the next one has a probe of its own
+		if m.hangBegan.After(began.Add(duration)) { // this hang is over, and the next one has a probe of its own
 			return true
 		}
 		if time.Since(began) < hangNoticed {

@@ -143,8 +143,8 @@ func (w *world) isErased(e *erasure) bool {
 const reclaimPatience = 90 * time.Second
 
 // freeSpace follows the manual for a full disk: it deletes the largest stream, and expects the full
-// node to free that stream's space.
-func (w *world) freeSpace(m *machine) {
+// node to free that stream's space. filled is when the disk was given its present limit.
+func (w *world) freeSpace(m *machine, filled time.Time) {
 	t := w.table(eventsTable)
 	by := w.reader(w.settings.Replicas, w.now())
 	var largest string
@@ -164,6 +164,7 @@ func (w *world) freeSpace(m *machine) {
 	if before < 1000 { // a smaller stream is not worth a compaction
 		return
 	}
+	unnoticed := time.Since(filled) <= diskMeasured && w.cluster.Disk(m.index).Free() < deleteReserve
 	r := w.streamRequest(http.MethodDelete, largest, "")
 	r.query.Set("w", "all")
 	r.needs = w.settings.Replicas
@@ -171,9 +172,9 @@ func (w *world) freeSpace(m *machine) {
 	if got.status != http.StatusOK || t.sloppy { // a hint may have counted for the full node
 		return
 	}
-	if w.cluster.Disk(m.index).Free() < deleteReserve {
-		// The node has accepted the delete only because it had not measured its disk yet. It has no
-		// room to carry the delete out, and the manual says to grow the volume first.
+	if unnoticed {
+		// The node has accepted the delete only because it had not measured its disk yet. It may lack
+		// the room to carry the delete out, and the manual says to grow the volume first.
 		return
 	}
 	started, deleted := m.started, time.Now()

@@ -46,7 +46,7 @@ func TestDeleteJustAfterADiskLosesItsReserve(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			w.cluster.Disk(full.index).FillUpTo(4 << 20)
-			w.freeSpace(full)
+			w.freeSpace(full, time.Now())
 			w.await(2*reclaimPatience, time.Second, func() string {
 				w.tend()
 				return pendingUnless(len(w.chores) == 0, "the operator still has a chore")

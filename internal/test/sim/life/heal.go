@@ -80,7 +80,7 @@ func (w *world) unfinishedChores() string {
 	return w.unsettledMembers()
 }
 
-// describeQuarantine returns a sentence about a damaged machine that has ranges in quarantine, or "".
+// describeQuarantine returns a remark about a damaged machine that has ranges in quarantine, or "".
 // Erasures, merges and changes of the topology wait for such ranges, and would hide the cause.
 func (w *world) describeQuarantine() string {
 	for _, m := range w.members() {
@@ -88,7 +88,7 @@ func (w *world) describeQuarantine() string {
 			continue
 		}
 		if ranges := w.repairOf(m).Quarantined; len(ranges) > 0 {
-			return " Meanwhile " + quarantineOf(m, ranges)
+			return " (meanwhile " + quarantineOf(m, ranges) + ")"
 		}
 	}
 	return ""
