@@ -118,6 +118,7 @@ func TestQueryNeedsAWordOfEachGroup(t *testing.T) {
 	for text, want := range map[string]bool{
 		"alpha": false, "zzyzxqq": true, "alphabeta": true, "betagamma": true, "1234": true,
 		"zzyzxqq|alpha": false, "alpha|zzyzxqq": false, "zzyzxqq|qwertyu": true,
+		"aqzx": true, "aqzx|gamma": false, // the set sorts alternatives, and this missing word comes first
 		"alpha gamma": false, "alpha zzyzxqq": true, "zzyzxqq alpha": true,
 		"zz": false, "zzyzxqq|zz": false, "zz zzyzxqq": true, "": false,
 	} {
