@@ -100,14 +100,21 @@ type node struct {
 // newNodes lays out a cluster on 127.0.77.first and the addresses after it.
 func newNodes(t *testing.T, first, count int, extra ...string) []*node {
 	t.Helper()
+	return newNodesIn(t, 77, first, count, extra...)
+}
+
+// newNodesIn lays out a cluster on 127.0.subnet.first and the addresses after it. Tests run side
+// by side, so each needs addresses of its own, and few are left in subnet 77.
+func newNodesIn(t *testing.T, subnet, first, count int, extra ...string) []*node {
+	t.Helper()
 	var nodes []*node
 	for i := range count {
-		n := &node{t: t, host: fmt.Sprintf("127.0.77.%d", first+i), dir: filepath.Join(t.TempDir(), "data")}
+		n := &node{t: t, host: fmt.Sprintf("127.0.%d.%d", subnet, first+i), dir: filepath.Join(t.TempDir(), "data")}
 		n.args = append([]string{"serve", "--listen-host", n.host, "--data-dir", n.dir}, extra...)
 		if i == 0 {
 			n.args = append(n.args, "--bootstrap", "--replication-factor", fmt.Sprint(min(count, 3)))
 		} else {
-			n.args = append(n.args, "--join", fmt.Sprintf("127.0.77.%d", first))
+			n.args = append(n.args, "--join", nodes[0].host)
 		}
 		nodes = append(nodes, n)
 	}
@@ -117,13 +124,17 @@ func newNodes(t *testing.T, first, count int, extra ...string) []*node {
 // startNodes starts a cluster and waits until all nodes are ready, and all joins have ended.
 func startNodes(t *testing.T, first, count int) []*node {
 	t.Helper()
-	nodes := newNodes(t, first, count)
+	return startAll(newNodes(t, first, count))
+}
+
+// startAll is startNodes for a cluster that has been laid out.
+func startAll(nodes []*node) []*node {
 	for _, n := range nodes {
 		n.start()
 	}
 	for _, n := range nodes {
 		n.awaitReady()
-		n.awaitMembers(count)
+		n.awaitMembers(len(nodes))
 	}
 	return nodes
 }
