@@ -30,6 +30,9 @@ export function duration(seconds: number): string {
   return first < 0 ? "0s" : parts.slice(first, first + 2).filter(nonzero).join(" ");
 }
 
+/** A retention period. It is never rounded up, which would promise more time than the data has. */
+export const period = (seconds: number) => (seconds % 86400 === 0 ? plural(seconds / 86400, "day") : duration(seconds));
+
 export const since = (time: string) => duration((Date.now() - Date.parse(time)) / 1000);
 
 /** An RFC 3339 time in UTC, to the millisecond, so that a column of them aligns. */

@@ -289,6 +289,9 @@ browserTest("retention rules are listed", async (page) => {
     await see(rows(page, "Retention rules"), text);
   }
   await screenshot(page, "retention");
+  await cluster.command("table", "set", "dunlin.events", "--retention", "8772h", "--yes");
+  await page.reload();
+  await see(rows(page, "Retention rules"), "365d 12h");
 });
 
 browserTest("a link from another site opens the console, but runs nothing", async (page) => {

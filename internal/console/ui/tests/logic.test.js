@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { load } from "./load.js";
 
 const { indent, rawMember } = await load("json.ts");
-const { rates } = await load("overview/rates.ts");
+const { rates, whyNoReadLatency } = await load("overview/rates.ts");
 const { mayList, mayOnStream, mayOnValues } = await load("permissions.ts");
 const { earlierPoints } = await load("overview/history.ts");
 const { destroys, exampleFor } = await load("query/statement.ts");
@@ -27,6 +27,11 @@ test("rates add up over members, and leave out one that has restarted or just ap
   const after = { a: node(12, 300, { "-80": 103 }), b: node(54, 40, { "-8": 2 }), restarted: node(1, 900), fresh: node(5, 900), reset: node(2, 0, { 16: 500 }) };
   assert.deepEqual(rates(before, after), { written: 110, read: 0, failed: 0, writeP50: 2 ** -10, writeP99: 0.5, readP50: null, readP99: null });
   assert.equal(rates({}, after).written, null);
+});
+
+test("an empty chart of read latency denies no reads that the throughput shows", () => {
+  assert.equal(whyNoReadLatency([{ read: 0 }, { read: null }, {}]), "No reads");
+  assert.equal(whyNoReadLatency([{ read: 0 }, { read: 634 }]), "Tails and scans are not timed");
 });
 
 test("the nodes' earlier readings become points, whatever their uptimes", () => {
@@ -76,5 +81,6 @@ test("permissions are read as the node writes them", () => {
 test("sizes and times", () => {
   assert.deepEqual([0, 1023, 1536, 1010 * 2 ** 20].map(format.bytes), ["0 B", "1023 B", "1.5 KiB", "1010 MiB"]);
   assert.deepEqual([-1, 59.6, 3605, 90_000].map(format.duration), ["0s", "1m", "1h", "1d 1h"]);
+  assert.deepEqual([1, 7.5, 7.99, 30].map((days) => format.period(days * 86_400)), ["1 day", "7d 12h", "7d 23h", "30 days"]);
   assert.deepEqual([0.00042, 0.0846, 2.5].map(format.latency), ["0.42 ms", "84.6 ms", "2.5 s"]);
 });

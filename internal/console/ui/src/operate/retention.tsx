@@ -2,7 +2,7 @@ import { get } from "../api";
 import { Code } from "../components/controls";
 import { Badge, Card, Missing, PageHeader } from "../components/layout";
 import { Await, Empty } from "../components/states";
-import { plural } from "../format";
+import { period, plural } from "../format";
 import { useLoad } from "../load";
 
 interface Rule {
@@ -21,7 +21,6 @@ interface Listing {
 }
 
 const everyMs = 10_000;
-const daySeconds = 86_400;
 
 export function Retention() {
   const listing = useLoad([], (signal) => get<Listing>("v1/stream-retention", {}, signal), everyMs);
@@ -40,8 +39,8 @@ export function Retention() {
 }
 
 function Rules({ listing }: { listing: Listing }) {
-  const tableDays = listing.table_retention_seconds / daySeconds;
-  if (!listing.rules.length && !tableDays) {
+  const tableSeconds = listing.table_retention_seconds;
+  if (!listing.rules.length && !tableSeconds) {
     return (
       <Empty icon="retention" title="No retention rules">
         All events are kept until they are deleted.
@@ -78,8 +77,8 @@ function Rules({ listing }: { listing: Listing }) {
               <small>table dunlin.events</small>
             </td>
             <td />
-            <td data-label="Period">{tableDays ? plural(tableDays, "day") : "Unlimited"}</td>
-            <td data-label="Cutoff">{tableDays ? "By whole weeks" : <Missing />}</td>
+            <td data-label="Period">{tableSeconds ? period(tableSeconds) : "Unlimited"}</td>
+            <td data-label="Cutoff">{tableSeconds ? "By whole weeks" : <Missing />}</td>
           </tr>
         </tbody>
       </table>

@@ -39,6 +39,9 @@ export function rates(before: Traffic["members"], after: Traffic["members"]): Ra
   };
 }
 
+/** The throughput counts the rows of all reads, but the latency leaves out those whose time depends on the size of a table or a backlog. */
+export const whyNoReadLatency = (points: Partial<Rates>[]) => (points.some((p) => p.read) ? "Tails and scans are not timed" : "No reads");
+
 interface Bucket {
   index: number;
   count: number;

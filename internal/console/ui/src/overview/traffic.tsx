@@ -7,7 +7,7 @@ import { clock, compact, latency, plural } from "../format";
 import { type Loaded, useLoad } from "../load";
 import type { Traffic } from "../types";
 import { earlierPoints, type Point, pointOf } from "./history";
-import type { Rates } from "./rates";
+import { type Rates, whyNoReadLatency } from "./rates";
 
 const everyMs = 2000;
 const timeoutMs = 8000;
@@ -75,10 +75,10 @@ const latencyChart = (color: string): ChartSpec => ({
   height: 150,
 });
 
-const charts: { title: string; unit?: string; spec: ChartSpec; fields: (keyof Rates)[]; idle: string }[] = [
-  { title: "Throughput", unit: "rows/s", spec: throughputChart, fields: ["written", "read"], idle: "No traffic" },
-  { title: "Write latency", spec: latencyChart(colors.teal), fields: ["writeP99", "writeP50"], idle: "No writes" },
-  { title: "Read latency", spec: latencyChart(colors.violet), fields: ["readP99", "readP50"], idle: "No reads" },
+const charts: { title: string; unit?: string; spec: ChartSpec; fields: (keyof Rates)[]; idle: (points: Partial<Rates>[]) => string }[] = [
+  { title: "Throughput", unit: "rows/s", spec: throughputChart, fields: ["written", "read"], idle: () => "No traffic" },
+  { title: "Write latency", spec: latencyChart(colors.teal), fields: ["writeP99", "writeP50"], idle: () => "No writes" },
+  { title: "Read latency", spec: latencyChart(colors.violet), fields: ["readP99", "readP50"], idle: whyNoReadLatency },
 ];
 
 /** Shows what one member has coordinated, or else the whole cluster. */
@@ -99,7 +99,7 @@ export function TrafficCharts({ traffic, member }: { traffic: Loaded<History>; m
     if (!points || points.length === 0) {
       return "Measuring…";
     }
-    return points.some((p) => fields.some((field) => p[field])) ? undefined : idle;
+    return points.some((p) => fields.some((field) => p[field])) ? undefined : idle(points);
   }
   return (
     <div class="columns three">
