@@ -47,6 +47,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkPanics()
 	e.checkShortages()
 	e.checkDatacenters()
+	e.checkTolerance()
 	e.checkDisks()
 	e.checkClocks()
 	e.checkReadiness()
@@ -65,6 +66,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkGroups()
 	e.checkLabels()
 	e.checkVersions()
+	e.checkSettings()
 	e.checkInsecure()
 
 	order := []string{client.SeverityCritical, client.SeverityWarning, client.SeverityNote}

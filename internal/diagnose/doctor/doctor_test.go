@@ -20,7 +20,7 @@ import (
 
 // TestFiles runs the files in testdata. The commands are:
 //
-//	cluster nodes=N replicas=R [datacenters=D] [keyspace=(NAME,R[,DATACENTER])] [idle=N] [unused=N] [loopback]
+//	cluster nodes=N replicas=R [datacenters=D] [zones=(ZONE,...)] [keyspace=(NAME,R[,DATACENTER])] [idle=N] [unused=N] [loopback]
 //	diagnose [backup-max-age=D] [logged-in] [brief]
 //	stop nodes=(NAME,...) [ignore=(KEYSPACE,...)]
 //
@@ -57,8 +57,13 @@ func scanCluster(t *testing.T, d *datadriven.TestData) kit.Catalog {
 	d.ScanArgs(t, "nodes", &nodes)
 	d.ScanArgs(t, "replicas", &replicas)
 	d.MaybeScanArgs(t, "datacenters", &datacenters)
+	var zones []string // of each node
+	d.MaybeScanArgs(t, "zones", &zones)
 	members := kit.Members(nodes)
 	for i := range members {
+		if zones != nil {
+			members[i].Zone = zones[i]
+		}
 		members[i].Datacenter = fmt.Sprint("dc", 1+i*datacenters/nodes)
 		if d.HasArg("loopback") {
 			members[i].Internode = fmt.Sprintf("127.0.0.%d:7481", i+1)
@@ -263,6 +268,11 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE
 		r.Panics = &Panics{Age: f.duration(2), Count: int64(f.number(3)), Cause: f.rest(4), Place: "rows/event.go:12"}
+	case "setting": // KEY VALUE
+		if r.Settings == nil {
+			r.Settings = map[string]string{}
+		}
+		r.Settings[f.words[2]] = f.words[3]
 	case "insecure":
 		r.Insecure = f.rest(2)
 	default:

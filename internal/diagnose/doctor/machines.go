@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 func (e *exam) checkDisks() {
@@ -31,15 +33,11 @@ func (e *exam) checkDisks() {
 		default:
 			continue
 		}
-		retention := "Or see what a shorter retention of events would free"
-		if e.alone() {
-			retention += "; a single node drops windows a day late, and none in its first day"
-		}
 		f.Fixes = []client.Fix{
 			onMachine(m, "Grow this volume, or delete other files from it", "df -h "+Quote(m.Report.DataDir)),
 			e.at(m, "Or find the largest tables, and drop what is not needed", "dunlin status"),
-			e.anywhere(retention, "dunlin table set dunlin.events --retention 30d --dry-run"),
 		}
+		f.Fixes = append(f.Fixes, e.shortenRetention()...)
 		switch {
 		case d.Free < d.DeleteReserve:
 			f.Detail += fmt.Sprintf(" It refuses deletes too while less than %s are free: first add at least %s.",
@@ -49,6 +47,26 @@ func (e *exam) checkDisks() {
 		}
 		e.add(f)
 	}
+}
+
+// shortenRetention is the fix that previews a shorter retention of events: 30 days, or else half of
+// the present period. There is none if the period is one window, which is the minimum.
+func (e *exam) shortenRetention() []client.Fix {
+	const day = 24 * time.Hour
+	events := e.View.Builtin(schema.EventsTable)
+	if events == nil || events.Retention == events.Window {
+		return nil
+	}
+	shorter := 30 * day
+	if present := events.Retention.Duration(); present > 0 && present <= shorter {
+		shorter = max((present / 2).Truncate(day), events.Window.Duration())
+	}
+	description := "Or see what a shorter retention of events would free"
+	if e.alone() {
+		description += "; a single node drops windows a day late, and none in its first day"
+	}
+	command := fmt.Sprintf("dunlin table set dunlin.events --retention %s --dry-run", units.FormatDuration(shorter))
+	return []client.Fix{e.anywhere(description, command)}
 }
 
 // low reports whether little room is left. The last tenth of a volume is not little while it is more

@@ -37,6 +37,9 @@ type Report struct {
 
 	// Stalled is the one of Unready which says that its disk hangs. Release 0.4 does not send it.
 	Stalled string `json:"stalled,omitempty"`
+
+	// Settings are those that should be equal on all members, by key. Release 0.5 does not send them.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // Clock is the state of a member's clock.

@@ -32,6 +32,7 @@ func (r *Reporter) Local() *doctor.Report {
 		MoveIdle:     r.history.moveIdle(v),
 		Crash:        r.crashReport(),
 		Panics:       r.panicsReport(),
+		Settings:     r.env.Settings,
 	}
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
 	out.Clock = doctor.Clock{Machine: r.env.Physical(), MaxSkew: r.env.MaxSkew}

@@ -77,6 +77,7 @@ type Env struct {
 	Abstains    func(token.RangeID) (time.Time, bool)
 	Samples     *staleness.Recorder
 	Traffic     *traffic.Meter
+	Settings    map[string]string // that should be equal on all members
 
 	// These are nil if the part is turned off.
 	Cursor      func(lower, upper []byte) (*storage.Cursor, error)
