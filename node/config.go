@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/invite"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 )
 
@@ -228,7 +229,7 @@ func (c Config) Validate() error {
 		bad("limits.cql_row_bytes", "is %d bytes: give 64KiB to %dMiB", n, bulk.RowMax>>20)
 	}
 	if d := c.ShutdownDelay; d < 0 || d > 10*time.Minute {
-		bad("shutdown.delay", "is %s: give 0s to 10m", d)
+		bad("shutdown.delay", "is %s: give 0s to 10m", units.FormatDuration(d))
 	}
 	if c.MetricsMaxTables < 0 {
 		bad("metrics.max_tables", "is %d: give 0 or more", c.MetricsMaxTables)
@@ -273,7 +274,7 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 
 func (c Config) validateTables(bad func(string, string, ...any)) {
 	if d := c.UndoWindow; d < 0 || d > 365*24*time.Hour {
-		bad("tables.undo_window", "is %s: give at most 365d, or 0 to turn undo off", d)
+		bad("tables.undo_window", "is %s: give at most 365d, or 0 to turn undo off", units.FormatDuration(d))
 	}
 }
 
@@ -303,10 +304,11 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 		bad("antientropy.cpu_percent", "is %d: give 1 to 100, percent of one core, or 0 to follow the number of cores", p)
 	}
 	if d := c.Timeouts.CQLStatement; d < 0 || d > time.Hour {
-		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", d)
+		bad("timeouts.cql_statement", "is %s: give at most 1h, or 0s to follow the default timeout of each client's driver", units.FormatDuration(d))
 	}
 	if lag, least := c.AntiEntropy.PurgeLag, max(2*c.Clock.MaxSkew, 2*c.Timeouts.Write, 2*c.Timeouts.CQL); lag < least || lag > 24*time.Hour {
-		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew, timeouts.write and timeouts.cql) to 24h", lag, least)
+		bad("antientropy.purge_lag", "is %s: give %s (twice clock.max_skew, timeouts.write and timeouts.cql) to 24h",
+			units.FormatDuration(lag), units.FormatDuration(least))
 	}
 	if c.Storage.Committers < 0 || c.Storage.Committers > 64 {
 		bad("storage.committers", "is %d: give 0 (one per four cores) to 64", c.Storage.Committers)
@@ -329,7 +331,7 @@ func (c Config) validateBounds(bad func(string, string, ...any)) {
 		{"stop_timeout", c.StopTimeout, 10 * time.Minute},
 	} {
 		if d.value <= 0 || d.value > d.most {
-			bad(d.key, "is %s: give more than 0 and at most %s", d.value, d.most)
+			bad(d.key, "is %s: give more than 0 and at most %s", units.FormatDuration(d.value), units.FormatDuration(d.most))
 		}
 	}
 	for _, n := range []struct {

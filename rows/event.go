@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -69,7 +70,7 @@ func (l *Limits) Identify(ev *event.Event, now time.Time, ids *event.IDs) (event
 func (l *Limits) checkAhead(id event.ID, now time.Time) error {
 	if ahead := id.Time().Sub(now); ahead > l.MaxFuture {
 		return &event.FieldError{Field: "time", Reason: fmt.Sprintf("is %s in the future: the limit is %s (events.max_future)",
-			ahead.Round(time.Millisecond), l.MaxFuture)}
+			units.FormatDuration(ahead.Round(time.Millisecond)), units.FormatDuration(l.MaxFuture))}
 	}
 	return nil
 }

@@ -86,7 +86,7 @@ func (f *queryFlags) check(metric bool, given func(flag string) bool) error {
 	case f.order != "asc" && f.order != "desc":
 		return fmt.Errorf("--order is %q: give asc or desc", f.order)
 	case f.timeout < time.Millisecond || f.timeout > longestQuery:
-		return fmt.Errorf("--timeout is %s: give 1ms to %s", f.timeout, units.FormatDuration(longestQuery))
+		return fmt.Errorf("--timeout is %s: give 1ms to %s", units.FormatDuration(f.timeout), units.FormatDuration(longestQuery))
 	case given("step") && f.step < time.Millisecond:
 		return fmt.Errorf("--step is %s: give at least 1ms", f.step)
 	case given("step") && !metric:

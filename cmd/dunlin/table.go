@@ -46,6 +46,7 @@ func (s *tableSet) command() *cobra.Command {
 		Long: `Change a table's settings. Settings that you do not give stay as they are.
 
 --retention drops a whole time window, without tombstones, once its end is that old.
+The period must be at least one window, which is 7 days for dunlin.events.
 When you shorten the retention, or set one for the first time, the command lists the
 windows that will be deleted. On a terminal it asks first, unless --yes is given.
 

@@ -130,7 +130,7 @@ func TestParse(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		"": "is not a valid position", "harbour": "is not a valid position", "20260314": "is not a valid position", "2026-03-14T06:00:31Z~": "is a damaged cursor",
-		"2026-03-14T06:00:31Z~AQAA": "is a damaged cursor", "2100-01-01T00:00:00Z": "is 639568h0m0s in the future", strings.Repeat("1", textMax+1): "is not a valid position",
+		"2026-03-14T06:00:31Z~AQAA": "is a damaged cursor", "2100-01-01T00:00:00Z": "is 639568h in the future", strings.Repeat("1", textMax+1): "is not a valid position",
 	} {
 		if _, err := Parse(text, now); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%.50q: %v", text, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -97,7 +98,7 @@ func Parse(text string, now hlc.Timestamp) (Cursor, error) {
 	}
 	at := hlc.FromTime(t)
 	if ahead := at.Time().Sub(now.Time()); ahead > aheadMax {
-		return Cursor{}, fmt.Errorf("is %s in the future: tailing goes by ingest time, so no event can be there yet", ahead.Round(time.Second))
+		return Cursor{}, fmt.Errorf("is %s in the future: tailing goes by ingest time, so no event can be there yet", units.FormatDuration(ahead.Round(time.Second)))
 	}
 	if !long {
 		return At(at, Part{}), nil
