@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/literal"
@@ -30,6 +31,8 @@ type Invitation struct {
 	Insecure bool `json:"insecure,omitempty"`
 	// Replaces is set while a dead member waits for its replacement, which the next new node is.
 	Replaces *ReplacedMember `json:"replaces,omitempty"`
+	// Locations is set if a new node has to be told its zone or datacenter.
+	Locations *Locations `json:"locations,omitempty"`
 	// First is there if a protected cluster was founded.
 	First *FirstLogin `json:"first_login,omitempty"`
 }
@@ -39,6 +42,13 @@ type ReplacedMember struct {
 	Node       string `json:"node"`
 	Zone       string `json:"zone"`
 	Datacenter string `json:"datacenter"`
+}
+
+// Locations are the zones and datacenters of a cluster's members. A list is empty if it would have
+// only the name that a new node gets by default.
+type Locations struct {
+	Zones       []string `json:"zones,omitempty"`
+	Datacenters []string `json:"datacenters,omitempty"`
 }
 
 // FirstLogin is the administrator that a protected cluster begins with.
@@ -55,10 +65,8 @@ func (i *Invitation) command() string {
 	if host, port, _ := net.SplitHostPort(join); port == "7481" {
 		join = host
 	}
-	command := "dunlin serve --join " + join + " --listen-host ADDRESS"
-	if r := i.Replaces; r != nil {
-		command += " --zone " + literal.ShellQuote(r.Zone) + " --datacenter " + literal.ShellQuote(r.Datacenter)
-	}
+	location, _ := i.location()
+	command := "dunlin serve --join " + join + " --listen-host ADDRESS" + location
 	if i.Insecure {
 		command += " --insecure"
 	}
@@ -66,6 +74,30 @@ func (i *Invitation) command() string {
 		return command + " --join-token-file " + i.TokenFile
 	}
 	return "DUNLIN_JOIN_TOKEN=" + i.Token + " " + command
+}
+
+// location returns the flags that place the new node, and the lines that explain their placeholders.
+// The zone is never filled in, except for a replacement: only the operator knows where a machine is.
+func (i *Invitation) location() (flags, legend string) {
+	if r := i.Replaces; r != nil {
+		return " --zone " + literal.ShellQuote(r.Zone) + " --datacenter " + literal.ShellQuote(r.Datacenter), ""
+	}
+	l := i.Locations
+	if l == nil {
+		return "", ""
+	}
+	if len(l.Zones) > 0 {
+		flags = " --zone ZONE"
+		legend = "Replace ZONE with the new node's zone. The cluster has: " + strings.Join(l.Zones, ", ") + ".\n"
+	}
+	switch {
+	case len(l.Datacenters) == 1:
+		flags += " --datacenter " + literal.ShellQuote(l.Datacenters[0])
+	case len(l.Datacenters) > 1:
+		flags += " --datacenter DATACENTER"
+		legend += "Replace DATACENTER with the new node's datacenter. The cluster has: " + strings.Join(l.Datacenters, ", ") + ".\n"
+	}
+	return flags, legend
 }
 
 // Text tells a person what to do with it. It has the secrets.
@@ -84,8 +116,10 @@ func (i *Invitation) Text() (text string) {
 	case i.Token != "":
 		text += "Start another node, on its own machine, with\n  " + i.command() + "\n"
 	default:
-		text += fmt.Sprintf("This node is already a member of cluster %q: there is nothing to bootstrap.\n", i.Cluster)
+		return text + fmt.Sprintf("This node is already a member of cluster %q: there is nothing to bootstrap.\n", i.Cluster)
 	}
+	_, legend := i.location()
+	text += legend
 	if i.Token != "" {
 		text += "The token is valid until " + i.Expires.UTC().Format("2006-01-02 15:04Z") + ", and is not shown again.\n"
 	}

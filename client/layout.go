@@ -63,6 +63,8 @@ type LayoutPlan struct {
 	Steps []Replication `json:"steps,omitempty"`
 	// Queued says that the change, or a later step of it, waits in the queue.
 	Queued bool `json:"queued,omitempty"`
+	// DroppedDatacenters have replicas of the keyspace, which a change of replication deletes.
+	DroppedDatacenters []string `json:"dropped_datacenters,omitempty"`
 }
 
 // Loss is the part of a keyspace of which only lost nodes have replicas.

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/invite"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/textfile"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -96,6 +97,7 @@ func (n *Node) found(ctx context.Context, seeds []string, read bool) (client.Inv
 func (n *Node) address(i *client.Invitation) {
 	d := n.catalog.Document()
 	i.Cluster, i.Join, i.Insecure = d.Name, n.cfg.catalog().Addresses.Internode, !d.Protected() && n.cfg.reachable() != ""
+	i.Locations = locationsOf(d)
 }
 
 // publishFirstLogin puts a new cluster's secrets into a file, and only its name into the log: logs
@@ -148,7 +150,8 @@ func (n *Node) Invite(ctx context.Context, ttl time.Duration) (client.Invitation
 		return client.Invitation{}, catalog.ErrNoCatalog
 	}
 	if ttl < invitationMin || ttl > invitationMax {
-		return client.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s", ttl, invitationMin, invitationMax)
+		return client.Invitation{}, fmt.Errorf("a join token cannot be valid for %s: give %s to %s",
+			units.FormatDuration(ttl), units.FormatDuration(invitationMin), units.FormatDuration(invitationMax))
 	}
 	var i client.Invitation
 	n.address(&i)

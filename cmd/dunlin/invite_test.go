@@ -45,9 +45,23 @@ The token is valid until 2026-01-02 04:04Z, and is not shown again.
 `)
 }
 
+func TestInvitationAsksForALocation(t *testing.T) {
+	for want, l := range map[string]client.Locations{
+		"ADDRESS --zone ZONE\nReplace ZONE with the new node's zone. The cluster has: a, b.\nThe token": {Zones: []string{"a", "b"}},
+		"ADDRESS --datacenter 'east 1'\nThe token":                                                      {Datacenters: []string{"east 1"}},
+		"ADDRESS --datacenter DATACENTER\nReplace DATACENTER with":                                      {Datacenters: []string{"east", "west"}},
+	} {
+		i := client.Invitation{Join: "10.0.0.1:7481", Token: "dj-TEST", Locations: &l}
+		if text := i.Text(); !strings.Contains(text, want) {
+			t.Errorf("%+v:\n%s", l, text)
+		}
+	}
+}
+
 func TestInvitationOfAReplacement(t *testing.T) {
 	i := client.Invitation{Join: "10.0.0.1:7481", Token: "dj-TEST", Replaces: &client.ReplacedMember{Node: "d3b8c4ef", Zone: "c", Datacenter: "dc1"}}
-	if text := i.Text(); !strings.Contains(text, "replacement for node d3b8c4ef") || !strings.Contains(text, "ADDRESS --zone 'c' --datacenter 'dc1'\n") {
+	i.Locations = &client.Locations{Zones: []string{"a", "b", "c"}}
+	if text := i.Text(); strings.Contains(text, "ZONE") || !strings.Contains(text, "replacement for node d3b8c4ef") || !strings.Contains(text, "ADDRESS --zone 'c' --datacenter 'dc1'\n") {
 		t.Error(text)
 	}
 }

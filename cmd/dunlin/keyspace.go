@@ -14,6 +14,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
@@ -40,6 +41,9 @@ replicas are repaired from the others before those drop their data. Quorums use 
 new factor once the change is done. Factors by datacenter also change a keyspace from
 SimpleStrategy to NetworkTopologyStrategy.
 
+A datacenter that you leave out loses its replicas of the keyspace. The plan warns of
+that, and on a terminal the command asks first, unless --yes is given.
+
 The change is queued while another is in progress, and takes the place of one that is
 queued for the same keyspace. If it would replace several replicas of a range at once,
 the cluster goes through a higher factor first. --wait waits for the last step.
@@ -61,14 +65,32 @@ replicas then fail until more nodes join.`,
 				if err != nil {
 					return client.ChangeRequest{}, err
 				}
-				return replicationRequest(s, keyspace, strategy, args[1])
+				r, err := replicationRequest(s, keyspace, strategy, args[1])
+				mayAsk := !flags.yes && !flags.dryRun && onTerminal(cmd) && interactive()
+				if err != nil || !mayAsk {
+					return r, err
+				}
+				return r, confirmDroppedDatacenters(cmd, c, r)
 			}
 			return flags.run(cmd, operation{request: request, begun: printQueued})
 		},
 	}
 	flags.add(cmd)
 	flags.addWait(cmd)
+	cmd.Flags().BoolVar(&flags.yes, "yes", false, "do not ask before a datacenter's replicas are deleted")
 	return cmd
+}
+
+// confirmDroppedDatacenters asks before a change of replication that leaves out a datacenter with replicas.
+func confirmDroppedDatacenters(cmd *cobra.Command, c *client.Admin, r client.ChangeRequest) error {
+	plan, err := nodehttp.Decode[client.LayoutPlan](c.Plan(cmd.Context(), r))
+	if err != nil || plan.Started || len(plan.DroppedDatacenters) == 0 {
+		return err
+	}
+	for _, warning := range plan.Warnings {
+		fmt.Fprintf(cmd.ErrOrStderr(), "WARNING: %s\n", text.Plain(warning))
+	}
+	return confirm(cmd, text.Plain(fmt.Sprintf("Delete the replicas of keyspace %s in %s?", r.Keyspace, strings.Join(plan.DroppedDatacenters, ", "))))
 }
 
 // strategyOf is the strategy that a keyspace has, or is on its way to.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/ring"
@@ -131,6 +132,9 @@ func (p *planner) warnOfAltered(all []parse.Property, k *schema.Keyspace) {
 	hasTables := slices.ContainsFunc(p.view.Tables(), func(t *schema.TableView) bool { return t.Keyspace == p.keyspace })
 	if !to.Replication.Equal(was) {
 		p.warnOfDequeued(k)
+		for _, warning := range document.ReductionOf(p.view, k.Name, *to.Replication).Warnings {
+			p.warnf("%s%s", strings.ToUpper(warning[:1]), warning[1:])
+		}
 	}
 	if hasTables && !to.Replication.Equal(was) && !to.Replication.Equal(k.Replication.After()) {
 		p.warnf(`The rows of keyspace %s are moved automatically, and no repair is needed. The new replication is shown once reads use it: see "dunlin status"`, p.keyspace)

@@ -101,8 +101,8 @@ type screen struct {
 	keyboard *os.File
 }
 
-// typeLine runs a line in a shell, on a machine of its own: with a directory and a terminal.
-func typeLine(t *testing.T, line string) *screen {
+// openTerminal returns the two ends of a new pseudo-terminal, which the caller closes.
+func openTerminal(t *testing.T) (keyboard, tty *os.File) {
 	t.Helper()
 	keyboard, err := os.OpenFile("/dev/ptmx", os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
@@ -115,10 +115,17 @@ func typeLine(t *testing.T, line string) *screen {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tty, err := os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
+	tty, err = os.OpenFile(fmt.Sprint("/dev/pts/", number), os.O_RDWR|unix.O_NOCTTY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return keyboard, tty
+}
+
+// typeLine runs a line in a shell, on a machine of its own: with a directory and a terminal.
+func typeLine(t *testing.T, line string) *screen {
+	t.Helper()
+	keyboard, tty := openTerminal(t)
 	s := &screen{keyboard: keyboard}
 	cmd := exec.Command("sh")
 	cmd.Dir = t.TempDir()
