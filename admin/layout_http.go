@@ -63,31 +63,6 @@ func (s *Server) abort(w http.ResponseWriter, r *http.Request) {
 	operate(w, r, "layout abort", "", s.env.Node.Abort)
 }
 
-func (s *Server) recoverCluster(w http.ResponseWriter, r *http.Request) {
-	var request client.RecoverRequest
-	if !readBody(w, r, &request) {
-		return
-	}
-	for _, needed := range []struct {
-		ok            bool
-		field, detail string
-	}{
-		{len(request.Survivors) > 0, "survivors", "give the ids of all members that survive"},
-		{request.ClusterName != "", "cluster_name", "give the cluster's name, to confirm that this cluster is meant"},
-		{strings.TrimSpace(request.Reason) != "", "reason", "give a reason: it is kept in the catalog"},
-	} {
-		if !needed.ok {
-			fail(w, http.StatusBadRequest, needed.detail, needed.field)
-			return
-		}
-	}
-	if err := audit(w, "recover", asJSON(request), s.env.Node.Recover(r.Context(), request)); err != nil {
-		refuse(w, err)
-		return
-	}
-	w.WriteHeader(http.StatusNoContent)
-}
-
 // allowed answers a change that makes no sense whatever the cluster is like.
 func allowed(w http.ResponseWriter, change *client.ChangeRequest, planned bool) bool {
 	field, detail := change.Missing(planned)

@@ -175,6 +175,8 @@ func (s *Server) routes() []route {
 		{"POST /v1/invitations", administrators, s.invite},
 		{"DELETE /v1/invitations", administrators, s.revokeInvitations},
 		{"POST /v1/recover", keyHolders, timed(s.recoverCluster)},
+		{"POST /v1/recover/plan", keyHolders, timed(s.recovering(planRecovery))},
+		{"DELETE /v1/recover/loss", administrators, s.recovering(clearRecoveryLoss)},
 		{"PUT /v1/tables/{table}", administrators, timed(s.setTable)},
 		{"POST /v1/tables/{table}/plan", administrators, timed(s.planTable)},
 		{"GET /v1/stream-retention", onlookers, s.retaining(s.streamRetention)},

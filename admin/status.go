@@ -139,6 +139,8 @@ type Table struct {
 	Reopening bool `json:"reopening,omitempty"`
 	// ReopeningWaitsFor names what holds that up; it is empty if the node knows of nothing.
 	ReopeningWaitsFor string `json:"reopening_waits_for,omitempty"`
+	// RetentionSuspended says that the period deletes nothing until it is set again, since a recovery or a node restore.
+	RetentionSuspended bool `json:"retention_suspended,omitempty"`
 }
 
 // RowCounts are the rows of a table that a node has written and read as coordinator, since it started.

@@ -64,7 +64,7 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		clean:      set.Gauge("clean_leaves", "Merkle leaves whose hash is current."),
 		waiting:    metric.MustSet(reg, "dunlin_purge_").Gauge("waiting_seconds", "Age of the oldest tombstone or expired data that awaits tombstone GC, not counting dirty leaves; 0 if there is none."),
 		rebuilt:    set.Counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
-		lost:       set.Counter("lost_ranges_total", "Damaged ranges with data that no replica can read. That data is lost."),
+		lost:       set.Counter("lost_ranges_total", "Damaged ranges with data that no replica can read, and ranges that a recovery has left without a replica. That data is lost."),
 		atRisk:     set.Counter("possibly_lost_ranges_total", "Ranges in which all replicas were damaged among the same keys, and exchanged what they could read. A row that was damaged on all of them is lost."),
 
 		packsSent:         set.Counter("sent_packs_total", "Sealed packs sent to new replicas during topology changes."),

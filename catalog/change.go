@@ -106,6 +106,19 @@ func (c *Catalog) runAddresses(ctx context.Context) {
 	}
 }
 
+// Moved returns nil unless this node runs at another internode address than the catalog has for it.
+func (c *Catalog) Moved() *document.Moved {
+	d := c.Document()
+	if d == nil {
+		return nil
+	}
+	me, ok := d.Member(c.self)
+	if !ok || me.Internode == c.cfg.Addresses.Internode {
+		return nil
+	}
+	return &document.Moved{From: me.Internode, To: c.cfg.Addresses.Internode}
+}
+
 // agreeAddresses repeats proposeAddresses until it succeeds or ctx ends.
 func (c *Catalog) agreeAddresses(ctx context.Context) {
 	wait := backoff{}
@@ -114,7 +127,11 @@ func (c *Catalog) agreeAddresses(ctx context.Context) {
 		if err == nil {
 			return
 		}
-		c.log.Warn("this node's new addresses are not agreed yet", "error", err)
+		log := c.log
+		if moved := c.Moved(); moved != nil && errors.As(err, new(*document.NoMajorityError)) {
+			log = log.With("advice", moved.Advice())
+		}
+		log.Warn("this node's new addresses are not agreed yet", "error", err)
 		if !c.pause(ctx, &wait) {
 			return
 		}

@@ -262,7 +262,6 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 		return nil, err
 	}
 	cur.doc.Precede(&next, cur.hash)
-	next.Schema.Stamp(&cur.doc.Schema, next.Number)
 	if err := c.renewKey(cur.doc, &next); err != nil {
 		return nil, err
 	}

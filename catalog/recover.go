@@ -65,6 +65,19 @@ func (c *Catalog) CheckRecovery(ctx context.Context, survivors []ring.NodeID, re
 	return nil
 }
 
+// ClearRecoveryLoss removes the record of the ranges that recoveries have lost, and counts them.
+func (c *Catalog) ClearRecoveryLoss(ctx context.Context) (ranges int, err error) {
+	err = c.Propose(ctx, func(d document.Document) (document.Document, error) {
+		if d.RecoveryLoss == nil {
+			return d, document.ErrUnchanged
+		}
+		ranges = d.RecoveryLoss.Ranges.Len()
+		d.RecoveryLoss = nil
+		return d, nil
+	})
+	return ranges, err
+}
+
 // prepared is what is recovered, and what it becomes: ErrUnchanged if it was recovered
 // already.
 func (c *Catalog) prepared(ctx context.Context, survivors []ring.NodeID, reason string, now time.Time, alive func(ring.NodeID) bool) (cur *decided, raw []byte, err error) {

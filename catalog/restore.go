@@ -29,9 +29,9 @@ func loadStored(meta Meta) (*decided, error) {
 }
 
 // Restored returns the changes to the meta store of a stopped node that make it a member of a new
-// cluster, with the same members and tables. Copies of one cluster's nodes that are restored under
-// one name form one cluster, without having to agree on anything, and no node of the original
-// cluster deals with them.
+// cluster, with the same members and tables, and with retention suspended. Copies of one cluster's
+// nodes that are restored under one name form one cluster, without having to agree on anything, and
+// no node of the original cluster deals with them.
 func Restored(meta Meta, name string) (map[string][]byte, error) {
 	stored, err := loadStored(meta)
 	if err != nil {
@@ -46,6 +46,9 @@ func Restored(meta Meta, name string) (map[string][]byte, error) {
 	for i := range d.Layout.Members {
 		d.Layout.Members[i].CQL = ""
 	}
+	// The original cluster may have lengthened a period since the copy, and the copy's rows have aged.
+	d.Schema = d.Schema.WithRetentionSuspended()
+	d.Schema.Stamp(&stored.doc.Schema, d.Number)
 	encoded, err := document.Encode(&d, stored.encoded)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,8 @@ type StreamRetention struct {
 	Rules []RetentionRule `json:"rules"` // in order of prefix
 	// TableRetentionSeconds is the period of dunlin.events, which applies besides; 0: unlimited.
 	TableRetentionSeconds int64 `json:"table_retention_seconds"`
+	// TableRetentionSuspended says that this period deletes nothing until it is set again.
+	TableRetentionSuspended bool `json:"table_retention_suspended,omitempty"`
 }
 
 // RetentionRule is the period of the streams for which its prefix is the longest.

@@ -53,7 +53,7 @@ func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutP
 		plan.Done = true
 		return plan, nil
 	case err != nil:
-		return plan, err
+		return plan, n.explainRefusal(doc, r.Kind, err)
 	case c != nil:
 		plan.GivesUp = true
 		plan.Warnings = []string{fmt.Sprintf("topology change %d (%s) is in progress, and will no longer wait for node %s; repeat the command when it has finished", c.ID, c.Kind, r.Node)}
@@ -312,28 +312,4 @@ func remainingSeconds(p *client.ChangeProgress, elapsed float64) float64 {
 		return 0
 	}
 	return elapsed * (1 - share) / share
-}
-
-// Recover makes survivors of a lost majority the only voters, or says what keeps it from that.
-func (n *Node) Recover(ctx context.Context, r client.RecoverRequest) error {
-	doc := n.catalog.Document()
-	if doc == nil {
-		return catalog.ErrNoCatalog
-	}
-	if r.ClusterName != doc.Name {
-		return fmt.Errorf("node: this is cluster %q, not %q", doc.Name, r.ClusterName)
-	}
-	var survivors []ring.NodeID
-	for _, s := range r.Survivors {
-		id, err := uuid.Parse(s)
-		if err != nil {
-			return fmt.Errorf("node: %q is not a node id: %w", s, err)
-		}
-		survivors = append(survivors, id)
-	}
-	do := n.catalog.Recover
-	if r.DryRun {
-		do = n.catalog.CheckRecovery
-	}
-	return do(ctx, survivors, r.Reason, n.wall.Now(), n.alive)
 }

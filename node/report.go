@@ -19,7 +19,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Reachable: liveness{n}.Reachable, Alive: n.alive, Progress: n.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, ClockFault: n.fitness.Fault, Certificate: n.certificateReport, LastCrash: n.reportedCrash,
 		Disk: n.engine, Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
-		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Cursor: n.engine.Cursor,
+		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Settings: n.cfg.sharedSettings(),
 	}
 	if n.hints != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"strings"
 
 	"github.com/google/uuid"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/copyguard"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/storage"
@@ -32,11 +34,17 @@ type Restored struct {
 	Members int
 	// Already says that the directory's cluster had been restored under this name. It stays in that cluster.
 	Already bool
+
+	retentionCommands string // not a slice, so that Restored stays comparable
 }
+
+// RetentionCommands returns the commands that set the suspended retention periods and rules again,
+// one on each line. It is empty if none is suspended.
+func (r Restored) RetentionCommands() string { return r.retentionCommands }
 
 // Restore makes the copy of a node in cfg.DataDir a member of a new cluster, which has the
 // members, tables and users of the original one but cannot connect to it. No rows change, and no
-// other node is contacted. The change is atomic, and may be repeated.
+// other node is contacted. Retention periods and rules are suspended. The change is atomic, and may be repeated.
 func Restore(cfg Config, env Env, opts RestoreOptions) (_ Restored, err error) {
 	if err := env.validate(); err != nil {
 		return Restored{}, err
@@ -89,5 +97,8 @@ func restoreMeta(meta *storage.Meta, name string, r copyguard.Restoration) (Rest
 	if doc, err = catalog.StoredDocument(meta); err != nil {
 		return Restored{}, err
 	}
-	return Restored{Cluster: doc.Cluster, Members: len(doc.Layout.Members), Already: already}, nil
+	return Restored{
+		Cluster: doc.Cluster, Members: len(doc.Layout.Members), Already: already,
+		retentionCommands: strings.Join(doctor.RetentionCommands(&doc.Schema), "\n"),
+	}, nil
 }

@@ -95,6 +95,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if n.antientropy != nil {
 		g.start("antientropy", n.antientropy.Run)
 		g.start("purge", n.job(job{name: "purge", every: n.cfg.antientropy().Purge.Every, step: n.antientropy.Purge}))
+		g.start("recovery loss", n.countRecoveryLoss)
 	}
 	if n.rebalance != nil {
 		g.start("pace", n.job(job{name: "pace", every: n.cfg.coordinator().Pace.Window, step: n.keepPace}))
@@ -223,6 +224,9 @@ func (n *Node) Unready() []string {
 	}
 	if r := n.reach(); r.ranges+r.local == 0 && r.need > 0 {
 		reasons = append(reasons, fmt.Sprintf("this node reaches at most %d of the %d replicas that a quorum needs, in every range", r.most, r.need))
+		if moved := n.catalog.Moved(); moved != nil {
+			reasons = append(reasons, moved.Advice())
+		}
 	}
 	return reasons
 }

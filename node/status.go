@@ -120,9 +120,10 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 		row := admin.Table{
 			Name: t.Keyspace + "." + t.Name, Bytes: size.Bytes + size.Unflushed, Windows: size.Windows,
 			WindowSeconds:    int64(time.Duration(t.Window) / time.Second),
-			RetentionSeconds: int64(time.Duration(t.Retention) / time.Second),
+			RetentionSeconds: int64(t.RetentionPeriod().Duration() / time.Second),
 			Sloppy:           t.Sloppy, ReadRepair: string(cmp.Or(t.ReadRepair, schema.RepairBlocking)),
 		}
+		row.RetentionSuspended = t.RetentionSuspended()
 		written, read := n.metrics.tables.Table(t.ID).Rows()
 		row.Coordinated = &admin.RowCounts{Written: written, Read: read}
 		if t.Cutoff() > 0 {

@@ -77,10 +77,14 @@ func changedAt(before, t *Table, version uint64) uint64 {
 	return version
 }
 
+// Equal reports whether two tables are alike, and were last changed by the same version.
+func (t *Table) Equal(o *Table) bool { return t == o || (t.ChangedAt == o.ChangedAt && t.same(o)) }
+
 // same reports whether two tables are alike, whenever they have changed.
 func (t *Table) same(o *Table) bool {
 	return t.ID == o.ID && t.Keyspace == o.Keyspace && t.Name == o.Name && t.NextColumn == o.NextColumn &&
-		t.Window == o.Window && t.Retention == o.Retention && t.Floor == o.Floor && t.RefusedBelow == o.RefusedBelow &&
+		t.Window == o.Window && t.Retention == o.Retention && t.SuspendedRetention == o.SuspendedRetention &&
+		t.Floor == o.Floor && t.RefusedBelow == o.RefusedBelow &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
 		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) &&
 		t.Offline.equal(o.Offline) && t.FirstKeyspace == o.FirstKeyspace && t.ContentTypes == o.ContentTypes && t.Restored == o.Restored &&

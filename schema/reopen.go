@@ -14,9 +14,9 @@ import (
 func (t *Table) Cutoff() uint32 { return max(t.Floor, t.RefusedBelow) }
 
 // Reopening reports whether the cutoff is later than the retention period asks for at a time, and
-// so is due to move back. The cutoff of an offline table stands still.
+// so is due to move back. The cutoff stands still while the table is offline, or its period is suspended.
 func (t *Table) Reopening(now time.Time) bool {
-	return t.Offline == nil && t.Cutoff() > 0 && t.Cutoff() > t.firstRetained(now)
+	return t.Offline == nil && !t.RetentionSuspended() && t.Cutoff() > 0 && t.Cutoff() > t.firstRetained(now)
 }
 
 // firstRetained is the first window whose end and the retention period together have not passed.

@@ -13,20 +13,21 @@ const BytesMax = 4 << 20
 // What JSON takes at most beside texts and types. Numbers and flags count at their longest, so
 // that floors, ids and versions can always rise.
 const (
-	keyspaceBytes = 200
-	factorBytes   = 4
-	queuedBytes   = 120 + 6*BlockedMax // with a reason of escapes only
-	tableBytes    = 400
-	columnBytes   = 46
-	keyBytes      = 40 // more, of a key column
-	offlineBytes  = 140
-	restoredBytes = 80
-	mergeBytes    = 60 // more, of an offline table with a successor
-	leaseBytes    = 40 // of a table that a merge has written to
-	movedBytes    = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
-	indexBytes    = 80
-	ruleBytes     = 70
-	typeBytes     = 64 // of one that has parts
+	keyspaceBytes  = 200
+	factorBytes    = 4
+	queuedBytes    = 120 + 6*BlockedMax // with a reason of escapes only
+	tableBytes     = 400
+	columnBytes    = 46
+	keyBytes       = 40 // more, of a key column
+	offlineBytes   = 140
+	restoredBytes  = 80
+	mergeBytes     = 60 // more, of an offline table with a successor
+	leaseBytes     = 40 // of a table that a merge has written to
+	suspendedBytes = 45 // of a table with a suspended period
+	movedBytes     = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
+	indexBytes     = 80
+	ruleBytes      = 70
+	typeBytes      = 64 // of one that has parts
 )
 
 // checkSize refuses more keyspaces and tables than there may be.
@@ -81,6 +82,9 @@ func (s *Schema) bytes() (n size) {
 		}
 		if t.MergingUntil != 0 {
 			n += leaseBytes
+		}
+		if t.SuspendedRetention != 0 {
+			n += suspendedBytes
 		}
 		if t.Restored.Label != "" {
 			n.add(restoredBytes, t.Restored.Label)

@@ -67,6 +67,10 @@ type Table struct {
 	// the windows below it. It is 0 otherwise.
 	RefusedBelow uint32 `json:"refused_below,omitempty"`
 
+	// SuspendedRetention holds the period while it is suspended, and Retention is then 0. A release
+	// that does not know this field therefore deletes nothing either, and no feature level is needed.
+	SuspendedRetention Seconds `json:"suspended_retention_seconds,omitempty"`
+
 	// StreamRules belong to the name dunlin.events: a table that takes the name takes the rules, and
 	// no other table has any.
 	StreamRules StreamRules `json:"stream_rules,omitempty"`

@@ -139,7 +139,7 @@ func TestSizeIsNeverTooSmall(t *testing.T) {
 			math.MaxUint32, text(), text(), slices.Repeat([]Column{column}, rapid.IntRange(0, 200).Draw(t, "columns")), math.MaxUint16, math.MaxInt64, math.MaxInt64,
 			math.MaxUint32, true, true, RepairBlocking, math.MaxUint64, math.MaxUint32, TTLMax, map[string]string{text(): text()},
 			slices.Repeat([]Index{{text(), math.MaxUint16, IndexEntries, text(), map[string]string{text(): text()}}}, rapid.IntRange(0, indexesMax).Draw(t, "indexes")),
-			nil, "", false, Restored{}, math.MaxUint32,
+			nil, "", false, Restored{}, math.MaxUint32, rapid.SampledFrom([]Seconds{0, math.MaxInt64}).Draw(t, "suspended"),
 			slices.Repeat(StreamRules{{text(), ruleDaysMax, math.MaxInt64, false}}, rapid.IntRange(0, streamRulesMax).Draw(t, "rules")),
 			rapid.SampledFrom([]int64{0, math.MaxInt64}).Draw(t, "lease"),
 		}

@@ -19,7 +19,7 @@ const (
 
 func (t *Table) validateWindows() error {
 	if !t.Windowed() {
-		if t.Window < 0 || t.Retention != 0 || t.Cutoff() != 0 {
+		if t.Window < 0 || t.RetentionPeriod() != 0 || t.Cutoff() != 0 {
 			return errors.New("only a table with time windows can have a retention period")
 		}
 		return nil
@@ -65,7 +65,7 @@ func (t *Table) RetiredAt(now time.Time) uint32 {
 }
 
 // WithRetention returns the schema with a table's retention changed; 0 keeps
-// rows for ever. Floors stay where they are.
+// rows for ever. That ends a suspension. Floors stay where they are.
 func (s Schema) WithRetention(keyspace, table string, d time.Duration) (Schema, error) {
 	next := s.Clone()
 	t := next.edit(next.TableNamed(keyspace, table))
@@ -75,7 +75,7 @@ func (s Schema) WithRetention(keyspace, table string, d time.Duration) (Schema, 
 	if err := t.checkRetention(d); err != nil {
 		return s, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 	}
-	t.Retention = Seconds(d)
+	t.Retention, t.SuspendedRetention = Seconds(d), 0
 	return next, nil
 }
 

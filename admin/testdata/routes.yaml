@@ -99,6 +99,13 @@
     - pattern: POST /v1/recover
       does: Makes the survivors the only members, after a majority is lost for good. It responds with 204. Unless `dry_run` is set, it acts at once, and cannot be undone.
       request: client.RecoverRequest
+    - pattern: POST /v1/recover/plan
+      does: Says which token ranges that recovery would lose, and which retention periods and rules it would suspend. It changes nothing.
+      request: client.RecoverRequest
+      response: client.RecoveryPlan
+    - pattern: DELETE /v1/recover/loss
+      does: Clears the record of the token ranges that recoveries have lost, and with it the doctor's finding. No rows change.
+      response: client.ClearedLoss
 
 - title: Tables and retention
   routes:

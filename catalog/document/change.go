@@ -241,15 +241,18 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 			return d, Conflictf("node %s is alive, but would be declared dead: name it as a survivor, or stop it first", m.ID)
 		}
 	}
-	var err error
+	err := d.recordLoss(r)
+	if err != nil {
+		return d, err
+	}
 	placements := d.Schema.Placements()
 	if d.Layout, err = d.Layout.Recover(d.Number+1, client.KindRecover, r.Survivors, placements); err != nil {
 		return d, conflict(err)
 	}
 	d.requeue()
 	d.replicated(ring.Kept(placements))
-	// The lost majority may have added an exception, or dropped a rule, that no survivor knows of.
-	d.Schema = d.Schema.WithStreamRulesSuspended()
+	// The lost majority may have lengthened a period, added an exception or dropped a rule, unknown to any survivor.
+	d.Schema = d.Schema.WithRetentionSuspended()
 	r.Generation = d.Generation + 1
 	d.Recoveries = append(d.Recoveries, r)
 	return d, nil

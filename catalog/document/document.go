@@ -71,14 +71,18 @@ type Document struct {
 	Revoked []Revoked `json:"revoked,omitempty"`
 	// LastBackup is nil until a backup is reported. It is only ever replaced whole.
 	LastBackup *Backup `json:"last_backup,omitempty"`
+	// RecoveryLoss is nil unless a recovery has lost ranges. It is only ever replaced whole. It is not
+	// a field of Recovery, because release 0.5 keeps unknown fields only in list elements that have an id.
+	RecoveryLoss *RecoveryLoss `json:"recovery_loss,omitempty"`
 }
 
 // EarlierMax is how many versions back a document tells whose proposals they were.
 const EarlierMax = 32
 
-// Precede makes next the document after d, which has a hash.
+// Precede makes next the document after d, which has a hash, and stamps the tables that it changes.
 func (d *Document) Precede(next *Document, hash Hash) {
 	next.Format, next.Version, next.Previous = next.OldestFormat(), d.Version.Next(), hash
+	next.Schema.Stamp(&d.Schema, next.Number)
 	next.pruneRevoked()
 	next.Earlier = append(slices.Clone(d.Earlier[max(0, len(d.Earlier)-EarlierMax+1):]), d.Proposal)
 }

@@ -14,9 +14,15 @@ import (
 
 // Losses lists the keyspaces with ranges whose replicas are all on the given nodes.
 func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) {
+	losses, _, err = d.lostRanges(ids)
+	return losses, err
+}
+
+// lostRanges is Losses, with the ranges that are lost in any keyspace.
+func (d *Document) lostRanges(ids []ring.NodeID) (losses []client.Loss, all token.Set, err error) {
 	r, err := ring.New(&d.Layout, d.Number, d.Schema.Placements())
 	if err != nil {
-		return nil, err
+		return nil, all, err
 	}
 	survives := func(m uint16) bool { return !slices.Contains(ids, r.Member(m).ID) }
 	for i, k := range d.Schema.Keyspaces {
@@ -25,6 +31,7 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 			// A keyspace whose datacenter has no nodes has no replicas, and nothing to lose.
 			if replicas := r.Current(r.PlacementOf(i), id); len(replicas) > 0 && !slices.ContainsFunc(replicas, survives) {
 				loss.Ranges++
+				all.Add(id)
 			}
 		}
 		if loss.Ranges == 0 {
@@ -42,7 +49,7 @@ func (d *Document) Losses(ids ...ring.NodeID) (losses []client.Loss, err error) 
 		}
 		losses = append(losses, loss)
 	}
-	return losses, nil
+	return losses, all, nil
 }
 
 func nameInLoss(k *schema.Keyspace) string {

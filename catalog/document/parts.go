@@ -66,8 +66,9 @@ func (e *LackingError) Error() string {
 	return fmt.Sprintf("catalog: %d parts of the catalog are missing", len(e.Parts))
 }
 
-// Encode encodes a document that follows another, which may be nil: tables of which the
-// schema says that they have not changed since are taken from there.
+// Encode encodes a document that follows another, which may be nil. Unchanged tables are taken from
+// there. A changed table must be stamped with the document's version, or else no request would make a
+// replica catch up with the change.
 func Encode(d *Document, before *Encoded) (e *Encoded, err error) {
 	if before == nil {
 		before = &Encoded{Doc: &Document{}}
@@ -87,7 +88,7 @@ func Encode(d *Document, before *Encoded) (e *Encoded, err error) {
 		for n < len(rest) && groupOf(rest[n]) == groupOf(rest[0]) {
 			n++
 		}
-		group, err := encodeGroup(rest[:n], before)
+		group, err := encodeGroup(rest[:n], d.Number, before)
 		if err != nil {
 			return nil, err
 		}
@@ -166,8 +167,8 @@ func (e *Encoded) table(t *schema.Table) (was *Part) {
 	return was
 }
 
-// encodeGroup encodes the tables of a group.
-func encodeGroup(tables []*schema.Table, before *Encoded) (*Part, error) {
+// encodeGroup encodes the tables of a group, for the document of a version.
+func encodeGroup(tables []*schema.Table, version uint64, before *Encoded) (*Part, error) {
 	was := before.group(groupOf(tables[0]))
 	if was == nil {
 		was = &Part{}
@@ -175,9 +176,12 @@ func encodeGroup(tables []*schema.Table, before *Encoded) (*Part, error) {
 	g, same := &Part{}, len(tables) == len(was.tables)
 	for _, t := range tables {
 		at, known := slices.BinarySearchFunc(was.tables, t.ID, func(p *Part, id uint32) int { return cmp.Compare(p.table.ID, id) })
-		if known && was.tables[at].table.ChangedAt == t.ChangedAt {
+		if known && was.tables[at].table.Equal(t) {
 			g.tables = append(g.tables, was.tables[at])
 			continue
+		}
+		if known && t.ChangedAt != version {
+			return nil, Invalidf("version %d changes table %s, which is still stamped with version %d", version, t.FullName(), t.ChangedAt)
 		}
 		p, err := encodePart(&Part{table: t}, before.table(t))
 		if err != nil {

@@ -338,6 +338,7 @@ TABLE  ON THIS DISK  WINDOWS  RETENTION
 	}
 }
 
+// TestRecover has a node that cannot plan, as one of release 0.5. Package e2e tests the plan.
 func TestRecover(t *testing.T) {
 	f := newFakeCluster()
 	_, loud, err := f.command(t, "recover --force --cluster flock --survivor 0f125 --survivor 461 --reason fire")
@@ -345,8 +346,9 @@ func TestRecover(t *testing.T) {
   0f125b0b  10.0.0.1:7480  survives
   0f12ffff  10.0.0.2:7480  LOST permanently (BUT IT IS ALIVE as this node sees it: stop it first)
   461eee54  10.0.0.3:7480  survives (BUT IS NOT ALIVE as this node sees it)
-RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
+` + recoveryOnOlderRelease + `RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.
 The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch
+Retention is NOT suspended, and deletes within minutes: check "dunlin status" and "dunlin stream retention list" now.
 `
 	if err != nil || loud != want {
 		t.Errorf("%v\n%s", err, loud)

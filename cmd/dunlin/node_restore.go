@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -31,6 +32,9 @@ The new cluster has the members, tables, users and rows of the copies, and a new
 It and the original cluster cannot connect to each other. This cannot be undone, so
 do not run it on the directory of a member that is still needed. To restore ONE node
 of a live cluster, use "dunlin node replace" instead.
+
+Retention periods and rules are suspended, because the copies may have older ones,
+and their rows have aged. The command prints how to set them again.
 
 If the copies were made so far apart that tombstones were purged in between, the
 earlier ones are still refused, since deleted rows would come back. Replace those
@@ -77,8 +81,12 @@ func restoreDirectory(out, log io.Writer, dir string, opts node.RestoreOptions) 
 			next = "Its write fence no longer keeps it out: start it."
 		}
 		fmt.Fprintf(out, "%s already belongs to the restored cluster %q (%s), and stays in it. %s\n", dir, opts.Name, restored.Cluster, next)
-		return nil
+	} else {
+		fmt.Fprintf(out, "%s belongs to the new cluster %q (%s), of %d members.\n", dir, opts.Name, restored.Cluster, restored.Members)
 	}
-	fmt.Fprintf(out, "%s belongs to the new cluster %q (%s), of %d members.\n", dir, opts.Name, restored.Cluster, restored.Members)
+	if commands := restored.RetentionCommands(); commands != "" {
+		fmt.Fprintln(out, "Retention is suspended, because this copy may have older periods and rules than the original cluster had last.")
+		printRetentionCommands(out, "When all nodes are up", strings.Split(commands, "\n"))
+	}
 	return nil
 }

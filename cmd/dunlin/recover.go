@@ -22,6 +22,7 @@ type recoverOptions struct {
 	cluster   string
 	survivors []string
 	reason    string
+	clearLoss bool
 }
 
 func newRecoverCommand() *cobra.Command {
@@ -35,7 +36,11 @@ func newRecoverCommand() *cobra.Command {
 It raises the cluster's generation and makes the survivors its only members. They
 then rebuild the missing replicas from the data that they have.
 
-  - Data that only the lost nodes had is LOST, acknowledged or not.
+  - Data that only the lost nodes had is LOST, acknowledged or not. Token ranges
+    without a surviving replica start empty. The plan counts them, and "dunlin
+    doctor" reports them until you run "dunlin recover --clear-loss".
+  - Retention periods and rules are suspended, because the lost nodes may have had
+    newer ones. The command prints how to set them again.
   - The lost nodes can only rejoin as new nodes, with empty data directories. Keep
     their old directories: they may hold the only copy of some data.
   - A "lost" node that is only partitioned keeps accepting writes, which are LOST.
@@ -54,6 +59,9 @@ level, not a majority. Without --force, it shows the plan and changes nothing.`,
 			if err != nil {
 				return &usageError{err}
 			}
+			if opts.clearLoss {
+				return clearRecoveryLoss(cmd, c, opts, output.json())
+			}
 			if opts.cluster == "" || len(opts.survivors) == 0 || strings.TrimSpace(opts.reason) == "" {
 				return &usageError{errors.New("give --cluster NAME, --survivor ID for each member that survives, and --reason TEXT")}
 			}
@@ -69,6 +77,7 @@ level, not a majority. Without --force, it shows the plan and changes nothing.`,
 	f.StringVar(&opts.cluster, "cluster", "", "the cluster's name, as a confirmation")
 	f.StringArrayVar(&opts.survivors, "survivor", nil, "id, or id prefix, of a surviving member; repeat it for each")
 	f.StringVar(&opts.reason, "reason", "", "reason for the recovery, recorded in the catalog and the log")
+	f.BoolVar(&opts.clearLoss, "clear-loss", false, "only clear the doctor's finding of the token ranges that an earlier recovery lost")
 	port.add(cmd)
 	output.add(cmd, "table", "json")
 	return cmd
@@ -81,6 +90,8 @@ type recovery struct {
 	Generation uint64   `json:"generation"` // of the recovered cluster
 	Survivors  []string `json:"survivors"`
 	Lost       []string `json:"lost"`
+	// RecoveryPlan is nil if the node runs a release that cannot plan, or there was nothing to do.
+	*client.RecoveryPlan
 }
 
 // recoverCluster says loudly what is given up for lost, and does it if forced to. The
@@ -110,6 +121,9 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 	}
 	printRecovery(loud, status, survivors)
 	request := client.RecoverRequest{Survivors: survivors, ClusterName: opts.cluster, Reason: opts.reason, DryRun: !opts.force}
+	if result.RecoveryPlan, err = showRecoveryPlan(ctx, loud, c, request); err != nil {
+		return result, fmt.Errorf("recover: %w", err)
+	}
 	if err := c.Recover(ctx, request); err != nil {
 		return result, fmt.Errorf("recover: %w", err)
 	}
@@ -119,7 +133,30 @@ func recoverCluster(ctx context.Context, loud io.Writer, c *client.Admin, opts r
 	result.Recovered = true
 	fmt.Fprint(loud, "RECOVERED. Do not start the lost nodes again, but keep their directories: they may hold the only copy of some data.\n"+
 		"The survivors are rebuilding the missing replicas. Watch it:  dunlin layout status --watch\n")
+	printAfterRecovery(loud, result.RecoveryPlan)
 	return result, nil
+}
+
+// clearRecoveryLoss is `dunlin recover --clear-loss`.
+func clearRecoveryLoss(cmd *cobra.Command, c *client.Admin, opts recoverOptions, asJSON bool) error {
+	if opts.force || opts.cluster != "" || len(opts.survivors) > 0 || opts.reason != "" {
+		return &usageError{errors.New("--clear-loss recovers nothing: give it without --force, --cluster, --survivor and --reason")}
+	}
+	cleared, err := c.ClearRecoveryLoss(cmd.Context())
+	out := cmd.OutOrStdout()
+	switch {
+	case lacksRoute(err):
+		return errors.New("recover: this node runs an older release, which cannot clear the record: give an upgraded node with --node")
+	case err != nil:
+		return fmt.Errorf("recover: %w", err)
+	case asJSON:
+		return printJSON(out, cleared)
+	case cleared.Ranges == 0:
+		fmt.Fprintln(out, "Nothing to do: no loss is recorded.")
+	default:
+		fmt.Fprintf(out, "The record of %s is cleared. No rows were changed.\n", text.Count(cleared.Ranges, "lost token range", "lost token ranges"))
+	}
+	return nil
 }
 
 // recovered finds the recovery that has left these survivors, and no other voters; nil if

@@ -186,6 +186,8 @@ func retentionText(t admin.Table) string {
 		return "-"
 	case t.RetentionSeconds == 0:
 		return "unlimited"
+	case t.RetentionSuspended:
+		return daysText(t.RetentionSeconds) + ", suspended until it is set again"
 	}
 	return daysText(t.RetentionSeconds)
 }

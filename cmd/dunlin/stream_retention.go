@@ -237,6 +237,9 @@ func printRules(out io.Writer, list client.StreamRetention) error {
 	if list.TableRetentionSeconds > 0 {
 		period = daysText(list.TableRetentionSeconds)
 	}
+	if list.TableRetentionSuspended {
+		period += ", and is suspended until it is set again"
+	}
 	_, err := fmt.Fprintf(out, "\nThe retention of dunlin.events, which applies to all streams, is %s.\n", period)
 	return err
 }

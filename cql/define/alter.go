@@ -47,9 +47,11 @@ func alterOptions(s schema.Schema, t schema.Table, all []parse.Property) (schema
 	if err := checkCounters(&t); err != nil {
 		return s, err
 	}
-	return schema.SetTable(t.Keyspace, t.Name, schema.Settings{
-		Retention: new(t.Retention.Duration()), Sloppy: &t.Sloppy, ReadRepair: &t.ReadRepair, DefaultTTL: &t.DefaultTTL, Options: t.Options,
-	})(s)
+	to := schema.Settings{Sloppy: &t.Sloppy, ReadRepair: &t.ReadRepair, DefaultTTL: &t.DefaultTTL, Options: t.Options}
+	if !t.RetentionSuspended() { // only the option "windows" ends a suspension
+		to.Retention = new(t.Retention.Duration())
+	}
+	return schema.SetTable(t.Keyspace, t.Name, to)(s)
 }
 
 func added(t schema.Table, stmt *parse.AlterTable, known UserTypes) ([]schema.Column, error) {

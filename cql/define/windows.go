@@ -27,7 +27,7 @@ func setWindows(t *schema.Table, p parse.Property) error {
 	case width == 0:
 		return wire.Configf("Missing sub-option 'width' for the 'windows' option: use a value such as '1d'")
 	}
-	t.Window = width
+	t.Window, t.SuspendedRetention = width, 0
 	t.Retention, err = span(p.Map, "retention", 0)
 	return err
 }
@@ -46,8 +46,8 @@ func (p *planner) warnOfRetention(n parse.Name, all []parse.Property) {
 
 func showWindows(t *schema.Table) Option {
 	shown := map[string]string{"width": showSpan(t.Window)}
-	if t.Retention > 0 {
-		shown["retention"] = showSpan(t.Retention)
+	if period := t.RetentionPeriod(); period > 0 {
+		shown["retention"] = showSpan(period)
 	}
 	return Option{Map: shown}
 }

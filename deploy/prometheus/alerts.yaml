@@ -212,8 +212,8 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Data is unreadable on every replica.
-          description: "{{ $labels.instance }} found no intact copy of some rows in {{ $value }} of its ranges."
+          summary: Data is lost on every replica.
+          description: "{{ $labels.instance }} knows no intact copy of some rows in {{ $value }} ranges, after damage or a recovery."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatalost
 
       - alert: DunlinDataPossiblyLost

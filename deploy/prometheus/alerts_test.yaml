@@ -332,8 +332,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
             exp_annotations:
-              summary: Data is unreadable on every replica.
-              description: "n1 found no intact copy of some rows in 2 of its ranges."
+              summary: Data is lost on every replica.
+              description: "n1 knows no intact copy of some rows in 2 ranges, after damage or a recovery."
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatalost
       - {alertname: DunlinDataLost, eval_time: 11m}
 

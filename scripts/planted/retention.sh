@@ -19,7 +19,7 @@ plant 'stream rules: an undrop keeps the cutoffs' \
 
 plant 'stream rules: a recovery trusts old rules' \
   --test ./catalog/document TestRecoverySuspendsRules \
-  --edit catalog/document/change.go '/WithStreamRulesSuspended/d'
+  --edit catalog/document/change.go '/WithRetentionSuspended/d'
 
 plant 'stream rules: one clock stamps tombstones' \
   --test ./node/internal/expiry TestTombstonesPrecedeEveryFitClock \

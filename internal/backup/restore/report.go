@@ -102,8 +102,12 @@ func (r *Restore) addResult(report *Report, result *protocol.RestoreResult) {
 			continue
 		}
 		t.UndoUntil = now.UndoUntil
-		retention := r.sources[i].Definition.Retention
+		definition := r.sources[i].Definition
+		retention := definition.RetentionPeriod()
 		switch period := units.FormatDuration(retention.Duration()); {
+		case definition.RetentionSuspended():
+			report.Notes = append(report.Notes, fmt.Sprintf(
+				"the retention of %s is suspended, as it was in the backup; to set it again: dunlin table set %s --retention %s", t.Name, t.Name, period))
 		case retention > 0 && now.Retention == 0:
 			report.Notes = append(report.Notes, fmt.Sprintf(
 				"the retention of %s is off, because it would delete restored rows at once; to set it again: dunlin table set %s --retention %s", t.Name, t.Name, period))

@@ -40,6 +40,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e := &exam{Snapshot: s, Options: o, findings: []client.Finding{}}
 	// Findings of equal severity keep this order, which puts causes before their effects.
 	e.checkLostData()
+	e.checkRecoveryLoss()
 	e.checkQuorums()
 	e.checkMajority()
 	e.checkMembers()
@@ -61,6 +62,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkTombstoneGC()
 	e.checkMerges()
 	e.checkRetention()
+	e.checkSuspendedPeriods()
 	e.checkStreamRules()
 	e.checkBackup()
 	e.checkGroups()

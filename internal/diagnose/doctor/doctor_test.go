@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // TestFiles runs the files in testdata. The commands are:
@@ -161,6 +162,15 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		events.Table = new(*events.Table) // the catalog is shared
 		events.StreamRules = schema.StreamRules{{Prefix: "audit/", Days: f.number(1), Suspended: f.words[2] == "suspended"}}
 		events.Retention = schema.Seconds(f.duration(3))
+	case "suspended-period":
+		events := s.View.Builtin(schema.EventsTable)
+		events.Table = new(*events.Table) // the catalog is shared
+		events.SuspendedRetention = schema.Seconds(f.duration(1))
+	case "recovery-loss": // RANGES KEYSPACE...
+		ranges := token.Between(0, token.RangeID(f.number(1)-1))
+		s.RecoveryLoss = &document.RecoveryLoss{At: time.Date(2026, 3, 14, 9, 30, 0, 0, time.UTC), Ranges: ranges, Keyspaces: f.words[2:]}
+	case "moved": // FROM TO
+		s.Moved = &document.Moved{From: f.words[1], To: f.words[2]}
 	case "endpoint": // of that backup
 		s.LastBackup.Endpoint = f.words[1]
 	case "replication": // KEYSPACE STATE [DETAIL]

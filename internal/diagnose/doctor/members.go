@@ -99,13 +99,21 @@ func (e *exam) checkMajority() {
 	self := e.member(e.Self)
 	// Recovery takes the key of a node, never credentials.
 	recovery := onMachine(self, "Only if their disks are gone, see the plan of a recovery; it needs --force to run", command+" --data-dir "+Quote(self.Report.DataDir))
-	e.add(client.Finding{
+	f := client.Finding{
 		Check: "no-majority", Severity: client.SeverityCritical, Nodes: ids(missing),
 		Summary: fmt.Sprintf("The catalog has no majority: %d of %d voters are up", up, voters),
 		Detail: fmt.Sprintf("Schema, users and topology cannot change. This is the view from node %s, which may itself be cut off: ask another node too.",
 			self.name()),
 		Fixes: append(e.reviveAll(missing), recovery),
-	})
+	}
+	if e.Moved != nil {
+		f.Detail += " Also, " + e.Moved.Advice() + "."
+		f.Fixes = slices.Insert(f.Fixes, 0, client.Fix{
+			Description: "If the other members have new addresses too, restart this node with its usual flags and one of those addresses",
+			Command:     "dunlin serve --join ADDRESS --data-dir " + Quote(self.Report.DataDir),
+		})
+	}
+	e.add(f)
 }
 
 // checkMembers finds the members that are down, and those that only some peers reach.

@@ -110,6 +110,9 @@ type Snapshot struct {
 	Replication []client.ReplicationChange // that are copying, queued or blocked
 	LastBackup  *Backup                    // nil: none was recorded
 
+	RecoveryLoss *document.RecoveryLoss // nil: none is recorded
+	Moved        *document.Moved        // nil: the catalog has the asked node's address
+
 	// CountLabels, if set, reads the asked node's disk. So only a caller that will Diagnose calls it, to set Label.
 	CountLabels func() Label
 	Label       Label

@@ -31,7 +31,8 @@ func (e *Expirer) Rules(ctx context.Context) (list client.StreamRetention, err e
 		return list, err
 	}
 	list.Rules = []client.RetentionRule{}
-	list.TableRetentionSeconds = int64(t.Retention.Duration() / time.Second)
+	list.TableRetentionSeconds = int64(t.RetentionPeriod().Duration() / time.Second)
+	list.TableRetentionSuspended = t.RetentionSuspended()
 	for _, r := range t.StreamRules {
 		shown := client.RetentionRule{Streams: r.Pattern(), Days: r.Days, Suspended: r.Suspended, Overridden: r.OverriddenBy(t.Table)}
 		if r.Cutoff > 0 {

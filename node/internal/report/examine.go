@@ -26,6 +26,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		Now:  r.env.Now(),
 		View: v, Self: r.env.Self,
 		Cluster: doc.Name, Protected: doc.Protected(), Shortages: doc.Shortages(true), GCBlockers: r.gcBlockers(),
+		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Moved(),
 	}
 	if r.env.Cursor != nil {
 		s.CountLabels = r.countLabels

@@ -65,6 +65,7 @@ type Env struct {
 	Progress         func(context.Context) (*client.ChangeProgress, error)
 
 	// This node.
+	Moved       func() *document.Moved
 	Unready     func() []string
 	Stalled     func() error
 	Insecurity  func() string

@@ -28,7 +28,8 @@ func TestMembersWithoutAReport(t *testing.T) {
 	v := kit.Cluster(t, kit.Members(5), 3).View()
 	table := v.Tables()[0].FullName()
 	env := Env{
-		Self: kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
+		Moved: func() *document.Moved { return nil },
+		Self:  kit.Node(self), Physical: time.Now, Now: time.Now, Panics: kit.Guard(t, panics.Admin, 3),
 		View:      func() *schema.View { return v },
 		Document:  func() *document.Document { return &document.Document{} },
 		Peers:     func() []transport.PeerStatus { return nil },

@@ -58,6 +58,7 @@ export interface Table {
   bytes: number;
   window_seconds?: number;
   retention_seconds?: number;
+  retention_suspended?: boolean;
 }
 
 export interface Change {

@@ -18,6 +18,7 @@ interface Rule {
 interface Listing {
   rules: Rule[];
   table_retention_seconds: number;
+  table_retention_suspended?: boolean;
 }
 
 const everyMs = 10_000;
@@ -76,7 +77,7 @@ function Rules({ listing }: { listing: Listing }) {
               All streams
               <small>table dunlin.events</small>
             </td>
-            <td />
+            <td>{listing.table_retention_suspended && <Suspended />}</td>
             <td data-label="Period">{tableSeconds ? period(tableSeconds) : "Unlimited"}</td>
             <td data-label="Cutoff">{tableSeconds ? "By whole weeks" : <Missing />}</td>
           </tr>
@@ -84,6 +85,10 @@ function Rules({ listing }: { listing: Listing }) {
       </table>
     </div>
   );
+}
+
+function Suspended() {
+  return <Badge tone="warning">Suspended until set again</Badge>;
 }
 
 function State({ rule }: { rule: Rule }) {
@@ -94,7 +99,7 @@ function State({ rule }: { rule: Rule }) {
     return <Badge tone="warning">Overridden by the table</Badge>;
   }
   if (rule.suspended) {
-    return <Badge tone="warning">Suspended until set again</Badge>;
+    return <Suspended />;
   }
   if (!rule.cutoff) {
     return <Badge tone="info">Waiting for a cutoff</Badge>;

@@ -119,6 +119,7 @@ export function TableSchema({ name, size, tabs, run }: SchemaProps) {
     `${bytes(size.bytes)} on this node`,
     size.window_seconds && `windows of ${duration(size.window_seconds)}`,
     size.retention_seconds && `kept for ${duration(size.retention_seconds)}`,
+    size.retention_suspended && "retention suspended until set again",
   ];
   const actions = (
     <>

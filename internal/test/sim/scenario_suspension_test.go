@@ -1,0 +1,122 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	api "github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/node"
+)
+
+// shortPeriod is the period of ks.readings. Its only row is in the current window of one hour.
+const shortPeriod = time.Hour
+
+// setShortRetention leaves a rule with a cutoff that has deleted nothing yet, and a period.
+func (s ruleStory) setShortRetention() {
+	s.run("CREATE TABLE ks.readings (p text, at timestamp, PRIMARY KEY (p, at)) WITH windows = {'width': '1h', 'retention': '1h'}")
+	s.run("INSERT INTO ks.readings (p, at) VALUES ('a', %d)", time.Now().UnixMilli())
+	s.fill("debug/")
+	s.limit("debug/", 0, 1, 2)
+}
+
+// keepsReadings counts the rows of ks.readings.
+func (s ruleStory) keepsReadings(want int) {
+	s.t.Helper()
+	if got := s.ask(0, wire.Quorum, "SELECT count(*) FROM ks.readings"); got != fmt.Sprint(want) {
+		s.t.Errorf("ks.readings has %s rows, want %d", got, want)
+	}
+}
+
+// outlastsRetention checks that nothing is deleted until the period and the rule are set again.
+func (s ruleStory) outlastsRetention() {
+	s.t.Helper()
+	cutoff := s.node(0).View().TableNamed("ks", "readings").Cutoff()
+	s.ask(0, wire.Quorum, "ALTER TABLE ks.readings WITH comment = 'this ends no suspension'")
+	s.passTime(3 * shortPeriod)
+	s.keeps("debug/", ruleStreams)
+	s.keepsReadings(1)
+	if now := s.node(0).View().TableNamed("ks", "readings").Cutoff(); now != cutoff || cutoff == 0 {
+		s.t.Errorf("the cutoff has moved from window %d to %d", cutoff, now)
+	}
+	s.expectRetentionFindings(2)
+
+	s.ask(0, wire.Quorum, "ALTER TABLE ks.readings WITH windows = {'retention': '1h'}")
+	s.limit("debug/", 0)
+	time.Sleep(2 * time.Minute)
+	s.keeps("debug/", 0)
+	s.keepsReadings(0)
+	s.expectRetentionFindings(0)
+}
+
+func (s ruleStory) expectRetentionFindings(want int) {
+	s.t.Helper()
+	findings := doctor.Diagnose(s.examine(0), doctor.Options{}).Findings
+	findings = slices.DeleteFunc(findings, func(f api.Finding) bool { return f.Check != "retention" })
+	if len(findings) != want {
+		s.t.Errorf("the doctor finds %+v, want %d findings about retention", findings, want)
+	}
+}
+
+// passTime stops the nodes for a while, which costs no CPU, and then gives retention its turn.
+func (s ruleStory) passTime(d time.Duration) {
+	running := s.running()
+	for _, i := range running {
+		s.c.Stop(i)
+	}
+	time.Sleep(d)
+	for _, i := range running {
+		s.c.Start(i)
+	}
+	time.Sleep(7 * time.Minute)
+}
+
+func (s ruleStory) running() (machines []int) {
+	for i, m := range s.c.machines {
+		if m.boot != nil {
+			machines = append(machines, i)
+		}
+	}
+	return machines
+}
+
+func TestRecoverySuspendsRetention(t *testing.T) {
+	runRuleStory(t, 4, func(s ruleStory) {
+		s.setShortRetention()
+		s.c.Stop(0)
+		s.c.Stop(1)
+		for _, i := range []int{2, 3} {
+			s.c.Kill(i, true, 0)
+			s.c.Absent(i)
+		}
+		s.c.Start(0)
+		s.c.Start(1)
+		time.Sleep(time.Minute)
+		request := api.RecoverRequest{ClusterName: "sim", Reason: "burnt", Survivors: []string{s.node(0).Self().String(), s.node(1).Self().String()}}
+		if err := s.command(func(ctx context.Context) error { return s.node(0).Recover(ctx, request) }); err != nil {
+			t.Fatal(err)
+		}
+		s.settled(0, 10*time.Minute)
+		s.outlastsRetention()
+	})
+}
+
+func TestNodeRestoreSuspendsRetention(t *testing.T) {
+	runRuleStory(t, 3, func(s ruleStory) {
+		s.setShortRetention()
+		s.c.each(s.c.Stop)
+		copies := &copyStory{outage: s.outage}
+		for i := range 3 {
+			c := s.c.snapshot(i)
+			copies.restore(c, node.RestoreOptions{Name: "again"})
+			s.c.machines[i].disk.Restore(c.disk.Copy())
+		}
+		s.c.each(s.c.Start)
+		time.Sleep(time.Minute)
+		s.outlastsRetention()
+	})
+}
