@@ -118,6 +118,12 @@ fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks so
 chaos: build ## kill, stop and restart nodes of a real cluster for CHAOS=2m, then check every event: SEED=k fixes the faults
 	$(GO) test ./internal/test/e2e -run TestChaos -count=1 -v -timeout 20m -args -chaos $(CHAOS) $(if $(SEED),-chaos-seed $(SEED))
 
+# The linker flag lets the tests make runs small, so that power losses meet seals and merges.
+.PHONY: disks
+disks: ## cut the power under real nodes, and give them read errors and hangs, on a file system in memory: CUTS=16 SEED=k (needs root and FUSE)
+	$(GOTEST) ./internal/test/e2e -run '^TestDisk' -v -timeout 60m -args -must-mount -cuts $(or $(CUTS),16) -cuts-seed $(or $(SEED),1) \
+	  -linker-flags '-X github.com/dunlindb/dunlin/storage/internal/runs.overrideVariable=RUNS_CONFIG'
+
 # Each seed has a process of its own, because a simulation runs on one core.
 SIM_faults := -test.run '^TestSeeds$$'
 SIM_layout := -test.run '^TestLayoutSeeds$$' -virtual 11m

@@ -36,23 +36,37 @@ func newJournal() *journal { return &journal{streams: map[string]map[string]*ent
 // append writes an event under an id of its own and notes the outcome.
 func (j *journal) append(ctx context.Context, c *client.Client, stream, data, level string) (id string, err error) {
 	id = c.NewID(time.Now()).String()
-	e := &entry{data: data}
-	j.mu.Lock()
-	if j.streams[stream] == nil {
-		j.streams[stream] = map[string]*entry{}
-	}
-	j.streams[stream][id] = e
-	j.mu.Unlock()
+	e := j.expect(stream, id, data)
 	_, err = c.Append(ctx, stream, client.Event{ID: id, Data: json.RawMessage(data)}, level)
-	j.mu.Lock()
-	defer j.mu.Unlock()
 	if err != nil {
+		j.mu.Lock()
+		defer j.mu.Unlock()
 		j.failed++
 		return id, err
 	}
-	e.acked = true
-	j.acked++
+	j.acknowledge(e)
 	return id, nil
+}
+
+// expect notes an event that is about to be sent, and so may be found.
+func (j *journal) expect(stream, id, data string) *entry {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.streams[stream] == nil {
+		j.streams[stream] = map[string]*entry{}
+	}
+	j.streams[stream][id] = &entry{data: data}
+	return j.streams[stream][id]
+}
+
+// acknowledge notes events that must be found.
+func (j *journal) acknowledge(entries ...*entry) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, e := range entries {
+		e.acked = true
+	}
+	j.acked += len(entries)
 }
 
 // readBack reads an acknowledged event at quorum. That no quorum answers is
