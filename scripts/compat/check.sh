@@ -7,7 +7,7 @@
 #   surface  every command, flag, setting, variable, metric, label, route and parameter is still there
 #   upgrade  a cluster of the release is upgraded node by node, and keeps all that it holds
 #
-# Needs the git history. Releases are unpacked and built in bin/releases.
+# Needs the git history, and for the clients Python and npm. Releases are unpacked and built in bin/releases.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 root=$PWD
@@ -80,18 +80,29 @@ check_surface() {
 # the variable TRUST_CLOCK ends that wait. The linker ignores the flag in a release without the wait.
 linker_flags='-X github.com/dunlindb/dunlin/node/internal/fitness.trustVariable=TRUST_CLOCK'
 
-# check_upgrade DIR ADDRESS needs the binaries that prepare_upgrade builds.
+# check_upgrade DIR ADDRESS needs the binaries and the clients that prepare_upgrade builds.
 check_upgrade() {
   cd internal/test/e2e
   exec "$out/e2e.test" -test.v -test.timeout 15m -test.run '^Test(UpgradeFrom|RollbackTo)Release$' \
-    -release "$1" -release-address "$2" -linker-flags "$linker_flags"
+    -release "$1" -release-address "$2" -linker-flags "$linker_flags" -clients "$out/.clients"
+}
+
+# install_clients TREE DIR installs the tree's Python and Node clients, as its own tests do.
+install_clients() {
+  rm -rf "$2"
+  "$1/scripts/clients.sh" install "$2" python
+  "$1/scripts/clients.sh" install "$2" node
 }
 
 prepare_upgrade() {
   go test ./internal/test/e2e -vet=off -c -o "$out/e2e.test"
-  local name
+  # Go does not look into a directory whose name begins with a dot.
+  install_clients "$root" "$out/.clients"
+  local name tree
   for name in "${names[@]}"; do
-    go build -C "${tree_of[$name]}" -buildvcs=false -ldflags "-w $linker_flags" -o bin/dunlin ./cmd/dunlin
+    tree=${tree_of[$name]}
+    go build -C "$tree" -buildvcs=false -ldflags "-w $linker_flags" -o bin/dunlin ./cmd/dunlin
+    [[ ! -d $tree/sdk ]] || install_clients "$tree" "$tree/bin/clients"
   done
 }
 

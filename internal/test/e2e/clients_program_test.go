@@ -114,23 +114,30 @@ func (s *scenario) startClient(name string, o clientOptions) *clientProgram {
 	case "node":
 		args = s.interpreted("node", contents("clients/program.mjs"))
 	}
-	p := &clientProgram{t: s.t, name: name + o.suffix, ended: make(chan struct{})}
-	p.cmd = exec.Command(args[0], append(args[1:], fmt.Sprint(o.attempts), fmt.Sprint(o.timeout))...)
+	user := name + o.suffix
+	return startProgram(s.t, user, append(args, fmt.Sprint(o.attempts), fmt.Sprint(o.timeout)), s.environment(user, o))
+}
+
+// startProgram runs a program that takes the commands of clients/doc.go, until the test ends.
+func startProgram(t *testing.T, name string, args, env []string) *clientProgram {
+	t.Helper()
+	p := &clientProgram{t: t, name: name, ended: make(chan struct{})}
+	p.cmd = exec.Command(args[0], args[1:]...)
 	log := &buffer{}
-	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), s.environment(p.name, o)...), log
+	p.cmd.Env, p.cmd.Stderr = append(os.Environ(), env...), log
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	input, noInput := p.cmd.StdinPipe()
 	output, noOutput := p.cmd.StdoutPipe()
 	if err := cmp.Or(noInput, noOutput, p.cmd.Start()); err != nil {
-		s.t.Fatal(err)
+		t.Fatal(err)
 	}
 	p.input = input
 	go p.read(output)
-	s.t.Cleanup(func() {
+	t.Cleanup(func() {
 		p.kill()
 		_ = p.cmd.Wait() // it was killed
-		if text := log.String(); s.t.Failed() && text != "" {
-			s.t.Logf("the end of the log of %s:\n%s", p.name, text[max(0, len(text)-3000):])
+		if text := log.String(); t.Failed() && text != "" {
+			t.Logf("the end of the log of %s:\n%s", p.name, text[max(0, len(text)-3000):])
 		}
 	})
 	return p

@@ -4,21 +4,21 @@ package e2e
 
 import (
 	"fmt"
-	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
 )
 
-// TestRollbackToRelease moves one node back and forth between this tree and a release, which leaves the
-// marks of a clean stop and the checkpoints as it finds them. No start may take that for damage, or for an
-// older copy. The other node stays on the release, so that the feature level permits the rollback.
+// TestRollbackToRelease moves one node back and forth between this tree and a release. Releases before 0.5
+// leave the marks of a clean stop and the checkpoints as they find them. No start may take that for damage,
+// or for an older copy. The other node stays on the release, so that the feature level permits the rollback.
 // This tree runs at its largest default budget, and the release at its own default.
 func TestRollbackToRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
 	}
 	release := filepath.Join(*releaseDir, "bin", "dunlin")
+	releaseKnowsMarks := exists(filepath.Join(*releaseDir, "storage", "internal", "stopmark"))
 	nodes := newNodes(t, *releaseAddress, 2, "--antientropy-purge-lag", "10s")
 	for _, n := range nodes {
 		n.program = release
@@ -58,8 +58,10 @@ func TestRollbackToRelease(t *testing.T) {
 		events.check(t, c, fmt.Sprintf("run %d", i), "one", events.names()...)
 		n.signal(run.end)
 		n.awaitEnd(readyDeadline)
-		if _, err := os.Stat(filepath.Join(n.dir, "rows", "STOPPED")); err != nil {
-			t.Fatalf("after run %d the row store has no mark, valid or outdated: %v", i, err)
+		// A release that knows the marks removes them at its start, so its crash leaves none.
+		want := run.end == syscall.SIGTERM || !releaseKnowsMarks
+		if marked := exists(filepath.Join(n.dir, "rows", "STOPPED")); marked != want {
+			t.Fatalf("after run %d the row store has a mark, valid or outdated: %t, want %t", i, marked, want)
 		}
 	}
 }

@@ -41,6 +41,7 @@ type releaseCluster struct {
 	deleted  []client.Event
 	features *storedFeatures // nil for 0.2, which has none of them
 	policies *storedPolicies // nil before 0.4
+	lines    *storedLines    // nil before 0.5
 
 	mu     sync.Mutex        // guards the fields below
 	values map[string]string // by key; empty: deleted
@@ -51,28 +52,19 @@ type releaseCluster struct {
 // HTTP and CQL. The cluster holds events, values, tables, users, tombstones and pending hints.
 // From 0.3 on it also holds sealed runs, counters, indexes, Paxos state and offline tables, and
 // the release's backup of it must restore. From 0.4 on it also holds a consumer group, retention
-// rules, a user's limit and the sums of runs. No write fails, nothing is lost or comes back, and the
-// feature level, with the features that need it, waits for the last node.
+// rules, a user's limit and the sums of runs. From 0.5 on it also holds synopses, pushed lines and
+// dead letters, and programs in Python and Node use it throughout. No write fails, nothing is lost or
+// comes back, and the feature level, with the features that need it, waits for the last node.
 func TestUpgradeFromRelease(t *testing.T) {
 	if *releaseDir == "" {
 		t.Skip("make compat runs it")
 	}
 	r := foundRelease(t)
 	first, last := r.nodes[0], r.nodes[4]
-	r.execute(wire.Quorum, releaseTables)
-	r.storeUsers()
-	r.storeData()
-	if r.releaseHasPolicies() {
-		r.setRules() // early, because their cutoff takes up to a minute
-	}
-	if r.releaseHasFeatures() {
-		r.storeFeatures()
-	}
-	if r.releaseHasPolicies() {
-		r.storePolicies()
-	}
+	r.storeAll()
 	stopWriters := r.startWriters()
 	defer stopWriters()
+	programs := r.startPrograms()
 
 	t.Log("one node misses deletions and writes; the others, which hold hints for it, are upgraded")
 	r.stop(last)
@@ -94,6 +86,9 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.restart(r.nodes[2], r.release)
 	r.checkStored("both versions run", last, first)
 	r.checkPolicies("both versions run", first)
+	r.checkLines("both versions run", last, first)
+	r.checkDeadLetters("both versions run", first)
+	programs.check("both versions run")
 	r.undropNext("both versions run", first)
 	r.execute(wire.Quorum, "CREATE TABLE fleet.brief (k int PRIMARY KEY)\nTRUNCATE fleet.brief\nDROP TABLE fleet.brief") // 0.2 has no undo
 	r.restart(last, binary)
@@ -115,6 +110,7 @@ func TestUpgradeFromRelease(t *testing.T) {
 	}
 	r.awaitWrites()
 	stopWriters()
+	programs.finish()
 	r.checkStored("all nodes are upgraded", last, first)
 	r.rollBackAfterUpgrade(first)
 
@@ -123,6 +119,10 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.crashAll()
 	r.checkStored("all nodes have crashed", r.nodes...)
 	r.checkPolicies("all nodes have crashed", last)
+	r.checkLines("all nodes have crashed", r.nodes...)
+	r.checkDeadLetters("all nodes have crashed", last)
+	r.passDeadLetters(last)
+	programs.check("all nodes have crashed")
 	r.checkWritten()
 	r.checkFeatures("after the upgrade", last)
 	r.undropNext("after the upgrade", last)
@@ -131,6 +131,28 @@ func TestUpgradeFromRelease(t *testing.T) {
 	r.buildSynopses(last)
 	r.stop(first)
 	r.checkSums("after the upgrade", first)
+}
+
+// storeAll has the release store something with each feature that it has.
+func (r *releaseCluster) storeAll() {
+	r.execute(wire.Quorum, releaseTables)
+	r.storeUsers()
+	r.storeData()
+	if r.releaseHasPolicies() {
+		r.setRules() // early, because their cutoff takes up to a minute
+	}
+	if r.releaseHasSynopses() {
+		r.storeLines() // before the release seals its events, and backs them up
+	}
+	if r.releaseHasFeatures() {
+		r.storeFeatures()
+	}
+	if r.releaseHasPolicies() {
+		r.storePolicies()
+	}
+	if r.releaseHasSynopses() {
+		r.storeDeadLetters()
+	}
 }
 
 // rollBackAfterUpgrade takes a node back to the release, if the feature level has not risen. The
