@@ -40,6 +40,7 @@ type Keeper struct {
 	turns      *bounds.Turns
 	handshakes *prometheus.CounterVec
 	kept       atomic.Pointer[kept] // two may replace it at once: either will do
+	reading    atomic.Bool          // the files are being read again
 }
 
 type kept struct {
@@ -110,6 +111,12 @@ func (k *Keeper) fromFiles() (*tls.Certificate, error) {
 	before := k.kept.Load()
 	if before != nil && time.Since(before.read) < time.Second {
 		return before.Certificate, nil
+	}
+	if before != nil {
+		if !k.reading.CompareAndSwap(false, true) { // files on a hung disk must not hold up every handshake
+			return before.Certificate, nil
+		}
+		defer k.reading.Store(false)
 	}
 	c, err := loadKeyPair(k.cfg.CertFile, k.cfg.KeyFile)
 	switch {

@@ -70,9 +70,11 @@ type Env struct {
 	// Unfit says why this node may coordinate no writes: its clock is off, or its
 	// peers refuse it. Nil: it always may.
 	Unfit func() error
-	// Stalled says why this node may coordinate no request at all: its disk hangs, or has no space
+	// Stalled says why this node may coordinate no requests: its disk hangs, or has no space
 	// for a new catalog. Requests fail with that error. Nil: it always may.
 	Stalled func() error
+	// StalledReads takes the place of Stalled for reads, which need no sync. It may be nil.
+	StalledReads func() error
 	// Vote carries a request of a conditional write to a replica's Vote. Nil: there are none.
 	Vote func(ctx context.Context, to ring.NodeID, q *cas.Request) (cas.Response, error)
 	// MaxSkew is that of Clock: how far the clocks of two nodes may differ.

@@ -69,7 +69,7 @@ func (c *Coordinator) withView(ctx context.Context, e execution, timeout time.Du
 	if e.view == nil {
 		return ErrNoCatalog
 	}
-	if err := c.stalled(); err != nil {
+	if err := c.stalledReads(); err != nil {
 		return err
 	}
 	limited := conc.WithLazyDeadline(ctx, e.start.Add(timeout))

@@ -114,7 +114,15 @@ func (c *Coordinator) noteRefusedWrite(id ring.NodeID, v wire.Verdict) {
 	}
 }
 
-// stalled says why this node coordinates no request at all, or is nil.
+// stalledReads says why this node coordinates no reads, or is nil.
+func (c *Coordinator) stalledReads() error {
+	if c.env.StalledReads == nil {
+		return c.stalled()
+	}
+	return c.env.StalledReads()
+}
+
+// stalled says why this node's disk keeps it from coordinating writes, or is nil.
 func (c *Coordinator) stalled() error {
 	if c.env.Stalled == nil {
 		return nil

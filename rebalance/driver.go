@@ -46,6 +46,8 @@ type Env struct {
 	Replica Replica
 	Engine  *storage.Engine
 	Catalog Catalog
+	// Stored is the size of the stores, from a source that does not wait for the disk. Nil: Engine is asked.
+	Stored func() uint64
 	// Ask makes a control call to a member.
 	Ask   func(ctx context.Context, node ring.NodeID, kind string, body []byte) ([]byte, error)
 	Alive func(ring.NodeID) bool
@@ -168,10 +170,17 @@ func (d *Driver) State() State {
 	if n := v.ChangeNumber(); n != 0 {
 		s.Rows, s.Bytes = d.env.Moved(n)
 	}
-	if stats, err := d.env.Engine.Stats(nil); err == nil { // else it is not known: it serves estimates
-		s.Stored = stats.Bytes
-	}
+	s.Stored = d.stored()
 	return s
+}
+
+// stored is 0 if it is not known. It serves only estimates.
+func (d *Driver) stored() uint64 {
+	if d.env.Stored != nil {
+		return d.env.Stored()
+	}
+	stats, _ := d.env.Engine.Stats(nil)
+	return stats.Bytes
 }
 
 // damaged counts the ranges in quarantine that come here or go from here, and those that this node

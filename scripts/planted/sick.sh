@@ -23,7 +23,7 @@ plant 'sick: a batch waits for a batchlog replica that hangs' \
 
 plant 'sick: a stalled node serves reads' \
   --test ./coordinator TestAStalledNodeRefusesAtOnce \
-  --edit coordinator/frame.go 's/if err := c.stalled(); err != nil {/if err := c.stalled(); false {/'
+  --edit coordinator/frame.go 's/if err := c.stalledReads(); err != nil {/if err := c.stalledReads(); false {/'
 
 plant 'sick: two replicas that refuse together each rely on the other' \
   --test ./coordinator TestSloppyQuorumSurvivesOverlappingRefusals \

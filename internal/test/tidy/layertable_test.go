@@ -110,6 +110,7 @@ var layers = [][]string{
 		"rebalance",
 		"survey: cluster-wide queries",
 		"internal/backup: the files of backups",
+		"internal/diagnose/diskwatch: pending disk operations",
 		"internal/diagnose/nospace: a disk without a free byte",
 		"internal/diagnose/staleness: bounds and advice",
 	},

@@ -43,6 +43,8 @@ type Ceiling struct {
 	stalled error
 
 	storing atomic.Pointer[time.Time] // since when a new ceiling has been due; nil: none is
+	syncing atomic.Pointer[time.Time] // since when no store of a ceiling has succeeded; nil: none is tried
+	took    atomic.Int64              // the duration of the last store
 }
 
 // NewCeiling stores nothing until Reserve is called. dir names the disk in errors.
@@ -58,9 +60,12 @@ func (c *Ceiling) Reserve(context.Context) (idle bool, err error) {
 		return true, nil
 	}
 	c.storing.CompareAndSwap(nil, new(time.Now()))
+	c.syncing.CompareAndSwap(nil, new(time.Now()))
 	if err := c.store.Set(keyCeiling, binary.BigEndian.AppendUint64(nil, uint64(next))); err != nil {
 		return false, fmt.Errorf("node: store the clock's ceiling: %w", err)
 	}
+	c.took.Store(int64(time.Since(*c.syncing.Load())))
+	c.syncing.Store(nil)
 	c.clock.Raise(next)
 	if c.clock.Last() >= next {
 		// The sync has outlasted its own ceiling. The node stays stalled, and the next sync begins at once.
@@ -78,6 +83,15 @@ func (c *Ceiling) Stalled() error {
 		return nil
 	}
 	return c.stalled
+}
+
+// SyncTime is how long the last store of a ceiling took, or the pending one, if that is longer already.
+func (c *Ceiling) SyncTime() time.Duration {
+	var pending time.Duration
+	if since := c.syncing.Load(); since != nil {
+		pending = time.Since(*since)
+	}
+	return max(pending, time.Duration(c.took.Load()))
 }
 
 type stalledError struct{ dir string }

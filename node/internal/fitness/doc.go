@@ -9,6 +9,7 @@
 // The Monitor also keeps the confirmed time, by which retention and undo windows end (confirmed.go).
 //
 // Ceiling stores the limit of the clock's timestamps, and reports when the disk hangs (ceiling.go).
+// Outlier decides whether such a node also stops serving reads (outlier.go).
 //
 // The package has no long-lived goroutines. Check, Confirm and Reserve are jobs, and each belongs to one goroutine.
 package fitness

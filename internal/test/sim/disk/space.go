@@ -1,6 +1,9 @@
 package disk
 
-import "github.com/cockroachdb/pebble/v2/vfs"
+import (
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
 
 // plenty is the size of a disk that no test fills.
 const plenty = 1 << 40
@@ -65,7 +68,10 @@ func (d *Disk) TakeLeastFree() uint64 {
 }
 
 // GetDiskUsage implements vfs.FS.
-func (f fileSystem) GetDiskUsage(string) (vfs.DiskUsage, error) {
+func (f fileSystem) GetDiskUsage(path string) (vfs.DiskUsage, error) {
+	if err := f.check.MaybeError(Op{Kind: errorfs.OpGetDiskUsage, Path: path}); err != nil {
+		return vfs.DiskUsage{}, err
+	}
 	usage := f.disk.usage()
 	f.disk.mu.Lock()
 	defer f.disk.mu.Unlock()
