@@ -14,7 +14,7 @@ var libraryOf = map[string][]string{
 	"github.com/prometheus/common/model":      {"internal/query/logql"},
 	"github.com/buraksezer/consistent":        {"ring"},
 	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs", "storage/internal/rebuild"},
-	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/stopmark"},
+	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/stopmark", "internal/diagnose/diskwatch"},
 	"github.com/coder/websocket":              {"httpapi"},
 	"github.com/hashicorp/memberlist":         {"membership"},
 	"github.com/spf13/viper":                  {"config"},
@@ -37,7 +37,7 @@ var libraryOf = map[string][]string{
 	"github.com/cespare/xxhash/v2":            {"replica", "internal/query/round", "storage/internal/runs"},
 	"github.com/google/uuid":                  {},
 	"github.com/prometheus/client_golang":     {},
-	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic"},
+	"github.com/prometheus/client_model":      {"admin", "internal/measure/traffic", "internal/diagnose/diskwatch"},
 }
 
 // testOnly lists the libraries that only tests and the test layer may use.
