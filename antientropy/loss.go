@@ -42,6 +42,9 @@ func (p *pass) drop(ctx context.Context, g storage.Gap) error {
 	if err != nil {
 		return err
 	}
+	if g.Damage != nil && g.Damage.Unreadable && !p.accept && !p.isSoleReplica(parts) {
+		return p.dropUnreadable(ctx, g, parts)
+	}
 	progress := p.progressOf(g)
 	seen := p.witnesses(ctx, parts, progress)
 	if !seen[allDamaged] || seen[undecided] {
@@ -79,9 +82,7 @@ func (p *pass) drop(ctx context.Context, g storage.Gap) error {
 // witnesses asks about the parts of a gap, up to the first that is undecided. The next pass begins
 // with that part, so that waiting for a replica does not have the others read again and again.
 func (p *pass) witnesses(ctx context.Context, parts []storage.Gap, progress *gapProgress) (seen [undecided + 1]bool) {
-	seen[noReplica] = slices.ContainsFunc(parts, func(part storage.Gap) bool {
-		return p.holds(p.view, part.Leaf) && len(p.others(p.view, part.Leaf)) == 0
-	})
+	seen[noReplica] = p.isSoleReplica(parts)
 	if seen[noReplica] && !p.accept {
 		return seen
 	}
@@ -94,23 +95,38 @@ func (p *pass) witnesses(ctx context.Context, parts []storage.Gap, progress *gap
 	return seen
 }
 
-// witness has a part read by the first of the others that can.
-func (p *pass) witness(ctx context.Context, part storage.Gap, others []ring.NodeID) witness {
-	damaged := 0
+// isSoleReplica reports whether some part has no other replica.
+func (p *pass) isSoleReplica(parts []storage.Gap) bool {
+	return slices.ContainsFunc(parts, func(part storage.Gap) bool {
+		return p.holds(p.view, part.Leaf) && len(p.others(p.view, part.Leaf)) == 0
+	})
+}
+
+// ask has a part read by the others that are up, until enough of them have. It counts those, and the
+// replicas that are damaged among the part's keys.
+func (p *pass) ask(ctx context.Context, part storage.Gap, others []ring.NodeID, enough int) (shown, damaged int) {
 	for _, id := range others {
-		if !p.a.env.Alive(id) {
+		if shown == enough || !p.a.env.Alive(id) {
 			continue
 		}
 		err := p.peers.show(ctx, p.view, id, part)
 		if err == nil {
-			return witnessed
+			shown++
+			continue
 		}
 		p.a.env.Logger.Debug("a replica cannot supply the damaged keys", "node", id, "range", part.Leaf.Range, "error", err)
 		if reason := reasonOf(err); reason == reasonPartly || reason == reasonCorrupt {
 			damaged++
 		}
 	}
-	switch {
+	return shown, damaged
+}
+
+// witness has a part read by the first of the others that can.
+func (p *pass) witness(ctx context.Context, part storage.Gap, others []ring.NodeID) witness {
+	switch shown, damaged := p.ask(ctx, part, others, 1); {
+	case shown > 0:
+		return witnessed
 	case len(others) == 0:
 		return witnessed // witnesses has dealt with a sole replica
 	case damaged == len(others):

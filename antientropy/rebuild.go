@@ -64,6 +64,8 @@ type gapProgress struct {
 	blocked  int       // the part that found no witness in the last pass
 	refused  time.Time // since when all other replicas have been damaged in some part too
 	read     time.Time // when its blocks were last read
+	// contested is when another replica was first found damaged beside a witness; see contestedPasses.
+	contested time.Time
 }
 
 // pass is one attempt at all gaps.

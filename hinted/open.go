@@ -60,7 +60,7 @@ func (h *Handoff) findSummaries() (map[queueID][]*segment, error) {
 		}
 		return true
 	})
-	if errors.Is(err, storage.ErrCorrupt) {
+	if errors.Is(err, storage.ErrCorrupt) || errors.Is(err, storage.ErrUnreadable) {
 		h.env.Logger.Error("hint summaries are damaged; reading all hints instead", "error", err)
 		return nil, h.store.Delete([]byte{spaceSummaries}, []byte{spaceSummaries + 1})
 	}
@@ -94,7 +94,7 @@ func (h *Handoff) findQueues(class Class, ids map[queueID]bool) error {
 			}
 			return false
 		})
-		if errors.Is(err, storage.ErrCorrupt) {
+		if isDamage(class, err) {
 			h.env.Logger.Error("cannot read a hint queue; using only its summaries", "class", class.String(), "error", err)
 			return nil
 		}
@@ -169,7 +169,7 @@ func (h *Handoff) read(id queueID, first, last uint64) (*segment, error) {
 		s.add(seq, &kept, sizeOf(value, kept.Count))
 		return true
 	})
-	if bad || errors.Is(err, storage.ErrCorrupt) {
+	if bad || isDamage(id.class, err) {
 		now := uint64(h.env.Physical().UnixMicro())
 		unknown := h.unknownSegment(max(first, 1), max(first, s.last, min(last, now)))
 		unknown.tally = s.tally

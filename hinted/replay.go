@@ -34,6 +34,13 @@ var errAway = errors.New("hinted: the target is down")
 // errDamaged says that a hint cannot be read.
 var errDamaged = errors.New("hinted: a hint cannot be read")
 
+// isDamage reports whether hints of a class are given up after an error of the store. Anti-entropy
+// stands in for plain hints. A counted hint may be a row's only copy, and a read error may pass, so
+// such a hint is tried again.
+func isDamage(class Class, err error) bool {
+	return errors.Is(err, storage.ErrCorrupt) || (class == Plain && errors.Is(err, storage.ErrUnreadable))
+}
+
 // run replays until the queue is empty, the target is away, a hint has to wait, or
 // ctx ends.
 func (r *replay) run(ctx context.Context) {
@@ -44,7 +51,7 @@ func (r *replay) run(ctx context.Context) {
 	r.began()
 	for more := true; more && err == nil && ctx.Err() == nil; {
 		more, err = r.step(ctx)
-		if errors.Is(err, errDamaged) || errors.Is(err, storage.ErrCorrupt) {
+		if errors.Is(err, errDamaged) || isDamage(q.id.class, err) {
 			err = h.damage(q, r.at, err)
 		}
 		h.tell(time.Now())

@@ -101,10 +101,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 		g.start("pace", n.job(job{name: "pace", every: n.cfg.coordinator().Pace.Window, step: n.keepPace}))
 		g.start("rebalance", n.job(job{name: "rebalance", every: rebalanceEvery, wake: n.adopted, throttle: n.rebalance.Pause, step: n.rebalance.Step}))
 	}
-	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.scrub.Pause, step: n.scrub.Step}))
-	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
-	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
-	g.start("indexes", n.job(n.indexJob()))
+	n.startUpkeep(g)
 	g.start("history", n.job(job{name: "history", every: report.HistoryEvery, step: n.reporter.SampleHistory}))
 	n.startCoordinator(g)
 	g.start("consumer groups", n.job(n.consumerGroupsJob()))
@@ -115,6 +112,15 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	v := n.View()
 	n.metrics.info.WithLabelValues(n.Self().String(), v.Cluster.String(), n.cfg.Version).Set(1)
 	return nil
+}
+
+// startUpkeep starts the jobs that check and tidy this node's own files.
+func (n *Node) startUpkeep(g *group) {
+	g.start("scrub", n.job(job{name: "scrub", every: time.Minute, throttle: n.scrub.Pause, step: n.scrub.Step}))
+	g.start("unreadable files", n.job(n.unreadableJob()))
+	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
+	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
+	g.start("indexes", n.job(n.indexJob()))
 }
 
 // startRetention starts the jobs that decide how long windows and dropped tables are kept.

@@ -35,6 +35,11 @@ func (r *Replica) reread(ctx context.Context, g storage.Gap) (unchanged bool, er
 	case err == nil:
 		r.env.Logger.Warn("quarantined data is readable again; nothing was dropped", "ranges", g.Ranges, "error", g.Reason)
 		return false, r.Filled(g)
+	case g.Damage != nil && !g.Damage.Unreadable && errors.Is(err, storage.ErrUnreadable):
+		damage := *g.Damage // whoever has decided to drop the blocks must decide again
+		damage.Unreadable = true
+		g.Damage, g.Unwitnessed = &damage, false
+		return false, r.putGap(g)
 	case g.Damage != nil && errors.Is(err, storage.ErrCorrupt):
 		return true, nil
 	case located:
@@ -64,7 +69,8 @@ func (r *Replica) locateAt(ctx context.Context, g storage.Gap, key []byte) error
 // It takes the place of the gaps that have the same blocks, or were met in its keys.
 func (r *Replica) recordDamage(ctx context.Context, cause storage.Gap, d *storage.Damage) error {
 	overlapping := slices.DeleteFunc(r.Gaps(), func(o storage.Gap) bool { return o.Damage == nil || !o.Damage.Overlaps(d) })
-	if slices.ContainsFunc(overlapping, func(o storage.Gap) bool { return o.Damage.Contains(d) }) {
+	known := func(o storage.Gap) bool { return o.Damage.Contains(d) && (o.Damage.Unreadable || !d.Unreadable) }
+	if slices.ContainsFunc(overlapping, known) {
 		return nil
 	}
 	r.narrow(d)
@@ -195,7 +201,8 @@ func (r *Replica) rowsBehind(ctx context.Context, parts []storage.Gap) (all []st
 // Drop removes the unreadable blocks of a gap, and no other rows. If they can be read by now, nothing
 // is removed. The gap's parts take its place, until they are checked and filled.
 func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err error) {
-	if g.Stage == storage.Damaged {
+	untouched := g.Stage == storage.Damaged
+	if untouched {
 		unchanged, err := r.reread(ctx, g)
 		if !unchanged {
 			return false, err
@@ -203,7 +210,7 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 	}
 	// From here on that it can be read says nothing, also after a crash.
 	g.Stage = storage.Dropping
-	if err := r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(without(gaps, g), g) }); err != nil {
+	if err := r.putGap(g); err != nil {
 		return false, err
 	}
 	parts, err := r.Parts(ctx, g)
@@ -220,6 +227,14 @@ func (r *Replica) Drop(ctx context.Context, g storage.Gap) (dropped bool, err er
 		return false, err
 	}
 	err = r.engine.Quiesce(ctx, func() error { return r.remove(ctx, g) })
+	refused := errors.Is(err, storage.ErrCorrupt) || errors.Is(err, storage.ErrOwn)
+	if refused && untouched && g.Damage != nil && g.Damage.Unreadable {
+		// Nothing was removed, and perhaps nothing ever can be. The gap must still end if the error passes.
+		g.Stage, g.Unwitnessed = storage.Damaged, false
+		if err := r.putGap(g); err != nil {
+			return false, err
+		}
+	}
 	if errors.Is(err, storage.ErrCorrupt) {
 		return false, r.widen(ctx, g, err)
 	}
@@ -334,6 +349,11 @@ func (r *Replica) Advance(done []storage.Gap) error {
 // Filled ends a gap: all of it is there.
 func (r *Replica) Filled(g storage.Gap) error {
 	return r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return without(gaps, g) })
+}
+
+// putGap stores a gap in the place of the one with its ID.
+func (r *Replica) putGap(g storage.Gap) error {
+	return r.changeGaps(func(gaps []storage.Gap) []storage.Gap { return append(without(gaps, g), g) })
 }
 
 func without(gaps []storage.Gap, g storage.Gap) []storage.Gap {

@@ -19,6 +19,8 @@ type Damage struct {
 	From, To []byte
 	// Doubted are the keys of rows that the blocks may have had, overwritten or deleted, in order.
 	Doubted Gaps
+	// Unreadable says that the disk has returned a read error there, which may pass.
+	Unreadable bool `json:",omitempty"`
 
 	filtered bool
 }
@@ -27,6 +29,9 @@ func (d *Damage) physical() runs.PhysicalSpan { return runs.PhysicalSpan{Lower: 
 
 // Sealed reports whether the blocks are in a generation or a run, and so have only windowed rows.
 func (d *Damage) Sealed() bool { return d.physical().InSource() }
+
+// Own reports whether the blocks may have keys that the node keeps of itself, so that they cannot be dropped.
+func (d *Damage) Own() bool { return string(d.From) <= keyRowStore }
 
 // Filtered reports whether damage that was just found may be narrowed by DamagedRows, to the
 // partitions that have rows. Each doubted span then lies in one window.
@@ -44,6 +49,7 @@ func (d *Damage) Contains(o *Damage) bool {
 func (d *Damage) Join(o *Damage) {
 	d.From, d.To = earlier(d.From, o.From), later(d.To, o.To)
 	d.Doubted = slices.Concat(d.Doubted, o.Doubted)
+	d.Unreadable = d.Unreadable || o.Unreadable
 }
 
 // FindDamage returns the unreadable blocks that a read of a key meets; none if it can be read.
@@ -87,7 +93,7 @@ func (e *Engine) renewFilter(ctx context.Context, part runs.Part, key []byte) er
 		return nil // damaged rows are in the way, and must be repaired first
 	}
 	e.env.Logger.Warn("storage: the filter of a file is damaged; rewriting its rows", "file", info.Path)
-	return e.Quiesce(ctx, func() error { return e.salvage(ctx, span, func([]byte) bool { return true }) })
+	return e.Quiesce(ctx, func() error { return e.replace(span, func() error { return e.runs.Renew(ctx, span) }) })
 }
 
 // WidenDamage returns a damage with what cannot be read at its bounds.
@@ -109,6 +115,11 @@ func (e *Engine) WidenDamage(d *Damage) (*Damage, error) {
 			if found {
 				all = all.With(Span(span))
 			}
+		}
+		// A sector may hold the end of a file's rows and also its index or footer. Pebble reads on with
+		// its cached copy of those, but a salvage cannot open the file, and so must replace all of it.
+		if files := e.unreadableAround(d.physical()); !files.Empty() && d.Contains(&Damage{From: all.Lower, To: all.Upper}) {
+			all = all.With(files.Both(Span(part.PhysicalSpan)))
 		}
 	}
 	return e.describeDamage(runs.PhysicalSpan(all)), nil
@@ -136,7 +147,7 @@ func (e *Engine) damageIn(part runs.Part, key []byte) (_ runs.PhysicalSpan, foun
 }
 
 func (e *Engine) describeDamage(span runs.PhysicalSpan) *Damage {
-	d := &Damage{From: span.Lower, To: span.Upper, filtered: e.runs.Filtered(span)}
+	d := &Damage{From: span.Lower, To: span.Upper, Unreadable: !e.unreadableAround(span).Empty(), filtered: e.runs.Filtered(span)}
 	for _, rows := range e.runs.Doubted(span, e.windowPrefixes()) {
 		d.Doubted = append(d.Doubted, Span(rows))
 	}
@@ -177,7 +188,8 @@ func (e *Engine) MaskDamage(all []*Damage) {
 	e.runs.Mask(spans)
 }
 
-// ReadDamage reads the blocks again. The error is ErrCorrupt if they are still damaged.
+// ReadDamage reads the blocks again. The error is ErrCorrupt if they are still damaged, and
+// also ErrUnreadable if the first failure is a read error.
 func (e *Engine) ReadDamage(d *Damage) error {
 	if !e.gate.enter() {
 		return ErrClosed
@@ -194,15 +206,16 @@ func (e *Engine) DropDamage(ctx context.Context, d *Damage, keep func(key []byte
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	if string(d.From) <= keyRowStore {
+	if d.Own() {
 		return ErrOwn
 	}
-	return e.salvage(ctx, d.physical(), keep)
+	return e.replace(d.physical(), func() error { return e.runs.Salvage(ctx, d.physical(), keep) })
 }
 
-func (e *Engine) salvage(ctx context.Context, span runs.PhysicalSpan, keep func(key []byte) bool) error {
+// replace runs a function that gives a span new files.
+func (e *Engine) replace(span runs.PhysicalSpan, rewrite func() error) error {
 	// Only heads are cached, and these are ordinary keys, whose physical form is the logical one.
-	err := e.hot.remove([]Span{Span(span)}, func() error { return e.runs.Salvage(ctx, span, keep) })
+	err := e.hot.remove([]Span{Span(span)}, rewrite)
 	if err != nil {
 		return corrupted("storage: drop damaged blocks", err)
 	}

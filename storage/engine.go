@@ -18,6 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/storage/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/sectors"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -47,6 +48,7 @@ type Engine struct {
 	meta, rows, hints *pebble.DB
 	freshLogs         *freshLogs         // the file system of all stores
 	recorder          *stopmark.Recorder // below freshLogs; nil in a Workspace
+	sectors           *sectors.Watch     // below recorder; nil in a Workspace
 	lock              *pebble.Lock       // of the directory
 	health            io.Closer          // of the watch over slow disk operations; nil in the simulator
 	pace              *scheduler         // of the row store's compactions
@@ -139,7 +141,8 @@ func newEngine(cfg Config, env Env) *Engine {
 	if !env.Simulated {
 		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
 	}
-	e.recorder = stopmark.NewRecorder(orderedMarkers{checkedFS{e.env.FS}})
+	e.watchSectors()
+	e.recorder = stopmark.NewRecorder(orderedMarkers{e.tableFS()})
 	e.freshLogs = &freshLogs{FS: e.recorder}
 	if !env.Simulated {
 		return e

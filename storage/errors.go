@@ -82,6 +82,9 @@ func corrupted(op string, err error) error {
 	}
 	if pebble.IsCorruptionError(err) {
 		line, _, _ := strings.Cut(err.Error(), "\n")
+		if errors.Is(err, ErrUnreadable) {
+			return fmt.Errorf("%s: %w: %w: %s", op, ErrCorrupt, ErrUnreadable, line)
+		}
 		return fmt.Errorf("%s: %w: %s", op, ErrCorrupt, line)
 	}
 	if errors.Is(err, record.ErrCorrupt) { // a pack that cannot be decoded

@@ -32,7 +32,9 @@ func (e *Engine) listener() pebble.EventListener {
 		// reader instead, with ErrCorrupt.
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
 			e.metrics.corruption.Inc()
-			e.metrics.corruptReads.Add(1)
+			if !errors.Is(info.Details, ErrUnreadable) { // UnreadableFiles has those, until the error passes
+				e.metrics.corruptReads.Add(1)
+			}
 			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
 			// A compaction that fails before the runs are open is retried, and reports the file again.
 			if store := e.openedRuns.Load(); store != nil {
@@ -45,7 +47,7 @@ func (e *Engine) listener() pebble.EventListener {
 	}
 }
 
-// CorruptReads counts the reads that have met a damaged block since the start.
+// CorruptReads counts the reads that have met wrong bytes since the start.
 func (e *Engine) CorruptReads() int { return int(e.metrics.corruptReads.Load()) }
 
 // diskSlow hears of operations that take longer than diskSlowAfter.

@@ -273,7 +273,7 @@ func (r *reclaimer) newSweep(store int) *sweep {
 		name, options.Merger = rowsDir, e.merger()
 	}
 	options.EnsureDefaults()
-	dir := runs.Directory{FS: checkedFS{e.env.FS}, Path: filepath.Join(e.cfg.Dir, name), Reader: options.MakeReaderOptions()}
+	dir := runs.Directory{FS: e.tableFS(), Path: filepath.Join(e.cfg.Dir, name), Reader: options.MakeReaderOptions()}
 	return &sweep{reclaimer: r, store: store, db: r.db(store), dir: dir}
 }
 

@@ -63,7 +63,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 	options = options.Clone()
 	options.EnsureDefaults()
 	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
-		FS: checkedFS{e.env.FS}, Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
+		FS: e.tableFS(), Dir: filepath.Join(e.cfg.Dir, rowsDir), Logger: e.env.Logger, Barrier: &e.barrier,
 		Table:    options.MakeWriterOptions(len(options.Levels)-1, e.rows.TableFormat()),
 		Reader:   options.MakeReaderOptions(),
 		Merger:   options.Merger,

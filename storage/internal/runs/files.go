@@ -61,6 +61,7 @@ type rangeDeletion struct {
 type levelReader struct {
 	store *Store
 	span  PhysicalSpan
+	whole bool // damage is an error anywhere
 	next  func() (entry, bool)
 
 	at        entry           // its key is nil at the end
@@ -130,7 +131,7 @@ func (r *levelReader) readFile(info *pebble.SSTableInfo, yield func(entry) bool)
 	span := bounds.intersect(r.span)
 	below, above := !bytes.Equal(span.Lower, bounds.Lower), !bytes.Equal(span.Upper, bounds.Upper)
 	skipDamage := func(err error) error {
-		if pebble.IsCorruptionError(err) && !below && !above {
+		if pebble.IsCorruptionError(err) && !below && !above && !r.whole {
 			return nil
 		}
 		return err
@@ -152,6 +153,9 @@ func (r *levelReader) readFile(info *pebble.SSTableInfo, yield func(entry) bool)
 	}
 	if err != nil {
 		return err
+	}
+	if r.whole {
+		return walkFile(file, span, false, yield)
 	}
 	return readAround(file, span, yield)
 }

@@ -19,8 +19,17 @@ import (
 // other files, so Salvage copies those into new files, and swaps them in with the excise. That is
 // atomic. If a bound of the span lies in damaged data, nothing is changed.
 func (s *Store) Salvage(ctx context.Context, span PhysicalSpan, keep func(logical []byte) bool) error {
+	return s.replaceFiles(ctx, span, &salvaged{store: s, keep: keep})
+}
+
+// Renew is Salvage for a span that must lose nothing: any damage fails it. That the span was read just
+// before is not enough, since Pebble's cache may have a block that the disk cannot read.
+func (s *Store) Renew(ctx context.Context, span PhysicalSpan) error {
+	return s.replaceFiles(ctx, span, &salvaged{store: s, keep: func([]byte) bool { return true }, whole: true})
+}
+
+func (s *Store) replaceFiles(ctx context.Context, span PhysicalSpan, out *salvaged) error {
 	return s.Exclusively(func() error {
-		out := salvaged{store: s, keep: keep}
 		defer out.discard()
 		if err := s.deleteDerivedOfDamage(span); err != nil {
 			return err
@@ -72,6 +81,7 @@ func (s *Store) flush(ctx context.Context) error {
 type salvaged struct {
 	store  *Store
 	keep   func(logical []byte) bool
+	whole  bool // no damaged block is skipped
 	tables []*tableWriter
 	size   int    // of the last table
 	last   []byte // in a run: the logical key of the last pack
@@ -96,7 +106,7 @@ func (o *salvaged) copy(ctx context.Context, span PhysicalSpan) error {
 	}
 	readers := make([]*levelReader, len(levels))
 	for i, files := range levels {
-		r := &levelReader{store: s, span: span}
+		r := &levelReader{store: s, span: span, whole: o.whole}
 		next, stop := iter.Pull(r.entries(files))
 		defer stop()
 		r.next = next

@@ -1,0 +1,26 @@
+# shellcheck shell=bash
+# Read errors.
+
+plant 'sectors: a read error is no damage' \
+  --test ./storage TestUnreadableBlockIsDamage \
+  --edit storage/internal/sectors/fs.go 's/damage: store == w.env.Repaired/damage: false/'
+
+plant 'sectors: a disk that reads nothing has damaged blocks' \
+  --test ./storage TestFailingDiskIsNoDamage \
+  --edit storage/internal/sectors/fs.go 's/if !w.readsOthers(dir) {/if false {/'
+
+plant 'sectors: an excise ignores a read error' \
+  --test ./storage TestReadErrorDuringExciseLosesNothing \
+  --edit storage/internal/sectors/fs.go 's/if calledBy(/if false \&\& calledBy(/'
+
+plant 'sectors: the rewrite for a filter skips blocks' \
+  --test ./storage TestRenewedFilterCostsNoCachedBlock \
+  --edit storage/internal/runs/salvage.go 's/, whole: true}/}/'
+
+plant 'sectors: replicas drop unreadable blocks without a witness' \
+  --test ./antientropy TestUnreadableBlockNeedsAWitness \
+  --edit antientropy/loss.go 's/g.Damage.Unreadable && !p.accept/false \&\& !p.accept/'
+
+plant 'sectors: a read error drops counted hints' \
+  --test ./hinted TestUnreadableHints \
+  --edit hinted/replay.go 's/class == Plain && errors.Is/errors.Is/'

@@ -1,0 +1,155 @@
+package sectors
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// ErrUnreadable is a place in a table file that the disk cannot read now, although it reads others.
+var ErrUnreadable = errors.New("storage: unreadable sector")
+
+const (
+	// otherFilesMax is how many files are tried before the whole disk counts as failing.
+	otherFilesMax = 8
+	// failingFor is how long that verdict holds, so that not every failed read lists the directory.
+	// The opposite verdict never holds beyond its read, since it permits a repair to skip a block.
+	failingFor = time.Second
+)
+
+// unreadableError is ErrUnreadable with its place.
+type unreadableError struct {
+	file   string
+	offset int64
+	damage bool // it is also a corruption error
+}
+
+func (e *unreadableError) Error() string {
+	return fmt.Sprintf("the disk cannot read %s at byte %d: %v", e.file, e.offset, syscall.EIO)
+}
+
+// Is matches ErrUnreadable.
+func (e *unreadableError) Is(target error) bool { return target == ErrUnreadable }
+
+// Unwrap returns what Pebble takes the error for.
+func (e *unreadableError) Unwrap() error {
+	if e.damage {
+		return pebble.ErrCorruption
+	}
+	return syscall.EIO
+}
+
+// FS returns the watched file system.
+func (w *Watch) FS() vfs.FS { return watchedFS{FS: w.env.FS, watch: w} }
+
+type watchedFS struct {
+	vfs.FS
+	watch *Watch
+}
+
+// Open is vfs.FS's.
+func (f watchedFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
+	file, err := f.FS.Open(path, options...)
+	if err != nil || !isTable(path) {
+		return file, err
+	}
+	return &table{File: file, path: path, watch: f.watch}, nil
+}
+
+// Unwrap is vfs.FS's.
+func (f watchedFS) Unwrap() vfs.FS { return f.FS }
+
+func isTable(path string) bool { return filepath.Ext(path) == ".sst" }
+
+type table struct {
+	vfs.File
+	path  string
+	watch *Watch
+}
+
+// ReadAt is vfs.File's. It tries only twice, because a disk may take seconds to give up on a sector.
+// A repair reads the block again before it drops the block.
+func (t *table) ReadAt(p []byte, offset int64) (int, error) {
+	n, err := t.File.ReadAt(p, offset)
+	if errors.Is(err, syscall.EIO) {
+		n, err = t.File.ReadAt(p, offset)
+	}
+	if err == nil {
+		return n, nil
+	}
+	// An excise ignores an error of the seeks that find what is left of a file, and would remove the
+	// rest of the file without a trace. Callers read the bounds first, so the error has only just begun.
+	if calledBy("pebble/v2.determineLeftTableBounds", "pebble/v2.determineRightTableBounds") {
+		t.watch.env.Fatal(fmt.Errorf("storage: cannot read %s while part of it is removed; stopping, so that its other rows stay: %w", t.path, err))
+		runtime.Goexit()
+	}
+	if !errors.Is(err, syscall.EIO) {
+		return n, err
+	}
+	return n, t.watch.classify(t.path, offset, len(p), err)
+}
+
+// classify records a read that has failed twice with EIO, and returns the error for its caller.
+func (w *Watch) classify(path string, offset int64, length int, cause error) error {
+	dir := filepath.Dir(path)
+	store := filepath.Base(dir)
+	w.note(File{Store: store, Name: filepath.Base(path), offset: offset, length: length})
+	if !w.readsOthers(dir) {
+		return cause
+	}
+	return &unreadableError{file: path, offset: offset, damage: store == w.env.Repaired}
+}
+
+// readsOthers reports whether the disk can read the first byte of some table file in a directory.
+func (w *Watch) readsOthers(dir string) bool {
+	if until := w.failingUntil.Load(); until != nil && time.Now().Before(*until) {
+		return false
+	}
+	names, _ := w.env.FS.List(dir) // after an error, no file is readable
+	names = slices.DeleteFunc(names, func(name string) bool { return !isTable(name) })
+	slices.Sort(names) // the oldest first: the kernel may not have written the newest yet
+	for _, name := range names[:min(len(names), otherFilesMax)] {
+		if w.readFromDisk(filepath.Join(dir, name), 0, 1) == nil {
+			return true
+		}
+	}
+	w.failingUntil.Store(new(time.Now().Add(failingFor)))
+	return false
+}
+
+// readFromDisk reads part of a file, past the kernel's cache where the system allows that.
+func (w *Watch) readFromDisk(path string, offset int64, length int) error {
+	file, err := w.env.FS.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close() // it was only read
+	if fd := file.Fd(); fd != vfs.InvalidFd {
+		uncache(fd, offset, length)
+	}
+	_, err = file.ReadAt(make([]byte, length), offset)
+	return err
+}
+
+// calledBy reports whether one of some functions, given by the ends of their names, is among the callers.
+// Pebble has no other way to tell who reads. Tests fail if it renames the functions.
+func calledBy(functions ...string) bool {
+	var callers [128]uintptr
+	frames := runtime.CallersFrames(callers[:runtime.Callers(2, callers[:])])
+	for more := true; more; {
+		var frame runtime.Frame
+		frame, more = frames.Next()
+		if slices.ContainsFunc(functions, func(f string) bool { return strings.HasSuffix(frame.Function, f) }) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,163 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+	"github.com/dunlindb/dunlin/storage/internal/sectors"
+)
+
+// ErrUnreadable is a place in a table file that the disk cannot read, although it reads others. In the
+// row store the error is also ErrCorrupt. Unlike a flipped bit, it may pass.
+var ErrUnreadable = sectors.ErrUnreadable
+
+// wakeCompactionsFor is how long after a read error compactions may need a wake-up. It exceeds the five
+// minutes for which Pebble avoids the key spans of a failed compaction.
+const wakeCompactionsFor = 10 * time.Minute
+
+// watchSectors makes the file system through which all table files are read.
+func (e *Engine) watchSectors() {
+	e.sectors = sectors.New(sectors.Env{FS: e.env.FS, Dir: e.cfg.Dir, Repaired: rowsDir, Logger: e.env.Logger, Fatal: e.fatal})
+	metric.Add(metric.MustSet(e.env.Registerer, "dunlin_storage_"), readErrorCollector{e.sectors})
+}
+
+// tableFS is the file system for reading table files.
+func (e *Engine) tableFS() checkedFS { return checkedFS{e.sectors.FS()} }
+
+// UnreadableFiles lists the table files, below the data directory, that have had a lasting read error
+// since the start. The stores still need the unreadable parts of the first, and no longer those of the
+// second. A file whose error has passed is in neither list. UnreadableFiles does no I/O.
+func (e *Engine) UnreadableFiles() (needed, replaced []string) {
+	for _, f := range e.sectors.Files() {
+		switch f.State {
+		case sectors.Unreadable:
+			needed = append(needed, f.Path())
+		case sectors.Replaced:
+			replaced = append(replaced, f.Path())
+		}
+	}
+	return needed, replaced
+}
+
+// RetryUnreadable reads those files again, which keeps UnreadableFiles true. It returns the places at
+// which rows cannot be read. A compaction or a merge that meets such a place tells nobody, and would
+// otherwise fail until the scrub comes by. Only one goroutine may call RetryUnreadable.
+func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, err error) {
+	if !e.gate.enter() {
+		return nil, ErrClosed
+	}
+	defer e.gate.leave()
+	e.sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
+		failedAt, err := e.readThrough(ctx, f, from)
+		if pebble.IsCorruptionError(err) && f.Store == rowsDir {
+			key, cause := e.runs.NoteUnreadable(failedAt)
+			if found, ok := errors.AsType[*CorruptError](corruptedAt("storage: read an unreadable file again", key, cause)); ok {
+				damaged = append(damaged, found)
+			}
+		}
+		return failedAt, err
+	})
+	return damaged, e.wakeCompactions()
+}
+
+// readThrough is a sectors.Search.
+func (e *Engine) readThrough(ctx context.Context, f *sectors.File, from []byte) (failedAt []byte, err error) {
+	stores := e.stores()
+	at := slices.IndexFunc(stores, func(s store) bool { return s.name == f.Store })
+	if at < 0 {
+		return nil, nil
+	}
+	tables, err := tablesIn(stores[at].db, f.Name)
+	if err != nil {
+		return from, err
+	}
+	options := &pebble.Options{}
+	if f.Store == rowsDir {
+		options.Merger = e.merger()
+	}
+	options.EnsureDefaults()
+	dir := runs.Directory{FS: e.tableFS(), Path: filepath.Join(e.cfg.Dir, f.Store), Reader: options.MakeReaderOptions()}
+	for i := range tables {
+		if failedAt, err := dir.ReadThrough(ctx, &tables[i], from); err != nil {
+			return failedAt, err
+		}
+	}
+	return nil, nil
+}
+
+// tablesIn returns the tables of a store that lie in a file, in the order of their keys. An excise
+// leaves several.
+func tablesIn(db *pebble.DB, file string) ([]pebble.SSTableInfo, error) {
+	levels, err := db.SSTables()
+	tables := slices.DeleteFunc(slices.Concat(levels...), func(t pebble.SSTableInfo) bool { return t.BackingSSTNum.String()+".sst" != file })
+	slices.SortFunc(tables, func(a, b pebble.SSTableInfo) int { return slices.Compare(a.Smallest.UserKey, b.Smallest.UserKey) })
+	return tables, err
+}
+
+// wakeCompactions has Pebble look for compactions again while writes are refused after a read error.
+// Pebble looks after each flush, but not when it stops avoiding a key span. Without writes, no flush comes.
+func (e *Engine) wakeCompactions() error {
+	recent := func(f sectors.File) bool { return time.Since(f.Failed) < wakeCompactionsFor }
+	if !e.pressure.high.Load() || !slices.ContainsFunc(e.sectors.Files(), recent) {
+		return nil
+	}
+	_, err := e.rows.AsyncFlush()
+	return err
+}
+
+// unreadableAround returns the bounds of the row store's tables that overlap a span, and whose files
+// are unreadable. The result is empty if there are none.
+func (e *Engine) unreadableAround(span runs.PhysicalSpan) (all Span) {
+	for _, f := range e.sectors.Files() {
+		if f.Store != rowsDir || f.State != sectors.Unreadable {
+			continue
+		}
+		tables, _ := tablesIn(e.rows, f.Name) // without options, the list needs no I/O and cannot fail
+		for i := range tables {
+			switch bounds := fileSpan(&tables[i]); {
+			case !bounds.Meets(Span(span)):
+			case all.Empty():
+				all = bounds
+			default:
+				all = all.With(bounds)
+			}
+		}
+	}
+	return all
+}
+
+var (
+	unreadableFilesDesc = prometheus.NewDesc("dunlin_storage_unreadable_files",
+		"Table files with a needed part that the disk cannot read now. The node counts up to 16.", nil, nil)
+	readErrorAgeDesc = prometheus.NewDesc("dunlin_storage_read_error_age_seconds",
+		"Time since a read of a table file last failed twice with an I/O error, for up to 16 files. The node retries a needed file at least once a minute.", []string{"file"}, nil)
+)
+
+// readErrorCollector gives ages and not states, so that no repair is too quick for a scrape to see.
+type readErrorCollector struct{ watch *sectors.Watch }
+
+// Describe is prometheus.Collector's.
+func (readErrorCollector) Describe(out chan<- *prometheus.Desc) {
+	out <- unreadableFilesDesc
+	out <- readErrorAgeDesc
+}
+
+// Collect is prometheus.Collector's.
+func (c readErrorCollector) Collect(out chan<- prometheus.Metric) {
+	unreadable := 0.0
+	for _, f := range c.watch.Files() {
+		out <- prometheus.MustNewConstMetric(readErrorAgeDesc, prometheus.GaugeValue, time.Since(f.Failed).Seconds(), f.Path())
+		if f.State == sectors.Unreadable {
+			unreadable++
+		}
+	}
+	out <- prometheus.MustNewConstMetric(unreadableFilesDesc, prometheus.GaugeValue, unreadable)
+}
