@@ -227,6 +227,18 @@ groups:
           description: "{{ $labels.instance }} may have lost rows in {{ $value }} of its ranges."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatapossiblylost
 
+      # The age, and not a state: a repair may be quicker than a scrape, and the disk still needs a look.
+      - alert: DunlinReadErrors
+        expr: |
+          (dunlin_storage_read_error_age_seconds < 900)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        labels:
+          severity: warning
+        annotations:
+          summary: A disk cannot read part of a file.
+          description: "{{ $labels.instance }} has failed to read {{ $labels.file }} in the last 15 minutes."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinreaderrors
+
       - alert: DunlinStorageErrors
         expr: |
           (increase(dunlin_storage_background_errors_total[1h]) > 0)

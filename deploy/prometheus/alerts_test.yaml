@@ -356,6 +356,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindatapossiblylost
       - {alertname: DunlinDataPossiblyLost, eval_time: 11m}
 
+  - name: DunlinReadErrors
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_storage_read_error_age_seconds{namespace="a",instance="n1",file="rows/000123.sst"}', values: _x5 10+60x30}
+      - {series: 'dunlin_storage_read_error_age_seconds{namespace="b",instance="n1",file="rows/000007.sst"}', values: 3600+60x35}
+    alert_rule_test:
+      - {alertname: DunlinReadErrors, eval_time: 4m}
+      - alertname: DunlinReadErrors
+        eval_time: 19m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1, file: rows/000123.sst}
+            exp_annotations:
+              summary: A disk cannot read part of a file.
+              description: "n1 has failed to read rows/000123.sst in the last 15 minutes."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinreaderrors
+      - {alertname: DunlinReadErrors, eval_time: 21m}
+
   - name: DunlinStorageErrors
     interval: 1m
     input_series:

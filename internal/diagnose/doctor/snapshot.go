@@ -84,6 +84,10 @@ type Repair struct {
 	PossiblyLostRanges int `json:"possibly_lost_ranges,omitempty"`
 	// CorruptReads counts the reads that have met a damaged block since the node started.
 	CorruptReads int `json:"corrupt_reads,omitempty"`
+	// UnreadableFiles have a needed part that the disk cannot read now, and ReplacedFiles had one since the
+	// node started. Their paths are relative to the data directory. Release 0.5 sends neither.
+	UnreadableFiles []string `json:"unreadable_files,omitempty"`
+	ReplacedFiles   []string `json:"replaced_files,omitempty"`
 }
 
 // Certificate is the one in a member's tls.cert_file.

@@ -91,6 +91,7 @@ func (r *Reporter) hintsReport() []doctor.Hints {
 
 func (r *Reporter) repairReport() doctor.Repair {
 	out := doctor.Repair{Off: r.env.AntiEntropy == nil, CorruptReads: r.env.Disk.CorruptReads()}
+	out.UnreadableFiles, out.ReplacedFiles = r.env.Disk.UnreadableFiles()
 	for _, q := range r.env.Quarantined() {
 		out.Quarantined = append(out.Quarantined, q.Range)
 		switch q.Phase {

@@ -43,6 +43,7 @@ var errNoMember = errors.New("this node has not joined a cluster yet")
 type Disk interface {
 	DiskUsage() (storage.DiskUsage, error)
 	CorruptReads() int
+	UnreadableFiles() (needed, replaced []string)
 }
 
 // Env is what a Reporter reads of the node around it.
