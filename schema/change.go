@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // CheckChange reports what forbids next to follow s as a catalog version: an id that was
@@ -98,7 +100,7 @@ func (t *Table) checkChange(next *Table) error {
 	case online && (next.FullName() != t.FullName() || next.FirstID != t.FirstID):
 		return fmt.Errorf("id %d belongs to %s", t.ID, t.FullName())
 	case next.Window != t.Window:
-		return fmt.Errorf("the window size, %s, cannot be changed", t.Window)
+		return fmt.Errorf("the window size, %s, cannot be changed", units.FormatDuration(t.Window.Duration()))
 	case next.Floor < t.Floor && next.RefusedBelow < t.Floor: // see Reopen
 		return fmt.Errorf("the retention cutoff cannot move back from window %d to %d", t.Floor, next.Floor)
 	case next.NextColumn < t.NextColumn:

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/types"
 )
 
@@ -25,7 +26,7 @@ func (t *Table) validateWindows() error {
 		return nil
 	}
 	if t.Window.Duration() < WindowMin || t.Window.Duration()%time.Second != 0 {
-		return fmt.Errorf("a window of %s: give whole seconds, %s or more", t.Window, WindowMin)
+		return fmt.Errorf("a window of %s: give whole seconds, %s or more", units.FormatDuration(t.Window.Duration()), units.FormatDuration(WindowMin))
 	}
 	if c := t.ColumnsOf(Clustering); len(c) == 0 || (c[0].Type.Kind != types.KindTimeUUID && c[0].Type.Kind != types.KindTimestamp) {
 		return errors.New("time windows need a timeuuid or timestamp as the first clustering column")
@@ -42,13 +43,15 @@ func (t *Table) validateWindows() error {
 func (t *Table) checkRetention(d time.Duration) error {
 	switch {
 	case d < 0 || d%time.Second != 0:
-		return fmt.Errorf("a retention of %s: give whole seconds, or 0 for unlimited", d)
+		return fmt.Errorf("a retention of %s: give whole seconds, or 0 for unlimited", units.FormatDuration(d))
 	case !t.Windowed() && d > 0:
 		return errors.New("retention needs time windows, which are set when a table is created; use a TTL to expire single rows")
 	case d > 0 && d < t.Window.Duration():
-		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited", d, t.Window)
+		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited",
+			units.FormatDuration(d), units.FormatDuration(t.Window.Duration()))
 	case d > 0 && d/t.Window.Duration() >= WindowsMax:
-		return fmt.Errorf("a retention of %s spans more than %d windows of %s: shorten it, or give 0 for unlimited", d, WindowsMax, t.Window)
+		return fmt.Errorf("a retention of %s spans more than %d windows of %s: shorten it, or give 0 for unlimited",
+			units.FormatDuration(d), WindowsMax, units.FormatDuration(t.Window.Duration()))
 	}
 	return nil
 }
