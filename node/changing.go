@@ -21,6 +21,14 @@ import (
 
 // Plan says what a change of the layout would move.
 func (n *Node) Plan(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
+	plan, err := n.planMoves(ctx, r)
+	if err == nil && !plan.Done {
+		warnOfReduction(&plan, n.View(), &r)
+	}
+	return plan, err
+}
+
+func (n *Node) planMoves(ctx context.Context, r client.ChangeRequest) (client.LayoutPlan, error) {
 	doc := n.catalog.Document()
 	if doc == nil {
 		return client.LayoutPlan{}, catalog.ErrNoCatalog
