@@ -169,10 +169,14 @@ func (e *Engine) Windows(table uint32) []uint32 {
 // the floor: callers have made the committers refuse such rows before, and call
 // it inside Between.
 func (e *Engine) Excise(table, below uint32) error {
-	if doomed := e.windows.between(table, 0, below-1, 0); below == 0 || len(doomed) == 0 {
+	if below == 0 {
 		return nil
 	}
 	lower, upper := record.AppendSpacePrefix(nil, table, record.SpaceWindows), record.AppendWindowPrefix(nil, table, below)
+	if doomed := e.windows.between(table, 0, below-1, 0); len(doomed) == 0 {
+		e.exciseRemnants(Span{Lower: lower, Upper: upper})
+		return nil
+	}
 	err := e.Cut(lower, upper)
 	if errors.Is(err, ErrCorrupt) {
 		// A range deletion frees the space later, but reads nothing. Waiting for the repair is no
@@ -190,4 +194,16 @@ func (e *Engine) Excise(table, below uint32) error {
 		return all[at:]
 	})
 	return nil
+}
+
+// exciseRemnants frees what runs still store of windows that have no rows: packs that were deleted before
+// the last start, and synopses that release 0.5 only marked as deleted. No read depends on that, so a
+// failure must not keep the node from serving.
+func (e *Engine) exciseRemnants(s Span) {
+	if e.disk.check() != nil || !e.runs.Stores(runs.Span(s)) {
+		return // on a full disk the reclaimer searches all files
+	}
+	if err := e.Cut(s.Lower, s.Upper); err != nil {
+		e.env.Logger.Warn("storage: cannot free the files of windows that have no rows; the next start will retry", "error", err)
+	}
 }

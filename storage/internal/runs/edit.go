@@ -32,6 +32,7 @@ type edit struct {
 	batch   *pebble.Batch
 	garbage []PhysicalSpan
 	changes []change
+	excised []PhysicalSpan // the synopses that a Cut removes beside the batch
 }
 
 // change says that a source loses rows in a logical span.
@@ -226,8 +227,7 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			if err := s.checkBounds(src.span(span), src.rows()); err != nil {
 				return err
 			}
-			// Synopses are not excised, since damage at a bound would take deletions of others along.
-			if err := cmp.Or(e.deleteSynopses(src, span), e.rewriteEdges(src, []Span{span})); err != nil {
+			if err := cmp.Or(e.cutSynopses(src, span), e.rewriteEdges(src, []Span{span})); err != nil {
 				return err
 			}
 		}
@@ -236,19 +236,40 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 		}
 		defer s.retry(sources)
 		defer e.announce()
+		// Synopses go first, so that a crash leaves none without its pack.
+		if err := s.excise(e.excised); err != nil {
+			return err
+		}
 		// Rows that stay must be durable under their new keys before their old packs go.
 		if err := e.batch.Commit(pebble.Sync); err != nil {
 			return err
 		}
-		garbage = append(e.garbage, doomed...)
-		for _, d := range doomed {
-			if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: d.Lower, End: d.Upper}); err != nil {
-				return err
-			}
-		}
-		return nil
+		garbage = slices.Concat(e.garbage, e.excised, doomed)
+		return s.excise(doomed)
 	})
 	return garbage, err
+}
+
+func (s *Store) excise(spans []PhysicalSpan) error {
+	for _, span := range spans {
+		if err := s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lower, End: span.Upper}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Stores reports whether the files of any source have bytes in a span, also of deleted rows and synopses.
+func (s *Store) Stores(span Span) bool {
+	return slices.ContainsFunc(s.list(), func(src *source) bool { return s.inFiles(src, span) })
+}
+
+// inFiles is Stores for one source. It is true if that cannot be determined.
+func (s *Store) inFiles(src *source, span Span) bool {
+	return slices.ContainsFunc([]PhysicalSpan{src.span(span), src.synopses(span)}, func(physical PhysicalSpan) bool {
+		size, err := s.db.EstimateDiskUsage(physical.Lower, physical.Upper)
+		return size > 0 || err != nil
+	})
 }
 
 // storing returns the sources that may have rows in a span, or whose files have deleted ones.
@@ -258,8 +279,7 @@ func (s *Store) storing(span Span) (found []*source) {
 	}
 	q := newQuery(span)
 	for _, src := range s.list() {
-		physical := src.span(span)
-		if size, err := s.db.EstimateDiskUsage(physical.Lower, physical.Upper); err != nil || size > 0 || src.mayHave(&q) {
+		if src.mayHave(&q) || s.inFiles(src, span) {
 			found = append(found, src)
 		}
 	}

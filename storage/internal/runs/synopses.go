@@ -104,6 +104,22 @@ func (e *edit) deleteSynopses(src *source, packs Span) error {
 	return err
 }
 
+// cutSynopses is deleteSynopses for a Cut, which excises them, so that their files go together with those of
+// the packs. Where a bound cannot be read, an excise would take the rest of that file along, which may have
+// the deletions of other synopses. They are then deleted, and the reclaimer frees them.
+func (e *edit) cutSynopses(src *source, packs Span) error {
+	s := e.store
+	if src.kind != run || !s.KeepsSynopses() || packs.empty() {
+		return nil
+	}
+	synopses := src.synopses(packs)
+	if src.noSynopses.Load() || s.checkBounds(synopses, src.synopses(Ordinary())) != nil {
+		return e.deleteSynopses(src, packs)
+	}
+	e.excised = append(e.excised, synopses)
+	return nil
+}
+
 // renewSynopsis gives a shortened pack a synopsis, if the old pack has one, and with the same ordinal.
 // The packs are given by their logical keys and bytes. Without this, a run from which many streams
 // are deleted would lose most of its synopses, and a final run would never get them back.
