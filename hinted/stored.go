@@ -24,3 +24,13 @@ func EachCounted(store *storage.Hints, f func(born hlc.Timestamp, entries []byte
 	})
 	return cmp.Or(failed, err, undecodable)
 }
+
+// Stored reports whether a store has any hint. It is for a node that runs no Handoff, and so neither
+// replays nor drops the hints of an earlier start.
+func Stored(store *storage.Hints) (found bool, err error) {
+	err = store.Scan([]byte{byte(Plain)}, []byte{byte(Counted) + 1}, func(_, _ []byte) bool {
+		found = true
+		return false
+	})
+	return found, err
+}

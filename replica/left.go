@@ -12,42 +12,37 @@ import (
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/storage"
-	"github.com/dunlindb/dunlin/token"
 )
 
 // Left reports whether anything is stored that was written to a partition up to its deletion, or
-// the deletion itself. If nothing is, spans are where it was, but for windows that have left whole, and
-// its name goes too.
+// the deletion itself. If nothing is, the partition's name is removed, and spans cover every key
+// under which a file may still hold its bytes.
 func (r *Replica) Left(ctx context.Context, table uint32, partition []byte, until hlc.Timestamp) (left bool, spans []storage.Span, err error) {
-	v := r.adopted.Load()
-	if v == nil || v.Table(table) == nil {
-		return false, nil, fmt.Errorf("replica: there is no table %d", table)
+	p, err := r.footprintOf(table, partition)
+	if err != nil {
+		return false, nil, err
 	}
-	t, tok := v.Table(table), token.Of(partition)
-	head := t.Shape.AppendHeadKey(nil, tok, partition)
-	spans = append(spans, storage.Span{Lower: head, Upper: append(head[:len(head):len(head)], 0)})
-	windows := []uint32{0}
-	if t.Shape.Window > 0 {
-		windows = r.engine.Windows(table)
-		e := names.Entry{Table: table, Name: partition, Window: 1<<32 - 1}
-		spans = append(spans, storage.Span{Lower: e.Append(nil), Upper: names.AppendBeyond(nil, table, partition)})
-	}
-	for _, w := range windows {
-		lower := t.Shape.AppendPartitionPrefix(nil, w, tok, partition)
-		spans = append(spans, storage.Span{Lower: lower, Upper: beyondPartition(lower, nil)})
-	}
-	votes := cas.Key(table, tok, partition)
-	spans = append(spans, storage.Span{Lower: votes, Upper: append(slices.Clip(votes), 0)})
-	for i := 0; i < len(spans) && !left && err == nil; i++ {
-		left, err = r.leftIn(ctx, spans[i], int64(until))
-	}
-	if t.Shape.Window > 0 && !left && err == nil {
-		err = r.dropName(ctx, spans[1], r.engine.CommitterOf(tok.Range()))
-	}
+	left, err = r.leftOf(ctx, p, slices.Concat([]storage.Span{p.head}, p.rows, []storage.Span{p.votes}), until)
 	if err != nil {
 		return false, nil, fmt.Errorf("replica: look for what was deleted: %w", err)
 	}
-	return left, spans, nil
+	return left, p.all(), nil
+}
+
+// leftOf looks into some spans of a partition, and removes its name if nothing is left in them.
+func (r *Replica) leftOf(ctx context.Context, p footprint, spans []storage.Span, until hlc.Timestamp) (left bool, err error) {
+	for _, s := range spans {
+		if left, err = r.leftIn(ctx, s, int64(until)); left || err != nil {
+			return left, err
+		}
+	}
+	if p.name.Empty() {
+		return false, nil
+	}
+	if _, met := r.Before(p.name, false); met {
+		return false, storage.ErrGap
+	}
+	return false, r.dropName(ctx, p.name, r.engine.CommitterOf(p.tokenRange))
 }
 
 // leftIn looks into one span of keys.
@@ -69,9 +64,6 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 		if n++; n%looksBetween == 0 && ctx.Err() != nil {
 			err = ctx.Err()
 			break
-		}
-		if table, _ := record.KeyTable(cursor.Key()); table == 0 {
-			continue // entries of a name that is used again
 		}
 		var fragment []byte
 		if fragment, err = cursor.Value(); err == nil {
@@ -120,10 +112,7 @@ func writtenUntil(space record.Space, fragment []byte, until int64) (bool, error
 		return !h.Deletion.IsZero() && h.Deletion.Timestamp <= until, err
 	}
 	if space == record.SpacePaxos {
-		// A later proposal may have inherited what was written before.
-		proposals, err := cas.Proposals(fragment)
-		inherited := func(p cas.Proposal) bool { return p.Pending() && int64(p.Born) <= until }
-		if err != nil || slices.ContainsFunc(proposals, inherited) {
+		if pending, err := proposedUntil(fragment, until); pending || err != nil {
 			return true, err
 		}
 	}
@@ -134,6 +123,13 @@ func writtenUntil(space record.Space, fragment []byte, until int64) (bool, error
 	old := func(c record.Cell) bool { return c.Timestamp <= until }
 	return !row.Liveness.IsZero() && row.Liveness.Timestamp <= until || !row.Deletion.IsZero() && row.Deletion.Timestamp <= until ||
 		slices.ContainsFunc(row.Cells, old), nil
+}
+
+// proposedUntil reports whether Paxos state has a pending proposal with writes of until then. A later
+// proposal may have inherited such writes.
+func proposedUntil(fragment []byte, until int64) (bool, error) {
+	proposals, err := cas.Proposals(fragment)
+	return slices.ContainsFunc(proposals, func(p cas.Proposal) bool { return p.Pending() && int64(p.Born) <= until }), err
 }
 
 // dropName removes the entries of a name that is not used again.

@@ -62,7 +62,8 @@ func (e *Engine) compactRemnants(ctx context.Context, spans []Span) error {
 	if err != nil {
 		return err
 	}
-	for _, s := range spans {
+	distinct := spanSet{slices.Clone(spans)} // erasures that wait together share most of their spans
+	for _, s := range distinct.take() {
 		remnants, err := e.runs.Remnants(runs.Span(s))
 		if err != nil {
 			return err

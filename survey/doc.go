@@ -9,6 +9,8 @@
 // that. All members are asked, not only replicas: one that had the range before may have files
 // of then. One that does not answer has not said so.
 //
+// The only member of a cluster does not wait for its horizon: see Alone.
+//
 // For a prefix, each member finds the partitions itself, checks each, and then wipes the whole table.
 //
 // Who asks has to ask again until all are done: nodes wipe files only while somebody wants to know.

@@ -35,6 +35,7 @@ type Waiting struct {
 // Reasons for which a node waits.
 const (
 	whyHorizon = "keeps tombstones until no node can resurrect the deleted data"
+	whyAlone   = "is the only member, and waits until %s for writes that began before the deletion (antientropy.purge_lag)"
 	whyRows    = "is about to drop its rows"
 	whyQueued  = "has many other erasures queued"
 	whyWiping  = "is rewriting its files"
@@ -130,20 +131,20 @@ func (k *Surveyor) check(ctx context.Context, d Deleted) (waiting []Waiting, spa
 		if t.Restoring() {
 			return k.here(whyUncovered(t, "")), nil, nil
 		}
-		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
+		left, more, err := k.left(ctx, t.ID, d.Partition, d.At)
 		if left || err != nil {
 			return k.here(whyUncovered(t, "the stream")), nil, err
 		}
 		spans = append(spans, more...)
 	}
-	if horizon := k.env.Horizon(token.Of(d.Partition).Range()); horizon < d.At.Seconds() {
-		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
+	if waiting, err := k.awaitWrites(d.At, token.Of(d.Partition).Range()); len(waiting) > 0 || err != nil {
+		return waiting, nil, err
 	}
 	if k.mayReceivePacks(d.Table) {
 		return k.here(whyReceiving), nil, nil
 	}
 	for _, t := range covered {
-		left, more, err := k.env.Store.Left(ctx, t.ID, d.Partition, d.At)
+		left, more, err := k.left(ctx, t.ID, d.Partition, d.At)
 		if left || err != nil {
 			return k.here(whyRows), nil, err
 		}

@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
@@ -109,7 +110,11 @@ func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, sp
 	if err != nil {
 		return nil, nil, err
 	}
-	settled := k.settled(s.At)
+	all := token.AllRanges()
+	unsettled, err := k.awaitWrites(s.At, slices.Collect(all.All())...)
+	if err != nil {
+		return nil, nil, err
+	}
 	for _, t := range uncovered {
 		if t.Restoring() {
 			return k.here(whyUncovered(t, "")), nil, nil
@@ -124,8 +129,8 @@ func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, sp
 		}
 		spans = append(spans, k.spansOf(t.ID, s.Prefix)...)
 	}
-	if !settled {
-		return append(k.here(whyHorizon), k.env.Blocked()...), nil, nil
+	if len(unsettled) > 0 {
+		return unsettled, nil, nil
 	}
 	if k.mayReceivePacks(s.Table) {
 		return k.here(whyReceiving), nil, nil
@@ -137,17 +142,6 @@ func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, sp
 		spans = append(spans, k.spansOf(t.ID, s.Prefix)...)
 	}
 	return nil, append(spans, droppedSpans(k.env.View())...), nil
-}
-
-// settled reports whether the horizon of every range has passed a timestamp.
-func (k *Surveyor) settled(at hlc.Timestamp) bool {
-	all := token.AllRanges()
-	for id := range all.All() {
-		if k.env.Horizon(id) < at.Seconds() {
-			return false
-		}
-	}
-	return true
 }
 
 // sweepTable returns nothing if nothing is left in a table that the deletions have reached.
@@ -175,7 +169,7 @@ func (k *Surveyor) firstLeft(ctx context.Context, table uint32, d DeletedPrefix,
 			return nil, passed, err
 		}
 		for _, name := range page {
-			left, _, err := k.env.Store.Left(ctx, table, name, d.At)
+			left, _, err := k.left(ctx, table, name, d.At)
 			if left || err != nil {
 				return name, passed, err
 			}

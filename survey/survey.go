@@ -54,6 +54,11 @@ type Env struct {
 	// waits for.
 	Horizon func(token.RangeID) int64
 	Blocked func() []Waiting
+	// Undelivered says what this node stores outside its tables, such as hints, that may have writes
+	// accepted up to a time; empty: nothing. Nil: the horizon alone must show that.
+	Undelivered func(until hlc.Timestamp) (why string, err error)
+	// Alone lets the only member of a cluster erase without tombstone GC. Nil: it waits for the horizon.
+	Alone *Alone
 	// Ask calls a member's Answer, at most until ctx ends.
 	Ask func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 	// Panics recovers a panic while a member is asked. Nil: it is not recovered.
