@@ -72,7 +72,10 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	}
 	if e.env.Simulated {
 		o.MemTableSize = 256 << 10
-		o.L0CompactionThreshold = 2
+		// At this threshold each flush is compacted at once, which also erases what was deleted.
+		if disk, ok := e.env.FS.(interface{ DefersCompactions() bool }); !ok || !disk.DefersCompactions() {
+			o.L0CompactionThreshold = 2
+		}
 	}
 	return o
 }

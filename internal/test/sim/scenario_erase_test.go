@@ -1,12 +1,9 @@
 package sim
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
@@ -16,35 +13,24 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2/vfs"
-
 	goclient "github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/remains"
 )
 
-// filesWith lists the files of a machine's stores that have any of some texts.
+// filesWith lists the files of a machine that have any of some texts, compressed or not.
 func (o *outage) filesWith(machine int, texts [][]byte) (found []string) {
 	o.t.Helper()
-	var fs vfs.FS = o.c.machines[machine].disk.Copy()
-	for _, dir := range []string{"/data/rows", "/data/hints", "/data/meta"} {
-		names, err := fs.List(dir)
+	var markers []string
+	for _, text := range texts {
+		markers = append(markers, string(text))
+	}
+	for _, file := range o.c.machines[machine].disk.Files("/data") {
+		finds, err := remains.Search(file.Path, file.Content, markers...)
 		if err != nil {
 			o.t.Fatal(err)
 		}
-		for _, name := range names {
-			file, err := fs.Open(dir + "/" + name)
-			if err != nil {
-				o.t.Fatal(err)
-			}
-			content, err := io.ReadAll(file)
-			if err := errors.Join(err, file.Close()); err != nil {
-				o.t.Fatal(err)
-			}
-			for _, text := range texts {
-				if bytes.Contains(content, text) {
-					found = append(found, dir+"/"+name)
-					break
-				}
-			}
+		if len(finds) > 0 {
+			found = append(found, file.Path)
 		}
 	}
 	return found

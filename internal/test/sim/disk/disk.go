@@ -41,6 +41,7 @@ type Disk struct {
 	rand *rand.Rand
 	slow atomic.Int64 // the least time between two syncs of a log, in nanoseconds
 	hang atomic.Int64 // until when logs are not synced, in Unix nanoseconds
+	lazy atomic.Bool  // see DeferCompactions
 
 	mu       sync.Mutex // guards the fields below
 	mem      *crashfs.FS

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/remains"
+	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 )
 
 // erasure is a deleted stream, or a prefix, whose bytes the operator waits to be gone.
@@ -18,12 +20,12 @@ type erasure struct {
 	markers []string
 }
 
-func (w *world) erase() {
-	if w.settings.Nodes == 1 {
-		return // a node without a peer delays tombstone GC by a day
-	}
-	e := &erasure{stream: w.drawStream()}
-	e.markers = markersOf(w.tables[eventsTable].partitions[e.stream])
+func (w *world) erase() { w.eraseStream(w.drawStream()) }
+
+// eraseStream does what "stream erase" does.
+func (w *world) eraseStream(stream string) {
+	partition := w.tables[eventsTable].partitions[stream]
+	e := &erasure{stream: stream, markers: slices.Concat(markersOf(partition), secretsOf(partition))}
 	r := w.streamRequest(http.MethodDelete, e.stream, "")
 	got := w.deleteWholeStream(r, e.stream, w.tables[eventsTable].promiseOf(w.settings.quorum()))
 	var written client.Appended
@@ -46,9 +48,6 @@ func (w *world) eraseTenant() {
 }
 
 func (w *world) eraseAll(prefix string) {
-	if w.settings.Nodes == 1 {
-		return // as for one stream
-	}
 	e := &erasure{stream: prefix, prefix: true, at: w.now().UnixMicro()}
 	streams, listed := w.storedStreams(e.stream)
 	if !listed {
@@ -130,13 +129,25 @@ func (w *world) isErased(e *erasure) bool {
 	e.markers = slices.DeleteFunc(e.markers, w.mayHaveDeadLetter)
 	for _, m := range w.members() {
 		for _, file := range w.cluster.Disk(m.index).Files(dataDir) {
-			if held := markersIn(e.markers, file); len(held) > 0 {
+			if held := markersIn(e.markers, w.decoded(file)...); len(held) > 0 {
 				w.violate("%.40q is reported as erased, and %s of machine %d has its events %v", e.stream, file.Path, m.index, held)
 			}
 		}
 	}
 	w.happened("erasure")
 	return true
+}
+
+// decoded returns a file as it is, and once more for each form in which it stores bytes.
+func (w *world) decoded(file disk.File) (forms []disk.File) {
+	texts, err := remains.Decode(file.Path, file.Content)
+	if err != nil {
+		w.violate("a file cannot be searched for erased events: %v", err)
+	}
+	for _, text := range texts {
+		forms = append(forms, disk.File{Path: file.Path, Content: text.Bytes})
+	}
+	return forms
 }
 
 // reclaimPatience is the minute that the manual promises, and time for a node to notice its disk.

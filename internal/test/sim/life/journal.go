@@ -69,11 +69,13 @@ func (w *world) newJournalDraft(stream string, at time.Time, secrets journalFiel
 }
 
 // loadJournal appends events that are a millisecond apart, and end now.
-func (w *world) loadJournal(events int) {
-	stream, secrets, now := w.drawJournal(), w.drawSecrets(), w.now()
+func (w *world) loadJournal(events int) { w.loadJournalUntil(w.drawJournal(), w.now(), events) }
+
+func (w *world) loadJournalUntil(stream string, end time.Time, events int) {
+	secrets := w.drawSecrets()
 	drafts := make([]*draft, events)
 	for i := range drafts {
-		drafts[i] = w.newJournalDraft(stream, now.Add(time.Duration(i-events)*time.Millisecond), secrets)
+		drafts[i] = w.newJournalDraft(stream, end.Add(time.Duration(i-events)*time.Millisecond), secrets)
 	}
 	// At a weaker level, the model would excuse a count that misses the whole batch.
 	l := w.all()
@@ -127,7 +129,9 @@ func (w *world) appendExpiring(stream string) {
 	versions[len(versions)-1].expires = began.Add(ttl)
 }
 
-func (w *world) eraseJournal() { w.eraseAll(w.drawJournal()) }
+func (w *world) eraseJournal() {
+	oneOf(w.extra, w.eraseAll, w.eraseStream)(w.drawJournal())
+}
 
 // secretsOf lists the markers that rows have in their types and in their field owner.
 func secretsOf(rows map[string]*row) []string {

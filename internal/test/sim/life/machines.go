@@ -69,6 +69,9 @@ func (w *world) buildMachines() {
 	for i := range count {
 		w.machines = append(w.machines, &machine{index: i, zone: fmt.Sprint("z", 1+i%3), down: true})
 		w.cluster.Absent(i)
+		if w.settings.LateCompactions {
+			w.cluster.Disk(i).DeferCompactions()
+		}
 	}
 }
 

@@ -29,6 +29,8 @@ type settings struct {
 	KeyBytes        int
 	Committers      int
 	DataConnections int
+	// LateCompactions leaves deleted bytes in files for as long as a real store does.
+	LateCompactions bool
 	// Release is the feature level at which the cluster is founded; 0: the newest.
 	Release schema.FeatureLevel
 	// Birth is shortly before the end of a window of dunlin.events, and so also of an hour.
@@ -45,6 +47,7 @@ func drawSettings(seed uint64, draw *rand.Rand) settings {
 		Replicas:        shape.replicas,
 		Protected:       draw.IntN(3) == 0,
 		ConsoleData:     seed%5 != 4,
+		LateCompactions: seed%3 == 0,
 		Hints:           draw.IntN(4) > 0,
 		HintsMaxAge:     oneOf(draw, 20*time.Second, 3*time.Hour),
 		UndoWindow:      oneOf(draw, 0, 2*time.Minute, 5*time.Minute, 5*time.Minute, day),

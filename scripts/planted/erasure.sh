@@ -1,0 +1,42 @@
+# shellcheck shell=bash
+# Where an erasure looks, and what retention frees.
+
+plant 'erasure: only listed windows are wiped' \
+  --test ./internal/test/sim TestErasureAfterDeparture \
+  --edit replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
+
+plant 'erasure: only listed windows are wiped, in a life' \
+  --test ./internal/test/sim/life TestErasureOfAnEmptiedWindow \
+  --edit replica/footprint.go 's/p.rows, p.unlisted)/p.rows)/'
+
+plant 'erasure: the windows between listed ones are left out' \
+  --test ./replica TestOtherWindows \
+  --edit replica/footprint.go 's/lower = record.After(record.AppendWindowPrefix(nil, table, w))/lower = record.AppendWindowPrefix(nil, table, w+2)/'
+
+plant 'erasure: hints that are turned off are overlooked' \
+  --test ./internal/test/sim TestErasureWaitsForHintsThatAreTurnedOff \
+  --edit node/erasure.go 's/if !stored || err != nil {/if stored || err != nil {/'
+
+plant 'erasure: a single node waits for tombstone GC' \
+  --test ./internal/test/sim TestErasureOnOneNode \
+  --edit survey/settled.go 's/v.Ring.Members() == 1/v.Ring.Members() == 0/'
+
+plant 'erasure: a single node does not wait for writes under way' \
+  --test ./internal/test/sim TestErasureOnOneNode \
+  --edit survey/settled.go 's/Add(k.env.Alone.Lag)/Add(-time.Hour)/'
+
+plant 'erasure: a single node drops later events' \
+  --test ./replica TestDropHidden \
+  --edit replica/hidden.go 's/record.PurgeForm{})/record.PurgeForm{Deleted: 1 << 32})/'
+
+plant 'erasure: retention leaves the files of synopses' \
+  --test ./storage TestRetentionExcisesSynopses \
+  --edit storage/internal/runs/edit.go 's/e.cutSynopses(src, span)/e.deleteSynopses(src, span)/'
+
+plant 'erasure: retention skips windows without rows' \
+  --test ./storage TestRetentionExcisesSynopses \
+  --edit storage/windows.go '/e.exciseRemnants(Span/d'
+
+plant 'erasure: the search of files overlooks split records' \
+  --test ./internal/test/remains TestFindsARecordAcrossBlocksOfALog \
+  --edit internal/test/remains/formats.go 's/{7, 11, 19}/{7, 11, 11}/'
