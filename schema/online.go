@@ -56,6 +56,9 @@ func BringOnline(id uint32, to Naming) Change {
 			if was.Undoable() && was.Identity() == holder.Identity() {
 				to.Undo.link(&next, holder.ID, t.ID)
 			}
+			if was.Undoable() && t.Identity() == holder.Identity() {
+				t.keepLongerRetention(holder)
+			}
 		}
 		next.adoptIndexes(t)
 		if err := next.adoptTypes(t); err != nil {
@@ -66,6 +69,14 @@ func BringOnline(id uint32, to Naming) Change {
 		}
 		next.pruneKeyspaces()
 		return next.fit()
+	}
+}
+
+// keepLongerRetention is for an undropped table that takes its name back. If the period was lengthened
+// while the table was offline, the table's own period would delete rows that the operator means to keep.
+func (t *Table) keepLongerRetention(holder *Table) {
+	if t.KeepsLessThan(holder) {
+		t.Retention, t.SuspendedRetention = holder.Retention, holder.SuspendedRetention
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -68,6 +69,9 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 		if u.holder != nil && slices.ContainsFunc(u.holder.StreamRules, hasPeriod) {
 			done.Warnings = append(done.Warnings, fmt.Sprintf(`the retention rules are suspended until you repeat "dunlin stream retention set": %v`, u.holder.StreamRules))
 		}
+		if warning := p.retentionWarning(u); warning != "" {
+			done.Warnings = append(done.Warnings, warning)
+		}
 		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,
 			Replaced: p.replaced(ctx, u.holder),
@@ -77,6 +81,27 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 }
 
 func hasPeriod(r schema.StreamRule) bool { return r.Days > 0 }
+
+// retentionWarning says which period applies after an undrop, if the two tables had different periods.
+func (p *Policy) retentionWarning(u undropping) string {
+	online := p.env.Catalog.View().Table(u.table.ID)
+	if online == nil || u.holder == nil || periodText(u.holder) == periodText(u.table) {
+		return ""
+	}
+	return fmt.Sprintf(`the retention of %s is now %s: the undropped table had %s, and the table that it replaced had %s. "dunlin table set" changes it`,
+		online.FullName(), periodText(online), periodText(u.table), periodText(u.holder))
+}
+
+func periodText(t *schema.TableView) string {
+	period := units.FormatDuration(t.RetentionPeriod().Duration())
+	switch {
+	case t.RetentionSuspended():
+		return period + " (suspended)"
+	case t.Retention == 0:
+		return "unlimited"
+	}
+	return period
+}
 
 // holdersOf lists the tables that lose their names.
 func holdersOf(plan []undropping) (holders []*schema.TableView) {
