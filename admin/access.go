@@ -45,6 +45,9 @@ var bodyLimits = map[string]int64{
 	"POST " + protocol.SegmentsPath: protocol.MaxRequestBytes,
 }
 
+const noDryRunParameter = `nothing was changed: no route takes dry_run as a parameter. For a dry run, POST the same body to ` +
+	`/v1/tables/{table}/plan or /v1/layout/plan, or add "dry_run": true to the body of a route that has that field`
+
 // serve makes a route's handler, which lets in its audience and audits what they change.
 func (s *Server) serve(rt route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -60,6 +63,10 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 		}
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
 			rt.handle(w, r)
+			return
+		}
+		if r.URL.Query().Has("dry_run") { // a route that ignored the parameter would make the change
+			fail(w, http.StatusBadRequest, noDryRunParameter, "dry_run")
 			return
 		}
 		memory := bounds.NewHolder(r, nil)

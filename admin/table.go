@@ -89,10 +89,6 @@ func (s *Server) planTable(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Query().Has("dry_run") {
-		fail(w, http.StatusBadRequest, "nothing was changed: for a dry run, POST the same body to /v1/tables/{table}/plan", "dry_run")
-		return
-	}
 	change, settings, ok := s.readTableChange(w, r)
 	if !ok {
 		return

@@ -21,14 +21,18 @@ import (
 // that SetTable would.
 func (n *Node) PlanTable(ctx context.Context, table string, change schema.Settings) (client.TablePlan, error) {
 	plan := client.TablePlan{Table: table}
-	doc := n.catalog.Document()
-	if doc == nil {
+	if n.catalog.Document() == nil {
 		return plan, coordinator.ErrNoCatalog
 	}
 	keyspace, name, _ := strings.Cut(table, ".")
 	if keyspace == "" || name == "" {
 		return plan, fmt.Errorf("table is %q: give keyspace.table", table)
 	}
+	// A node that has missed a longer period would call the previous period harmless.
+	if err := n.catalog.Refresh(ctx); err != nil {
+		return plan, fmt.Errorf("confirm the table's present settings: %w", err)
+	}
+	doc := n.catalog.Document()
 	next, _, err := doc.Schema.WithSettings(keyspace, name, change)
 	if err != nil {
 		return plan, err

@@ -111,12 +111,10 @@
   routes:
     - pattern: PUT /v1/tables/{table}
       does: Changes a table's settings. `{table}` is `keyspace.table`. `retention` is a period such as `30d`, or `unlimited`; a shorter period deletes data. `read_repair` is `blocking`, `async` or `off`.
-      parameters:
-        dry_run: Always refused. Use the next route for a dry run.
       request: admin.tableChange
       response: admin.setTable
     - pattern: POST /v1/tables/{table}/plan
-      does: Says what that change of settings would delete, and changes nothing.
+      does: Says what that change of settings would delete, and changes nothing. It needs a majority of the members, which confirms the present settings.
       request: admin.tableChange
       response: client.TablePlan
     - pattern: GET /v1/stream-retention
