@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -203,5 +204,19 @@ func askToForget(cmd *cobra.Command, c *client.Admin, name string, id uint32) er
 	if err := printOffline(cmd.ErrOrStderr(), list); err != nil {
 		return err
 	}
-	return confirm(cmd, "Delete their rows for good?")
+	if err := confirm(cmd, "Delete their rows for good?"); err != nil {
+		return err
+	}
+	// The answer may have taken long, and does not cover a table that went offline meanwhile.
+	current, err := c.Forget(cmd.Context(), name, client.ForgetOptions{ID: id, DryRun: true})
+	if err != nil {
+		return err
+	}
+	for _, t := range current.Tables {
+		shown := func(s client.OfflineTable) bool { return s.ID == t.ID && s.Since.Equal(t.Since) }
+		if !slices.ContainsFunc(list.Tables, shown) {
+			return fmt.Errorf("nothing was changed: %s (id %d) went offline after the list was shown; run the command again", t.Table, t.ID)
+		}
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 
 	"github.com/dunlindb/dunlin/catalog/invite"
@@ -210,6 +211,9 @@ func seed(plan []node, of int, wipe bool) string {
 	return plan[0].address(plan[0].ports.Internode)
 }
 
+// nodeEntry matches the names of a node's directory and log.
+var nodeEntry = regexp.MustCompile(`^n[0-9]{1,2}(\.log|\.left)?$`)
+
 // wipe removes the data of earlier runs: only directories and logs named
 // as this command names them.
 func wipe(plan []node) error {
@@ -217,15 +221,19 @@ func wipe(plan []node) error {
 		return nil
 	}
 	dir := filepath.Dir(plan[0].dir)
-	for _, pattern := range []string{"n[0-9]", "n[0-9][0-9]", "n[0-9].log", "n[0-9][0-9].log", "n[0-9].left", "n[0-9][0-9].left"} {
-		old, err := filepath.Glob(filepath.Join(dir, pattern))
-		if err != nil {
-			return fmt.Errorf("dev: wipe: %w", err)
+	entries, err := os.ReadDir(dir) // a glob would read a * or [ in dir as a pattern, and reach other directories
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("dev: wipe: %w", err)
+	}
+	for _, entry := range entries {
+		if !nodeEntry.MatchString(entry.Name()) {
+			continue
 		}
-		for _, path := range old {
-			if err := os.RemoveAll(path); err != nil {
-				return fmt.Errorf("dev: wipe: %w", err)
-			}
+		if err := os.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
+			return fmt.Errorf("dev: wipe: %w", err)
 		}
 	}
 	return nil
