@@ -174,6 +174,7 @@ func TestRestoreResumesAfterKill(t *testing.T) {
 		}
 		if c.step == "rows" {
 			proxy.killAt(t, "probe", 2, f.location)
+			outputOf(t, "", "table", "forget", "dunlin.events", "--yes", "--data-dir", n.dir) // spares the rows that were sent
 		}
 		proxy.succeeds(t, f.location)
 		if sent := proxy.sentBytes(); sent > c.mostSent {

@@ -184,7 +184,9 @@ func TestRestoreWithoutAnUndoWindow(t *testing.T) {
 INSERT INTO shop.readings (sensor, at, value) VALUES ('brief', toTimestamp(now()), 1) USING TTL 3`)
 	location := n.backUp()
 	await(t, 10*time.Second, "a row to expire", func() bool { return len(n.selectAll(`SELECT value FROM shop.readings`)) == 1 })
+	n.runCQL(`INSERT INTO shop.readings (sensor, at, value) VALUES ('later', toTimestamp(now()), 1)`)
 	n.restoreFails("add --yes", location, "--table", "shop.readings", "--replace")
+	requireSameLines(t, "after the refusal", n.selectAll(`SELECT sensor FROM shop.readings WHERE sensor = 'later'`), []string{"later"})
 	table := n.restore(location, "--table", "shop.readings", "--replace", "--yes").Tables[0]
 	if table.Rows != 1 || !table.Replaces || !table.UndoUntil.IsZero() {
 		t.Errorf("%+v", table)

@@ -33,6 +33,7 @@ type outage struct {
 	client     *client
 	registries []*prometheus.Registry // by machine, of the last boot
 	serial     int
+	password   string // of the administrator, once logIn has added it
 }
 
 const (

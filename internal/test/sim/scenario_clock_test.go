@@ -6,8 +6,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/node"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 const (
@@ -18,9 +18,7 @@ const (
 // retain sets the retention of events.
 func (o *outage) retain(d time.Duration) {
 	o.t.Helper()
-	if err := o.node(0).SetTable(o.t.Context(), "dunlin.events", schema.Settings{Retention: &d}); err != nil {
-		o.t.Fatal(err)
-	}
+	o.setRetention("dunlin.events", units.FormatDuration(d))
 }
 
 // wrongClock is a story of one node whose clock is 100 days ahead.
@@ -301,12 +299,14 @@ func TestRetentionAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutage(t, 1, everyday.with(func(c *node.Config) { c.ReplicationFactor = 1 }))
 		defer o.end()
+		o.must(Op{Kind: Append, Key: "s", Value: "old", Time: 2 * retention, Level: "all", Stamped: true})
 		o.retain(retention)
+		events := func() int { return len(o.must(Op{Kind: List, Key: "s", Level: "all"}).Values) }
 		floor := func() uint32 { return o.node(0).View().TableNamed("dunlin", "events").Floor }
-		if time.Sleep(23 * time.Hour); floor() != 0 {
+		if time.Sleep(23 * time.Hour); floor() != 0 || events() != 1 {
 			t.Error("windows were retired on the first day")
 		}
-		if time.Sleep(2 * time.Hour); floor() == 0 {
+		if time.Sleep(2 * time.Hour); floor() == 0 || events() != 0 {
 			t.Error("the retention has no effect")
 		}
 	})

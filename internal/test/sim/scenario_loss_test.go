@@ -73,14 +73,14 @@ func TestLossIsAccepted(t *testing.T) {
 					t.Errorf("%d ranges are without quorum, but %d with %d notes have no replica", got, ranges, lost)
 				}
 
-				_, err := o.node(0).Change(t.Context(), r)
+				_, err := o.changeLayout(0, r)
 				for _, want := range []string{fmt.Sprintf("keyspace ks: %d ranges", ranges), "tables notes", "--accept-data-loss"} {
 					if err == nil || !strings.Contains(err.Error(), want) {
 						t.Fatalf("without the acceptance: %v; want %q", err, want)
 					}
 				}
 				r.AcceptDataLoss = true
-				plan, err := o.node(0).Change(t.Context(), r)
+				plan, err := o.changeLayout(0, r)
 				if err != nil || len(plan.Losses) != 1 || plan.Losses[0].Ranges != ranges {
 					t.Fatalf("losses %v: %v", plan.Losses, err)
 				}
@@ -114,15 +114,19 @@ func TestLiveNodeIsNotGivenUp(t *testing.T) {
 		o := newGrowingOf(t, 4, 4, alike)
 		defer o.end()
 		o.withNotes(1)
+		o.logIn(0)
 		defer o.sever(3, 0)()
 		time.Sleep(30 * time.Second)
 		version := o.node(0).View().Version.Number
 		for _, kind := range []string{api.KindRemove, api.KindReplace} {
-			_, err := o.node(0).Change(t.Context(), api.ChangeRequest{Kind: kind, Node: o.node(3).Self().String(), AcceptDataLoss: true})
+			_, err := o.changeLayout(0, api.ChangeRequest{Kind: kind, Node: o.node(3).Self().String(), AcceptDataLoss: true})
 			if err == nil || !strings.Contains(err.Error(), "can reach it") {
 				t.Errorf("%s: %v", kind, err)
 			}
 		}
 		o.unchanged(version)
+		if keys, _ := o.onDisk(o.node(0).View().TableNamed("ks", "notes"), 0, 1, 2, 3); keys != lossNotes {
+			t.Errorf("%d of %d notes are left", keys, lossNotes)
+		}
 	})
 }

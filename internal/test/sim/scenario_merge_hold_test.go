@@ -2,15 +2,14 @@ package sim
 
 import (
 	"encoding/base64"
-	"errors"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"github.com/dunlindb/dunlin/admin"
 	api "github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
@@ -53,7 +52,7 @@ func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 		}
 		disk.FillUpTo(snapshot.Members[0].Report.Disk.Reserve + written*rowBytes/2)
 		err = s.refusesMerge("ks.a", id, "--as ks.a_old_")
-		if !errors.Is(err, admin.ErrMergeNoRoom) || !strings.Contains(err.Error(), s.node(small).Self().String()) || s.mergeFinding() != "" {
+		if statusOfProblem(err) != http.StatusInsufficientStorage || !strings.Contains(err.Error(), s.node(small).Self().String()) || s.mergeFinding() != "" {
 			t.Errorf("a merge without room: %v", err)
 		}
 		s.counts("ks.a", 0)
@@ -63,13 +62,13 @@ func TestMergeNeedsRoomAndHoldsItsTables(t *testing.T) {
 		for _, l := range append(s.c.between([]int{0, 1}, []int{2}), s.c.between([]int{2}, []int{0, 1})...) {
 			s.c.net.SetProfile(l[0], l[1], far)
 		}
-		first, err := s.node(0).MergeStep(t.Context(), "ks.a", api.MergeOptions{ID: id})
+		first, err := s.mergeStep(0, "ks.a", api.MergeOptions{ID: id})
 		if err != nil || first.Next == "" || s.mergeFinding() != api.SeverityNote {
 			t.Fatalf("the first step: %+v, %v", first, err)
 		}
 		disk.Fill(true)
 		time.Sleep(15 * time.Second)
-		_, err = s.node(0).MergeStep(t.Context(), "ks.a", api.MergeOptions{After: first.Next})
+		_, err = s.mergeStep(0, "ks.a", api.MergeOptions{After: first.Next})
 		if err == nil || !strings.Contains(err.Error(), "To finish the merge") || !strings.Contains(err.Error(), "dunlin table forget") {
 			t.Errorf("a step on a full disk: %v", err)
 		}

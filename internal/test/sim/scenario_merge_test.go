@@ -26,7 +26,7 @@ import (
 // tryMerge runs all steps of a merge through a node.
 func (o *outage) tryMerge(at int, name string, id uint32) (total api.Merged, _ error) {
 	for options := (api.MergeOptions{ID: id}); ; options.After = total.Next {
-		step, err := o.node(at).MergeStep(o.t.Context(), name, options)
+		step, err := o.mergeStep(at, name, options)
 		if err != nil {
 			return total, err
 		}
@@ -249,7 +249,7 @@ func TestMergeNeedsEveryCopy(t *testing.T) {
 		}
 		s.ask(2, wire.One, "INSERT INTO ks.a (p, c) VALUES ('only', 5)")
 		s.truncate("ks", "a")
-		if err := s.refusesMerge("ks.a", 0, s.node(2).Self().String()+" does not respond"); !errors.Is(err, admin.ErrMergeUnavailable) {
+		if err := s.refusesMerge("ks.a", 0, s.node(2).Self().String()+" does not respond"); statusOfProblem(err) != http.StatusServiceUnavailable {
 			t.Errorf("%v is not temporary", err)
 		}
 		mend()

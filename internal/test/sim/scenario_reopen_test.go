@@ -3,6 +3,7 @@ package sim
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -55,8 +56,11 @@ func (s *reopenStory) try(machine int, level wire.Consistency, statement string)
 // keep sets the retention period in days, and waits until the cutoff has risen if it has to.
 func (s *reopenStory) keep(days int) {
 	s.t.Helper()
-	period := time.Duration(days) * 24 * time.Hour
-	if err := s.node(s.driver).SetTable(s.t.Context(), "ks.w", schema.Settings{Retention: &period}); err != nil {
+	period := "unlimited"
+	if days > 0 {
+		period = fmt.Sprint(days, "d")
+	}
+	if err := s.call(s.driver, http.MethodPut, "/v1/tables/ks.w", api.TableSettings{Retention: period}, nil); err != nil {
 		s.t.Fatal(err)
 	}
 	s.await("the cutoff has risen", 7*time.Minute, func() bool { return s.table().RetiredAt(time.Now()) == s.table().Floor })

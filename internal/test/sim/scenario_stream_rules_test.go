@@ -57,7 +57,7 @@ func (s ruleStory) keeps(prefix string, old int) {
 // limit sets a period of three days, and returns as soon as some machines know its cutoff.
 func (s ruleStory) limit(prefix string, machines ...int) {
 	s.t.Helper()
-	s.define(0, schema.SetStreamRule(prefix, 3))
+	s.setRule(prefix, "3d")
 	began := time.Now()
 	for _, i := range machines {
 		for s.node(i).View().Builtin(schema.EventsTable).StreamRules.For(prefix).Cutoff == 0 {
@@ -73,15 +73,17 @@ func (s ruleStory) limit(prefix string, machines ...int) {
 func TestRulesFollowTheLongestPrefix(t *testing.T) {
 	runRuleStory(t, 3, func(s ruleStory) {
 		s.fill("debug/", "debug/pay/", "debug/slow/", "debug")
-		s.define(0, schema.SetStreamRule("debug/pay/", 0), schema.SetStreamRule("debug/slow/", 4))
+		s.setRule("debug/pay/", "none")
+		s.setRule("debug/slow/", "4d")
 		s.limit("debug/", 0)
 		time.Sleep(time.Minute)
 		s.keeps("debug/", 0)
 		s.keeps("debug/pay/", ruleStreams)
 
-		s.define(0, schema.DropStreamRule("debug/slow/"))
+		s.dropRule("debug/slow/")
 		s.run("TRUNCATE dunlin.events")
-		s.define(0, schema.SetStreamRule("debug/slow/", 0), schema.DropStreamRule("debug/pay/"))
+		s.setRule("debug/slow/", "none")
+		s.dropRule("debug/pay/")
 		if done := s.undrop(0, "dunlin.events", api.UndropOptions{}); len(done.Warnings) != 1 {
 			s.t.Errorf("the undrop warns %q", done.Warnings)
 		}
@@ -108,7 +110,7 @@ func TestRulesAreSuspendedByAMerge(t *testing.T) {
 		s.fill("debug/")
 		s.run("TRUNCATE dunlin.events")
 		s.limit("debug/", 0)
-		done, err := s.node(0).MergeStep(s.t.Context(), "dunlin.events", api.MergeOptions{})
+		done, err := s.mergeStep(0, "dunlin.events", api.MergeOptions{})
 		if err != nil || done.Next != "" || !done.RulesSuspended {
 			s.t.Fatalf("the merge returns %+v, %v", done, err)
 		}
@@ -127,7 +129,7 @@ func TestRulesOfAnOldCatalogDeleteNothing(t *testing.T) {
 		s.fill("debug/", "debug/pay/")
 		s.limit("debug/", 3, 4)
 		mend3, mend4 := s.sever(3, 0, 1, 2), s.sever(4, 0, 1, 2)
-		s.define(0, schema.SetStreamRule("debug/pay/", 0))
+		s.setRule("debug/pay/", "none")
 		time.Sleep(3 * time.Minute)
 		if overdue := s.metric(3, "dunlin_retention_overdue_seconds"); overdue < 120 {
 			s.t.Errorf("a node without a majority is %v s overdue", overdue)
@@ -154,7 +156,7 @@ func TestRulesSpareABackfill(t *testing.T) {
 		s.c.Stop(2)
 		time.Sleep(11 * time.Minute)
 		s.keeps("debug/", 0)
-		s.define(0, schema.SetStreamRule("debug/", 30))
+		s.setRule("debug/", "30d")
 		s.fill("debug/")
 		s.c.Start(2)
 		time.Sleep(7 * time.Minute)
@@ -170,7 +172,7 @@ func TestRulesOutlastAWrongClock(t *testing.T) {
 		s.powerCut(1, 1, 0, 2)
 		time.Sleep(7 * time.Minute)
 		s.keeps("debug/", 0)
-		s.define(0, schema.DropStreamRule("debug/"))
+		s.dropRule("debug/")
 		s.fill("debug/") // a tombstone from the future would hide these
 		s.keeps("debug/", ruleStreams)
 	})

@@ -58,7 +58,7 @@ func (s *cqlStory) warns(at int, statement, want string) {
 
 func (o *outage) undrop(at int, name string, options api.UndropOptions) api.Undropped {
 	o.t.Helper()
-	done, err := o.node(at).Undrop(o.t.Context(), name, options)
+	done, err := o.tryUndrop(at, name, options)
 	if err != nil {
 		o.t.Fatal(err)
 	}
@@ -192,7 +192,7 @@ func TestUndropAfterTruncate(t *testing.T) {
 		}
 
 		s.insertRows("ks.a", wire.Quorum, 10, 12)
-		if _, err := s.node(2).Undrop(t.Context(), "ks.a", api.UndropOptions{}); err == nil || !strings.Contains(err.Error(), "has rows") {
+		if _, err := s.tryUndrop(2, "ks.a", api.UndropOptions{}); err == nil || !strings.Contains(err.Error(), "has rows") {
 			t.Fatalf("an undrop over new rows: %v", err)
 		}
 		replaced := s.undrop(2, "ks.a", api.UndropOptions{Replace: true}).Tables[0].Replaced
@@ -321,7 +321,7 @@ func TestUndoGivesWayToAFullDisk(t *testing.T) {
 		if keys, _ := s.onDisk(a, full); keys > 0 {
 			t.Errorf("%d keys are left", keys)
 		}
-		if _, err := s.node(0).Undrop(t.Context(), "ks.elsewhere", api.UndropOptions{As: "ks.live", Replace: true}); err == nil || !strings.Contains(err.Error(), "is full") {
+		if _, err := s.tryUndrop(0, "ks.elsewhere", api.UndropOptions{As: "ks.live", Replace: true}); err == nil || !strings.Contains(err.Error(), "is full") {
 			t.Errorf("replacing a table that could not be kept: %v", err)
 		}
 	})
