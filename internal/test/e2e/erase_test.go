@@ -32,7 +32,7 @@ func (n *node) loadStream(stream, kind string, daysAgo, events int) (notes []str
 	var lines strings.Builder
 	for i := range events {
 		notes = append(notes, newMarker())
-		at := time.Now().AddDate(0, 0, -daysAgo).Unix() + int64(i)
+		at := time.Now().AddDate(0, 0, -daysAgo).Unix() - int64(i)
 		fmt.Fprintf(&lines, `{"stream":%q,"time":%d,"type":%q,"data":{"note":%q,"pad":"%x"}}`+"\n", stream, at, kind, notes[i], randomPadding())
 	}
 	outputOf(n.t, lines.String(), "event", "load", "-f", "-", "--node", n.host)

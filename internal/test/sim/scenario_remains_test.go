@@ -406,7 +406,7 @@ func TestValuesFreeSpace(t *testing.T) {
 			for i := range values {
 				markers = append(markers, s.newMarker())
 				value := api.Value{Data: []byte(markers[i] + s.randomText(12<<10))}
-				s.check(s.api.Put(t.Context(), bucket, fmt.Sprint(i), value, ttl, "all"))
+				s.check(s.api.Put(s.t.Context(), bucket, fmt.Sprint(i), value, ttl, "all"))
 			}
 			s.restartAll() // so that all values are in table files
 			if n := s.inTables(0, markers...); n < values {
@@ -424,7 +424,7 @@ func TestValuesFreeSpace(t *testing.T) {
 		}
 		deleted := put("deleted", 0)
 		for i := range values {
-			s.check(s.api.Delete(t.Context(), "deleted", fmt.Sprint(i), "all"))
+			s.check(s.api.Delete(s.t.Context(), "deleted", fmt.Sprint(i), "all"))
 		}
 		freed(time.Minute, "deleted", deleted)
 
