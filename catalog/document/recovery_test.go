@@ -81,6 +81,9 @@ func TestRecoveryRecordsWhatItsPlanCounts(t *testing.T) {
 		}
 		lost = plan.LostRanges
 		d = recoveredBy(t, d, ids...)
+		if d.RecoveryLoss == nil {
+			t.Fatalf("survivors %v: no loss is recorded", ids)
+		}
 		if got := d.RecoveryLoss; got.Ranges.Len() != lost || !slices.Equal(got.Keyspaces, []string{"dunlin"}) {
 			t.Errorf("survivors %v: the plan counts %d ranges, and the record has %d of %q", ids, lost, got.Ranges.Len(), got.Keyspaces)
 		}
