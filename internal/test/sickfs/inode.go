@@ -24,6 +24,7 @@ const (
 // Losses lists every kind of loss.
 var Losses = []Loss{LoseNothing, LoseAll, LosePages, LoseSectors}
 
+// String says what is lost.
 func (l Loss) String() string {
 	return [...]string{"nothing", "all", "pages", "sectors"}[l]
 }
