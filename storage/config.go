@@ -94,6 +94,9 @@ type Env struct {
 	// Outgrown hears that so many table files need a larger Config.Memory, and which: at the start,
 	// and again when they have outgrown that. It must not block, and may be nil.
 	Outgrown func(files, memory int64)
+	// AcceptDamagedLogs names logs of rows and hints, such as "rows/000013.log", whose damage does not stop
+	// this start. Their readable records are applied. See Engine.HandleAcceptedLogs.
+	AcceptDamagedLogs []string
 	// Simulated makes stores small and free of tickers, for virtual time.
 	Simulated bool
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/google/uuid"
 
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/storage/internal/sectors"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
@@ -47,6 +48,7 @@ type Engine struct {
 
 	meta, rows, hints *pebble.DB
 	freshLogs         *freshLogs         // the file system of all stores
+	replay            logfile.Replay     // below recorder; unused in a Workspace
 	recorder          *stopmark.Recorder // below freshLogs; nil in a Workspace
 	sectors           *sectors.Watch     // below recorder; nil in a Workspace
 	lock              *pebble.Lock       // of the directory
@@ -142,7 +144,8 @@ func newEngine(cfg Config, env Env) *Engine {
 		e.env.FS, e.health = vfs.WithDiskHealthChecks(env.FS, diskSlowAfter, nil, e.diskSlow)
 	}
 	e.watchSectors()
-	e.recorder = stopmark.NewRecorder(orderedMarkers{e.tableFS()})
+	e.replay.FS = orderedMarkers{e.tableFS()}
+	e.recorder = stopmark.NewRecorder(&e.replay)
 	e.freshLogs = &freshLogs{FS: e.recorder}
 	if !env.Simulated {
 		return e
@@ -162,7 +165,8 @@ func (e *Engine) openStores() error {
 	if err := e.lockDirectory(); err != nil {
 		return err
 	}
-	if err := e.checkLastStop(); err != nil {
+	accepted, err := e.checkLastStop()
+	if err != nil {
 		return err
 	}
 	cache := pebble.NewCache(e.memory.total)
@@ -183,7 +187,7 @@ func (e *Engine) openStores() error {
 		if s.dir == metaDir {
 			s.options.Lock = e.lock
 		}
-		db, err := pebble.Open(filepath.Join(e.cfg.Dir, s.dir), s.options)
+		db, err := e.openPebble(s.dir, s.options)
 		if err != nil {
 			return e.openError(s.dir, err)
 		}
@@ -192,9 +196,12 @@ func (e *Engine) openStores() error {
 			if err := errors.Join(e.checkFormat(), e.newest.load(e.meta), e.arrivals.load(e.facts)); err != nil {
 				return err
 			}
+			if err := e.acceptLogs(accepted); err != nil {
+				return err
+			}
 		}
 	}
-	return errors.Join(e.bulkKeys.load(e.rows), e.openRuns(rowOptions))
+	return errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions))
 }
 
 // complete is a file that exists once all three stores were made, so that a

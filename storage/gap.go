@@ -48,6 +48,8 @@ type Gap struct {
 	Incomplete bool `json:",omitempty"`
 	// Unwitnessed says that all other replicas were damaged there too when the block was dropped.
 	Unwitnessed bool `json:",omitempty"`
+	// LostLog says that the gap is a whole leaf of a node that has started with a damaged log.
+	LostLog bool `json:",omitempty"`
 }
 
 // Spans returns the keys that the gap makes unreadable, in order.

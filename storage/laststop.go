@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
@@ -24,11 +25,11 @@ import (
 //	valid           differ from the mark in any way                 | is refused: nothing was torn
 //	none            are valid to their ends                         | opens
 //	none            have an invalid chunk, proven synced by later   | is refused
-//	                chunks (syncedBeyond)                           |
+//	                chunks (logfile.Proven)                         |
 //	none            have an invalid chunk, and no such proof        | opens without the rest of the log
 //
 // A damaged or outdated mark counts as none. A row store that opens is still refused if it is behind
-// its checkpoint: see checkpoint.go.
+// its checkpoint: see checkpoint.go. An operator can overrule damage in a log of rows or hints: see acceptlog.go.
 //
 // The rules, and what breaks without each:
 //
@@ -57,31 +58,51 @@ func (e *Engine) lockDirectory() (err error) {
 
 // checkLastStop looks for damage in the logs and manifests of all stores, and then removes the marks of
 // a clean stop. Nothing changes until all stores have passed, so the next start finds the same damage.
-func (e *Engine) checkLastStop() error {
+//
+// It returns the damaged logs that the operator has accepted. The marks of their stores stay for acceptLogs.
+func (e *Engine) checkLastStop() (accepted []string, err error) {
 	for _, s := range e.stores() {
-		dir := filepath.Join(e.cfg.Dir, s.name)
-		if err := checkManifest(e.env.FS, dir); err != nil {
-			return e.openError(s.name, err)
-		}
-		if err := checkLogs(e.env.FS, dir); err != nil {
-			return e.openError(s.name, err)
+		if err := checkManifest(e.env.FS, filepath.Join(e.cfg.Dir, s.name)); err != nil {
+			return nil, e.openError(s.name, err)
 		}
 	}
+	if err := checkLogs(e.env.FS, filepath.Join(e.cfg.Dir, metaDir)); err != nil {
+		return nil, e.openError(metaDir, err)
+	}
+	if accepted, err = e.checkDataLogs(); err != nil {
+		return nil, err
+	}
 	for _, s := range e.stores() {
+		if len(logsOfStore(accepted, s.name)) > 0 {
+			continue
+		}
 		if err := stopmark.Remove(e.env.FS, filepath.Join(e.cfg.Dir, s.name)); err != nil {
-			return fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
+			return nil, fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
 		}
 	}
-	return nil
+	return accepted, nil
 }
 
-// checkMarked returns ErrCorrupt if a file of a kind differs from the mark of a clean stop.
-func checkMarked(fs FS, dir string, mark stopmark.Mark, kind stopmark.Kind) error {
-	damage, err := mark.Damage(fs, dir, kind)
-	if damage != "" {
-		return fmt.Errorf("%w: %s", ErrCorrupt, damage)
+// firstDamage turns the first of some damaged files into ErrCorrupt.
+func firstDamage(damaged []stopmark.Damage, err error) error {
+	if err != nil || len(damaged) == 0 {
+		return err
 	}
-	return err
+	return damageError(damaged[0])
+}
+
+func damageError(d stopmark.Damage) error { return fmt.Errorf("%w: %s", ErrCorrupt, d.Text) }
+
+// openPebble opens a store with file numbers that no client can guess.
+func (e *Engine) openPebble(name string, options *pebble.Options) (*pebble.DB, error) {
+	dir := filepath.Join(e.cfg.Dir, name)
+	if err := makeDir(e.env.FS, dir); err != nil {
+		return nil, err
+	}
+	if err := logfile.Renumber(e.env.FS, dir); err != nil {
+		return nil, err
+	}
+	return pebble.Open(dir, options)
 }
 
 // closeStores closes what is open, and unlocks the directory.

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
+	"github.com/dunlindb/dunlin/internal/test/imitate"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
@@ -91,7 +92,17 @@ func expectWhole(t *testing.T, state string, fs vfs.FS, records int) {
 			t.Errorf("%s: %s lacks its last write: %v", state, s.name, err)
 		}
 	}
+	expectNoForgery(t, state, e)
 	succeed(t, e.Close())
+}
+
+func expectNoForgery(t *testing.T, state string, e *Engine) {
+	t.Helper()
+	for _, s := range e.stores() {
+		if _, found, _ := get(s.db, []byte(imitate.Key)); found {
+			t.Errorf("%s: %s has applied a value as a batch", state, s.name)
+		}
+	}
 }
 
 // expectRefusal opens a disk twice: a refused start must not use up the evidence.
@@ -175,7 +186,7 @@ func TestMarkVouchesForOlderLiveLogs(t *testing.T) {
 	overwrite(t, emptied, older, nil)
 	expectRefusal(t, "an older log is emptied", emptied, filepath.Base(older))
 
-	// Without a mark, Pebble refuses all flipped bits there but those that look like the log's trailer.
+	// This flipped bit makes a chunk look like the log's trailer.
 	succeed(t, stopmark.Remove(fs, filepath.Dir(older)))
 	data[7]++
 	overwrite(t, fs, older, data)

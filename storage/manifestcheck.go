@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
 	"os"
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/rebuild"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
@@ -24,6 +27,10 @@ const (
 
 	// sectorSize is the smallest part of a write that a power loss keeps or loses as a whole.
 	sectorSize = 512
+
+	// lostFileNumbers is how many file numbers the records of a damaged place may have taken. A key that
+	// imitates a record must guess a number in a span of that length, among 2³².
+	lostFileNumbers = 256
 )
 
 // checkManifest returns ErrCorrupt if the manifest of the store in dir is damaged.
@@ -42,7 +49,7 @@ func checkManifest(fs FS, dir string) error {
 			return fmt.Errorf("%w: %s has a damaged record at byte %d", ErrCorrupt, fs.PathBase(path), at)
 		}
 	}
-	return checkMarked(fs, dir, stopmark.Read(fs, dir), stopmark.Manifest)
+	return firstDamage(stopmark.Read(fs, dir).Damaged(fs, dir, stopmark.Manifest))
 }
 
 func readManifest(fs FS, dir string) (path string, data manifestFile, err error) {
@@ -83,7 +90,7 @@ func (m manifestFile) damage() (at int, damaged bool) {
 // readableEnd returns the offset of the first invalid chunk, and the number of whole records before it.
 func (m manifestFile) readableEnd() (at, records int) {
 	for at < len(m) {
-		if rest := logBlockSize - at%logBlockSize; rest < manifestHeaderSize {
+		if rest := logfile.NextBlock(at) - at; rest < manifestHeaderSize {
 			at += rest // padding
 			continue
 		}
@@ -114,7 +121,7 @@ func (m manifestFile) looksTorn(at int) bool {
 	}
 	// A crash would have left this header as Pebble wrote it.
 	size := manifestChunkSize(chunk)
-	if !isManifestType(chunk[6]) || size < len(chunk) || at%logBlockSize+size > logBlockSize {
+	if !isManifestType(chunk[6]) || size < len(chunk) || at+size > logfile.NextBlock(at) {
 		return false
 	}
 	return size > len(chunk) || m.hasZeroedSector(at, at+size)
@@ -136,12 +143,73 @@ func (m manifestFile) hasZeroedSector(from, to int) bool {
 // recordBeginsAfter ignores the later chunks of a record, which may have overtaken its earlier
 // chunks on the way to the disk.
 func (m manifestFile) recordBeginsAfter(invalid int) bool {
-	for at := invalid + 1; at < len(m); at++ {
-		if _, chunkType := m.chunkAt(at); chunkType == manifestTypeFull || chunkType == manifestTypeFirst {
+	for at, chunk := range m.chunks() {
+		if at > invalid && beginsManifestRecord(chunk) {
 			return true
 		}
 	}
 	return false
+}
+
+// chunks yields the valid chunks with their offsets, also those after damage. A record has users' keys,
+// which can imitate chunks. So a chunk counts only where the writer can have put it: see nextHeader.
+func (m manifestFile) chunks() iter.Seq2[int, []byte] {
+	return func(yield func(int, []byte) bool) {
+		var nextFile uint64 // in the last record that has shown it
+		for at := 0; at < len(m); {
+			size, _ := m.chunkAt(at)
+			if size == 0 {
+				at = m.nextHeader(at, nextFile)
+				continue
+			}
+			nextFile = max(nextFile, m.nextFileAt(at))
+			if !yield(at, m[at:at+size]) {
+				return
+			}
+			at += size
+		}
+	}
+}
+
+// nextHeader returns the offset of the header that follows an invalid chunk.
+func (m manifestFile) nextHeader(invalid int, nextFile uint64) int {
+	chunk, nextBlock := m.restOfBlock(invalid), logfile.NextBlock(invalid)
+	if len(chunk) < manifestHeaderSize {
+		return nextBlock
+	}
+	if size := logfile.SizeByChecksum(chunk); size > 0 {
+		return invalid + size
+	}
+	// A torn header can have a part of its length, which then points into a key.
+	if end := invalid + manifestChunkSize(chunk); !m.hasZeroedSector(invalid, invalid+manifestHeaderSize) {
+		if size, _ := m.chunkAt(min(end, len(m))); size > 0 {
+			return end
+		}
+	}
+	// The next header may be anywhere. Every record has the store's next file number, and if that number
+	// is secret, it tells a record from a key.
+	if !logfile.IsSecret(nextFile) {
+		return nextBlock
+	}
+	for at := invalid + 1; at < invalid+len(chunk); at++ {
+		if number := m.nextFileAt(at); nextFile <= number && number <= nextFile+lostFileNumbers {
+			return at
+		}
+	}
+	return nextBlock
+}
+
+// nextFileAt returns the next file number of the record that a valid chunk begins, or else 0.
+func (m manifestFile) nextFileAt(at int) uint64 {
+	size, _ := m.chunkAt(at)
+	if size == 0 || !beginsManifestRecord(m[at:]) {
+		return 0
+	}
+	return rebuild.NextFile(m[at+manifestHeaderSize : at+size])
+}
+
+func beginsManifestRecord(chunk []byte) bool {
+	return chunk[6] == manifestTypeFull || chunk[6] == manifestTypeFirst
 }
 
 // chunkAt returns the size and type of a valid chunk, and zeros otherwise.
@@ -158,7 +226,7 @@ func (m manifestFile) chunkAt(at int) (size int, chunkType byte) {
 }
 
 func (m manifestFile) restOfBlock(at int) []byte {
-	return m[at:min(len(m), at+logBlockSize-at%logBlockSize)]
+	return m[at:min(len(m), logfile.NextBlock(at))]
 }
 
 func isManifestType(t byte) bool { return t >= manifestTypeFull && t <= manifestTypeLast }
@@ -168,5 +236,5 @@ func manifestChunkSize(header []byte) int {
 }
 
 func manifestChecksumMatches(chunk []byte) bool {
-	return binary.LittleEndian.Uint32(chunk) == logChecksum(chunk[6:])
+	return binary.LittleEndian.Uint32(chunk) == logfile.Checksum(chunk[6:])
 }

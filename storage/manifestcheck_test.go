@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"math/rand/v2"
 	"os"
@@ -14,23 +15,34 @@ import (
 	pebblerecord "github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/internal/test/imitate"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
+
+// secretNumber stands for a file number that no key knows.
+const secretNumber = 1_002_345_678_901
+
+// editWith is the beginning of a manifest's record, and some bytes in place of its tables' keys.
+func editWith(nextFile uint64, keys []byte) []byte {
+	const tagNextFile, noTag = 3, 0
+	return append(append(binary.AppendUvarint([]byte{tagNextFile}, nextFile), noTag), keys...)
+}
 
 // drawManifest writes random records with Pebble's writer, and returns the size of the file before the
 // last record too. Some records span blocks, and some leave padding.
 func drawManifest(t *testing.T, rng *rand.Rand) (m manifestFile, synced int) {
 	var file bytes.Buffer
 	w := pebblerecord.NewWriter(&file)
-	for range 2 + rng.IntN(4) {
+	for i := range uint64(2 + rng.IntN(4)) {
 		synced = file.Len()
-		toBlockEnd := max(1, logBlockSize-synced%logBlockSize-rng.IntN(3*manifestHeaderSize))
-		sizes := []int{1 + rng.IntN(200), 1 + rng.IntN(3000), 1 + rng.IntN(3*logBlockSize), toBlockEnd}
+		toBlockEnd := max(1, logfile.BlockSize-synced%logfile.BlockSize-rng.IntN(4*manifestHeaderSize))
+		sizes := []int{1 + rng.IntN(200), 1 + rng.IntN(3000), 1 + rng.IntN(3*logfile.BlockSize), toBlockEnd}
 		payload := make([]byte, sizes[rng.IntN(len(sizes))])
 		for i := range payload {
 			payload[i] = byte(rng.Uint32())
 		}
-		_, err := w.WriteRecord(payload)
+		_, err := w.WriteRecord(editWith(secretNumber+i, payload))
 		succeed(t, errors.Join(err, w.Flush()))
 	}
 	return file.Bytes(), synced
@@ -58,6 +70,69 @@ func TestTornManifestIsNotDamaged(t *testing.T) {
 	}
 }
 
+// FuzzTornManifest tears a manifest's last record, whose key the fuzzer chooses. Neither the check of a start
+// nor a rescue may take a part of that key for a record.
+func FuzzTornManifest(f *testing.F) {
+	for _, secret := range []bool{false, true} {
+		// Each byte of the header lies at the boundary of a sector in turn.
+		for shift := range uint16(4 * manifestHeaderSize) {
+			for _, lost := range []uint64{0, 1, 2, 0xf0f0_0000_0000_0005} {
+				f.Add(imitate.Plain(editWith(7, nil)), secret, sectorSize-shift, lost, 1000*uint32(shift))
+			}
+		}
+	}
+	f.Fuzz(func(t *testing.T, key []byte, secret bool, shift uint16, lost uint64, cut uint32) {
+		nextFile := uint64(7)
+		if secret {
+			nextFile = secretNumber
+		}
+		var file bytes.Buffer
+		w := pebblerecord.NewWriter(&file)
+		written := [][]byte{editWith(nextFile, make([]byte, shift)), editWith(nextFile, bytes.Repeat(key, 40_000/max(1, len(key))))}
+		_, err := w.WriteRecord(written[0])
+		succeed(t, err)
+		synced := file.Len()
+		_, err = w.WriteRecord(written[1])
+		succeed(t, err)
+		m := manifestFile(file.Bytes()[:file.Len()-int(cut)%(file.Len()-synced)])
+		for at := synced; at < len(m); at += sectorSize - at%sectorSize {
+			if sector := at/sectorSize - synced/sectorSize; lost>>(sector%64)&1 == 1 {
+				clear(m[at:min(len(m), at-at%sectorSize+sectorSize)])
+			}
+		}
+
+		if at, damaged := m.damage(); damaged {
+			t.Errorf("a power loss leaves damage at byte %d; %d were synced", at, synced)
+		}
+		if got := m.records(); len(got) == 0 || !slices.EqualFunc(got, written[:min(2, len(got))], bytes.Equal) {
+			t.Errorf("a rescue reads %d records, which are not those that were written", len(got))
+		}
+	})
+}
+
+// The zeros begin with a header, as they do in a torn record. Only the records after them show the damage.
+func TestZeroedHeaderInAManifestOfPebble(t *testing.T) {
+	fs := vfs.NewMem()
+	e := mustOpen(t, testConfig(), fs)
+	for i := range 30 {
+		succeed(t, e.hints.Set(storeKey(i), nil, nil))
+		succeed(t, e.hints.Flush())
+	}
+	succeed(t, e.Close())
+	_, intact, err := readManifest(fs, filepath.Join(testConfig().Dir, hintsDir))
+	succeed(t, err)
+	for at := range intact.chunks() {
+		if at < sectorSize || at > len(intact)-3*sectorSize {
+			continue
+		}
+		m := slices.Clone(intact)
+		clear(m[at : at+sectorSize])
+		if _, damaged := m.damage(); !damaged {
+			t.Errorf("zeros from byte %d of %d on are not found", at, len(m))
+		}
+	}
+}
+
 func TestDamageInManifests(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 2))
@@ -67,7 +142,7 @@ func TestDamageInManifests(t *testing.T) {
 			places = append(places, i, synced+i)
 		}
 		for _, at := range places {
-			if logBlockSize-at%logBlockSize < manifestHeaderSize {
+			if logfile.BlockSize-at%logfile.BlockSize < manifestHeaderSize {
 				continue // the byte may be padding
 			}
 			bit := byte(1) << rng.IntN(8)

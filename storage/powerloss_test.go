@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
+	"github.com/dunlindb/dunlin/internal/test/imitate"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
 )
 
@@ -82,13 +83,14 @@ func (o *outage) noteSynced(store string, key int) {
 	o.synced[store] = key
 }
 
-// writeAtRandom writes records of all sizes, mostly without a sync, and has logs recycled.
+// writeAtRandom writes records of all sizes, mostly without a sync, and has logs recycled. The values
+// imitate chunks.
 func (o *outage) writeAtRandom(t *testing.T, e *Engine, rng *rand.Rand, firstKey int, checkpoints bool) {
 	for key := firstKey; key < firstKey+40; key++ {
 		s := e.stores()[min(rng.IntN(5), 2)]
 		size := []int{100, 5000, 25_000}[rng.IntN(3)]
 		synced := rng.IntN(5) == 0
-		succeed(t, s.db.Set(storeKey(key), []byte(strings.Repeat("v", rng.IntN(size))), &pebble.WriteOptions{Sync: synced}))
+		succeed(t, s.db.Set(storeKey(key), imitate.Value(1, rng.IntN(size)), &pebble.WriteOptions{Sync: synced}))
 		if synced {
 			o.noteSynced(s.name, key)
 		}
@@ -119,7 +121,7 @@ func TestUnsyncedTailsNeverStopAStart(t *testing.T) {
 	for seed := range seeds {
 		rng := rand.New(rand.NewPCG(seed, 1))
 		disk := crashfs.New()
-		succeed(t, mustOpen(t, cfg, disk).Close())
+		succeed(t, mustOpen(t, cfg, withoutRenumbering{disk}).Close())
 		synced := map[string]int{}
 		for start := range 6 {
 			state := fmt.Sprintf("seed %d, start %d", seed, start)
@@ -129,13 +131,14 @@ func TestUnsyncedTailsNeverStopAStart(t *testing.T) {
 			var fs FS = watched
 			rolledBack := rng.IntN(3) == 0
 			if rolledBack {
-				fs = withoutMarks{fs}
+				fs = withoutMarks{withoutRenumbering{fs}}
 			}
 			e, err := Open(cfg, testEnv(fs))
 			if err != nil {
 				t.Fatalf("%s: %v", state, err)
 			}
 			expectSynced(t, state, e, synced)
+			expectNoForgery(t, state, e)
 			o.writeAtRandom(t, e, rng, 100*start, !rolledBack)
 			succeed(t, e.Close())
 			disk, synced = o.left, o.leftSynced

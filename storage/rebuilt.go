@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/rebuild"
 )
 
@@ -34,7 +35,7 @@ func readStoreFiles(dir string, files []os.DirEntry) (storeFiles, error) {
 		if number, err := strconv.ParseUint(digits, 10, 64); isTable && err == nil {
 			s.tables = append(s.tables, number)
 		}
-		if number := logNumber(f.Name()); number != 0 {
+		if number := logfile.Number(f.Name()); number != 0 {
 			s.logs = append(s.logs, number)
 		}
 	}
@@ -60,25 +61,20 @@ func (s storeFiles) disagree() bool {
 // records returns all records that can be read, also those after a damaged one.
 func (m manifestFile) records() (all [][]byte) {
 	var record []byte
-	begun := false
-	for at := 0; at < len(m); {
-		size, chunkType := m.chunkAt(at)
-		if size == 0 {
-			isPadding := logBlockSize-at%logBlockSize < manifestHeaderSize
-			begun = begun && isPadding
-			at++
+	next := -1 // where the record goes on; -1 if none has begun
+	for at, chunk := range m.chunks() {
+		switch {
+		case beginsManifestRecord(chunk):
+			record = nil
+		case at != next:
 			continue
 		}
-		if chunkType == manifestTypeFull || chunkType == manifestTypeFirst {
-			record = nil
-			begun = true
-		}
-		record = append(record, m[at+manifestHeaderSize:at+size]...)
-		if begun && (chunkType == manifestTypeFull || chunkType == manifestTypeLast) {
+		record = append(record, chunk[manifestHeaderSize:]...)
+		next = at + len(chunk) // a chunk that does not end its record fills its block
+		if chunk[6] == manifestTypeFull || chunk[6] == manifestTypeLast {
 			all = append(all, record)
-			begun = false
+			next = -1
 		}
-		at += size
 	}
 	return all
 }

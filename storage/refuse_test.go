@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -146,15 +147,18 @@ func TestMissingTable(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var removed []string
 	for _, name := range names {
-		if strings.HasSuffix(name, ".sst") {
+		if number, isTable := strings.CutSuffix(name, ".sst"); isTable {
+			removed = append(removed, number)
 			if err := mem.Remove("data/rows/" + name); err != nil {
 				t.Fatal(err)
 			}
 		}
 	}
 	var partial *PartialError
-	if _, err := Open(testConfig(), testEnv(mem)); !errors.As(err, &partial) || !strings.Contains(err.Error(), ".sst") && !strings.Contains(err.Error(), "0000") {
+	_, err = Open(testConfig(), testEnv(mem))
+	if !errors.As(err, &partial) || !slices.ContainsFunc(removed, func(number string) bool { return strings.Contains(err.Error(), number) }) {
 		t.Errorf("a store without its tables: %v", err)
 	}
 }

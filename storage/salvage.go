@@ -24,39 +24,6 @@ import (
 // by a copy of its readable blocks. So damage costs exactly the keys in the damaged blocks, whatever
 // lies between them in other files, and everything above reads the store as if it were intact.
 
-// cutLogs replaces each log in a directory of links by a copy of the records before its damage, if it
-// has any. Later logs stay: their writes are readable, and may complete a change of the table files.
-func cutLogs(links string) error {
-	files, err := os.ReadDir(links)
-	if err != nil {
-		return temporaryError(err)
-	}
-	for _, f := range files {
-		number := logNumber(f.Name())
-		if number == 0 {
-			continue
-		}
-		link := filepath.Join(links, f.Name())
-		data, err := os.ReadFile(link)
-		if err != nil {
-			return err
-		}
-		log := logFile{data, uint32(number)}
-		_, end := log.readableEnd()
-		if end == len(data) || log.closesAt(end) {
-			continue
-		}
-		// Writing through the link would change the data directory.
-		if err := os.Remove(link); err != nil {
-			return temporaryError(err)
-		}
-		if err := os.WriteFile(link, data[:end], 0o600); err != nil {
-			return temporaryError(err)
-		}
-	}
-	return nil
-}
-
 // liveTables names the table files of a store. Its directory may also have unfinished ones.
 func liveTables(db *pebble.DB) (names []string, err error) {
 	levels, err := db.SSTables()

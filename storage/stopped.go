@@ -182,7 +182,7 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 		s.LostFiles = true
 		dir, damaged, lost, err = w.rebuildStore(dir, stored, options)
 	} else {
-		damaged, lost, err = w.recoverStore(dir, options, salvage)
+		damaged, err = w.recoverStore(dir, options, salvage)
 	}
 	if err != nil {
 		return nil, false, e.openError(name, err)
@@ -197,19 +197,12 @@ func (w *Workspace) openStore(s *Stopped, name string, merger *pebble.Merger, sa
 	return db, hole || lost, nil
 }
 
-// recoverStore has Pebble flush the logs in a directory of links. With salvage it gets past a damaged
-// log, which lost reports, and replaces the damaged table files, which it returns.
-func (w *Workspace) recoverStore(links string, options *pebble.Options, salvage bool) (damaged []string, lost bool, err error) {
+// recoverStore has Pebble flush the logs in a directory of links, each up to its first invalid chunk. With
+// salvage it replaces the damaged table files, which it returns.
+func (w *Workspace) recoverStore(links string, options *pebble.Options, salvage bool) (damaged []string, err error) {
 	var tables []string
 	err = w.write(func() error {
 		db, err := pebble.Open(links, options)
-		// Only Pebble knows which logs it still needs, so its refusal tells that writes are lost.
-		if salvage && pebble.IsCorruptionError(err) {
-			lost = true
-			if err = cutLogs(links); err == nil {
-				db, err = pebble.Open(links, options)
-			}
-		}
 		if err != nil {
 			return err
 		}
@@ -219,7 +212,7 @@ func (w *Workspace) recoverStore(links string, options *pebble.Options, salvage 
 	if err == nil && salvage {
 		damaged, err = salvageTables(links, tables, options)
 	}
-	return damaged, lost, err
+	return damaged, err
 }
 
 // linkFiles makes a directory in parent with symbolic links to files of source.

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 const (
@@ -29,7 +31,7 @@ const (
 // witness tells a log that has lost synced writes from one that a crash has torn.
 //
 // After a crash, recovery ends without an error at the first invalid record of the newest log, unless
-// later records prove that it was synced: see checkLogs. Nothing in the log proves that of the last records.
+// later records prove that it was synced: see damagedLogs. Nothing in the log proves that of the last records.
 //
 // So a committer counts its batches that ask for Batch.Sync. The count is stored in the batch, and
 // written to a file after the log's sync and before any item is answered. The file is never ahead of
@@ -106,7 +108,7 @@ func (e *Engine) lacksSyncedBatch() (bool, error) {
 func (e *Engine) isBehind(slots []byte) (bool, error) {
 	for committer := range len(slots) / witnessSlot {
 		slot := slots[committer*witnessSlot:]
-		if binary.BigEndian.Uint32(slot[8:]) != logChecksum(slot[:8]) {
+		if binary.BigEndian.Uint32(slot[8:]) != logfile.Checksum(slot[:8]) {
 			continue
 		}
 		stored, err := e.syncCount(committer)
@@ -125,7 +127,7 @@ func (e *Engine) isBehind(slots []byte) (bool, error) {
 func (e *Engine) witnessSync(committer int, count uint64) {
 	var slot [witnessSlot]byte
 	binary.BigEndian.PutUint64(slot[:], count)
-	binary.BigEndian.PutUint32(slot[8:], logChecksum(slot[:8]))
+	binary.BigEndian.PutUint32(slot[8:], logfile.Checksum(slot[:8]))
 	if _, err := e.witness.file.WriteAt(slot[:], int64(committer)*witnessSlot); err != nil {
 		e.fatal(fmt.Errorf("storage: write %s: %w", witnessFile, err))
 	}

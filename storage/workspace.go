@@ -11,6 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 // What a Workspace uses, however many directories are open in it and however large they are.
@@ -108,7 +110,7 @@ func (l workspaceLogger) Fatalf(format string, args ...any) {
 
 func (w *Workspace) options(merger *pebble.Merger) *pebble.Options {
 	return &pebble.Options{
-		FS:                linkFS{checkedFS{vfs.Default}},
+		FS:                &logfile.Replay{FS: linkFS{checkedFS{vfs.Default}}},
 		Cache:             w.cache,
 		FileCache:         w.files,
 		Merger:            merger,

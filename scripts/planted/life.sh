@@ -30,12 +30,12 @@ plant 'life: a full disk takes the source of a merge' \
 
 plant 'life: a node starts without the end of its row log' \
   --life 90 'wrong rows, such as' \
-  --edit storage/laststop.go 's/checkLogs(e.env.FS, dir); err != nil/checkLogs(e.env.FS, dir); false/' \
+  --edit storage/acceptlog.go 's/range damaged {/range damaged[:0] {/' \
   --edit storage/checkpoint.go 's/return errOlderRows/return nil/'
 
 plant 'life: a node starts with an older catalog' \
   --life 10 'it has the rows of another|stopped cleanly with catalog version' \
-  --edit storage/laststop.go 's/checkLogs(e.env.FS, dir); err != nil/checkLogs(e.env.FS, dir); false/' \
+  --edit storage/laststop.go 's/metaDir)); err != nil/metaDir)); false/' \
   --edit replica/tableids.go 's/table >= v.NextTable()/table >= v.NextTable() \&\& false/'
 
 plant 'life: one full disk fails quorum reads' \

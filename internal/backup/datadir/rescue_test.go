@@ -179,7 +179,7 @@ func TestRescueKeepsRangeDeletions(t *testing.T) {
 	}
 }
 
-// TestRescueOfADamagedLog: Pebble refuses the log, because a later one proves that it was complete.
+// TestRescueOfADamagedLog: the log is refused, because a later one proves that it was complete.
 // Only the writes from the damage to the end of that log are lost.
 func TestRescueOfADamagedLog(t *testing.T) {
 	d := newDisk(t, kit.Cluster(t, kit.Members(1), 1, kit.Rows), 1)
@@ -210,7 +210,7 @@ func TestRescueOfADamagedLog(t *testing.T) {
 	damaged[len(damaged)*9/10] ^= 0x10
 	d.must(os.WriteFile(name, damaged, 0o600))
 	_, err = tryOpen(t, levelOne(), d)
-	expectError(t, err, "replaying WAL", "--rescue")
+	expectError(t, err, filepath.Base(name)+" has a damaged record", "--rescue")
 
 	r := open(t, rescuing(), d)
 	if lost, gone := r.missing(kit.Rows.ID, kept), r.missing(kit.Rows.ID, hit); lost > 0 || gone != len(hit) {

@@ -65,6 +65,7 @@ var layers = [][]string{
 		"certs",
 		"internal/measure/usage: usage and rate limits by user",
 		"internal/replication/tally: sums of applied writes",
+		"storage/internal/logfile: reads write-ahead logs",
 		"internal/query/logql: the query language",
 	},
 	3: {

@@ -4,14 +4,14 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
-	"github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 // LogName is the name of a log.
@@ -143,7 +143,7 @@ func Replay(db *pebble.DB, dir string, number uint64) (whole bool, err error) {
 			return nil
 		}
 		batch := db.NewBatch()
-		if err := batch.SetRepr(repr); err != nil {
+		if err := batch.SetRepr(slices.Clone(repr)); err != nil {
 			return errUndecodable
 		}
 		return errors.Join(db.Apply(batch, pebble.NoSync), batch.Close())
@@ -154,22 +154,16 @@ func Replay(db *pebble.DB, dir string, number uint64) (whole bool, err error) {
 var errUndecodable = errors.New("the batch cannot be decoded")
 
 func readBatches(dir string, number uint64, visit func(batchrepr.Header, []byte) error) (whole bool, err error) {
-	file, err := os.Open(filepath.Join(dir, LogName(number)))
+	log, err := logfile.Read(vfs.Default, filepath.Join(dir, LogName(number)))
 	if err != nil {
 		return false, err
 	}
-	defer file.Close() // it is only read
-	log := newLogReader(record.NewReader, file, number)
-	for {
-		var repr []byte
-		next, err := log.Next()
-		if err == nil {
-			repr, err = io.ReadAll(next)
+	for records := log.Reader(); ; {
+		repr := records.Next()
+		if repr == nil {
+			return records.Closed(), nil
 		}
-		header, ok := batchrepr.ReadHeader(repr)
-		if err != nil || !ok {
-			return errors.Is(err, io.EOF), nil
-		}
+		header, _ := batchrepr.ReadHeader(repr)
 		switch err := visit(header, repr); {
 		case errors.Is(err, errUndecodable):
 			return false, nil
@@ -177,11 +171,6 @@ func readBatches(dir string, number uint64, visit func(batchrepr.Header, []byte)
 			return false, err
 		}
 	}
-}
-
-// newLogReader is generic because Pebble does not export the type of a log's number.
-func newLogReader[Number ~uint64](open func(io.Reader, Number) *record.Reader, file io.Reader, number uint64) *record.Reader {
-	return open(file, Number(number))
 }
 
 // changesFiles reports whether a batch records an ingestion or an excise. The store has the ingested

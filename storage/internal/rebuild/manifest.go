@@ -104,10 +104,17 @@ func (m *Manifest) tablesIn(files []uint64) (tables []table) {
 
 // edit is one record.
 type edit struct {
-	firstLog                         uint64
+	firstLog, nextFile               uint64
 	deleted                          []uint64
 	added                            map[uint64]table
 	createdBackings, removedBackings []uint64
+}
+
+// NextFile returns the store's next file number according to a record, or 0. The number precedes all keys,
+// so the first part of a record is enough.
+func NextFile(record []byte) uint64 {
+	e, _ := decodeEdit(record)
+	return e.nextFile
 }
 
 func decodeEdit(record []byte) (e edit, ok bool) {
@@ -119,7 +126,9 @@ func decodeEdit(record []byte) (e edit, ok bool) {
 			d.bytes()
 		case tagFirstLog:
 			e.firstLog = d.number()
-		case tagNextFile, tagLastSequence:
+		case tagNextFile:
+			e.nextFile = d.number()
+		case tagLastSequence:
 			d.number()
 		case tagDeletedTable:
 			d.number() // its level

@@ -107,17 +107,27 @@ func Read(disk vfs.FS, dir string) Mark {
 // Valid reports whether the store was stopped cleanly, and has not been opened since.
 func (m Mark) Valid() bool { return len(m.files) > 0 }
 
-// Damage describes the first file of a kind that differs from the mark. It returns "" if none does.
-func (m Mark) Damage(disk vfs.FS, dir string, kind Kind) (string, error) {
+// Damage is a damaged file of a store.
+type Damage struct {
+	File string
+	Text string // a sentence that names the file
+}
+
+// Damaged returns the files of a kind that differ from the mark, oldest first.
+func (m Mark) Damaged(disk vfs.FS, dir string, kind Kind) (all []Damage, err error) {
 	for _, f := range m.files {
 		if k, _ := parseName(f.Name); k != kind {
 			continue
 		}
-		if damage, err := f.damage(disk, dir); damage != "" || err != nil {
-			return damage, err
+		text, err := f.damage(disk, dir)
+		if err != nil {
+			return nil, err
+		}
+		if text != "" {
+			all = append(all, Damage{f.Name, text})
 		}
 	}
-	return "", nil
+	return all, nil
 }
 
 func (f file) damage(disk vfs.FS, dir string) (string, error) {

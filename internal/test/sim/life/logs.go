@@ -34,7 +34,7 @@ func (w *world) flipBitAtEndOfLog() {
 	}
 	w.stopOrKill(m)
 	logs := slices.DeleteFunc(w.cluster.Disk(m.index).Files(dir), func(f disk.File) bool { return !isStoreLog(f) })
-	for _, f := range slices.Backward(logs) { // their numbers have leading zeros
+	for _, f := range slices.Backward(logs) { // their numbers have equally many digits
 		if end := recordsEnd(f); end > 0 {
 			w.damageBit(m, f, 8*end-1-w.drawBelow(8*min(reach, end)))
 			w.happened("flipped bit at the end of a log")
@@ -61,7 +61,7 @@ func recordsEnd(f disk.File) (end int) {
 		header := f.Content[at:]
 		rest := logBlockSize - at%logBlockSize
 		switch {
-		case rest >= logHeaderSize && int(binary.LittleEndian.Uint32(header[7:])) == number:
+		case rest >= logHeaderSize && binary.LittleEndian.Uint32(header[7:]) == uint32(number):
 			at += logHeaderSize + int(binary.LittleEndian.Uint16(header[4:]))
 			if header[6] >= logTypeSynced {
 				at += logSyncedHeaderSize - logHeaderSize

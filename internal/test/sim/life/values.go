@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/imitate"
 )
 
 // In the model of dunlin.kv, a bucket is a partition and a key is a row.
@@ -30,7 +31,7 @@ func (w *world) putValue() {
 	bucket, key := w.drawKey()
 	r := w.valueRequest(http.MethodPut, bucket, key)
 	marker := randomText(w.draw, markerLength)
-	payload := marker + strings.Repeat("\x00", oneOf(w.draw, 0, 0, 0, 100, 100, w.settings.EventBytes-markerLength))
+	payload := marker + imitations(oneOf(w.draw, 0, 0, 0, 100, 100, w.settings.EventBytes-markerLength))
 	r.setBody(oneOf(w.draw, "text/plain", "application/octet-stream"), payload)
 	var ttl time.Duration
 	if w.chance(4) {
@@ -48,6 +49,12 @@ func (w *world) putValue() {
 	}
 	row := w.tables[valuesTable].row(bucket, key)
 	row.versions = append(row.versions, v)
+}
+
+// imitations pads a value with bytes that look like the chunks of a log. They repeat, and so compress as zeros do.
+func imitations(size int) string {
+	const period = 200
+	return strings.Repeat(string(imitate.Value(1, period)), size/period+1)[:size]
 }
 
 func (w *world) deleteValue() {
