@@ -100,6 +100,8 @@ type Env struct {
 	// Abstains reports whether this replica may have forgotten a Paxos vote in a range, and after when
 	// a comparison must begin to bring it back; nil: never.
 	Abstains func(id token.RangeID) (after time.Time, abstains bool)
+	// LostLog reports whether this replica may lack rows of a range outside its gaps; nil: never.
+	LostLog func(id token.RangeID) bool
 	// OnCorrupt hears of a range of which something cannot be read; nil: nobody does.
 	OnCorrupt  func(id token.RangeID, err error)
 	Logger     *slog.Logger

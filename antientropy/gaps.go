@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/dunlindb/dunlin/antientropy/message"
@@ -56,6 +55,9 @@ func (a *AntiEntropy) fill(ctx context.Context, v *schema.View, peer ring.NodeID
 // have had it by its horizon, was deleted, unless one of the others has it: a client may have
 // stamped it long ago. shown is false if the peer cannot read these rows, which are then
 // as they were.
+//
+// Another replica that is damaged there may have had any of the rows, so they all stay. After a damaged log
+// they do not: one fault can damage the logs of several nodes, and each of them then doubts every row.
 func (a *AntiEntropy) check(
 	ctx context.Context, v *schema.View, peer ring.NodeID, others []ring.NodeID, g storage.Gap, after []byte,
 ) (next []byte, shown bool, err error) {
@@ -65,13 +67,19 @@ func (a *AntiEntropy) check(
 	}
 	theirs, err := a.horizonOf(ctx, peer, about)
 	if err != nil {
-		return nil, true, err
+		return nil, reasonOf(err) != reasonLostLog, err
 	}
 	about.Horizon = max(about.Horizon, theirs)
 	next, listed, err := a.fetch(ctx, peer, g, about, p, func(p message.Part, keys [][]byte) error {
 		for _, other := range others {
-			if keys, err = a.lacks(ctx, other, about, p, keys); err != nil {
-				return err
+			missing, err := a.lacks(ctx, other, about, p, keys)
+			switch reason := reasonOf(err); {
+			case err == nil:
+				keys = missing
+			case reason != reasonPartly && reason != reasonCorrupt:
+				return err // if the check ended without the peer's word, deleted rows would stay for good
+			case !g.LostLog:
+				keys = nil
 			}
 		}
 		doubted := record.PurgeForm{Horizon: about.Horizon, Deleted: about.Horizon, Kept: v.KeptTombstones(g.Leaf.Table, about.Horizon)}
@@ -89,7 +97,7 @@ func (a *AntiEntropy) check(
 // a list would grow with the windows of the store, for each gap.
 func (a *AntiEntropy) horizonOf(ctx context.Context, peer ring.NodeID, about message.Subject) (int64, error) {
 	about.Horizon = 0 // a peer whose horizon is larger responds with that alone
-	m := message.LeavesRequest{Subject: about, After: &record.Leaf{Range: about.ID, Table: math.MaxUint32}}
+	m := message.LeavesRequest{Subject: about, After: &record.Leaf{Range: about.ID, Table: horizonOnly}}
 	body, err := a.call(ctx, peer, message.Leaves, m.Encode())
 	if err != nil {
 		return 0, err
@@ -98,16 +106,11 @@ func (a *AntiEntropy) horizonOf(ctx context.Context, peer ring.NodeID, about mes
 	return answer.Horizon, err
 }
 
-// lacks returns those of some keys of a part that a peer has not as they are here. A peer that is
-// damaged there may have had any of them, so none is returned. Any other failure is an error: if the
-// check ended without the peer's word, deleted rows would stay for good.
+// lacks returns those of some keys of a part that a peer has not as they are here.
 func (a *AntiEntropy) lacks(ctx context.Context, peer ring.NodeID, about message.Subject, p message.Part, keys [][]byte) ([][]byte, error) {
 	var missing [][]byte
 	for len(keys) > 0 {
 		c, err := a.differ(ctx, peer, about, p)
-		if reason := reasonOf(err); reason == reasonPartly || reason == reasonCorrupt {
-			return nil, nil
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -56,6 +56,7 @@ type rebuild struct {
 	progress map[uint64]*gapProgress
 	// recovered has the Since of each unwitnessed damage of which a peer had a row that was missing here.
 	recovered map[int64]bool
+	unchecked token.Set // the ranges that reportUnchecked has counted
 }
 
 // gapProgress is what is remembered of a gap between passes.
@@ -127,6 +128,7 @@ func (r *rebuild) forgetAllBut(gaps []storage.Gap) {
 	maps.DeleteFunc(r.progress, func(id uint64, _ *gapProgress) bool { return !ids[id] })
 	if len(gaps) == 0 {
 		clear(r.recovered)
+		r.unchecked = token.Set{}
 	}
 }
 
@@ -192,6 +194,9 @@ func (p *pass) fill(ctx context.Context, g storage.Gap) {
 // Where none has, they stay.
 func (p *pass) check(ctx context.Context, g storage.Gap) {
 	others := p.others(p.view, g.Leaf)
+	if len(others) == 0 {
+		p.reportUnchecked(g)
+	}
 	for after := []byte(nil); len(others) > 0; {
 		next, ok := p.checkNext(ctx, p.view, g, others, after)
 		if !ok {
@@ -206,22 +211,23 @@ func (p *pass) check(ctx context.Context, g storage.Gap) {
 
 // checkNext compares the next rows with the first replica that can read them. ok is false if
 // some that may be able to do not answer.
-func (r *rebuild) checkNext(ctx context.Context, v *schema.View, g storage.Gap, others []ring.NodeID, after []byte) (next []byte, ok bool) {
+func (p *pass) checkNext(ctx context.Context, v *schema.View, g storage.Gap, others []ring.NodeID, after []byte) (next []byte, ok bool) {
 	refused := 0
 	for _, id := range others {
-		if !r.a.env.Alive(id) {
+		if !p.a.env.Alive(id) {
 			continue
 		}
-		beside := slices.DeleteFunc(slices.Clone(others), func(o ring.NodeID) bool { return o == id || !r.a.env.Alive(o) })
-		next, shown, err := r.peers.check(ctx, v, id, beside, g, after)
+		beside := slices.DeleteFunc(slices.Clone(others), func(o ring.NodeID) bool { return o == id || !p.a.env.Alive(o) })
+		next, shown, err := p.peers.check(ctx, v, id, beside, g, after)
 		if err == nil {
 			return next, true
 		}
-		r.a.env.Logger.Debug("cannot compare rows with a replica", "node", id, "range", g.Leaf.Range, "error", err)
+		p.a.env.Logger.Debug("cannot compare rows with a replica", "node", id, "range", g.Leaf.Range, "error", err)
 		if shown {
 			continue
 		}
 		if refused++; refused == len(others) {
+			p.reportUnchecked(g)
 			return next, true
 		}
 	}

@@ -23,6 +23,7 @@ const (
 	reasonStale   = "stale_catalog" // the two do not know the same last change of the range
 	reasonMoved   = "moved"         // one of the two does not hold the range
 	reasonPartly  = "quarantine"    // something of what was asked for is missing here
+	reasonLostLog = "lost_log"      // this node cannot tell which rows of the range were deleted
 	reasonBusy    = "busy"          // the range is being changed on behalf of the peer
 	reasonCorrupt = "corrupt"       // what was asked for cannot be read here
 	reasonMessage = "bad_message"   // the question cannot be read
@@ -58,7 +59,7 @@ func refused(err error) error {
 func reasonOf(err error) string {
 	if control, ok := errors.AsType[*wire.ControlError](err); ok {
 		switch control.Kind {
-		case reasonStale, reasonMoved, reasonPartly, reasonBusy, reasonCorrupt, reasonMessage:
+		case reasonStale, reasonMoved, reasonPartly, reasonLostLog, reasonBusy, reasonCorrupt, reasonMessage:
 			return control.Kind
 		}
 	}
@@ -216,6 +217,9 @@ func (a *AntiEntropy) serveLeaves(ctx context.Context, from ring.NodeID, body []
 	}
 	v, t, err := a.admit(from, &m.Subject)
 	if err != nil {
+		return nil, err
+	}
+	if err := a.vouch(&m); err != nil {
 		return nil, err
 	}
 	answer := message.LeavesAnswer{Horizon: a.purge.Horizon(m.ID)}

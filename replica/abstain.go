@@ -25,6 +25,8 @@ type abstentions struct {
 	// since has when each range was last dropped, or else when this process started. A map is
 	// replaced, never changed.
 	since atomic.Pointer[map[token.RangeID]time.Time]
+	// lostLog says that the abstentions follow a damaged log that an operator has accepted.
+	lostLog atomic.Bool
 }
 
 func (a *abstentions) has(id token.RangeID) bool {
@@ -99,7 +101,7 @@ func (r *Replica) abstain(parts []storage.Gap) error {
 // sessions that began after a time.
 func (r *Replica) ResumeVoting(verified func(id token.RangeID, after time.Time) bool) error {
 	if len(*r.abstentions.since.Load()) == 0 {
-		return nil
+		return r.endLostLog()
 	}
 	return r.changeAbstentions(func(since map[token.RangeID]time.Time) {
 		maps.DeleteFunc(since, func(id token.RangeID, dropped time.Time) bool {

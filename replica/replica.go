@@ -176,17 +176,25 @@ func New(cfg Config, env Env) (*Replica, error) {
 			return nil, err
 		}
 	}
-	if env.View == nil || env.View() == nil {
-		return r, nil
-	}
-	if err := r.checkTableIDs(env.View()); err != nil {
+	if err := r.adoptFirst(); err != nil {
 		return nil, err
 	}
-	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.
-	if err := r.Adopt(r.ctx, env.View()); err != nil {
+	if err := r.loadLostLog(); err != nil {
 		return nil, err
 	}
 	return r, nil
+}
+
+// adoptFirst adopts Env.View's view, if there is one.
+func (r *Replica) adoptFirst() error {
+	if r.env.View == nil || r.env.View() == nil {
+		return nil
+	}
+	if err := r.checkTableIDs(r.env.View()); err != nil {
+		return err
+	}
+	// This has no deadline: emptying a thousand ranges takes long on a slow disk, and a failure ends the start.
+	return r.Adopt(r.ctx, r.env.View())
 }
 
 // View returns the view that the whole replica serves by; nil before the first.

@@ -15,11 +15,11 @@ plant 'logs: an outdated mark is believed' \
 
 plant 'logs: any later chunk proves a sync' \
   --test ./storage TestUnsyncedTailsNeverStopAStart \
-  --edit storage/logcheck.go 's/len(offsets) > 2/len(offsets) > 0/'
+  --edit storage/internal/logfile/hole.go 's/s.distinct > 2/s.distinct > 0/'
 
 plant 'logs: no later chunk proves a sync' \
   --test ./storage TestDamageBeforeASyncedRecordIsRefusedAfterACrash \
-  --edit storage/logcheck.go 's/if newest && log.syncedBeyond(end) || /if /'
+  --edit storage/logcheck.go 's/hole == logfile.Proven/hole > logfile.Proven/'
 
 plant 'logs: a checkpoint is not synced' \
   --test ./replica TestRowsBeforeAFenceAreNeverLostSilently \
@@ -40,3 +40,39 @@ plant 'logs: a table id is given out twice' \
 plant 'logs: manifests are switched without a sync' \
   --test ./storage TestManifestSwitchSurvivesAPowerLoss \
   --edit storage/markersync.go 's/return syncDir(o.FS, o.PathDir(path))/return nil/'
+
+plant 'logs: file numbers can be guessed' \
+  --test ./storage TestImitationAtTheEndOfARecycledLog \
+  --edit storage/laststop.go 's/logfile.Renumber(e.env.FS, dir)/logfile.Renumber(e.env.FS, e.cfg.Dir)/'
+
+plant 'logs: Pebble reads a log by itself' \
+  --test ./storage TestImitationAtTheEndOfARecycledLog \
+  --edit storage/internal/logfile/replay.go 's/err != nil || number == 0/err != nil || number >= 0/'
+
+plant 'logs: any chunk of a log with a guessable number is proof' \
+  --test ./storage TestImitationAtTheEndOfARecycledLog \
+  --edit storage/internal/logfile/hole.go 's/IsSecret(l.Number) || r.at%BlockSize == 0/true/'
+
+plant 'logs: a key in a manifest passes for a record' \
+  --test ./storage FuzzTornManifest \
+  --edit storage/manifestcheck.go 's/nextFile <= number && number <= nextFile+lostFileNumbers/number > 0/'
+
+plant 'logs: any name accepts a damaged log' \
+  --test ./storage TestAcceptingALogOverrulesNothingElse \
+  --edit storage/acceptlog.go 's/!slices.Contains(e.env.AcceptDamagedLogs, name)/len(e.env.AcceptDamagedLogs) == 0/'
+
+plant 'logs: the mark goes before the acceptance is stored' \
+  --test ./storage TestAcceptanceOutlastsItsEvidence \
+  --edit storage/laststop.go 's/len(logsOfStore(accepted, s.name)) > 0/false/'
+
+plant 'logs: an accepted log puts no row in doubt' \
+  --test ./replica TestAcceptedLogPutsAllRowsInDoubt \
+  --edit replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'
+
+plant 'logs: counters keep their shards after an accepted log' \
+  --test ./replica TestShardsEndWithAnAcceptedLog \
+  --edit replica/lostlog.go '/r.shardIDs.forget(id)/d'
+
+plant 'logs: a node that has lost a log is a witness' \
+  --test ./antientropy TestWitnessesAfterADamagedLog \
+  --edit antientropy/lostlog.go 's/|| !a.env.LostLog(m.ID)/|| true/'

@@ -25,7 +25,7 @@ func (e *exam) checkLostData() {
 		case r.PossiblyLostRanges > 0:
 			f.Severity = client.SeverityWarning
 			f.Summary = fmt.Sprintf("Node %s may have lost data in %s", m.name(), units.Count(r.PossiblyLostRanges, "range", "ranges"))
-			f.Detail = `A row that was damaged on all replicas is gone. The log names the ranges, under "all replicas are damaged among the same keys". This is shown until the node restarts.`
+			f.Detail = `A row that was damaged on all replicas is gone. After a damaged log, deleted rows may be back. The node's log says "all replicas are damaged among the same keys" or "no healthy replica can check". This is shown until the node restarts.`
 		default:
 			continue
 		}
