@@ -303,6 +303,7 @@ shutdown:
   delay: 0s
 
 # How long a graceful stop waits for requests in flight, after shutdown.delay.
+# A node that has not stopped 30s later exits with an error.
 # --stop-timeout, DUNLIN_STOP_TIMEOUT
 stop_timeout: 15s
 

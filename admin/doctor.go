@@ -118,6 +118,9 @@ func (s *Server) addReports(ctx context.Context, status *Status) {
 		if m.Report.Disk.Full {
 			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %s refuses writes, because its disk is full: run "dunlin doctor"`, units.ShortID(row.ID)))
 		}
+		if m.Report.DiskLags() {
+			status.Warnings = append(status.Warnings, fmt.Sprintf(`the disk of node %s hangs or is very slow: run "dunlin doctor"`, units.ShortID(row.ID)))
+		}
 		if len(m.Report.Repair.Quarantined) > 0 {
 			status.Warnings = append(status.Warnings, fmt.Sprintf(`node %s cannot read some of its rows: run "dunlin doctor"`, units.ShortID(row.ID)))
 		}

@@ -187,7 +187,7 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Timeouts.CQLStatement }},
 		{key: "shutdown.delay", kind: kindDuration, help: "How long a stopping node keeps serving after /readyz has turned 503, so that load balancers can move away.\nSet it above the time that yours needs to notice, such as 10s. A second SIGTERM or SIGINT skips it.",
 			field: func(c *Config) any { return &c.Node.ShutdownDelay }},
-		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop waits for requests in flight, after shutdown.delay.",
+		{key: "stop_timeout", kind: kindDuration, help: "How long a graceful stop waits for requests in flight, after shutdown.delay.\nA node that has not stopped 30s later exits with an error.",
 			field: func(c *Config) any { return &c.Node.StopTimeout }},
 	}
 }

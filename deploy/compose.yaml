@@ -25,7 +25,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   mem_limit: 1g
-  stop_grace_period: 30s
+  stop_grace_period: 60s
   ulimits: {nofile: 65536}
 
 x-settings: &settings

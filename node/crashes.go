@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
@@ -40,7 +41,12 @@ func (n *Node) reportedCrash() *panics.Crash {
 	if n.lastCrash == nil {
 		return nil
 	}
-	if _, err := os.Stat(n.lastCrash.File); errors.Is(err, fs.ErrNotExist) {
+	removed, _, _ := n.figures.crashRemoved.Get(func() (bool, error) {
+		defer n.diskWatch.Begin(&diskwatch.Operation{Kind: "stat", Path: n.lastCrash.File}).End()
+		_, err := os.Stat(n.lastCrash.File)
+		return errors.Is(err, fs.ErrNotExist), nil
+	})
+	if removed {
 		return nil
 	}
 	return n.lastCrash

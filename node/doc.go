@@ -23,6 +23,8 @@
 //	 9  http, cql    clients are served                2
 //	10  ready        /readyz answers 200               1   (then shutdown.delay)
 //
+// A stop that outlasts stop_timeout by 30 s ends the process (stopping.go).
+//
 // A Group owns every goroutine started here and waits for it. The network, the
 // file system, the physical clock and randomness are passed in, so that the
 // simulator runs exactly this code in virtual time.

@@ -46,8 +46,8 @@ type Env struct {
 	Founded func(client.Invitation)
 	// SkipDelay is closed to end Config.ShutdownDelay early; nil: never.
 	SkipDelay <-chan struct{}
-	// Fatal hears that a store must not go on: it ends the process, or crashes
-	// the simulated node.
+	// Fatal hears that a store must not go on, or that a stop has exceeded its limit: it ends the
+	// process, or crashes the simulated node.
 	Fatal func(error)
 	// SetCrashOutput is debug.SetCrashOutput, for a node that has its process to itself. The file is
 	// in the data directory, on the operating system's file system. Nil: crashes are not remembered.
@@ -77,11 +77,20 @@ func SystemEnv(logger *slog.Logger) (Env, error) {
 		Network: SystemNetwork{}, Hostname: hostname, FS: storage.DefaultFS(), Physical: time.Now, Slept: slept, Yield: yield,
 		Entropy: crand.Reader, Seed: binary.LittleEndian.Uint64(seed[:]),
 		Logger: logger, Registry: registry, Publish: publishFile,
-		Fatal: func(err error) {
-			logger.Error("the storage engine has failed; the node exits", "error", err)
-			os.Exit(70) // EX_SOFTWARE: nothing may be acknowledged any more
-		},
+		Fatal: func(err error) { exit(logger, err) },
 	}, nil
+}
+
+// exit ends the process, also if its log is on a disk that hangs.
+func exit(logger *slog.Logger, err error) {
+	const exSoftware = 70
+	time.AfterFunc(time.Second, func() { os.Exit(exSoftware) })
+	message := "the storage engine has failed; the node exits"
+	if errors.Is(err, ErrStopOverdue) {
+		message = "the node exits without a clean stop; its next start replays the logs"
+	}
+	logger.Error(message, "error", err)
+	os.Exit(exSoftware)
 }
 
 func (e Env) validate() error {

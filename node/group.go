@@ -17,6 +17,7 @@ type group struct {
 
 // part is one started component.
 type part struct {
+	name   string
 	cancel context.CancelFunc
 	done   chan struct{}
 	err    error // valid after done is closed
@@ -31,7 +32,7 @@ func newGroup() *group {
 // that returns early with an error ends the whole group.
 func (g *group) start(name string, run func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
-	p := &part{cancel: cancel, done: make(chan struct{})}
+	p := &part{name: name, cancel: cancel, done: make(chan struct{})}
 	g.parts = append(g.parts, p)
 	go func() {
 		defer close(p.done)
@@ -66,11 +67,12 @@ func (g *group) wait(ctx context.Context) {
 }
 
 // stop ends the parts, last started first, waiting for each, and returns their
-// errors.
-func (g *group) stop() error {
+// errors. await hears each part's name before the wait.
+func (g *group) stop(await func(name string)) error {
 	var errs []error
 	for i := len(g.parts) - 1; i >= 0; i-- {
 		p := g.parts[i]
+		await(p.name)
 		p.cancel()
 		<-p.done
 		if p.err != nil {

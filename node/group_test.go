@@ -28,7 +28,7 @@ func TestPartsStopInReverse(t *testing.T) {
 				return ctx.Err()
 			})
 		}
-		if err := g.stop(); err != nil {
+		if err := g.stop(func(string) {}); err != nil {
 			t.Errorf("a cancelled part is no failure: %v", err)
 		}
 		if !slices.Equal(ended, []string{"c", "b", "a"}) {
@@ -45,7 +45,7 @@ func TestAFailureEndsTheGroup(t *testing.T) {
 		g.start("broken", func(context.Context) error { return errors.New("no disk") })
 		g.wait(t.Context())
 		<-ctx.Done() // whatever was still starting is told
-		if err := g.stop(); err == nil || !strings.Contains(err.Error(), "broken: no disk") {
+		if err := g.stop(func(string) {}); err == nil || !strings.Contains(err.Error(), "broken: no disk") {
 			t.Errorf("stop: %v", err)
 		}
 	})

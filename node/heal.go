@@ -49,15 +49,6 @@ func (n *Node) openAntiEntropy() error {
 	return err
 }
 
-// rowBytes is about how much is stored; 0 if that is not known.
-func (n *Node) rowBytes() uint64 {
-	s, err := n.engine.Stats(nil)
-	if err != nil {
-		return 0
-	}
-	return s.Bytes
-}
-
 // openScrub builds what reads everything again, slowly.
 func (n *Node) openScrub() (err error) {
 	n.scrub, err = scrub.New(n.cfg.scrub(), scrub.Env{
@@ -113,7 +104,7 @@ func (n *Node) openHints(store *storage.Hints) (err error) {
 			n.transport.Apply(to, g, deadline, sink, tag)
 		},
 		AppendAgain: func(ctx context.Context, groups []wire.Group) error { return n.coordinator.AppendAgain(ctx, groups) },
-		OnDrop:      n.dropped, Physical: n.wall.Now, Logger: n.log, Registerer: n.env.Registry,
+		OnDrop:      n.dropped, Physical: n.wall.Now, Logger: n.log, Registerer: n.diskRegisterer(),
 	})
 	return err
 }

@@ -1,12 +1,15 @@
 package node
 
 import (
+	"errors"
+
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/measure/schedwait"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // metrics are the counters of the wiring itself.
@@ -45,9 +48,12 @@ func (n *Node) watch() {
 // newTableMetrics registers the metrics by table, which the coordinator feeds.
 func (n *Node) newTableMetrics() *tablemetrics.Set {
 	set := tablemetrics.New(n.cfg.MetricsMaxTables, n.View, func(ids []uint32) (map[uint32]uint64, error) {
-		stats, err := n.engine.Stats(ids)
+		stats, _, err := n.figures.tables.Get(func() (storage.Stats, error) { return n.engine.Stats(ids) })
 		if err != nil {
 			return nil, err
+		}
+		if stats.Tables == nil {
+			return nil, errors.New("the disk has held up the first measurement")
 		}
 		sizes := make(map[uint32]uint64, len(ids))
 		for id, t := range stats.Tables {

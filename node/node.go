@@ -23,6 +23,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
 	"github.com/dunlindb/dunlin/internal/copyguard"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
@@ -57,12 +58,15 @@ type Node struct {
 
 	lastCrash *panics.Crash // nil: none is known
 
+	diskWatch   *diskwatch.Watch
+	figures     figures
 	space       *nospace.Watch
 	engine      *storage.Engine
 	key         ed25519.PrivateKey
 	wall        *hlc.Wall
 	clock       *hlc.Clock
 	ceiling     *fitness.Ceiling
+	outlier     *fitness.Outlier
 	fitness     *fitness.Monitor
 	transport   *transport.Transport
 	catalog     *catalog.Catalog
@@ -109,17 +113,20 @@ func Open(cfg Config, env Env) (*Node, error) {
 	if err := errors.Join(cfg.Validate(), env.validate()); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, env: env, metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
+	watch := diskwatch.New()
+	env.FS = watch.Wrap(env.FS)
+	n := &Node{cfg: cfg, env: env, diskWatch: watch, metrics: newMetrics(env.Registry), started: time.Now(), gone: make(chan error, 1), adopted: make(chan struct{}, 1)}
 	n.space = nospace.New(env.FS, cfg.DataDir, env.Logger)
 	n.log = slog.New(n.space.Quiet(limitRepeats(env.Logger.Handler())))
 	n.republish = make(chan struct{}, 1)
 	n.panics = panics.New(n.log)
-	err := env.Registry.Register(n.panics)
+	n.figures = n.newFigures()
+	err := errors.Join(env.Registry.Register(n.panics), watch.Export(env.Registry))
 	if err != nil {
 		return nil, fmt.Errorf("node: register metrics: %w", err)
 	}
 	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
-		FS: env.FS, Logger: n.log, Registerer: env.Registry, Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
+		FS: env.FS, Logger: n.log, Registerer: n.diskRegisterer(), Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
 		Outgrown: n.outgrown,
 	})
 	if err != nil {
@@ -150,6 +157,7 @@ func (n *Node) build() error {
 		return err
 	}
 	caller.Transport = n.transport
+	n.outlier = n.newOutlier()
 	n.replica, err = replica.New(n.cfg.replica(), replica.Env{
 		Engine: n.engine, Self: n.catalog.Self(), View: n.catalog.View, CatchUp: n.catalog.CatchUp,
 		Clock: n.clock, Stalled: n.ceiling.Stalled, Logger: n.log, Registerer: n.env.Registry,
@@ -187,7 +195,7 @@ func (n *Node) openCoordinator() (err error) {
 	}
 	env := coordinator.Env{
 		Self: n.catalog.Self(), View: n.catalog.View, Peers: n.transport, Liveness: liveness{n}, Clock: n.clock,
-		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Stalled: n.stalled, Rand: n.env.random(2),
+		CatchUp: n.catalog.CatchUp, Unfit: n.unfit, Stalled: n.stalled, StalledReads: n.stalledReads, Rand: n.env.random(2),
 		Logger: n.log, Registerer: n.metrics.traffic, TableMetrics: n.metrics.tables, Samples: n.staleness, Panics: n.panics,
 		Increment:    n.registerIncrement(),
 		Query:        transport.Register(n.transport, queryMethod, n.replica.Query),
@@ -312,6 +320,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
 	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
+	case kind == fitness.CallSyncTime:
+		return s.forMember(from, s.node.outlier.Respond)
 	case kind == callCQLAccepts || kind == callCQLCloses:
 		s.node.cql.ports.hear(from, kind == callCQLCloses)
 		return nil, nil

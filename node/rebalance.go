@@ -20,7 +20,7 @@ func (n *Node) openRebalance() (err error) {
 		return nil
 	}
 	n.rebalance, err = rebalance.New(n.cfg.rebalance(), rebalance.Env{
-		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: liveness{n}.Alive,
+		Self: n.catalog.Self(), Replica: n.replica, Engine: n.engine, Stored: n.rowBytes, Catalog: n.catalog, Ask: n.transport.ControlTo, Alive: liveness{n}.Alive,
 		Verified: n.antientropy.VerifiedBy, Moved: n.antientropy.Moved, Held: n.held, Abstains: n.replica.Abstains,
 		Logger: n.log, Registerer: n.env.Registry,
 	})

@@ -29,12 +29,21 @@ func refusedByMost(peers []transport.PeerStatus) error {
 
 var errHeldBack = fmt.Errorf("%w: this node has no space for the newest catalog, so its own is outdated; use another node", nospace.ErrNoSpace)
 
-// stalled says why this node's disk keeps it from coordinating any request; nil if it does not.
+// stalled says why this node's disk keeps it from coordinating writes; nil if it does not.
 func (n *Node) stalled() error {
 	if n.catalog.HeldBack() {
 		return errHeldBack
 	}
 	return n.ceiling.Stalled()
+}
+
+// stalledReads says why this node's disk keeps it from coordinating reads too, and from being ready;
+// nil if it does not.
+func (n *Node) stalledReads() error {
+	if n.catalog.HeldBack() {
+		return errHeldBack
+	}
+	return n.outlier.Err()
 }
 
 // unfit says why this node coordinates no writes; nil if it does.

@@ -2,9 +2,11 @@ package node
 
 import (
 	"context"
+	"crypto/tls"
 	"path/filepath"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/node/internal/report"
@@ -18,8 +20,10 @@ func (n *Node) newReporter() *report.Reporter {
 		Call: n.transport.ControlTo, Peers: n.transport.Status, Gossip: liveness{n}.gossiped,
 		Reachable: liveness{n}.Reachable, Alive: n.alive, Progress: n.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, ClockFault: n.fitness.Fault, Certificate: n.certificateReport, LastCrash: n.reportedCrash,
-		Disk: n.engine, Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
+		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
+		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
+		Labels:   diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
 		Settings: n.cfg.sharedSettings(),
 	}
 	if n.hints != nil {
@@ -46,8 +50,11 @@ func (n *Node) certificateReport() *doctor.Certificate {
 	if n.cfg.TLS.CertFile == "" {
 		return nil
 	}
-	c, err := n.doors.keeper.Certificate()
-	if err != nil {
+	c, _, err := n.figures.certificate.Get(func() (*tls.Certificate, error) {
+		defer n.diskWatch.Begin(&diskwatch.Operation{Kind: "read", Path: n.cfg.TLS.CertFile}).End()
+		return n.doors.keeper.Certificate()
+	})
+	if err != nil || c == nil {
 		return nil // the node would not have started, and keeps the last good files
 	}
 	return &doctor.Certificate{File: absolute(n.cfg.TLS.CertFile), Left: c.Leaf.NotAfter.Sub(n.wall.Now())}

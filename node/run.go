@@ -25,8 +25,15 @@ import (
 // ends or a part fails, stops them in reverse, and closes the stores.
 func (n *Node) Run(ctx context.Context) error {
 	g := newGroup()
+	watch := n.newStopWatch()
+	defer watch.end()
+	unwatch := context.AfterFunc(ctx, watch.begin) // the start, too, can wait for the disk
 	err := n.start(g.until(ctx), g)
-	if err == nil {
+	interrupted := !unwatch()
+	switch {
+	case interrupted:
+		n.serving.Store(false)
+	case err == nil:
 		n.log.Info("ready", "node", n.Self(), "http", n.cfg.listenAddress(n.cfg.Listen.HTTPPort), "cql", n.cfg.listenAddress(n.cfg.Listen.CQLPort), "took", time.Since(n.started).Round(time.Millisecond))
 		g.wait(ctx)
 		n.serving.Store(false)
@@ -35,9 +42,11 @@ func (n *Node) Run(ctx context.Context) error {
 	if errors.Is(err, context.Canceled) && (ctx.Err() != nil || g.hasFailed()) {
 		err = nil // stopped while starting, or by a part whose error follows
 	}
+	watch.begin()
 	n.log.Info("stopping")
 	began := time.Now()
-	err = errors.Join(err, g.stop())
+	err = errors.Join(err, g.stop(watch.await))
+	watch.await("storage")
 	_ = n.publish(client.KeyFile, "") // if it stays, it opens nothing
 	err = errors.Join(err, n.closeStores())
 	n.log.Info("stopped", "took", time.Since(began).Round(time.Millisecond))
@@ -82,10 +91,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if _, err := n.ceiling.Reserve(ctx); err != nil {
 		return err
 	}
-	g.start("clock", n.job(job{name: "clock", every: n.clock.ReserveAhead() / 8, wake: n.clock.Needed(), step: n.ceiling.Reserve}))
-	g.start("skew", n.job(job{name: "skew", every: fitness.Every, wake: n.fitness.Wake(), step: n.fitness.Check}))
-	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.checkRefused}))
-	g.start("confirmed time", n.job(job{name: "confirmed time", every: fitness.Every, step: n.fitness.Confirm}))
+	n.startFitness(g)
 	n.startRetention(g)
 	if n.hints != nil {
 		g.start("hints", n.hints.Run)
@@ -121,6 +127,15 @@ func (n *Node) startUpkeep(g *group) {
 	g.start("erasure", n.job(job{name: "erasure", every: time.Minute, wake: n.survey.Wake(), step: n.survey.Step}))
 	g.start("names", n.job(job{name: "names", every: time.Minute, throttle: n.replica.TidyPause, step: n.replica.TidyNames}))
 	g.start("indexes", n.job(n.indexJob()))
+}
+
+// startFitness starts the jobs that decide whether this node may coordinate requests.
+func (n *Node) startFitness(g *group) {
+	g.start("clock", n.job(job{name: "clock", every: n.clock.ReserveAhead() / 8, wake: n.clock.Needed(), step: n.ceiling.Reserve}))
+	g.start("disk comparison", n.job(job{name: "disk comparison", every: fitness.CompareEvery, step: n.outlier.Compare}))
+	g.start("skew", n.job(job{name: "skew", every: fitness.Every, wake: n.fitness.Wake(), step: n.fitness.Check}))
+	g.start("refused", n.job(job{name: "refused", every: fitness.Every, step: n.checkRefused}))
+	g.start("confirmed time", n.job(job{name: "confirmed time", every: fitness.Every, step: n.fitness.Confirm}))
 }
 
 // startRetention starts the jobs that decide how long windows and dropped tables are kept.
@@ -219,7 +234,7 @@ func (n *Node) Unready() []string {
 	if !n.serving.Load() {
 		reasons = append(reasons, "this node is starting or stopping")
 	}
-	if err := n.stalled(); err != nil {
+	if err := n.stalledReads(); err != nil {
 		reasons = append(reasons, err.Error())
 	}
 	if err := n.unfit(); err != nil {

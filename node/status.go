@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/admin"
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // Status is what the admin port shows of this node and its cluster.
@@ -17,11 +18,15 @@ func (n *Node) Status() (admin.Status, error) {
 		Node: n.Self().String(), Version: n.cfg.Version, Boot: n.engine.Identity().Boot,
 		UptimeSeconds: time.Since(n.started).Seconds(), Ready: len(reasons) == 0, Unready: reasons,
 	}
-	var err error
-	if s.Storage, err = n.storageStatus(); err != nil {
+	v := n.View()
+	sizes, current, err := n.figures.status.Get(func() (statusSizes, error) { return n.measureSizes(v) })
+	if err != nil {
 		return s, err
 	}
-	v := n.View()
+	s.Storage = admin.Storage{Bytes: sizes.Bytes, RowsEstimate: sizes.rows}
+	if !current {
+		s.Warnings = append(s.Warnings, "this node's disk does not respond in time: the sizes of its tables are those of the last status, or 0")
+	}
 	if v == nil {
 		return s, nil
 	}
@@ -42,8 +47,8 @@ func (n *Node) Status() (admin.Status, error) {
 	keyspaces, placements := keyspaceStatus(doc, v)
 	s.Keyspaces = keyspaces
 	s.Members = n.memberStatus(v, placements)
-	s.Tables, err = n.tableStatus(v)
-	return s, err
+	s.Tables = n.tableStatus(v, sizes.Stats)
+	return s, nil
 }
 
 // addHistory adds who was removed and is to be replaced, and what was given up for lost.
@@ -63,13 +68,26 @@ func addHistory(s *admin.Status, doc *document.Document) {
 	}
 }
 
-func (n *Node) storageStatus() (admin.Storage, error) {
-	stats, err := n.engine.Stats(nil)
+// statusSizes is the part of a status that the stores must be asked for.
+type statusSizes struct {
+	storage.Stats
+	rows uint64
+}
+
+// measureSizes covers the online tables of v, which may be nil.
+func (n *Node) measureSizes(v *schema.View) (statusSizes, error) {
+	var ids []uint32
+	if v != nil {
+		for _, t := range v.OnlineTables() {
+			ids = append(ids, t.ID)
+		}
+	}
+	stats, err := n.engine.Stats(ids)
 	if err != nil {
-		return admin.Storage{}, err
+		return statusSizes{}, err
 	}
 	rows, err := n.engine.RowsEstimate()
-	return admin.Storage{Bytes: stats.Bytes, RowsEstimate: rows}, err
+	return statusSizes{Stats: stats, rows: rows}, err
 }
 
 func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
@@ -105,15 +123,7 @@ func (n *Node) memberStatus(v *schema.View, placements []int) []admin.Member {
 	return all
 }
 
-func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
-	var ids []uint32
-	for _, t := range v.OnlineTables() {
-		ids = append(ids, t.ID)
-	}
-	stats, err := n.engine.Stats(ids)
-	if err != nil {
-		return nil, err
-	}
+func (n *Node) tableStatus(v *schema.View, stats storage.Stats) []admin.Table {
 	var all []admin.Table
 	for _, t := range v.OnlineTables() {
 		size := stats.Tables[t.ID]
@@ -136,7 +146,7 @@ func (n *Node) tableStatus(v *schema.View) ([]admin.Table, error) {
 		}
 		all = append(all, row)
 	}
-	return all, nil
+	return all
 }
 
 // ChangeSchema has a change of keyspaces or tables decided.

@@ -118,8 +118,10 @@ func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	o.Experimental.CompactionScheduler = pace
-	if disk, ok := e.env.FS.(interface{ SyncInterval() time.Duration }); ok && e.env.Simulated {
-		o.WALMinSyncInterval = disk.SyncInterval // a sleep below Pebble would stop virtual time
+	for fs := e.env.FS; fs != nil && e.env.Simulated; fs = fs.Unwrap() {
+		if disk, ok := fs.(interface{ SyncInterval() time.Duration }); ok {
+			o.WALMinSyncInterval = disk.SyncInterval // a sleep below Pebble would stop virtual time
+		}
 	}
 	return o
 }

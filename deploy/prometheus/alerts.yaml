@@ -167,6 +167,18 @@ groups:
           description: "{{ $value | humanizePercentage }} of the disk of {{ $labels.instance }} is free."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindisklow
 
+      - alert: DunlinDiskSlow
+        expr: |
+          (dunlin_storage_slow_disk_ratio >= 0.5)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A disk hangs, or is very slow.
+          description: "{{ $labels.instance }} waits for slow disk operations {{ $value | humanizePercentage }} of the time."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskslow
+
       - alert: DunlinDiskFilling
         expr: |
           (predict_linear(dunlin_storage_disk_free_bytes[6h], 24 * 3600) < dunlin_storage_disk_reserve_bytes)

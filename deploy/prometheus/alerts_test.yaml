@@ -258,6 +258,25 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindisklow
       - {alertname: DunlinDiskLow, eval_time: 22m}
 
+  - name: DunlinDiskSlow
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_storage_slow_disk_ratio{namespace="a",instance="n1"}', values: 0x1 1x4 0x4}
+      - {series: 'dunlin_storage_slow_disk_ratio{namespace="b",instance="n1"}', values: 0.4x2 1 0.4x7}
+    alert_rule_test:
+      - {alertname: DunlinDiskSlow, eval_time: 3m}
+      - alertname: DunlinDiskSlow
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1}
+            exp_annotations:
+              summary: A disk hangs, or is very slow.
+              description: "n1 waits for slow disk operations 100% of the time."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskslow
+      - {alertname: DunlinDiskSlow, eval_time: 8m}
+
   - name: DunlinDiskFilling
     interval: 1m
     input_series:

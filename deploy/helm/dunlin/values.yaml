@@ -36,7 +36,7 @@ config:
   log:
     format: json
 
-# This must exceed shutdown.delay plus stop_timeout (15s).
+# This must exceed shutdown.delay plus stop_timeout (15s) plus 30s, when a stuck node exits by itself.
 terminationGracePeriodSeconds: 60
 
 # Kubernetes requests as much memory as the limit, unless you set requests.memory.

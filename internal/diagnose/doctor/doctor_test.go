@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -226,6 +227,13 @@ func (f fact) applyToNode(s *Snapshot) bool {
 	case "stalled":
 		r.Stalled = "the disk hangs"
 		r.Unready = append(r.Unready, r.Stalled)
+	case "stalled-but-ready":
+		r.Stalled = "the disk hangs"
+	case "pending": // KIND AGE
+		r.DiskSpeed.Oldest = diskwatch.Timed{Operation: diskwatch.Operation{Kind: f.words[2], Path: r.DataDir + "/rows/7"}, Took: f.duration(3)}
+	case "slow": // PERCENT LONGEST
+		r.DiskSpeed.SlowShare = float64(f.number(2)) / 100
+		r.DiskSpeed.Slowest = diskwatch.Timed{Operation: diskwatch.Operation{Kind: "sync", Path: r.DataDir + "/meta"}, Took: f.duration(3)}
 	case "unready": // REASON
 		r.Unready = append(r.Unready, f.rest(2))
 	case "clock": // OFFSET ERROR

@@ -197,11 +197,8 @@ func (e *exam) checkLinks(m *Member) {
 	_, miss := e.witnesses(m)
 	miss = slices.DeleteFunc(miss, func(w *Member) bool { return ownsBrokenLink(w, m) })
 	switch {
-	case m.Report != nil && m.Report.Stalled != "": // its peers count it as down, but the network is not at fault
-		f.Check = "disk-hangs"
-		f.Summary = fmt.Sprintf("The disk of node %s hangs", m.name())
-		f.Detail = fmt.Sprintf("It has not completed a sync under %s for seconds. The node refuses all requests until the disk responds again.", m.Report.DataDir)
-		f.Fixes = []client.Fix{onMachine(m, "Look for errors of the disk", "sudo dmesg --level=err,warn")}
+	case m.Report != nil && m.Report.DiskLags(): // its peers may count it as down, but the network is not at fault
+		f = laggingDisk(m)
 	case len(miss) > 0 && m.State != ring.Joining:
 		f.Summary = fmt.Sprintf("Node %s is running, but %s cannot reach it", m.name(), names(miss))
 		f.Detail = fmt.Sprintf("They treat it as down. Unless one of them has just started, check the network and firewalls for %s (TCP) and %s (TCP and UDP).",

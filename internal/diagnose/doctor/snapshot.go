@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -35,8 +36,11 @@ type Report struct {
 	Crash  *Crash  `json:"crash,omitempty"`
 	Panics *Panics `json:"panics,omitempty"`
 
-	// Stalled is the one of Unready which says that its disk hangs. Release 0.4 does not send it.
+	// Stalled says that it refuses writes, because its disk cannot store the clock's ceiling. If it
+	// refuses reads too, Unready has the same text. Release 0.4 does not send it.
 	Stalled string `json:"stalled,omitempty"`
+	// DiskSpeed is always current, while Disk may be as old as the oldest operation. Release 0.5 does not send it.
+	DiskSpeed diskwatch.State `json:"disk_speed,omitzero"`
 
 	// Settings are those that should be equal on all members, by key. Release 0.5 does not send them.
 	Settings map[string]string `json:"settings,omitempty"`

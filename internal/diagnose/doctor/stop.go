@@ -70,6 +70,8 @@ func (s *Snapshot) doubt(m *Member, stopping []*Member) string {
 		return "is down"
 	case !m.responded():
 		return "does not respond"
+	case m.Report != nil && m.Report.DiskLags():
+		return "has a disk that hangs or is very slow"
 	case len(miss) > 0:
 		return "cannot be reached from " + names(miss)
 	case m.Report == nil:

@@ -20,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 	"github.com/dunlindb/dunlin/internal/test/sim/network"
+	"github.com/dunlindb/dunlin/node"
 )
 
 // Ports that nodes listen on.
@@ -85,6 +86,7 @@ type Cluster struct {
 	mu       sync.Mutex // guards the fields below
 	problems []string
 	fatals   int
+	overdue  []string           // the errors of stops that have exceeded their limit
 	counts   map[string]float64 // of counted, over all boots
 }
 
@@ -323,6 +325,12 @@ func (c *Cluster) Enter(i int) {
 // fatal crashes a node whose storage cannot go on, and boots it again after a
 // while, as a supervisor does. It does not wait: its caller holds locks.
 func (c *Cluster) fatal(i, number int, err error) {
+	if errors.Is(err, node.ErrStopOverdue) { // the node was told to stop, so nothing restarts it
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.overdue = append(c.overdue, err.Error())
+		return
+	}
 	c.mu.Lock()
 	c.fatals++
 	c.mu.Unlock()

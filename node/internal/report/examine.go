@@ -29,7 +29,7 @@ func (r *Reporter) Examine(ctx context.Context) (*doctor.Snapshot, error) {
 		RecoveryLoss: doc.RecoveryLoss, Moved: r.env.Moved(),
 	}
 	if r.env.Cursor != nil {
-		s.CountLabels = r.countLabels
+		s.CountLabels = r.labels
 	}
 	if r.env.Groups != nil {
 		s.Groups = r.env.Groups()

@@ -19,6 +19,12 @@ const (
 	labelPairsMax   = 300_000 // of one tenant
 )
 
+// labels is countLabels, or its last result if the disk holds it up.
+func (r *Reporter) labels() doctor.Label {
+	label, _, _ := r.env.Labels.Get(func() (doctor.Label, error) { return r.countLabels(), nil })
+	return label
+}
+
 // countLabels reads only this node's index of names, and no rows. So it also counts erased streams
 // until the index is tidied. The result is a lower bound, which an error only makes lower.
 func (r *Reporter) countLabels() doctor.Label {

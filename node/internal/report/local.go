@@ -15,7 +15,8 @@ import (
 	"github.com/dunlindb/dunlin/token"
 )
 
-// Local describes this node, which must be a member. It reads no rows, and calls no peer.
+// Local describes this node, which must be a member. It reads no rows, calls no peer, and does not wait
+// for a disk that hangs.
 func (r *Reporter) Local() *doctor.Report {
 	v := r.env.View()
 	out := &doctor.Report{
@@ -34,6 +35,7 @@ func (r *Reporter) Local() *doctor.Report {
 		Panics:       r.panicsReport(),
 		Settings:     r.env.Settings,
 	}
+	out.DiskSpeed = r.env.DiskSpeed()
 	out.Unreachable = slices.DeleteFunc(members.Of(v.Ring), r.env.Alive)
 	out.Clock = doctor.Clock{Machine: r.env.Physical(), MaxSkew: r.env.MaxSkew}
 	if r.env.Retention != nil {
@@ -162,7 +164,8 @@ func (h *history) moveIdle(v *schema.View) time.Duration {
 
 // SampleHistory notes the free space, the traffic and the progress of a topology change; it is a job.
 func (r *Reporter) SampleHistory(context.Context) (idle bool, err error) {
-	if usage, err := r.env.Disk.DiskUsage(); err == nil { // not every file system can tell
+	r.env.Stored()                                                           // so that a report in a later hang has a recent figure
+	if usage, err := r.env.Disk.DiskUsage(); err == nil && usage.Total > 0 { // not every file system can tell
 		trend := cmp.Or(r.history.disk.Load(), &doctor.DiskTrend{})
 		r.history.disk.Store(new(trend.Add(time.Since(r.env.Started), usage.Free)))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hinted"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
@@ -39,7 +40,7 @@ const reportTimeout = 3 * time.Second
 
 var errNoMember = errors.New("this node has not joined a cluster yet")
 
-// Disk is this node's volume: *storage.Engine.
+// Disk is this node's volume. Its methods give the last figures if the disk holds them up.
 type Disk interface {
 	DiskUsage() (storage.DiskUsage, error)
 	CorruptReads() int
@@ -74,12 +75,16 @@ type Env struct {
 	Certificate func() *doctor.Certificate
 	LastCrash   func() *panics.Crash // it returns nil if there is none to report
 	Disk        Disk
+	DiskSpeed   func() diskwatch.State
 	Stored      func() uint64
 	Quarantined func() []admin.Quarantined
 	Abstains    func(token.RangeID) (time.Time, bool)
 	Samples     *staleness.Recorder
 	Traffic     *traffic.Meter
 	Settings    map[string]string // that should be equal on all members
+
+	// Labels keeps the count of labels, which reads the disk through Cursor.
+	Labels *diskwatch.Figure[doctor.Label]
 
 	// These are nil if the part is turned off.
 	Cursor      func(lower, upper []byte) (*storage.Cursor, error)

@@ -1,6 +1,7 @@
 package life
 
 import (
+	"bytes"
 	"net/http"
 	"slices"
 	"time"
@@ -88,6 +89,23 @@ func (w *world) hangDisk() {
 		if got := w.send(adminRequest(m, http.MethodGet, "/readyz", nil)); got.status != http.StatusServiceUnavailable {
 			w.violate("the disk of machine %d has hung for %s, and the node does not fail its readiness probe: %s", m.index, hangNoticed, got)
 		}
+		w.checkDiagnosticsOfHang(m)
 		return true
 	})
+}
+
+// checkDiagnosticsOfHang requires that a node whose disk hangs says so, in its scrape and to the doctor.
+func (w *world) checkDiagnosticsOfHang(m *machine) {
+	scrape := w.send(adminRequest(m, http.MethodGet, "/metrics", nil))
+	doctor := w.send(adminRequest(m, http.MethodGet, "/v1/doctor", nil))
+	if time.Now().After(m.last.hung) {
+		return
+	}
+	if !bytes.Contains(scrape.body, []byte("\ndunlin_node_ready 0\n")) || scrape.took > atOnce {
+		w.violate("the disk of machine %d hangs, and its scrape does not say so at once: status %d after %s", m.index, scrape.status, scrape.took)
+	}
+	if !bytes.Contains(doctor.body, []byte(`"disk-hangs"`)) {
+		w.violate("the disk of machine %d hangs, and its doctor does not name the disk: %s", m.index, doctor)
+	}
+	w.happened("diagnosis of a hung disk")
 }

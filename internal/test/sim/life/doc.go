@@ -23,7 +23,7 @@
 //   - a request gets 500 without a damaged file;
 //   - a request fails, or a tail stalls, although enough healthy replicas are in reach for its level
 //     (availability.go). DDL and admin requests must succeed only while no fault is in force;
-//   - a node whose disk hangs passes its readiness probe, or lets a client wait;
+//   - a node whose disk hangs passes its readiness probe, lets a client wait, or does not report the hang;
 //   - a read or a table of a backup shows a value that was refused, or an older value than its level allows;
 //   - a tail repeats an event that was not written again (repeats.go), or exceeds its batch;
 //   - the group commits past an event that is neither handled nor a dead letter (groups.go), or two

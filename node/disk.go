@@ -1,0 +1,90 @@
+package node
+
+import (
+	"crypto/tls"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/node/internal/fitness"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// figures are all that the scrape, the status and the report say of this node and that the disk can
+// hold up, but for the collectors of diskRegisterer. The rest comes from memory, under mutexes that
+// no disk operation holds.
+type figures struct {
+	volume       *diskwatch.Figure[storage.DiskUsage]
+	stored       *diskwatch.Figure[uint64]
+	status       *diskwatch.Figure[statusSizes]
+	tables       *diskwatch.Figure[storage.Stats] // for the scrape, which also has offline tables
+	crashRemoved *diskwatch.Figure[bool]
+	certificate  *diskwatch.Figure[*tls.Certificate]
+}
+
+func (n *Node) newFigures() figures {
+	w, guard := n.diskWatch, n.panics
+	return figures{
+		volume:       diskwatch.NewFigure[storage.DiskUsage](w, guard),
+		stored:       diskwatch.NewFigure[uint64](w, guard),
+		status:       diskwatch.NewFigure[statusSizes](w, guard),
+		tables:       diskwatch.NewFigure[storage.Stats](w, guard),
+		crashRemoved: diskwatch.NewFigure[bool](w, guard),
+		certificate:  diskwatch.NewFigure[*tls.Certificate](w, guard),
+	}
+}
+
+// diskRegisterer is for packages whose collectors ask a store, or read a file.
+func (n *Node) diskRegisterer() prometheus.Registerer {
+	return n.diskWatch.Registerer(n.env.Registry, n.panics)
+}
+
+// reportedDisk is the engine as the node's report sees it.
+type reportedDisk struct {
+	*storage.Engine
+	volume *diskwatch.Figure[storage.DiskUsage]
+}
+
+// DiskUsage is the last known state of the volume. Its Total is 0 if there is none.
+func (d reportedDisk) DiskUsage() (storage.DiskUsage, error) {
+	usage, _, err := d.volume.Get(d.Engine.DiskUsage)
+	return usage, err
+}
+
+// rowBytes is about how much is stored; 0 if that is not known.
+func (n *Node) rowBytes() uint64 {
+	bytes, _, _ := n.figures.stored.Get(func() (uint64, error) {
+		s, err := n.engine.Stats(nil)
+		return s.Bytes, err
+	})
+	return bytes
+}
+
+func (n *Node) newOutlier() *fitness.Outlier {
+	return fitness.NewOutlier(fitness.OutlierEnv{
+		Ceiling: n.ceiling, Peers: n.failoverPeers, Call: n.transport.ControlTo, Panics: n.panics,
+	})
+}
+
+// failoverPeers lists the reachable members of this node's datacenter, which share its load balancer
+// and its clients. If there are none, it lists those of the other datacenters.
+func (n *Node) failoverPeers() []ring.NodeID {
+	r := n.View().Ring
+	self, isMember := r.Index(n.Self())
+	var near, far []ring.NodeID
+	for i := range uint16(r.Members()) {
+		m := r.Member(i)
+		switch {
+		case m.ID == n.Self() || !(liveness{n}).Reachable(m.ID):
+		case isMember && m.Datacenter == r.Member(self).Datacenter:
+			near = append(near, m.ID)
+		default:
+			far = append(far, m.ID)
+		}
+	}
+	if len(near) == 0 {
+		return far
+	}
+	return near
+}
