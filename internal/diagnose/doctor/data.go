@@ -36,6 +36,7 @@ func (e *exam) checkLostData() {
 func (e *exam) checkDamage() {
 	for _, m := range e.reporting() {
 		r := m.Report.Repair
+		e.checkUnreadableFiles(m)
 		if len(r.Quarantined) == 0 {
 			e.checkCorruptReads(m)
 			continue
@@ -62,6 +63,10 @@ func (e *exam) checkDamage() {
 			f.Detail = "Its disk may be failing, and no replica can read the damaged rows. Reads of the rows that are in doubt fail until you accept the loss."
 			f.Fixes = []client.Fix{e.at(m, "Give up the damaged rows; deleted or older rows may reappear", "dunlin repair accept-loss")}
 		}
+		if r.Unreadable > 0 && len(r.UnreadableFiles) > 0 {
+			f.Detail = "No replica can read the rows now, and reads of the rows that are in doubt fail. The disk's read errors may pass, " +
+				"and nothing is lost then. Accept the loss only if the disk cannot recover."
+		}
 		e.add(f)
 	}
 }
@@ -77,13 +82,17 @@ func (e *exam) leaveDisk(m *Member) client.Fix {
 // checkCorruptReads finds damage that needed no quarantine, or has left it.
 func (e *exam) checkCorruptReads(m *Member) {
 	r := m.Report.Repair
-	if r.CorruptReads == 0 || r.LostRanges+r.PossiblyLostRanges > 0 {
+	if r.CorruptReads+len(r.ReplacedFiles) == 0 || r.LostRanges+r.PossiblyLostRanges > 0 {
 		return
+	}
+	files := "The log names the files."
+	if len(r.ReplacedFiles) > 0 {
+		files = fmt.Sprintf("It has replaced unreadable parts of %s.", fileList(r.ReplacedFiles))
 	}
 	e.add(client.Finding{
 		Check: "disk-errors", Severity: client.SeverityNote, Nodes: ids([]*Member{m}),
 		Summary: fmt.Sprintf("Node %s has read damaged blocks since it started", m.name()),
-		Detail:  "No rows are in quarantine now, but its disk may be failing. The log names the files. This finding stays until the node restarts.",
+		Detail:  "No rows are in quarantine now, but its disk may be failing. " + files + " This finding stays until the node restarts.",
 		Fixes:   []client.Fix{e.leaveDisk(m)},
 	})
 }
@@ -182,6 +191,8 @@ func (e *exam) checkTombstoneGC() {
 	switch {
 	case e.down(m):
 		f.Fixes = []client.Fix{e.revive(m)}
+	case slices.ContainsFunc(e.reporting(), isDamaged):
+		e.blameDamage(&f)
 	case m.Report != nil:
 		f.Fixes = []client.Fix{e.at(m, "Replay its hints", "dunlin hints drain"), e.at(m, "Compare its replicas now", "dunlin repair now")}
 	default:
