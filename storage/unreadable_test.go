@@ -171,6 +171,28 @@ func TestCompactionReportsUnreadableBlock(t *testing.T) {
 	})
 }
 
+// TestUnreadableBarrierIsRemoved: that file has no rows, so no repair would ever replace it.
+func TestUnreadableBarrierIsRemoved(t *testing.T) {
+	withWornDisk(t, func(t *testing.T, l *layered, e *Engine, disk *wornFS) {
+		const barrier = "\xff\x00"
+		succeed(t, e.rows.Set([]byte(barrier), nil, nil))
+		succeed(t, e.rows.Flush())
+		levels, err := e.rows.SSTables()
+		succeed(t, err)
+		for _, table := range slices.Concat(levels...) {
+			if string(table.Smallest.UserKey) == barrier {
+				l.small = fmt.Sprintf("data/rows/%s.sst", table.BackingSSTNum)
+			}
+		}
+		disk.failAt(l.small, 0)
+		if _, _, err := get(e.rows, []byte(barrier)); !errors.Is(err, ErrUnreadable) {
+			t.Fatalf("the read ends with %v", err)
+		}
+		l.expectFiles(t, e, false, true)
+		l.expectAllRows(t, e)
+	})
+}
+
 // TestSingleReadErrorIsRetried, and is not reported.
 func TestSingleReadErrorIsRetried(t *testing.T) {
 	withWornDisk(t, func(t *testing.T, l *layered, e *Engine, disk *wornFS) {

@@ -40,6 +40,9 @@ func (d Directory) ReadThrough(ctx context.Context, info *pebble.SSTableInfo, fr
 // too, it returns the logical key and the error of that read, so that the caller can have the rows
 // repaired. A run whose derived keys lie there is copied, as by NoteDamagedFile.
 func (s *Store) NoteUnreadable(key []byte) (logical []byte, err error) {
+	if string(key) == barrierKey {
+		return nil, s.removeBarrier()
+	}
 	s.NoteDamagedFile(key)
 	// A file may begin with the node's own keys, or with the deletion of a whole source.
 	rows := Span{Lower: record.AppendSpacePrefix(nil, 1, record.SpaceHeads), Upper: Ordinary().Upper}
@@ -53,4 +56,22 @@ func (s *Store) NoteUnreadable(key []byte) (logical []byte, err error) {
 	}
 	_, err = s.first(span)
 	return slices.Clone(rows.Lower), err
+}
+
+// removeBarrier removes the files of the Barrier's key without reading them, and has the next write
+// restore the key. No read of rows meets such a file, but each compaction that needs it would fail.
+func (s *Store) removeBarrier() error {
+	span := PhysicalSpan(keySpan([]byte(barrierKey)))
+	levels, err := s.filesIn(span)
+	if err != nil {
+		return err
+	}
+	hasOtherKeys := func(f pebble.SSTableInfo) bool {
+		return string(f.Smallest.UserKey) != barrierKey || string(f.Largest.UserKey) != barrierKey
+	}
+	if slices.ContainsFunc(slices.Concat(levels...), hasOtherKeys) {
+		return nil
+	}
+	s.env.Barrier.missing.Store(true)
+	return s.db.Excise(context.Background(), pebble.KeyRange{Start: span.Lower, End: span.Upper})
 }
