@@ -24,3 +24,11 @@ plant 'sectors: replicas drop unreadable blocks without a witness' \
 plant 'sectors: a read error drops counted hints' \
   --test ./hinted TestUnreadableHints \
   --edit hinted/replay.go 's/class == Plain && errors.Is/errors.Is/'
+
+plant 'sectors: a witness that lacks the row suffices at once' \
+  --test ./internal/test/sim TestUnreadableQuorum \
+  --edit antientropy/unreadable.go 's/case damaged > 0 && /case false \&\& /'
+
+plant 'sectors: a block is dropped while its other replica is down' \
+  --test ./internal/test/sim TestUnreadableSectorWithoutAWitness \
+  --edit antientropy/unreadable.go 's/case shown == 0:/case shown < 0:/'

@@ -1,5 +1,5 @@
-// Package disk is the simulator's in-memory file system. It injects I/O errors, and crashes that
-// lose unsynced data.
+// Package disk is the simulator's in-memory file system. It injects I/O errors, unreadable sectors,
+// and crashes that lose unsynced data.
 //
 // Invariants:
 //
@@ -55,6 +55,9 @@ type Disk struct {
 	left     int             // writes until strike is called
 	strike   func()          // nil: none
 	lossy    int
+
+	badSectors    []sector
+	allSectorsBad bool
 }
 
 // New makes an empty disk.
@@ -300,6 +303,7 @@ func (d *Disk) Restore(image *crashfs.FS) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mem = image
+	d.badSectors, d.allSectorsBad = nil, false
 	d.reset()
 }
 

@@ -80,7 +80,7 @@ func (w *world) flipBit() {
 	}
 	if files := w.rowFiles(m); w.chance(3) && len(files) > 0 {
 		m.hidden = true
-		w.damage(m, w.drawFile(files))
+		w.damageOrWearOut(m, w.drawFile(files))
 		return
 	}
 	w.stopOrKill(m)
@@ -88,7 +88,7 @@ func (w *world) flipBit() {
 	if w.chance(2) || len(files) == 0 {
 		files = w.cluster.Disk(m.index).Files(dataDir)
 	}
-	w.damage(m, w.drawFile(files))
+	w.damageOrWearOut(m, w.drawFile(files))
 	w.startDamaged(m)
 }
 
@@ -145,9 +145,15 @@ func (w *world) damageBit(m *machine, f disk.File, bit int) map[string]bool {
 	if w.cluster.Disk(m.index).FlipBit(f.Path, bit) != nil {
 		return nil // the node has just removed the file
 	}
-	held := markersIn(w.allMarkers(), f)
-	w.note("machine %d: a bit flips in byte %d of %d of %s, which has %d values", m.index, bit/8, len(f.Content), f.Path, len(held))
+	w.note("machine %d: a bit flips in byte %d of %d of %s", m.index, bit/8, len(f.Content), f.Path)
 	w.happened("flipped bit")
+	return w.excuseDamage(m, f)
+}
+
+// excuseDamage tells the model what damage to a file may cost, and returns the file's markers.
+func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
+	held := markersIn(w.allMarkers(), f)
+	w.note("%s has %d values", f.Path, len(held))
 	first := !m.damaged
 	m.damaged = true
 	m.flipped = true
