@@ -52,6 +52,8 @@ type Env struct {
 	// SetCrashOutput is debug.SetCrashOutput, for a node that has its process to itself. The file is
 	// in the data directory, on the operating system's file system. Nil: crashes are not remembered.
 	SetCrashOutput func(*os.File) error
+	// AcceptDamagedLogs is storage.Env's. It holds for one start, and so is no part of Config.
+	AcceptDamagedLogs []string
 	// Simulated keeps tickers and large buffers out, for virtual time.
 	Simulated bool
 	// DataConnections is the most connections for writes and reads to one peer, up to 8;

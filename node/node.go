@@ -127,7 +127,7 @@ func Open(cfg Config, env Env) (*Node, error) {
 	}
 	n.engine, err = storage.OpenTentative(cfg.storage(), storage.Env{
 		FS: env.FS, Logger: n.log, Registerer: n.diskRegisterer(), Fatal: env.Fatal, Yield: env.Yield, Simulated: env.Simulated,
-		Outgrown: n.outgrown,
+		Outgrown: n.outgrown, AcceptDamagedLogs: env.AcceptDamagedLogs,
 	})
 	if err != nil {
 		return nil, err
