@@ -104,7 +104,10 @@ func (w *world) checkDiagnosticsOfHang(m *machine) {
 	if !bytes.Contains(scrape.body, []byte("\ndunlin_node_ready 0\n")) || scrape.took > atOnce {
 		w.violate("the disk of machine %d hangs, and its scrape does not say so at once: status %d after %s", m.index, scrape.status, scrape.took)
 	}
-	if !bytes.Contains(doctor.body, []byte(`"disk-hangs"`)) {
+	// The simulator holds back a sync above the file system, so only the clock's ceiling tells of the
+	// hang. A node that the hang has caught in its start does not store a ceiling yet.
+	starting := bytes.Contains(doctor.body, []byte("this node is starting or stopping"))
+	if !starting && !bytes.Contains(doctor.body, []byte(`"disk-hangs"`)) {
 		w.violate("the disk of machine %d hangs, and its doctor does not name the disk: %s", m.index, doctor)
 	}
 	w.happened("diagnosis of a hung disk")
