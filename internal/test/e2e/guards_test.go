@@ -76,6 +76,9 @@ func TestLeavingOutADatacenter(t *testing.T) {
 		return answering(t, answer, append(strings.Fields("keyspace replication "+line), "--data-dir", n.dir)...)
 	}
 	settle()
+	for _, name := range keyspaces {
+		n.runCQL("CREATE TABLE " + name + ".t (k text PRIMARY KEY)\nINSERT INTO " + name + ".t (k) VALUES ('kept')")
+	}
 
 	n.says(0, strings.Fields("keyspace replication asked dc2=1 --dry-run"), deleted, single)
 	if code, shown := onTerminal("n", "asked dc2=1"); code != 1 || !strings.Contains(shown, deleted) || !strings.Contains(shown, asks) {
@@ -102,6 +105,7 @@ func TestLeavingOutADatacenter(t *testing.T) {
 		if inFirst(name) {
 			t.Errorf("keyspace %s still has replicas in datacenter1", name)
 		}
+		operator{n}.finds("SELECT k FROM "+name+".t", "kept")
 	}
 }
 

@@ -177,7 +177,8 @@ ALTER TABLE dunlin.people ADD secret text`)
 	o.finds("SELECT k, secret FROM dunlin.people", "ada", "")
 }
 
-// deletesReachOnlyTheirStream: a delete expands no star, and dropping a group deletes no event.
+// deletesReachOnlyTheirStream: a delete expands no star, the erasure of a prefix waits for consent,
+// and dropping a group deletes no event.
 func deletesReachOnlyTheirStream(t *testing.T, o operator) {
 	const events = "SELECT stream FROM dunlin.events"
 	o.n.runCQL(insertEvent("a/1", "t") + insertEvent("a/2", "t") + insertEvent("a/*", "t"))
@@ -186,6 +187,9 @@ func deletesReachOnlyTheirStream(t *testing.T, o operator) {
 			t.Errorf("DELETE %s: status %d, want %d", path, got, want)
 		}
 	}
+	o.expect(0, "a/2", "stream", "erase", "--prefix", "a/", "--dry-run", "--node", o.n.host)
+	o.expect(2, "needs --yes", "stream", "erase", "--prefix", "a/", "--node", o.n.host)
+	askedBy(t, "stream", "erase", "--prefix", "a/", "--node", o.n.host).answer("n", 1, "not confirmed")
 	o.expect(0, "", "group", "create", "g", "a/*", "--from", "start", "--node", o.n.host)
 	o.expect(0, "--from", "group", "drop", "g", "--node", o.n.host)
 	o.finds(events, "a/1", "a/2")

@@ -40,7 +40,7 @@ func (s *reopenStory) planRetention(at int, period string) (plan api.TablePlan, 
 	return plan, err
 }
 
-// TestPeriodDeletesOnlyWhatItsPreviewShows, and nothing without a majority or after a refused request.
+// TestPeriodDeletesOnlyWhatItsPreviewShows, and nothing after a refused request.
 func TestPeriodDeletesOnlyWhatItsPreviewShows(t *testing.T) {
 	skipIfShort(t)
 	synctest.Test(t, func(t *testing.T) {
