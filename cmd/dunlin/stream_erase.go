@@ -27,11 +27,16 @@ const (
 )
 
 const eraseHelp = `Delete a stream, or with --prefix all streams whose names start with PREFIX. A star is
-never a wildcard here. A tombstone hides the events at once. Tombstone GC drops them
-about 25 minutes later, and they may remain in files longer. With --wait, the nodes
-rewrite those files, and the command returns when no member's files hold any of the
-events. It prints what it is waiting for: a node that is down must return or be removed.
-To resume after an interruption, pass the --at value that was printed.
+never a wildcard here. A tombstone hides the events at once, but files may keep them
+indefinitely. With --wait, the nodes rewrite those files, and the command returns when no
+member's files hold any of the events. That includes events that retention, an earlier
+delete or a topology change has removed.
+
+--wait first waits for tombstone GC, which takes 15 to 30 minutes with the default
+settings. A cluster of one node waits only for antientropy.purge_lag (5 minutes), and
+keeps the tombstone, with the stream's name, for at least a day. The command prints what
+it is waiting for: a node that is down must return or be removed. To resume after an
+interruption, pass the --at value that was printed.
 
 --prefix asks all members for the streams, so all must be up. It lists the streams and
 asks before it deletes; a script needs --yes. An interrupted command can be repeated.
@@ -39,9 +44,9 @@ With --wait, each node rewrites the files that may hold deleted events of any st
 
 This covers what is kept of dunlin.events for undo. If a copy that was undropped or
 restored under another name has a stream, --wait names it, and waits until it is gone
-there too. It does not cover records in dunlin/refused, backups, the disks of removed
-nodes, stream names in logs and storage manifests, or blocks that the file system has
-freed but not overwritten.`
+there too. It does not cover records in dunlin/refused, consumer groups' dead letters,
+backups, the disks of removed nodes, the stream's name in logs, storage manifests, keys
+and cursors, or blocks that the file system has freed but not overwritten.`
 
 // eraser is one run of "stream erase".
 type eraser struct {
