@@ -52,11 +52,17 @@ func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 	nodes := startAll(newNodesIn(t, 132, 1, 1, "--antientropy-purge-lag", "10s", "--antientropy-purge-pace", "2s"))
 	n := nodes[0]
 	awaitNewestFeatures(t, nodes)
+	shows := func(sample string) bool {
+		_, page := get(n.admin() + "/metrics")
+		return strings.Contains(page, "\n"+sample+"\n")
+	}
 	kind := newMarker()
 	markers := append(n.loadStream("user/ada", kind, 100, 50), kind)
 	kept := n.loadStream("user/bob", "login", 0, 4000)[:10]
 	await(t, 5*time.Minute, "a pack in zstd, and its synopsis", func() bool {
-		time.Sleep(time.Second) // a search takes much CPU
+		if !shows("dunlin_storage_unsealed_bytes 0") { // a search takes much CPU
+			return false
+		}
 		finds := n.search(markers[0], kind)
 		inPack := func(f remains.Find) bool { return f.Form == remains.ZstdPack }
 		inSynopsis := func(f remains.Find) bool {
@@ -69,10 +75,7 @@ func TestEraseCommandClearsAnEmptiedWindow(t *testing.T) {
 	if err := json.Unmarshal([]byte(outputOf(t, "", "stream", "erase", "user/ada", "-o", "json", "--node", n.host)), &deleted); err != nil {
 		t.Fatal(err)
 	}
-	await(t, 5*time.Minute, "the hidden rows to be dropped", func() bool {
-		_, page := get(n.admin() + "/metrics")
-		return strings.Contains(page, "\ndunlin_replica_purged_keys_total 50\n")
-	})
+	await(t, 5*time.Minute, "the hidden rows to be dropped", func() bool { return shows("dunlin_replica_purged_keys_total 50") })
 	n.signal(syscall.SIGTERM)
 	n.awaitEnd(time.Minute)
 	n.start()

@@ -33,13 +33,19 @@ func open(t *testing.T, profile *sstable.CompressionProfile) (db *pebble.DB, dir
 	return db, dir
 }
 
+// TestFindsARecordAcrossBlocksOfALog tries two logs, since a store's first log has shorter headers.
 func TestFindsARecordAcrossBlocksOfALog(t *testing.T) {
-	db, dir := open(t, sstable.NoCompression)
-	value := slices.Concat(bytes.Repeat([]byte{'.'}, logBlockSize-len(marker)-16), []byte(marker))
-	must(t, db.Set([]byte("k"), value, pebble.Sync))
-	finds, err := SearchDir(dir, marker, "a text that no file has")
-	if err != nil || len(finds) != 1 || finds[0].Form != LogRecord || finds[0].Marker != marker {
-		t.Errorf("found %v: %v", finds, err)
+	for _, first := range []bool{true, false} {
+		db, dir := open(t, sstable.NoCompression)
+		if !first {
+			must(t, db.Flush())
+		}
+		value := slices.Concat(bytes.Repeat([]byte{'.'}, logBlockSize-len(marker)-16), []byte(marker))
+		must(t, db.Set([]byte("k"), value, pebble.Sync))
+		finds, err := SearchDir(dir, marker, "a text that no file has")
+		if err != nil || len(finds) != 1 || finds[0].Form != LogRecord || finds[0].Marker != marker {
+			t.Errorf("first log %t: found %v: %v", first, finds, err)
+		}
 	}
 }
 
