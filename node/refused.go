@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/internal/copyguard"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/transport"
 	"github.com/dunlindb/dunlin/wire"
@@ -44,6 +45,16 @@ func (n *Node) stalledReads() error {
 		return errHeldBack
 	}
 	return n.outlier.Err()
+}
+
+// stalledReplica says why this node stores no writes of other nodes; nil if it does. A disk that is
+// slow, but no worse than its peers', takes them: a read may need its repair.
+func (n *Node) stalledReplica() error {
+	err := n.ceiling.Stalled()
+	if err != nil && n.outlier.Err() == nil && n.diskWatch.Oldest().Took < diskwatch.HangsAfter {
+		return nil
+	}
+	return err
 }
 
 // unfit says why this node coordinates no writes; nil if it does.

@@ -65,7 +65,7 @@ func (r *Replica) applyIf(guard func(*storage.Batch) bool, from ring.NodeID, g w
 // submit starts the group now, or once this node has its version of the catalog.
 func (a *apply) submit() {
 	r, g := a.r, &a.group
-	if v := r.env.stalled(); v.Code != wire.OK {
+	if v := r.env.stalledWrites(); v.Code != wire.OK {
 		a.end(v)
 		return
 	}

@@ -38,18 +38,30 @@ type Env struct {
 	// nobody can follow what is written here.
 	Clock *hlc.Clock
 	// Stalled says that the disk hangs. Writes and tails are then refused at once. Nil: nothing tells.
-	Stalled    func() error
-	Logger     *slog.Logger
-	Registerer prometheus.Registerer
+	Stalled func() error
+	// StalledWrites takes the place of Stalled for writes, which a slow disk still stores. It may be nil.
+	StalledWrites func() error
+	Logger        *slog.Logger
+	Registerer    prometheus.Registerer
 }
 
 // stalled is the verdict of a replica whose disk hangs, or OK. Overloaded tells coordinators of every
 // release that nothing was done, so that even an increment can go to another replica.
-func (e *Env) stalled() wire.Verdict {
-	if e.Stalled == nil {
+func (e *Env) stalled() wire.Verdict { return stallVerdict(e.Stalled) }
+
+// stalledWrites is stalled for a write.
+func (e *Env) stalledWrites() wire.Verdict {
+	if e.StalledWrites == nil {
+		return e.stalled()
+	}
+	return stallVerdict(e.StalledWrites)
+}
+
+func stallVerdict(stalled func() error) wire.Verdict {
+	if stalled == nil {
 		return wire.Verdict{}
 	}
-	if err := e.Stalled(); err != nil {
+	if err := stalled(); err != nil {
 		return wire.Verdict{Code: wire.Overloaded, Detail: err.Error()}
 	}
 	return wire.Verdict{}

@@ -28,3 +28,7 @@ plant 'diskwatch: a stalled node never steps aside' \
 plant 'diskwatch: a stop has no limit' \
   --test ./internal/test/sim TestAStopThatTheDiskHoldsUp \
   --edit node/run.go '/^\twatch.begin()$/d'
+
+plant 'diskwatch: slow replicas refuse read repairs' \
+  --test ./internal/test/sim TestReadRepairWhileAllDisksAreSlow \
+  --edit replica/apply.go 's/r.env.stalledWrites()/r.env.stalled()/'

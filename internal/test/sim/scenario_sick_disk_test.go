@@ -292,3 +292,24 @@ func TestAStopThatTheDiskHoldsUp(t *testing.T) {
 		stopping.Wait()
 	})
 }
+
+// TestReadRepairWhileAllDisksAreSlow: the first read may give up on the slow repair, but the repair is stored.
+func TestReadRepairWhileAllDisksAreSlow(t *testing.T) {
+	skipIfShort(t)
+	synctest.Test(t, func(t *testing.T) {
+		o := newOutage(t, 3, mechanisms{readRepair: true})
+		defer o.end()
+		o.c.Stop(2)
+		o.must(Op{Kind: Put, Key: "wanted", Value: "the value", Level: "quorum", Stamped: true})
+		o.c.Start(2)
+		o.awaitAlive()
+		for i := range 3 {
+			o.slowDown(i, 3*time.Second)
+			defer o.c.Disk(i).Inject(nil)
+		}
+		time.Sleep(20 * time.Second)
+		o.client.read(t.Context(), &Op{Kind: Get, Key: "wanted", Level: "all"})
+		time.Sleep(5 * time.Second)
+		o.must(Op{Kind: Get, Key: "wanted", Level: "all"})
+	})
+}
