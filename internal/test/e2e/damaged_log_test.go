@@ -224,10 +224,28 @@ func TestDamagedLogOfASingleNode(t *testing.T) {
 
 	// The flag stays in the node's unit file, and the next log is damaged too.
 	n.writeKV(http.MethodPut, "later", "value of later")
+	events, c := newJournal(), connect(t, 1, n)
+	for i := range 20 {
+		if _, err := events.append(t.Context(), c, fmt.Sprint("stream-", i%4), fmt.Sprint(i), "one"); err != nil {
+			t.Fatal(err)
+		}
+	}
 	n.stopCleanly()
 	next := n.damageLogRecords("value of later", "")
 	n.startWith(acceptLog, log)
 	n.awaitRefusal(acceptLog + " " + next)
+
+	// The log of hints is missing as well. Each log needs a flag of its own.
+	hintLogs, _ := filepath.Glob(filepath.Join(n.dir, "hints", "*.log")) // the pattern is valid
+	if err := os.Remove(slices.Max(hintLogs)); err != nil {
+		t.Fatal(err)
+	}
+	both := []string{acceptLog, next, acceptLog, "hints/" + filepath.Base(slices.Max(hintLogs))}
+	n.startWith(acceptLog, next)
+	n.awaitRefusal(strings.Join(both, " "))
+	n.startWith(both...)
+	n.awaitHealed()
+	events.check(t, c, "after two accepted logs", "one", events.names()...)
 }
 
 func TestValuesThatImitateLogsStopNoStart(t *testing.T) {
