@@ -73,7 +73,7 @@ func (e *Engine) rowOptions(cache *pebble.Cache, openFiles int) *pebble.Options 
 	if e.env.Simulated {
 		o.MemTableSize = 256 << 10
 		// At this threshold each flush is compacted at once, which also erases what was deleted.
-		if disk, ok := e.env.FS.(interface{ DefersCompactions() bool }); !ok || !disk.DefersCompactions() {
+		if disk, ok := unwrapFS[interface{ DefersCompactions() bool }](e.env.FS); !ok || !disk.DefersCompactions() {
 			o.L0CompactionThreshold = 2
 		}
 	}
@@ -118,12 +118,18 @@ func (e *Engine) baseOptions(cache *pebble.Cache, openFiles int) *pebble.Options
 	}
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
 	o.Experimental.CompactionScheduler = pace
-	for fs := e.env.FS; fs != nil && e.env.Simulated; fs = fs.Unwrap() {
-		if disk, ok := fs.(interface{ SyncInterval() time.Duration }); ok {
-			o.WALMinSyncInterval = disk.SyncInterval // a sleep below Pebble would stop virtual time
-		}
+	if disk, ok := unwrapFS[interface{ SyncInterval() time.Duration }](e.env.FS); ok && e.env.Simulated {
+		o.WALMinSyncInterval = disk.SyncInterval // a sleep below Pebble would stop virtual time
 	}
 	return o
+}
+
+// unwrapFS finds a simulated disk below the file systems that wrap it.
+func unwrapFS[T any](fs FS) (disk T, found bool) {
+	for ; fs != nil && !found; fs = fs.Unwrap() {
+		disk, found = fs.(T)
+	}
+	return disk, found
 }
 
 // pebbleLogger passes Pebble's warnings on; what it says of its routine work is
