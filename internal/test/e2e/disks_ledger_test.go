@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/test/imitate"
 )
 
 // diskWriter writes in rounds, through one node, and knows what must survive a power loss. A round
@@ -93,9 +94,13 @@ func (w *diskWriter) appendEvents(ctx context.Context) ([]*entry, error) {
 
 func (w *diskWriter) changeKey(ctx context.Context, values map[string]string) error {
 	key := fmt.Sprint("plain-", w.r.IntN(diskWriterKeys))
-	value := ""
-	if w.r.IntN(4) > 0 {
-		value = fmt.Sprint(w.sent, " ", randomText(w.r, 1+w.r.IntN(40000)))
+	var value string
+	switch size := 1 + w.r.IntN(40000); w.r.IntN(4) {
+	case 0: // a delete
+	case 1:
+		value = fmt.Sprint(w.sent, " ", string(imitate.Value(1, size))) // no start may take it for records of a log
+	default:
+		value = fmt.Sprint(w.sent, " ", randomText(w.r, size))
 	}
 	values[key] = value
 	w.mayHave(key, value)
