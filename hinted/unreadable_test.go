@@ -43,6 +43,18 @@ func (f wornFile) ReadAt(p []byte, at int64) (int, error) {
 	return f.File.ReadAt(p, at)
 }
 
+// storedHints counts the hints of a class that have reached the store.
+func (w *world) storedHints(class Class) (n int) {
+	err := w.engine.Hints().Scan([]byte{byte(class)}, []byte{byte(class) + 1}, func(_, _ []byte) bool {
+		n++
+		return true
+	})
+	if err != nil {
+		w.tb.Fatal(err)
+	}
+	return n
+}
+
 // TestUnreadableHints: plain hints are left to anti-entropy. Counted hints wait until the error has passed.
 func TestUnreadableHints(t *testing.T) {
 	for _, class := range []Class{Plain, Counted} {
@@ -59,6 +71,10 @@ func TestUnreadableHints(t *testing.T) {
 					w.h.Keep(kit.Node(2), groupOf(now(), i))
 				} else if v := w.hold(kit.Node(2), groupOf(now(), i)); v.Code != wire.OK {
 					t.Fatal(v)
+				}
+				// One batch would make one segment, which the start reads into the cache.
+				for class == Plain && i%50 == 49 && w.storedHints(class) <= i {
+					time.Sleep(time.Millisecond)
 				}
 			}
 			w.close()

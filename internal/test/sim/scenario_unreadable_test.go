@@ -180,7 +180,9 @@ func TestUnreadableSectorWithoutAWitness(t *testing.T) {
 					o.expectNamed(0, "unreadable-files", 0, file)
 					o.restart(0)
 				}
-				o.c.machines[0].disk.MakeReadable()
+				for _, i := range c.worn {
+					o.c.machines[i].disk.MakeReadable()
+				}
 				time.Sleep(2 * time.Minute) // before a witness is back
 				for _, i := range c.down {
 					o.c.Start(i)
