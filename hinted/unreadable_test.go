@@ -86,6 +86,9 @@ func TestUnreadableHints(t *testing.T) {
 			for class == Counted && w.h.Status()[0].Counted.LastError == "" && w.h.Status()[0].Counted.Damaged == 0 {
 				time.Sleep(time.Millisecond)
 			}
+			if class == Counted && w.h.Status()[0].Counted.Damaged > 0 {
+				t.Fatal("counted hints were given up")
+			}
 			disk.failing.Store(class == Plain)
 			w.drain()
 			w.stop()
