@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"time"
 
@@ -83,9 +84,7 @@ func printRepair(out io.Writer, r admin.Repair) error {
 
 // printDamage says what cannot be read, and how far the search for more is.
 func printDamage(out io.Writer, r admin.Repair) {
-	for _, q := range r.Quarantined {
-		fmt.Fprintf(out, "range %d is in quarantine (%s) since %s: %s\n", q.Range, q.Phase, q.Since.Format(time.RFC3339), text.Plain(q.Reason))
-	}
+	printQuarantine(out, r.Quarantined)
 	if len(lostRanges(r)) > 0 {
 		fmt.Fprintln(out, `no replica can read the lost rows: "dunlin repair accept-loss" gives them up, and ends the quarantine`)
 	}
@@ -96,6 +95,30 @@ func printDamage(out io.Writer, r admin.Repair) {
 	default:
 		fmt.Fprintf(out, "scrub: %s of about %s read since %s, %d damaged leaves found\n\n",
 			text.Bytes(s.BytesRead), text.Bytes(s.BytesTotal), s.Started.Format(time.RFC3339), s.DamagedLeaves)
+	}
+}
+
+// printQuarantine prints one line for each phase and reason, because one damaged log can put
+// every range in quarantine. A line gives the earliest time of its ranges.
+func printQuarantine(out io.Writer, ranges []admin.Quarantined) {
+	type cause struct{ phase, reason string }
+	var causes []cause
+	groups := map[cause][]admin.Quarantined{}
+	for _, q := range ranges {
+		c := cause{q.Phase, q.Reason}
+		if groups[c] == nil {
+			causes = append(causes, c)
+		}
+		groups[c] = append(groups[c], q)
+	}
+	for _, c := range causes {
+		group := groups[c]
+		first := slices.MinFunc(group, func(a, b admin.Quarantined) int { return a.Since.Compare(b.Since) })
+		subject := fmt.Sprintf("range %d is", first.Range)
+		if len(group) > 1 {
+			subject = fmt.Sprintf("%d ranges are", len(group))
+		}
+		fmt.Fprintf(out, "%s in quarantine (%s) since %s: %s\n", subject, c.phase, first.Since.Format(time.RFC3339), text.Plain(c.reason))
 	}
 }
 
