@@ -19,6 +19,8 @@ import (
 const (
 	// eraseEvery is how often nodes are asked whether a stream is gone.
 	eraseEvery = 5 * time.Second
+	// eraseReportEvery is how often an erasure may repeat reasons that it has already printed.
+	eraseReportEvery = 2 * time.Minute
 	// lookTimeout limits a read that only informs a command's messages.
 	lookTimeout = 15 * time.Second
 	// earliestErasure is a timestamp of 1973. A smaller --at is a date in digits, or in a larger unit.
@@ -253,10 +255,10 @@ func (e *eraser) otherStream(ctx context.Context, prefix, name string) (string, 
 	return "", nil
 }
 
-// await asks until no node has anything any more, and says what it waits for when that changes.
+// await asks until no node has anything any more, and says what it waits for.
 // That no node answers is something to wait for too.
 func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)) error {
-	told := ""
+	progress := waitReport{seen: map[string]bool{}}
 	for {
 		waiting, err := ask()
 		var lines []string
@@ -264,7 +266,7 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 			if w.Missed != "" {
 				return fmt.Errorf("the erasure is incomplete: node %s %s. Run the command again, without --at", w.Node, w.Why)
 			}
-			lines = append(lines, fmt.Sprintf("waiting: node %s %s\n", w.Node, w.Why))
+			lines = append(lines, fmt.Sprintf("waiting: node %s %s\n", text.Short(w.Node), w.Why))
 		}
 		var refused *client.Problem
 		switch {
@@ -277,14 +279,35 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 		case len(waiting) == 0:
 			return nil
 		}
-		if now := strings.Join(lines, ""); now != told {
-			told = now
-			fmt.Fprint(e.cmd.ErrOrStderr(), now)
-		}
+		fmt.Fprint(e.cmd.ErrOrStderr(), progress.update(lines, time.Now()))
 		if err := conc.Sleep(ctx, eraseEvery); err != nil {
 			return err
 		}
 	}
+}
+
+// waitReport decides when to print the reasons for which an erasure waits. Some reasons come and go
+// with each round of anti-entropy, so printing every change would fill the terminal.
+type waitReport struct {
+	seen      map[string]bool // every line printed so far
+	printed   string          // the last report
+	printedAt time.Time
+}
+
+// update returns the text to print, if any. A new reason is printed at once, and any other change
+// no sooner than eraseReportEvery after the last report.
+func (r *waitReport) update(lines []string, now time.Time) string {
+	due := now.Sub(r.printedAt) >= eraseReportEvery
+	for _, line := range lines {
+		due = due || !r.seen[line]
+		r.seen[line] = true
+	}
+	report := strings.Join(lines, "")
+	if !due || report == r.printed {
+		return ""
+	}
+	r.printed, r.printedAt = report, now
+	return report
 }
 
 func (e *eraser) print(result any, line string) error {
