@@ -41,8 +41,8 @@ func (e *DamagedLogsError) Unwrap() error { return e.cause }
 func CheckLogName(name string) error {
 	store, file, _ := strings.Cut(name, "/")
 	if (store != rowsDir && store != hintsDir) || logfile.Number(file) == 0 {
-		return fmt.Errorf("%q is not a log of the store %s or %s: give the name that the refused start has printed, such as %s/000013.log",
-			name, rowsDir, hintsDir, rowsDir)
+		return fmt.Errorf("%q is not of the form %s/NUMBER.log or %s/NUMBER.log: give the name as the refused start has printed it, without the data directory",
+			name, rowsDir, hintsDir)
 	}
 	return nil
 }

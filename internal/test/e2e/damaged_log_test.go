@@ -205,7 +205,7 @@ func TestDamagedLogOfASingleNode(t *testing.T) {
 		n.awaitRefusal(acceptLog + " " + log)
 	}
 	for _, invalid := range []string{"", "rows", filepath.Base(log), "meta/" + filepath.Base(log), "rows/MANIFEST-000001", "rows/../meta/000002.log"} {
-		if code, out := cli(t, append(slices.Clone(n.args), acceptLog, invalid)...); code != 2 || !strings.Contains(out, "is not a log of the store rows or hints") {
+		if code, out := cli(t, append(slices.Clone(n.args), acceptLog, invalid)...); code != 2 || !strings.Contains(out, "is not of the form rows/NUMBER.log") {
 			t.Errorf("with the name %q, the command exits with %d: %s", invalid, code, out)
 		}
 	}
