@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/moves"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -200,8 +201,5 @@ func cutoffText(t admin.Table) string {
 }
 
 func daysText(seconds int64) string {
-	if days := seconds / 86400; days > 0 && seconds%86400 == 0 {
-		return strconv.FormatInt(days, 10) + "d"
-	}
-	return (time.Duration(seconds) * time.Second).String()
+	return units.FormatDuration(time.Duration(seconds) * time.Second)
 }
