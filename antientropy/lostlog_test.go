@@ -1,6 +1,7 @@
 package antientropy
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -45,4 +47,35 @@ func TestWitnessesAfterADamagedLog(t *testing.T) {
 			t.Error("after a damaged log, a row stays that a healthy replica has deleted")
 		}
 	})
+}
+
+// mixedPeers are a replica that has lost a log, and another that cannot read the first of three pages.
+type mixedPeers struct {
+	fake
+	lostLog ring.NodeID
+}
+
+func (m *mixedPeers) check(_ context.Context, _ *schema.View, peer ring.NodeID, _ []ring.NodeID, _ storage.Gap, after []byte) ([]byte, bool, error) {
+	switch {
+	case peer == m.lostLog:
+		return nil, false, refusal(reasonLostLog, "it may lack rows")
+	case after == nil:
+		return threePages(after), false, refusal(reasonPartly, "it is in quarantine here")
+	}
+	m.checked++
+	return threePages(after), true, nil
+}
+
+func TestRowsAfterAPageWithoutAWitnessAreChecked(t *testing.T) {
+	v := kit.Cluster(t, kit.Members(3), 3).View()
+	g := storage.Gap{Stage: storage.Doubted, Leaf: record.Leaf{Range: 7, Table: v.Tables()[0].ID}}
+	a := &AntiEntropy{env: Env{Self: kit.Node(1), Logger: kit.Logger(), Alive: func(ring.NodeID) bool { return true }}}
+	for _, lostLog := range []int{2, 3} {
+		peers := &mixedPeers{lostLog: kit.Node(lostLog)}
+		p := pass{rebuild: newRebuild(a, peers), view: v}
+		p.check(t.Context(), g)
+		if peers.checked != 2 || len(p.done) != 1 {
+			t.Errorf("node %d has lost a log: %d of 2 readable pages are checked, and %d gaps done", lostLog, peers.checked, len(p.done))
+		}
+	}
 }

@@ -213,6 +213,7 @@ func (p *pass) check(ctx context.Context, g storage.Gap) {
 // some that may be able to do not answer.
 func (p *pass) checkNext(ctx context.Context, v *schema.View, g storage.Gap, others []ring.NodeID, after []byte) (next []byte, ok bool) {
 	refused := 0
+	var skipTo []byte // the end of the refused rows; a replica that has lost a log names none
 	for _, id := range others {
 		if !p.a.env.Alive(id) {
 			continue
@@ -226,9 +227,12 @@ func (p *pass) checkNext(ctx context.Context, v *schema.View, g storage.Gap, oth
 		if shown {
 			continue
 		}
+		if next != nil {
+			skipTo = next
+		}
 		if refused++; refused == len(others) {
 			p.reportUnchecked(g)
-			return next, true
+			return skipTo, true
 		}
 	}
 	return nil, false
