@@ -83,10 +83,25 @@ func (f Files) gapAfter(i int, end, next pebble.SeqNum, options *pebble.Options)
 	if f.Ingests {
 		// Each ingested file has taken a file number too. Each excise removes from another source of
 		// rows, which has files or has just lost them.
-		unlogged = later[len(later)-1] - f.Logs[i] + uint64(len(f.Tables)) + spareExcises
+		unlogged = numbersTaken(f.Logs[i], later) + uint64(len(f.Tables)) + spareExcises
 	}
 	return next > end+pebble.SeqNum(unlogged), nil
 }
+
+// numbersTaken returns how many file numbers a store has given out after from, up to the last of some
+// later files. The jump at a start gives out none: see logfile.Renumber.
+func numbersTaken(from uint64, later []uint64) (taken uint64) {
+	for _, number := range later {
+		if step := number - from; step < leastJump {
+			taken += step
+		}
+		from = number
+	}
+	return taken
+}
+
+// leastJump is far more numbers than lie between two files of one start. A smaller jump only hides a gap.
+const leastJump = 1 << 20
 
 // spareExcises allows for excises whose files are gone. A job drops only its few inputs between two
 // log records.

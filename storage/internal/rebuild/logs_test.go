@@ -47,12 +47,13 @@ func expectRescued(t *testing.T, dir string, ingests bool, want map[string]strin
 // TestGapInTheLogs: Pebble makes the gap itself. Its memtables begin small after a start, and the
 // first flush frees more logs than it keeps for reuse.
 func TestGapInTheLogs(t *testing.T) {
-	for name, c := range map[string]struct{ ingests, compacted, logged bool }{
+	for name, c := range map[string]struct{ ingests, compacted, logged, jumped bool }{
 		"a later log":          {logged: true},
 		"an empty later log":   {},
 		"zeroed numbers":       {compacted: true, logged: true},
 		"zeroed and empty":     {compacted: true},
 		"a store that ingests": {ingests: true, compacted: true, logged: true},
+		"a crash in a start":   {ingests: true, logged: true, jumped: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir, options := t.TempDir(), testOptions()
@@ -86,6 +87,10 @@ func TestGapInTheLogs(t *testing.T) {
 			must(t, err)
 			if zeroed := slices.Max(ends) == 1; zeroed != c.compacted {
 				t.Fatalf("the numbers in the tables end before %v", ends)
+			}
+			if c.jumped { // the start has written a table file, and has not deleted the old logs yet
+				last := slices.Max(numbered(t, dir, ".sst"))
+				must(t, os.Rename(tablePath(dir, last), tablePath(dir, last+1<<31)))
 			}
 			expectRescued(t, dir, c.ingests, want)
 		})
