@@ -39,7 +39,7 @@ func (r *Replica) Increment(ctx context.Context, from ring.NodeID, g *wire.Group
 	case v := <-verdicts:
 		if inc.unreadable != nil {
 			r.failure("increment", inc.partition.Table, inc.partition.Token.Range(), inc.unreadable)
-			v = wire.Verdict{Code: wire.Quarantined, Detail: "cannot read the counter: " + inc.unreadable.Error()}
+			v = wire.Verdict{Code: wire.Quarantined, Detail: "cannot read the counter: " + forClient(inc.unreadable)}
 		}
 		if v.Code != wire.OK {
 			return nil, v.Err()

@@ -148,7 +148,7 @@ func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) 
 			r.env.Logger.Error("refused to serve corrupt data", "range", id, "table", table, "op", op, "error", err)
 		}
 		r.Quarantine(id, err)
-		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + err.Error() + lossAdvice}
+		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + forClient(err) + lossAdvice}
 	}
-	return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+	return wire.Verdict{Code: wire.Failed, Detail: forClient(err)}
 }

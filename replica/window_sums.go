@@ -33,7 +33,7 @@ func (r *Replica) sumWindows(ctx context.Context, from ring.NodeID, t *schema.Ta
 	})
 	if err != nil {
 		// The scan that follows meets any damage again, and knows where it is.
-		return nil, wire.Verdict{Code: wire.Failed, Detail: "sum up windows: " + err.Error()}
+		return nil, wire.Verdict{Code: wire.Failed, Detail: "sum up windows: " + forClient(err)}
 	}
 	// A range may have moved away, or the table was dropped, and the leaves with it, meanwhile.
 	_, verdict := r.admitAll(ctx, from, q.Version, q.Table, &q.Ranges)
