@@ -103,7 +103,8 @@ func (p *pass) isSoleReplica(parts []storage.Gap) bool {
 }
 
 // ask has a part read by the others that are up, until enough of them have. It counts those, and the
-// replicas that are damaged among the part's keys.
+// replicas that are damaged among the part's keys. A damaged log counts as such damage: its doubt lasts
+// until this node has verified the range, so the two would otherwise wait for each other.
 func (p *pass) ask(ctx context.Context, part storage.Gap, others []ring.NodeID, enough int) (shown, damaged int) {
 	for _, id := range others {
 		if shown == enough || !p.a.env.Alive(id) {
@@ -115,7 +116,8 @@ func (p *pass) ask(ctx context.Context, part storage.Gap, others []ring.NodeID, 
 			continue
 		}
 		p.a.env.Logger.Debug("a replica cannot supply the damaged keys", "node", id, "range", part.Leaf.Range, "error", err)
-		if reason := reasonOf(err); reason == reasonPartly || reason == reasonCorrupt {
+		switch reasonOf(err) {
+		case reasonPartly, reasonCorrupt, reasonLostLog:
 			damaged++
 		}
 	}

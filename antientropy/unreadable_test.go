@@ -81,6 +81,26 @@ func TestUnreadableBlockNeedsAWitness(t *testing.T) {
 	}
 }
 
+// TestDamagedLogIsNoWitness: the only other replica has lost the whole leaf with its log, so it has no
+// gap there. If that counted as a read of the rows, a passing read error would cost their last copy.
+func TestDamagedLogIsNoWitness(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2, nil)
+		n, peer := c.nodes[0], c.nodes[1]
+		n.apply(t, kit.Rows.Entry("p1", 1, time.Now().UnixMicro(), "the last copy"))
+		var part storage.Gap
+		part.Leaf, _ = record.LeafOf(kit.Rows.Key("p1", 1))
+		part.Lower, part.Upper = part.Leaf.Bounds()
+		p := pass{rebuild: n.ae.rebuild, view: n.view}
+		for lostLog, want := range map[bool]witness{false: witnessed, true: allDamaged} {
+			peer.ae.env.LostLog = func(token.RangeID) bool { return lostLog }
+			if got := p.firstObstacle(t.Context(), []storage.Gap{part}, &gapProgress{}); got != want {
+				t.Errorf("the peer has lost a log: %v; the verdict is %d, want %d", lostLog, got, want)
+			}
+		}
+	})
+}
+
 // stillUnreadable is a fake whose gap stays as it is when it is read again.
 type stillUnreadable struct{ fake }
 

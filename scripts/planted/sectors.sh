@@ -32,3 +32,7 @@ plant 'sectors: a witness that lacks the row suffices at once' \
 plant 'sectors: a block is dropped while its other replica is down' \
   --test ./internal/test/sim TestUnreadableSectorWithoutAWitness \
   --edit antientropy/unreadable.go 's/case shown == 0:/case shown < 0:/'
+
+plant 'sectors: a replica that has lost a log is a witness' \
+  --test ./antientropy TestDamagedLogIsNoWitness \
+  --edit antientropy/gaps.go 's/if _, err := a.horizonOf(ctx, peer, about); err != nil/if err := error(nil); err != nil/'
