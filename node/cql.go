@@ -76,6 +76,7 @@ func (n *Node) openExecutor(tables *system.Tables) (*exec.Executor, error) {
 func (d *cqlDoor) start(g *group) {
 	n, view := d.n, d.n.View()
 	g.start("cql", func(ctx context.Context) error { return d.server.Run(ctx, d.listener) })
+	g.stopBeside("http")
 	g.start("cql schema", func(ctx context.Context) error { return d.tellSchema(ctx, view) })
 	g.start("cql farewell", d.farewell)
 	g.start("cql nodes", n.job(job{name: "cql nodes", every: nodesEvery, wake: d.ports.changed, step: d.tellNodes}))

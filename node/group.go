@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 )
 
@@ -42,6 +43,18 @@ func (g *group) start(name string, run func(context.Context) error) {
 			g.once.Do(func() { close(g.failed) })
 		}
 	}()
+}
+
+// stopBeside tells an earlier part to stop together with the part that was started last. Two parts that
+// may each drain for stop_timeout then share that time, and do not use up the margin of the stop's limit.
+func (g *group) stopBeside(earlier string) {
+	other := g.parts[slices.IndexFunc(g.parts, func(p *part) bool { return p.name == earlier })]
+	last := g.parts[len(g.parts)-1]
+	cancel := last.cancel
+	last.cancel = func() {
+		cancel()
+		other.cancel()
+	}
 }
 
 // until is a context that ends with ctx, and when a part fails.

@@ -37,6 +37,27 @@ func TestPartsStopInReverse(t *testing.T) {
 	})
 }
 
+// TestPartsDrainSideBySide, and the parts before them still wait for both.
+func TestPartsDrainSideBySide(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, began := newGroup(), time.Now()
+		drain := func(d time.Duration) func(context.Context) error {
+			return func(ctx context.Context) error {
+				<-ctx.Done()
+				time.Sleep(d)
+				return nil
+			}
+		}
+		g.start("coordinator", drain(time.Second))
+		g.start("http", drain(time.Minute))
+		g.start("cql", drain(40*time.Second))
+		g.stopBeside("http")
+		if err := g.stop(func(string) {}); err != nil || time.Since(began) != time.Minute+time.Second {
+			t.Errorf("the stop has taken %s: %v", time.Since(began), err)
+		}
+	})
+}
+
 func TestAFailureEndsTheGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup()
