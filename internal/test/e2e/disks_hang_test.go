@@ -46,7 +46,8 @@ func TestDiskHangs(t *testing.T) {
 			}
 			return metric(sick, oldestDiskOperation) > 5 && strings.Contains(finding(t, sick, "disk-hangs"), sick.host)
 		})
-		if _, said := cli(t, "doctor", "--node", nodes[0].host); !strings.Contains(said, "disk") || strings.Contains(said, "firewall") {
+		_, said := cli(t, "doctor", "--node", nodes[0].host)
+		if !strings.Contains(finding(t, nodes[0], "disk-hangs"), sick.host) || strings.Contains(said, "firewall") {
 			t.Errorf("%s hangs, and a healthy node's doctor says:\n%s", name, said)
 		}
 		disk.SetFault(nil)
