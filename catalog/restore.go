@@ -48,6 +48,7 @@ func Restored(meta Meta, name string) (map[string][]byte, error) {
 	}
 	// The original cluster may have lengthened a period since the copy, and the copy's rows have aged.
 	d.Schema = d.Schema.WithRetentionSuspended()
+	d.Schema = d.Schema.WithUndoSuspended() // it may also have undropped a table
 	d.Schema.Stamp(&stored.doc.Schema, d.Number)
 	encoded, err := document.Encode(&d, stored.encoded)
 	if err != nil {

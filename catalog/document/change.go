@@ -253,6 +253,7 @@ func (d Document) Recovered(r Recovery, alive func(ring.NodeID) bool) (Document,
 	d.replicated(ring.Kept(placements))
 	// The lost majority may have lengthened a period, added an exception or dropped a rule, unknown to any survivor.
 	d.Schema = d.Schema.WithRetentionSuspended()
+	d.Schema = d.Schema.WithUndoSuspended() // it may also have undropped a table
 	r.Generation = d.Generation + 1
 	d.Recoveries = append(d.Recoveries, r)
 	return d, nil

@@ -32,3 +32,7 @@ plant 'recovery: a suspended cutoff moves back' \
 plant 'recovery: the loss is not recorded' \
   --test ./catalog/document TestRecoveryRecordsWhatItsPlanCounts \
   --edit catalog/document/change.go 's/err := d.recordLoss(r)/var err error/'
+
+plant 'recovery: an ended undo window stays ended' \
+  --test ./internal/test/sim TestUndoWindowsBeginAgain \
+  --edit catalog/document/change.go '/WithUndoSuspended/d'

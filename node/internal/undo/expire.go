@@ -31,6 +31,9 @@ func hasEnded(o *schema.Offline, now, passed time.Time, watched time.Duration) b
 // Expire proposes to delete the tables whose undo windows have ended; it is a job. The clocks of
 // most voters must then agree too.
 func (p *Policy) Expire(ctx context.Context) (idle bool, err error) {
+	if err := p.resume(ctx); err != nil {
+		return true, err
+	}
 	var due []uint32
 	var latest time.Time
 	seen := map[window]time.Time{}
@@ -51,6 +54,23 @@ func (p *Policy) Expire(ctx context.Context) (idle bool, err error) {
 		return true, nil // the others' clocks are a little behind
 	}
 	return true, err
+}
+
+// resume begins the undo windows again that a recovery or a node restore has suspended.
+func (p *Policy) resume(ctx context.Context) error {
+	suspended := func(t *schema.TableView) bool { return t.UndoSuspended() }
+	if !slices.ContainsFunc(offline(p.env.Catalog.View()), suspended) {
+		return nil
+	}
+	// Until a node has reached a majority, its median is its own clock, which may be slow.
+	err := p.env.Catalog.Refresh(ctx)
+	if err == nil {
+		_, err = p.env.Catalog.Define(ctx, p.undoFor(p.env.Window).Resume())
+	}
+	if err != nil {
+		return fmt.Errorf("begin the undo windows again, after a recovery or a node restore: %w", err)
+	}
+	return nil
 }
 
 // Relieve ends the undo windows of tables that fill this node's disk; it is a job.
