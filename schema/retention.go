@@ -29,3 +29,13 @@ func (s Schema) WithRetentionSuspended() Schema {
 	}
 	return next
 }
+
+// WithRetentionOf returns the schema in which a table has the period of another, suspended or not.
+// Both tables must have the same windows.
+func (s Schema) WithRetentionOf(id uint32, other *Table) Schema {
+	next := s.Clone()
+	if t := next.edit(next.Table(id)); t != nil {
+		t.Retention, t.SuspendedRetention = other.Retention, other.SuspendedRetention
+	}
+	return next
+}

@@ -45,7 +45,8 @@ terminal the command asks first. "dunlin table undrop" brings the replaced table
 Run an interrupted restore again to resume it. A table that was restored from the same
 backup before is left as it is, unless it has changed and --replace is given.
 
-A table keeps its retention, unless that would delete restored rows at once.
+A table gets the backup's retention period, or keeps its present one if that is longer
+or suspended. A period that would delete restored rows at once is turned off.
 
 ` + locationHelp,
 		Example: `  dunlin restore s3://backups/prod --users

@@ -124,6 +124,8 @@ type RestoreResult struct {
 // TableResult is a table that has its name.
 type TableResult struct {
 	Retention schema.Seconds `json:"retention_seconds"`
+	// SuspendedRetention is the period if it is suspended; Retention is then 0.
+	SuspendedRetention schema.Seconds `json:"suspended_retention_seconds,omitempty"`
 	// UndoUntil is when the table that it has replaced is deleted; zero: none is kept.
 	UndoUntil time.Time `json:"undo_until,omitzero"`
 }

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/input/cqlname"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // Report says what a restore will do, or has done.
@@ -102,17 +104,26 @@ func (r *Restore) addResult(report *Report, result *protocol.RestoreResult) {
 			continue
 		}
 		t.UndoUntil = now.UndoUntil
-		definition := r.sources[i].Definition
-		retention := definition.RetentionPeriod()
-		switch period := units.FormatDuration(retention.Duration()); {
-		case definition.RetentionSuspended():
-			report.Notes = append(report.Notes, fmt.Sprintf(
-				"the retention of %s is suspended, as it was in the backup; to set it again: dunlin table set %s --retention %s", t.Name, t.Name, period))
-		case retention > 0 && now.Retention == 0:
-			report.Notes = append(report.Notes, fmt.Sprintf(
-				"the retention of %s is off, because it would delete restored rows at once; to set it again: dunlin table set %s --retention %s", t.Name, t.Name, period))
-		case retention > 0:
-			report.Notes = append(report.Notes, fmt.Sprintf("%s keeps its retention of %s, which goes on deleting rows as they reach that age", t.Name, period))
+		if note := t.retentionNote(r.sources[i].Definition.Retention, now); note != "" {
+			report.Notes = append(report.Notes, note)
 		}
 	}
+}
+
+// retentionNote says which period a restored table has now, unless neither it nor the backup has any.
+func (t *TableReport) retentionNote(inBackup schema.Seconds, now protocol.TableResult) string {
+	command := func(period schema.Seconds) string {
+		return fmt.Sprintf("to set it again: dunlin table set %s --retention %s", cqlname.Argument(t.Name), units.FormatDuration(period.Duration()))
+	}
+	switch {
+	case now.Retention > 0:
+		return fmt.Sprintf("%s keeps its retention of %s, which goes on deleting rows as they reach that age", t.Name, units.FormatDuration(now.Retention.Duration()))
+	case now.SuspendedRetention > 0:
+		return fmt.Sprintf("the retention of %s is suspended; %s", t.Name, command(now.SuspendedRetention))
+	case inBackup == 0:
+		return ""
+	case t.Replaces:
+		return fmt.Sprintf("the retention of %s is off, because it would delete restored rows at once, or the replaced table had none; %s", t.Name, command(inBackup))
+	}
+	return fmt.Sprintf("the retention of %s is off, because it would delete restored rows at once; %s", t.Name, command(inBackup))
 }

@@ -31,6 +31,17 @@ type step struct {
 // unnamed reports whether the restored table has yet to get its name.
 func (s *step) unnamed() bool { return s.State == protocol.Absent || s.State == protocol.Filling }
 
+// keepsRetentionOf reports whether the restored table takes the period of the table that has its name,
+// which may be nil. It does so if the backup's period would delete more, since no preview has covered that.
+// An empty table without a period is an exception: a new cluster has such tables, and nobody chose that.
+func (s *step) keepsRetentionOf(holder *schema.Table) bool {
+	backup := &s.table.Definition
+	if holder == nil || holder.Window != backup.Window || !backup.KeepsLessThan(holder) {
+		return false
+	}
+	return s.Replaces || holder.RetentionPeriod() > 0
+}
+
 // createTables adds the missing keyspaces, and an offline table for each step that lacks one.
 func createTables(s schema.Schema, keyspaces []schema.Keyspace, steps []step, now time.Time) (_ schema.Schema, err error) {
 	for _, k := range keyspaces {
@@ -77,7 +88,8 @@ func nameTables(s schema.Schema, steps []step, replace bool, undo schema.Undo) (
 			return s, err
 		}
 		done := schema.Restored{Label: st.label, Pending: true}
-		if holder := s.TableNamed(t.ClientKeyspace(), t.Name); holder != nil {
+		holder := s.TableNamed(t.ClientKeyspace(), t.Name)
+		if holder != nil {
 			if !replace && !sameColumns(holder, t) {
 				return s, errChanged
 			}
@@ -86,6 +98,9 @@ func nameTables(s schema.Schema, steps []step, replace bool, undo schema.Undo) (
 		}
 		if s, err = schema.BringOnline(t.ID, schema.Naming{Replaces: st.holder, Undo: undo})(s); err != nil {
 			return s, err
+		}
+		if st.keepsRetentionOf(holder) {
+			s = s.WithRetentionOf(t.ID, holder)
 		}
 		if oldest := st.table.OldestWindow; oldest != nil && s.Table(t.ID).RetiredAt(undo.Now) > *oldest {
 			if s, err = s.WithRetention(t.ClientKeyspace(), t.Name, 0); err != nil {
@@ -129,9 +144,9 @@ func sameColumns(a, b *schema.Table) bool {
 }
 
 // sameSettings reports whether a restored table still has the settings of the backup's. Its
-// retention may be off, since a restore can leave it so.
+// retention may be longer or off, since a restore can leave it so.
 func sameSettings(restored, backup *schema.Table) bool {
-	return (restored.Retention == 0 || restored.Retention == backup.Retention) && restored.DefaultTTL == backup.DefaultTTL &&
+	return !restored.KeepsLessThan(backup) && restored.DefaultTTL == backup.DefaultTTL &&
 		restored.Sloppy == backup.Sloppy && restored.ReadRepair == backup.ReadRepair && maps.Equal(restored.Options, backup.Options)
 }
 

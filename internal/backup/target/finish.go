@@ -134,6 +134,9 @@ func resultOf(view *schema.View, id uint32) (r protocol.TableResult) {
 		return r
 	}
 	r.Retention = t.Retention
+	if t.RetentionSuspended() {
+		r.SuspendedRetention = t.SuspendedRetention
+	}
 	if replaced := view.Table(t.Restored.Replaced); replaced != nil && replaced.Undoable() {
 		r.UndoUntil = replaced.Offline.Until
 	}

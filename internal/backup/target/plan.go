@@ -218,10 +218,14 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 				t.ClientName(), backup))
 		}
 	}
-	if holder := s.Table(st.holder); holder != nil && st.unnamed() && holder.Retention > 0 && holder.Retention != wanted.Retention {
-		notes = append(notes, fmt.Sprintf("%s takes its settings from the backup, and loses its retention of %s", wanted.FullName(), units.FormatDuration(holder.Retention.Duration())))
-	}
 	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
+		switch period := holder.RetentionPeriod(); {
+		case st.keepsRetentionOf(holder):
+			notes = append(notes, fmt.Sprintf("%s does not take the backup's retention of %s, which would delete more than its present setting",
+				wanted.FullName(), units.FormatDuration(wanted.Retention.Duration())))
+		case period > 0 && period != wanted.RetentionPeriod():
+			notes = append(notes, fmt.Sprintf("%s takes its settings from the backup, and loses its retention of %s", wanted.FullName(), units.FormatDuration(period.Duration())))
+		}
 		for _, name := range lostIndexes(holder, wanted) {
 			notes = append(notes, fmt.Sprintf("%s takes its indexes from the backup, and loses %s: create it again afterwards", wanted.FullName(), name))
 		}
