@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -143,7 +142,7 @@ var errCannotPlan = errors.New("this node runs an older release, which cannot sh
 
 func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (client.TablePlan, error) {
 	plan, err := c.PlanTable(cmd.Context(), table, s.change)
-	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound && p.Field == "" {
+	if lacksRoute(err) {
 		err = errCannotPlan
 	}
 	return plan, err
