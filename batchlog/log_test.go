@@ -103,6 +103,8 @@ func (h *holder) do(t *testing.T, line string) (said any) {
 	case "promise":
 		promised, err := h.Promise(n)
 		return cmp.Or[any](err, int64(promised))
+	case "holds":
+		return h.HoldsUntil(n)
 	case "crash":
 		h.fs = h.fs.CrashClone(vfs.CrashCloneCfg{})
 		h.end(t)

@@ -40,3 +40,7 @@ plant 'erasure: retention skips windows without rows' \
 plant 'erasure: the search of files overlooks split records' \
   --test ./internal/test/remains TestFindsARecordAcrossBlocksOfALog \
   --edit internal/test/remains/formats.go 's/{7, 11, 19}/{7, 11, 11}/'
+
+plant 'erasure: undelivered writes are not awaited' \
+  --test ./survey TestErasureWaitsForUndeliveredWrites \
+  --edit survey/settled.go 's/k.env.Undelivered == nil/true/'

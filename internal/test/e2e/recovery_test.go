@@ -163,6 +163,43 @@ func TestRecoveryReportsItsLoss(t *testing.T) {
 	survivor.expectSuspended(printed)
 }
 
+// TestRecoveryIsRefused: even with --force, a refused recovery leaves every node its place and its rows.
+func TestRecoveryIsRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long: make test-all runs it")
+	}
+	nodes := startAll(newNodesIn(t, recoverySubnet, 41, 4))
+	o := operator{nodes[0]}
+	keys := o.fillKeys("once", 1)
+	var survivor []string
+	for _, n := range nodes {
+		status, _ := statusOf(n)
+		survivor = append(survivor, " --survivor "+status.Node)
+	}
+	const plan, force = "recover --reason test --cluster dunlin", "recover --force --reason test --cluster dunlin"
+	o.does(1, "is alive, but would be declared dead", force+survivor[0])
+
+	for _, n := range nodes[2:] {
+		n.kill()
+	}
+	o.awaits("nothing was changed", plan+survivor[0]+survivor[1])
+	o.does(2, "repeat it with --force", plan+survivor[0]+survivor[1])
+	o.does(2, `not "another"`, "recover --force --reason test --cluster another"+survivor[0]+survivor[1])
+	o.does(1, "is not among the survivors", force+survivor[1])
+	o.does(1, "all survivors must be running", force+survivor[0]+survivor[2])
+	nodes[2].start()
+	nodes[2].awaitReady()
+	o.does(1, "no recovery is needed", force+survivor[0]+survivor[1]+survivor[2])
+
+	nodes[3].start()
+	nodes[3].awaitReady()
+	nodes[3].awaitMembers(4)
+	if status, _ := statusOf(nodes[3]); len(status.Recoveries) > 0 {
+		t.Errorf("the cluster was recovered: %+v", status.Recoveries)
+	}
+	operator{nodes[3]}.finds("SELECT k FROM once.t", keys...)
+}
+
 // refill runs the manual's steps. With three replicas the lost nodes have all events. The orders have
 // one replica, and so need the copy of the survivor.
 func (n *node) refill(lost []*node, copyOfSurvivor string) {

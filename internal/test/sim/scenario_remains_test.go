@@ -15,6 +15,7 @@ import (
 	"time"
 
 	api "github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/test/remains"
@@ -392,6 +393,34 @@ func TestErasureWaitsForHintsThatAreTurnedOff(t *testing.T) {
 		enabled = true
 		s.restart(0)
 		s.awaitErasure(c, ask)
+	})
+}
+
+// TestErasureAfterARemoval: the others hold hints and a logged batch for a node that never returns.
+func TestErasureAfterARemoval(t *testing.T) {
+	runRemainsStory(t, 4, everyday, func(s remainsStory) {
+		const dead = 3
+		s.run("CREATE KEYSPACE ks WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}")
+		s.run("CREATE TABLE ks.a (p text, c int, PRIMARY KEY (p, c))")
+		id, unwritable, batched := s.node(dead).Self(), s.on(dead, "a"), s.newMarker()
+		s.c.Kill(dead, true, 0)
+		s.c.Absent(dead)
+		_, err := s.cql.do(s.t.Context(), 0, wire.Quorum, driver.Batch(wire.BatchLogged, appendEvent("user/ada", batched), unwritable.insert()))
+		s.timesOut(err, wire.WriteBatch)
+		c := s.write("user/ada", 100, 40, 0, "quorum")
+		time.Sleep(time.Minute)
+		for machine, marker := range []string{c.notes[0], batched} { // the coordinator has the hints, and the next node the batch
+			if !slices.ContainsFunc(s.search(machine, marker), func(f remains.Find) bool { return strings.HasPrefix(f.Path, "/data/hints/") }) {
+				s.t.Fatalf("machine %d has no event among its hints: the test shows nothing", machine)
+			}
+		}
+		c.notes = append(c.notes, batched)
+		ask := s.delete(c)
+		s.administer(http.MethodPost, "/v1/layout/changes", api.ChangeRequest{Kind: api.KindRemove, Node: id.String(), AcceptDataLoss: true})
+		s.awaitErasure(c, ask)
+		if s.visible(c.stream) {
+			s.t.Error("a hint or the batch has brought events back")
+		}
 	})
 }
 
