@@ -206,12 +206,11 @@ const windowsShown = 8
 // printLoss says what a shorter retention deletes.
 func printLoss(out io.Writer, plan client.TablePlan) {
 	loss := plan.Deletes
-	previous := "unlimited"
-	if loss.PreviousSeconds > 0 {
-		previous = daysText(loss.PreviousSeconds)
+	period := daysText(loss.RetentionSeconds)
+	if loss.PreviousSeconds > 0 { // 0 stands for a suspended period too, so it is not called unlimited
+		period += " instead of " + daysText(loss.PreviousSeconds)
 	}
-	fmt.Fprintf(out, "%s: a retention of %s instead of %s permanently deletes all rows from before %s.\n",
-		plan.Table, daysText(loss.RetentionSeconds), previous, text.Time(&loss.Before))
+	fmt.Fprintf(out, "%s: a retention of %s permanently deletes all rows from before %s.\n", plan.Table, period, text.Time(&loss.Before))
 	if len(loss.Windows) == 0 {
 		fmt.Fprintln(out, "No window that old was found.")
 	} else {
