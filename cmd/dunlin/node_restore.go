@@ -33,6 +33,10 @@ It and the original cluster cannot connect to each other. This cannot be undone,
 do not run it on the directory of a member that is still needed. To restore ONE node
 of a live cluster, use "dunlin node replace" instead.
 
+The new id is derived from the copy's present id and the name. So a second run cannot
+correct a mistyped name: that copy would get another id than the rest. Make the copy
+again.
+
 Retention periods and rules are suspended, because the copies may have older ones,
 and their rows have aged. The command prints how to set them again.
 
