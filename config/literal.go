@@ -51,6 +51,8 @@ func (s setting) checkLiteral(c *Config) error {
 		return checkHosts(parseList(s.render(c)))
 	case s.kind != kindText:
 		return nil
+	case (s.key == "zone" || s.key == "datacenter") && s.render(c) == strings.ToUpper(s.key):
+		return fmt.Errorf(`is the placeholder that "dunlin node invite" prints: replace it with the name of this node's %s`, s.key)
 	case s.key == "data_dir", s.key == "log.audit_file": // the node would create these
 		return literal.CheckPath(s.render(c))
 	case strings.HasSuffix(s.key, "_file"):

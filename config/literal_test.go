@@ -35,6 +35,8 @@ func TestMistakenPathsAndLists(t *testing.T) {
 		`DUNLIN_JOIN=["a","b"]`:             "quotes",
 		"DUNLIN_JOIN=[a, b]":                "write a,b",
 		"DUNLIN_JOIN=[10.0.0.1]":            "write a,b",
+		"DUNLIN_ZONE=ZONE":                  "node invite",
+		"DUNLIN_DATACENTER=DATACENTER":      "node invite",
 		"DUNLIN_HTTP_HOSTS=a;b":             "write a,b",
 	} {
 		if _, err := load(t, "", []string{line}); err == nil || !strings.Contains(err.Error(), want) {
