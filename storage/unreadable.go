@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"math"
 	"path/filepath"
 	"slices"
 	"time"
@@ -138,7 +139,7 @@ var (
 	unreadableFilesDesc = prometheus.NewDesc("dunlin_storage_unreadable_files",
 		"Table files with a needed part that the disk cannot read now. The node counts up to 16.", nil, nil)
 	readErrorAgeDesc = prometheus.NewDesc("dunlin_storage_read_error_age_seconds",
-		"Time since a read of a table file last failed twice with an I/O error, for up to 16 files. The node retries a needed file at least once a minute.", []string{"file"}, nil)
+		"Time since a read of a table file last failed twice with an I/O error, for up to 16 files. The node retries a needed file at least once a minute. Without such a file, the label is empty and the value is +Inf.", []string{"file"}, nil)
 )
 
 // readErrorCollector gives ages and not states, so that no repair is too quick for a scrape to see.
@@ -153,7 +154,11 @@ func (readErrorCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect is prometheus.Collector's.
 func (c readErrorCollector) Collect(out chan<- prometheus.Metric) {
 	unreadable := 0.0
-	for _, f := range c.watch.Files() {
+	files := c.watch.Files()
+	if len(files) == 0 { // every node exports each metric that an alert uses
+		out <- prometheus.MustNewConstMetric(readErrorAgeDesc, prometheus.GaugeValue, math.Inf(1), "")
+	}
+	for _, f := range files {
 		out <- prometheus.MustNewConstMetric(readErrorAgeDesc, prometheus.GaugeValue, time.Since(f.Failed).Seconds(), f.Path())
 		if f.State == sectors.Unreadable {
 			unreadable++
