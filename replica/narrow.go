@@ -13,7 +13,7 @@ import (
 // Narrowing gives up beyond these, and leaves whole spans of windows in doubt.
 const (
 	narrowSeeksMax      = 1 << 20 // in the directory: some seconds
-	narrowPartitionsMax = 4096    // every read looks at all gaps
+	narrowPartitionsMax = 4096    // each is a span in the stored gap
 )
 
 var errTooMany = errors.New("too many partitions")

@@ -80,8 +80,9 @@ func (q *quarantine) replace(gaps []storage.Gap) (ranges int) {
 	return ranges
 }
 
-// coalesce sorts spans, and joins those that overlap or touch. Every read looks at all of them.
+// coalesce gives spans the form that lookups need: it sorts them, and joins those that overlap or touch.
 func coalesce(spans storage.Gaps) storage.Gaps {
+	spans = slices.DeleteFunc(spans, storage.Span.Empty)
 	slices.SortFunc(spans, func(a, b storage.Span) int { return bytes.Compare(a.Lower, b.Lower) })
 	joined := spans[:0]
 	for _, s := range spans {
@@ -105,10 +106,11 @@ func damageOf(gaps []storage.Gap) (all []*storage.Damage) {
 	return all
 }
 
+// all returns the published set, which is replaced and never changed.
 func (q *quarantine) all() []storage.Gap {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	return slices.Clone(q.gaps)
+	return q.gaps
 }
 
 // changeGaps changes a copy of the set, publishes and persists it. New gaps have no ID.
@@ -178,7 +180,7 @@ func (r *Replica) Quarantine(id token.RangeID, cause error) {
 	default:
 		return
 	}
-	if !isNews(r.Gaps(), g) { // many reads may fail at once, and a change costs the whole list
+	if !isNews(r.quarantine.all(), g) { // many reads may fail at once, and a change costs the whole list
 		return
 	}
 	first := false // the log has one line for each range that enters quarantine, however many reads fail
@@ -250,7 +252,7 @@ func met(at []byte) storage.Span {
 func (r *Replica) InQuarantine(id token.RangeID) bool { return r.quarantine.has(id) }
 
 // Gaps lists what is missing here, or cannot be read, the nearest to being whole first.
-func (r *Replica) Gaps() []storage.Gap { return r.quarantine.all() }
+func (r *Replica) Gaps() []storage.Gap { return slices.Clone(r.quarantine.all()) }
 
 // Before returns the part of a span that can be walked before something is missing; met
 // is false if nothing is. To those who fill a gap, what was dropped is not missing.

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"sort"
 	"time"
 
 	"github.com/dunlindb/dunlin/record"
@@ -60,33 +61,42 @@ func (g *Gap) Spans() Gaps {
 	return Gaps{g.Span}
 }
 
-// Gaps are spans that must not be read.
+// Gaps are spans that must not be read. They are in the order of their keys, and neither overlap nor
+// are empty. A node with a damaged log may have a span for each Merkle leaf, so lookups are binary searches.
 type Gaps []Span
+
+// meeting returns the gaps that have keys of a span.
+func (g Gaps) meeting(s Span) Gaps {
+	if len(g) == 0 || s.Empty() {
+		return nil
+	}
+	g = g.endingAfter(s.Lower)
+	return g[:sort.Search(len(g), func(i int) bool { return bytes.Compare(g[i].Lower, s.Upper) >= 0 })]
+}
+
+func (g Gaps) endingAfter(key []byte) Gaps {
+	return g[sort.Search(len(g), func(i int) bool { return bytes.Compare(g[i].Upper, key) > 0 }):]
+}
 
 // Clip returns the part of a span that a walk can read before it comes by a gap. met is
 // false if there is none. The part may be empty.
 func (g Gaps) Clip(s Span, back bool) (part Span, met bool) {
-	for i := range g {
-		if !g[i].Meets(s) {
-			continue
-		}
-		if met = true; back {
-			s.Lower = earlier(g[i].Upper, s.Upper)
-		} else {
-			s.Upper = later(g[i].Lower, s.Lower)
-		}
+	g = g.meeting(s)
+	switch {
+	case len(g) == 0:
+		return s, false
+	case back:
+		s.Lower = earlier(g[len(g)-1].Upper, s.Upper)
+	default:
+		s.Upper = later(g[0].Lower, s.Lower)
 	}
-	return s, met
+	return s, true
 }
 
 // Has reports whether a key is in a gap.
 func (g Gaps) Has(key []byte) bool {
-	for i := range g {
-		if bytes.Compare(g[i].Lower, key) <= 0 && bytes.Compare(key, g[i].Upper) < 0 {
-			return true
-		}
-	}
-	return false
+	g = g.endingAfter(key)
+	return len(g) > 0 && bytes.Compare(g[0].Lower, key) <= 0
 }
 
 // Empty reports whether no key is in the span.

@@ -293,27 +293,35 @@ func (h *lanes) Pop() any {
 
 // Ranges returns the ranges of a table that may have keys in a gap.
 func (g Gaps) Ranges(shape *record.Shape) (all token.Set) {
-	for _, gap := range g {
-		for _, space := range []record.Space{record.SpaceHeads, shape.Space()} {
-			keys := Span{Lower: record.AppendSpacePrefix(nil, shape.Table, space), Upper: record.AppendSpacePrefix(nil, shape.Table, space+1)}
-			part := gap.Both(keys)
-			if part.Empty() {
-				continue
+	if len(g) == 0 {
+		return all
+	}
+	heads := g.rangesIn(shape.Table, record.SpaceHeads, keysOfSpace(shape.Table, record.SpaceHeads))
+	return heads.Or(g.rangesIn(shape.Table, shape.Space(), keysOfSpace(shape.Table, shape.Space())))
+}
+
+func keysOfSpace(table uint32, space record.Space) Span {
+	return Span{Lower: record.AppendSpacePrefix(nil, table, space), Upper: record.AppendSpacePrefix(nil, table, space+1)}
+}
+
+// rangesIn is Ranges for some keys of one space.
+func (g Gaps) rangesIn(table uint32, space record.Space, keys Span) (all token.Set) {
+	prefix := record.AppendSpacePrefix(nil, table, space)
+	// What follows the space is a number that counts ranges, and on through the windows.
+	shift := 64 - token.RangeBits
+	if space == record.SpaceWindows {
+		shift -= 32
+	}
+	for _, gap := range g.meeting(keys) {
+		part := gap.Both(keys)
+		first, last := leading(part.Lower[len(prefix):]), uint64(math.MaxUint64)
+		if end, inside := bytes.CutPrefix(part.Upper, prefix); inside {
+			if last = leading(end); last > first && len(bytes.TrimRight(end, "\x00")) <= 8 {
+				last-- // the gap ends before all keys that begin so
 			}
-			// What follows the space is a number that counts ranges, and on through the windows.
-			shift := 64 - token.RangeBits
-			if space == record.SpaceWindows {
-				shift -= 32
-			}
-			first, last := leading(part.Lower[len(keys.Lower):]), uint64(math.MaxUint64)
-			if end, inside := bytes.CutPrefix(part.Upper, keys.Lower); inside {
-				if last = leading(end); last > first && len(bytes.TrimRight(end, "\x00")) <= 8 {
-					last-- // the gap ends before all keys that begin so
-				}
-			}
-			for n := first >> shift; n <= min(last>>shift, first>>shift+token.Ranges); n++ {
-				all.Add(token.RangeID(n % token.Ranges))
-			}
+		}
+		for n := first >> shift; n <= min(last>>shift, first>>shift+token.Ranges); n++ {
+			all.Add(token.RangeID(n % token.Ranges))
 		}
 	}
 	return all

@@ -45,13 +45,9 @@ func (q *SearchRequest) wordSet() *words.Set {
 // RangesWithin is Ranges for the partition headers of a windowed table, and the windows of a span.
 func (g Gaps) RangesWithin(shape *record.Shape, span record.Span) token.Set {
 	first, last := shape.WindowBounds(span.Start, span.End)
-	heads := Span{Lower: record.AppendSpacePrefix(nil, shape.Table, record.SpaceHeads), Upper: record.AppendSpacePrefix(nil, shape.Table, record.SpaceHeads+1)}
 	windows := Span{Lower: record.AppendWindowPrefix(nil, shape.Table, first), Upper: afterWindow(shape.Table, last)}
-	var parts Gaps
-	for _, gap := range g {
-		parts = append(parts, gap.Both(heads), gap.Both(windows))
-	}
-	return parts.Ranges(shape)
+	heads := g.rangesIn(shape.Table, record.SpaceHeads, keysOfSpace(shape.Table, record.SpaceHeads))
+	return heads.Or(g.rangesIn(shape.Table, shape.Space(), windows.Both(keysOfSpace(shape.Table, shape.Space()))))
 }
 
 // SearchVisitor receives the rows of a search. The slices are valid only during a call.
