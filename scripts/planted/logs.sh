@@ -76,3 +76,7 @@ plant 'logs: counters keep their shards after an accepted log' \
 plant 'logs: a node that has lost a log is a witness' \
   --test ./antientropy TestWitnessesAfterADamagedLog \
   --edit antientropy/lostlog.go 's/|| !a.env.LostLog(m.ID)/|| true/'
+
+plant 'logs: deleted rows return after an accepted log' \
+  --test ./internal/test/sim/life TestAcceptedLog \
+  --edit replica/lostlog.go 's/}), doubted...)/}), doubted[:0]...)/'

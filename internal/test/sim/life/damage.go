@@ -157,17 +157,21 @@ func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
 	first := !m.damaged
 	m.damaged = true
 	m.flipped = true
-	m.fragile = m.fragile || isVital(f)
+	flip := vitalFlip{path: f.Path}
 	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log")) }
 	switch {
 	case hasOnlySynopses(f): // they are derived from packs, so their loss excuses no missing value
 		w.happened("flipped bit in synopses")
 		held = nil
 	case m.stoppedCleanly && isStoreLog(f): // the node must refuse to start, or have everything
+		flip.accepted = harm
 	case w.settings.Replicas == 1 && isRowFile(f):
 		m.doubted = append(m.doubted, harm) // a sole replica drops nothing by itself
 	default:
 		harm()
+	}
+	if isVital(f) {
+		m.vital = append(m.vital, flip)
 	}
 	if first {
 		w.later("watching a damaged node", time.Minute, func() bool {

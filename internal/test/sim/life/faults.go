@@ -13,7 +13,7 @@ func (w *world) outage() bool {
 }
 
 func (w *world) fragileMachine() *machine {
-	if i := slices.IndexFunc(w.machines, func(m *machine) bool { return m.fragile }); i >= 0 {
+	if i := slices.IndexFunc(w.machines, (*machine).fragile); i >= 0 {
 		return w.machines[i]
 	}
 	return nil

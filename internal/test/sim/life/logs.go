@@ -2,6 +2,7 @@ package life
 
 import (
 	"encoding/binary"
+	"errors"
 	"net/http"
 	"path"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // The end of a log is where damage looks most like a crash:
@@ -17,6 +19,9 @@ import (
 //	stopped        refuse to start                       start without a write or a catalog version
 //	killed         refuse to start, or lose the writes   bring a deleted row back, or give a new
 //	               of that log                           table the rows of one that it has forgotten
+//
+// If the operator accepts the log that a node has refused, the node may lose its copy of that log's
+// writes. The other replicas have the rest, so no deleted row may return and no quorum write be lost.
 
 const metaDir = dataDir + "/meta"
 
@@ -35,7 +40,8 @@ func (w *world) flipBitAtEndOfLog() {
 	w.stopOrKill(m)
 	logs := slices.DeleteFunc(w.cluster.Disk(m.index).Files(dir), func(f disk.File) bool { return !isStoreLog(f) })
 	for _, f := range slices.Backward(logs) { // their numbers have equally many digits
-		if end := recordsEnd(f); end > 0 {
+		if ends := chunkEnds(f); len(ends) > 0 {
+			end := ends[len(ends)-1]
 			w.damageBit(m, f, 8*end-1-w.drawBelow(8*min(reach, end)))
 			w.happened("flipped bit at the end of a log")
 			break
@@ -54,8 +60,8 @@ const (
 	logTypeSynced       = 9
 )
 
-// recordsEnd is the offset after the last chunk of a log. A recycled file goes on with an older log.
-func recordsEnd(f disk.File) (end int) {
+// chunkEnds returns the offset after each chunk of a log. A recycled file goes on with an older log.
+func chunkEnds(f disk.File) (ends []int) {
 	number, _ := strconv.Atoi(strings.TrimSuffix(path.Base(f.Path), ".log")) // 0 matches no chunk
 	for at := 0; at+logHeaderSize <= len(f.Content); {
 		header := f.Content[at:]
@@ -66,14 +72,54 @@ func recordsEnd(f disk.File) (end int) {
 			if header[6] >= logTypeSynced {
 				at += logSyncedHeaderSize - logHeaderSize
 			}
-			end = min(at, len(f.Content))
+			ends = append(ends, min(at, len(f.Content)))
 		case rest < logSyncedHeaderSize: // padding
 			at += rest
 		default:
-			return end
+			return ends
 		}
 	}
-	return end
+	return ends
+}
+
+// acceptLogsOrReplace deals with a node that has exited after damage.
+func (w *world) acceptLogsOrReplace(m *machine, exit error) {
+	refusal, namesFlag := errors.AsType[*storage.DamagedLogsError](exit)
+	if namesFlag && w.canJudgeAcceptance(m) && w.extra.IntN(3) > 0 {
+		w.acceptLogs(m, refusal.Logs)
+		return
+	}
+	w.replace(m)
+}
+
+// canJudgeAcceptance reports whether each row of a machine has a healthy replica elsewhere, and the node
+// has room to start. Without such a replica deleted rows may return, and the model cannot tell which.
+func (w *world) canJudgeAcceptance(m *machine) bool {
+	onlyDamaged := w.damagedMachines() == 1<<m.index
+	return w.settings.Replicas > 1 && onlyDamaged && w.moving == 0 && !w.filling
+}
+
+// acceptLogs starts a refused node with --accept-damaged-log. Those logs then excuse no further exit.
+func (w *world) acceptLogs(m *machine, logs []string) {
+	w.note("machine %d: the operator accepts %s", m.index, logs)
+	w.happened("accepted log")
+	for _, name := range logs {
+		isNamed := func(flip vitalFlip) bool { return flip.path == path.Join(dataDir, name) }
+		i := slices.IndexFunc(m.vital, isNamed)
+		if i < 0 {
+			w.violate("machine %d refuses to start for damage in %s, in which no bit has flipped", m.index, name)
+			return
+		}
+		if excuse := m.vital[i].accepted; excuse != nil {
+			excuse()
+		}
+		m.vital = slices.DeleteFunc(m.vital, isNamed)
+	}
+	w.kill(m)
+	m.mu.Lock()
+	m.acceptedLogs = logs
+	m.mu.Unlock()
+	w.start(m)
 }
 
 // startDamaged starts a node after a bit has flipped. If the only node then has an older catalog,

@@ -44,7 +44,7 @@ type machine struct {
 	damaged bool        // a bit has flipped, or the disk was lost, since the last healing
 	flipped bool        // a bit has flipped on its present disk since then
 	hidden  bool        // and the node's caches may hide that
-	fragile bool        // a bit has flipped in a file without which the node may refuse to run
+	vital   []vitalFlip // on its present disk
 	doubted []func()    // excuse the loss of rows, once the operator accepts that loss
 	started time.Time   // of the node
 	work    workCounter // of all its nodes
@@ -57,7 +57,18 @@ type machine struct {
 	host     *network.Host
 	key      string // the content of admin.key
 	exit     error  // why the node has ended by itself
+	// acceptedLogs are the values of --accept-damaged-log. The operator forgets to remove the flag.
+	acceptedLogs []string
 }
+
+// vitalFlip is a flipped bit in a file without which a node may refuse to run.
+type vitalFlip struct {
+	path     string
+	accepted func() // excuses what accepting the file as a damaged log adds to the cost; nil: nothing
+}
+
+// fragile reports whether the node may refuse to run.
+func (m *machine) fragile() bool { return len(m.vital) > 0 }
 
 // connected reports whether the node, if it is up, can take part in a change of the catalog.
 func (m *machine) connected() bool { return !m.cutOff && time.Now().After(m.last.hung) }
@@ -91,6 +102,7 @@ func (w *world) launch(e sim.Env) (sim.Node, error) {
 	cfg.Bootstrap = m.founder
 	cfg.JoinToken = m.token
 	cfg.Zone = m.zone
+	env.AcceptDamagedLogs = m.acceptedLogs
 	if !m.upgraded {
 		env.MaxFeatureLevel = w.settings.Release
 	}
@@ -230,11 +242,11 @@ func (w *world) handleExits() {
 		switch {
 		case errors.As(err, &gone) && gone.Kind == client.KindDecommission:
 			w.retire(m)
-		case !m.fragile:
+		case !m.fragile():
 			w.violate("the node of machine %d has exited, and the manual gives no reason for that: %v", m.index, err)
 		case m.member:
 			w.happened("exit after damage")
-			w.replace(m)
+			w.acceptLogsOrReplace(m, err)
 		}
 	}
 }
@@ -250,7 +262,7 @@ func (w *world) retire(m *machine) {
 	m.member = false
 	m.leaving = false
 	m.flipped = false
-	m.fragile = false
+	m.vital = nil
 }
 
 // nodeLog copies a node's log into the history, and reports panics that the node has recovered from.

@@ -1,0 +1,73 @@
+package life
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/sim/disk"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// A node loses a log with new values, and with deletes whose tombstones its peers have dropped. The
+// deleted values are in a table file, so only the doubt about all rows keeps them from returning.
+func TestAcceptedLog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	r := simulate(t, Options{Seed: 1, Eras: 1}, func(o Options) Report {
+		w := newWorld(o)
+		repeat := func(times int, name string, do func(*world)) {
+			for range times {
+				w.step(action{name: name, do: do})
+			}
+		}
+		return w.live(func() {
+			m := w.members()[0]
+			repeat(20, "put a value", (*world).putValue)
+			w.stop(m)
+			w.bringBack(m, 0) // the start moves the values from the log to a table file
+			repeat(20, "delete a value", (*world).deleteValue)
+			w.heal()
+			repeat(3, "put a value", (*world).putValue)
+			w.stop(m)
+			w.damageEachChunk(m)
+			w.start(m)
+			refusal, ok := errors.AsType[*storage.DamagedLogsError](w.awaitExit(m))
+			if !ok {
+				t.Error("the node has not refused its logs")
+				return
+			}
+			node := m.id
+			w.acceptLogs(m, refusal.Logs)
+			w.awaitStart(m)
+			repeat(20, "get a value", (*world).getValue)
+			w.heal()
+			if m.id != node {
+				t.Error("the node was replaced")
+			}
+		})
+	})
+	if !t.Failed() && (r.Happened["accepted log"] != 1 || r.Happened["healing"] != 2) {
+		t.Errorf("the cluster has not healed after an accepted log: %v", r.Happened)
+	}
+}
+
+// damageEachChunk leaves no readable record in the logs of a machine's rows.
+func (w *world) damageEachChunk(m *machine) {
+	d := w.cluster.Disk(m.index)
+	for _, f := range slices.DeleteFunc(d.Files(rowsDir), func(f disk.File) bool { return !isStoreLog(f) }) {
+		for _, end := range chunkEnds(f) {
+			if err := d.FlipBit(f.Path, 8*end-1); err != nil {
+				w.violate("cannot damage %s: %v", f.Path, err)
+			}
+		}
+		w.excuseDamage(m, f)
+	}
+}
+
+func (w *world) awaitExit(m *machine) error {
+	w.await(time.Minute, time.Second, func() string { return pendingUnless(m.hasExited(), "the node has not exited") })
+	return m.takeExit()
+}
