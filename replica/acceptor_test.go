@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -156,7 +157,8 @@ func TestErasureWaitsForInheritedEntries(t *testing.T) {
 	for _, p := range []cas.Proposal{heir, heir.Finished()} {
 		f.store(t, p)
 		left, spans, err := f.Left(t.Context(), kit.Rows.ID, []byte("p"), 20)
-		if err != nil || left != p.Pending() || !storage.Gaps(spans).Has(votedKey) {
+		hasVote := func(s storage.Span) bool { return storage.Gaps{s}.Has(votedKey) }
+		if err != nil || left != p.Pending() || !slices.ContainsFunc(spans, hasVote) {
 			t.Errorf("pending %v: left %v, %v, in %v", p.Pending(), left, err, spans)
 		}
 	}

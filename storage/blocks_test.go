@@ -103,7 +103,7 @@ func contents(t *testing.T, e *Engine) map[string][]byte {
 }
 
 // dropAllDamage reads every row in both ways, drops the damage that it meets, and returns the doubt.
-func dropAllDamage(t *testing.T, e *Engine) (doubted Gaps) {
+func dropAllDamage(t *testing.T, e *Engine) (doubted []Span) {
 	t.Helper()
 	for range 3 {
 		err := readSpan(e, tableSpan(9))
@@ -149,7 +149,7 @@ func TestDropDamageKeepsOtherFiles(t *testing.T) {
 				for key, value := range l.rows {
 					switch {
 					case bytes.Equal(left[key], value):
-					case l.top[key] && left[key] == nil && doubted.Has([]byte(key)):
+					case l.top[key] && left[key] == nil && slices.ContainsFunc(doubted, func(s Span) bool { return Gaps{s}.Has([]byte(key)) }):
 						lost++
 					default:
 						t.Fatalf("row %x has changed; in the damaged file: %v", key, l.top[key])

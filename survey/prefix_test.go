@@ -37,7 +37,7 @@ func (s *oneName) Undeleted(context.Context, uint32, []byte, hlc.Timestamp) (boo
 func TestPrefixErased(t *testing.T) {
 	n := newNodes(t)[0]
 	store := &oneName{node: n}
-	var wiped storage.Gaps
+	var wiped []storage.Span
 	n.env.Names = store
 	n.env.Wipe = func(_ context.Context, spans []storage.Span) error {
 		wiped = spans
@@ -65,7 +65,8 @@ func TestPrefixErased(t *testing.T) {
 		t.Errorf("with rows that were not deleted: %+v, and %v are wiped", got, wiped)
 	}
 	n.left = false
-	if got := look(); len(got) > 0 || !wiped.Has(record.AppendWindowPrefix(nil, d.Table, 7)) {
+	hasWindow := func(s storage.Span) bool { return storage.Gaps{s}.Has(record.AppendWindowPrefix(nil, d.Table, 7)) }
+	if got := look(); len(got) > 0 || !slices.ContainsFunc(wiped, hasWindow) {
 		t.Errorf("without a name: %+v, and %v are wiped", got, wiped)
 	}
 }
