@@ -26,13 +26,13 @@ type metrics struct {
 
 // routeMetrics are one route's.
 type routeMetrics struct {
-	requests [len(classes)]prometheus.Counter
+	requests [len(classes)]prometheus.Counter // nil for a class that the route does not have
 	duration prometheus.Observer
 }
 
 func (m *routeMetrics) observe(status int, d time.Duration) {
 	class := status / 100
-	if class < 0 || class >= len(classes) {
+	if class < 0 || class >= len(classes) || m.requests[class] == nil {
 		class = 0
 	}
 	m.requests[class].Inc()
@@ -84,7 +84,10 @@ func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, erro
 		}
 		rm := &routeMetrics{duration: duration.WithLabelValues(name)}
 		for i, class := range classes {
-			rm.requests[i] = requests.WithLabelValues(name, class)
+			// Only the WebSocket of Loki's tail ends with a status of 1xx.
+			if class != "1xx" || name == lokiPath+"*" {
+				rm.requests[i] = requests.WithLabelValues(name, class)
+			}
 		}
 		m.routes[rt.pattern] = rm
 	}
