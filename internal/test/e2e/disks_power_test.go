@@ -108,7 +108,7 @@ func (p *powerTest) cutDuringStop() string {
 	defer p.write(20)()
 	cut := p.arm(changesFiles, 20)
 	p.nodes[0].signal(syscall.SIGTERM)
-	return "during a stop, " + cut.await(func() bool { return ended(p.nodes[0]) })
+	return "during a stop, " + cut.await(func() bool { return p.nodes[0].ended() })
 }
 
 // cutDuringStart interrupts the recovery from another cut.
@@ -120,21 +120,12 @@ func (p *powerTest) cutDuringStart() string {
 		n.start()
 	}
 	return "during a start, " + cut.await(func() bool {
-		if ended(p.nodes[0]) && cut.at.Load() == nil {
+		if p.nodes[0].ended() && cut.at.Load() == nil {
 			p.t.Fatalf("%s does not start:\n%s", p.nodes[0].host, p.nodes[0].log)
 		}
 		status, _ := get(p.nodes[0].admin() + "/readyz")
 		return status == http.StatusOK
 	})
-}
-
-func ended(n *node) bool {
-	select {
-	case <-n.done:
-		return true
-	default:
-		return false
-	}
 }
 
 // write starts the writers, and returns once each has had some rounds acknowledged.

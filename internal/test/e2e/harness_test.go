@@ -191,16 +191,24 @@ func (n *node) kill() {
 	<-n.done
 }
 
+// ended reports whether the process has ended.
+func (n *node) ended() bool {
+	select {
+	case <-n.done:
+		return true
+	default:
+		return false
+	}
+}
+
 func (n *node) url() string   { return "http://" + n.host + ":7480" }
 func (n *node) admin() string { return "http://" + n.host + ":7483" }
 
 func (n *node) awaitReady() {
 	n.t.Helper()
 	await(n.t, readyDeadline, n.host+" to be ready", func() bool {
-		select {
-		case <-n.done:
+		if n.ended() {
 			n.t.Fatalf("%s ended:\n%s", n.host, n.log)
-		default:
 		}
 		status, _ := get(n.admin() + "/readyz")
 		return status == http.StatusOK

@@ -259,9 +259,7 @@ func (r *releaseCluster) status(n *node) (s admin.Status) {
 
 func (r *releaseCluster) running() (nodes []*node) {
 	for _, n := range r.nodes {
-		select {
-		case <-n.done:
-		default:
+		if !n.ended() {
 			nodes = append(nodes, n)
 		}
 	}
