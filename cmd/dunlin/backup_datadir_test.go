@@ -1,19 +1,22 @@
 package main
 
 import (
+	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
 func TestBackupFromDataDirs(t *testing.T) {
-	fixture, err := filepath.Abs("../../internal/backup/datadir/testdata/0.1.tar.gz")
+	fixture, err := os.Open("../../internal/backup/datadir/testdata/0.1.tar.gz") // here, so that Go's test cache sees the file
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer fixture.Close()
 	t.Chdir(t.TempDir())
-	if out, err := exec.Command("tar", "-xzf", fixture).CombinedOutput(); err != nil {
+	tar := exec.Command("tar", "-xzf", "-")
+	tar.Stdin = fixture
+	if out, err := tar.CombinedOutput(); err != nil {
 		t.Fatalf("tar: %v\n%s", err, out)
 	}
 	for _, c := range []struct {

@@ -26,7 +26,14 @@ func TestValuesOfReleases(t *testing.T) {
 	for _, release := range []string{"0.1", "0.2", "0.3", "0.4", "0.5"} {
 		t.Run(release, func(t *testing.T) {
 			root := t.TempDir()
-			if out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", root).CombinedOutput(); err != nil {
+			fixture, err := os.Open("testdata/" + release + ".tar.gz") // here, so that Go's test cache sees the file
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer fixture.Close()
+			tar := exec.Command("tar", "-xzf", "-", "-C", root)
+			tar.Stdin = fixture
+			if out, err := tar.CombinedOutput(); err != nil {
 				t.Fatalf("tar: %v\n%s", err, out)
 			}
 			paths, _ := filepath.Glob(filepath.Join(root, "n?"))
