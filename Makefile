@@ -14,8 +14,11 @@ export PATH := $(CURDIR)/bin/.node/bin:$(PATH)
 
 # Tests and the linker make much garbage and keep little, so a lazier collector saves up to 40 % of their CPU.
 LAZY_GC := GOGC=400 GOMEMLIMIT=3GiB
-# -count=1: Go's cache of results does not see the sources of the binary that internal/test/e2e builds.
-GOTEST := env $(LAZY_GC) $(GO) test -count=1 -vet=off
+GOTEST_CACHED := env $(LAZY_GC) $(GO) test -vet=off
+GOTEST := $(GOTEST_CACHED) -count=1
+# Go's cache of results does not see what a child process reads, such as the sources of the binary
+# that internal/test/e2e builds. TestCachedTestsHideNoInput in internal/test/tidy checks this list.
+UNCACHED := ./internal/test/e2e ./internal/test/tidy
 # Go reports a skipped test only with -v.
 REPORT_SKIPPED = @[ "$$(id -u)" = 0 ] || echo "SKIPPED for lack of root: the tests that create network namespaces or mount file systems (internal/test/e2e)"
 
@@ -60,16 +63,25 @@ clean: ## remove what was built and the development cluster's data
 
 ##@ Test
 
-# The longest packages start first. One more runs than there are cores: real clusters mostly wait.
-.PHONY: test
-test: vet ## the quick tests, with real clusters and the simulator; needs only Go and a C compiler
-	$(GOTEST) -short -timeout 15m -p $$(($(JOBS) + 1)) ./internal/test/sim ./internal/test/e2e ./internal/test/sim/life ./storage/... ./...
+# The two parts run side by side, because real clusters mostly wait.
+.PHONY: test test-cached test-uncached
+test: vet ## the quick tests that an edit concerns, and those with real clusters: FRESH=1 runs all; needs only Go and a C compiler
+	@$(MAKE) --no-print-directory --keep-going -j 2 test-cached test-uncached
 	$(REPORT_SKIPPED)
+
+# The longest packages start first.
+test-cached:
+	$(if $(FRESH),$(GOTEST),$(GOTEST_CACHED)) -short -timeout 15m -p $(JOBS) ./internal/test/sim ./internal/test/sim/life ./storage/... \
+	  $$($(GO) list -e ./... | grep -v $(UNCACHED:.%=-e '%$$'))
+
+test-uncached:
+	$(GOTEST) -short -timeout 15m -p 1 $(UNCACHED)
 
 .PHONY: test-all test-packages test-sim
 test-all: lint test-packages test-sim ## all tests that need only Go and a C compiler, the long ones too; its parts are test-packages and test-sim
 	$(REPORT_SKIPPED)
 
+# One more package runs than there are cores: real clusters mostly wait.
 test-packages:
 	$(GOTEST) -timeout 40m -p $$(($(JOBS) + 1)) ./internal/test/e2e ./internal/test/sim/life ./storage/... $$($(GO) list ./... | grep -v '/internal/test/sim$$')
 	$(GO) test -C scripts/compare -count=1 ./internal/... ./query ./scale
@@ -100,9 +112,13 @@ CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./
   ./internal/diagnose/diskwatch ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
   ./internal/query ./internal/replication/members ./scrub ./storage ./survey ./transport
 
-.PHONY: race
+.PHONY: race race-core
+race: RACED = $(CONCURRENT)
+race-core: RACED = ./bounds ./hlc ./internal/conc/... ./membership ./transport
 race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load
-	$(GOTEST) -race -short -timeout 20m $(CONCURRENT)
+race-core: ## the part of race that CI runs for every commit: a few packages, and whole nodes under load
+race race-core:
+	$(GOTEST) -race -short -timeout 20m $(RACED)
 	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
 	$(GOTEST) ./internal/test/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../../bin/dunlin-race
 
@@ -143,9 +159,9 @@ else
 endif
 
 .PHONY: soak
-soak: ## simulate lives of clusters with new seeds, FOR=10m long and JOBS=n at a time; bin/soak keeps the history of each that fails
+soak: ## simulate lives of clusters with new seeds, JOBS=n at a time: for FOR=10m, or exactly LIVES=n of them from SEED=k; bin/soak keeps the history of each that fails
 	$(GO) test -c -vet=off -o bin/life.test ./internal/test/sim/life
-	bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
+	LIVES='$(LIVES)' bash scripts/soak.sh bin/life.test $(or $(FOR),10m) $(JOBS) $(SEED)
 
 .PHONY: planted
 planted: ## plant bugs, one at a time: a test must find each. SET=cluster, clients, package or changed; PART=1/3; ONLY=name; MINUTES=10
@@ -295,8 +311,8 @@ deploy-publish:
 ##@ Measure
 
 .PHONY: bench
-bench: ## the Go benchmarks of single packages: ONLY=regexp picks some, and ONLY=Growth those that compare a job with ten times that job
-	$(GO) test -p 1 -run '^$$' -bench '$(or $(ONLY),.)' -benchmem -timeout 0 ./...
+bench: ## the Go benchmarks of single packages: ONLY=regexp picks some, and ONLY=Growth those that compare a job with ten times that job; BENCHTIME=1x runs each once
+	$(GO) test -p 1 -run '^$$' -bench '$(or $(ONLY),.)' -benchmem $(if $(BENCHTIME),-benchtime $(BENCHTIME)) -timeout 0 ./...
 
 # The linker flags let a benchmark change the sizes of runs, and trust a single clock. The binary is otherwise that of "make build".
 .PHONY: bin/scale/dunlin

@@ -16,7 +16,7 @@ concurrency:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90 # .ci/run ends its last suite after 80
+    timeout-minutes: 90 # .ci/run ends a rotating suite after 70
     # .ci/run installs Debian's packages as root. Its tests create network namespaces, mount file
     # systems and boot systemd, which takes --privileged. --init reaps the orphans of killed nodes.
     container:

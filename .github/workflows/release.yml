@@ -2,6 +2,7 @@
 # docs/install.md names this file: its path is part of the signer's identity.
 #
 # No job restores a cache, so nothing that another run wrote gets into a release.
+# TestNothingIsPublishedWithoutEverySuite in internal/test/tidy checks this file and suites.yml.
 name: release
 
 on:
@@ -20,23 +21,14 @@ env:
   SIGN: keyless
 
 jobs:
-  audit:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 20
+  suites:
     permissions:
       contents: read
-    steps:
-      - uses: actions/checkout@v6
-        with:
-          persist-credentials: false
-      - uses: actions/setup-go@v6
-        with:
-          go-version-file: .go-version
-          cache: false
-      - run: make audit
+    uses: ./.github/workflows/suites.yml
 
+  # A signature enters a public log, so this job waits for the suites too.
   dist:
-    needs: audit
+    needs: suites
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     permissions:
@@ -65,7 +57,7 @@ jobs:
           if-no-files-found: error
 
   publish:
-    needs: dist
+    needs: [suites, dist]
     runs-on: ubuntu-24.04
     timeout-minutes: 30
     environment: release

@@ -5,6 +5,7 @@ package tidy
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
@@ -38,18 +39,30 @@ type ciRun struct {
 	out bytes.Buffer
 }
 
-// startCI starts a run. steps has the branches of a shell's case statement on the arguments of make.
+// fakeSuites has suites of each schedule.
+const fakeSuites = `# a comment
+first   commit    make test; make lint
+second  commit    make race
+
+chaos   rotation  make chaos; make sim
+disks   rotation  make disks ARGS='-a -b'
+spark   rotation  make spark
+soak    nightly   make soak`
+
+// startCI starts a run of fakeSuites. steps has the branches of a shell's case statement on the arguments of make.
 func startCI(t *testing.T, steps string, env ...string) *ciRun {
+	t.Helper()
+	return startCIWith(t, fakeSuites, ".ci/run", steps, env...)
+}
+
+func startCIWith(t *testing.T, suites, command, steps string, env ...string) *ciRun {
 	t.Helper()
 	if _, err := exec.LookPath("ps"); err != nil {
 		t.Skip("needs ps, which .ci/run installs")
 	}
-	script, err := os.ReadFile("../../../.ci/run")
-	if err != nil {
-		t.Fatal(err)
-	}
 	r := &ciRun{t: t, dir: t.TempDir()}
-	r.write(".ci/run", string(script))
+	r.write(".ci/run", readText(t, "../../../.ci/run"))
+	r.write(".ci/suites", suites)
 	r.write("clock", "1000\n")
 	r.write("steps", "case $* in\n"+steps+"\nesac\n")
 	for name, body := range fakeTools {
@@ -57,7 +70,7 @@ func startCI(t *testing.T, steps string, env ...string) *ciRun {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
-	r.cmd = exec.CommandContext(ctx, "bash", ".ci/run")
+	r.cmd = exec.CommandContext(ctx, "bash", strings.Fields(command)...)
 	r.cmd.Dir = r.dir
 	r.cmd.Env = append([]string{"PATH=" + r.dir + "/bin:" + os.Getenv("PATH"), "COMMITS=0"}, env...)
 	r.cmd.Stdout, r.cmd.Stderr = &r.out, &r.out
@@ -83,8 +96,8 @@ func (r *ciRun) lines(name string) []string {
 	return strings.FieldsFunc(string(text), func(c rune) bool { return c == '\n' })
 }
 
-// finish wants an exit code, and lines in the summary. It returns what was made after "make compat".
-func (r *ciRun) finish(code int, summary ...string) (suites []string) {
+// finish wants an exit code, and lines in the summary. It returns the arguments of each call of make.
+func (r *ciRun) finish(code int, summary ...string) (made []string) {
 	r.t.Helper()
 	_ = r.cmd.Wait() // the exit code says more
 	if got := r.cmd.ProcessState.ExitCode(); got != code {
@@ -96,8 +109,7 @@ func (r *ciRun) finish(code int, summary ...string) (suites []string) {
 			r.t.Errorf("the summary has no line %q:\n%s", pattern, printed)
 		}
 	}
-	made := r.lines("made")
-	return made[slices.Index(made, "compat")+1:]
+	return r.lines("made")
 }
 
 // requireEnded wants as many processes in the file "pids", and none of them alive.
@@ -119,54 +131,94 @@ func isAlive(pid string) bool {
 	return err == nil && !bytes.Contains(stat, []byte(") Z "))
 }
 
-var leadingSuites = []string{"test-packages", "race", "test-sim", "planted SET=changed MINUTES=10"}
-
-func TestCIRunsEverySuiteIfThereIsTime(t *testing.T) {
-	all := startCI(t, "*) takes 100 ;;", "TURN=all").finish(0, "passed +6000 s  make temporal")
-	makefile, err := os.ReadFile("../../../Makefile")
-	if err != nil {
-		t.Fatal(err)
+func requireMade(t *testing.T, got []string, want ...string) {
+	t.Helper()
+	if !slices.Equal(got, want) {
+		t.Errorf("make ran\n%q, want\n%q", got, want)
 	}
-	for _, step := range all {
-		if target, _, _ := strings.Cut(step, " "); !bytes.Contains(makefile, []byte("\n"+target+":")) {
-			t.Errorf("the Makefile has no target %s", target)
+}
+
+// targetsOf returns the arguments of make in the real suites that have one of some schedules.
+func targetsOf(t *testing.T, schedules ...string) (targets []string) {
+	for _, s := range readSuites(t) {
+		if slices.Contains(schedules, s.schedule) {
+			targets = append(targets, s.makeArguments()...)
 		}
 	}
-	rotating, onRequest := all[len(leadingSuites):len(all)-3], all[len(all)-3:]
-	if !slices.Equal(onRequest, []string{"planted SET=package", "planted SET=clients", "soak FOR=10m"}) {
-		t.Errorf("TURN=all ends with %q", onRequest)
+	return targets
+}
+
+func TestCIRunsTheRaceDetectorAndTheSimulatorOnAnyMachine(t *testing.T) {
+	suites := readText(t, suitesPath)
+	made := startCIWith(t, suites, ".ci/run", "*) takes 100 ;;").finish(0)
+	requireMade(t, made, targetsOf(t, "commit")...)
+	for _, step := range []string{"test FRESH=1", "race-core", "sim SEEDS=4"} {
+		if !slices.Contains(made, step) {
+			t.Errorf("a slow machine has passed without make %s", step)
+		}
+		startCIWith(t, suites, ".ci/run", "'"+step+"') takes 100; exit 2 ;;").finish(1, "FAILED .* make "+step)
 	}
-	const third = 3 // the first rotating suite has two steps
-	want := slices.Concat(leadingSuites, rotating[third:], rotating[:third])
-	if got := startCI(t, "", "COMMITS=2").finish(0); !slices.Equal(got, want) {
-		t.Errorf("the suites ran as\n%q, want\n%q", got, want)
+}
+
+// The workflows run .ci/run with each name of the matrix in TURN.
+func TestCIMatrixRunsEveryStepOnce(t *testing.T) {
+	suites := readText(t, suitesPath)
+	list := startCIWith(t, suites, ".ci/run --matrix", "")
+	requireMade(t, list.finish(0))
+	var names, made []string
+	if err := json.Unmarshal(list.out.Bytes(), &names); err != nil {
+		t.Fatalf("%v: %s", err, &list.out)
 	}
+	for _, name := range names {
+		made = append(made, startCIWith(t, suites, ".ci/run", "", "TURN="+name).finish(0)...)
+	}
+	requireMade(t, made, targetsOf(t, "commit", "rotation", "nightly")...)
+}
+
+func TestCIRefusesABadList(t *testing.T) {
+	for _, suites := range []string{
+		"",
+		"chaos rotation make chaos",
+		fakeSuites + "\nsoak nightly make again",
+		fakeSuites + "\nnone nightly make more",
+		fakeSuites + "\nmore weekly make more",
+		fakeSuites + "\nmore nightly",
+		fakeSuites + "\n3 nightly make more",
+	} {
+		startCIWith(t, suites, ".ci/run --matrix", "").finish(2)
+	}
+}
+
+func TestCIRotatesByTheNumberOfCommits(t *testing.T) {
+	requireMade(t, startCI(t, "", "COMMITS=4").finish(0), "test", "lint", "race", "disks ARGS=-a -b", "spark", "chaos", "sim")
 }
 
 func TestCITurnHasNoLimit(t *testing.T) {
-	if got := startCI(t, "*) takes 100 ;;", "TURN=2").finish(0, "passed +6000 s  make race"); !slices.Equal(got, []string{"race"}) {
-		t.Errorf("TURN=2 ran %q", got)
+	for turn, want := range map[string][]string{
+		"chaos": {"chaos", "sim"},
+		"6":     {"soak"},
+		"none":  {"test", "lint", "race"},
+		"all":   {"test", "lint", "race", "chaos", "sim", "disks ARGS=-a -b", "spark", "soak"},
+	} {
+		made := startCI(t, "*) takes 100 ;;", "TURN="+turn).finish(0, "passed +6000 s  make "+want[len(want)-1])
+		requireMade(t, made, want...)
 	}
-	if got := startCI(t, "", "TURN=none").finish(0); len(got) > 0 {
-		t.Errorf("TURN=none ran %q", got)
+	for _, turn := range []string{"0", "7", "chao", "@"} {
+		requireMade(t, startCI(t, "", "TURN="+turn).finish(2))
 	}
-	startCI(t, "", "TURN=99").finish(2)
 }
 
-func TestCIStartsNoSuiteAfterAnHour(t *testing.T) {
-	r := startCI(t, "test) takes 59 ;; chaos*) takes 1 ;;")
-	got := r.finish(0, "passed +3540 s  make test", "left out +turn 6: make planted SET=cluster PART=1/4", "left out +turn .*: make temporal")
-	// A suite that has started runs its further steps.
-	if want := append(slices.Clone(leadingSuites), "chaos CHAOS=20s SEED=1", "sim SEEDS=4"); !slices.Equal(got, want) {
-		t.Errorf("ran %q, want %q", got, want)
-	}
+func TestCIStartsNoRotatingSuiteAfter45Minutes(t *testing.T) {
+	r := startCI(t, "test) takes 44 ;; chaos) takes 1 ;;")
+	made := r.finish(0, "passed +2640 s  make test", "left out +turn 4, disks: .*", "left out +turn 5, spark: make spark")
+	requireMade(t, made, "test", "lint", "race", "chaos", "sim") // a suite that has started runs its further steps
 }
 
 func TestCIFailsWithAStep(t *testing.T) {
-	startCI(t, "lint) exit 2 ;;").finish(1, "FAILED .* make lint", "left out +turn 1: make test-packages")
-	if got := startCI(t, "race) takes 79; exit 2 ;;").finish(1, "FAILED +4740 s  make race"); !slices.Equal(got, leadingSuites[:2]) {
-		t.Errorf("ran %q", got)
-	}
+	startCI(t, "lint) exit 2 ;;").finish(1, "FAILED .* make lint", "left out +turn 2, second: make race")
+	startCI(t, "sim) exit 2 ;;", "TURN=chaos").finish(1, "FAILED .* make sim")
+	made := startCI(t, "chaos) takes 69; exit 2 ;;").finish(1, "FAILED +4140 s  make chaos")
+	requireMade(t, made, "test", "lint", "race", "chaos")
 }
 
 // stubbornTree starts four processes: a child, an orphan, one in a session of its own, and one that
@@ -185,11 +237,9 @@ func TestCIEndsASuiteAtTheDeadline(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = bystander.Wait() }) // the context kills it
-	r := startCI(t, "chaos*)"+stubbornTree+"takes 80; wait ;;")
-	got := r.finish(0, "not finished +4800 s  make chaos .*", "left out +make sim SEEDS=4", "left out +turn 6: .*")
-	if len(got) != len(leadingSuites)+1 {
-		t.Errorf("ran %q", got)
-	}
+	r := startCI(t, "chaos*)"+stubbornTree+"takes 70; wait ;;")
+	made := r.finish(0, "not finished +4200 s  make chaos", "left out +make sim", "left out +turn 4, disks: .*")
+	requireMade(t, made, "test", "lint", "race", "chaos")
 	r.requireEnded(4)
 	if !isAlive(fmt.Sprint(bystander.Process.Pid)) {
 		t.Error("a process outside the suite was ended")
@@ -210,7 +260,7 @@ func TestCIEndsASuiteWhenItIsStopped(t *testing.T) {
 
 func TestCISuitesStartClean(t *testing.T) {
 	// The second suite fails if a process of the first is left, or if SIGINT does not end a shell.
-	r := startCI(t, `test-packages) /bin/sleep 300 & echo $! >>pids ;;
+	r := startCI(t, `lint) /bin/sleep 300 & echo $! >>pids ;;
 		race) ! grep -qs ') [^Z] ' "/proc/$(cat pids)/stat" && ! sh -c 'kill -INT $$' && takes 60 ;;`)
 	r.finish(0, "passed .* make race")
 	r.requireEnded(1)
