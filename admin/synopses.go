@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
-	"github.com/dunlindb/dunlin/internal/query/backfill"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 )
 
 // synopsisSource reaches all members. With a positive rate they also build synopses.

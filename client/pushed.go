@@ -3,8 +3,8 @@ package client
 import (
 	"encoding/json"
 
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 )
 
 // Pushed is an event as a sender has pushed it to Loki's API.

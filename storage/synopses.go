@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/dunlindb/dunlin/internal/query/backfill"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 )
 
 // keyEventTables has the last argument of KeepSynopses in the meta store. Jobs begin with the engine,

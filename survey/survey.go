@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/panics"
-	"github.com/dunlindb/dunlin/internal/query/backfill"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"github.com/dunlindb/dunlin/internal/query/backfill"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/schema"
 )
 

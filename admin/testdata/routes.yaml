@@ -61,12 +61,12 @@
       response: internal/query/running.Query
     - pattern: GET /v1/synopses
       does: Reports the sealed events that lack synopses, on all members. The status is 409 below feature level 7.
-      response: internal/query/backfill.Report
+      response: internal/format/backfill.Report
     - pattern: POST /v1/synopses
       does: Has all members rewrite those events for the next minute, and does not wait. Repeat it until no member has `runs` or an `error`.
       parameters:
         bytes_per_second: The most that each member rewrites. The default is 16 MiB, and the least 1 MiB.
-      response: internal/query/backfill.Report
+      response: internal/format/backfill.Report
 
 - title: Topology
   routes:

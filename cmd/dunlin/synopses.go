@@ -9,9 +9,9 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/synopses"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
-	"github.com/dunlindb/dunlin/internal/query/backfill"
 )
 
 func newSynopsesCommand() *cobra.Command {

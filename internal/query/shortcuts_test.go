@@ -15,7 +15,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/query/backfill"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 	"github.com/dunlindb/dunlin/internal/test/kit"

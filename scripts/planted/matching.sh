@@ -19,11 +19,11 @@ plant 'matching: replicas are not told the rules' \
 
 plant 'matching: a pack is skipped for a character that JSON escapes' \
   --test ./internal/query TestEscapedTextIsFoundInSealedPacks \
-  --edit internal/query/words/derive.go "s/return r >= utf8.RuneSelf || \(.*\) }/return r < utf8.RuneSelf \&\& \1 }/"
+  --edit internal/format/words/derive.go "s/return r >= utf8.RuneSelf || \(.*\) }/return r < utf8.RuneSelf \&\& \1 }/"
 
 plant 'matching: a sealed pack with an escaped word is skipped' \
   --test ./internal/query TestEscapedTextIsFoundInSealedPacks \
-  --edit internal/query/words/words.go 's/return hasOtherSpelling(text, s.foldsBeyondASCII)/return false/'
+  --edit internal/format/words/words.go 's/return hasOtherSpelling(text, s.foldsBeyondASCII)/return false/'
 
 plant 'matching: two columns choose the candidates of a level' \
   --test ./internal/query TestLevelThatNoReplicaHasAlone \

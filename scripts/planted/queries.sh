@@ -23,7 +23,7 @@ plant 'query engine: a skipped pack hides a tombstone' \
 
 plant 'query engine: an escape hides a word' \
   --test ./internal/query TestQueriesEqualTheModel \
-  --edit internal/query/words/spelling.go 's/, r < 0x80 && IsCharacter(byte(r)):/:/'
+  --edit internal/format/words/spelling.go 's/, r < 0x80 && IsCharacter(byte(r)):/:/'
 
 plant 'query engine: strings stored as numbers are not searched' \
   --test ./storage/internal/runs/pack TestAnyRowsComeBack \

@@ -13,8 +13,8 @@ import (
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 )
 
 // Options say how to convert a request.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/logfmt"
 )
 

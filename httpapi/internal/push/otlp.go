@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/httpapi/ingest"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 )
 
 // resourceLabels are the attributes of a resource that Loki makes labels of. The others are metadata.

@@ -9,7 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
 // These names are stored, so no release may change them.

@@ -16,7 +16,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
 // Header names the tenant of a request. In this package, the tenant "" is a request without it.

@@ -3,7 +3,7 @@ package logql
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 )
 
 // maxCombinations limits the tables that have an entry for each number, and are cleared for each batch.

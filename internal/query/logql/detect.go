@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/query/logql/quantity"
 )

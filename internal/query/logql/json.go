@@ -3,7 +3,8 @@ package logql
 import (
 	"encoding/json"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/query/logql/jsonpath"
 )
 
 // object returns the line if it is a JSON object. Otherwise it sets the error label and returns nil.
@@ -57,7 +58,7 @@ func (s *flatStage) listFields(r *Runner, object []byte) {
 
 // pathStage is json with parameters.
 type pathStage struct {
-	paths jsontext.Paths // their ids are slots
+	paths jsonpath.Paths // their ids are slots
 	slots []int
 }
 
@@ -67,7 +68,7 @@ func (s *pathStage) run(r *Runner) bool {
 		return true
 	}
 	missing := len(s.slots)
-	r.walker.Follow(object, &s.paths, func(slot int, value []byte) bool {
+	r.paths.Follow(object, &s.paths, func(slot int, value []byte) bool {
 		if r.extract(slot, value) {
 			missing--
 		}

@@ -3,7 +3,7 @@ package logql
 import (
 	"bytes"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
 // This file derives the label detected_level. The type decides if it names a level. Under Rules2,

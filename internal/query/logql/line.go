@@ -3,8 +3,8 @@ package logql
 import (
 	"bytes"
 
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
 )
 

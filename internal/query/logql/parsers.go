@@ -3,8 +3,8 @@ package logql
 import (
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/capture"
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/logfmt"
 	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
 	"github.com/dunlindb/dunlin/internal/query/logql/syntax"

@@ -3,7 +3,7 @@ package logql
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
 // This file finds the words that the data of a match must have, so that a scan can skip packs.

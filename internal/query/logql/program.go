@@ -1,9 +1,9 @@
 package logql
 
 import (
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/query/logql/pattern"
 	"github.com/dunlindb/dunlin/internal/query/logql/template"
-	"github.com/dunlindb/dunlin/internal/query/words"
 )
 
 // Each label that a program names has a slot: an index into a runner's values.

@@ -4,7 +4,8 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
+	"github.com/dunlindb/dunlin/internal/query/logql/jsonpath"
 	"github.com/dunlindb/dunlin/internal/query/logql/template"
 )
 
@@ -55,6 +56,7 @@ type Runner struct {
 
 	scratch  []byte
 	walker   jsontext.Walker
+	paths    jsonpath.Walker
 	machine  template.Machine
 	name     []byte   // of the current logfmt field
 	assigned [][]byte // the right sides of a label_format

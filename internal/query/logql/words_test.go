@@ -9,8 +9,8 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/internal/query/words"
 )
 
 // showWords prints a set as [a|b c], with ~ before a word in any case.

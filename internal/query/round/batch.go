@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 

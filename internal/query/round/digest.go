@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 

@@ -145,3 +145,46 @@ func TestPureLayersAreDeterministic(t *testing.T) {
 		}
 	}
 }
+
+// TestStoredFormatsAreApartFromQueries keeps an edit to the query language from changing what a
+// node stores. The layers alone would allow that, since parts of internal/query lie below storage.
+func TestStoredFormatsAreApartFromQueries(t *testing.T) {
+	imports := map[string][]string{}
+	for _, f := range sources(t) {
+		for _, imported := range f.imports() {
+			other, inModule := strings.CutPrefix(imported, module+"/")
+			if inModule && !f.test {
+				imports[f.pkg] = append(imports[f.pkg], other)
+			}
+		}
+	}
+	if len(imports["storage"]) == 0 {
+		t.Fatal("package storage is missing")
+	}
+	for pkg := range imports {
+		for reached, chain := range reachableFrom(pkg, imports) {
+			switch {
+			case isWithin(pkg, "storage") && isWithin(reached, "internal/query"):
+				t.Errorf("%s: move what storage needs to internal/format", chain)
+			case isWithin(pkg, "internal/format") && !isWithin(reached, "internal/format"):
+				t.Errorf("%s: a stored format may depend only on internal/format", chain)
+			}
+		}
+	}
+}
+
+// reachableFrom returns a package and all that it depends on, each with a shortest chain of imports.
+func reachableFrom(start string, imports map[string][]string) map[string]string {
+	chains := map[string]string{start: start}
+	for queue := []string{start}; len(queue) > 0; queue = queue[1:] {
+		for _, imported := range imports[queue[0]] {
+			if chains[imported] == "" {
+				chains[imported] = chains[queue[0]] + " imports " + imported
+				queue = append(queue, imported)
+			}
+		}
+	}
+	return chains
+}
+
+func isWithin(pkg, folder string) bool { return strings.HasPrefix(pkg+"/", folder+"/") }

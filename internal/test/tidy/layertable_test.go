@@ -17,10 +17,10 @@ var update = flag.Bool("update", false, "rewrite the tables of subjects and laye
 var layers = [][]string{
 	0: {
 		"internal/input/charset",
-		"internal/query/logql/jsontext",
-		"internal/query/columns: sealed events by columns",
-		"internal/query/words: the words that a match must have",
-		"internal/query/backfill: old events that lack synopses",
+		"internal/format/jsontext: the fields of JSON text",
+		"internal/format/columns: sealed events by columns",
+		"internal/format/words: the words that a match must have",
+		"internal/format/backfill: old events that lack synopses",
 		"internal/query/seen: repeats in a followed query",
 		"internal/query/logql/quantile",
 		"internal/input/literal: refuses placeholders in names",
@@ -28,7 +28,7 @@ var layers = [][]string{
 		"internal/conc: sleeping, signals, back-off and rates",
 	},
 	1: {
-		"internal/query/synopsis: trigram filters and columns of packs",
+		"internal/format/synopsis: trigram filters and columns of packs",
 		"token",
 		"types: CQL types",
 		"hlc: the clock",

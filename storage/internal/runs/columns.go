@@ -6,9 +6,9 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 

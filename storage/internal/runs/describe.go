@@ -1,7 +1,7 @@
 package runs
 
 import (
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )

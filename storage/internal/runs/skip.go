@@ -3,7 +3,7 @@ package runs
 import (
 	"math"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/dunlindb/dunlin/internal/query/backfill"
+	"github.com/dunlindb/dunlin/internal/format/backfill"
 )
 
 func TestBuild(t *testing.T) {

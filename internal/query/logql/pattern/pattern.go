@@ -12,7 +12,7 @@ import (
 	"regexp/syntax"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
 // Pattern is safe for concurrent use.

@@ -4,7 +4,7 @@ import (
 	"regexp/syntax"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
 // Words returns groups of words, or nil. Every match has a word of each group.

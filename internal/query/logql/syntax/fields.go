@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
 // A field such as @timestamp, größe or log.level is no name of a label. The lexer splits such a

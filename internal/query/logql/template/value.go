@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/query/logql/jsontext"
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/logql/quantity"
 )
 

@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 	"github.com/dunlindb/dunlin/record"
 )
 

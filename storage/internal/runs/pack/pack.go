@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sort"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 )
 

@@ -1,6 +1,6 @@
 package pack
 
-import "github.com/dunlindb/dunlin/internal/query/words"
+import "github.com/dunlindb/dunlin/internal/format/words"
 
 // Skimmer searches encoded packs without decoding their columns, which cost half as much again as
 // their text. The zero value is ready.

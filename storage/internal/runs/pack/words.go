@@ -1,6 +1,6 @@
 package pack
 
-import "github.com/dunlindb/dunlin/internal/query/words"
+import "github.com/dunlindb/dunlin/internal/format/words"
 
 // MayHave reports whether a value may satisfy a set of words. It builds no row. If the values
 // cannot be decoded it returns true, and leaves the error to Value.

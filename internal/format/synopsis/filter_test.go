@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
-	"github.com/dunlindb/dunlin/internal/query/words"
 )
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 	"github.com/dunlindb/dunlin/internal/query/logql"
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
 )
 
 // valuesOf returns a column's value for each row.

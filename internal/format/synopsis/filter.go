@@ -3,7 +3,7 @@ package synopsis
 import (
 	"strings"
 
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
 // The trigram filter holds each sequence of three word characters in the data, with case folded.

@@ -1,10 +1,14 @@
-package jsontext
+// Package jsonpath follows the paths of the stage json, such as servers[0].name, through JSON text.
+// Like package jsontext, it neither validates the text nor allocates.
+package jsonpath
 
 import (
 	"errors"
 	"regexp"
 	"strconv"
 	"sync"
+
+	"github.com/dunlindb/dunlin/internal/format/jsontext"
 )
 
 // maxSteps limits the length of a path.
@@ -63,6 +67,11 @@ func child[K comparable](children *map[K]*Paths, key K) *Paths {
 	return (*children)[key]
 }
 
+// Walker holds the buffer of a walk. The zero value is ready, and serves one goroutine.
+type Walker struct {
+	scratch []byte // a key without its escapes
+}
+
 // Follow visits the values at which paths end, until visit returns false. Text is not empty.
 func (w *Walker) Follow(text []byte, paths *Paths, visit func(id int, value []byte) bool) {
 	w.follow(text, 0, paths, visit)
@@ -71,12 +80,12 @@ func (w *Walker) Follow(text []byte, paths *Paths, visit func(id int, value []by
 // follow walks the value at i, and returns its end. To stop, it returns the end of text.
 func (w *Walker) follow(text []byte, i int, p *Paths, visit func(id int, value []byte) bool) int {
 	if p == nil {
-		return SkipValue(text, i)
+		return jsontext.SkipValue(text, i)
 	}
 	end := i
 	for _, id := range p.ids {
 		if end == i {
-			end = SkipValue(text, i)
+			end = jsontext.SkipValue(text, i)
 		}
 		if !visit(id, text[i:end]) {
 			return len(text)
@@ -88,19 +97,19 @@ func (w *Walker) follow(text []byte, i int, p *Paths, visit func(id int, value [
 	case text[i] == '[' && p.elements != nil:
 		return w.followElements(text, i, p, visit)
 	case end == i:
-		return SkipValue(text, i)
+		return jsontext.SkipValue(text, i)
 	}
 	return end
 }
 
 func (w *Walker) followMembers(text []byte, i int, p *Paths, visit func(id int, value []byte) bool) int {
 	for i++; ; {
-		key, at, ok := NextMember(text, i)
+		key, at, ok := jsontext.NextMember(text, i)
 		if !ok {
 			return at
 		}
 		w.scratch = w.scratch[:0]
-		i = w.follow(text, at, p.members[string(Unescaped(key, &w.scratch))], visit)
+		i = w.follow(text, at, p.members[string(jsontext.Unescaped(key, &w.scratch))], visit)
 	}
 }
 
@@ -115,3 +124,5 @@ func (w *Walker) followElements(text []byte, i int, p *Paths, visit func(id int,
 		}
 	}
 }
+
+func skipSpace(text []byte, i int) int { return len(text) - len(jsontext.Trim(text[i:])) }

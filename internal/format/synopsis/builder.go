@@ -1,8 +1,8 @@
 package synopsis
 
 import (
-	"github.com/dunlindb/dunlin/internal/query/columns"
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
 // Columns of fields get the room that the other parts leave, if a synopsis and its key are to have

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
-	"github.com/dunlindb/dunlin/internal/query/words"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
 )
 

@@ -2,6 +2,9 @@
 //
 // It does not validate: stored data was checked when it was written. On invalid text a walk
 // ends early or yields nonsense, but it always ends and never panics.
+//
+// The names and values that a walk gives to fields are part of the stored format of synopses: see
+// package format.
 package jsontext
 
 import (

@@ -3,7 +3,7 @@ package synopsis
 import (
 	"slices"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 )
 
 // Reader reads synopses, one after the other, for one goroutine. The zero value is ready.

@@ -3,6 +3,9 @@
 // A word consists of ASCII letters, digits, _ and -. Stored data spells these characters as they
 // are, with rare exceptions that HasOtherSpelling finds. So data that has neither a word nor such an
 // exception does not have the word in any decoded form either.
+//
+// IsCharacter and HasOtherSpelling are part of the stored format of synopses: see package format.
+// How a Set is chosen, and how it is searched for, may change freely.
 package words
 
 import (

@@ -12,8 +12,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 )
 
 func drawRows(o objects) (rows []synopsis.Row) {

@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"math/bits"
 
-	"github.com/dunlindb/dunlin/internal/query/columns"
+	"github.com/dunlindb/dunlin/internal/format/columns"
 )
 
 // A column is its size, the number of its values, each value with its length, and a code for each

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/internal/query/synopsis"
+	"github.com/dunlindb/dunlin/internal/format/synopsis"
 )
 
 // falseHits returns the percentage of packs that are opened for words that no pack has.

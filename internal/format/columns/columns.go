@@ -1,5 +1,8 @@
 // Package columns is the contract between a scan that reads sealed events by columns, and the query
 // that counts them. It is a package of its own, so that neither side imports the other.
+//
+// FormOf and its results are part of the stored format of synopses: see package format. The
+// interfaces may change freely.
 package columns
 
 // Batch is some events of one pack. Each of them is whole and visible: no other source has a

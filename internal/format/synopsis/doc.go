@@ -4,4 +4,6 @@
 //
 // A synopsis is derived data. Every part but the header is optional, and a synopsis that is damaged
 // or has an unknown version counts as missing. The reader then opens the pack.
+//
+// Version 1 is frozen. Package format says what that covers, and how to add a version.
 package synopsis
