@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
@@ -58,24 +59,15 @@ func parseCleanRecord(b []byte) (c record.LeafContent, clean bool) {
 		return c, false
 	}
 	c.Summed = b[1] == leafSummed
-	b = b[2+copy(c.Sum[:], b[2:]):]
-	for _, field := range []*uint64{&c.Keys, &c.Bytes} {
-		v, n := binary.Uvarint(b)
-		if n <= 0 {
-			return c, false
-		}
-		*field, b = v, b[n:]
+	in := varint.NewReader(b[2+copy(c.Sum[:], b[2:]):])
+	c.Keys = in.Uvarint()
+	c.Bytes = in.Uvarint()
+	c.Oldest = in.Varint()
+	c.Expires = in.Varint()
+	if in.Len() > 0 { // the record may end before this field
+		c.Dropped = in.Uvarint()
 	}
-	for _, field := range []*int64{&c.Oldest, &c.Expires} {
-		v, n := binary.Varint(b)
-		if n <= 0 {
-			return c, false
-		}
-		*field, b = v, b[n:]
-	}
-	dropped, n := binary.Uvarint(b) // 0 of no bytes
-	c.Dropped = dropped
-	return c, n == len(b)
+	return c, in.Done()
 }
 
 // outdated reports whether a column was dropped since a clean leaf was hashed.

@@ -95,7 +95,7 @@ plant 'synopsis codec: a field without a column is absent' \
 
 plant 'synopsis codec: a text line lacks a field without an error' \
   --test ./internal/format/synopsis TestFieldsEqualTheLabelsOfJSON \
-  --edit internal/format/synopsis/reader.go 's/if !in.failed && /if /'
+  --edit internal/format/synopsis/reader.go 's/if !in.Failed() && /if /'
 
 plant 'synopsis codec: a column hides labels that are too large' \
   --test ./internal/format/synopsis TestLimitsOfFields \

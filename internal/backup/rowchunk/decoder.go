@@ -1,13 +1,14 @@
 package rowchunk
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // ErrCorrupt means that bytes are not a chunk of this format.
@@ -28,7 +29,7 @@ var decompressor = sync.OnceValue(func() *zstd.Decoder {
 //	if err := d.Err(); err != nil { … }
 type Decoder struct {
 	raw       []byte
-	rest      []byte
+	in        varint.Reader
 	record    Record
 	started   bool  // a record was read, whose partition the next one may share
 	timestamp int64 // of the previous record
@@ -50,7 +51,7 @@ func (d *Decoder) Reset(chunk []byte) error {
 
 // ResetRaw starts on a chunk that is not compressed. Records alias it.
 func (d *Decoder) ResetRaw(raw []byte) {
-	d.rest = raw
+	d.in = varint.NewReader(raw)
 	d.started = false
 	d.timestamp = 0
 	d.err = nil
@@ -60,14 +61,14 @@ func (d *Decoder) ResetRaw(raw []byte) {
 func (d *Decoder) Record() *Record { return &d.record }
 
 // AtEnd reports whether no record follows the one that Next has read.
-func (d *Decoder) AtEnd() bool { return len(d.rest) == 0 }
+func (d *Decoder) AtEnd() bool { return d.in.Len() == 0 }
 
 // Err is why Next has returned false before the end of the chunk.
 func (d *Decoder) Err() error { return d.err }
 
 // Next reads a record, and reports whether there was one.
 func (d *Decoder) Next() bool {
-	if d.err != nil || len(d.rest) == 0 {
+	if d.err != nil || d.in.Len() == 0 {
 		return false
 	}
 	r := &d.record
@@ -89,8 +90,11 @@ func (d *Decoder) Next() bool {
 		r.Marker = base
 	}
 	r.Cells = r.Cells[:0]
-	for n := d.uvarint(uint64(len(d.rest))); n > 0 && d.err == nil; n-- {
+	for n := d.in.UpTo(uint64(d.in.Len())); n > 0 && !d.in.Failed(); n-- {
 		r.Cells = append(r.Cells, d.cell(base))
+	}
+	if d.in.Failed() {
+		d.fail("a field is cut off or too large")
 	}
 	d.started = true
 	d.timestamp = base.Timestamp
@@ -98,13 +102,13 @@ func (d *Decoder) Next() bool {
 }
 
 func (d *Decoder) cell(base Stamp) Cell {
-	c := Cell{Column: uint16(d.uvarint(math.MaxUint16)), Stamp: base}
+	c := Cell{Column: uint16(d.in.UpTo(math.MaxUint16)), Stamp: base}
 	flags := d.flags(cellFlags)
 	if flags&cellOwnStamp != 0 {
 		c.Stamp = d.stamp(base.Timestamp)
 	}
 	if c.Column == IngestColumn {
-		c.Ingested = c.Timestamp + d.varint()
+		c.Ingested = c.Timestamp + d.in.Varint()
 		return c
 	}
 	if flags&cellElement != 0 {
@@ -115,68 +119,36 @@ func (d *Decoder) cell(base Stamp) Cell {
 }
 
 func (d *Decoder) stamp(previous int64) Stamp {
-	s := Stamp{Timestamp: previous + d.varint()}
-	s.TTL = uint32(d.uvarint(math.MaxUint32))
+	s := Stamp{Timestamp: previous + d.in.Varint()}
+	s.TTL = uint32(d.in.UpTo(math.MaxUint32))
 	if s.TTL > 0 {
-		s.Expiry = s.Timestamp/microsPerSecond + d.varint()
+		s.Expiry = s.Timestamp/microsPerSecond + d.in.Varint()
 	}
 	return s
 }
 
 func (d *Decoder) values(dst [][]byte) [][]byte {
-	for n := d.uvarint(math.MaxUint16); n > 0 && d.err == nil; n-- {
+	for n := d.in.UpTo(math.MaxUint16); n > 0 && !d.in.Failed(); n-- {
 		dst = append(dst, d.bytes())
 	}
 	return dst
 }
 
-// The methods below consume one field. After an error they return zero values, so that their
-// callers need to check only once for each record.
-
-func (d *Decoder) bytes() []byte {
-	n := d.uvarint(MaxBytes)
-	if n > uint64(len(d.rest)) {
-		d.fail("a value is cut off")
-		return nil
-	}
-	value := d.rest[:n:n]
-	d.rest = d.rest[n:]
-	return value
-}
+func (d *Decoder) bytes() []byte { return d.in.Take(d.in.UpTo(MaxBytes)) }
 
 func (d *Decoder) flags(known byte) byte {
-	if len(d.rest) == 0 || d.rest[0]&^known != 0 {
-		d.fail("flags are missing or unknown")
+	flags := d.in.Byte()
+	if flags&^known != 0 {
+		d.fail("flags are unknown")
 		return 0
 	}
-	flags := d.rest[0]
-	d.rest = d.rest[1:]
 	return flags
 }
 
-func (d *Decoder) uvarint(limit uint64) uint64 {
-	value, n := binary.Uvarint(d.rest)
-	if n <= 0 || value > limit {
-		d.fail("a number is cut off or too large")
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return value
-}
-
-func (d *Decoder) varint() int64 {
-	value, n := binary.Varint(d.rest)
-	if n <= 0 {
-		d.fail("a number is cut off or too large")
-		return 0
-	}
-	d.rest = d.rest[n:]
-	return value
-}
-
+// fail keeps the first reason. All reads then return zero values, so Next checks only once.
 func (d *Decoder) fail(reason string) {
 	if d.err == nil {
 		d.err = fmt.Errorf("%w: %s", ErrCorrupt, reason)
 	}
-	d.rest = nil
+	d.in.Fail()
 }

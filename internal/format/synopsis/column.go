@@ -6,6 +6,7 @@ import (
 	"math/bits"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // A column is its size, the number of its values, each value with its length, and a code for each
@@ -152,21 +153,21 @@ func (c *columnBuilder) append(dst []byte, rows int) []byte {
 
 // decodeColumn decodes a column without its size. It returns false if the column is malformed.
 func (r *Reader) decodeColumn(column []byte) (d columns.Dictionary, ok bool) {
-	in := input{rest: column}
-	values := in.count(min(maxValues, len(column)))
+	in := varint.NewReader(column)
+	values := in.Count(min(maxValues, len(column)))
 	if values == 0 {
 		return d, false
 	}
 	d.Values = extend(&r.values, values)
 	for i := range d.Values {
-		d.Values[i] = in.sized()
+		d.Values[i] = in.Bytes()
 	}
 	width := widthOf(values)
-	if in.failed || len(in.rest) != (r.header.rows*width+7)/8 {
+	if in.Failed() || in.Len() != (r.header.rows*width+7)/8 {
 		return columns.Dictionary{}, false
 	}
 	d.Codes = extend(&r.codes, r.header.rows)
-	if int(unpack(d.Codes, in.rest, width)) >= values {
+	if int(unpack(d.Codes, in.Rest(), width)) >= values {
 		return columns.Dictionary{}, false
 	}
 	return d, true

@@ -3,6 +3,7 @@ package synopsis
 import (
 	"strings"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
@@ -67,8 +68,8 @@ type filter struct {
 	salt uint64
 }
 
-func readFilter(in *input, salt uint64) filter {
-	return filter{hex: in.sized(), other: in.sized(), salt: salt}
+func readFilter(in *varint.Reader, salt uint64) filter {
+	return filter{hex: in.Bytes(), other: in.Bytes(), salt: salt}
 }
 
 // hexByte returns the byte of f.hex that stands for a byte of the exact bitmap, which has a bit for

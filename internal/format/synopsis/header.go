@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"math"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // An encoded synopsis has these parts, in the order in which ever fewer searches need them:
@@ -83,13 +85,13 @@ func (h *header) decode(encoded []byte) (parts []byte, ok bool) {
 	h.flags = encoded[1]
 	h.PackHash = binary.LittleEndian.Uint64(encoded[2:])
 	h.least = binary.LittleEndian.Uint64(encoded[10:])
-	in := input{rest: encoded[fixedSize:end]}
-	h.Ordinal = in.uvarint()
-	h.rows = in.count(maxRows)
-	h.greatest = h.least + in.uvarint()
-	h.latest = int64(in.uvarint())
-	h.expires = int64(in.uvarint() ^ Never)
-	return in.rest, !in.failed && h.least <= h.greatest
+	in := varint.NewReader(encoded[fixedSize:end])
+	h.Ordinal = in.Uvarint()
+	h.rows = in.Count(maxRows)
+	h.greatest = h.least + in.Uvarint()
+	h.latest = int64(in.Uvarint())
+	h.expires = int64(in.Uvarint() ^ Never)
+	return in.Rest(), !in.Failed() && h.least <= h.greatest
 }
 
 // appendChecksum completes the synopsis that starts at an offset of dst.
@@ -107,45 +109,6 @@ func Rebind(dst, encoded []byte, ordinal uint64) (_ []byte, ok bool) {
 	}
 	h.Ordinal = ordinal
 	return appendChecksum(append(h.append(dst), parts...), len(dst)), true
-}
-
-// input reads encoded parts. After a read has failed, all reads return zero values.
-type input struct {
-	rest   []byte
-	failed bool
-}
-
-func (in *input) fail() { in.rest, in.failed = nil, true }
-
-func (in *input) uvarint() uint64 {
-	n, size := binary.Uvarint(in.rest)
-	if size <= 0 {
-		in.fail()
-		return 0
-	}
-	in.rest = in.rest[size:]
-	return n
-}
-
-func (in *input) count(limit int) int {
-	n := in.uvarint()
-	if n > uint64(limit) {
-		in.fail()
-		return 0
-	}
-	return int(n)
-}
-
-// sized reads a length and that many bytes.
-func (in *input) sized() []byte {
-	n := in.uvarint()
-	if n > uint64(len(in.rest)) {
-		in.fail()
-		return nil
-	}
-	part := in.rest[:n:n]
-	in.rest = in.rest[n:]
-	return part
 }
 
 func appendSized(dst, part []byte) []byte {

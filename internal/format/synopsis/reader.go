@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // Reader reads synopses, one after the other, for one goroutine. The zero value is ready.
@@ -23,12 +24,12 @@ type Reader struct {
 func (r *Reader) Open(encoded []byte) bool {
 	r.values, r.codes = r.values[:0], r.codes[:0]
 	parts, ok := r.header.decode(encoded)
-	in := input{rest: parts}
+	in := varint.NewReader(parts)
 	if r.header.flags&hasFilter != 0 {
 		r.filter = readFilter(&in, r.header.PackHash)
 	}
-	r.columns = in.rest
-	if !ok || in.failed {
+	r.columns = in.Rest()
+	if !ok || in.Failed() {
 		r.header = header{}
 		return false
 	}
@@ -64,18 +65,19 @@ func (r *Reader) Lacks(q *Query) bool {
 // Types returns the rows' types, if the pack has few enough for a column.
 func (r *Reader) Types() (_ columns.Dictionary, ok bool) {
 	in := r.seek(hasTypes)
-	return r.decodeColumn(in.sized())
+	return r.decodeColumn(in.Bytes())
 }
 
 // seek returns the input at the part that a flag announces. Without that part, the input has failed.
-func (r *Reader) seek(part byte) input {
+func (r *Reader) seek(part byte) varint.Reader {
+	in := varint.NewReader(r.columns)
 	if r.header.flags&part == 0 {
-		return input{failed: true}
+		in.Fail()
+		return in
 	}
-	in := input{rest: r.columns}
 	for earlier := byte(hasForms); earlier < part; earlier <<= 1 {
 		if r.header.flags&earlier != 0 {
-			in.sized()
+			in.Bytes()
 		}
 	}
 	return in
@@ -100,19 +102,19 @@ func (r *Reader) seek(part byte) input {
 func (r *Reader) Field(label string) (_ columns.Dictionary, ok bool) {
 	if label == columns.Form {
 		in := r.seek(hasForms)
-		return r.decodeColumn(in.sized())
+		return r.decodeColumn(in.Bytes())
 	}
 	if isReserved(label) {
 		return columns.Dictionary{}, false
 	}
 	in := r.seek(hasFields)
-	for len(in.rest) > 0 {
-		name, column := in.sized(), in.sized()
+	for in.Len() > 0 {
+		name, column := in.Bytes(), in.Bytes()
 		if string(name) == label {
 			return r.decodeColumn(column)
 		}
 	}
-	if !in.failed && r.header.flags&hasFilter != 0 && r.filter.lacksKeyOf(label) {
+	if !in.Failed() && r.header.flags&hasFilter != 0 && r.filter.lacksKeyOf(label) {
 		return r.decodeColumn(emptyColumn)
 	}
 	return columns.Dictionary{}, false

@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // The encoding of cells. Numbers are uvarints, and equal cells have equal encodings.
@@ -50,18 +52,18 @@ func (c *Cells) Append(dst []byte) []byte {
 // Merge adds encoded cells of the same program and grid. The error is ErrMalformed or a *LimitError;
 // after either, the cells hold only a part of the samples.
 func (c *Cells) Merge(encoded []byte) error {
-	d := decoder{rest: encoded}
-	if d.number(encodedFull) == encodedFull && len(d.rest) == 0 {
+	d := varint.NewReader(encoded)
+	if d.UpTo(encodedFull) == encodedFull && d.Done() {
 		c.full = true
 		return c.Err()
 	}
-	if d.failed || encoded[0] != encodedWhole {
+	if d.Failed() || encoded[0] != encodedWhole {
 		return ErrMalformed
 	}
 	var previous []byte
-	for i := range d.number(MaxCells) {
-		key := d.text()
-		if d.failed || i > 0 && bytes.Compare(previous, key) >= 0 || !validKey(key) {
+	for i := range d.UpTo(MaxCells) {
+		key := readText(&d)
+		if d.Failed() || i > 0 && bytes.Compare(previous, key) >= 0 || !validKey(key) {
 			return ErrMalformed
 		}
 		if err := c.mergeSeries(&d, key); err != nil {
@@ -69,22 +71,22 @@ func (c *Cells) Merge(encoded []byte) error {
 		}
 		previous = key
 	}
-	if d.failed || len(d.rest) > 0 {
+	if !d.Done() {
 		return ErrMalformed
 	}
 	return c.Err()
 }
 
-func (c *Cells) mergeSeries(d *decoder, key []byte) error {
-	n := d.number(2 * maxGridPoints)
+func (c *Cells) mergeSeries(d *varint.Reader, key []byte) error {
+	n := d.UpTo(2 * maxGridPoints)
 	if n == 0 {
 		return ErrMalformed
 	}
 	var previous bucket
 	for i := range n {
-		b := bucket{first: uint16(d.number(maxGridPoints)), last: uint16(d.number(maxGridPoints))}
-		samples := d.number(1 << 53)
-		if d.failed || samples == 0 || !c.buckets.has(b) || i > 0 && b.order() <= previous.order() {
+		b := bucket{first: uint16(d.UpTo(maxGridPoints)), last: uint16(d.UpTo(maxGridPoints))}
+		samples := d.UpTo(1 << 53)
+		if d.Failed() || samples == 0 || !c.buckets.has(b) || i > 0 && b.order() <= previous.order() {
 			return ErrMalformed
 		}
 		if err := c.mergeCell(d, key, b, samples); err != nil {
@@ -96,7 +98,7 @@ func (c *Cells) mergeSeries(d *decoder, key []byte) error {
 }
 
 // mergeCell reads the value or the bins of a cell.
-func (c *Cells) mergeCell(d *decoder, key []byte, b bucket, samples uint64) error {
+func (c *Cells) mergeCell(d *varint.Reader, key []byte, b bucket, samples uint64) error {
 	f := c.program.function
 	if f.quantile {
 		index, ok := c.find(key, b)
@@ -107,9 +109,9 @@ func (c *Cells) mergeCell(d *decoder, key []byte, b bucket, samples uint64) erro
 	}
 	p := partial{count: samples, value: float64(samples)}
 	if f.sample != sampleOne {
-		p.value = d.float()
+		p.value = readFloat(d)
 	}
-	if d.failed {
+	if d.Failed() {
 		return ErrMalformed
 	}
 	c.add(key, b, p)
@@ -119,8 +121,8 @@ func (c *Cells) mergeCell(d *decoder, key []byte, b bucket, samples uint64) erro
 // validKey reports whether a key has labels in the order of their names, and no empty one.
 func validKey(key []byte) bool {
 	var previous []byte
-	for d := (decoder{rest: key}); len(d.rest) > 0; {
-		name, value := d.text(), d.text()
+	for d := varint.NewReader(key); d.Len() > 0; {
+		name, value := readText(&d), readText(&d)
 		if len(value) == 0 || bytes.Compare(previous, name) >= 0 {
 			return false
 		}
@@ -131,45 +133,16 @@ func validKey(key []byte) bool {
 
 // keyLabels returns the labels of a valid key.
 func keyLabels(key string) (labels Labels) {
-	for d := (decoder{rest: []byte(key)}); len(d.rest) > 0; {
-		labels = append(labels, Label{Name: string(d.text()), Value: string(d.text())})
+	for d := varint.NewReader([]byte(key)); d.Len() > 0; {
+		labels = append(labels, Label{Name: string(readText(&d)), Value: string(readText(&d))})
 	}
 	return labels
 }
 
-// decoder reads zeros after its first failure.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
+func readText(d *varint.Reader) []byte { return d.Take(d.UpTo(MaxCellBytes)) }
 
-func (d *decoder) fail() { d.rest, d.failed = nil, true }
-
-// number reads a uvarint in its shortest form.
-func (d *decoder) number(limit uint64) uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 || n > limit || size > 1 && d.rest[size-1] == 0 {
-		d.fail()
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-func (d *decoder) take(n uint64) []byte {
-	if n > uint64(len(d.rest)) {
-		d.fail()
-		return nil
-	}
-	taken := d.rest[:n]
-	d.rest = d.rest[n:]
-	return taken
-}
-
-func (d *decoder) text() []byte { return d.take(d.number(MaxCellBytes)) }
-
-func (d *decoder) float() float64 {
-	if b := d.take(8); b != nil {
+func readFloat(d *varint.Reader) float64 {
+	if b := d.Take(8); b != nil {
 		return math.Float64frombits(binary.LittleEndian.Uint64(b))
 	}
 	return 0

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/query/logql/quantile"
 )
 
@@ -43,15 +44,15 @@ func appendHistogram(dst []byte, h quantile.Histogram) []byte {
 }
 
 // mergeHistogram reads the bins of a cell with so many samples.
-func (c *Cells) mergeHistogram(d *decoder, index uint32, samples uint64) error {
+func (c *Cells) mergeHistogram(d *varint.Reader, index uint32, samples uint64) error {
 	var previous quantile.Bin
 	for samples > 0 {
-		b := quantile.Bin{Count: d.number(samples), Min: d.float()}
+		b := quantile.Bin{Count: d.UpTo(samples), Min: readFloat(d)}
 		b.Max = b.Min
 		if b.Count > 1 {
-			b.Max = d.float()
+			b.Max = readFloat(d)
 		}
-		if d.failed || !b.Valid() || previous.Count > 0 && !previous.Before(b) {
+		if d.Failed() || !b.Valid() || previous.Count > 0 && !previous.Before(b) {
 			return ErrMalformed
 		}
 		if !c.addBin(index, b) {

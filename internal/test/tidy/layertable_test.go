@@ -21,6 +21,7 @@ var layers = [][]string{
 		"internal/format/columns: sealed events by columns",
 		"internal/format/words: the words that a match must have",
 		"internal/format/backfill: old events that lack synopses",
+		"internal/format/varint: reads numbers and byte strings",
 		"internal/query/seen: repeats in a followed query",
 		"internal/query/logql/quantile",
 		"internal/input/literal: refuses placeholders in names",

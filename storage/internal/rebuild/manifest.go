@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // A record of a manifest is a sequence of tags, each followed by its fields. Pebble exports no
@@ -119,96 +121,69 @@ func NextFile(record []byte) uint64 {
 
 func decodeEdit(record []byte) (e edit, ok bool) {
 	e.added = map[uint64]table{}
-	d := decoder{rest: record}
-	for len(d.rest) > 0 && !d.failed {
-		switch tag := d.number(); tag {
+	d := varint.NewReader(record)
+	for d.Len() > 0 {
+		switch tag := d.Uvarint(); tag {
 		case tagComparer:
-			d.bytes()
+			d.Bytes()
 		case tagFirstLog:
-			e.firstLog = d.number()
+			e.firstLog = d.Uvarint()
 		case tagNextFile:
-			e.nextFile = d.number()
+			e.nextFile = d.Uvarint()
 		case tagLastSequence:
-			d.number()
+			d.Uvarint()
 		case tagDeletedTable:
-			d.number() // its level
-			e.deleted = append(e.deleted, d.number())
+			d.Uvarint() // its level
+			e.deleted = append(e.deleted, d.Uvarint())
 		case tagTable, tagTableWithExtra:
-			number, t := d.table(tag == tagTableWithExtra)
+			number, t := readTable(&d, tag == tagTableWithExtra)
 			e.added[number] = t
 		case tagCreatedBacking:
-			e.createdBackings = append(e.createdBackings, d.number())
-			d.number() // its size
+			e.createdBackings = append(e.createdBackings, d.Uvarint())
+			d.Uvarint() // its size
 		case tagRemovedBacking:
-			e.removedBackings = append(e.removedBackings, d.number())
+			e.removedBackings = append(e.removedBackings, d.Uvarint())
 		default:
-			d.failed = true
+			d.Fail()
 		}
 	}
-	return e, !d.failed
+	return e, !d.Failed()
 }
 
-// decoder reads the fields of a record. After a failure it returns zero values.
-type decoder struct {
-	rest   []byte
-	failed bool
-}
-
-func (d *decoder) number() uint64 {
-	value, size := binary.Uvarint(d.rest)
-	if size <= 0 || d.failed {
-		d.failed = true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return value
-}
-
-func (d *decoder) bytes() []byte {
-	size := d.number()
-	if size > uint64(len(d.rest)) {
-		d.failed = true
-		return nil
-	}
-	value := d.rest[:size:size]
-	d.rest = d.rest[size:]
-	return value
-}
-
-func (d *decoder) key() pebble.InternalKey {
-	encoded := d.bytes()
+func readKey(d *varint.Reader) pebble.InternalKey {
+	encoded := d.Bytes()
 	end := len(encoded) - trailerBytes
 	if end < 0 {
-		d.failed = true
+		d.Fail()
 		return pebble.InternalKey{}
 	}
 	return pebble.InternalKey{UserKey: encoded[:end:end], Trailer: pebble.InternalKeyTrailer(binary.LittleEndian.Uint64(encoded[end:]))}
 }
 
-func (d *decoder) table(hasExtra bool) (number uint64, t table) {
-	d.number() // its level
-	number = d.number()
-	d.number() // its size
-	smallest := d.key()
-	largest := d.key()
+func readTable(d *varint.Reader, hasExtra bool) (number uint64, t table) {
+	d.Uvarint() // its level
+	number = d.Uvarint()
+	d.Uvarint() // its size
+	smallest := readKey(d)
+	largest := readKey(d)
 	keys := span{smallest.UserKey, largest.UserKey}
 	if !largest.IsExclusiveSentinel() {
 		keys.upper = after(largest.UserKey)
 	}
 	t.file = number
-	oldest := d.number()
-	if newest := d.number(); newest == oldest {
+	oldest := d.Uvarint()
+	if newest := d.Uvarint(); newest == oldest {
 		t.number = pebble.SeqNum(newest)
 	}
-	for hasExtra && !d.failed {
-		switch d.number() {
+	for hasExtra && !d.Failed() {
+		switch d.Uvarint() {
 		case extraEnd:
 			return number, t
 		case extraVirtual:
-			t.file = d.number()
+			t.file = d.Uvarint()
 			t.keys = keys
 		default:
-			d.bytes()
+			d.Bytes()
 		}
 	}
 	return number, t

@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -88,17 +89,13 @@ func decodeSum(b []byte) (s Sum, ok bool) {
 	if len(b) < 1+len(s.Sum) || b[0] != sumVersion {
 		return s, false
 	}
-	b = b[1+copy(s.Sum[:], b[1:]):]
-	var oldest, expires uint64
-	for _, field := range [...]*uint64{&s.Keys, &s.Bytes, &oldest, &expires, &s.Columns} {
-		v, n := binary.Uvarint(b)
-		if n <= 0 {
-			return s, false
-		}
-		*field, b = v, b[n:]
-	}
-	s.Oldest, s.Expires = record.Never-int64(oldest), record.Never-int64(expires)
-	return s, len(b) == 0
+	in := varint.NewReader(b[1+copy(s.Sum[:], b[1:]):])
+	s.Keys = in.Uvarint()
+	s.Bytes = in.Uvarint()
+	s.Oldest = record.Never - int64(in.Uvarint())
+	s.Expires = record.Never - int64(in.Uvarint())
+	s.Columns = in.Uvarint()
+	return s, in.Done()
 }
 
 // leafKey is the least logical key of a leaf: its window, and the first token of its range.

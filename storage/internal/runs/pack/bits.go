@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // Numbers are written in an exponential Golomb code of some order k. A number of up to k
@@ -78,16 +80,16 @@ func (w *bitWriter) finish() []byte {
 }
 
 // readCodes is the inverse of appendCodes. It fills values.
-func readCodes(in *input, values []uint64) {
+func readCodes(in *varint.Reader, values []uint64) {
 	if readFirstCodes(in, values) > 0 {
-		in.fail()
+		in.Fail()
 	}
 }
 
 // readFirstCodes fills values, passes the remaining codes, and returns how many bytes those have.
-func readFirstCodes(in *input, values []uint64) (unread int) {
-	order := uint(in.count(63))
-	codes := in.bytes()
+func readFirstCodes(in *varint.Reader, values []uint64) (unread int) {
+	order := uint(in.Count(63))
+	codes := in.Bytes()
 	at := uint(0) // in bits
 	for i := range values {
 		word := peek(codes, at)
@@ -98,7 +100,7 @@ func readFirstCodes(in *input, values []uint64) (unread int) {
 		} else {
 			zeros = countZeros(codes, at)
 			if zeros+order > 64 {
-				in.fail()
+				in.Fail()
 				return 0
 			}
 			width = order + max(zeros, 1) - 1
@@ -110,7 +112,7 @@ func readFirstCodes(in *input, values []uint64) (unread int) {
 	}
 	unread = len(codes) - int(at+7)/8
 	if unread < 0 {
-		in.fail()
+		in.Fail()
 	}
 	return unread
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/dunlindb/dunlin/internal/format/columns"
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -16,7 +17,7 @@ type Columns struct {
 
 	encoded []byte
 	// The parts of encoded. Open finds them without decoding them.
-	stemsIn, timesIn, valuesIn input
+	stemsIn, timesIn, valuesIn varint.Reader
 
 	done    decoded
 	effort  Effort
@@ -64,21 +65,21 @@ func (c *Columns) TakeEffort() Effort {
 func (c *Columns) Open(encoded []byte, first, last byte) bool {
 	c.Release()
 	c.encoded, c.done, c.short = encoded, 0, c.short[:0]
-	in := input{rest: encoded}
+	in := varint.NewReader(encoded)
 	var err error
 	if c.Header, err = readHeader(&in); err != nil || c.Header.Rows == 0 {
 		return false
 	}
 	c.stemsIn = in
-	in.count(c.Header.Rows) // how many stems there are
+	in.Count(c.Header.Rows) // how many stems there are
 	skipNumbers(&in)        // and their rows
 	skipColumns(&in)
 	skipText(&in)
 
-	groups := in.count(groupsMax)
+	groups := in.Count(groupsMax)
 	skipNumbers(&in)
-	layout := in.bytes()
-	numbers, strings := in.count(numbersMax), in.count(stringsMax)
+	layout := in.Bytes()
+	numbers, strings := in.Count(numbersMax), in.Count(stringsMax)
 	if groups != 1 || numbers != 3 || strings != 0 || string(layout) != string([]byte{suffixTimeUUID, first, last}) {
 		return false
 	}
@@ -88,7 +89,7 @@ func (c *Columns) Open(encoded []byte, first, last byte) bool {
 	}
 	skipText(&in)
 	c.valuesIn = in
-	return !in.failed
+	return !in.Failed()
 }
 
 // Release frees the buffers of a large pack.
@@ -111,7 +112,7 @@ func (c *Columns) once(part decoded, decode func() bool) error {
 }
 
 // readNumbers reads a column of some length into the memory of another.
-func (c *Columns) readNumbers(in *input, column []int64, length int) []int64 {
+func (c *Columns) readNumbers(in *varint.Reader, column []int64, length int) []int64 {
 	column = resize(column, length)
 	c.numbers.read(in, column)
 	c.effort.Numbers += length
@@ -123,7 +124,7 @@ func (c *Columns) Times() ([]int64, error) {
 	err := c.once(decodedTimes, func() bool {
 		in := c.timesIn
 		c.times = c.readNumbers(&in, c.times, c.Header.Rows)
-		return !in.failed
+		return !in.Failed()
 	})
 	return c.times, err
 }
@@ -138,7 +139,7 @@ func (c *Columns) Rests() ([]int64, error) {
 		for row, maker := range c.scratch {
 			c.rests[row] = c.rests[row]<<makerBits | maker
 		}
-		return !in.failed
+		return !in.Failed()
 	})
 	return c.rests, err
 }
@@ -151,7 +152,7 @@ func (c *Columns) Partitions() (columns.Dictionary, error) {
 
 func (c *Columns) readPartitions() bool {
 	in, rows := c.stemsIn, c.Header.Rows
-	stems := in.count(rows)
+	stems := in.Count(rows)
 	if stems == 0 {
 		return false
 	}
@@ -163,7 +164,7 @@ func (c *Columns) readPartitions() bool {
 	d.Values, d.Codes = d.Values[:0], resize(d.Codes, rows)
 	rest := d.Codes
 	for i, run := range c.scratch {
-		if in.failed || run < 1 || run > int64(len(rest)) {
+		if in.Failed() || run < 1 || run > int64(len(rest)) {
 			return false
 		}
 		name, ok := c.partition(&c.stems.groups[c.stems.groupOf[i]], c.stems.rank[i])

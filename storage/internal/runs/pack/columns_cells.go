@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/format/words"
 )
 
@@ -13,7 +14,7 @@ import (
 type cellColumns struct {
 	table  tableReader
 	origin byte
-	textIn input
+	textIn varint.Reader
 	hits   []int
 }
 
@@ -23,26 +24,26 @@ const expiryNumbers = 3
 // readLayouts reads all that precedes the text.
 func (c *Columns) readLayouts() bool {
 	in, t := c.valuesIn, &c.cells.table
-	c.cells.origin = byte(in.count(originKeyTime))
+	c.cells.origin = byte(in.Count(originKeyTime))
 	t.readMembers(&in, c.Header.Rows)
 	c.effort.Numbers += c.Header.Rows / 2
-	for i := 0; i < len(t.groups) && !in.failed; i++ {
+	for i := 0; i < len(t.groups) && !in.Failed(); i++ {
 		c.readGroup(&in, &t.groups[i])
 	}
 	c.cells.textIn = in
-	return !in.failed
+	return !in.Failed()
 }
 
 // readGroup is tableReader.readGroup, but keeps only the numbers that give an expiry.
-func (c *Columns) readGroup(in *input, g *groupReader) {
-	g.layout = in.bytes()
-	numbers, strings := in.count(numbersMax), in.count(stringsMax)
+func (c *Columns) readGroup(in *varint.Reader, g *groupReader) {
+	g.layout = in.Bytes()
+	numbers, strings := in.Count(numbersMax), in.Count(stringsMax)
 	g.numbers = 0
 	if isPlain(g.layout) && g.layout[0]&rowExpiring != 0 {
 		g.numbers = expiryNumbers
 	}
 	if g.count == 0 || numbers < g.numbers || strings != stringsOf(g.layout) {
-		in.fail()
+		in.Fail()
 		return
 	}
 	g.forms = resize(g.forms, strings)
@@ -68,7 +69,7 @@ func (c *Columns) readText() bool {
 	in, t := c.cells.textIn, &c.cells.table
 	t.text, _ = readText(&in, t.text, textMax(c.Header.Rows, c.Header.Size))
 	c.effort.Text += len(t.text)
-	return in.done()
+	return in.Done()
 }
 
 func (c *Columns) locateStrings() bool {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 const version = 1
@@ -25,7 +27,7 @@ type Header struct {
 }
 
 // ReadHeader reads a pack's header. The error is ErrCorrupt.
-func ReadHeader(b []byte) (Header, error) { return readHeader(&input{rest: b}) }
+func ReadHeader(b []byte) (Header, error) { return readHeader(new(varint.NewReader(b))) }
 
 func (h *Header) append(dst []byte) []byte {
 	dst = append(dst, version)
@@ -35,15 +37,15 @@ func (h *Header) append(dst []byte) []byte {
 	return appendBytes(dst, h.First)
 }
 
-func readHeader(in *input) (Header, error) {
-	if v := in.byte(); v != version {
+func readHeader(in *varint.Reader) (Header, error) {
+	if v := in.Byte(); v != version {
 		return Header{}, fmt.Errorf("%w: version %d", ErrCorrupt, v)
 	}
-	rows := in.count(rowsMax)
-	size := in.count(sizeMax)
-	latest := in.uvarint()
-	first := in.bytes()
-	if in.failed || latest > math.MaxInt64 {
+	rows := in.Count(rowsMax)
+	size := in.Count(sizeMax)
+	latest := in.Uvarint()
+	first := in.Bytes()
+	if in.Failed() || latest > math.MaxInt64 {
 		return Header{}, fmt.Errorf("%w: header", ErrCorrupt)
 	}
 	return Header{First: first, Rows: rows, Size: size, Latest: int64(latest)}, nil

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // How a column of numbers is coded; its first byte.
@@ -159,37 +161,37 @@ type numberReader struct {
 }
 
 // read fills column, which is not empty.
-func (r *numberReader) read(in *input, column []int64) {
-	form := in.byte()
+func (r *numberReader) read(in *varint.Reader, column []int64) {
+	form := in.Byte()
 	if form != numbersDictionary {
 		r.readDirect(in, form, column)
 		return
 	}
 	var space [dictionaryMax]int64
-	entries := space[:in.count(dictionaryMax)]
+	entries := space[:in.Count(dictionaryMax)]
 	if len(entries) == 0 {
-		in.fail()
+		in.Fail()
 		return
 	}
-	r.readDirect(in, in.byte(), entries)
-	r.readDirect(in, in.byte(), column)
+	r.readDirect(in, in.Byte(), entries)
+	r.readDirect(in, in.Byte(), column)
 	for i, index := range column {
 		if uint64(index) >= uint64(len(entries)) {
-			in.fail()
+			in.Fail()
 			return
 		}
 		column[i] = entries[index]
 	}
 }
 
-func (r *numberReader) readDirect(in *input, form byte, column []int64) {
+func (r *numberReader) readDirect(in *varint.Reader, form byte, column []int64) {
 	switch form {
 	case numbersConstant:
-		fill(column, in.varint())
+		fill(column, in.Varint())
 	case numbersPlain:
 		r.readSeries(in, column)
 	case numbersDelta:
-		column[0] = in.varint()
+		column[0] = in.Varint()
 		r.readSeries(in, column[1:])
 		sum := int64(0)
 		for i, delta := range column {
@@ -197,13 +199,13 @@ func (r *numberReader) readDirect(in *input, form byte, column []int64) {
 			column[i] = sum
 		}
 	default:
-		in.fail()
+		in.Fail()
 	}
 }
 
-func (r *numberReader) readSeries(in *input, values []int64) {
-	center := in.varint()
-	step := in.varint()
+func (r *numberReader) readSeries(in *varint.Reader, values []int64) {
+	center := in.Varint()
+	step := in.Varint()
 	if step == 0 {
 		fill(values, center)
 		return

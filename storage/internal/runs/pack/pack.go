@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sort"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 )
@@ -62,12 +63,12 @@ func (p *Pack) Decode(b []byte) error {
 	}
 	p.keys, p.rows, p.searched = p.keys[:0], p.rows[:0], nil
 	p.encoded = append(p.encoded[:0], b...)
-	in := &input{rest: p.encoded}
+	in := new(varint.NewReader(p.encoded))
 	header, err := readHeader(in)
 	if err != nil {
 		return err
 	}
-	if header.Rows == 0 && header.Size == 0 && in.done() {
+	if header.Rows == 0 && header.Size == 0 && in.Done() {
 		return nil
 	}
 	p.size = header.Size
@@ -75,21 +76,21 @@ func (p *Pack) Decode(b []byte) error {
 		p.rows = p.rows[:0]
 		return errKeys
 	}
-	p.unread, p.opened = in.rest, false
+	p.unread, p.opened = in.Rest(), false
 	p.peeked, p.values.hasText = false, false
 	return nil
 }
 
 // readStems reports whether the input has stems for that many rows, at least one.
-func (p *Pack) readStems(in *input, rows int) bool {
-	p.runs = resize(p.runs, in.count(rows))
+func (p *Pack) readStems(in *varint.Reader, rows int) bool {
+	p.runs = resize(p.runs, in.Count(rows))
 	if len(p.runs) == 0 {
 		return false
 	}
 	budget := min(p.size, keyBytesMax)
 	p.stems.numbers.read(in, p.runs)
 	p.stems.read(in, len(p.runs), budget)
-	if in.failed || !p.buildsEach(&p.stems, appendStem) {
+	if in.Failed() || !p.buildsEach(&p.stems, appendStem) {
 		return false
 	}
 	p.stemAt = resize(p.stemAt, len(p.runs))
@@ -114,9 +115,9 @@ func (p *Pack) readStems(in *input, rows int) bool {
 }
 
 // readSuffixes reports whether every row has a suffix.
-func (p *Pack) readSuffixes(in *input) bool {
+func (p *Pack) readSuffixes(in *varint.Reader) bool {
 	p.suffixes.read(in, len(p.rows), min(p.size, keyBytesMax))
-	return !in.failed && p.buildsEach(&p.suffixes, appendSuffix)
+	return !in.Failed() && p.buildsEach(&p.suffixes, appendSuffix)
 }
 
 // buildsEach reports whether each entry of a table can be put together, so that Key cannot fail. That
@@ -207,10 +208,10 @@ func (p *Pack) OneValue(i int) ([]byte, error) {
 		return p.Value(i)
 	}
 	p.peeked = true
-	in := &input{rest: p.unread}
-	origin := byte(in.count(originKeyTime))
+	in := new(varint.NewReader(p.unread))
+	origin := byte(in.Count(originKeyTime))
 	p.values.readOne(in, len(p.rows), p.size, i)
-	ok := in.done()
+	ok := in.Done()
 	if ok {
 		p.value, ok = p.codec.append(p.value[:0], p.values.entry(i), originOf(origin, keyTime(p.Suffix(i))))
 	}
@@ -243,10 +244,10 @@ func (p *Pack) open() error {
 }
 
 func (p *Pack) openValues() error {
-	in := &input{rest: p.unread}
-	p.origin = byte(in.count(originKeyTime))
+	in := new(varint.NewReader(p.unread))
+	p.origin = byte(in.Count(originKeyTime))
 	p.values.read(in, len(p.rows), p.size)
-	if !in.done() {
+	if !in.Done() {
 		return errValues
 	}
 	return nil

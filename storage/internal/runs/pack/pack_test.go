@@ -12,6 +12,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/dunlindb/dunlin/internal/format/varint"
 	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
@@ -221,10 +222,10 @@ func TestAnyNumbersComeBack(t *testing.T) {
 				column[i] += column[i-1]
 			}
 		}
-		in := &input{rest: new(numberWriter).append(nil, column)}
+		in := new(varint.NewReader(new(numberWriter).append(nil, column)))
 		got := make([]int64, len(column))
 		new(numberReader).read(in, got)
-		if !in.done() || !slices.Equal(got, column) {
+		if !in.Done() || !slices.Equal(got, column) {
 			t.Fatalf("got %v (%+v), want %v", got, in, column)
 		}
 	})
@@ -233,10 +234,10 @@ func TestAnyNumbersComeBack(t *testing.T) {
 func TestLongestCodesAtEveryOffset(t *testing.T) {
 	for zeros := 200; zeros < 264; zeros++ {
 		values := append(make([]uint64, zeros), math.MaxUint64, 1<<63, 1<<32, 1<<28+1, 0)
-		in := &input{rest: appendCodes(nil, values)}
+		in := new(varint.NewReader(appendCodes(nil, values)))
 		got := make([]uint64, len(values))
 		readCodes(in, got)
-		if !in.done() || !slices.Equal(got, values) {
+		if !in.Done() || !slices.Equal(got, values) {
 			t.Fatalf("after %d zeros: %x", zeros, got[zeros:])
 		}
 	}
@@ -321,13 +322,13 @@ func TestDamageIsSurvived(t *testing.T) {
 }
 
 func TestClaimedSizeIsNotAllocated(t *testing.T) {
-	in := &input{rest: appendBytes(append(appendCount(nil, sizeMax), codecS2), appendCount(nil, sizeMax))}
+	in := new(varint.NewReader(appendBytes(append(appendCount(nil, sizeMax), codecS2), appendCount(nil, sizeMax))))
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	readText(in, nil, sizeMax)
 	runtime.ReadMemStats(&after)
-	if allocated := after.TotalAlloc - before.TotalAlloc; !in.failed || allocated > 8*chunkSize {
-		t.Errorf("failed: %t; %d bytes allocated", in.failed, allocated)
+	if allocated := after.TotalAlloc - before.TotalAlloc; !in.Failed() || allocated > 8*chunkSize {
+		t.Errorf("failed: %t; %d bytes allocated", in.Failed(), allocated)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // stringForm says how a column of strings is stored.
@@ -39,11 +41,11 @@ func (f stringForm) append(dst []byte) []byte {
 	return append(dst, f.kind, f.width, f.scale)
 }
 
-func readStringForm(in *input) stringForm {
-	f := stringForm{kind: byte(in.count(stringsDecimal))}
+func readStringForm(in *varint.Reader) stringForm {
+	f := stringForm{kind: byte(in.Count(stringsDecimal))}
 	if !f.inText() {
-		f.width = byte(in.count(widthMax))
-		f.scale = byte(in.count(len(powersOfTen) - 1))
+		f.width = byte(in.Count(widthMax))
+		f.scale = byte(in.Count(len(powersOfTen) - 1))
 	}
 	return f
 }

@@ -3,6 +3,8 @@ package pack
 import (
 	"bytes"
 	"slices"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // tableReader gives random access to the entries of a decoded table.
@@ -32,9 +34,9 @@ type groupReader struct {
 func (g *groupReader) column(field int) []int64 { return g.columns[field*g.count:][:g.count] }
 
 // read decodes a table of count entries, at least one, whose strings have at most size bytes.
-func (t *tableReader) read(in *input, count, size int) {
+func (t *tableReader) read(in *varint.Reader, count, size int) {
 	t.readMembers(in, count)
-	for i := 0; i < len(t.groups) && !in.failed; i++ {
+	for i := 0; i < len(t.groups) && !in.Failed(); i++ {
 		t.readGroup(in, &t.groups[i])
 	}
 	if t.hasText {
@@ -42,11 +44,11 @@ func (t *tableReader) read(in *input, count, size int) {
 	} else {
 		t.text, t.fast = readText(in, t.text, textMax(count, size))
 	}
-	if in.failed {
+	if in.Failed() {
 		return
 	}
 	if end, ok := locateStrings(t.groups, t.text); !ok || end != len(t.text) {
-		in.fail()
+		in.Fail()
 	}
 }
 
@@ -56,9 +58,9 @@ func textMax(count, size int) int { return size + count*stringsMax }
 // readOne is read for entry i alone. Codes and strings have no index, so it decodes all that precedes
 // the entry's, and only passes what follows. It also fails if the entry's strings end beyond the first
 // chunk of the text.
-func (t *tableReader) readOne(in *input, count, size, i int) {
+func (t *tableReader) readOne(in *varint.Reader, count, size, i int) {
 	t.readMembers(in, count)
-	if in.failed {
+	if in.Failed() {
 		return
 	}
 	needed := t.groups[:t.groupOf[i]+1]
@@ -74,21 +76,21 @@ func (t *tableReader) readOne(in *input, count, size, i int) {
 		skipGroup(in)
 	}
 
-	length := in.count(textMax(count, size))
+	length := in.Count(textMax(count, size))
 	t.text, t.fast = readChunks(in, t.text, min(length, chunkSize))
 	skipChunks(in, length-chunkSize)
-	if in.failed {
+	if in.Failed() {
 		return
 	}
 	t.hasText = length <= chunkSize
 	if _, ok := locateStrings(needed, t.text); !ok {
-		in.fail()
+		in.Fail()
 	}
 }
 
 // readMembers reads how many groups there are, and which group each entry is in.
-func (t *tableReader) readMembers(in *input, count int) {
-	groups := in.count(groupsMax)
+func (t *tableReader) readMembers(in *varint.Reader, count int) {
+	groups := in.Count(groupsMax)
 	t.groups = slices.Grow(t.groups[:0], groups)[:groups]
 	t.groupOf = resize(t.groupOf, count)
 	t.rank = resize(t.rank, count)
@@ -98,7 +100,7 @@ func (t *tableReader) readMembers(in *input, count int) {
 	}
 	for i, group := range t.groupOf {
 		if uint64(group) >= uint64(len(t.groups)) {
-			in.fail()
+			in.Fail()
 			return
 		}
 		t.rank[i] = t.groups[group].count
@@ -106,14 +108,14 @@ func (t *tableReader) readMembers(in *input, count int) {
 	}
 }
 
-func (t *tableReader) readGroup(in *input, g *groupReader) {
+func (t *tableReader) readGroup(in *varint.Reader, g *groupReader) {
 	if g.count == 0 {
-		in.fail()
+		in.Fail()
 		return
 	}
-	g.layout = in.bytes()
-	g.numbers = in.count(numbersMax)
-	g.forms = resize(g.forms, in.count(stringsMax))
+	g.layout = in.Bytes()
+	g.numbers = in.Count(numbersMax)
+	g.forms = resize(g.forms, in.Count(stringsMax))
 	g.columns = resize(g.columns, g.count*(g.numbers+len(g.forms)))
 	for field := range g.numbers {
 		t.numbers.read(in, g.column(field))

@@ -6,6 +6,8 @@ import (
 
 	"github.com/klauspost/compress/s2"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/dunlindb/dunlin/internal/format/varint"
 )
 
 // Level chooses between CPU and size.
@@ -100,21 +102,21 @@ func must[T any](v T, err error) T {
 }
 
 // readText decompresses a text of at most limit bytes into the memory of text.
-func readText(in *input, text []byte, limit int) (_ []byte, fast bool) {
-	return readChunks(in, text, in.count(limit))
+func readText(in *varint.Reader, text []byte, limit int) (_ []byte, fast bool) {
+	return readChunks(in, text, in.Count(limit))
 }
 
 // readChunks decompresses the chunks that have the first size bytes of a text, and end there.
-func readChunks(in *input, text []byte, size int) (_ []byte, fast bool) {
+func readChunks(in *varint.Reader, text []byte, size int) (_ []byte, fast bool) {
 	text = text[:0]
-	for len(text) < size && !in.failed {
+	for len(text) < size && !in.Failed() {
 		start := len(text)
 		n := min(size-start, chunkSize)
 		text = slices.Grow(text, n+zstdSlack)[:start+n]
-		codec := in.byte()
+		codec := in.Byte()
 		fast = fast || codec == codecS2 && n >= zstdMin
-		if !decompress(text[start:start+n:start+n+zstdSlack], codec, in.bytes()) {
-			in.fail()
+		if !decompress(text[start:start+n:start+n+zstdSlack], codec, in.Bytes()) {
+			in.Fail()
 		}
 	}
 	return text, fast
