@@ -180,11 +180,14 @@ func (a *Admin) call(ctx context.Context, method, path string, body []byte) (jso
 		return nil, fmt.Errorf("client: %w", err)
 	}
 	defer resp.Body.Close()
+	if err := lostWrite(req, resp); err != nil {
+		return nil, err
+	}
 	data, err := nodehttp.ReadBody(resp, answerMax)
 	if err != nil {
 		return nil, fmt.Errorf("client: read the response: %w", err)
 	}
-	if resp.StatusCode >= 400 {
+	if !succeeded(resp) {
 		return nil, newProblem(resp.StatusCode, resp.Header, data)
 	}
 	return data, nil

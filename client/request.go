@@ -177,14 +177,15 @@ func (c *Client) do(ctx context.Context, r *request) (*answer, error) {
 
 // keepDoubt makes the error of a plain write's attempt speak for the earlier attempts too. A node's
 // refusal covers only its own attempt: the one before may have been applied, and its response lost.
+// A 500 or a proxy's error leaves its own attempt in doubt, although its body does not say so.
 func (r *request) keepDoubt(err error) error {
 	if !r.stamped && !r.appends {
 		return err
 	}
+	r.inDoubt = r.inDoubt || mayHaveApplied(err)
 	if p, ok := errors.AsType[*Problem](err); ok && r.inDoubt {
 		p.MayHaveApplied = true
 	}
-	r.inDoubt = r.inDoubt || mayHaveApplied(err)
 	return err
 }
 
@@ -248,7 +249,7 @@ func (c *Client) attempt(ctx context.Context, r *request) (*answer, error) {
 	return c.once(ctx, r)
 }
 
-// once sends a request to one node and reads its answer. Statuses from 400 on
+// once sends a request to one node and reads its answer. Statuses from 300 on
 // become a *Problem.
 func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	ctx, cancel := c.attemptContext(ctx, r)
@@ -277,7 +278,7 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)
 	}
 	c.clock.observe(readClock(resp.Trailer)) // of a response that began before the write
-	if resp.StatusCode >= 400 {
+	if !succeeded(resp) {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}
 	n.served.Add(1)
@@ -296,7 +297,7 @@ func (c *Client) attemptContext(ctx context.Context, r *request) (context.Contex
 }
 
 // open sends a request whose response is read as it comes. The caller closes the response's body.
-// Statuses from 400 on become a *Problem.
+// Statuses from 300 on become a *Problem.
 func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) (*http.Response, error) {
 	req, err := c.newRequest(ctx, n, r, body)
 	if err != nil {
@@ -306,7 +307,7 @@ func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) 
 	if err != nil {
 		return nil, silence(ctx, err)
 	}
-	if resp.StatusCode < http.StatusBadRequest {
+	if succeeded(resp) {
 		return resp, nil
 	}
 	defer resp.Body.Close()
@@ -344,6 +345,10 @@ func (c *Client) send(n *node, req *http.Request) (*http.Response, error) {
 			n.shun()
 		}
 		return nil, fmt.Errorf("client: %w", err)
+	}
+	if err := lostWrite(req, resp); err != nil {
+		resp.Body.Close()
+		return nil, err
 	}
 	n.avoid.Store(0)
 	c.clock.observe(readClock(resp.Header))
