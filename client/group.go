@@ -6,8 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
 // GroupConfig defines a consumer group. Only its users and lease can be changed later.
@@ -155,7 +156,14 @@ func (c *Client) doGroup(ctx context.Context, r *request, name string, body any)
 	if name == "" {
 		return nil, errNoGroupName
 	}
-	r.path = "/v1/groups/" + url.PathEscape(name) + r.path
+	// The name goes into the path, where a proxy would resolve "a/../..". The error is the one that a node gives.
+	if err := groupsync.CheckName(name); err != nil {
+		return nil, &Problem{
+			Type: "urn:dunlin:problem:bad-input", Title: "The request is not valid",
+			Status: http.StatusBadRequest, Field: "group", Detail: err.Error(),
+		}
+	}
+	r.path = "/v1/groups/" + name + r.path
 	if body != nil {
 		r.header = map[string]string{"Content-Type": "application/json"}
 		if r.body, err = json.Marshal(body); err != nil {

@@ -3,12 +3,12 @@ package group
 import (
 	"cmp"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
 // GroupsMax limits the groups of a cluster, and so the series of their metrics.
@@ -50,12 +50,10 @@ const (
 // all, also after a datacenter has been added.
 var levels = []string{"each_quorum", "quorum", "local_quorum", "all"}
 
-var validName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$`)
-
 // CheckName refuses a name that would need quoting in a path or a shell.
 func CheckName(name string) error {
-	if !validName.MatchString(name) {
-		return invalid("group", "is %.80q: use up to 64 ASCII letters, digits, dots, dashes and underscores, beginning with a letter or digit", name)
+	if err := groupsync.CheckName(name); err != nil {
+		return &Error{Kind: Invalid, Field: "group", Detail: err.Error()}
 	}
 	return nil
 }

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
 from typing import Protocol
@@ -12,6 +13,8 @@ from .._model import Event
 
 BATCH_SIZE_MAX = 1000
 _ATTEMPTS_WITH_DEAD_LETTER = 5
+# A group's name goes into a path, where a proxy would resolve "a/../..".
+_GROUP_NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 
 
 class Batch(list[Event]):
@@ -64,6 +67,8 @@ def options(
     stop_timeout: _times.Duration,
     worker: str | None,
 ) -> Options:
+    if not isinstance(group, str) or not _GROUP_NAME.fullmatch(group):
+        raise InvalidRequest(f'group is {group!r}: give the name of a consumer group, as in "dunlin group create"')
     if not 1 <= batch_size <= BATCH_SIZE_MAX:
         raise InvalidRequest(f"batch_size is {batch_size}: give 1 to {BATCH_SIZE_MAX}")
     for name, count in (("attempts", attempts), ("dead_letter_limit", dead_letter_limit), ("parallel", parallel)):
@@ -72,7 +77,7 @@ def options(
     if dead_letter is not None and _codec.check_name(dead_letter, "dead_letter").endswith("*"):
         raise InvalidRequest(f"dead_letter is {dead_letter!r}: name one stream, not a prefix")
     return Options(
-        group=_codec.check_name(group, "group"),
+        group=group,
         batch_size=batch_size,
         attempts=attempts or (_ATTEMPTS_WITH_DEAD_LETTER if dead_letter else 0),
         dead_letter=dead_letter,

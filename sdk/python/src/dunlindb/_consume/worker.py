@@ -7,7 +7,6 @@ import secrets
 import socket
 from collections.abc import Callable, Coroutine
 from typing import Any
-from urllib.parse import quote
 
 from .. import _codec
 from .._errors import DunlinError, malformed
@@ -187,8 +186,8 @@ class Worker:
         body = {"worker": self._id, "seq": self._seq, "parts": commits, "stopping": self._stopping, "leave": leave}
         if self._valid_seconds:
             body["valid_seconds"] = self._valid_seconds
-        name = quote(self.options.group, safe="").replace(".", "%2E")  # httpx would resolve ".."
-        request = Request("POST", f"/v1/groups/{name}/sync", headers={"Content-Type": "application/json"})
+        path = f"/v1/groups/{self.options.group}/sync"
+        request = Request("POST", path, headers={"Content-Type": "application/json"})
         request.body = _codec.dumps(body)
         request.timeout = self._sync_timeout
         request.limited = False
