@@ -9,7 +9,7 @@
 // After a crash before step 3, the part's next owner meets the event again, and finds its time in the grant.
 // That owner may be written in another language, so keys, ids and data are the same in all clients.
 import { createHash } from "node:crypto";
-import { BadRequestError, PermissionError } from "../core/errors.js";
+import { PermissionError, refusesContent } from "../core/errors.js";
 import { keyedId } from "../core/ids.js";
 import { RawJson } from "../core/json.js";
 import type { Scope } from "../core/scope.js";
@@ -97,7 +97,7 @@ export class DeadLetterStream {
     try {
       await put(0, "dunlin.dead_letter", { ...head, event });
     } catch (error) {
-      if (!(error instanceof BadRequestError)) {
+      if (!refusesContent(error)) {
         throw error;
       }
       await put(1, "dunlin.dead_letter_data", event.data);

@@ -65,7 +65,7 @@ export class ResponseError extends DunlinError {
   }
 }
 
-/** A node has found the request invalid or too large (400, 413). The same call would fail again. */
+/** A node has found the request invalid or too large (400, 409, 413, 415 and the like). The same call would fail again. */
 export class BadRequestError extends ResponseError {
   override name = "BadRequestError";
 }
@@ -120,11 +120,10 @@ export class IncompleteError extends DunlinError {
 }
 
 const classByStatus: Record<number, typeof ResponseError> = {
-  400: BadRequestError,
   401: LoginError,
   403: PermissionError,
+  404: ResponseError,
   412: ConditionFailedError,
-  413: BadRequestError,
   429: UnavailableError,
   502: UnavailableError,
   503: UnavailableError,
@@ -133,7 +132,8 @@ const classByStatus: Record<number, typeof ResponseError> = {
 
 /** Makes the error for a problem. A server error without an explanation may follow a write that succeeded. */
 export function problemError(problem: Problem, isWrite: boolean): ResponseError {
-  const ErrorClass = classByStatus[problem.status] ?? ResponseError;
+  const isClientError = problem.status >= 400 && problem.status < 500;
+  const ErrorClass = classByStatus[problem.status] ?? (isClientError ? BadRequestError : ResponseError);
   const unexplained = problem.status === 500 || (problem.status > 500 && !problem.type);
   return new ErrorClass(problem, isWrite && (problem.may_have_applied === true || unexplained));
 }
@@ -152,6 +152,11 @@ export function asDunlinError(thrown: unknown): DunlinError {
 
 export function hasStatus(error: unknown, status: number): error is ResponseError {
   return error instanceof ResponseError && error.status === status;
+}
+
+/** Reports whether a request was refused for what it contains, so that a request with other events may succeed. */
+export function refusesContent(error: unknown): boolean {
+  return hasStatus(error, 400) || hasStatus(error, 413);
 }
 
 /** Describes any thrown value. */

@@ -163,7 +163,7 @@ export function refusal(response: Response, isWrite: boolean): DunlinError {
   const { status, headers, body } = response;
   const problem: Problem = { title: http.STATUS_CODES[status], ...decodeProblem(headers["content-type"], body), status };
   const seconds = Number(headers["retry-after"]);
-  if (seconds > 0) {
+  if (Number.isInteger(seconds) && seconds > 0) {
     problem.retry_after = seconds;
   }
   return problemError(problem, isWrite);
