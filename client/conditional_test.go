@@ -14,32 +14,30 @@ import (
 	"github.com/dunlindb/dunlin/event"
 )
 
-// attemptOutcomes are what a node may do with a conditional write.
+// attemptOutcomes are what may become of a write's attempt. sdk/vectors/errors.json uses these names.
 var attemptOutcomes = map[string]func() (*http.Response, error){
-	"ok":      func() (*http.Response, error) { return reply(200, "{}", `ETag: "v2"`), nil },
-	"refused": func() (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: errors.New("refused")} },
-	"cut":     func() (*http.Response, error) { return nil, io.ErrUnexpectedEOF },
-	"proxy":   func() (*http.Response, error) { return reply(502, "bad gateway"), nil },
-	"down":    func() (*http.Response, error) { return reply(503, `{"type":"unavailable"}`, problemJSON), nil },
-	"invalid": func() (*http.Response, error) { return reply(400, `{"type":"bad-input"}`, problemJSON), nil },
-	"failed":  func() (*http.Response, error) { return reply(412, `{"type":"condition-failed"}`, problemJSON), nil },
+	"ok":          func() (*http.Response, error) { return reply(200, "{}", `ETag: "v2"`), nil },
+	"refused":     func() (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: errors.New("refused")} },
+	"lost":        func() (*http.Response, error) { return nil, io.ErrUnexpectedEOF },
+	"proxy":       func() (*http.Response, error) { return reply(502, "bad gateway"), nil },
+	"unavailable": func() (*http.Response, error) { return reply(503, `{"type":"unavailable"}`, problemJSON), nil },
+	"invalid":     func() (*http.Response, error) { return reply(400, `{"type":"bad-input"}`, problemJSON), nil },
+	"condition":   func() (*http.Response, error) { return reply(412, `{"type":"condition-failed"}`, problemJSON), nil },
+	"timestamp": func() (*http.Response, error) {
+		return reply(400, `{"type":"bad-input","field":"Dunlin-Timestamp"}`, problemJSON), nil
+	},
 	"timeout": func() (*http.Response, error) {
 		return reply(504, `{"type":"timeout","may_have_applied":true}`, problemJSON), nil
 	},
 }
 
-// TestConditionalRetries: a write is sent again only where a second attempt cannot mislead.
+// TestConditionalRetries: a write is sent again only where a second attempt cannot mislead. These
+// are the cases that the shared vectors lack: refused connections, and a condition that only Go has.
 func TestConditionalRetries(t *testing.T) {
 	for _, test := range []struct{ write, attempts, want string }{
-		{"put", "refused down ok", "applied"},
-		{"put", "down failed", "failed"},
+		{"put", "refused unavailable ok", "applied"},
 		{"put", "refused invalid", "not applied"},
-		{"put", "timeout", "unknown"},
-		{"put", "down cut", "unknown"},
-		{"put", "proxy", "unknown"},
-		{"append", "timeout cut proxy ok", "applied"},
-		{"append", "timeout failed", "failed"},
-		{"append", "timeout down down down down down down down", "unknown"},
+		{"append", "timeout refused ok", "applied"},
 		{"append to any", "timeout", "unknown"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -77,7 +75,7 @@ func verdictOf(err error) string {
 	case errors.Is(err, ErrOutcomeUnknown):
 		return "unknown"
 	case errors.Is(err, ErrConditionFailed):
-		return "failed"
+		return "condition failed"
 	}
 	return "not applied"
 }

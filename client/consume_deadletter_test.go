@@ -214,16 +214,3 @@ func TestStoredErrorsAreShortAndValid(t *testing.T) {
 		}
 	}
 }
-
-// Two parts may choose the same microsecond, so the key alone must tell their dead letters apart.
-func TestLetterKeysDiffer(t *testing.T) {
-	keys := map[string]bool{
-		letterKey("g", &Event{Stream: "a", ID: "1"}): true,
-		letterKey("g", &Event{Stream: "b", ID: "1"}): true,
-		letterKey("g", &Event{Stream: "a", ID: "2"}): true,
-		letterKey("h", &Event{Stream: "a", ID: "1"}): true,
-	}
-	if len(keys) != 4 {
-		t.Errorf("four dead letters have the keys %v", keys)
-	}
-}

@@ -7,6 +7,7 @@
 #
 # "install DIR python|python-git|node" only installs one package as the last two steps do: into DIR,
 # outside the checkout, from the file that "make dist" would ship. python-git comes from a git URL.
+# "vectors python|node" only runs sdk/vectors with one package.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 export PATH=$PWD/bin/.node/bin:$PATH # see .ci/need
@@ -17,13 +18,29 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # Python's tools are shared with .ci/lint. Go does not look into a directory whose name begins with a dot.
-quick() {
+run_pytest() {
   local tools=$PWD/bin/.linters/sdk-python
   [[ -x $tools/bin/pip ]] || python3 -m venv "$tools"
   "$tools/bin/pip" install -r sdk/python/requirements-dev.txt
-  env -C sdk/python PYTHONDONTWRITEBYTECODE=1 "$tools/bin/pytest" -q -p no:cacheprovider
+  env -C sdk/python PYTHONDONTWRITEBYTECODE=1 "$tools/bin/pytest" -q -p no:cacheprovider "$@"
+}
+
+quick() {
+  run_pytest
   npm ci --prefix sdk/node
   npm test --silent --prefix sdk/node
+}
+
+vectors() {
+  case $1 in
+    python) run_pytest tests/test_vectors.py ;;
+    node)
+      npm ci --prefix sdk/node
+      npm run --silent --prefix sdk/node build
+      node --test --test-reporter=tap sdk/node/tests/vectors.test.js
+      ;;
+    *) usage ;;
+  esac
 }
 
 install() {
@@ -61,7 +78,7 @@ run_test() {
 }
 
 usage() {
-  echo "usage: scripts/clients.sh quick|scenarios|bench..., or scripts/clients.sh install DIR python|python-git|node" >&2
+  echo "usage: scripts/clients.sh quick|scenarios|bench..., or install DIR python|python-git|node, or vectors python|node" >&2
   exit 2
 }
 
@@ -70,6 +87,11 @@ usage() {
 if [[ $1 == install ]]; then
   (($# == 3)) || usage
   install "$2" "$3"
+  exit
+fi
+if [[ $1 == vectors ]]; then
+  (($# == 2)) || usage
+  vectors "$2"
   exit
 fi
 for step; do

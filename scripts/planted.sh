@@ -5,7 +5,7 @@
 #
 #   scripts/planted.sh [TEXT]   all bugs, or those whose name contains TEXT or whose file is TEXT.sh
 #   SET=cluster                 only the bugs that a simulator or real processes must find
-#   SET=clients                 only the bugs that the clients' scenarios must find (needs Python and Node)
+#   SET=clients                 only the bugs that the clients' scenarios or vectors must find (needs Python and Node)
 #   SET=package                 only the other bugs
 #   SET=changed                 those other bugs whose code or test has changed lately, newest first
 #   PART=2/3                    only the second of each three
@@ -56,12 +56,13 @@ parse() {
       --sim | --sim-layout) finder=${1#--} package=./internal/test/sim expected=${2:-} && shift 2 ;;
       --life) finder=life package=./internal/test/sim/life first_seed=${2:-} expected=${3:-} && shift 3 ;;
       --clients) finder=clients package=./internal/test/e2e test=TestClients/${2:-} && shift 2 ;;
+      --vectors) finder=vectors && shift ;;
       --fault) fault=${2:-} && shift 2 ;;
       --edit) files+=("${2:-}") edits+=("${3:-}") && shift 3 ;;
       *) die "'$name' has the unknown option '$1': see \"Plant a bug\" in docs/testing.md" ;;
     esac || die "'$name' ends in the middle of the option $1"
   done
-  [[ -n $finder && ${#edits[@]} -gt 0 ]] || die "'$name' needs an --edit, and one of --test, --clients, --sim, --sim-layout and --life"
+  [[ -n $finder && ${#edits[@]} -gt 0 ]] || die "'$name' needs an --edit, and one of --test, --clients, --vectors, --sim, --sim-layout and --life"
 }
 
 # is_one_command SED: of two commands in one edit, one could stop matching unnoticed.
@@ -117,16 +118,40 @@ find_by_test() {
   fi
 }
 
-# find_by_clients runs a scenario with only the client that has the bug. Go's overlay does not reach
-# the packages in sdk, so such a package is built from a copy of the checkout that has the edits.
+# copy_checkout puts the bug's edits into a copy of the checkout. Go's overlay does not reach the packages in sdk.
+copy_checkout() {
+  local i
+  rm -rf "$work/checkout"
+  mkdir "$work/checkout"
+  git ls-files -z --cached --others --exclude-standard sdk scripts .ci LICENSE | xargs -0 cp --parents -t "$work/checkout"
+  for i in "${!files[@]}"; do cp "$work/$i.go" "$work/checkout/${files[i]}"; done
+}
+
+# find_by_vectors: a case in sdk/vectors must fail with the edited Python or Node client.
+find_by_vectors() {
+  local language
+  language=$(cut -d / -f 2 <<<"${files[0]}")
+  copy_checkout
+  mkdir -p bin
+  ln -s "$PWD/bin" "$work/checkout/bin" # the tools are installed once
+  if "$work/checkout/scripts/clients.sh" vectors "$language" >"$work/out" 2>&1; then
+    fail "the vectors do not find '$name'"
+  elif ! grep -m 1 -aE '^(FAILED .*::test_vector|not ok [0-9]+ - [a-z]+\.json)' "$work/out" | cut -c1-200; then
+    tail -n 40 "$work/out" >&2
+    fail "no vector has reported '$name': the bug does not compile, or ends the test"
+  elif ! scripts/clients.sh vectors "$language" >"$work/unplanted" 2>&1; then
+    tail -n 40 "$work/unplanted" >&2
+    fail "'$name' does not count as found: the vectors fail without the bug too"
+  fi
+}
+
+# find_by_clients runs a scenario with only the client that has the bug.
 find_by_clients() {
-  local language=go planted_flags=() i
+  local language=go planted_flags=()
   if [[ ${files[0]} =~ ^sdk/([a-z]+)/ ]]; then
     language=${BASH_REMATCH[1]} planted_flags=(-clients "$work/planted")
-    rm -rf "$work/checkout" "$work/planted"
-    mkdir "$work/checkout"
-    git ls-files -z --cached --others --exclude-standard sdk scripts .ci LICENSE | xargs -0 cp --parents -t "$work/checkout"
-    for i in "${!files[@]}"; do cp "$work/$i.go" "$work/checkout/${files[i]}"; done
+    rm -rf "$work/planted"
+    copy_checkout
     [[ -d $work/clients/$language ]] || scripts/clients.sh install "$work/clients" "$language"
     if ! VERSION=0.0.0 "$work/checkout/scripts/clients.sh" install "$work/planted" "$language"; then
       fail "'$name' does not compile"
@@ -205,9 +230,9 @@ plant() {
     return
   fi
   case $SET in
-    clients) [[ $finder == clients ]] || return 0 ;;
+    clients) [[ $finder == clients || $finder == vectors ]] || return 0 ;;
     cluster) needs_cluster && [[ $finder != clients ]] || return 0 ;;
-    package | changed) ! needs_cluster || return 0 ;;
+    package | changed) ! needs_cluster && [[ $finder != vectors ]] || return 0 ;;
   esac
   [[ $SET != changed ]] || rank=$(newest_change "$test_file")
   [[ -z $rank ]] || echo "$rank ${*@Q}" >>"$queue"
@@ -238,6 +263,7 @@ for bug in "${bugs[@]}"; do
   case $finder in
     test) find_by_test ;;
     clients) find_by_clients ;;
+    vectors) find_by_vectors ;;
     sim) find_in_simulations ;;
     sim-layout) find_in_simulations -planted-layout ;;
     life) find_in_lives ;;

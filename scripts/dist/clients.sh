@@ -22,9 +22,10 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 
 # copy_source NAME copies sdk/NAME without the output of earlier builds, and adds the license.
+# The vectors lie beside the copy, where its tests look for them. They are part of no package.
 copy_source() {
   tar -cf - -C sdk --exclude=node_modules --exclude=.venv --exclude=__pycache__ --exclude='*.egg-info' \
-    --exclude="$1/dist" --exclude="$1/build" "$1" | tar -xf - -C "$work"
+    --exclude="$1/dist" --exclude="$1/build" "$1" vectors | tar -xf - -C "$work"
   cp --remove-destination LICENSE "$work/$1"
 }
 

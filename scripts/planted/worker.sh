@@ -6,7 +6,7 @@ plant 'worker: a timeout does not halve the batch' \
   --edit internal/consumers/batching/batching.go 's|s.limit = events / 2|s.limit = events|'
 
 plant 'worker: the batch grows before the event that hangs' \
-  --test ./internal/consumers/batching TestStories \
+  --test ./internal/consumers/batching TestBatchVectors \
   --edit internal/consumers/batching/batching.go 's/if s.suspects > 0 {/if s.splitting \&\& s.suspects > 0 {/'
 
 plant 'worker: a smaller batch does not end at a cursor' \
@@ -22,7 +22,7 @@ plant 'worker: a dead letter is appended before its time is committed' \
   --edit client/consume_deadletter.go 's/for !r.hasStored(letter) {/for false {/'
 
 plant 'worker: dead letters of two streams share an id' \
-  --test ./client TestLetterKeysDiffer \
+  --test ./client TestIDVectors \
   --edit client/consume_deadletter.go 's/ + ev.Stream))/))/'
 
 plant 'worker: a new owner forgets the dead letters in a row' \

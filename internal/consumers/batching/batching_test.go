@@ -7,8 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cockroachdb/datadriven"
 	"pgregory.net/rapid"
+
+	"github.com/dunlindb/dunlin/internal/test/vectors"
 )
 
 // handler is a part's events, numbered from 1, and what the handler makes of them.
@@ -52,37 +53,43 @@ func (h *handler) run(p Policy) (calls []string, setAside []int) {
 	return calls, setAside
 }
 
-// TestStories runs testdata/stories. The first `slow` events cost a second each, the others nothing.
-func TestStories(t *testing.T) {
-	datadriven.RunTest(t, "testdata/stories", func(t *testing.T, d *datadriven.TestData) string {
-		var p Policy
-		var h handler
-		var slow, timeout int
-		d.ScanArgs(t, "events", &h.events)
-		d.ScanArgs(t, "size", &p.Size)
-		d.MaybeScanArgs(t, "attempts", &p.Attempts)
-		d.MaybeScanArgs(t, "timeout", &timeout)
-		d.MaybeScanArgs(t, "slow", &slow)
-		d.MaybeScanArgs(t, "bad", &h.bad)
-		d.MaybeScanArgs(t, "hang", &h.hang)
-		p.Timeout = time.Duration(timeout) * time.Second
-		h.cost = func(event int) time.Duration {
-			if event <= slow {
-				return time.Second
-			}
-			return 0
-		}
-		calls, setAside := h.run(p)
-		return fmt.Sprintf("%s\nset aside: %v", strings.Join(calls, "\n"), setAside)
+func TestBatchVectors(t *testing.T) {
+	vectors.Run(t, "../../../sdk/vectors/batches.json", map[string]vectors.Kind{
+		"stories":  vectors.Of(story),
+		"failures": vectors.Of(verdicts),
 	})
 }
 
-func TestAnEventHasItsOwnAttempts(t *testing.T) {
-	s := NewSizer(Policy{Size: 8, Attempts: 2})
-	got := []Verdict{s.Failed(3, "a", false), s.Failed(1, "a", false), s.Failed(1, "b", false), s.Failed(1, "b", false)}
-	if want := []Verdict{Retry, Retry, Retry, BadEvent}; !slices.Equal(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+func story(_ *testing.T, given struct {
+	Events, Size, Attempts, Timeout, Slow int
+	Bad, Hang                             []int
+}) any {
+	h := handler{events: given.Events, bad: given.Bad, hang: given.Hang}
+	h.cost = func(event int) time.Duration {
+		if event <= given.Slow {
+			return time.Second
+		}
+		return 0
 	}
+	calls, setAside := h.run(Policy{Size: given.Size, Attempts: given.Attempts, Timeout: time.Duration(given.Timeout) * time.Second})
+	return map[string]any{"calls": calls, "set_aside": append([]int{}, setAside...)}
+}
+
+func verdicts(_ *testing.T, given struct {
+	Size, Attempts int
+	Batches        []struct {
+		Events   int
+		First    string
+		TimedOut bool `json:"timed_out"`
+	}
+}) any {
+	names := map[Verdict]string{Retry: "retry", Halve: "halve", Split: "split", BadEvent: "bad event"}
+	s := NewSizer(Policy{Size: given.Size, Attempts: given.Attempts})
+	var got []string
+	for _, b := range given.Batches {
+		got = append(got, names[s.Failed(b.Events, b.First, b.TimedOut)])
+	}
+	return got
 }
 
 func TestExactlyTheBadEventsAreSetAside(t *testing.T) {

@@ -24,7 +24,7 @@ test("a retry goes to the next node, with the same id and timestamp", async (t) 
   }
 });
 
-test("an error says whether any attempt may have written", async (t) => {
+test("each append of a shared request learns whether any attempt may have written", async (t) => {
   const cases = [
     [(call) => call.refuse(503), false],
     [(call) => call.refuse(504, { may_have_applied: true }), true],
@@ -32,15 +32,12 @@ test("an error says whether any attempt may have written", async (t) => {
     [(call) => call.drop(), true],
   ];
   for (const [first, expected] of cases) {
-    const writes = [(db) => [db.append("s", 1)], (db) => [db.append("s", 1), db.append("s", 2)], (db) => [db.put("b", "k", "v")], (db) => [db.appendIf("s", 1, { last: null })]];
-    for (const write of writes) {
-      const { db, calls } = await cluster(t, (call, i) => (i === 0 ? first(call) : call.refuse(503)), { attempts: 3 });
-      for (const error of await Promise.all(write(db).map(failure))) {
-        assert.ok(error instanceof UnavailableError);
-        assert.equal(error.mayBeApplied, expected);
-      }
-      assert.equal(calls.length, 3);
+    const { db, calls } = await cluster(t, (call, i) => (i === 0 ? first(call) : call.refuse(503)), { attempts: 3 });
+    for (const error of await Promise.all([db.append("s", 1), db.append("s", 2)].map(failure))) {
+      assert.ok(error instanceof UnavailableError);
+      assert.equal(error.mayBeApplied, expected);
     }
+    assert.equal(calls.length, 3);
   }
 });
 

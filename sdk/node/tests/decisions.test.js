@@ -98,13 +98,4 @@ test("splitting finds a bad event at any place, and blames no other", () => {
     }
     assert.deepEqual([next, alone], [bad, 3]);
   }
-  const sizer = new Sizer({ batchSize: 1, attempts: 2 });
-  assert.deepEqual(["a", "b", "b"].map((event) => sizer.failed(1, event, false)), ["retry", "retry", "bad event"]);
-});
-
-test("a timeout halves the batch, which grows again after the suspects", () => {
-  const sizer = new Sizer({ batchSize: 100, batchTimeoutMs: 900, attempts: Infinity });
-  assert.equal(sizer.failed(100, "a", true), "halve");
-  const sizes = [1, 500, 1].map((tookMs) => (sizer.succeeded(sizer.size, tookMs), sizer.size));
-  assert.deepEqual(sizes, [50, 60, 100]);
 });

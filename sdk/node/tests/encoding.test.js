@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { letterId, letterKey } from "../dist/consume/deadletter.js";
 import { cutError } from "../dist/consume/protocol.js";
 import { checkId, Ids, timeOfId } from "../dist/core/ids.js";
 import { members } from "../dist/core/json.js";
@@ -17,17 +16,6 @@ function sortsBefore(a, b) {
   const signed = (id) => Buffer.from(id.slice(19).replace("-", ""), "hex").map((byte) => byte ^ 0x80);
   return timeOfId(a) === timeOfId(b) ? Buffer.compare(signed(a), signed(b)) < 0 : timeOfId(a) < timeOfId(b);
 }
-
-test("ids and dead letters' keys equal those of the Go client", () => {
-  const time = "2026-01-02T03:04:05.6789012Z";
-  const ids = new Ids(0x2abcdef1);
-  assert.equal(ids.next(parseTime("time", time)), "b2ea5814-e787-11f0-8080-8080aabcdef1");
-  assert.equal(ids.next(parseTime("time", time)), "b2ea5814-e787-11f0-8080-8080eabcdef1");
-  const key = letterKey("g", { id: "27552f07-2d04-11ea-8080-8084556298b0", stream: "港/1" });
-  assert.equal(key, "9100ae1dd6c48a8aae79be685d386ff2");
-  assert.equal(letterId({ key, time }, 0), "b2ea5814-e787-11f0-809a-bc01cc821d76");
-  assert.equal(letterId({ key, time }, 1), "b2ea5814-e787-11f0-819a-bc01cc821d76");
-});
 
 test("ids keep their time, and sort in the order in which they were made", () => {
   const random = seeded(1);

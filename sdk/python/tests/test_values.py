@@ -28,17 +28,6 @@ def order(id: str) -> tuple[int, ...]:
     return (parsed.time, *struct.unpack("8b", parsed.bytes[8:]))
 
 
-def test_ids_are_those_of_the_go_client():
-    generator = _ids.Generator(0x2345678A)
-    made = [generator.next(AT), generator.next(AT), _ids.of_letter(AT, "key", 0), _ids.of_letter(AT, "key", 1)]
-    assert made == [
-        "5f5e7287-1f88-11f1-8080-8080a345678a",
-        "5f5e7287-1f88-11f1-8080-8080e345678a",
-        "5f5e7287-1f88-11f1-80ac-f061ab7a0646",
-        "5f5e7287-1f88-11f1-81ac-f061ab7a0646",
-    ]
-
-
 @pytest.mark.parametrize("seed", range(5))
 def test_ids_keep_their_time_and_the_order_of_the_calls(seed):
     rand = random.Random(seed)
@@ -112,8 +101,6 @@ def test_data_of_the_standard_types():
         {"data": [float("inf")]},
         {"data": b"{}"},
         {"data": {1, 2}},
-        {"stream": ""},
-        {"stream": "\udc80"},
         {"stream": b"s"},
         {"type": 0},
         {"id": uuid.UUID(int=4, version=4)},

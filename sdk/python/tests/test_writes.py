@@ -45,11 +45,7 @@ async def test_a_wrong_clock_is_forgotten(cluster, db, header):
     ("first", "then", "may_be_applied"),
     [
         (unreachable, unreachable, False),
-        (refuse(503), refuse(429), False),
         (hang, unreachable, True),
-        (refuse(504, may_have_applied=True), refuse(401), True),
-        (reply(b"<html>", 502), refuse(503), True),
-        (refuse(500), refuse(503), True),
     ],
 )
 async def test_errors_say_whether_any_attempt_may_have_written(cluster, db, call, first, then, may_be_applied):

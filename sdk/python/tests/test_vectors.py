@@ -1,0 +1,202 @@
+"""Runs the test vectors that all clients share. sdk/vectors/README.md gives their form."""
+
+import inspect
+import json
+from pathlib import Path
+
+import pytest
+from fake import NODES, Cluster, healthy, lose_response, refuse, reply, response
+
+import dunlindb
+from dunlindb import _codec, _ids, _node
+from dunlindb._consume import letters
+from dunlindb._consume.sizer import Sizer, Verdict
+from dunlindb._retry import retry_after
+
+VECTORS = Path(__file__).parents[2] / "vectors"
+
+
+def story(events, size, attempts=0, timeout=None, slow=0, bad=(), hang=()):
+    def handle(first, last):
+        took = 0
+        for event in range(first, last + 1):
+            took += event <= slow
+            if event in hang or (timeout and took > timeout):
+                return timeout, "timeout"
+            if event in bad:
+                return took, "fails"
+        return took, "ok"
+
+    sizer = Sizer(size, timeout, attempts)
+    calls, set_aside = [], []
+    first = 1
+    while first <= events and len(calls) < 1000:
+        last = min(first + sizer.size - 1, events)
+        took, result = handle(first, last)
+        calls.append(f"{first}-{last} {result}")
+        if result == "ok":
+            sizer.succeeded(last - first + 1, took)
+            first = last + 1
+        elif sizer.failed(last - first + 1, first, result == "timeout") is Verdict.BAD_EVENT:
+            sizer.end_search()
+            set_aside.append(first)
+            first += 1
+    return {"calls": calls, "set_aside": set_aside}
+
+
+def verdicts(size, batches, attempts=0):
+    sizer = Sizer(size, None, attempts)
+    return [sizer.failed(**batch).name.lower().replace("_", " ") for batch in batches]
+
+
+def new_ids(time, incarnation, skip, count):
+    generator = _ids.Generator(incarnation, first=skip)
+    return [generator.next(int(time)) for _ in range(count)]
+
+
+def given_id(text):
+    try:
+        id = _ids.parse(text, "id")
+    except dunlindb.InvalidRequest:
+        return "refused"
+    return {"id": id, "time": str(_ids.time_of(id))}
+
+
+def conditional_id(last, now):
+    return str(_ids.time_of(_ids.after(last, int(now))))
+
+
+def dead_letter_ids(group, stream, id, time):
+    key = letters.key_of(group, _codec.to_event({"stream": stream, "id": id}, b""))
+    return {"key": key, "id": _ids.of_letter(int(time), key, 0), "data_id": _ids.of_letter(int(time), key, 1)}
+
+
+async def run(call, serve, attempts=1):
+    """Makes one call with a new client, and returns its error or None, and its requests."""
+    cluster = Cluster()
+    cluster.always = serve
+    cluster.routes["PUT /v1/kv"] = stored
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(_node, "new_connection", lambda _: cluster)
+        async with dunlindb.connect_async(NODES, attempts=attempts) as db:
+            try:
+                await call(db)
+            except dunlindb.DunlinError as error:
+                return error, cluster.requests
+    return None, cluster.requests
+
+
+async def stored(_request):
+    return response(b"", 204, {"ETag": '"v2"'})
+
+
+CLASSES = {
+    dunlindb.InvalidRequest: "invalid",
+    dunlindb.AccessDenied: "denied",
+    dunlindb.NotFound: "not found",
+    dunlindb.ConditionFailed: "condition failed",
+    dunlindb.Unavailable: "unavailable",
+    dunlindb.DunlinError: "other",
+}
+WRITES = {
+    "put": lambda db: db.put("b", "k", b""),
+    "append": lambda db: db.append("s", 1),
+    "put if": lambda db: db.put("b", "k", b"", if_absent=True),
+    "append if": lambda db: db.append_if("s", 1, last=None),
+}
+ATTEMPTS = {
+    "ok": healthy,
+    "lost": lose_response,
+    "proxy": reply(b"bad gateway", 502),
+    "unavailable": refuse(503),
+    "timeout": refuse(504, may_have_applied=True),
+    "invalid": refuse(400),
+    "timestamp": refuse(400, field="Dunlin-Timestamp"),
+    "condition": refuse(412),
+}
+
+
+async def classify(status, headers, body):
+    error, requests = await run(WRITES["put"], reply(body.encode(), status, headers), attempts=2)
+    return {
+        "class": CLASSES[type(error)],
+        "retried": len(requests) > 1,
+        "may_be_applied": error.may_be_applied,
+        "ends_worker": letters.is_rejection(error),
+        "pause": retry_after(error),
+    }
+
+
+async def outcome_of_write(call, attempts):
+    script = [ATTEMPTS[name] for name in attempts]
+    error, requests = await run(WRITES[call], lambda *request: script.pop(0)(*request), attempts=3)
+    assert len(requests) == len(attempts)
+    if error is None:
+        return "applied"
+    if error.may_be_applied:
+        return "unknown"
+    return "condition failed" if isinstance(error, dunlindb.ConditionFailed) else "not applied"
+
+
+# The calls that send a name, each with the parameter or field that must have it, and its path.
+NAME_USES = {
+    "append": ("stream", "/v1/events", lambda db, name: db.append(name, 1)),
+    "append many": ("stream", "/v1/events", lambda db, name: db.append_many([{"stream": name, "data": 1}])),
+    "type": ("type", "/v1/events", lambda db, name: db.append("s", 1, type=name)),
+    "read": ("stream", "/v1/stream/events", lambda db, name: anext(db.read(name))),
+    "prefix": ("prefix", "/v1/events", lambda db, name: anext(db.tail(prefix=name))),
+    "bucket": ("bucket", "/v1/kv", lambda db, name: db.get(name, "k")),
+    "key": ("key", "/v1/kv", lambda db, name: db.delete("b", name)),
+}
+
+
+async def fate_in_use(name, field, path, call):
+    _, requests = await run(lambda db: call(db, name), ATTEMPTS["invalid"])
+    if not requests:
+        return "refused"
+    request = requests[0]
+    if request.path != path:
+        return f"sent to {request.path}"
+    received = request.params[field] if field in request.params else request.lines[0][field]
+    return "intact" if received == name else f"changed to {received}"
+
+
+async def fate_of_name(text, repeat=1, surrogate=False, skip=()):
+    name = text * repeat + ("\ud800" if surrogate else "")
+    assert set(skip) <= NAME_USES.keys()
+    fates = {use: await fate_in_use(name, *NAME_USES[use]) for use in NAME_USES if use not in skip}
+    distinct = set(fates.values())
+    return distinct.pop() if len(distinct) == 1 else fates
+
+
+async def path_of_group(text):
+    error, requests = await run(lambda db: db.consume(text, print), ATTEMPTS["invalid"])
+    assert isinstance(error, dunlindb.InvalidRequest)
+    return requests[0].path if requests else "refused"
+
+
+# Each function takes the fields of "given" as its arguments, so an unknown field raises TypeError.
+FILES = {
+    "batches": {"stories": story, "failures": verdicts},
+    "ids": {"new": new_ids, "given": given_id, "conditional": conditional_id, "dead_letters": dead_letter_ids},
+    "errors": {"responses": classify, "writes": outcome_of_write},
+    "names": {"names": fate_of_name, "groups": path_of_group},
+}
+
+
+def cases():
+    assert {path.stem for path in VECTORS.glob("*.json")} == FILES.keys(), "each file needs a runner"
+    for file, kinds in FILES.items():
+        content = json.loads((VECTORS / f"{file}.json").read_bytes())
+        assert content.keys() == kinds.keys(), f"{file}.json and its runner have different kinds"
+        for kind, compute in kinds.items():
+            assert content[kind], f"{file}.json has no cases of the kind {kind}"
+            for case in content[kind]:
+                assert case.keys() == {"name", "given", "want"}
+                yield pytest.param(compute, case["given"], case["want"], id=f"{file}/{kind}/{case['name']}")
+
+
+@pytest.mark.parametrize(("compute", "given", "want"), list(cases()))
+async def test_vector(compute, given, want):
+    got = compute(**given)
+    assert (await got if inspect.isawaitable(got) else got) == want
