@@ -101,6 +101,16 @@ type NotOfflineError struct{ Detail string }
 // Error is the detail.
 func (e *NotOfflineError) Error() string { return e.Detail }
 
+// UnfinishedMergeError is a failed step of a merge that has begun. Its problem has the status of Err,
+// and client.ReasonMergeUnfinished.
+type UnfinishedMergeError struct {
+	Err   error
+	Steps string // how to finish or abandon the merge
+}
+
+func (e *UnfinishedMergeError) Error() string { return e.Err.Error() + "\n" + e.Steps }
+func (e *UnfinishedMergeError) Unwrap() error { return e.Err }
+
 // The errors of Merger that are no conflict. They are wrapped.
 var (
 	ErrMergeUnavailable = errors.New("a merge needs all members")
@@ -111,13 +121,13 @@ var (
 func refuseUndo(w http.ResponseWriter, err error) {
 	switch {
 	case errors.As(err, new(*NotOfflineError)):
-		fail(w, http.StatusNotFound, err.Error(), "table")
+		failWith(w, http.StatusNotFound, err, "table")
 	case errors.Is(err, ErrMergeUnavailable):
 		unavailable(w, err)
 	case errors.Is(err, ErrMergeNoRoom):
-		fail(w, http.StatusInsufficientStorage, err.Error(), "")
+		failWith(w, http.StatusInsufficientStorage, err, "")
 	case errors.Is(err, ErrMergeCursor):
-		fail(w, http.StatusBadRequest, err.Error(), "after")
+		failWith(w, http.StatusBadRequest, err, "after")
 	default:
 		refuseTableChange(w, err)
 	}

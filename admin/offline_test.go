@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 
@@ -35,9 +36,27 @@ func (u fakeUndoer) MergeStep(ctx context.Context, name string, options client.M
 		return client.Merged{}, ErrMergeUnavailable
 	case "full":
 		return client.Merged{}, ErrMergeNoRoom
+	case "full later":
+		return client.Merged{}, &UnfinishedMergeError{Err: ErrMergeNoRoom, Steps: "any words"}
+	case "down later":
+		return client.Merged{}, &UnfinishedMergeError{Err: ErrMergeUnavailable}
+	case "conflict later":
+		return client.Merged{}, &UnfinishedMergeError{Err: errors.New("any words")}
 	}
 	_, err := u.Forget(ctx, name, client.ForgetOptions{})
 	return client.Merged{ID: 7}, err
+}
+
+func TestAnUnfinishedMergeHasAReason(t *testing.T) {
+	s := newServer(t, &fakeNode{}, nil)
+	s.env.Undo = fakeUndoer{}
+	for after, status := range map[string]int{"full": 507, "full later": 507, "down later": 503, "conflict later": 409} {
+		w := do(s, "POST /v1/tables/ks.t/merge", `{"after":"`+after+`"}`)
+		hasReason := strings.Contains(w.Body.String(), `"reason":"merge_unfinished"`)
+		if w.Code != status || hasReason != strings.HasSuffix(after, "later") {
+			t.Errorf("%s: %d %s", after, w.Code, w.Body)
+		}
+	}
 }
 
 func TestUndoRoutes(t *testing.T) {

@@ -360,7 +360,7 @@ func isOwnDiskFault(err error) bool {
 
 // unavailable answers with an error that another attempt may get past.
 func unavailable(w http.ResponseWriter, err error) {
-	fail(w, http.StatusServiceUnavailable, err.Error(), "")
+	failWith(w, http.StatusServiceUnavailable, err, "")
 }
 
 func answer(w http.ResponseWriter, v any) {
@@ -372,13 +372,22 @@ func answer(w http.ResponseWriter, v any) {
 
 // fail answers with a problem (RFC 9457).
 func fail(w http.ResponseWriter, status int, detail, field string) {
+	writeProblem(w, client.Problem{Status: status, Detail: detail, Field: field})
+}
+
+// failWith is fail with the text and the reason code of an error.
+func failWith(w http.ResponseWriter, status int, err error, field string) {
+	p := client.Problem{Status: status, Detail: err.Error(), Field: field}
+	if errors.As(err, new(*UnfinishedMergeError)) {
+		p.Reason = client.ReasonMergeUnfinished
+	}
+	writeProblem(w, p)
+}
+
+func writeProblem(w http.ResponseWriter, p client.Problem) {
+	p.Type = "about:blank"
+	p.Title = http.StatusText(p.Status)
 	w.Header().Set("Content-Type", "application/problem+json")
-	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(struct {
-		Type   string `json:"type"`
-		Title  string `json:"title"`
-		Status int    `json:"status"`
-		Detail string `json:"detail"`
-		Field  string `json:"field,omitempty"`
-	}{"about:blank", http.StatusText(status), status, detail, field})
+	w.WriteHeader(p.Status)
+	_ = json.NewEncoder(w).Encode(p)
 }

@@ -113,10 +113,10 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 func refuseTableChange(w http.ResponseWriter, err error) {
 	switch {
 	case errors.As(err, new(*schema.NotFoundError)):
-		fail(w, http.StatusNotFound, err.Error(), "table")
+		failWith(w, http.StatusNotFound, err, "table")
 	case errors.As(err, new(*document.NoMajorityError)), errors.Is(err, context.DeadlineExceeded), isOwnDiskFault(err):
 		unavailable(w, err)
 	default:
-		fail(w, http.StatusConflict, err.Error(), "")
+		failWith(w, http.StatusConflict, err, "")
 	}
 }

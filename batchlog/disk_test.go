@@ -41,7 +41,7 @@ func TestFullDiskTakesWhatFreesSpace(t *testing.T) {
 			h.Hold(g, time.Now().Add(time.Second), heard, 0)
 			return <-heard
 		}
-		if v := hold(10, record.Row{Liveness: record.Liveness{Timestamp: 1}}); !v.DiskFull() {
+		if v := hold(10, record.Row{Liveness: record.Liveness{Timestamp: 1}}); v.Reason != wire.ReasonDiskFull {
 			t.Errorf("a batch that inserts: %+v", v)
 		}
 		if v := hold(11, record.Row{Deletion: record.Deletion{Timestamp: 1, Seconds: 1}}); v.Code != wire.OK {

@@ -134,7 +134,7 @@ func (l *Log) write(arrived []arrival) {
 		}
 	}
 	if err != nil {
-		verdict.Detail = err.Error()
+		verdict = wire.VerdictFor(wire.Failed, err)
 		return
 	}
 	verdict = wire.Verdict{}
@@ -152,7 +152,7 @@ func (l *Log) refuseUnlessFreeing(arrived []arrival, pairs []storage.HintPair, f
 			refused = append(refused, a)
 		}
 	}
-	l.answer(refused, wire.Verdict{Code: wire.Failed, Detail: full.Error()})
+	l.answer(refused, wire.VerdictFor(wire.Failed, full))
 	return freeing, theirs
 }
 

@@ -57,18 +57,23 @@ func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 // only some copies, but they are all that releases without a history of starts show
 // (internal/copyguard).
 func (id Identity) checkFollows(shown Identity) error {
-	const older = "it may have been started from an older copy of its directory, which lacks writes that it acknowledged"
 	switch {
 	case id.Store != shown.Store:
-		return id.refusef("store", "its store id is %s, but was %s before: %s", id.Store, shown.Store, older)
+		return id.refuseOlderf("store", "its store id is %s, but was %s before", id.Store, shown.Store)
 	case id.Boot < shown.Boot:
-		return id.refusef("boot", "its start number is %d, but was %d before: %s", id.Boot, shown.Boot, older)
+		return id.refuseOlderf("boot", "its start number is %d, but was %d before", id.Boot, shown.Boot)
 	case id.Boot == shown.Boot && id.Start != shown.Start:
-		return id.refusef("boot", "it used start number %d a second time: %s", id.Boot, older)
+		return id.refuseOlderf("boot", "it used start number %d a second time", id.Boot)
 	case id.Ceiling < shown.Ceiling:
-		return id.refusef("ceiling", "its clock ceiling is %s lower than before: %s", shown.Ceiling.Time().Sub(id.Ceiling.Time()), older)
+		return id.refuseOlderf("ceiling", "its clock ceiling is %s lower than before", shown.Ceiling.Time().Sub(id.Ceiling.Time()))
 	}
 	return nil
+}
+
+// refuseOlderf ends with words that nodes up to release 0.5 look for: see oldtext.OlderDirectory.
+func (id Identity) refuseOlderf(reason, format string, args ...any) error {
+	const older = ": it may have been started from an older copy of its directory, which lacks writes that it acknowledged"
+	return &document.RefusedError{Node: id.Node.String(), Reason: reason, Detail: fmt.Sprintf(format, args...) + older, OlderDirectory: true}
 }
 
 func (id Identity) refusef(reason, format string, args ...any) error {

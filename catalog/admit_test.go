@@ -19,6 +19,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/types"
 	"github.com/dunlindb/dunlin/wire"
@@ -149,7 +150,8 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		n.meta, n.boot, n.ceiling = image, boot, ceiling
 		n.start()
 		h := n.catalog.Hello()
-		if err := nodes[0].catalog.Admit(h); err == nil || !strings.Contains(err.Error(), "older copy") {
+		err := nodes[0].catalog.Admit(h)
+		if refused, ok := errors.AsType[*document.RefusedError](err); !ok || !refused.OlderDirectory || !oldtext.OlderDirectory(err.Error()) {
 			t.Errorf("as a peer: %v", err)
 		}
 		if err := n.catalog.CatchUp(within(t, 10*time.Second), nodes[0].catalog.Self(), n.catalog.Version()+1); err == nil || !strings.Contains(err.Error(), "older copy") {
@@ -160,7 +162,7 @@ func TestOlderCopyOfADirectory(t *testing.T) {
 		}
 		// With one of the two others gone, its vote would be needed.
 		nodes[1].crash()
-		err := nodes[0].catalog.Propose(within(t, 20*time.Second), withKeyspace("new"))
+		err = nodes[0].catalog.Propose(within(t, 20*time.Second), withKeyspace("new"))
 		var none *document.NoMajorityError
 		if !errors.As(err, &none) || none.Alive != 1 {
 			t.Errorf("as a voter: %v", err)

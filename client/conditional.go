@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 )
 
 // Condition makes a write depend on the current version of a value or a stream. Set either Match
@@ -176,7 +177,7 @@ func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatabl
 // lacksConditions recognises how a node of release 0.2 refuses the parameter "conditional".
 func lacksConditions(err error) bool {
 	p, ok := errors.AsType[*Problem](err)
-	return ok && strings.HasPrefix(p.Detail, "conditional is no parameter")
+	return ok && oldtext.LacksConditions(p.Detail)
 }
 
 // mayHaveApplied reports whether an attempt that has failed may have written all the same.

@@ -18,7 +18,10 @@ type Problem struct {
 	Title          string `json:"title"`
 	Status         int    `json:"status"`
 	Detail         string `json:"detail"`
+	Reason         string `json:"reason,omitempty"`           // tells apart problems of one type; releases up to 0.5 send none
 	Field          string `json:"field,omitempty"`            // what of the request is wrong
+	Line           int    `json:"line,omitempty"`             // of an error in a query, from 1
+	Column         int    `json:"column,omitempty"`           // of an error in a query, in characters from 1
 	Limit          int    `json:"limit,omitempty"`            // bytes that would be accepted
 	Need           *int   `json:"need,omitempty"`             // replicas that the level needs; nil, as the next two: it is not about that
 	Alive          *int   `json:"alive,omitempty"`            // replicas that could be asked
@@ -32,6 +35,14 @@ type Problem struct {
 
 	body []byte // the answer, when it is no problem in JSON
 }
+
+// Values of Problem.Reason. Later releases may add more.
+const (
+	// ReasonLogQuery: the route evaluates a metric query at one instant, and was given a log query.
+	ReasonLogQuery = "log_query"
+	// ReasonMergeUnfinished: a merge of tables has begun and failed. The detail says how to end it.
+	ReasonMergeUnfinished = "merge_unfinished"
+)
 
 // Error says what the node said.
 func (p *Problem) Error() string {

@@ -14,13 +14,15 @@ import (
 
 // TestFullDiskIsNamed, with its node, whatever the replica's release and whatever the others say.
 func TestFullDiskIsNamed(t *testing.T) {
-	for release, detail := range map[string]string{
-		"0.2":  "storage: the disk is full: 246 MiB are free under /data, and 256 MiB are kept for compactions; free some space",
-		"this": (&storage.DiskFullError{Dir: "/data"}).Error(),
+	for release, refusal := range map[string]wire.Verdict{
+		"0.2":                           {Detail: "storage: the disk is full: 246 MiB are free under /data, and 256 MiB are kept for compactions; free some space"},
+		"this, as release 0.5 reads it": {Detail: (&storage.DiskFullError{Dir: "/data"}).Error()},
+		"that rewords the message":      {Reason: wire.ReasonDiskFull, Detail: "out of space"},
 	} {
+		refusal.Code = wire.Failed
 		synctest.Test(t, func(t *testing.T) {
 			cl := newCluster(t, 3, 3, nil)
-			cl.nodes[1].behave(func(n *node) { n.refuses = &wire.Verdict{Code: wire.Failed, Detail: detail} })
+			cl.nodes[1].behave(func(n *node) { n.refuses = &refusal })
 			cl.nodes[2].behave(func(n *node) {
 				n.refuses = &wire.Verdict{Code: wire.Failed, Detail: "something else"}
 				n.delay = time.Millisecond
@@ -28,7 +30,7 @@ func TestFullDiskIsNamed(t *testing.T) {
 			res, err := cl.nodes[0].write(t, WriteOptions{}, func(w *Write) { put(t, w, "p", 1, "v") })
 			err = errors.Join(err, resErr(res))
 			e, ok := errors.AsType[*quorum.UnavailableError](err)
-			if !ok || !e.DiskFull || !e.Sent || !strings.Contains(e.Error(), "node "+cl.nodes[1].id.String()+": "+detail) {
+			if !ok || !e.DiskFull || !e.Sent || !strings.Contains(e.Error(), "node "+cl.nodes[1].id.String()+": "+refusal.Detail) {
 				t.Errorf("a replica of release %s: %v", release, err)
 			}
 			time.Sleep(time.Minute)

@@ -325,5 +325,5 @@ func verdictOf(err error) wire.Verdict {
 	case errors.Is(err, context.DeadlineExceeded):
 		return wire.Verdict{Code: wire.Timeout}
 	}
-	return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+	return wire.VerdictFor(wire.Failed, err)
 }

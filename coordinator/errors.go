@@ -64,8 +64,9 @@ func (e *RetiredError) Error() string {
 // LogError: too few batchlog replicas have acknowledged a batch. The coordinator has applied none of
 // it, but a batchlog replica that did store it will replay all of it.
 type LogError struct {
-	Err    *quorum.TimeoutError
-	Detail string // why the last batchlog replica has failed
+	Err      *quorum.TimeoutError
+	Detail   string // why the last batchlog replica has failed
+	DiskFull bool   // that replica's disk is full
 }
 
 // Error describes the error for people.

@@ -137,7 +137,9 @@ func (b *batch) store(ctx context.Context, deadline time.Time) error {
 			}
 			failed.Add(r.position)
 			if failed.Len() == len(b.replicas) {
-				return logError(describe(b.replicas[r.position], r.Verdict))
+				err := logError(describe(b.replicas[r.position], r.Verdict))
+				err.DiskFull = r.DiskFull()
+				return err
 			}
 		case <-ticker.C:
 			awaited = 0
@@ -162,7 +164,7 @@ type batchlogResponse struct {
 func (r batchlogResponses) Done(tag uint32, v wire.Verdict) { r <- batchlogResponse{v, int(tag)} }
 
 // logError reports every failure as a timeout, even overload: another replica may have the batch, and replay it.
-func logError(detail string) error {
+func logError(detail string) *LogError {
 	return &LogError{Err: &quorum.TimeoutError{Need: 1, Write: true}, Detail: detail}
 }
 

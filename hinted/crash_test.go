@@ -309,7 +309,7 @@ func TestFullDisk(t *testing.T) {
 		w := openWorld(t, fullFS{vfs.NewMem()}, testConfig())
 		w.run()
 		w.h.Keep(kit.Node(2), groupOf(now(), 1))
-		if v := w.hold(kit.Node(2), groupOf(now(), 2)); v.Code != wire.Overloaded || !strings.Contains(v.Detail, "full") {
+		if v := w.hold(kit.Node(2), groupOf(now(), 2)); v.Code != wire.Overloaded || v.Reason != wire.ReasonDiskFull || !strings.Contains(v.Detail, "full") {
 			t.Errorf("held on a full disk: %+v", v)
 		}
 		synctest.Wait()

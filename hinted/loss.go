@@ -2,11 +2,13 @@ package hinted
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/storage"
 )
@@ -91,11 +93,13 @@ func (h *Handoff) tell(now time.Time) {
 		return
 	}
 	for why, t := range log {
+		ctx := context.Background()
 		message := "hints were dropped"
 		if why == diskFull { // they were never stored, so none has counted toward a write
+			ctx = diskfault.Symptom()
 			message = "hints were not stored, because the disk is full; no acknowledged write depends on them"
 		}
-		h.env.Logger.Warn(message, "reason", string(why), "hints", t.hints, "rows", t.rows, "bytes", t.bytes)
+		h.env.Logger.WarnContext(ctx, message, "reason", string(why), "hints", t.hints, "rows", t.rows, "bytes", t.bytes)
 	}
 }
 

@@ -100,10 +100,10 @@ func (w *writer) flush() {
 	err := h.store.Write(w.pairs, sync)
 	if err != nil {
 		why := whyNot(err)
+		verdict = wire.VerdictFor(wire.Failed, err)
 		if why == diskFull {
 			verdict.Code = wire.Overloaded
 		}
-		verdict.Detail = err.Error()
 		w.fail(b, why)
 		return
 	}

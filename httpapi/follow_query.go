@@ -2,7 +2,6 @@ package httpapi
 
 import (
 	"cmp"
-	"errors"
 	"net"
 	"net/http"
 	"net/url"
@@ -29,11 +28,4 @@ func (a *API) followedQuery(w *answer, r *http.Request, form url.Values) (*tail.
 	}
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	return &tail.Query{Search: parsed, Readable: readable, Party: cmp.Or(w.caller.Name, host), Spent: w.caller.Usage().RecordQuery}, nil
-}
-
-func asInputError(err error) error {
-	if wrong, ok := errors.AsType[*loki.ParameterError](err); ok {
-		return problem.BadInput(wrong.Name, wrong.Reason)
-	}
-	return err
 }

@@ -126,10 +126,9 @@ func noSuchLokiPath(path string) error {
 
 // lokiProblem is problem.Of with the errors of queries.
 func lokiProblem(err error) client.Problem {
-	if wrong, ok := errors.AsType[*loki.ParameterError](err); ok {
-		return problem.Of(problem.BadInput(wrong.Name, wrong.Reason))
-	}
 	switch {
+	case errors.As(err, new(*loki.ParameterError)):
+		return problem.Of(asInputError(err))
 	case errors.As(err, new(*logql.EventError)):
 		return problem.Of(problem.BadInput("query", "has failed: "+err.Error()))
 	case errors.As(err, new(*logql.LimitError)):
@@ -144,6 +143,22 @@ func lokiProblem(err error) client.Problem {
 		return p
 	}
 	return problem.Of(err)
+}
+
+// asInputError translates a *loki.ParameterError, and returns other errors as they are.
+func asInputError(err error) error {
+	wrong, ok := errors.AsType[*loki.ParameterError](err)
+	if !ok {
+		return err
+	}
+	input := problem.BadInput(wrong.Name, wrong.Reason)
+	if errors.Is(wrong.Cause, loki.ErrLogQuery) {
+		input.Code = client.ReasonLogQuery
+	}
+	if syntax, ok := errors.AsType[*logql.Error](wrong.Cause); ok {
+		input.Line, input.Column = syntax.Line, syntax.Column
+	}
+	return input
 }
 
 // wantsPlainErrors reports whether the client is one of Loki's, which display an error's body as it is.

@@ -1755,8 +1755,11 @@ components:
             - urn:dunlin:problem:internal
         title: {type: string}
         status: {type: integer}
-        detail: {type: string}
+        detail: {type: string, description: "for people: any release may reword it"}
+        reason: {type: string, description: "tells apart problems of one type. `log_query`: a log query was sent to the route for instant queries. Later releases may add values"}
         field: {type: string, description: the invalid part of the request}
+        line: {type: integer, description: "the line of an error in a query, from 1"}
+        column: {type: integer, description: "the column of an error in a query, in characters from 1"}
         limit: {type: integer, description: the size limit in bytes}
         need: {type: integer, description: replicas required by the consistency level}
         alive: {type: integer, description: replicas that are up}

@@ -62,6 +62,8 @@ func (n *Node) admit(h wire.Hello) error {
 		return wire.Refuse(copyguard.KindStarting, "%v", err)
 	case givenUp(err):
 		return wire.Refuse(kindRecovered, "%v", err)
+	case olderDirectory(err):
+		return wire.Refuse(copyguard.KindOlderDirectory, "%v", err)
 	case err != nil:
 		return err
 	}
@@ -77,6 +79,11 @@ const kindRecovered = "recovered"
 func givenUp(err error) bool {
 	gone, ok := errors.AsType[*document.GoneError](err)
 	return ok && gone.Kind == client.KindRecover
+}
+
+func olderDirectory(err error) bool {
+	refused, ok := errors.AsType[*document.RefusedError](err)
+	return ok && refused.OlderDirectory
 }
 
 // learnOfRecovery has the catalog ask each peer that refuses this node because of a recovery.

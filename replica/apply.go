@@ -241,14 +241,14 @@ func (p *part) Done(err error) {
 			a.refuse(wire.Verdict{Code: wire.Late, Detail: "the write is behind the tail watermark"})
 		}
 	case errors.Is(err, storage.ErrOverloaded):
-		a.refuse(wire.Verdict{Code: wire.Overloaded, Detail: err.Error()})
+		a.refuse(wire.VerdictFor(wire.Overloaded, err))
 	default:
 		if p.rows > 0 {
 			a.r.committers[p.committer].marks.broken.Store(true)
 			a.r.committers[p.committer].tallies.restart()
 			a.r.directory.lose()
 		}
-		a.refuse(wire.Verdict{Code: wire.Failed, Detail: err.Error()})
+		a.refuse(wire.VerdictFor(wire.Failed, err))
 	}
 	if a.pending.Add(-1) > 0 {
 		return

@@ -153,7 +153,7 @@ func (r *Replica) catchUp(ctx context.Context, from ring.NodeID, version uint64)
 	case errors.Is(err, context.DeadlineExceeded) || ctx.Err() != nil:
 		return nil, wire.Verdict{Code: wire.Expired, Detail: fmt.Sprintf("the deadline passed while waiting for catalog version %d", version)}
 	case err != nil:
-		return nil, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("cannot fetch catalog version %d: %v", version, err)}
+		return nil, wire.VerdictFor(wire.Failed, fmt.Errorf("cannot fetch catalog version %d: %w", version, err))
 	}
 	return nil, wire.Verdict{Code: wire.Failed, Detail: fmt.Sprintf("catalog version %d was not adopted", version)}
 }

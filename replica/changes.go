@@ -161,7 +161,7 @@ func (r *Replica) changes(ctx context.Context, from ring.NodeID, q *wire.Changes
 	}
 	var err error
 	if a.Mark, err = r.closePast(ctx, q.To); err != nil {
-		return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+		return wire.VerdictFor(wire.Failed, err)
 	}
 	a.Delay = uint64(r.delays.Longest(r.env.Clock.Last()))
 	if a.Mark <= q.After {

@@ -150,5 +150,7 @@ func (r *Replica) failure(op string, table uint32, id token.RangeID, err error) 
 		r.Quarantine(id, err)
 		return wire.Verdict{Code: wire.Failed, Detail: "the data on this replica is corrupt: " + forClient(err) + lossAdvice}
 	}
-	return wire.Verdict{Code: wire.Failed, Detail: forClient(err)}
+	v := wire.VerdictFor(wire.Failed, err)
+	v.Detail = forClient(err)
+	return v
 }

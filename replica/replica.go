@@ -62,7 +62,7 @@ func stallVerdict(stalled func() error) wire.Verdict {
 		return wire.Verdict{}
 	}
 	if err := stalled(); err != nil {
-		return wire.Verdict{Code: wire.Overloaded, Detail: err.Error()}
+		return wire.VerdictFor(wire.Overloaded, err)
 	}
 	return wire.Verdict{}
 }

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 )
 
 const (
@@ -34,8 +36,11 @@ type DiskFullError struct {
 	deleteReserve uint64
 }
 
-// Error says how much is free and how much has to be. Coordinators recognise its first words
-// in a replica's response, whatever the replica's release: see wire.Verdict.DiskFull.
+// Is gives the error its reason in a verdict, and in the log.
+func (e *DiskFullError) Is(target error) bool { return target == diskfault.ErrFull }
+
+// Error says how much is free and how much has to be. Coordinators of releases up to 0.5 look for its
+// first words: see oldtext.DiskFull.
 func (e *DiskFullError) Error() string {
 	remedy := "delete data or add space, and writes resume"
 	switch {
@@ -132,14 +137,14 @@ func (g *diskGuard) measure(now time.Time) {
 	deletes := e.deleteReserve(after.reserve)
 	switch {
 	case after.full && !before.full:
-		e.env.Logger.Warn("storage: the disk is full: writes are refused; reads continue, and deletes while their smaller reserve is free",
+		e.env.Logger.WarnContext(diskfault.Symptom(), "storage: the disk is full: writes are refused; reads continue, and deletes while their smaller reserve is free",
 			"free_bytes", after.free, "reserve_bytes", after.reserve, "delete_reserve_bytes", deletes)
 		e.reclaimer.diskFilled()
 	case before.full && !after.full:
 		e.env.Logger.Info("storage: the disk has room again: writes are accepted", "free_bytes", after.free)
 	}
 	if after.free < deletes && before.free >= e.deleteReserve(before.reserve) {
-		e.env.Logger.Warn("storage: deletes are refused too: first grow the volume, or remove other files from it",
+		e.env.Logger.WarnContext(diskfault.Symptom(), "storage: deletes are refused too: first grow the volume, or remove other files from it",
 			"free_bytes", after.free, "delete_reserve_bytes", deletes)
 	}
 }

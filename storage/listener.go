@@ -6,6 +6,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 )
 
 // diskSlowAfter is how long one disk operation may take before it is reported.
@@ -18,7 +20,7 @@ func (e *Engine) listener() pebble.EventListener {
 	return pebble.EventListener{
 		WriteStallBegin: func(info pebble.WriteStallBeginInfo) {
 			e.metrics.stalls.Inc()
-			warn("storage: writes are stalled until flushes or compactions catch up", "reason", info.Reason)
+			e.env.Logger.WarnContext(diskfault.Symptom(), "storage: writes are stalled until flushes or compactions catch up", "reason", info.Reason)
 		},
 		BackgroundError: func(err error) {
 			// Dropping a sealed generation cancels the compactions of its files. Nothing has failed.
@@ -42,7 +44,7 @@ func (e *Engine) listener() pebble.EventListener {
 			}
 		},
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
-			warn("storage: the disk is filling up", "total_bytes", info.TotalBytes, "free_bytes", info.AvailBytes)
+			e.env.Logger.WarnContext(diskfault.Symptom(), "storage: the disk is filling up", "total_bytes", info.TotalBytes, "free_bytes", info.AvailBytes)
 		},
 	}
 }

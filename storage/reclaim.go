@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
@@ -51,9 +52,6 @@ func (p reclaimPolicy) worth(g garbage) bool {
 	}
 	return g.bytes >= reclaimBytesMin && g.bytes*100 >= g.of*p.percent
 }
-
-// errNoRoom postpones a sweep: a compaction would fail, or be larger than the reserve allows for.
-var errNoRoom = errors.New("too little free disk space to compact, or flushes and compactions are behind")
 
 // reclaimer frees the disk space of deleted data.
 //
@@ -325,10 +323,10 @@ func (r *reclaimer) compact(store int, found garbage, run func() error) error {
 	// A manual compaction takes along all that overlaps it in level 0, however much that is.
 	m := r.db(store).Metrics()
 	if m.Levels[0].Sublevels >= l0CompactionThreshold || m.MemTable.Count >= memtableStop {
-		return errNoRoom
+		return diskfault.ErrNoRoom
 	}
 	if s := e.disk.look(); s != nil && s.free < found.of-found.bytes+m.WAL.Size {
-		return errNoRoom
+		return diskfault.ErrNoRoom
 	}
 	if err := run(); err != nil {
 		return err

@@ -181,5 +181,5 @@ func verdictOf(err error) wire.Verdict {
 	if e, ok := errors.AsType[*wire.Error](err); ok {
 		return e.Verdict
 	}
-	return wire.Verdict{Code: wire.Failed, Detail: err.Error()}
+	return wire.VerdictFor(wire.Failed, err)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/token"
@@ -132,6 +133,7 @@ func (c Code) String() string {
 // Verdict is the outcome of one request.
 type Verdict struct {
 	Code   Code
+	Reason Reason // never with StaleCatalog
 	Detail string // for people; empty for OK
 	// Version is the replica's catalog version, with StaleCatalog.
 	Version uint64
@@ -173,9 +175,18 @@ func (e *Error) Error() string {
 	return "transport: " + e.Verdict.Code.String() + ": " + e.Verdict.Detail
 }
 
-// Is makes Timeout and Expired match context.DeadlineExceeded.
+// Is makes Timeout and Expired match context.DeadlineExceeded. An error that wraps e keeps its reason
+// for VerdictFor.
 func (e *Error) Is(target error) bool {
-	return target == context.DeadlineExceeded && (e.Verdict.Code == Timeout || e.Verdict.Code == Expired)
+	switch target {
+	case context.DeadlineExceeded:
+		return e.Verdict.Code == Timeout || e.Verdict.Code == Expired
+	case diskfault.ErrFull:
+		return e.Verdict.DiskFull()
+	case diskfault.ErrHangs:
+		return e.Verdict.DiskHangs()
+	}
+	return false
 }
 
 // AtMost is a wish up to a limit; 0 wishes for the limit.

@@ -100,9 +100,21 @@ func DecodeGroup(b []byte) (Group, error) {
 	return g, nil
 }
 
-// AppendVerdict appends version u64 | detail; the code is the item's argument.
+// A verdict's reason is the first byte of its version. Releases up to 0.5 accept any version, and use
+// it only with StaleCatalog, so they ignore the reason. They send zero in its place.
+const (
+	reasonShift = 56
+	versionMask = 1<<reasonShift - 1
+)
+
+// AppendVerdict appends version u64 | detail for StaleCatalog, and reason u8 | version u56 | detail
+// for the other codes. The code is the item's argument.
 func AppendVerdict(dst []byte, v Verdict) []byte {
-	dst = binary.BigEndian.AppendUint64(dst, v.Version)
+	head := v.Version
+	if v.Code != StaleCatalog {
+		head = uint64(v.Reason)<<reasonShift | v.Version&versionMask
+	}
+	dst = binary.BigEndian.AppendUint64(dst, head)
 	return append(dst, v.Detail...)
 }
 
@@ -112,7 +124,12 @@ func DecodeVerdict(code uint32, b []byte) (Verdict, error) {
 	if code == uint32(OK) || code > uint32(TooLarge) || len(b) < 8 || len(b) > 8+DetailMax {
 		return Verdict{}, ErrPayload
 	}
-	return Verdict{Code: Code(code), Version: binary.BigEndian.Uint64(b), Detail: string(b[8:])}, nil
+	v := Verdict{Code: Code(code), Version: binary.BigEndian.Uint64(b), Detail: string(b[8:])}
+	if v.Code != StaleCatalog {
+		v.Reason = Reason(b[0])
+		v.Version &= versionMask
+	}
+	return v, nil
 }
 
 // DetailMax bounds the detail of a verdict on the wire.

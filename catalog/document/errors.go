@@ -63,6 +63,8 @@ type RefusedError struct {
 	Node   string
 	Reason string // one word, the label of the metric
 	Detail string
+	// OlderDirectory: the node shows less than it has shown before, as an older copy of its directory would.
+	OlderDirectory bool
 }
 
 // Error says who is refused and why.

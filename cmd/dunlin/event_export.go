@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
@@ -14,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 )
 
 const (
@@ -109,7 +109,7 @@ type openedStream struct {
 
 func (e *liveExport) openAll(ctx context.Context, workers *errgroup.Group, streams iter.Seq2[client.Stream, error], opened chan<- *openedStream) error {
 	for listed, err := range streams {
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Field == "r" && !strings.Contains(p.Detail, "consistency level") {
+		if p, ok := errors.AsType[*client.Problem](err); ok && oldtext.LacksListingLevel(p.Detail) {
 			return fmt.Errorf("list the streams: %w (nodes of release 0.2 cannot list streams at a consistency level)", err)
 		}
 		if err != nil {

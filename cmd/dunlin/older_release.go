@@ -3,9 +3,9 @@ package main
 import (
 	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 )
 
 // restatedError replaces the message of an error, and keeps the node's response for -o json.
@@ -20,10 +20,10 @@ func (e *restatedError) Unwrap() error { return e.cause }
 // explainMissingGroups replaces the 404 of a node that does not know the routes of groups.
 func explainMissingGroups(err error) error {
 	p, ok := errors.AsType[*client.Problem](err)
-	if ok && p.Status == http.StatusNotFound && strings.HasPrefix(p.Detail, `no such path: "/v1/groups`) {
+	if ok && p.Status == http.StatusNotFound && oldtext.LacksGroups(p.Detail) {
 		return &restatedError{"this node runs an older release, which has no consumer groups: upgrade all members first", err}
 	}
-	if ok && p.Status == http.StatusMethodNotAllowed && strings.HasPrefix(p.Detail, `"PATCH"`) {
+	if ok && p.Status == http.StatusMethodNotAllowed && oldtext.LacksGroupChanges(p.Detail) {
 		return &restatedError{"this node runs an older release, which cannot change a group: upgrade all members first", err}
 	}
 	return err
@@ -32,7 +32,7 @@ func explainMissingGroups(err error) error {
 // explainMissingLimits replaces the 400 of a node that does not know write rate limits.
 func explainMissingLimits(err error) error {
 	p, ok := errors.AsType[*client.Problem](err)
-	if ok && p.Status == http.StatusBadRequest && strings.HasPrefix(p.Detail, `there is no field "write_rate"`) {
+	if ok && p.Status == http.StatusBadRequest && oldtext.LacksWriteRate(p.Detail) {
 		return &restatedError{"this node runs an older release, which has no write rate limits: upgrade all members first", err}
 	}
 	return err

@@ -6,11 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/internal/queryfollow"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 )
 
 // followedOutput is the queryfollow.Output of dunlin query --follow.
@@ -28,7 +28,7 @@ func (r *queryRun) printFollowed(c *client.Client, out *bufio.Writer, progress *
 	if errors.Is(err, context.Canceled) {
 		err = nil
 	}
-	if p, ok := errors.AsType[*client.Problem](err); ok && strings.Contains(p.Detail, "is not a parameter") {
+	if p, ok := errors.AsType[*client.Problem](err); ok && oldtext.LacksFollowedQueries(p.Detail) {
 		err = fmt.Errorf("%w\n--follow needs nodes of release 0.5. Until then, use \"dunlin event tail\"", err)
 	}
 	return cmp.Or(err, output.flush())

@@ -12,6 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 )
 
 // mergeProgressEvery is the pause between two lines about a running merge.
@@ -35,7 +36,7 @@ func mergeTable(cmd *cobra.Command, c *client.Admin, name string, options client
 		return done, nil
 	case refused && p.Status == http.StatusNotFound && p.Field == "":
 		return done, errors.New("this node runs an older release, which cannot merge: use --as")
-	case done.ID != 0 && refused && strings.Contains(p.Detail, "dunlin table forget"): // the node has said how to go on
+	case done.ID != 0 && refused && saysHowToEndMerge(p):
 		return done, fmt.Errorf("the merge has stopped after %s: %w", countRows(done.Rows), err)
 	case done.ID != 0:
 		return done, fmt.Errorf("%w\nThe merge is incomplete, after %s. To repeat it: dunlin table undrop %s --id %d --merge\n"+
@@ -44,6 +45,13 @@ func mergeTable(cmd *cobra.Command, c *client.Admin, name string, options client
 		return done, fmt.Errorf("%w\nThe merge may have begun: \"dunlin table offline\" shows that. Repeat the command to finish it", err)
 	}
 	return done, err
+}
+
+func saysHowToEndMerge(p *client.Problem) bool {
+	if p.Reason == "" {
+		return oldtext.MergeUnfinished(p.Detail)
+	}
+	return p.Reason == client.ReasonMergeUnfinished
 }
 
 func countRows(n int64) string { return text.Count(int(n), "row", "rows") }

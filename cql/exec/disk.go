@@ -6,7 +6,6 @@ import (
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/cql/wire"
-	internode "github.com/dunlindb/dunlin/wire"
 )
 
 // tellOfFullDisk fills in an error if it is that a full disk has refused a write.
@@ -23,7 +22,7 @@ func (c *call) tellOfFullDisk(told *wire.Error, err error) bool {
 	if e, ok := errors.AsType[*quorum.UnavailableError](err); ok && e.DiskFull {
 		detail = e.Detail
 		told.Required, told.Received = e.Need, e.Alive
-	} else if e, ok := errors.AsType[*coordinator.LogError](err); ok && (internode.Verdict{Detail: e.Detail}).DiskFull() {
+	} else if e, ok := errors.AsType[*coordinator.LogError](err); ok && e.DiskFull {
 		detail = e.Detail
 		told.Required, told.Received = e.Err.Need, e.Err.Got
 	} else {

@@ -1,17 +1,31 @@
 package problem
 
 import (
+	"net/http"
 	"strconv"
 	"strings"
+
+	"github.com/dunlindb/dunlin/client"
 )
 
 // InputError is a request refused because of one of its parts.
-type InputError struct{ Field, Reason string }
+type InputError struct {
+	Field, Reason string
+	Code          string // for client.Problem.Reason; may be empty
+	Line, Column  int    // of an error in a query; may be 0
+}
 
 // BadInput makes an InputError: the field, and what is wrong with it.
-func BadInput(field, reason string) *InputError { return &InputError{field, reason} }
+func BadInput(field, reason string) *InputError { return &InputError{Field: field, Reason: reason} }
 
 func (e *InputError) Error() string { return e.Field + " " + e.Reason }
+
+func (e *InputError) problem(detail string) client.Problem {
+	p := New("bad-input", http.StatusBadRequest, detail)
+	p.Field, p.Reason = e.Field, e.Code
+	p.Line, p.Column = e.Line, e.Column
+	return p
+}
 
 // MediaTypeError is a header that names a type or coding that is not understood.
 type MediaTypeError struct{ Header, Value, Want string }

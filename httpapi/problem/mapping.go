@@ -73,7 +73,7 @@ func requestProblem(err error) (client.Problem, bool) {
 	}
 	switch {
 	case errors.As(err, &input):
-		return bad(input.Field, err.Error())
+		return input.problem(err.Error()), true
 	case errors.As(err, &field):
 		short := event.FieldError{Field: Printable(field.Field), Reason: field.Reason} // only the name can have any length
 		return bad(short.Field, short.Error())

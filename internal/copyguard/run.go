@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/internal/replication/members"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/transport"
@@ -141,6 +141,10 @@ func connectedOf(peers []transport.PeerStatus) (ids []ring.NodeID) {
 	return ids
 }
 
+func claimsOlderDirectory(kind, text string) bool {
+	return kind == KindOlderDirectory || oldtext.OlderDirectory(text)
+}
+
 // watch asks the peers that refuse this node for their evidence.
 func (g *Guard) watch(ctx context.Context, peers []transport.PeerStatus) *CopyError {
 	var addresses, claims []string
@@ -150,7 +154,7 @@ func (g *Guard) watch(ctx context.Context, peers []transport.PeerStatus) *CopyEr
 		case p.Connected || !errors.As(p.Err, &refused):
 		case refused.Reason.Kind == kindCopy:
 			addresses = append(addresses, p.Address)
-		case strings.Contains(refused.Reason.Text, olderCopy):
+		case claimsOlderDirectory(refused.Reason.Kind, refused.Reason.Text):
 			// The rule of boot numbers, which is all that earlier releases have. Their text
 			// goes on to advise wiping the directory, and is not repeated.
 			claims = append(claims, fmt.Sprintf("node %s at %s has seen a later start of this node", p.ID, p.Address))

@@ -29,7 +29,9 @@ const (
 const (
 	// KindStarting: one of the two ends is not admitted yet. It says nothing against the other.
 	KindStarting = "starting"
-	kindCopy     = "copy"
+	// KindOlderDirectory: the catalog's counters, such as the boot number, are lower than in an earlier hello.
+	KindOlderDirectory = "older_directory"
+	kindCopy           = "copy"
 )
 
 // Reasons of refusals, which are labels of a metric.
@@ -40,7 +42,7 @@ const (
 	reasonVersion   = "version"
 )
 
-// olderCopy is part of every refusal of an older directory, also in earlier releases.
+// olderCopy is part of every refusal of an older directory. Releases without kindCopy look for it.
 const olderCopy = "older copy of its directory"
 
 // probeTimeout is how long the original has to respond.

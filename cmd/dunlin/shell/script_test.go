@@ -1,13 +1,25 @@
 package shell
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"strings"
 	"testing"
 
+	"github.com/dunlindb/dunlin/cql/parse"
 	"github.com/dunlindb/dunlin/cql/wire"
 )
+
+// The shell reads the position from the message, so the parser must keep writing it in that form.
+func TestPositionsOfTheParserAreLocated(t *testing.T) {
+	statements, _ := split("USE k;\n\nSELECT a\nFROM ,;")
+	_, _, err := parse.Parse(statements[1].text)
+	refusal, ok := errors.AsType[*wire.Error](err)
+	if !ok || !statements[1].locate(refusal) || !strings.HasPrefix(refusal.Message, "line 4:5 ") {
+		t.Errorf("got %v, want an error at line 4:5", err)
+	}
+}
 
 func TestCommandsEndWithTheirLine(t *testing.T) {
 	for script, want := range map[string]string{

@@ -5,17 +5,11 @@ import (
 	"errors"
 	"log/slog"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 )
-
-// diskFull is in every refusal for lack of space. Many have crossed the network or a pull as text,
-// so no type tells them.
-const diskFull = "the disk is full"
-
-// symptoms are parts of the messages and errors that a shortage explains.
-var symptoms = []string{diskFull, "the disk is filling up", "deletes are refused too", "writes are stalled", "too little free disk space"}
 
 // Quiet returns a handler that drops the warnings which repeat that the volume has no space.
 func (w *Watch) Quiet(next slog.Handler) slog.Handler { return quiet{next, w} }
@@ -31,7 +25,7 @@ func (q quiet) Handle(ctx context.Context, line slog.Record) error {
 	if line.Level < slog.LevelWarn {
 		return q.Handler.Handle(ctx, line)
 	}
-	symptom, failedWrite := examine(line, filepath.Clean(q.watch.dir))
+	symptom, failedWrite := examine(ctx, line, filepath.Clean(q.watch.dir))
 	switch {
 	case failedWrite: // the file is gone already, so a measurement may find space
 		q.watch.noteLack()
@@ -44,20 +38,26 @@ func (q quiet) Handle(ctx context.Context, line slog.Record) error {
 
 // examine reports whether a line is a symptom, and whether it says that a write under the data
 // directory has run out of space.
-func examine(line slog.Record, dir string) (symptom, failedWrite bool) {
-	symptom = isSymptom(line.Message)
+func examine(ctx context.Context, line slog.Record, dir string) (symptom, failedWrite bool) {
+	symptom = diskfault.IsSymptom(ctx)
 	line.Attrs(func(a slog.Attr) bool {
 		if err, ok := a.Value.Any().(error); ok {
-			symptom = symptom || isSymptom(err.Error())
-			failedWrite = failedWrite || (errors.Is(err, syscall.ENOSPC) && strings.Contains(err.Error(), dir))
+			symptom = symptom || lacksSpace(err)
+			failedWrite = failedWrite || ranOutOfSpaceUnder(dir, err)
 		}
 		return true
 	})
 	return symptom, failedWrite
 }
 
-func isSymptom(text string) bool {
-	return slices.ContainsFunc(symptoms, func(part string) bool { return strings.Contains(text, part) })
+func lacksSpace(err error) bool {
+	return errors.Is(err, ErrNoSpace) || errors.Is(err, diskfault.ErrFull) || errors.Is(err, diskfault.ErrNoRoom)
+}
+
+// ranOutOfSpaceUnder looks for the path in the text, because not every wrapper of a system call
+// makes an fs.PathError. The words around the path do not matter.
+func ranOutOfSpaceUnder(dir string, err error) bool {
+	return errors.Is(err, syscall.ENOSPC) && strings.Contains(err.Error(), dir)
 }
 
 // WithAttrs implements slog.Handler.

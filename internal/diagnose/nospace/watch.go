@@ -31,7 +31,7 @@ const (
 )
 
 // ErrNoSpace is in the errors of all that must wait for space. Clients should try another node.
-var ErrNoSpace = errors.New(diskFull)
+var ErrNoSpace = errors.New("the disk is full")
 
 // Watch follows the free space under a data directory.
 type Watch struct {

@@ -13,6 +13,10 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/wire"
 )
 
 type volume struct {
@@ -50,7 +54,7 @@ func TestOneLineForAShortage(t *testing.T) {
 				_, _ = w.Step(t.Context())
 			}
 		}
-		refused := errors.New("storage: the disk is full: 3 MiB are free")
+		refused := &storage.DiskFullError{Dir: "/data", Free: 3 << 20}
 
 		v.free.Store(3 << 20)
 		log.Warn("job failed", "error", refused)
@@ -76,6 +80,30 @@ func TestOneLineForAShortage(t *testing.T) {
 		log.Warn("job failed", "error", refused)
 		expect("free space again", "job failed")
 	})
+}
+
+func TestSymptomsAreMarkedAndNotWorded(t *testing.T) {
+	var out strings.Builder
+	w := New(new(volume), "/data", slog.New(slog.DiscardHandler))
+	log := slog.New(w.Quiet(slog.NewTextHandler(&out, nil)))
+
+	log.WarnContext(diskfault.Symptom(), "any words")
+	for _, err := range []error{
+		w.Check(),
+		diskfault.ErrNoRoom,
+		wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull, Detail: "any words"}.Err(),
+		wire.Verdict{Code: wire.Failed, Detail: "storage: the disk is full: 0 MiB are free"}.Err(), // release 0.5
+	} {
+		log.Warn("job failed", "error", err)
+	}
+	if out.Len() > 0 {
+		t.Errorf("symptoms were logged:\n%s", &out)
+	}
+
+	log.Warn("writes are stalled", "error", errors.New(`no table is named "the disk is full"`))
+	if out.Len() == 0 {
+		t.Error("a line was dropped for its words")
+	}
 }
 
 func TestAwait(t *testing.T) {

@@ -19,7 +19,14 @@ import (
 )
 
 // ParameterError is a refused parameter. The reason continues its name.
-type ParameterError struct{ Name, Reason string }
+type ParameterError struct {
+	Name, Reason string
+	Cause        error // ErrLogQuery, a *logql.Error, or nil
+}
+
+// ErrLogQuery refuses a log query on the route Instant. The Python and Node clients of release 0.5
+// look for these words.
+var ErrLogQuery = errors.New("is a log query, which needs a range of time: send it to query_range")
 
 func (e *ParameterError) Error() string { return e.Name + " " + e.Reason }
 
@@ -31,9 +38,11 @@ type parameters struct {
 	err    error
 }
 
-func (p *parameters) refuse(name, reason string) {
+func (p *parameters) refuse(name, reason string) { p.refuseBecause(nil, name, reason) }
+
+func (p *parameters) refuseBecause(cause error, name, reason string) {
 	if p.err == nil {
-		p.err = &ParameterError{name, reason}
+		p.err = &ParameterError{Name: name, Reason: reason, Cause: cause}
 	}
 }
 

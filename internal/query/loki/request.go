@@ -159,7 +159,7 @@ func (q *Request) readQuery(p *parameters, route Route, now time.Time) {
 		q.Metric = parsed
 		q.Grid = p.grid(now)
 	case route == Instant:
-		p.refuse("query", "is a log query, which needs a range of time: send it to query_range")
+		p.refuseBecause(ErrLogQuery, "query", ErrLogQuery.Error())
 	default:
 		q.Page.From, q.Page.To = p.eventTimes(now, time.Hour)
 		q.Page.Backward = p.choice("direction", "backward", "forward") == "backward"
@@ -215,7 +215,7 @@ func (p *parameters) query(name, text string) *logql.Query {
 	}
 	parsed, err := p.rules.ParseFor(p.tenant, text)
 	if err != nil {
-		p.refuse(name, "has an error at "+err.Error())
+		p.refuseBecause(err, name, "has an error at "+err.Error())
 		return nil
 	}
 	return parsed

@@ -26,6 +26,8 @@ var layers = [][]string{
 		"internal/query/logql/quantile",
 		"internal/input/literal: refuses placeholders in names",
 		"internal/input/cqlname: table names in commands",
+		"internal/diagnose/diskfault: marks on errors and log lines",
+		"internal/diagnose/oldtext: refusals without a reason code",
 		"internal/conc: sleeping, signals, back-off and rates",
 	},
 	1: {

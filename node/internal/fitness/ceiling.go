@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 )
 
 // keyCeiling is where the clock's ceiling is kept in the meta store.
@@ -96,9 +97,11 @@ func (c *Ceiling) SyncTime() time.Duration {
 
 type stalledError struct{ dir string }
 
-// Error begins with the words by which coordinators recognize it: see wire.Verdict.DiskHangs.
+// Error begins with the words that coordinators of release 0.5 look for: see oldtext.DiskHangs.
 func (e stalledError) Error() string {
 	return fmt.Sprintf("the disk hangs: a sync under %s has taken over %s, so the node cannot store its clock's ceiling; use another node, and check the disk", e.dir, stalledAfter)
 }
 
 func (stalledError) Unwrap() error { return hlc.ErrCeiling }
+
+func (stalledError) Is(target error) bool { return target == diskfault.ErrHangs }

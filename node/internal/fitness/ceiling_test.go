@@ -49,7 +49,10 @@ func TestCeilingReportsADiskThatHangs(t *testing.T) {
 			t.Errorf("a disk that hangs: %v", during)
 		}
 		if refusal := (wire.Verdict{Code: wire.Overloaded, Detail: fmt.Sprint(during)}); !refusal.DiskHangs() {
-			t.Errorf("coordinators would take %q for overload", during)
+			t.Errorf("coordinators of release 0.5 would take %q for overload", during)
+		}
+		if refusal := wire.VerdictFor(wire.Overloaded, during); refusal.Reason != wire.ReasonDiskHangs {
+			t.Errorf("the refusal lacks its reason: %+v", refusal)
 		}
 		if after == nil {
 			t.Error("the stored ceiling is a minute old, and yet the node is not stalled")

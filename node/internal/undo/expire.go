@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/schema"
 )
 
@@ -101,12 +102,12 @@ func (p *Policy) Relieve(ctx context.Context) (idle bool, err error) {
 		return true, nil // another node was first, or an undrop or a merge
 	}
 	if err != nil {
-		return true, fmt.Errorf("the disk is full, and dropped tables could not give way: %w", err)
+		return true, fmt.Errorf("%w, and dropped tables could not give way: %w", diskfault.ErrFull, err)
 	}
 	p.relieved = time.Now()
 	for _, t := range tables {
 		if slices.Contains(ids, t.ID) {
-			p.env.Logger.Warn("the disk is full: a dropped or truncated table gives way, and can no longer be undropped",
+			p.env.Logger.WarnContext(diskfault.Symptom(), "the disk is full: a dropped or truncated table gives way, and can no longer be undropped",
 				"table", t.ClientName(), "id", t.ID, "bytes", disk.Bytes[t.ID])
 		}
 	}

@@ -76,7 +76,7 @@ func (p *Policy) explainHold(source uint32, err error) error {
 	if v == nil || v.Table(source) == nil || !v.Table(source).Merging() {
 		return err
 	}
-	return fmt.Errorf("%w\n%s", err, stepsToEndMerge(v, v.Table(source)))
+	return &admin.UnfinishedMergeError{Err: err, Steps: stepsToEndMerge(v, v.Table(source))}
 }
 
 // step is MergeStep for the tables that it has chosen.

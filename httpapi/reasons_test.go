@@ -1,0 +1,31 @@
+package httpapi
+
+import (
+	"net/url"
+	"testing"
+)
+
+func TestALogQueryAtOneInstantHasAReason(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+		p := f.want(f.do("GET "+lokiPath+"query?query="+url.QueryEscape(`{stream="s"}`), "", acceptLines), 400)
+		if p["reason"] != "log_query" {
+			t.Errorf("the problem lacks its reason: %v", p)
+		}
+		const wordsOf05 = "query is a log query, which needs a range of time: send it to query_range"
+		if p["detail"] != wordsOf05 {
+			t.Errorf("the Python and Node clients of release 0.5 would not recognize %q", p["detail"])
+		}
+	})
+}
+
+func TestAnErrorInAQueryHasItsPosition(t *testing.T) {
+	inBubble(t, func(t *testing.T, f *front, _ *pipeListener) {
+		query := url.QueryEscape("{stream=\"s\"}\n|= \"ü\" )")
+		for _, path := range []string{lokiPath + "query_range", "/v1/events"} {
+			p := f.want(f.do("GET "+path+"?query="+query, "", acceptLines), 400)
+			if p["line"] != 2.0 || p["column"] != 8.0 || p["reason"] != nil {
+				t.Errorf("%s: %v", path, p)
+			}
+		}
+	})
+}
