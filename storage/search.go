@@ -71,8 +71,7 @@ type SearchResult struct {
 
 // The work of a step, in small rows.
 const (
-	openWork     = 8  // for turning to other keys
-	skipPackWork = 32 // for searching the text of a pack
+	openWork     = 8 // for turning to other keys
 	bytesPerWork = 512
 )
 
@@ -85,7 +84,6 @@ type search struct {
 	words   *words.Set // nil: there are none
 
 	rows    *Cursor
-	whole   *Cursor // skips no pack; nil without words
 	shadows shadows
 
 	scan     *runs.ColumnScan // nil: the search only walks
@@ -96,14 +94,9 @@ type search struct {
 	work, steps int
 	first       []byte // the first position of the search, at which it must not end
 	bounds      Span
-	wholeBound  bool   // whole has the bounds
 	stem        []byte // the key of the current row, without its suffix
 	wanted      bool   // of that partition
-	// skippedThrough is the last key of the skipped packs. Up to it, a row of the cursor may lack a
-	// tombstone or a newer version.
-	skippedThrough []byte
-	skippedInARow  int // packs, since the last seek or hit
-	target         []byte
+	target      []byte
 }
 
 // Search visits rows of one moment. If the visitor is a columns.Visitor too, it may get sealed events
@@ -112,7 +105,7 @@ func (e *Engine) Search(ctx context.Context, q *SearchRequest, visitor SearchVis
 	s := &search{ctx: ctx, q: q, visitor: visitor, words: q.wordSet()}
 	defer func() {
 		s.closeColumnScan(e.metrics)
-		result, err = s.SearchResult, failedSearch(cmp.Or(err, closeCursors(s.rows, s.whole, s.shadows.heads)), s.rows)
+		result, err = s.SearchResult, failedSearch(cmp.Or(err, closeCursors(s.rows, s.shadows.heads)), s.rows)
 	}()
 	if err := s.open(e); err != nil {
 		return SearchResult{}, err
@@ -141,13 +134,6 @@ func (s *search) open(e *Engine) (err error) {
 	s.rows.worker = e.readingWorker()
 	s.rows.iter.OnlySuffixes(s.q.Span)
 	s.scan = s.newColumnScan()
-	if s.words == nil {
-		return nil
-	}
-	if s.whole, err = s.rows.Clone(nil, []byte{0}); err != nil {
-		return err
-	}
-	s.whole.iter.OnlySuffixes(s.q.Span)
 	return nil
 }
 
@@ -239,7 +225,7 @@ func (s *search) endsAt(key []byte) bool {
 // before the search ends, walk returns the next key.
 func (s *search) walk(pause int) (next []byte, err error) {
 	s.work += openWork
-	s.stem, s.skippedThrough, s.wholeBound = s.stem[:0], s.skippedThrough[:0], false
+	s.stem = s.stem[:0]
 	s.rows.SetBounds(s.bounds.Lower, s.bounds.Upper)
 	for found := s.rows.Seek(s.bounds.Lower); found && !s.endsAt(s.rows.Key()); {
 		if s.work >= pause {
@@ -272,8 +258,6 @@ func (s *search) step(key []byte) (found bool, err error) {
 		return s.seekSuffix(partitionEnd), nil
 	case bytes.Compare(suffix, s.q.Span.Start) < 0:
 		return s.seekSuffix(s.q.Span.Start...), nil
-	case s.words != nil && s.skipPacks():
-		return s.rows.iter.Valid(), nil
 	}
 	if err := s.visit(key, suffix); err != nil {
 		return false, err
@@ -282,29 +266,8 @@ func (s *search) step(key []byte) (found bool, err error) {
 }
 
 func (s *search) seekSuffix(suffix ...byte) bool {
-	s.skippedInARow = 0
 	s.target = append(append(s.target[:0], s.stem...), suffix...)
 	return s.rows.Seek(s.target)
-}
-
-// skipPacks passes the rest of the current row's pack if that lacks the words, and reports whether it did.
-//
-// Packs that follow are cheaper to search without their keys, but the keys might have shown that a
-// seek can pass them unread. So the more packs in a row needed no seek, the more are searched so.
-func (s *search) skipPacks() bool {
-	skipped := s.rows.iter.SkipPacks(s.words, s.skippedInARow/2)
-	if skipped.Packs == 0 {
-		return false
-	}
-	if bytes.Compare(skipped.Last, s.skippedThrough) > 0 {
-		s.skippedThrough = append(s.skippedThrough[:0], skipped.Last...)
-	}
-	s.Skipped += skipped.Rows
-	s.skippedInARow += skipped.Packs
-	s.work += skipped.Packs * skipPackWork
-	s.rows.worker.DidBlock()
-	s.rows.at = append(append(s.rows.at[:0], skipped.Last...), 0) // where damage in the next pack is looked for
-	return true
 }
 
 func (s *search) visit(key, suffix []byte) error {
@@ -313,15 +276,8 @@ func (s *search) visit(key, suffix []byte) error {
 		return err
 	}
 	s.examine(fragment)
-	// A cell that wins among all sources and has a word is in no skipped pack, so it is in this fragment.
 	if s.words != nil && !s.words.MayOccurIn(fragment) {
 		return nil
-	}
-	s.skippedInARow = 0
-	if bytes.Compare(key, s.skippedThrough) <= 0 {
-		if fragment, err = s.readWhole(key); err != nil {
-			return err
-		}
 	}
 	return s.deliver(key, suffix, fragment)
 }
@@ -338,18 +294,6 @@ func (s *search) deliver(key, suffix, fragment []byte) error {
 		return err
 	}
 	return s.visitor.Row(key, fragment, shadow)
-}
-
-// readWhole reads a row from all sources.
-func (s *search) readWhole(key []byte) ([]byte, error) {
-	if !s.wholeBound {
-		s.whole.SetBounds(s.bounds.Lower, s.bounds.Upper)
-		s.wholeBound = true
-	}
-	if err := s.whole.seekExactly(key); err != nil {
-		return nil, err
-	}
-	return s.whole.Value()
 }
 
 // seekExactly moves to a row that another reader of the same moment has found.

@@ -67,7 +67,6 @@ func (s *search) scanColumns() (walkFrom []byte, walkUntil int, err error) {
 		return s.bounds.Lower, math.MaxInt, nil
 	}
 	s.rows.SetBounds(s.bounds.Lower, s.bounds.Upper)
-	s.skippedThrough = s.skippedThrough[:0]
 	if ok, err := s.scan.Begin(); !ok || err != nil {
 		return s.bounds.Lower, math.MaxInt, s.scanFailed(err)
 	}

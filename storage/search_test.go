@@ -158,8 +158,8 @@ func compareRounds(t *testing.T, e *Engine, rng *rand.Rand, q SearchRequest) (ba
 		same.Until = round.End
 		followed, err := e.Search(t.Context(), &same, &follower)
 		succeed(t, err)
-		skipper := template
-		_, err = e.Search(t.Context(), &same, &skipper)
+		filtered := template
+		_, err = e.Search(t.Context(), &same, &filtered)
 		succeed(t, err)
 		same.WordSet = nil
 		walked, err := e.Search(t.Context(), &same, &walker)
@@ -170,8 +170,8 @@ func compareRounds(t *testing.T, e *Engine, rng *rand.Rand, q SearchRequest) (ba
 		if onlyRows && !slices.Equal(leader.found, walker.found) || !sameSet(leader.found, walker.found) || !sameSet(follower.found, walker.found) {
 			t.Fatalf("from %x to %x the leader has found %d events, the follower %d, and the walk %d", q.From, round.End, len(leader.found), len(follower.found), len(walker.found))
 		}
-		if !slices.Equal(skipper.found, walker.found) {
-			t.Fatalf("a walk that skips packs has found %d events, want %d", len(skipper.found), len(walker.found))
+		if !slices.Equal(filtered.found, walker.found) {
+			t.Fatalf("a walk with the words has found %d events, want %d", len(filtered.found), len(walker.found))
 		}
 		batched += leader.batched
 		if q.From = round.End; q.From == nil {

@@ -17,17 +17,9 @@ plant 'query engine: a repeated round counts later events twice' \
   --test ./internal/query TestQueriesEqualTheModel \
   --edit internal/query/task.go 's/covered.Until, later.From = r.End, r.End/later.From = r.End/'
 
-plant 'query engine: a skipped pack hides a tombstone' \
-  --test ./storage TestRoundsByColumnsEqualWalks \
-  --edit storage/search.go 's/bytes.Compare(key, s.skippedThrough) <= 0/false/'
-
 plant 'query engine: an escape hides a word' \
   --test ./internal/query TestQueriesEqualTheModel \
   --edit internal/format/words/spelling.go 's/, r < 0x80 && IsCharacter(byte(r)):/:/'
-
-plant 'query engine: strings stored as numbers are not searched' \
-  --test ./storage/internal/runs/pack TestAnyRowsComeBack \
-  --edit storage/internal/runs/pack/words.go 's/ || p.values.mayHaveInNumbers(w)//'
 
 plant 'query engine: replicas ignore rights' \
   --test ./internal/query TestQueriesEqualTheModel \

@@ -397,8 +397,6 @@ func (it *Iter) firstWanted(iter *pebble.Iterator) (found bool, err error) {
 			return false, undecodable(err)
 		case bytes.Compare(h.First, it.query.Upper) >= 0:
 			return false, nil
-		case it.skimming.skips(iter.Key(), value, h.Rows):
-			continue
 		case it.query.after <= 0 || h.Latest > it.query.after || it.skipped == limit:
 			return true, nil
 		}

@@ -3,6 +3,7 @@ package runs
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -93,8 +94,6 @@ type Iter struct {
 	culprit *source // in which err was met
 	skipped int     // packs
 
-	skimming skimming
-
 	target  []byte
 	scratch boundsBuffer
 	merger  record.Merger
@@ -145,6 +144,15 @@ func (it *Iter) Clone(lower, upper []byte) (*Iter, error) {
 		return nil, err
 	}
 	return it.store.newIter(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
+}
+
+// OnlySuffixes lets the iterator skip, from the next SetBounds on, the sources that have no row in a
+// span of suffixes. A row outside the span may then be missing, or lack some of its fragments.
+func (it *Iter) OnlySuffixes(span record.Span) {
+	it.query.times = &timeRange{least: leading(span.Start), greatest: math.MaxUint64}
+	if span.End != nil {
+		it.query.times.greatest = leading(span.End)
+	}
 }
 
 // SetBounds turns to other keys. A seek must follow.

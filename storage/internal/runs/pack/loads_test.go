@@ -194,22 +194,6 @@ func benchmarkLoad(b *testing.B, name string, rows []row, level Level) {
 			done += p.Len()
 		}
 	})
-	absent := wordSet([]byte("35b68519a190ac45"))
-	b.Run(name+"/search", func(b *testing.B) {
-		for i := 0; b.Loop(); i++ {
-			if err := p.Decode(packs[i%len(packs)]); err != nil || p.MayHave(absent) {
-				b.Fatalf("the pack is not ruled out: %v", err)
-			}
-		}
-	})
-	b.Run(name+"/skim", func(b *testing.B) {
-		var s Skimmer
-		for i := 0; b.Loop(); i++ {
-			if !s.Lacks(packs[i%len(packs)], absent) {
-				b.Fatal("the pack is not ruled out")
-			}
-		}
-	})
 	b.Run(name+"/one", func(b *testing.B) {
 		for i := 0; b.Loop(); i++ {
 			if err := p.Decode(packs[i%len(packs)]); err != nil {

@@ -6,7 +6,6 @@ import (
 	"sort"
 
 	"github.com/dunlindb/dunlin/internal/format/varint"
-	"github.com/dunlindb/dunlin/internal/format/words"
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -38,9 +37,6 @@ type Pack struct {
 	origin byte
 	codec  valueCodec
 	value  []byte
-
-	searched *words.Set // the last argument of MayHave
-	hit      bool       // its result
 }
 
 // rowKey is a row's key, and the index of its stem.
@@ -61,7 +57,7 @@ func (p *Pack) Decode(b []byte) error {
 	if max(p.size, len(p.encoded)) > retainMax {
 		*p = Pack{}
 	}
-	p.keys, p.rows, p.searched = p.keys[:0], p.rows[:0], nil
+	p.keys, p.rows = p.keys[:0], p.rows[:0]
 	p.encoded = append(p.encoded[:0], b...)
 	in := new(varint.NewReader(p.encoded))
 	header, err := readHeader(in)

@@ -170,30 +170,10 @@ func TestAnyRowsComeBack(t *testing.T) {
 		level := rapid.SampledFrom([]Level{Fast, Small, Interim}).Draw(t, "level")
 		encoded := encodeOne(t, &w, rows, level)
 		checkPacks(t, &p, [][]byte{encoded}, rows)
-		checkWords(t, &p, encoded, rows)
 	})
 }
 
 func wordSet(text []byte) *words.Set { return words.New([][]words.Word{{{Text: text}}}) }
-
-// checkWords searches a decoded pack and its encoding for each value, and for a word that none has.
-func checkWords(t fataler, p *Pack, encoded []byte, rows []row) {
-	var s Skimmer
-	if absent := wordSet([]byte("in-no-value")); len(rows) > 0 && p.size <= chunkSize && (p.MayHave(absent) || !s.Lacks(encoded, absent)) {
-		t.Fatalf("a word that no value has is found")
-	}
-	for _, r := range rows[:min(len(rows), 10)] {
-		var decoded record.Row
-		if record.DecodeRow(r.value, &decoded) != nil {
-			continue
-		}
-		for _, cell := range decoded.Cells {
-			if w := wordSet(cell.Value); w != nil && (!p.MayHave(w) || s.Lacks(encoded, w)) {
-				t.Fatalf("the value %q is not found", cell.Value)
-			}
-		}
-	}
-}
 
 // A row that is kept raw comes back too, so the test above cannot tell.
 func TestEveryRowIsTakenApart(t *testing.T) {
