@@ -24,18 +24,10 @@ type Summary struct {
 	Warnings []string
 }
 
-// WriteLines writes events as NDJSON. If withLine is set, each has the line of its entry.
-// An event that a stage could not process has __error__.
-func WriteLines(w *bufio.Writer, events []query.Event, withLine bool) {
-	writeLines(w, events, withLine, false)
-}
-
 // WriteLines writes the events of a log query as NDJSON, with the parsed labels if the request asks for them.
+// An event has its line if the query formats lines, and __error__ if a stage could not process the event.
 func (q *Request) WriteLines(w *bufio.Writer, events []query.Event) {
-	writeLines(w, events, q.Programs[0].HasLineFormat(), q.Parsed)
-}
-
-func writeLines(w *bufio.Writer, events []query.Event, withLine, withParsed bool) {
+	withLine := q.Programs[0].HasLineFormat()
 	var text []byte
 	for i := range events {
 		e := &events[i]
@@ -44,7 +36,7 @@ func writeLines(w *bufio.Writer, events []query.Event, withLine, withParsed bool
 		if withLine {
 			text = appendString(append(text, `,"line":`...), e.Entry.Line)
 		}
-		if withParsed {
+		if q.Parsed {
 			text = appendLabels(append(text, `,"parsed":`...), e.Entry.Parsed)
 		}
 		if e.Failure != "" {
