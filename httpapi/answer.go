@@ -33,10 +33,9 @@ type answer struct {
 
 	warnings []string // of a write
 
-	standby standby
-	caller  login.Caller
-	grant   access.Grant // that the request needs
-	usage   usage.Write
+	caller login.Caller
+	grant  access.Grant // that the request needs
+	usage  usage.Write
 
 	holder  *bounds.Holder // the request
 	asked   bool           // for its place
@@ -201,20 +200,13 @@ func (w *answer) Push() error {
 // hangUp ends an answer, and its connection of HTTP/1, of whose request not all was read.
 // lines: it has no Content-Length.
 func (w *answer) hangUp(r *http.Request, lines bool) {
-	if w.closeConnection(r, lines) != nil {
-		panic(http.ErrAbortHandler)
-	}
-}
-
-// closeConnection ends what was pushed of an answer without waiting for the handler to return.
-func (w *answer) closeConnection(r *http.Request, chunked bool) error {
 	conn, _, err := w.rc.Hijack()
 	if err != nil {
-		return err
+		panic(http.ErrAbortHandler)
 	}
 	defer conn.Close()
-	if !chunked || !r.ProtoAtLeast(1, 1) {
-		return nil
+	if !lines || !r.ProtoAtLeast(1, 1) {
+		return
 	}
 	trailer := ""
 	if clock := w.session(); clock > 0 {
@@ -222,7 +214,6 @@ func (w *answer) closeConnection(r *http.Request, chunked bool) error {
 	}
 	conn.SetWriteDeadline(time.Now().Add(w.api.cfg.AnswerTimeout))
 	_, _ = io.WriteString(conn, "0\r\n"+trailer+"\r\n") // the last chunk; a client that is gone hears nothing
-	return nil
 }
 
 // json writes a small answer.

@@ -57,9 +57,6 @@ func (a *API) read(w *answer, r *http.Request, req *coordinator.ReadRequest) (*c
 	if err := w.holdPage(r.Context(), req.MaxRows, each); err != nil {
 		return nil, err
 	}
-	if req.MaxRows == 1 && w.standby.mayTakeOver() {
-		req.Standby = &w.standby
-	}
 	result, err := a.env.Coordinator.Read(r.Context(), req)
 	if err != nil {
 		return nil, err

@@ -100,19 +100,15 @@ func (a *API) serve(rt route) http.Handler {
 	m := a.metrics.routes[rt.pattern] // of the empty pattern: all that has no route
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := w.(*answer) // of ServeHTTP
-		out.standby = standby{w: out, r: r, handle: rt.handle, metrics: m, start: time.Now()}
-		defer func() {
-			if !out.standby.takenOver {
-				out.standby.observe()
-			}
-		}()
+		start := time.Now()
+		defer func() { m.observe(out.status, time.Since(start)) }()
 		err := a.admit(out, r, rt.need)
 		if err == nil {
 			out.warnOfUnusedKey(r)
 			// ServeHTTP would recover too, but only after the route's metrics have missed the 500.
 			err = a.env.Panics.Do(panics.HTTP, func() error { return rt.handle(out, r) })
 		}
-		if err != nil && !out.standby.takenOver {
+		if err != nil {
 			a.fail(out, r, err)
 		}
 	})

@@ -25,14 +25,6 @@ plant 'inline: a stuck statement keeps its permits' \
   --test ./cql TestAStatementThatIsTakenOverHoldsNothing \
   --edit cql/job.go 's/heir.session.Standby = nil/heir.session.Standby, heir.permits = nil, 0/'
 
-plant 'inline: a stuck request keeps its memory' \
-  --test ./httpapi TestAReadThatIsTakenOverHoldsNothing \
-  --edit httpapi/standby.go '/defer w.holder.Close()/d'
-
-plant 'inline: a standby that aborts ends the process' \
-  --test ./httpapi TestAStandbyThatAbortsClosesTheConnection \
-  --edit httpapi/standby.go 's/case http.ErrAbortHandler:/case http.ErrHandlerTimeout:/'
-
 plant 'inline: one row is sought without the text of earlier groups' \
   --test ./storage/internal/runs/pack TestOneValueIsValue \
   --edit storage/internal/runs/pack/table_reader.go 's/locateStrings(needed, /locateStrings(needed[len(needed)-1:], /'

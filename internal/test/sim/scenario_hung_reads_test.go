@@ -42,11 +42,11 @@ func (s *cqlStory) hangReads(machine int, warm func()) (resume func()) {
 	return sync.OnceFunc(func() { close(resumed) })
 }
 
-// expectTakeover checks a point read through a node whose disk hangs: the first is taken over, and
-// the second, which has the same client, is only hedged.
-func (s *cqlStory) expectTakeover(name string, read func() error) {
+// expectReads checks successive point reads through a node whose disk hangs. Each read must wait a
+// little longer than its delay: watchdog.Patience if it is taken over, and 0 if it is only hedged.
+func (s *cqlStory) expectReads(name string, read func() error, delays ...time.Duration) {
 	s.t.Helper()
-	for _, least := range []time.Duration{watchdog.Patience, 0} {
+	for _, least := range delays {
 		began := time.Now()
 		err := read()
 		if took := time.Since(began); err != nil || took < least || took >= least+watchdog.Patience {
@@ -76,13 +76,13 @@ func TestHTTPReadsOfADiskThatHangs(t *testing.T) {
 		defer s.end()
 		resume := s.hangReads(0, func() {})
 		defer resume()
-		s.expectTakeover("GET", func() error {
+		s.expectReads("GET", func() error {
 			a := s.client.do(t.Context(), request{method: http.MethodGet, path: "/v1/kv/sim/wanted", query: url.Values{"r": {"one"}}})
 			if a.err != nil || string(a.body) != "the value" {
 				return fmt.Errorf("%d %q, %v", a.status, a.body, a.err)
 			}
 			return nil
-		})
+		}, 0, 0)
 		resume()
 		time.Sleep(time.Second)
 		if n := s.metric(0, "dunlin_httpapi_requests_total", "GET /v1/kv/{bucket}/{key}"); n != 2 {
@@ -119,7 +119,7 @@ func TestCQLReadsOfADiskThatHangs(t *testing.T) {
 			}
 			return nil
 		}
-		s.expectTakeover("SELECT", read)
+		s.expectReads("SELECT", read, watchdog.Patience, 0)
 
 		// The stuck goroutine returns, and its statement counts as no failure.
 		resume()
