@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/bench"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/openloop"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
 
@@ -18,8 +18,8 @@ import (
 func (l load) openLoop(ctx context.Context, c contender, rate float64, d time.Duration) (report.Result, error) {
 	var stored atomic.Int64
 	began := time.Now()
-	schedule := openloop.Schedule{Rate: rate / float64(l.batch), Length: d, Callers: l.clients}
-	got := schedule.Run(ctx, func(ctx context.Context) error {
+	schedule := loop.Schedule{Rate: rate / float64(l.batch), Length: d, Callers: l.clients}
+	got := schedule.Measure(ctx, func(ctx context.Context) error {
 		data := make([][]byte, l.batch)
 		if !l.logs { // that target makes its own events
 			for i := range data {
@@ -30,9 +30,6 @@ func (l load) openLoop(ctx context.Context, c contender, rate float64, d time.Du
 		stored.Add(int64(n))
 		return err
 	})
-	if len(got.Latencies) == 0 {
-		return report.Result{}, fmt.Errorf("no request was due within %s at %.0f events a second: raise -open", d, rate)
-	}
 	if got.Err != nil {
 		fmt.Printf("%s: %d requests failed, such as: %v\n", c.name, got.Failed, got.Err)
 	}

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -139,14 +140,14 @@ func measure(ctx context.Context, o *options, consumers []consumer) error {
 	for round := range o.rounds {
 		for i, c := range consumers {
 			before := c.servers.Usage()
-			passes, err := servers.Repeat(o.each, func() error {
+			passes, err := loop.Repeat(ctx, o.each, func(ctx context.Context) error {
 				names++
 				return errors.Join(c.consume(ctx, fmt.Sprint("pass-", names)), c.servers.Check())
 			})
 			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
-			cost := float64(c.servers.Usage().Since(before).CPU.Microseconds()) / float64(passes*o.events)
+			cost := float64(c.servers.Usage().Since(before).CPU.Microseconds()) / float64(passes*int64(o.events))
 			log.Printf("round %d, %s: %.2f µs", round+1, c.name, cost)
 			costs[i] = append(costs[i], cost)
 			ratios[i] = append(ratios[i], costs[0][round]/cost)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,9 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/dunlindb/dunlin/scripts/compare/internal/openloop"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 
 const (
@@ -45,8 +44,8 @@ func (a *appender) appendBatch(ctx context.Context) error {
 }
 
 // run appends for a time, or until ctx ends. The rate is in events a second; 0 is as fast as possible.
-func (a *appender) run(ctx context.Context, rate float64, length time.Duration) openloop.Result {
-	got := openloop.Schedule{Rate: rate / batchEvents, Length: length, Callers: callers}.Run(ctx, a.appendBatch)
+func (a *appender) run(ctx context.Context, rate float64, length time.Duration) loop.Result {
+	got := loop.Schedule{Rate: rate / batchEvents, Length: length, Callers: callers}.Measure(ctx, a.appendBatch)
 	a.refused.Add(got.Unsent)
 	return got
 }
@@ -105,28 +104,29 @@ func (b *bench) measureAppends(ctx context.Context) error {
 
 // startQueries keeps some queries running, which take the questions in rotation. stop returns the first failure.
 func startQueries(ctx context.Context, cluster dunlin, questions []question, answered *atomic.Int64) (stop func() error) {
-	ctx, cancel := context.WithCancel(ctx)
-	var group errgroup.Group
-	var asked atomic.Int64
-	asked.Store(answered.Load()) // so that a short turn does not always ask the first questions
-	for i := range endlessQueries {
+	stopped := errors.New("the queries were stopped")
+	ctx, cancel := context.WithCancelCause(ctx)
+	first := answered.Load() // so that a short turn does not always ask the first questions
+	ask := func(ctx context.Context, r loop.Request) error {
 		node := cluster
-		node.node = i % len(cluster.Hosts)
-		group.Go(func() error {
-			for {
-				err := askAndCheck(ctx, node, questions[asked.Add(1)%int64(len(questions))])
-				if ctx.Err() != nil {
-					return nil
-				}
-				if err != nil {
-					return err
-				}
-				answered.Add(1)
-			}
-		})
+		node.node = r.Caller % len(cluster.Hosts)
+		err := askAndCheck(ctx, node, questions[(first+r.Number)%int64(len(questions))])
+		if err := cmp.Or(context.Cause(ctx), err); err != nil {
+			return err
+		}
+		answered.Add(1)
+		return nil
 	}
+	ended := make(chan error, 1)
+	go func() {
+		_, err := loop.Schedule{Callers: endlessQueries}.Run(ctx, ask)
+		ended <- err
+	}()
 	return func() error {
-		cancel()
-		return group.Wait()
+		cancel(stopped)
+		if err := <-ended; !errors.Is(err, stopped) {
+			return err
+		}
+		return nil
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
@@ -66,7 +66,7 @@ func fill(ctx context.Context, stores []*store) (loads []loading, err error) {
 	}
 	data, size, writers := stores[0].data, int64(stores[0].batch), stores[0].writers
 	buffers := make([][]byte, writers)
-	return loads, parallel.Do(ctx, writers, (data.events+size-1)/size, func(ctx context.Context, writer int, batch int64) error {
+	return loads, loop.Each(ctx, writers, (data.events+size-1)/size, func(ctx context.Context, writer int, batch int64) error {
 		first := batch * size
 		buffers[writer] = data.appendLines(buffers[writer][:0], first, min(size, data.events-first))
 		for i := range loads {

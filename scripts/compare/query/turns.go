@@ -7,8 +7,8 @@ import (
 	"log"
 	"time"
 
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 // turn measures one side of a comparison once, for at least a time. The result is in milliseconds.
@@ -40,7 +40,7 @@ func (b *bench) inTurns(ctx context.Context, least time.Duration, sides ...turn)
 func cpuTurn(s system, request func(context.Context) error) turn {
 	return func(ctx context.Context, least time.Duration) (float64, error) {
 		before := s.cpu()
-		requests, err := servers.Repeat(least, func() error { return request(ctx) })
+		requests, err := loop.Repeat(ctx, least, request)
 		return milliseconds(s.cpu()-before) / float64(requests), err
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 
 // tally has the count and the checksum of each stream's events. Their order does not matter,
@@ -75,7 +75,7 @@ func (d *side) check(ctx context.Context) error {
 		streams[d.events.partitionName(i)] = i
 	}
 	read := make(tally, len(d.written))
-	err := parallel.Do(ctx, scanners, parts, func(ctx context.Context, _ int, part int64) error {
+	err := loop.Each(ctx, scanners, parts, func(ctx context.Context, _ int, part int64) error {
 		const width = math.MaxUint64/parts + 1
 		first := math.MinInt64 + part*width // it wraps around correctly
 		return d.scan(ctx, first, first+width-1, func(row [][]byte) error {

@@ -9,7 +9,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 
 const (
@@ -35,7 +35,7 @@ func (d *side) write(ctx context.Context, events int64) error {
 
 func (d *side) sendEvents(ctx context.Context, batches int64) error {
 	var buffers [writers][]byte
-	return parallel.Do(ctx, writers, batches, func(ctx context.Context, writer int, i int64) error {
+	return loop.Each(ctx, writers, batches, func(ctx context.Context, writer int, i int64) error {
 		buffers[writer] = d.events.appendBatch(buffers[writer][:0], d.stored+i*d.events.batch, d.written)
 		// A request that timed out might store its rows twice.
 		_, err := d.request(ctx, http.MethodPost, "/v1/events?w=all&timeout=30s", buffers[writer])
@@ -77,7 +77,7 @@ func (d *side) read(ctx context.Context) (err error) {
 // readMany returns the nodes' CPU for a read, in microseconds.
 func (d *side) readMany(ctx context.Context, count int64, read func(ctx context.Context, n int64) error) (float64, error) {
 	before := d.Usage()
-	err := parallel.Do(ctx, readers, count, func(ctx context.Context, _ int, i int64) error {
+	err := loop.Each(ctx, readers, count, func(ctx context.Context, _ int, i int64) error {
 		n := int64(float64(scatter(i)) / (1 << 32) * float64(d.stored))
 		if n < d.deletedBefore && d.events.logs.Stream(n) == d.events.logs.Stream(0) {
 			return nil

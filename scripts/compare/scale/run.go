@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/input/units"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
@@ -106,7 +106,7 @@ func (s *session) runStep(ctx context.Context, name string, sides []*side) error
 		}
 	}
 	pair := report.StepPair{Name: name}
-	err := parallel.Do(ctx, len(sides), int64(len(sides)), func(ctx context.Context, _ int, i int64) (err error) {
+	err := loop.Each(ctx, len(sides), int64(len(sides)), func(ctx context.Context, _ int, i int64) (err error) {
 		d := sides[i]
 		if name != "load" {
 			err = steps[name](d, ctx)

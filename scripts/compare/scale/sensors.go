@@ -11,7 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 
 const (
@@ -59,7 +59,7 @@ func (d *side) sendReadings(ctx context.Context, batches int64) error {
 	if err != nil {
 		return err
 	}
-	return parallel.Do(ctx, writers, batches, func(ctx context.Context, _ int, i int64) error {
+	return loop.Each(ctx, writers, batches, func(ctx context.Context, _ int, i int64) error {
 		var inserts []*wire.Request
 		first, timestamp := d.stored+i*d.events.batch, time.Now().UnixMicro()
 		for n := first; n < first+d.events.batch; n++ {

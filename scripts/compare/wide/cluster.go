@@ -94,11 +94,11 @@ func checkFree(host string) error {
 // warmUp lets the nodes open their connections and grow their heaps and memtables.
 func (c *cluster) warmUp(ctx context.Context, o *options) error {
 	s := newSchedule(o, c.written, 0)
-	s.end = s.began.Add(min(o.each, 5*time.Second))
+	s.batches.Length = min(o.each, 5*time.Second)
 	if _, err := postBatches(ctx, c, s); err != nil {
 		return err
 	}
-	c.written += s.events.Load()
+	c.written += s.written
 	_, err := c.awaitSealed(ctx)
 	return err
 }
@@ -128,18 +128,19 @@ func (c *cluster) runTurn(ctx context.Context, o *options, l load, rate float64)
 	profiles := c.startProfiles(ctx, o, l)
 	cpu := c.Usage().CPU
 	s := newSchedule(o, c.written, rate)
+	began := time.Now()
 	latencies, err := l.write(ctx, c, s)
 	if err != nil {
 		return t, err
 	}
-	c.written += s.events.Load()
-	events := float64(s.events.Load())
-	t.rate = events / time.Since(s.began).Seconds()
+	c.written += s.written
+	events := float64(s.written)
+	t.rate = events / time.Since(began).Seconds()
 	end, err := c.awaitSealed(ctx)
 	if err != nil {
 		return t, err
 	}
-	idle := slices.Min(c.idle) * end.at.Sub(s.began).Seconds()
+	idle := slices.Min(c.idle) * end.at.Sub(began).Seconds()
 	t.cpu = ((end.cpu - cpu).Seconds() - idle) * 1e6 / events
 	if t.cpu <= 0 {
 		return t, errors.New("the load took less CPU than the idle nodes did: give a higher -rate")

@@ -2,21 +2,16 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"slices"
-	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 )
 
 const batchSize = 100
@@ -43,57 +38,30 @@ func loadNames() (names []string) {
 	return names
 }
 
-// schedule hands out the events of a turn, each no sooner than its time.
+// schedule has the events of a turn.
 type schedule struct {
-	first      int64
-	rate       float64 // 0: all are due
-	callers    int
-	began, end time.Time
-	events     atomic.Int64 // handed out
+	batches loop.Schedule
+	first   int64 // the number of the first event
+	written int64 // by run
 }
 
+// newSchedule takes a rate in events a second; 0 is as fast as possible. A cluster that cannot take
+// the rate gets fewer events, and no longer turn.
 func newSchedule(o *options, first int64, rate float64) *schedule {
-	now := time.Now()
-	return &schedule{first: first, rate: rate, callers: o.callers, began: now, end: now.Add(o.each)}
+	return &schedule{first: first, batches: loop.Schedule{Callers: o.callers, Rate: rate / batchSize, Length: o.each, DropBacklog: true}}
 }
 
-// take waits until the next batch is due, and returns the number of its first event. Its error is
-// io.EOF at the end of the turn.
-func (s *schedule) take(ctx context.Context) (first int64, err error) {
-	for {
-		taken, due := s.events.Load(), time.Now()
-		if s.rate > 0 {
-			due = s.began.Add(time.Duration(float64(taken) / s.rate * float64(time.Second)))
-		}
-		if due.After(s.end) || time.Now().After(s.end) {
-			return 0, io.EOF
-		}
-		if s.events.CompareAndSwap(taken, taken+batchSize) {
-			return s.first + taken, servers.Sleep(ctx, time.Until(due))
-		}
-	}
-}
-
-// run has each caller write a batch at a time. It returns the latencies in milliseconds.
+// run has each caller write a batch at a time. It returns the latencies in milliseconds, each from
+// when its batch was sent.
 func (s *schedule) run(ctx context.Context, write func(ctx context.Context, first int64) error) ([]float64, error) {
-	latencies := make([][]float64, s.callers)
-	g, ctx := errgroup.WithContext(ctx)
-	for caller := range s.callers {
-		g.Go(func() error {
-			for {
-				first, err := s.take(ctx)
-				if errors.Is(err, io.EOF) {
-					return nil
-				}
-				sent := time.Now()
-				if err := cmp.Or(err, write(ctx, first)); err != nil {
-					return err
-				}
-				latencies[caller] = append(latencies[caller], time.Since(sent).Seconds()*1000)
-			}
-		})
-	}
-	err := g.Wait()
+	latencies := make([][]float64, s.batches.Callers)
+	batches, err := s.batches.Run(ctx, func(ctx context.Context, r loop.Request) error {
+		sent := time.Now()
+		err := write(ctx, s.first+r.Number*batchSize)
+		latencies[r.Caller] = append(latencies[r.Caller], time.Since(sent).Seconds()*1000)
+		return err
+	})
+	s.written = batches * batchSize
 	return slices.Concat(latencies...), err
 }
 

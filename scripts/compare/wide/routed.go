@@ -13,7 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
-	"github.com/dunlindb/dunlin/scripts/compare/internal/parallel"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
 	"github.com/dunlindb/dunlin/token"
 )
 
@@ -31,7 +31,7 @@ func postRouted(ctx context.Context, c *cluster, s *schedule) ([]float64, error)
 }
 
 func postAll(ctx context.Context, c *cluster, batches []routedBatch) error {
-	return parallel.Do(ctx, len(batches), int64(len(batches)), func(ctx context.Context, _ int, i int64) error {
+	return loop.Each(ctx, len(batches), int64(len(batches)), func(ctx context.Context, _ int, i int64) error {
 		return postLines(ctx, c.URLs()[batches[i].node], batches[i].lines)
 	})
 }

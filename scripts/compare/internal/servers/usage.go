@@ -127,11 +127,3 @@ func (g Group) AwaitQuiet(ctx context.Context, limit time.Duration) error {
 	}
 	return g.Check()
 }
-
-// Repeat calls do at least once, and until a time has passed. It returns the number of calls.
-func Repeat(least time.Duration, do func() error) (calls int, err error) {
-	for began := time.Now(); err == nil && (calls == 0 || time.Since(began) < least); calls++ {
-		err = do()
-	}
-	return calls, err
-}

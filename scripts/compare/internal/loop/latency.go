@@ -1,27 +1,14 @@
-// Package openloop sends requests on a fixed schedule, whatever the server does. A latency counts
-// from when its request was due, so a stall also shows in all the requests that it delays.
-package openloop
+package loop
 
 import (
 	"context"
 	"math"
 	"slices"
-	"sync"
-	"sync/atomic"
 	"time"
-
-	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
 
 // Limit is how long a request may wait for a free caller, and then how long for its response.
 const Limit = 30 * time.Second
-
-// Schedule says when requests are due.
-type Schedule struct {
-	Rate    float64 // requests a second; 0 is as fast as the callers get responses
-	Length  time.Duration
-	Callers int // the most requests in flight
-}
 
 // Result has every request that was due.
 type Result struct {
@@ -44,28 +31,14 @@ func (r *Result) Percentile(percent float64) time.Duration {
 	return r.Latencies[max(rank, 1)-1]
 }
 
-// Run calls send for each request that is due, until the schedule or ctx ends. It waits for the
-// requests in flight, because the end of a run must not cut off the slowest ones.
-func (s Schedule) Run(ctx context.Context, send func(context.Context) error) (all Result) {
-	began := time.Now()
-	var scheduled atomic.Int64
+// Measure runs the schedule until its end or that of ctx, and goes on after failures. A latency counts
+// from when its request was due, so a stall also shows in all the requests that it delays.
+func (s Schedule) Measure(ctx context.Context, send func(context.Context) error) (all Result) {
 	results := make([]Result, s.Callers)
-	var group sync.WaitGroup
-	for caller := range results {
-		group.Go(func() {
-			for {
-				due := time.Now()
-				if s.Rate > 0 {
-					due = began.Add(time.Duration(float64(scheduled.Add(1)) * float64(time.Second) / s.Rate))
-				}
-				if due.Sub(began) > s.Length || ctx.Err() != nil || servers.Sleep(ctx, time.Until(due)) != nil {
-					return
-				}
-				results[caller].request(ctx, due, send)
-			}
-		})
-	}
-	group.Wait()
+	_, _ = s.Run(ctx, func(ctx context.Context, r Request) error { // it fails only if ctx has ended
+		results[r.Caller].request(ctx, r.Due, send)
+		return nil
+	})
 	for _, r := range results {
 		all.Latencies = append(all.Latencies, r.Latencies...)
 		all.Failed += r.Failed

@@ -1,4 +1,4 @@
-package openloop
+package loop
 
 import (
 	"context"
@@ -13,7 +13,7 @@ import (
 func run(t *testing.T, s Schedule, server func(ctx context.Context, n int64) error) (got Result) {
 	synctest.Test(t, func(t *testing.T) {
 		var requests atomic.Int64
-		got = s.Run(t.Context(), func(ctx context.Context) error { return server(ctx, requests.Add(1)) })
+		got = s.Measure(t.Context(), func(ctx context.Context) error { return server(ctx, requests.Add(1)) })
 	})
 	return got
 }
