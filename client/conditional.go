@@ -167,6 +167,9 @@ func (c *Client) doIf(ctx context.Context, r *request, cond Condition, repeatabl
 	a, err := c.do(ctx, r)
 	switch {
 	case err != nil && doubt && !errors.Is(err, ErrConditionFailed):
+		if p, ok := errors.AsType[*Problem](err); ok {
+			p.MayHaveApplied = true // the last attempt's problem does not know of the earlier attempts
+		}
 		return nil, fmt.Errorf("%w: %w", ErrOutcomeUnknown, err)
 	case lacksConditions(err):
 		return nil, fmt.Errorf("the node runs release 0.2, and conditional writes wait until all members are upgraded: %w", err)

@@ -172,8 +172,11 @@ func outcomeOfWrite(t *testing.T, given struct {
 		t.Errorf("the attempts %q were not made", left)
 	}
 	p, ok := errors.AsType[*Problem](err)
-	if ok && p.MayHaveApplied {
-		return "unknown"
+	switch {
+	case ok && p.MayHaveApplied && !strings.HasSuffix(given.Call, " if"):
+		return "unknown" // only a conditional write has ErrOutcomeUnknown
+	case ok && p.MayHaveApplied != errors.Is(err, ErrOutcomeUnknown):
+		return "MayHaveApplied contradicts ErrOutcomeUnknown"
 	}
 	return verdictOf(err)
 }
