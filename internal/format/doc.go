@@ -11,7 +11,7 @@
 //
 // # What is frozen
 //
-// A search skips a pack on the word of a synopsis that any earlier release may have written. So the
+// A search skips a pack because of a synopsis that an earlier release may have written. So the
 // meaning of a synopsis of version 1 never changes, in its writer or in its reader:
 //
 //   - the header, the layout of columns, and the checksum
@@ -34,8 +34,8 @@
 //
 // The files in synopsis/testdata/version1 are what release 0.5 writes. No flag writes them again.
 //
-// To change a choice of the writer, add a directory with the new bytes for the test of writing.
-// The test of reading must still pass on the old files.
+// To change a choice of the writer, add a directory with the new bytes for the tests of writing, here
+// and in storage/internal/runs. The tests of reading must still pass on the old files.
 //
 // To change a meaning, raise the version in package synopsis, and add a directory for that version.
 // A reader takes an unknown version for a missing synopsis, so a rollback is correct but slow: write
