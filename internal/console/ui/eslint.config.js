@@ -9,6 +9,7 @@ export default [
   {
     rules: {
       "no-undef": "off", // tsc knows the globals
+      "no-mixed-operators": ["error", { groups: [["&&", "||"]] }],
       "no-restricted-syntax": [
         "error",
         {

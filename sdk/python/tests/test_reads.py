@@ -136,9 +136,15 @@ async def test_a_star_that_finds_nothing_is_reported(cluster, db, caplog, stream
     assert caplog.text.count("The star is an ordinary character") == warnings
 
 
-async def test_query_metric_names_the_method_for_a_log_query(cluster, db):
-    detail = "query is a log query, which needs a range of time: send it to query_range"
-    cluster.always = refuse(400, field="query", detail=detail)
+@pytest.mark.parametrize(
+    "problem",
+    [
+        {"reason": "log_query", "detail": "any words"},
+        {"detail": "query is a log query, which needs a range of time: send it to query_range"},  # release 0.5
+    ],
+)
+async def test_query_metric_names_the_method_for_a_log_query(cluster, db, problem):
+    cluster.always = refuse(400, field="query", **problem)
     with pytest.raises(dunlindb.InvalidRequest, match="for a log query, call query$"):
         await db.query_metric('{a="b"}')
 
@@ -158,7 +164,7 @@ async def test_a_port_that_has_never_responded_is_doubted(cluster, node, respond
 @pytest.mark.parametrize("has_ca", [False, True])
 async def test_only_a_missing_ca_is_asked_for(cluster, has_ca):
     async def untrusted(*_):
-        raise httpx.ConnectError("[SSL: CERTIFICATE_VERIFY_FAILED]")
+        raise httpx.ConnectError("any words") from ssl.SSLCertVerificationError()
 
     cluster.always = untrusted
     ca = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT) if has_ca else None

@@ -8,9 +8,17 @@ export class ApiError extends Error {
   constructor(
     message: string,
     readonly status: number,
+    /** Where a query is wrong. */
+    readonly position?: Position,
   ) {
     super(message);
   }
+}
+
+/** Both count from 1, and the column counts characters. */
+export interface Position {
+  line?: number;
+  column?: number;
 }
 
 export type Query = Record<string, string | number | undefined>;
@@ -114,8 +122,8 @@ export async function request(path: string, options: Options = {}): Promise<Resp
   if (response.status === 401) {
     onLoginLost();
   }
-  const problem: { detail?: string } | null = await response.json().catch(() => null);
-  throw new ApiError(problem?.detail ?? `The node responded with status ${response.status}.`, response.status);
+  const problem: (Position & { detail?: string }) | null = await response.json().catch(() => null);
+  throw new ApiError(problem?.detail ?? `The node responded with status ${response.status}.`, response.status, { line: problem?.line, column: problem?.column });
 }
 
 export async function get<T>(path: string, query: Query, signal?: AbortSignal): Promise<T> {

@@ -65,9 +65,9 @@ test("an event's level is that of its type, or else of its OTLP record", () => {
 });
 
 test("an error's column counts characters", () => {
-  assert.equal(errorOffset("😀 x", "column 3: wrong"), 3);
-  assert.equal(errorOffset("a\n😀 x", "line 2, column 3: wrong"), 5);
-  assert.equal(errorOffset("a", "too many series"), undefined);
+  assert.equal(errorOffset("😀 x", { line: 1, column: 3 }), 3);
+  assert.equal(errorOffset("a\n😀 x", { line: 2, column: 3 }), 5);
+  assert.equal(errorOffset("a", {}), undefined);
 });
 
 test("times are UTC, and only a range that ends now is rounded", () => {

@@ -108,7 +108,7 @@ class Node:
         self._avoid_until = now() + _AVOID_SECONDS
         self._silent_at = now() if timed_out else math.inf
         reason = "timed out" if timed_out else str(error) or "the connection was closed"
-        if "CERTIFICATE_VERIFY_FAILED" in reason and not self._has_ca:
+        if _is_untrusted(error) and not self._has_ca:
             reason += ': set DUNLIN_CA to a file with the output of "dunlin ca"'
         if not self._has_responded and not self.url.endswith(f":{HTTP_PORT}"):
             reason += f" (the HTTP API's default port is {HTTP_PORT})"
@@ -120,3 +120,12 @@ class Node:
         self._closed = True
         while self._idle:
             await self._idle.pop().aclose()
+
+
+def _is_untrusted(error: BaseException | None) -> bool:
+    """Reports whether a certificate has failed verification. httpx and httpcore each wrap that error."""
+    while error is not None:
+        if isinstance(error, ssl.SSLCertVerificationError):
+            return True
+        error = error.__cause__ or error.__context__
+    return False

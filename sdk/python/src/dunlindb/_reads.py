@@ -12,6 +12,7 @@ from typing import Any, Generic, TypeVar
 from . import _codec, _times
 from ._errors import DunlinError, InvalidRequest, malformed
 from ._model import Event, Match, Point, Series
+from ._oldtext import reason_of
 from ._session import NDJSON, Request, Response, Session, form, log
 from ._waiting import cancel_and_wait, now
 
@@ -162,7 +163,7 @@ class Query:
         try:
             response = await self._call(route, {})
         except InvalidRequest as error:
-            if str(error).startswith("query is a log query"):  # the node's advice names a route, not a method
+            if reason_of(error.problem) == "log_query":  # the node's advice names a route, not a method
                 raise InvalidRequest(no_series, status=error.status, problem=error.problem) from None
             raise
         if _is_ndjson(response):

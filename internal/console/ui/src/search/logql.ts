@@ -1,5 +1,6 @@
 // Writes the LogQL that the console sends. Only the node parses it.
 
+import type { Position } from "../api";
 import type { Label } from "../streams/labels";
 import { atomsOf, isOnLabels, isString, type Matcher, pipeline, requiresLabel, rewrites, tokens, unquote } from "./outline";
 
@@ -155,12 +156,11 @@ export function highlighter(query: string): RegExp | undefined {
 }
 
 /** Returns the offset in a query that the node's error names, by its line and its column in characters. */
-export function errorOffset(query: string, message: string): number | undefined {
-  const [, line = "1", column] = /(?:\bline (\d+),? )?\bcolumn (\d+)/.exec(message) ?? [];
+export function errorOffset(query: string, { line = 1, column }: Position = {}): number | undefined {
   if (!column) {
     return undefined;
   }
-  const lines = query.split("\n").slice(0, Number(line));
-  const characters = [...lines.pop()!].slice(0, Number(column) - 1);
+  const lines = query.split("\n").slice(0, line);
+  const characters = [...lines.pop()!].slice(0, column - 1);
   return [...lines, characters.join("")].join("\n").length;
 }

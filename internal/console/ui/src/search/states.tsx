@@ -69,7 +69,7 @@ function Elapsed({ doing }: { doing: string }) {
 
 function Failure({ error, query, retry }: { error: Error; query?: string; retry: () => void }) {
   const invalid = error instanceof ApiError && error.status === 400;
-  const offset = invalid && query !== undefined ? errorOffset(query, error.message) : undefined;
+  const offset = invalid && query !== undefined ? errorOffset(query, error.position) : undefined;
   if (offset === undefined || query === undefined) {
     return (
       <div class="failure">
