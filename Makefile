@@ -106,7 +106,7 @@ audit: ## known vulnerabilities, by govulncheck and npm audit; fails if it canno
 
 # The simulator is missing because it runs on one thread, and internal/test/e2e because its nodes are processes.
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
-  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/copyguard \
+  ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/diagnose/copyguard \
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
   ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/diskwatch ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \

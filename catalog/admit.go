@@ -55,7 +55,7 @@ func (p *peers) check(id Identity, every time.Duration) (due bool, err error) {
 
 // checkFollows refuses an identity that shows less than an earlier one of its node. Counters catch
 // only some copies, but they are all that releases without a history of starts show
-// (internal/copyguard).
+// (internal/diagnose/copyguard).
 func (id Identity) checkFollows(shown Identity) error {
 	switch {
 	case id.Store != shown.Store:

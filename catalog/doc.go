@@ -27,7 +27,7 @@
 //   - Who shows an older store identity, boot number or clock ceiling than it once
 //     showed is refused: a node started from an older copy of its directory may
 //     have forgotten what it promised and acknowledged. The node applies stricter rules
-//     first (internal/copyguard).
+//     first (internal/diagnose/copyguard).
 //
 // A Catalog's methods are safe for concurrent use. Nothing does I/O or waits while
 // it holds a mutex: long sections are guarded by channels of one slot. Run owns the

@@ -56,18 +56,18 @@ var shared = map[string]bool{
 	"bounds":         true,
 	"bounds/read.go": false,
 
-	"antientropy":        true,
-	"antientropy/ledger": true,
-	"antientropy/purge":  true,
-	"batchlog":           true,
-	"catalog":            true,
-	"catalog/define.go":  false, // it only wraps the changes of callers
-	"hinted":             true,
-	"hlc":                true,
-	"internal/copyguard": true,
-	"membership":         true,
-	"rebalance":          true,
-	"scrub":              true,
+	"antientropy":                 true,
+	"antientropy/ledger":          true,
+	"antientropy/purge":           true,
+	"batchlog":                    true,
+	"catalog":                     true,
+	"catalog/define.go":           false, // it only wraps the changes of callers
+	"hinted":                      true,
+	"hlc":                         true,
+	"internal/diagnose/copyguard": true,
+	"membership":                  true,
+	"rebalance":                   true,
+	"scrub":                       true,
 }
 
 // isShared looks up a file by its path in the module.

@@ -124,7 +124,7 @@ var layers = [][]string{
 		"cql/parse",
 		"cql/driver",
 		"node/internal/reopen: moves retention cutoffs back",
-		"internal/copyguard: detects copied directories",
+		"internal/diagnose/copyguard: detects copied directories",
 		"internal/diagnose/doctor",
 		"internal/backup/protocol",
 	},

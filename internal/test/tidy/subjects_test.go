@@ -13,7 +13,7 @@ var subjects = []struct{ name, start, others string }{
 	{"Starting a node", "cmd config", "node admin bench internal/console"},
 	{"Placement and metadata", "ring", "token catalog paxos schema membership rebalance"},
 	{"Requests between nodes", "coordinator", "transport wire hlc batchlog sieve survey internal/replication"},
-	{"One node's data", "storage", "record replica internal/format internal/copyguard"},
+	{"One node's data", "storage", "record replica internal/format"},
 	{"Repair", "hinted antientropy", "scrub"},
 	{"Clients' protocols", "httpapi cql", "client event rows types access login certs bounds internal/input internal/nodehttp"},
 	{"Searching and consuming", "internal/query", "internal/consumers"},
