@@ -72,3 +72,9 @@ func (d *Disk) FlipBit(path string, bit int) (err error) {
 	}
 	return f.Sync()
 }
+
+// Exists reports whether the disk has a file.
+func (d *Disk) Exists(path string) bool {
+	_, err := d.current().Stat(path)
+	return err == nil
+}

@@ -148,6 +148,15 @@ func (w *world) drawEmphasis() (people, hardware []action) {
 	return append(userActions(), chores...), hardware
 }
 
+// drawCalmEmphasis is drawEmphasis for an era with one kind of fault, or as often with none.
+func (w *world) drawCalmEmphasis() (people, hardware []action) {
+	people, hardware = w.drawEmphasis()
+	if len(hardware) == 0 || w.script.IntN(2) == 0 {
+		return people, nil
+	}
+	return people, []action{oneOf(w.script, hardware...)}
+}
+
 func drawAction(draw *rand.Rand, all []action) action {
 	total := 0
 	for _, a := range all {

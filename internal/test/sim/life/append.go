@@ -29,11 +29,12 @@ func (w *world) drawStream() string {
 
 // streamRequest addresses a stream in the path or in the query.
 func (w *world) streamRequest(method, stream, rest string) *request {
-	if w.chance(2) {
-		return newRequest(method, "/v1/streams/"+url.PathEscape(stream)+rest)
+	r := newRequest(method, "/v1/streams/"+url.PathEscape(stream)+rest)
+	if !w.chance(2) {
+		r.path = "/v1/stream" + rest
+		r.query.Set("stream", stream)
 	}
-	r := newRequest(method, "/v1/stream"+rest)
-	r.query.Set("stream", stream)
+	r.partition = keyOf(eventsTable, stream)
 	return r
 }
 
@@ -170,14 +171,14 @@ func (w *world) settle(d *draft, status int, p promise, got *response) {
 	refused := status == http.StatusBadRequest || status == http.StatusRequestEntityTooLarge
 	switch {
 	case d.invalid && status/100 == 2:
-		w.violate("the invalid event %s was accepted: %s", d.key, got)
+		w.violate(BrokenPromise, "the invalid event %s was accepted: %s", d.key, got)
 	case d.invalid:
 	case status/100 == 2:
 		w.stored(d, p, got.began)
 	case refused && w.mayBeTooOld(d):
 		w.happened("refusal by retention")
 	case refused:
-		w.violate("the valid event %s, of %s, was refused: %s", d.key, d.time, got)
+		w.violate(BrokenPromise, "the valid event %s, of %s, was refused: %s", d.key, d.time, got)
 	default:
 		w.explainResponse(got, status)
 		w.stored(d, promise{}, got.began)
@@ -284,7 +285,7 @@ func (w *world) judgeCondition(got *response, needsExisting, mayExist, mayBeAbse
 
 func (w *world) checkCondition(existed, mayExist, mayBeAbsent bool, outcome string) {
 	if existed && !mayExist || !existed && !mayBeAbsent {
-		w.violate("a condition has found existence to be %v, which the model rules out: %s", existed, outcome)
+		w.violate(WrongData, "a condition has found existence to be %v, which the model rules out: %s", existed, outcome)
 	}
 }
 
@@ -427,14 +428,14 @@ func (w *world) lineStatuses(got *response, lines int) []int {
 			Errors           []lineResult
 		}
 		if w.decode(got, got.body, &summary) && (summary.Accepted+summary.Failed != lines || len(summary.Errors) != summary.Failed) {
-			w.violate("the summary does not add up to %d lines: %s", lines, got)
+			w.violate(BrokenPromise, "the summary does not add up to %d lines: %s", lines, got)
 		}
 		results = append(summary.Errors, lineResult{Through: lines})
 	}
 	for _, result := range results {
 		switch {
 		case max(result.Line, result.Through) > lines:
-			w.violate("a response names a line beyond the %d that were sent: %s", lines, got)
+			w.violate(BrokenPromise, "a response names a line beyond the %d that were sent: %s", lines, got)
 		case result.Line > 0 && result.Error != nil:
 			statuses[result.Line-1] = result.Error.Status
 		case result.Line > 0:

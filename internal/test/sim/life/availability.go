@@ -1,6 +1,7 @@
 package life
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"slices"
@@ -9,11 +10,8 @@ import (
 )
 
 // A fault excuses only the requests that it must fail. With three replicas and one full disk, a read
-// at all may fail, and a read at quorum must succeed, also through the full node.
-
-// recovery is how long after a fault its machine still counts as faulty: peers must notice each other,
-// and a disk must have had room for 30 s.
-const recovery = time.Minute
+// at all may fail, and a read at quorum must succeed, also through the full node. recovery.go says how
+// long a fault counts, and ring.go which machines a request needs.
 
 // A node whose disk hangs cannot store its clock ceiling. It must notice that within hangNoticed,
 // and from then on refuse requests within atOnce.
@@ -22,55 +20,18 @@ const (
 	atOnce      = time.Second
 )
 
-// faultTimes has the last time at which each fault of a machine was seen.
-type faultTimes struct {
-	away   time.Time // down, starting, joining, or waiting for its replacement
-	cutOff time.Time
-	full   time.Time
-	hung   time.Time
-}
-
-func recent(fault time.Time) bool { return time.Since(fault) <= recovery }
-
-// observeFaults records the time of each fault that is in force.
-func (w *world) observeFaults() {
-	now := time.Now()
-	for _, m := range w.machines {
-		if m.member && (m.down || m.id == "") || m.replaced {
-			m.last.away = now
-		}
-		if m.cutOff {
-			m.last.cutOff = now
-		}
-		if m.last.hung.After(w.troubled) {
-			w.troubled = m.last.hung
-		}
-		if w.cluster.Disk(m.index).TakeLeastFree() < diskReserve {
-			m.last.full = now
-			w.troubled = now
-			w.endangerOffline()
-		}
-	}
-	if w.outage() || w.moving > 0 || w.damagedMachines() != 0 {
-		w.troubled = now
-	}
-}
-
-// healthy reports whether no fault can explain the failure of any request.
-func (w *world) healthy() bool {
-	w.observeFaults()
-	return !recent(w.troubled)
-}
-
 // wholeCluster stands in for the replicas of a request that any fault may fail, such as DDL.
 const wholeCluster = 0
 
 // demand is what a request needs of the cluster.
 type demand struct {
-	through  *machine // nil: no node was in service
-	replicas int
-	reads    bool // and neither writes nor votes
-	widened  bool // see widens
+	through    *machine // nil: no node was in service
+	partition  partitionKey
+	replicas   int
+	reads      bool // and neither writes nor votes
+	widened    bool // see widens
+	increments bool
+	provoked   bool // the client makes it fail, with a short timeout or by leaving
 }
 
 // widens reports whether a read may ask one replica more than its level needs. Between the cutover of
@@ -79,64 +40,122 @@ type demand struct {
 // does not follow the phases of a change, so it allows that throughout.
 func (w *world) widens(l level) bool { return w.moving > 0 && !strings.HasSuffix(l.name, "one") }
 
-// isUsable reports whether a machine must be able to serve as a replica of the request.
-func (d demand) isUsable(m *machine) bool {
-	apart := m != d.through && (recent(m.last.cutOff) || m.member && recent(d.through.last.cutOff))
+// faultOf returns the fault for which a machine need not serve as a replica of the request, or "".
+func (d demand) faultOf(m *machine) string {
+	t := &m.troubles
+	cutOff := t.cutOff.excuses() || (m.member && d.through.troubles.cutOff.excuses())
 	needsSpace := !d.reads || d.replicas > 1 || d.widened // a read of several replicas may have to repair them
-	sick := m.flipped || recent(m.last.hung) || needsSpace && recent(m.last.full)
-	return !apart && !sick && !recent(m.last.away)
+	switch {
+	case t.away.excuses():
+		return "away"
+	case cutOff && m != d.through:
+		return "cut off"
+	case t.hung.excuses():
+		return "hung"
+	case needsSpace && t.lacksRoom():
+		return "full"
+	case t.hasDamage():
+		return "damaged"
+	}
+	return ""
 }
 
-// isMet reports whether each partition has enough usable replicas. The model does not know the
-// ring, so it assumes that each faulty machine is a replica.
-func (d demand) isMet(replicas int, machines []*machine) bool {
-	for _, m := range machines {
-		if !d.isUsable(m) {
+// lacks returns a fault that may leave a partition with too few replicas, or "". The partition's
+// replicas are among some machines, and each faulty one of those is taken to be a replica.
+func (d demand) lacks(replicas int, among []*machine) string {
+	for _, m := range among {
+		fault := d.faultOf(m)
+		if fault != "" {
 			replicas--
 		}
+		if replicas < d.replicas {
+			return fault
+		}
 	}
-	return replicas >= d.replicas
+	return ""
 }
 
-// mustSucceed reports whether no fault excuses the failure of a request.
-func (w *world) mustSucceed(d demand) bool {
+// excuse returns why a request may fail in any way, or "".
+func (w *world) excuse(d demand) string {
 	switch {
+	case d.provoked:
+		return "provoked"
 	case w.healthy():
-		return true
-	case d.replicas == wholeCluster, d.through == nil, recent(d.through.last.away):
-		return false
+		return ""
+	case d.through == nil, d.through.troubles.away.excuses():
+		return "coordinator away"
+	case d.replicas == wholeCluster:
+		return "needs all members"
 	}
-	return d.isMet(w.settings.Replicas, w.machines)
+	if fault := d.lacks(w.settings.Replicas, w.possibleReplicas(d.partition)); fault != "" {
+		return "replica " + fault
+	}
+	return ""
+}
+
+// mustSucceed reports whether a request may fail only as narrowExcuse allows.
+func (w *world) mustSucceed(d demand) bool { return w.excuse(d) == "" }
+
+// Reasons why a request that has enough replicas may still fail, each in one way.
+const (
+	// A node that cannot coordinate must let its client fail over at once.
+	hungCoordinator = "coordinator hung"
+	// A decommissioned node ends at a moment that the model does not know.
+	leavingCoordinator = "coordinator leaving"
+	// An increment times out if the replica that adds it is faulty. Another could count it twice.
+	faultyLeader = "leader of an increment"
+)
+
+// narrowExcuse returns why a request may fail although it has enough replicas, or "".
+func (w *world) narrowExcuse(d demand) string {
+	switch {
+	case d.through == nil:
+		return ""
+	case d.through.leaving:
+		return leavingCoordinator
+	case d.through.troubles.hung.excuses():
+		return hungCoordinator
+	case d.increments && slices.ContainsFunc(w.possibleReplicas(d.partition), func(m *machine) bool { return d.faultOf(m) != "" }):
+		return faultyLeader
+	}
+	return ""
+}
+
+// count adds a request that has just ended to the life's share, whatever its outcome. Only an era's
+// requests count: the reads after a healing always have to succeed, and would flatter the share.
+func (w *world) count(d demand) {
+	if w.scheduled.IsZero() {
+		return
+	}
+	w.report.Requests++
+	if excuse := cmp.Or(w.excuse(d), w.narrowExcuse(d)); excuse != "" {
+		w.report.Excuses[excuse]++
+	}
 }
 
 // failure is a valid request that has not succeeded.
 type failure struct {
 	demand
-	status   int // 0: no complete response
-	took     time.Duration
-	provoked bool // by the client, with a short timeout or by leaving
-	text     string
+	status int // 0: no complete response
+	took   time.Duration
+	text   string
 }
 
-// isRefusalOfHungNode reports whether a node that cannot coordinate has let its client fail over in time.
-func (f failure) isRefusalOfHungNode() bool {
+// isNarrowlyExcused reports whether a request has failed in a way that narrowExcuse allows.
+func (w *world) isNarrowlyExcused(f failure) bool {
+	if f.through == nil {
+		return false
+	}
+	refused := f.status == http.StatusServiceUnavailable
+	if f.through.leaving && (refused || f.status == 0) {
+		return true
+	}
 	inTime := f.took <= atOnce || time.Since(f.through.hangBegan) <= hangNoticed
-	return recent(f.through.last.hung) && f.status == http.StatusServiceUnavailable && inTime
-}
-
-// hasLostItsCoordinator reports whether the request went to a node that has ended by itself, before the
-// operator has noticed. Such an exit is judged on its own. A decommissioned node ends at a moment that
-// the model does not know, and its peers have closed their connections by then.
-func (f failure) hasLostItsCoordinator() bool {
-	refused := f.status == 0 || f.status == http.StatusServiceUnavailable
-	return refused && (f.through.leaving || f.through.hasExited())
-}
-
-// hasLostItsLeader reports whether an increment has timed out because the replica that was adding it
-// is faulty. No other replica may add it then, or it could count twice.
-func (w *world) hasLostItsLeader(f failure) bool {
-	return slices.ContainsFunc(w.machines, func(m *machine) bool {
-		return !f.isUsable(m) && m.id != "" && strings.Contains(f.text, "the write may have been applied (replica "+m.id+":")
+	if f.through.troubles.hung.excuses() && refused && inTime {
+		return true
+	}
+	return f.increments && slices.ContainsFunc(w.machines, func(m *machine) bool {
+		return f.faultOf(m) != "" && m.id != "" && strings.Contains(f.text, "the write may have been applied (replica "+m.id+":")
 	})
 }
 
@@ -146,27 +165,21 @@ func (w *world) explain(f failure) {
 	case 0, http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 	case http.StatusInternalServerError:
 		if w.damagedMachines() == 0 {
-			w.violate("an internal error, although no file is damaged: %s", f.text)
+			w.violate(BrokenPromise, "an internal error, although no file is damaged: %s", f.text)
 			return
 		}
 	default:
-		w.violate("an unexpected response: %s", f.text)
+		w.violate(BrokenPromise, "an unexpected response: %s", f.text)
 		return
 	}
 	switch {
 	case f.provoked:
-	case w.healthy():
-		w.violate("a request has failed on a healthy cluster: %s", f.text)
-	case !w.mustSucceed(f.demand):
+	case !w.mustSucceed(f.demand), w.isNarrowlyExcused(f):
 		w.happened("excused failure")
-	case f.isRefusalOfHungNode():
-		w.happened("refusal by a hung node")
-	case f.hasLostItsCoordinator():
-		w.happened("request to a node that has ended")
-	case w.hasLostItsLeader(f):
-		w.happened("increment without its leader")
+	case w.healthy():
+		w.violate(FailedRequest, "a request has failed on a healthy cluster (%s): %s", w.describeFaults(), f.text)
 	default:
-		w.violate("a request has failed after %s through machine %d, although %d healthy replicas were in reach (%s): %s",
+		w.violate(FailedRequest, "a request has failed after %s through machine %d, although %d healthy replicas were in reach (%s): %s",
 			f.took.Round(time.Millisecond), f.through.index, f.replicas, w.describeFaults(), f.text)
 	}
 }
@@ -175,16 +188,20 @@ func (w *world) explain(f failure) {
 func (w *world) describeFaults() string {
 	text := fmt.Sprint(w.moving, " topology changes")
 	for _, m := range w.machines {
+		t := &m.troubles
 		for _, fault := range []struct {
 			name string
-			last time.Time
-		}{{"away", m.last.away}, {"cut off", m.last.cutOff}, {"full", m.last.full}, {"hung", m.last.hung}} {
-			if recent(fault.last) {
-				text += fmt.Sprintf(", machine %d %s %s ago", m.index, fault.name, max(0, time.Since(fault.last)).Round(time.Second))
+			seen time.Time
+		}{{"away", t.away.seen}, {"cut off", t.cutOff.seen}, {"full", t.full}, {"hung", t.hung.seen}} {
+			if recent(fault.seen) {
+				text += fmt.Sprintf(", machine %d %s %s ago", m.index, fault.name, max(0, time.Since(fault.seen)).Round(time.Second))
 			}
 		}
-		if m.flipped {
+		switch {
+		case t.hasDamage():
 			text += fmt.Sprintf(", machine %d damaged", m.index)
+		case m.damaged:
+			text += fmt.Sprintf(", machine %d repaired", m.index)
 		}
 	}
 	return text

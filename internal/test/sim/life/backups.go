@@ -87,19 +87,19 @@ func (w *world) pruneAndVerify() {
 	ctx := context.Background()
 	if w.chance(3) {
 		if _, err := w.repo.Prune(ctx, backup.PruneOptions{Keep: 5 * time.Minute, Now: w.now()}); err != nil {
-			w.violate("prune: %v", err)
+			w.violate(BrokenPromise, "prune: %v", err)
 		}
 	}
 	verified, err := w.repo.Verify(ctx, backup.VerifyOptions{Read: w.chance(3)})
 	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return len(v.Damage) > 0 }) {
-		w.violate("verify: %v, %+v", err, verified)
+		w.violate(WrongData, "verify: %v, %+v", err, verified)
 	}
 	newest := w.backups[len(w.backups)-1]
 	w.backups = slices.DeleteFunc(w.backups, func(saved *savedBackup) bool {
 		return !slices.ContainsFunc(verified, func(v backup.Verified) bool { return v.ID == saved.manifest.ID })
 	})
 	if !slices.Contains(w.backups, newest) {
-		w.violate("the newest backup, %s, is gone", newest.manifest.ID)
+		w.violate(WrongData, "the newest backup, %s, is gone", newest.manifest.ID)
 	}
 }
 

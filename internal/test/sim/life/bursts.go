@@ -41,6 +41,7 @@ func (w *world) tailSlowly(drafts []*draft, load func()) {
 		defer tail.body.Close()
 		err = w.readBurst(tail, drafts)
 	}
+	w.count(w.demandOf(tail.request))
 	if err != nil {
 		w.note("  the slow tail has ended: %v", err)
 		w.explain(failure{demand: w.demandOf(tail.request), status: tail.refusal, text: fmt.Sprintf("%s: %v", tail.request, err)})
@@ -88,7 +89,7 @@ func (w *world) readBurst(tail *slowTail, drafts []*draft) error {
 		}
 		var line tailLine
 		if err := json.Unmarshal(text, &line); err != nil {
-			w.violate("a line of a tail is not the documented JSON: %v: %.200s", err, text)
+			w.violate(BrokenPromise, "a line of a tail is not the documented JSON: %v: %.200s", err, text)
 			return nil
 		}
 		tail.check.add(line)
@@ -102,7 +103,7 @@ func (w *world) readBurst(tail *slowTail, drafts []*draft) error {
 	for _, d := range drafts {
 		name := eventName{d.stream, d.key}
 		if _, came := tail.check.passed[name]; !came && t.event(name) != nil && !t.event(name).mayShow("", by) {
-			w.violate("a slow tail has passed event %s of %.40q without it: %s; %s", d.key, d.stream, tail.request, t.event(name))
+			w.violate(WrongData, "a slow tail has passed event %s of %.40q without it: %s; %s", d.key, d.stream, tail.request, t.event(name))
 			return nil
 		}
 	}

@@ -19,11 +19,12 @@ import (
 
 // statement is a CQL request before it is sent.
 type statement struct {
-	text     string
-	level    level
-	pageSize int
-	to       *machine // nil: any node that is in service
-	ddl      bool
+	text      string
+	level     level
+	pageSize  int
+	to        *machine // nil: any node that is in service
+	ddl       bool
+	partition partitionKey
 }
 
 // result is what a statement has got. Its status is the one that HTTP would have, so that one set of
@@ -54,6 +55,7 @@ func (w *world) execute(s statement) *result {
 	}
 	r := &result{statement: s, err: errNoNode}
 	if s.to == nil {
+		w.count(w.demandOfStatement(s))
 		return r
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), requestPatience)
@@ -63,6 +65,7 @@ func (w *world) execute(s statement) *result {
 	r.took = time.Since(began)
 	r.status = statusOf(r.err)
 	w.sent += len(s.text)
+	w.count(w.demandOfStatement(s))
 	w.note("  machine %d: %s", s.to.index, r)
 	w.afterWrite(r.status > 0 && r.status < 500)
 	return r
@@ -147,12 +150,14 @@ func (w *world) succeeded(r *result) bool {
 }
 
 func (w *world) demandOfStatement(s statement) demand {
-	d := demand{through: s.to, replicas: s.level.replicas}
+	d := demand{through: s.to, partition: s.partition, replicas: max(s.level.replicas, 1)}
 	switch {
 	case s.ddl:
 		d.replicas = wholeCluster
 	case strings.HasPrefix(s.text, "BEGIN BATCH"): // the batch log needs a second node at any level
 		d.replicas = max(d.replicas, w.settings.quorum())
+	case strings.HasPrefix(s.text, "UPDATE "+countersTable):
+		d.increments = true
 	case strings.HasPrefix(s.text, "SELECT"):
 		d.reads = s.level.name != "serial"
 		d.widened = w.widens(s.level)

@@ -156,7 +156,8 @@ func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
 	w.note("%s has %d values", f.Path, len(held))
 	first := !m.damaged
 	m.damaged = true
-	m.flipped = true
+	m.troubles.flipped = append(m.troubles.flipped, f.Path)
+	m.troubles.scrub = scrubWatch{since: time.Now()}
 	flip := vitalFlip{path: f.Path}
 	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log")) }
 	switch {
@@ -228,7 +229,7 @@ func (w *world) acceptLoss(m *machine) {
 		return
 	}
 	if !w.mayHaveLostRows() {
-		w.violate("machine %d reports lost rows, although a replica of each is intact: %s", m.index, mustJSON(repair.Quarantined[0]))
+		w.violate(WrongData, "machine %d reports lost rows, although a replica of each is intact: %s", m.index, mustJSON(repair.Quarantined[0]))
 	}
 	for _, harm := range m.doubted {
 		harm()

@@ -34,7 +34,7 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 		}
 		var letter deadLetter
 		if json.Unmarshal(e.Data, &letter) != nil || e.Type != "dunlin.dead_letter/"+groupName || letter.Group != groupName {
-			w.violate("event %s of %q is no dead letter of the group: %s %.300s", e.ID, deadLetterStream, e.Type, e.Data)
+			w.violate(WrongData, "event %s of %q is no dead letter of the group: %s %.300s", e.ID, deadLetterStream, e.Type, e.Data)
 			continue
 		}
 		if letter.DataID != "" {
@@ -58,7 +58,7 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 func (w *world) explainMissingData(letterID, dataID string) {
 	got := w.send(newRequest(http.MethodGet, "/v1/streams/"+deadLetterStream+"/events/"+dataID))
 	if got.status == http.StatusNotFound && !w.group.sloppy {
-		w.violate("the dead letter %s lacks its data, %s", letterID, dataID)
+		w.violate(WrongData, "the dead letter %s lacks its data, %s", letterID, dataID)
 	}
 }
 
@@ -73,13 +73,13 @@ func (w *world) checkDeadLetters(letters map[eventName][]deadLetter, done ledger
 				return e.ID == letter.Event.ID && e.Type == letter.Event.Type && bytes.Equal(e.Data, letter.Event.Data)
 			}
 			if !slices.ContainsFunc(done.failedAlone[name], isCopy) {
-				w.violate("no handler has failed on the event of a dead letter: %s of %.40q, with the error %q and the data %.200s",
+				w.violate(WrongData, "no handler has failed on the event of a dead letter: %s of %.40q, with the error %q and the data %.200s",
 					letter.Event.ID, name.stream, letter.Error, letter.Event.Data)
 				return
 			}
 		}
 		if r := t.event(name); len(all) > 1 && r != nil && !r.mayComeAgain(time.Time{}) {
-			w.violate("event %s of %.40q has %d dead letters, and was not written again: %s", name.key, name.stream, len(all), r)
+			w.violate(WrongData, "event %s of %.40q has %d dead letters, and was not written again: %s", name.key, name.stream, len(all), r)
 			return
 		}
 	}

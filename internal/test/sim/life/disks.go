@@ -2,16 +2,14 @@ package life
 
 import (
 	"bytes"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
 )
 
-// The free space below which a node refuses writes, and deletes too.
-const (
-	diskReserve   = 256 << 20
-	deleteReserve = diskReserve / 2
-)
+// diskReserve is the free space below which a node refuses writes.
+const diskReserve = 256 << 20
 
 // diskMeasured is how long a node may take to notice that its disk has filled.
 const diskMeasured = time.Second
@@ -40,9 +38,12 @@ func (w *world) fillDisk() {
 		return true
 	})
 	w.later("freeing space", 45*time.Second, func() bool {
+		if time.Since(filled) <= diskMeasured { // the operator learns of a full disk from its node
+			return false
+		}
 		if w.isFull(m) {
 			w.happened(map[bool]string{true: "disk filled by the cluster", false: "disk filled by a program"}[free > diskReserve])
-			w.freeSpace(m, filled)
+			w.freeSpace(m)
 		}
 		return true
 	})
@@ -59,7 +60,7 @@ func (w *world) isFull(m *machine) bool { return w.cluster.Disk(m.index).Free() 
 // anyDiskFull reports whether some node may be refusing writes for lack of space.
 func (w *world) anyDiskFull() bool {
 	w.observeFaults()
-	return slices.ContainsFunc(w.machines, func(m *machine) bool { return recent(m.last.full) })
+	return slices.ContainsFunc(w.machines, func(m *machine) bool { return recent(m.troubles.full) })
 }
 
 // hangDisk stops the syncs of a machine's logs for some time. The node stays connected, and can read.
@@ -68,47 +69,48 @@ func (w *world) hangDisk() {
 	if m == nil || w.settings.Nodes == 1 || w.vacancy {
 		return
 	}
-	duration := oneOf(w.draw, 4*time.Second, 30*time.Second, time.Minute)
+	w.hang(m, oneOf(w.draw, 4*time.Second, 30*time.Second, time.Minute))
+}
+
+// hang also has the node probed. A probe counts only if this one hang has held a node that was in
+// service, from hangNoticed before the probe until the probe's end.
+func (w *world) hang(m *machine, duration time.Duration) {
 	began := time.Now()
+	ends := began.Add(duration)
+	inService := !m.troubles.away.excuses()
+	holds := func() bool { return inService && m.troubles.away.seen.Before(began) && time.Now().Before(ends) }
 	m.hangBegan = began
-	m.last.hung = began.Add(duration)
+	m.troubles.hung.seen = ends
 	w.cluster.Disk(m.index).Hang(duration)
 	w.note("the disk of machine %d hangs for %s", m.index, duration)
 	w.happened("hung disk")
 	w.observeFaults()
 	w.later("probing a hung node", hangNoticed, func() bool {
-		if m.down || m.started.After(began) || time.Until(m.last.hung) < atOnce {
+		if !holds() {
 			return true
 		}
-		if m.hangBegan.After(began.Add(duration)) { // this hang is over, and the next one has a probe of its own
-			return true
-		}
-		if time.Since(began) < hangNoticed {
+		if time.Since(began) < hangNoticed { // the schedule was behind the clock
 			return false
 		}
-		if got := w.send(adminRequest(m, http.MethodGet, "/readyz", nil)); got.status != http.StatusServiceUnavailable {
-			w.violate("the disk of machine %d has hung for %s, and the node does not fail its readiness probe: %s", m.index, hangNoticed, got)
+		if silence := w.probeHungNode(m); silence != "" && holds() {
+			w.violate(BrokenPromise, "the disk of machine %d has hung for %s, and %s", m.index, hangNoticed, silence)
 		}
-		w.checkDiagnosticsOfHang(m)
+		w.happened("diagnosis of a hung disk")
 		return true
 	})
 }
 
-// checkDiagnosticsOfHang requires that a node whose disk hangs says so, in its scrape and to the doctor.
-func (w *world) checkDiagnosticsOfHang(m *machine) {
-	scrape := w.send(adminRequest(m, http.MethodGet, "/metrics", nil))
-	doctor := w.send(adminRequest(m, http.MethodGet, "/v1/doctor", nil))
-	if time.Now().After(m.last.hung) {
-		return
+// probeHungNode returns where a node does not report that its disk hangs, or "".
+func (w *world) probeHungNode(m *machine) string {
+	ask := func(path string) *response { return w.send(adminRequest(m, http.MethodGet, path, nil)) }
+	if got := ask("/readyz"); got.status != http.StatusServiceUnavailable {
+		return "the node does not fail its readiness probe: " + got.String()
 	}
-	if !bytes.Contains(scrape.body, []byte("\ndunlin_node_ready 0\n")) || scrape.took > atOnce {
-		w.violate("the disk of machine %d hangs, and its scrape does not say so at once: status %d after %s", m.index, scrape.status, scrape.took)
+	if got := ask("/metrics"); !bytes.Contains(got.body, []byte("\ndunlin_node_ready 0\n")) || got.took > atOnce {
+		return fmt.Sprintf("its scrape does not say so at once: status %d after %s", got.status, got.took)
 	}
-	// The simulator holds back a sync above the file system, so only the clock's ceiling tells of the
-	// hang. A node that the hang has caught in its start does not store a ceiling yet.
-	starting := bytes.Contains(doctor.body, []byte("this node is starting or stopping"))
-	if !starting && !bytes.Contains(doctor.body, []byte(`"disk-hangs"`)) {
-		w.violate("the disk of machine %d hangs, and its doctor does not name the disk: %s", m.index, doctor)
+	if got := ask("/v1/doctor"); !bytes.Contains(got.body, []byte(`"disk-hangs"`)) {
+		return "its doctor does not name the disk: " + got.String()
 	}
-	w.happened("diagnosis of a hung disk")
+	return ""
 }

@@ -10,6 +10,8 @@
 //
 //	step, step, step, … ──▶ end all faults ──▶ wait until healed ──▶ read everything ──▶ next era
 //
+// An era has several kinds of fault. A calm era, with one kind or none, comes before each fourth.
+//
 // A step is one action (actions.go) of a user, the operator or the hardware. Steps run one at a time,
 // so the model knows the order of all writes. The nodes' background jobs, the faults that last, and
 // the operator's chores, such as a replacement, overlap with them. So do the workers of a consumer
@@ -39,6 +41,8 @@
 //   - an event outlasts its retention rule's pass;
 //   - a full node keeps a deleted stream, or an erased stream is still in a file;
 //   - the cluster does not heal within the time and the work that heal.go states.
+//
+// violations.go sorts these findings by gravity, and recovery.go ends a fault's excuse on evidence.
 //
 // A seed fixes the steps, their times and their draws (script.go), and all secrets. It does not fix the
 // goroutine schedule, so a failure that depends on a race may not repeat. The history is the evidence.

@@ -130,7 +130,7 @@ func (w *world) isErased(e *erasure) bool {
 	for _, m := range w.members() {
 		for _, file := range w.cluster.Disk(m.index).Files(dataDir) {
 			if held := markersIn(e.markers, w.decoded(file)...); len(held) > 0 {
-				w.violate("%.40q is reported as erased, and %s of machine %d has its events %v", e.stream, file.Path, m.index, held)
+				w.violate(WrongData, "%.40q is reported as erased, and %s of machine %d has its events %v", e.stream, file.Path, m.index, held)
 			}
 		}
 	}
@@ -142,7 +142,7 @@ func (w *world) isErased(e *erasure) bool {
 func (w *world) decoded(file disk.File) (forms []disk.File) {
 	texts, err := remains.Decode(file.Path, file.Content)
 	if err != nil {
-		w.violate("a file cannot be searched for erased events: %v", err)
+		w.violate(BrokenPromise, "a file cannot be searched for erased events: %v", err)
 	}
 	for _, text := range texts {
 		forms = append(forms, disk.File{Path: file.Path, Content: text.Bytes})
@@ -154,8 +154,8 @@ func (w *world) decoded(file disk.File) (forms []disk.File) {
 const reclaimPatience = 90 * time.Second
 
 // freeSpace follows the manual for a full disk: it deletes the largest stream, and expects the full
-// node to free that stream's space. filled is when the disk was given its present limit.
-func (w *world) freeSpace(m *machine, filled time.Time) {
+// node to free that stream's space. The node must have measured its disk.
+func (w *world) freeSpace(m *machine) {
 	t := w.table(eventsTable)
 	by := w.reader(w.settings.Replicas, w.now())
 	var largest string
@@ -175,17 +175,11 @@ func (w *world) freeSpace(m *machine, filled time.Time) {
 	if before < 1000 { // a smaller stream is not worth a compaction
 		return
 	}
-	unnoticed := time.Since(filled) <= diskMeasured && w.cluster.Disk(m.index).Free() < deleteReserve
 	r := w.streamRequest(http.MethodDelete, largest, "")
 	r.query.Set("w", "all")
 	r.needs = w.settings.Replicas
 	got := w.deleteWholeStream(r, largest, t.promiseOf(w.settings.Replicas))
 	if got.status != http.StatusOK || t.sloppy { // a hint may have counted for the full node
-		return
-	}
-	if unnoticed {
-		// The node has accepted the delete only because it had not measured its disk yet. It may lack
-		// the room to carry the delete out, and the manual says to grow the volume first.
 		return
 	}
 	started, deleted := m.started, time.Now()
@@ -197,7 +191,7 @@ func (w *world) freeSpace(m *machine, filled time.Time) {
 			return true
 		}
 		if after := len(markersIn(markers, w.rowFiles(m)...)); after > before/2 {
-			w.violate("the full machine %d still has %d of %d events of %.40q, %s after its delete", m.index, after, before, largest, reclaimPatience)
+			w.violate(SlowWork, "the full machine %d still has %d of %d events of %.40q, %s after its delete", m.index, after, before, largest, reclaimPatience)
 		}
 		w.happened("space freed on a full disk")
 		return true

@@ -17,7 +17,7 @@ import (
 func (w *world) checkExport(saved *savedBackup, name string) {
 	var out bytes.Buffer
 	if _, err := export.Table(context.Background(), w.repo, saved.manifest, &out, export.Options{Table: name, Now: w.now()}); err != nil {
-		w.violate("export %s from the backup %s: %v", name, saved.manifest.ID, err)
+		w.violate(BrokenPromise, "export %s from the backup %s: %v", name, saved.manifest.ID, err)
 		return
 	}
 	t := saved.tables[name]
@@ -25,7 +25,7 @@ func (w *world) checkExport(saved *savedBackup, name string) {
 	for line := range bytes.Lines(out.Bytes()) {
 		row, err := exportedRow(t, line)
 		if err != nil {
-			w.violate("an export of %s has a line that is no row of it: %v: %.200s", name, err, line)
+			w.violate(WrongData, "an export of %s has a line that is no row of it: %v: %.200s", name, err, line)
 			return
 		}
 		rows = append(rows, row)

@@ -133,7 +133,7 @@ func (w *world) setCutOff(m *machine, cutOff bool) {
 		return
 	}
 	m.cutOff = cutOff
-	m.last.cutOff = time.Now()
+	m.troubles.cutOff.seen = time.Now()
 	change := w.cluster.Network().Unblock
 	if cutOff {
 		change = w.cluster.Network().Block

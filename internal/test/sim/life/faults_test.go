@@ -2,6 +2,7 @@ package life
 
 import (
 	"maps"
+	"net/http"
 	"slices"
 	"testing"
 	"time"
@@ -25,7 +26,7 @@ func TestRecoveryCountsFromTheEndOfAFault(t *testing.T) {
 			}
 			time.Sleep(recovery + time.Second)
 			if !w.healthy() {
-				t.Error("the partition still excuses failures after the time for recovery")
+				t.Error("the partition still excuses failures after the deadline")
 			}
 			w.probeForData(w.anyNode())
 		})
@@ -33,7 +34,7 @@ func TestRecoveryCountsFromTheEndOfAFault(t *testing.T) {
 }
 
 // A node measures its disk once a second, so it may accept a delete that it has no room to carry out.
-// The model must allow that, and the node must free the stream once it has room for deletes again.
+// The node must free the stream once it has room for deletes again.
 func TestDeleteJustAfterADiskLosesItsReserve(t *testing.T) {
 	simulate(t, Options{Seed: 1, Eras: 1}, func(o Options) Report {
 		w := newWorld(o)
@@ -46,11 +47,12 @@ func TestDeleteJustAfterADiskLosesItsReserve(t *testing.T) {
 				time.Sleep(time.Second)
 			}
 			w.cluster.Disk(full.index).FillUpTo(4 << 20)
-			w.freeSpace(full, time.Now())
-			w.await(2*reclaimPatience, time.Second, func() string {
-				w.tend()
-				return pendingUnless(len(w.chores) == 0, "the operator still has a chore")
-			})
+			for _, stream := range w.tables[eventsTable].names() {
+				r := w.streamRequest(http.MethodDelete, stream, "")
+				r.query.Set("w", "all")
+				w.deleteWholeStream(r, stream, promise{})
+			}
+			time.Sleep(reclaimPatience)
 			w.cluster.Disk(full.index).FillUpTo(200 << 20)
 			w.await(2*reclaimPatience, time.Second, func() string {
 				left := len(markersIn(w.allMarkers(), w.rowFiles(full)...))

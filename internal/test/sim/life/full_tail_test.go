@@ -38,7 +38,7 @@ func TestTailDoesNotMultiplyHintsForAFullDisk(t *testing.T) {
 			var hints admin.Hints
 			w.fetch(adminRequest(healthy, http.MethodGet, "/v1/hints", nil), &hints)
 			if len(hints.Targets) != 1 || hints.Targets[0].Plain.Rows != events {
-				w.violate("want one hinted row for each of %d events, got %s", events, mustJSON(hints))
+				w.violate(BrokenPromise, "want one hinted row for each of %d events, got %s", events, mustJSON(hints))
 			}
 		})
 	})

@@ -105,7 +105,7 @@ func (w *world) manageGroup() {
 	}
 	var list struct{ Groups []client.Group }
 	if w.askGroup(http.MethodGet, "/v1/groups", nil, &list) && len(list.Groups) != 1 && !w.mayHaveLostRows() {
-		w.violate("the list of consumer groups is %+v", list.Groups)
+		w.violate(WrongData, "the list of consumer groups is %+v", list.Groups)
 	}
 	w.auditGroup()
 	if w.chance(4) {
@@ -123,7 +123,7 @@ func (w *world) changeGroup() {
 		return
 	}
 	if g.LeaseSeconds != change.LeaseSeconds || change.Users != nil && !slices.Equal(g.Users, change.Users) {
-		w.violate("after the change %s, the consumer group has %s", mustJSON(change), mustJSON(g.GroupConfig))
+		w.violate(BrokenPromise, "after the change %s, the consumer group has %s", mustJSON(change), mustJSON(g.GroupConfig))
 	}
 	w.happened("change of a group")
 }
@@ -140,7 +140,7 @@ func (w *world) auditGroup() {
 	}
 	for i, p := range shown.Positions {
 		if p.Complete.Before(g.complete[i]) {
-			w.violate("part %d of the consumer group has gone back from %s to %s", p.Part, g.complete[i], p.Complete)
+			w.violate(WrongData, "part %d of the consumer group has gone back from %s to %s", p.Part, g.complete[i], p.Complete)
 		}
 		g.complete[i] = p.Complete
 	}
@@ -158,18 +158,18 @@ func (w *world) auditGroup() {
 // checkHandlers judges the calls of the handlers against the manual and the model.
 func (w *world) checkHandlers(done ledgerEntries) {
 	for _, breach := range done.breaches {
-		w.violate("%s", breach)
+		w.violate(BrokenPromise, "%s", breach)
 	}
 	t := w.table(eventsTable)
 	for name := range done.handled {
 		if !strings.HasPrefix(name.stream, groupPrefix) {
-			w.violate("a worker has got event %q of %.40q, which is not the group's", name.key, name.stream)
+			w.violate(WrongData, "a worker has got event %q of %.40q, which is not the group's", name.key, name.stream)
 			return
 		}
 	}
 	for _, name := range done.repeated {
 		if r := t.event(name); r != nil && !r.mayComeAgain(time.Time{}) {
-			w.violate("a worker has handled event %s of %.40q twice under one token, and it was not written again: %s", name.key, name.stream, r)
+			w.violate(WrongData, "a worker has handled event %s of %.40q twice under one token, and it was not written again: %s", name.key, name.stream, r)
 			return
 		}
 	}
@@ -199,7 +199,7 @@ func (w *world) checkConsumed(complete time.Time, isConsumed func(eventName) boo
 		}
 		owed++
 		if !isConsumed(name) {
-			w.violate("the consumer group has passed event %s of %.40q, which is neither handled nor a dead letter: %s", name.key, name.stream, r)
+			w.violate(WrongData, "the consumer group has passed event %s of %.40q, which is neither handled nor a dead letter: %s", name.key, name.stream, r)
 		}
 	})
 	if owed > 0 {

@@ -28,7 +28,7 @@ func (s *groupStory) expectWaiting(events int64) {
 	g, err := s.c.Group(s.ctx, "g")
 	s.check(err)
 	if w := g.Waiting; w == nil || w.Events != events || w.Accuracy != client.WaitingCounted {
-		s.violate("%s events wait, want %d", mustJSON(w), events)
+		s.violate(BrokenPromise, "%s events wait, want %d", mustJSON(w), events)
 	}
 }
 
@@ -66,7 +66,7 @@ func (s *groupStory) createAtStart(name, prefix string) {
 
 func (s *groupStory) expectAtRisk(got client.GroupsAtRisk, name string) {
 	if got.GroupsUnread || !slices.Equal(got.Groups, []client.GroupAtRisk{{Name: name, Confirmed: true}}) {
-		s.violate("the preview has %s, want only %s", mustJSON(got), name)
+		s.violate(BrokenPromise, "the preview has %s, want only %s", mustJSON(got), name)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestGroupSerialWorkerBeginsNothingAfterAStop(t *testing.T) {
 			return nil
 		}))
 		if calls != 1 {
-			s.violate("%d batches were begun", calls)
+			s.violate(BrokenPromise, "%d batches were begun", calls)
 		}
 		s.startWorker("next", 0)
 		s.awaitHandled(5*time.Second, 100, 1)
@@ -45,7 +45,7 @@ func TestGroupSerialWorkerPassesAFailingPart(t *testing.T) {
 			return errors.New("failing")
 		}))
 		if len(tried) != 4 {
-			s.violate("only the parts %v had a turn", tried)
+			s.violate(BrokenPromise, "only the parts %v had a turn", tried)
 		}
 	})
 }
@@ -61,7 +61,7 @@ func TestGroupStopTimeoutReleasesNoRunningPart(t *testing.T) {
 				return ctx.Err()
 			})
 			if err == nil {
-				s.violate("the worker has not reported the interrupted batch")
+				s.violate(BrokenPromise, "the worker has not reported the interrupted batch")
 			}
 			s.awaitParts(0, "stopping", kept)
 		}
@@ -85,10 +85,10 @@ func TestGroupRetriedDropKeepsThePosition(t *testing.T) {
 		s.check(err)
 		c := s.connect(losesDrops{s.http.Transport})
 		if got, err := c.DropGroup(s.ctx, "g"); err != nil || !got.Complete.Equal(want.Complete) {
-			s.violate("the drop has returned %v, not %v: %v", got.Complete, want.Complete, err)
+			s.violate(BrokenPromise, "the drop has returned %v, not %v: %v", got.Complete, want.Complete, err)
 		}
 		if _, err := c.DropGroup(s.ctx, "g"); err == nil {
-			s.violate("a missing group was dropped")
+			s.violate(BrokenPromise, "a missing group was dropped")
 		}
 	})
 }

@@ -54,7 +54,7 @@ func tellGroupStory(t *testing.T, parts int, story func(*groupStory)) {
 
 func (s *groupStory) check(err error) {
 	if err != nil {
-		s.violate("%v", err)
+		s.violate(BrokenPromise, "%v", err)
 	}
 }
 
@@ -125,7 +125,7 @@ func (s *groupStory) beginBatch(b client.Batch) {
 	s.sink.Lock()
 	defer s.sink.Unlock()
 	if s.busy[b.Part] || b.Token < s.tokens[b.Part] {
-		s.violate("part %d has two handlers, with the tokens %d and %d", b.Part, s.tokens[b.Part], b.Token)
+		s.violate(BrokenPromise, "part %d has two handlers, with the tokens %d and %d", b.Part, s.tokens[b.Part], b.Token)
 	}
 	s.busy[b.Part] = true
 	s.tokens[b.Part] = b.Token
@@ -183,7 +183,7 @@ func TestGroupHandoverInABacklogRepeatsNothing(t *testing.T) {
 		s.awaitParts(3*time.Minute, "second", 1)
 		s.check(first.stop())
 		if s.count(1) == s.appended {
-			s.violate("the backlog has ended before the handovers")
+			s.violate(BrokenPromise, "the backlog has ended before the handovers")
 		}
 		s.awaitParts(6*time.Second, "second", 2)
 		s.awaitHandled(5*time.Minute, s.appended, 1)
@@ -266,7 +266,7 @@ func TestGroupFollowsSeekRestoreAndDrop(t *testing.T) {
 
 		s.define("DROP TABLE " + table)
 		if p, ok := errors.AsType[*client.Problem](worker.wait()); !ok || p.Status != http.StatusNotFound {
-			s.violate("without its table, the worker has ended with %v", worker.wait())
+			s.violate(BrokenPromise, "without its table, the worker has ended with %v", worker.wait())
 		}
 		s.expect(s.send(adminRequest(nil, http.MethodPost, "/v1/tables/"+table+"/undrop", client.UndropOptions{})), http.StatusOK)
 		s.append(10)
@@ -282,7 +282,7 @@ func (s *groupStory) want(route, body string, status int, text string) {
 	r := newRequest(method, "/v1/groups"+path)
 	r.setBody("application/json", body)
 	if got := s.send(r); got.status != status || !strings.Contains(string(got.body), text) {
-		s.violate("%s <- %s, want %d with %q", got, body, status, text)
+		s.violate(BrokenPromise, "%s <- %s, want %d with %q", got, body, status, text)
 	}
 }
 

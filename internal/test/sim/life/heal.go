@@ -201,7 +201,7 @@ func (w *world) checkWork(before map[*machine]work) {
 		logged := after.loggedBytes - before[m].loggedBytes
 		w.note("machine %d has pulled %.0f rows of %d writes, and logged %.0f bytes for %d that were sent", m.index, pulled, writes, logged, w.sent)
 		if pulled > float64(pullsPerWrite*writes) || logged > float64(loggedPerByteSent*w.sent+loggedAllowance) {
-			w.violate("to heal, machine %d has pulled %.0f rows and logged %.0f bytes; users have made %d writes of %d bytes", m.index, pulled, logged, writes, w.sent)
+			w.violate(SlowWork, "to heal, machine %d has pulled %.0f rows and logged %.0f bytes; users have made %d writes of %d bytes", m.index, pulled, logged, writes, w.sent)
 		}
 	}
 }
@@ -237,11 +237,10 @@ func (w *world) readEverything() {
 	})
 	for _, m := range w.machines {
 		m.damaged = false
-		m.flipped = false
-		m.last = faultTimes{}
+		m.troubles = troubles{}
 		m.doubted = nil
 	}
-	w.troubled = time.Time{}
+	w.moved = time.Time{}
 	for _, m := range w.members() {
 		for _, name := range []string{eventsTable, readingsTable, itemsTable, countersTable} {
 			t := w.tables[name]
@@ -271,7 +270,8 @@ func (w *world) readEverything() {
 	w.happened("healing")
 }
 
-// pinPartition reads a partition at all replicas, which settles the writes that timed out.
+// pinPartition reads a partition at all replicas, which settles the writes that timed out. A read
+// that fails settles nothing.
 func (w *world) pinPartition(t *table, partition string) {
 	began := w.now()
 	found := map[string]string{}
@@ -281,15 +281,24 @@ func (w *world) pinPartition(t *table, partition string) {
 		r.query.Set("r", "all")
 		r.query.Set("limit", "10000")
 		found = w.checkStream(r, partition, everyRow, w.settings.Replicas)
+		if found == nil {
+			return
+		}
 	case valuesTable:
 		for _, key := range slices.Sorted(maps.Keys(t.partitions[partition])) {
 			r := w.valueRequest(http.MethodGet, partition, key)
 			r.query.Set("r", "all")
-			maps.Copy(found, w.checkValue(r, partition, key, w.settings.Replicas))
+			value := w.checkValue(r, partition, key, w.settings.Replicas)
+			if value == nil {
+				return
+			}
+			maps.Copy(found, value)
 		}
 	default:
 		got := w.execute(statement{text: selectAll(t) + " WHERE k = " + quote(partition), level: w.all()})
-		w.succeeded(got)
+		if !w.succeeded(got) {
+			return
+		}
 		t.age(w.now())
 		found = w.recognizeRows(t, got.rows)[partition]
 		w.judge(t, partition, found, everyRow, w.reader(w.settings.Replicas, began))

@@ -38,6 +38,7 @@ type request struct {
 
 	patience time.Duration // after which the client leaves; 0: requestPatience
 
+	partition       partitionKey
 	needs           int // replicas; 0: a quorum
 	needsAllMembers bool
 	reads           bool // and neither writes nor votes
@@ -164,6 +165,9 @@ func (w *world) send(r *request) *response {
 	}
 	w.logIn(r)
 	got := w.exchange(w.http, r)
+	if r.port == sim.HTTPPort {
+		w.count(w.demandOf(r))
+	}
 	w.session = cmp.Or(got.header.Get("Dunlin-Clock"), w.session)
 	if r.method != http.MethodGet && r.method != http.MethodHead {
 		w.afterWrite(got.status > 0 && got.status < 500)
@@ -232,16 +236,16 @@ func (w *world) expect(got *response, statuses ...int) bool {
 
 // explainResponse checks that a valid request, or one of its lines, may fail with a status.
 func (w *world) explainResponse(got *response, status int) {
-	r := got.request
-	impatient := r.patience > 0 && r.patience < requestPatience
-	w.explain(failure{demand: w.demandOf(r), status: status, took: got.took, provoked: r.hasty || r.leaves || impatient, text: got.String()})
+	w.explain(failure{demand: w.demandOf(got.request), status: status, took: got.took, text: got.String()})
 }
 
 func (w *world) demandOf(r *request) demand {
-	if r.needsAllMembers {
-		return demand{through: r.to, replicas: wholeCluster}
+	impatient := r.patience > 0 && r.patience < requestPatience
+	d := demand{through: r.to, partition: r.partition, reads: r.reads, widened: r.widened, provoked: r.hasty || r.leaves || impatient}
+	if !r.needsAllMembers {
+		d.replicas = cmp.Or(r.needs, w.settings.quorum())
 	}
-	return demand{through: r.to, replicas: cmp.Or(r.needs, w.settings.quorum()), reads: r.reads, widened: r.widened}
+	return d
 }
 
 // fetch sends a request that should get 200, and decodes the JSON of the response.
@@ -253,7 +257,7 @@ func (w *world) fetch(r *request, into any) bool {
 func (w *world) decode(got *response, text []byte, into any) bool {
 	err := json.Unmarshal(text, into)
 	if err != nil {
-		w.violate("a response is not the documented JSON: %v: %s", err, got)
+		w.violate(BrokenPromise, "a response is not the documented JSON: %v: %s", err, got)
 	}
 	return err == nil
 }

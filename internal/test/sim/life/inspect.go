@@ -90,7 +90,7 @@ func (w *world) scrape(m *machine) {
 		}
 	}
 	if sums["dunlin_recovered_panics_total"]+sums["dunlin_cql_panics_total"] > 0 {
-		w.violate("the node of machine %d has recovered from a panic", m.index)
+		w.violate(BrokenPromise, "the node of machine %d has recovered from a panic", m.index)
 	}
 	m.work.current = work{sums["dunlin_antientropy_pulled_rows_total"], sums["dunlin_storage_pebble_wal_written_bytes_total"]}
 	for event, metric := range map[string]string{

@@ -70,7 +70,7 @@ func (w *world) sendInvalidCQL() {
 		"ALTER TABLE life.readings WITH windows = {'retention': '1s'}")
 	switch got := w.execute(statement{text: text, level: w.quorum(), ddl: !strings.Contains(text, "life.items")}); {
 	case got.err == nil:
-		w.violate("an invalid statement was accepted: %s", got)
+		w.violate(BrokenPromise, "an invalid statement was accepted: %s", got)
 	case got.status != http.StatusBadRequest:
 		w.succeeded(got)
 	}

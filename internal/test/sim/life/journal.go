@@ -122,7 +122,7 @@ func (w *world) appendExpiring(stream string) {
 	d.kind = "INFO"
 	text := fmt.Sprintf("INSERT INTO %s (stream, id, type, data) VALUES (%s, %s, %s, %s) USING TTL %d",
 		eventsTable, quote(d.stream), d.id, quote(d.kind), quote(d.data), ttl/time.Second)
-	got := w.execute(statement{text: text, level: w.drawLevel()})
+	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(eventsTable, d.stream)})
 	t := w.table(eventsTable)
 	w.stored(d, w.promiseOf(got, t), began)
 	versions := t.row(d.stream, d.key).versions

@@ -81,7 +81,7 @@ func (w *world) checkOrder(s *search, lines []*pushedLine) {
 	for i, l := range lines {
 		for _, later := range lines[i+1:] {
 			if !backward && later.comesBefore(l) || backward && l.comesBefore(later) {
-				w.violate("lines %s and %s are out of order: %s", l.key, later.key, s.text)
+				w.violate(WrongData, "lines %s and %s are out of order: %s", l.key, later.key, s.text)
 				return
 			}
 		}
@@ -94,11 +94,11 @@ func (w *world) identify(s *search, query stage, shown string) *entry {
 	l := w.lines[name.key]
 	switch {
 	case l == nil:
-		w.violate("%s has a line that nobody pushed: %.200q", query.text, shown)
+		w.violate(WrongData, "%s has a line that nobody pushed: %.200q", query.text, shown)
 	case !s.mayRead(l.stream) || !strings.HasPrefix(l.stream, tenantPrefix(s.tenant)):
-		w.violate("%s leaks line %s of %s to the tenant %q (by the analyst: %v)", s.path, l.key, l.stream, s.tenant, s.analyst)
+		w.violate(WrongData, "%s leaks line %s of %s to the tenant %q (by the analyst: %v)", s.path, l.key, l.stream, s.tenant, s.analyst)
 	case query.apply(l) == nil:
-		w.violate("%s passes a line that the model drops: %q of %s, with %s", query.text, l.text, l.stream, l.metadata)
+		w.violate(WrongData, "%s passes a line that the model drops: %q of %s, with %s", query.text, l.text, l.stream, l.metadata)
 	default:
 		w.happened("pushed line found")
 		return query.apply(l)
@@ -122,7 +122,7 @@ func (w *world) judgeEntries(s *search, query stage, got *response, stream lokiS
 		}
 		delete(shown, "id")
 		if at != strconv.FormatInt(want.origin.time.UnixNano(), 10) || text != want.line || !maps.Equal(shown, want.labels) {
-			w.violate("%s shows %s %q %s, and the model %d %q %s", query.text, at, text, shown, want.origin.time.UnixNano(), want.line, want.labels)
+			w.violate(WrongData, "%s shows %s %q %s, and the model %d %q %s", query.text, at, text, shown, want.origin.time.UnixNano(), want.line, want.labels)
 		}
 		lines = append(lines, want.origin)
 	}
@@ -141,11 +141,11 @@ func (w *world) judgeMatchLine(s *search, query stage, match matchLine) []*pushe
 		text = *match.Line
 	}
 	if text != want.line || match.Stream != want.origin.stream {
-		w.violate("%s shows %q of %s, and the model %q of %s", query.text, text, match.Stream, want.line, want.origin.stream)
+		w.violate(WrongData, "%s shows %q of %s, and the model %q of %s", query.text, text, match.Stream, want.line, want.origin.stream)
 	}
 	for name, value := range match.Parsed {
 		if value != want.labels[name] {
-			w.violate("%s has parsed %s, and the model %s", query.text, match.Parsed, want.labels)
+			w.violate(WrongData, "%s has parsed %s, and the model %s", query.text, match.Parsed, want.labels)
 		}
 	}
 	return []*pushedLine{want.origin}
@@ -212,7 +212,7 @@ func (w *world) judgeLines(s *search, lines []*pushedLine, allowed, required fun
 			found[l.stream] = map[string]string{}
 		}
 		if found[l.stream][l.key] != "" {
-			w.violate("%s has line %s of %s twice", s.text, l.key, l.stream)
+			w.violate(WrongData, "%s has line %s of %s twice", s.text, l.key, l.stream)
 		}
 		found[l.stream][l.key] = l.marker
 	}
@@ -254,7 +254,7 @@ func (w *world) judgeSeries(s *search, query expression, got *response, first, l
 		for _, p := range series.Values {
 			key := pointKey{labels(series.Metric).String(), int64(math.Round(number(string(p[0])) * 1000))}
 			if _, twice := found[key]; twice {
-				w.violate("%s has two points for %v", query.text, key)
+				w.violate(WrongData, "%s has two points for %v", query.text, key)
 			}
 			found[key] = number(string(p[1]))
 		}
@@ -265,13 +265,13 @@ func (w *world) judgeSeries(s *search, query expression, got *response, first, l
 			key := pointKey{series, at.UnixMilli()}
 			value, present := found[key]
 			if present && !(value >= want.least*(1-rounding) && value <= want.most*(1+rounding)) || !present && want.certain {
-				w.violate("%s for the tenant %q at %d replicas has %v (present: %v) for %s at %s, and the model %v", query.text, s.tenant, s.asked, value, present, series, at, want.limits)
+				w.violate(WrongData, "%s for the tenant %q at %d replicas has %v (present: %v) for %s at %s, and the model %v", query.text, s.tenant, s.asked, value, present, series, at, want.limits)
 			}
 			w.happened(map[bool]string{true: "exact point on labels", false: "bounded point on labels"}[want.certain && want.least == want.most])
 			delete(found, key)
 		}
 	}
 	if len(found) > 0 {
-		w.violate("%s for the tenant %q has points that the model lacks: %v", query.text, s.tenant, found)
+		w.violate(WrongData, "%s for the tenant %q has points that the model lacks: %v", query.text, s.tenant, found)
 	}
 }

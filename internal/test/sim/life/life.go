@@ -19,7 +19,7 @@ import (
 // Options describe a life.
 type Options struct {
 	Seed    uint64
-	Eras    int
+	Eras    int           // with several kinds of fault; calm eras come on top
 	Era     time.Duration // how long users and faults are at work before each healing
 	Backups string        // an empty directory
 	// History gets each request, response, fault and log line at once, so that it outlasts a panic.
@@ -33,14 +33,27 @@ type Options struct {
 // Report is the result of a life.
 type Report struct {
 	Settings   string
-	Violations []string
+	Violations []Violation
 	Steps      int
+	// Requests counts those of the eras, to the HTTP API and to CQL. Excuses counts, by reason, those
+	// among them that were allowed to fail. All others had to succeed.
+	Requests int
+	Excuses  map[string]int
 	// Judged counts the rows of reads for which the model allowed one result, and Excused the others.
 	Judged, Excused int
 	// Happened counts notable events by name, so that a test can tell that a life was not idle.
 	Happened map[string]int
 	// Healing is the longest time that the cluster took to heal.
 	Healing time.Duration
+}
+
+// HadToSucceed counts the requests whose failure would have been a violation.
+func (r Report) HadToSucceed() int {
+	requests := r.Requests
+	for _, excused := range r.Excuses {
+		requests -= excused
+	}
+	return requests
 }
 
 // world is a cluster, its users, its operator and the model. Only the goroutine of Run uses it,
@@ -81,7 +94,11 @@ type world struct {
 	lines     map[string]*pushedLine // all that were made up, by their keys
 	lastBatch *batch                 // nil: none may be sent again
 
-	troubled time.Time // when a fault was last seen to be in force
+	ring *tokenRing // nil: the topology is changing, or has not been read since
+
+	troubled time.Time // when a fault was last seen to excuse some request
+	looked   time.Time // for evidence of recovery
+	moved    time.Time // when a topology change was last seen to be in progress
 	moving   int       // topology changes in progress
 	vacancy  bool      // a dead node may still be a voter, because its replacement has not finished
 	filling  bool      // a disk is full, or about to be
@@ -96,13 +113,21 @@ type world struct {
 // stampLayout is how the history writes times.
 const stampLayout = "01-02 15:04:05.000"
 
+// calmEvery says before which eras a calm era comes, with one kind of fault or none. By then the cluster
+// is old, and nearly each request must succeed. The healing of the next era checks both.
+const calmEvery = 4
+
 // Run lives one life. It must be called in a synctest bubble.
 func Run(o Options) Report {
 	w := newWorld(o)
 	return w.live(func() {
 		for era := 0; era < o.Eras && !w.failed(); era++ {
+			if era%calmEvery == calmEvery-1 {
+				w.note("a calm era begins")
+				w.liveEra(w.drawCalmEmphasis())
+			}
 			w.note("era %d begins", era+1)
-			w.liveEra()
+			w.liveEra(w.drawEmphasis())
 			w.heal()
 		}
 	})
@@ -113,7 +138,7 @@ func newWorld(o Options) *world {
 	w.settings = drawSettings(o.Seed, rand.New(rand.NewPCG(o.Seed, 0x11fe)))
 	w.reseed(forFounding)
 	w.offset.Store(int64(time.Until(w.settings.Birth)))
-	w.report = Report{Settings: fmt.Sprintf("%+v", w.settings), Happened: map[string]int{}}
+	w.report = Report{Settings: fmt.Sprintf("%+v", w.settings), Excuses: map[string]int{}, Happened: map[string]int{}}
 	w.repo = backup.Open(objstore.Dir(o.Backups))
 	return w
 }
@@ -137,7 +162,7 @@ func (w *world) live(story func()) Report {
 	}
 	w.cluster.Close()
 	for _, problem := range w.cluster.Problems() {
-		w.violate("%s", problem)
+		w.violate(BrokenPromise, "%s", problem)
 	}
 	return w.report
 }
@@ -156,26 +181,6 @@ func (w *world) now() time.Time { return time.Now().Add(time.Duration(w.offset.L
 // note adds a line to the history. Nodes may call it.
 func (w *world) note(format string, args ...any) {
 	fmt.Fprintf(w.History, "%s %s\n", w.now().Format(stampLayout), fmt.Sprintf(format, args...))
-}
-
-// violationsMax keeps a report short: later violations mostly follow from the first.
-const violationsMax = 5
-
-// violate records a broken promise, which ends the life after this step. Nodes may call it.
-func (w *world) violate(format string, args ...any) {
-	violation := fmt.Sprintf(format, args...)
-	w.note("VIOLATION: %s", violation)
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if len(w.report.Violations) < violationsMax {
-		w.report.Violations = append(w.report.Violations, w.now().Format(stampLayout)+" "+violation)
-	}
-}
-
-func (w *world) failed() bool {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return len(w.report.Violations) > 0
 }
 
 func (w *world) happened(event string) { w.report.Happened[event]++ }
@@ -217,6 +222,7 @@ func (w *world) tend() {
 		}
 	}
 	w.observeFaults()
+	w.lookForRecovery()
 }
 
 // await polls until nothing is pending, and reports a violation if that takes too long. pending
@@ -229,7 +235,7 @@ func (w *world) await(patience, every time.Duration, pending func() string) bool
 			return true
 		}
 		if time.Since(began) > patience {
-			w.violate("after %s: %s", patience, reason)
+			w.violate(SlowWork, "after %s: %s", patience, reason)
 			break
 		}
 		time.Sleep(every)
@@ -265,6 +271,6 @@ func (w *world) judge(t *table, partition string, found map[string]string, cover
 	w.report.Judged += j.judged
 	w.report.Excused += j.excused
 	if len(j.wrong) > 0 {
-		w.violate("%d wrong rows, such as %s", len(j.wrong), j.wrong[0])
+		w.violate(WrongData, "%d wrong rows, such as %s", len(j.wrong), j.wrong[0])
 	}
 }

@@ -121,7 +121,11 @@ func simulate(t *testing.T, o Options, run func(Options) Report) (r Report) {
 		r = run(o)
 	})
 	t.Logf("seed %d: %s", o.Seed, r.Settings)
-	t.Logf("%d steps, %d rows judged and %d excused, healed within %s: %v", r.Steps, r.Judged, r.Excused, r.Healing.Round(time.Second), r.Happened)
+	// scripts/soak.sh reads the next line.
+	t.Logf("%d of %d requests had to succeed (%d %%); %d steps, %d rows judged and %d excused, healed within %s",
+		r.HadToSucceed(), r.Requests, 100*r.HadToSucceed()/max(r.Requests, 1), r.Steps, r.Judged, r.Excused, r.Healing.Round(time.Second))
+	t.Logf("excuses: %v", r.Excuses)
+	t.Logf("events: %v", r.Happened)
 	for _, v := range r.Violations {
 		t.Errorf("violation: %s", v)
 	}
@@ -131,6 +135,22 @@ func simulate(t *testing.T, o Options, run func(Options) Report) (r Report) {
 		must(t, os.Remove(path))
 	}
 	return r
+}
+
+// Seeds for scenarios, by the shape of their cluster.
+const (
+	threeReplicas = 1
+	oneNode       = 2
+	fiveNodes     = 3
+)
+
+// scenario founds a cluster, and runs a story in place of random eras.
+func scenario(t *testing.T, seed uint64, story func(*world)) Report {
+	t.Helper()
+	return simulate(t, Options{Seed: seed, Eras: 1}, func(o Options) Report {
+		w := newWorld(o)
+		return w.live(func() { story(w) })
+	})
 }
 
 func TestSeed(t *testing.T) {

@@ -44,7 +44,7 @@ func (w *world) limitUser() {
 		return
 	}
 	if _, retryAfter := w.appendAs(u); retryAfter > 0 {
-		w.violate("%s is refused after its limit was lifted", u.name)
+		w.violate(BrokenPromise, "%s is refused after its limit was lifted", u.name)
 	}
 }
 
@@ -58,9 +58,9 @@ func (w *world) exceedLimit(u limitedUser, rate int64) {
 		case bytes == 0 && retryAfter == 0:
 			return // after a fault, the debt is unknown
 		case bytes > 0 && float64(accepted) > allowed:
-			w.violate("%s is admitted after %d bytes, although its limit allows %.0f", u.name, accepted, allowed)
+			w.violate(BrokenPromise, "%s is admitted after %d bytes, although its limit allows %.0f", u.name, accepted, allowed)
 		case retryAfter > 0 && obeyed:
-			w.violate("%s is refused although it has no debt", u.name)
+			w.violate(BrokenPromise, "%s is refused although it has no debt", u.name)
 		}
 		accepted += bytes
 		obeyed = retryAfter > 0 && w.chance(2)

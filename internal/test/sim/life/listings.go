@@ -186,7 +186,7 @@ func (w *world) checkListing(s *search, list listing, allowed, required func(str
 	found, want := list.items(got), addShares(counted, list.shares)
 	for _, item := range slices.Concat(slices.Sorted(maps.Keys(found)), slices.Sorted(maps.Keys(want))) {
 		if found[item] < want[item].least || found[item] > want[item].most {
-			w.violate("%s of %s for the tenant %q at %d replicas has %v for %q, and the model %v", list.route, s.text, s.tenant, s.asked, found[item], item, want[item])
+			w.violate(WrongData, "%s of %s for the tenant %q at %d replicas has %v for %q, and the model %v", list.route, s.text, s.tenant, s.asked, found[item], item, want[item])
 			return
 		}
 		w.happened(map[bool]string{true: "exact item of a listing", false: "bounded item of a listing"}[want[item].least == want[item].most])

@@ -3,7 +3,6 @@ package life
 import (
 	"encoding/binary"
 	"errors"
-	"net/http"
 	"path"
 	"slices"
 	"strconv"
@@ -107,7 +106,7 @@ func (w *world) acceptLogs(m *machine, logs []string) {
 		isNamed := func(flip vitalFlip) bool { return flip.path == path.Join(dataDir, name) }
 		i := slices.IndexFunc(m.vital, isNamed)
 		if i < 0 {
-			w.violate("machine %d refuses to start for damage in %s, in which no bit has flipped", m.index, name)
+			w.violate(BrokenPromise, "machine %d refuses to start for damage in %s, in which no bit has flipped", m.index, name)
 			return
 		}
 		if excuse := m.vital[i].accepted; excuse != nil {
@@ -135,7 +134,7 @@ func (w *world) startDamaged(m *machine) {
 	w.catalog = found
 	w.checkNewTablesAreEmpty()
 	if stopped {
-		w.violate("machine %d was stopped cleanly with catalog version %d, and has started with version %d", m.index, known, found)
+		w.violate(WrongData, "machine %d was stopped cleanly with catalog version %d, and has started with version %d", m.index, known, found)
 		return
 	}
 	w.replace(m)
@@ -153,8 +152,8 @@ func (w *world) checkNewTablesAreEmpty() {
 		}
 		w.define("TRUNCATE " + name)
 		got := w.execute(statement{text: "SELECT * FROM " + name + " LIMIT 1", level: w.all()})
-		if got.status != http.StatusOK || len(got.rows) > 0 {
-			w.violate("a new table is not empty, so it has the rows of another: %s: %.200q", got, got.rows)
+		if w.succeeded(got) && len(got.rows) > 0 {
+			w.violate(WrongData, "a new table is not empty, so it has the rows of another: %s: %.200q", got, got.rows)
 		}
 	}
 }

@@ -34,13 +34,8 @@ func TestAcceptedLog(t *testing.T) {
 			w.stop(m)
 			w.damageEachChunk(m)
 			w.start(m)
-			refusal, ok := errors.AsType[*storage.DamagedLogsError](w.awaitExit(m))
-			if !ok {
-				t.Error("the node has not refused its logs")
-				return
-			}
 			node := m.id
-			w.acceptLogs(m, refusal.Logs)
+			w.acceptLogs(m, w.refusedLogs(m))
 			w.awaitStart(m)
 			repeat(20, "get a value", (*world).getValue)
 			w.heal()
@@ -60,14 +55,20 @@ func (w *world) damageEachChunk(m *machine) {
 	for _, f := range slices.DeleteFunc(d.Files(rowsDir), func(f disk.File) bool { return !isStoreLog(f) }) {
 		for _, end := range chunkEnds(f) {
 			if err := d.FlipBit(f.Path, 8*end-1); err != nil {
-				w.violate("cannot damage %s: %v", f.Path, err)
+				w.violate(BrokenPromise, "cannot damage %s: %v", f.Path, err)
 			}
 		}
 		w.excuseDamage(m, f)
 	}
 }
 
-func (w *world) awaitExit(m *machine) error {
+// refusedLogs waits until a node refuses to start, and returns the logs that the node names.
+func (w *world) refusedLogs(m *machine) []string {
 	w.await(time.Minute, time.Second, func() string { return pendingUnless(m.hasExited(), "the node has not exited") })
-	return m.takeExit()
+	refusal, ok := errors.AsType[*storage.DamagedLogsError](m.takeExit())
+	if !ok {
+		w.violate(BrokenPromise, "the node has not refused its logs")
+		return nil
+	}
+	return refusal.Logs
 }

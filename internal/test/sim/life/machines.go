@@ -36,14 +36,13 @@ type machine struct {
 
 	stoppedCleanly bool // and is still down
 
-	last      faultTimes
+	troubles  troubles
 	hangBegan time.Time
 	leaving   bool // its node is being decommissioned, and stops by itself when that is done
 	replaced  bool // its node is given up, and the successor has not joined yet
 
 	damaged bool        // a bit has flipped, or the disk was lost, since the last healing
-	flipped bool        // a bit has flipped on its present disk since then
-	hidden  bool        // and the node's caches may hide that
+	hidden  bool        // a bit has flipped since the node's start, and its caches may hide that
 	vital   []vitalFlip // on its present disk
 	doubted []func()    // excuse the loss of rows, once the operator accepts that loss
 	started time.Time   // of the node
@@ -71,7 +70,7 @@ type vitalFlip struct {
 func (m *machine) fragile() bool { return len(m.vital) > 0 }
 
 // connected reports whether the node, if it is up, can take part in a change of the catalog.
-func (m *machine) connected() bool { return !m.cutOff && time.Now().After(m.last.hung) }
+func (m *machine) connected() bool { return !m.cutOff && time.Now().After(m.troubles.hung.seen) }
 
 // buildMachines makes one machine more than the cluster has nodes, so that a node can join.
 func (w *world) buildMachines() {
@@ -195,6 +194,7 @@ func (w *world) start(machines ...*machine) {
 		m.stoppedCleanly = false
 		m.hidden = false
 		m.started = time.Now()
+		m.troubles.scrub = scrubWatch{since: m.started}
 		m.work.restart()
 		all.Go(func() { w.cluster.Enter(m.index) }) // a fatal error ends the goroutine that opens a node
 	}
@@ -226,7 +226,7 @@ func (w *world) markDown(m *machine) {
 }
 
 func (w *world) markAway(m *machine) {
-	m.last.away = time.Now()
+	m.troubles.away.seen = time.Now()
 	w.troubled = time.Now()
 }
 
@@ -243,7 +243,7 @@ func (w *world) handleExits() {
 		case errors.As(err, &gone) && gone.Kind == client.KindDecommission:
 			w.retire(m)
 		case !m.fragile():
-			w.violate("the node of machine %d has exited, and the manual gives no reason for that: %v", m.index, err)
+			w.violate(BrokenPromise, "the node of machine %d has exited, and the manual gives no reason for that: %v", m.index, err)
 		case m.member:
 			w.happened("exit after damage")
 			w.acceptLogsOrReplace(m, err)
@@ -261,7 +261,7 @@ func (w *world) retire(m *machine) {
 	m.catalog = 0
 	m.member = false
 	m.leaving = false
-	m.flipped = false
+	m.troubles.flipped = nil
 	m.vital = nil
 }
 
@@ -291,7 +291,7 @@ func (l nodeLog) Handle(_ context.Context, r slog.Record) error {
 	})
 	l.w.note("    node %d %s %s", l.machine, r.Level, line)
 	if panicked {
-		l.w.violate("the node of machine %d has recovered from a panic: %s", l.machine, line)
+		l.w.violate(BrokenPromise, "the node of machine %d has recovered from a panic: %s", l.machine, line)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package life
 
 import (
+	"encoding/binary"
 	"math/rand/v2"
 	"regexp"
 
@@ -11,7 +12,7 @@ import (
 // readable in a file, unless a part of it happens to repeat earlier bytes. A file therefore counts
 // as holding a marker if it has any one of its three pieces.
 const (
-	markerPiece  = 8
+	markerPiece  = 8 // the bytes of a uint64
 	markerLength = 3 * markerPiece
 	letters      = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
 )
@@ -29,10 +30,10 @@ var eventLabel = regexp.MustCompile(`~(e\d+)~(\w{24})`)
 
 // markersIn returns those of some markers that files hold.
 func markersIn(markers []string, files ...disk.File) map[string]bool {
-	pieces := make(map[[markerPiece]byte]string, 3*len(markers))
+	pieces := make(map[uint64]string, 3*len(markers))
 	for _, marker := range markers {
 		for at := 0; at < markerLength; at += markerPiece {
-			pieces[[markerPiece]byte([]byte(marker[at:]))] = marker
+			pieces[binary.LittleEndian.Uint64([]byte(marker[at:]))] = marker
 		}
 	}
 	held := map[string]bool{}
@@ -46,7 +47,7 @@ func markersIn(markers []string, files ...disk.File) map[string]bool {
 			if run < markerPiece {
 				continue
 			}
-			if marker, ok := pieces[[markerPiece]byte(file.Content[i+1-markerPiece:])]; ok {
+			if marker, ok := pieces[binary.LittleEndian.Uint64(file.Content[i+1-markerPiece:])]; ok {
 				held[marker] = true
 			}
 		}

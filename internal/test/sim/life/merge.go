@@ -110,7 +110,7 @@ func (w *world) mergeTable(id uint32, patience time.Duration) (interrupted bool)
 		delete(w.offline, id)
 	case refused:
 		if w.expect(got, http.StatusConflict) && !bytes.Contains(got.body, []byte("--as "+old.name)) {
-			w.violate("a merge is refused without the steps to take: %s", got)
+			w.violate(BrokenPromise, "a merge is refused without the steps to take: %s", got)
 		}
 	case w.expect(got, http.StatusOK) && done:
 		w.happened("merged table")

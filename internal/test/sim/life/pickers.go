@@ -69,12 +69,12 @@ func (w *world) fillPicker() {
 			allowed = t.partitions[item] != nil && s.mayRead(item)
 		}
 		if !allowed {
-			w.violate("%s of %.200s has %.40q", route, s.text, item)
+			w.violate(WrongData, "%s of %.200s has %.40q", route, s.text, item)
 		}
 	}
 	for item, events := range expected {
 		if events.least > 0 && !sampled && response.Warnings == nil && !slices.Contains(items, item) {
-			w.violate("%s of %.200s lacks %.40q", route, s.text, item)
+			w.violate(WrongData, "%s of %.200s lacks %.40q", route, s.text, item)
 		}
 	}
 }

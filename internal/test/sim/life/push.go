@@ -213,11 +213,11 @@ func (w *world) sendBatch(b *batch, leaves bool) bool {
 func (w *world) checkPushed(t *table, l *pushedLine, e client.Event) {
 	text, metadata := splitStored(e.Data)
 	if text != l.text || !maps.Equal(metadata, l.metadata) {
-		w.violate("line %s of %s is stored as %.300s, and was pushed as %q with %s", l.key, l.stream, e.Data, l.text, l.metadata)
+		w.violate(WrongData, "line %s of %s is stored as %.300s, and was pushed as %q with %s", l.key, l.stream, e.Data, l.text, l.metadata)
 	}
 	for _, key := range l.earlier {
 		if r := t.partitions[l.stream][key]; r != nil && r.id != "" && compareEvents(client.Event{ID: r.id}, e) >= 0 {
-			w.violate("lines of one instant are out of order: %s of %s was pushed after %s", l.key, l.stream, key)
+			w.violate(WrongData, "lines of one instant are out of order: %s of %s was pushed after %s", l.key, l.stream, key)
 		}
 	}
 }

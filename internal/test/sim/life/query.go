@@ -183,7 +183,7 @@ func (w *world) readMatches(s *search, drawBound func() time.Time) {
 		s.query.Set("cursor", got.header.Get("Dunlin-Next"))
 	}
 	if !slices.IsSortedFunc(events, order) {
-		w.violate("the events are out of order: %s", s.text)
+		w.violate(WrongData, "the events are out of order: %s", s.text)
 	}
 	required := between(from, before)
 	if s.query.Get("cursor") != "" && len(events) > 0 {
@@ -309,14 +309,14 @@ func (w *world) judgeChart(s *search, m measure, label string, c chart) {
 		for group, want := range t.evaluate(m, s.filter, label, between(at.Add(1-window), at.Add(1)), by) {
 			key := pointKey{group, at.UnixMilli()}
 			if value := found[key]; value < want.least*(1-1e-9) || value > want.most*(1+1e-9) {
-				w.violate("%.300s at %d replicas has %v for %.40q at %s, and the model %v", s.query.Get("query"), s.asked, value, group, at, want)
+				w.violate(WrongData, "%.300s at %d replicas has %v for %.40q at %s, and the model %v", s.query.Get("query"), s.asked, value, group, at, want)
 			}
 			w.happened(map[bool]string{true: "exact point", false: "bounded point"}[want.least == want.most])
 			delete(found, key)
 		}
 	}
 	if len(found) > 0 {
-		w.violate("%.300s has points without events: %v", s.query.Get("query"), found)
+		w.violate(WrongData, "%.300s has points without events: %v", s.query.Get("query"), found)
 	}
 }
 

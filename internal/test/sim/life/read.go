@@ -25,7 +25,7 @@ func (w *world) recognize(t *table, stream string, e client.Event) (key, marker 
 	label := eventLabel.FindSubmatch(e.Data)
 	id, err := event.ParseID(e.ID)
 	if label == nil || err != nil {
-		w.violate("%.40q has an event that nobody sent: %s %.200s", stream, e.ID, e.Data)
+		w.violate(WrongData, "%.40q has an event that nobody sent: %s %.200s", stream, e.ID, e.Data)
 		return e.ID, "an unknown value"
 	}
 	key, marker = string(label[1]), string(label[2])
@@ -34,10 +34,10 @@ func (w *world) recognize(t *table, stream string, e client.Event) (key, marker 
 		return key, marker // judge reports it
 	}
 	if at := id.Time(); at.Before(r.at.from) || at.After(r.at.to) || r.id != "" && r.id != e.ID {
-		w.violate("event %s of %.40q has the id %s, of %s; %s", key, stream, e.ID, at, r)
+		w.violate(WrongData, "event %s of %.40q has the id %s, of %s; %s", key, stream, e.ID, at, r)
 	}
 	if v := r.find(marker); v != nil && v.payload != "" && v.payload != string(e.Data) {
-		w.violate("event %s of %.40q has the data %.200s, and was sent with %.200s", key, stream, e.Data, v.payload)
+		w.violate(WrongData, "event %s of %.40q has the data %.200s, and was sent with %.200s", key, stream, e.Data, v.payload)
 	}
 	if l := w.lines[key]; l != nil {
 		w.checkPushed(t, l, e)
@@ -53,7 +53,7 @@ func (w *world) recognizeAll(t *table, stream string, events []client.Event) map
 	for _, e := range events {
 		key, marker := w.recognize(t, stream, e)
 		if found[key] != "" {
-			w.violate("a read of %.40q has event %s twice", stream, key)
+			w.violate(WrongData, "a read of %.40q has event %s twice", stream, key)
 		}
 		found[key] = marker
 	}
@@ -144,7 +144,7 @@ func (w *world) checkStream(r *request, stream string, covers func(string, *row)
 		slices.Reverse(events)
 	}
 	if !slices.IsSortedFunc(events, compareEvents) {
-		w.violate("the events are out of order: %s", r)
+		w.violate(WrongData, "the events are out of order: %s", r)
 	}
 	t := w.table(eventsTable)
 	found := w.recognizeAll(t, stream, events)
@@ -283,12 +283,12 @@ func (w *world) checkStreamList(names []string, prefix string, by reader) {
 	for i, name := range names {
 		known := t.partitions[name] != nil || !isModelled(name)
 		if !known || !strings.HasPrefix(name, prefix) || i > 0 && names[i-1] >= name {
-			w.violate("the list of streams with the prefix %q has %.40q out of place", prefix, name)
+			w.violate(WrongData, "the list of streams with the prefix %q has %.40q out of place", prefix, name)
 		}
 	}
 	for _, name := range t.names() {
 		if strings.HasPrefix(name, prefix) && !slices.Contains(names, name) && !t.mayBeEmpty(name, by) {
-			w.violate("the list of streams at %d replicas lacks %.40q, which has the %s", by.asked, name, t.certainRow(name, by))
+			w.violate(WrongData, "the list of streams at %d replicas lacks %.40q, which has the %s", by.asked, name, t.certainRow(name, by))
 		}
 	}
 }

@@ -18,6 +18,6 @@ func (w *world) probeForData(m *machine) {
 	}
 	joining := func(member admin.Member) bool { return member.Self && member.State == string(ring.Joining) }
 	if status := w.status(m); status != nil && slices.ContainsFunc(status.Members, joining) {
-		w.violate("machine %d passes the probe for data while it is joining", m.index)
+		w.violate(BrokenPromise, "machine %d passes the probe for data while it is joining", m.index)
 	}
 }

@@ -102,7 +102,7 @@ func (c *tailCheck) add(line tailLine) {
 	text, _, _ := strings.Cut(line.After, "~")
 	at, err := time.Parse(time.RFC3339Nano, text)
 	if err != nil {
-		c.w.violate("the cursor %s does not begin with a time: %s", line.After, c.request)
+		c.w.violate(BrokenPromise, "the cursor %s does not begin with a time: %s", line.After, c.request)
 	}
 	for _, name := range c.pending {
 		c.passed[name] = at
@@ -114,7 +114,7 @@ func (c *tailCheck) addEvent(line tailLine) {
 	name, _ := nameOf(line.Stream, line.Data)
 	c.pending = append(c.pending, name)
 	if c.batch > 0 && len(c.pending) == c.batch+1 {
-		c.w.violate("a tail has more than %d events between two watermarks: %s", c.batch, c.request)
+		c.w.violate(BrokenPromise, "a tail has more than %d events between two watermarks: %s", c.batch, c.request)
 	}
 	r := c.w.tables[eventsTable].event(name)
 	if r == nil || c.w.failed() { // the caller reports an unknown event
@@ -127,7 +127,7 @@ func (c *tailCheck) addEvent(line tailLine) {
 	case r.mayComeAgain(watermark):
 		c.w.happened("event that was written again")
 	default:
-		c.w.violate("a tail repeats event %s of %.40q, which was not written again after the watermark %s: %s; %s",
+		c.w.violate(WrongData, "a tail repeats event %s of %.40q, which was not written again after the watermark %s: %s; %s",
 			name.key, name.stream, watermark.Format(stampLayout), c.request, r)
 	}
 }

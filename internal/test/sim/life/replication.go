@@ -35,7 +35,7 @@ func (w *world) alterKeyspaces() {
 		}
 		for _, k := range layout.Keyspaces {
 			if want, asked := wanted[k.Keyspace]; asked && k.Strategy != want || k.ReplicationFactor != w.settings.Replicas {
-				w.violate("keyspace %s has %s with %d replicas, after %q was asked for", k.Keyspace, k.Strategy, k.ReplicationFactor, want)
+				w.violate(BrokenPromise, "keyspace %s has %s with %d replicas, after %q was asked for", k.Keyspace, k.Strategy, k.ReplicationFactor, want)
 			}
 		}
 		w.moving--
@@ -71,7 +71,7 @@ func (w *world) abortReplication() {
 		}
 		queued := slices.ContainsFunc(status.ReplicationChanges, func(c client.ReplicationChange) bool { return !c.InLastStep() })
 		if queued || status.Change != nil && status.Change.Phase != string(ring.Flipped) {
-			w.violate("a change of replication has outlasted its abort: %s", mustJSON(status.ReplicationChanges))
+			w.violate(BrokenPromise, "a change of replication has outlasted its abort: %s", mustJSON(status.ReplicationChanges))
 		}
 		w.happened("abort of replication")
 		return true

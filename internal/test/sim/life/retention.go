@@ -119,11 +119,11 @@ func (w *world) listRules() (rules []client.RetentionRule, ok bool) {
 		prefix := strings.TrimSuffix(r.Streams, "*")
 		listed[prefix] = r.Days
 		if r.Cutoff.After(t.ruleCutoff(prefix, w.now().Add(time.Second))) {
-			w.violate("a retention rule has a later cutoff than its period asks for: %s", mustJSON(r))
+			w.violate(WrongData, "a retention rule has a later cutoff than its period asks for: %s", mustJSON(r))
 		}
 	}
 	if !maps.Equal(listed, t.rules) {
-		w.violate("the retention rules are %v, and the operator has set %v", listed, t.rules)
+		w.violate(WrongData, "the retention rules are %v, and the operator has set %v", listed, t.rules)
 	}
 	return list.Rules, true
 }

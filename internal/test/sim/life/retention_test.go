@@ -31,7 +31,7 @@ func TestRulesAfterARestore(t *testing.T) {
 			}
 			w.restoreTable(w.backups[0], eventsTable)
 			if n := w.renewRules(); n != 1 {
-				w.violate("the restore has suspended %d rules, want 1", n)
+				w.violate(BrokenPromise, "the restore has suspended %d rules, want 1", n)
 			}
 			due := w.now()
 			w.await(healPatience, 10*time.Second, w.unappliedSince(due))
@@ -56,6 +56,6 @@ func (w *world) checkPreview() {
 	var plan client.RetentionChanged
 	w.fetch(adminRequest(nil, http.MethodPost, rulesPath, client.RetentionChange{Streams: "web/*", Retention: "7d", DryRun: true}), &plan)
 	if len(losing) == 0 || plan.Deletes == nil || plan.Deletes.Streams != len(losing) {
-		w.violate("%v lose events, and the preview is %s", losing, mustJSON(plan))
+		w.violate(BrokenPromise, "%v lose events, and the preview is %s", losing, mustJSON(plan))
 	}
 }

@@ -75,10 +75,12 @@ func (w *world) writeRows() {
 	}
 	markers := map[*row]string{}
 	var inserts []string
+	var only partitionKey
 	for range oneOf(w.draw, 1, 1, 3, 8) {
 		partition, clustering := w.drawPartition(), w.drawClustering(t)
 		r := cqlRow(t, partition, clustering)
 		if markers[r] == "" { // the writes of a batch have one timestamp
+			only = keyOf(t.name, partition)
 			markers[r] = randomText(w.draw, markerLength)
 			inserts = append(inserts, fmt.Sprintf("%s USING TTL %d", w.insert(t, partition, clustering, markers[r]), ttl/time.Second))
 		}
@@ -86,9 +88,10 @@ func (w *world) writeRows() {
 	text := inserts[0]
 	if len(inserts) > 1 {
 		text = oneOf(w.draw, "BEGIN BATCH ", "BEGIN UNLOGGED BATCH ") + strings.Join(inserts, "; ") + "; APPLY BATCH"
+		only = partitionKey{}
 	}
 	began := w.now()
-	got := w.execute(statement{text: text, level: w.drawLevel()})
+	got := w.execute(statement{text: text, level: w.drawLevel(), partition: only})
 	if w.refusedAsTooOld(got, t, markers) {
 		return
 	}
@@ -125,7 +128,7 @@ func (w *world) writeRowIf() {
 		text = fmt.Sprintf("DELETE FROM %s WHERE k = %s AND c = %d IF EXISTS", t.name, quote(partition), clustering)
 	}
 	began := w.now()
-	got := w.execute(statement{text: text, level: w.quorum()})
+	got := w.execute(statement{text: text, level: w.quorum(), partition: keyOf(t.name, partition)})
 	r := cqlRow(t, partition, clustering)
 	p := promise{}
 	if w.succeeded(got) {
@@ -159,7 +162,8 @@ func (w *world) deleteRows() {
 	t := w.table(oneOf(w.draw, readingsTable, itemsTable))
 	partition := w.drawPartition()
 	slice, covers := w.drawSlice(t)
-	got := w.execute(statement{text: fmt.Sprintf("DELETE FROM %s WHERE k = %s%s", t.name, quote(partition), slice), level: w.drawLevel()})
+	text := fmt.Sprintf("DELETE FROM %s WHERE k = %s%s", t.name, quote(partition), slice)
+	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(t.name, partition)})
 	t.age(w.now())
 	var clustering int64
 	_, notOneRow := fmt.Sscanf(slice, " AND c = %d", &clustering)
@@ -182,7 +186,8 @@ func (w *world) increment() {
 		return
 	}
 	text := fmt.Sprintf("UPDATE %s SET v = v + %d WHERE k = %s", t.name, int64(1)<<bit, quote(partition))
-	v := w.version(counted, w.promiseOf(w.execute(statement{text: text, level: w.drawLevel()}), t))
+	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(t.name, partition)})
+	v := w.version(counted, w.promiseOf(got, t))
 	v.unnamed = true
 	r := t.row(partition, strconv.Itoa(bit))
 	r.versions = append(r.versions, v)
@@ -193,7 +198,7 @@ func (w *world) appendByCQL() {
 	d.id = event.KeyID(d.time, []byte(d.marker)).String()
 	began := w.now()
 	text := fmt.Sprintf("INSERT INTO %s (stream, id, data) VALUES (%s, %s, %s)", eventsTable, quote(d.stream), d.id, quote(d.data))
-	got := w.execute(statement{text: text, level: w.drawLevel()})
+	got := w.execute(statement{text: text, level: w.drawLevel(), partition: keyOf(eventsTable, d.stream)})
 	t := w.table(eventsTable)
 	if got.status != http.StatusBadRequest || !w.mayBeTooOld(d) {
 		w.stored(d, w.promiseOf(got, t), began)
@@ -218,7 +223,7 @@ func (w *world) recognizeRows(t *table, rows [][]string) map[string]map[string]s
 			found[partition] = map[string]string{}
 		}
 		if found[partition][key] != "" || value == "" {
-			w.violate("%s %.40q row %s comes twice, or without its value", t.name, partition, key)
+			w.violate(WrongData, "%s %.40q row %s comes twice, or without its value", t.name, partition, key)
 		}
 		found[partition][key] = value
 	}
@@ -261,6 +266,7 @@ func (w *world) readPartition() {
 		s.level = level{"serial", w.settings.quorum()}
 	}
 	s.text = fmt.Sprintf("%s WHERE %s = %s%s", selectAll(t), key, quote(partition), slice)
+	s.partition = keyOf(t.name, partition)
 	began := w.now()
 	if got := w.execute(s); w.succeeded(got) {
 		t.age(w.now())
@@ -289,7 +295,7 @@ func (w *world) scanTable() {
 	for _, rows := range found {
 		for key, marker := range rows {
 			if tagOf(marker) != tag {
-				w.violate("row %s has another tag than the query: %s", key, s.text)
+				w.violate(WrongData, "row %s has another tag than the query: %s", key, s.text)
 			}
 		}
 	}

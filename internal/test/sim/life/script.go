@@ -29,6 +29,7 @@ const (
 	forReading
 	forStrike
 	forAside
+	forRing
 )
 
 func newDice(seed, stream uint64) dice {
@@ -62,8 +63,7 @@ const (
 )
 
 // liveEra takes the steps of one era. It begins on a whole minute, however long the healing has taken.
-func (w *world) liveEra() {
-	people, hardware := w.drawEmphasis()
+func (w *world) liveEra(people, hardware []action) {
 	actions := slices.Concat(people, hardware)
 	w.scheduled = time.Now().Truncate(time.Minute).Add(time.Minute)
 	for left := w.Era; left > 0 && !w.failed(); {

@@ -28,7 +28,7 @@ func (w *world) shipped(drafts []*draft, refused int, p promise, got *response) 
 	}
 	succeeded := w.expect(got, http.StatusOK, http.StatusNoContent)
 	if succeeded && (refused < invalid || refused > invalid+old) {
-		w.violate("%d records were refused, of %d invalid and %d old records: %s", refused, invalid, old, got)
+		w.violate(BrokenPromise, "%d records were refused, of %d invalid and %d old records: %s", refused, invalid, old, got)
 	}
 	for _, d := range drafts {
 		d.exact = d.exact && d.line != nil // the other formats wrap the data
@@ -133,7 +133,7 @@ func (w *world) rejectedRecords(got *response) int {
 	var result logs.ExportLogsServiceResponse
 	if got.status == http.StatusOK {
 		if err := unmarshal(got.body, &result); err != nil {
-			w.violate("the response is not OTLP: %v: %s", err, got)
+			w.violate(BrokenPromise, "the response is not OTLP: %v: %s", err, got)
 		}
 	}
 	return int(result.GetPartialSuccess().GetRejectedLogRecords())

@@ -146,7 +146,7 @@ func TestSealedEventsGainSynopses(t *testing.T) {
 			w.upgrade(func() {
 				w.askJournals(10)
 				if files := w.synopsisFiles(); files > 0 {
-					w.violate("there are %d files of synopses, although a member could not read them", files)
+					w.violate(BrokenPromise, "there are %d files of synopses, although a member could not read them", files)
 				}
 			})
 			w.askJournals(15)
@@ -160,7 +160,7 @@ func TestSealedEventsGainSynopses(t *testing.T) {
 				return pendingUnless(known && runs == 0, "some runs still lack synopses")
 			})
 			if w.synopsisFiles() == 0 {
-				w.violate("no run lacks synopses, and no file has any")
+				w.violate(BrokenPromise, "no run lacks synopses, and no file has any")
 			}
 			w.askJournals(30)
 			w.searchRareWord()

@@ -138,7 +138,7 @@ func (w *world) checkCutoffs(status *admin.Status) {
 			continue
 		}
 		if listed.Floor.After(t.cutoff) {
-			w.violate("the retention cutoff of %s is %s, and no retention period has asked for more than %s", name, listed.Floor, t.cutoff)
+			w.violate(WrongData, "the retention cutoff of %s is %s, and no retention period has asked for more than %s", name, listed.Floor, t.cutoff)
 		}
 		// A cutoff above the one that is due is about to fall, or has fallen on other nodes.
 		cutoff := slices.MinFunc([]time.Time{*listed.Floor, t.dueCutoff(w.now())}, time.Time.Compare)

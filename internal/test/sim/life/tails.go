@@ -61,7 +61,7 @@ func (w *world) checkTail(r *request, includes func(stream string) bool) {
 		}
 		key, marker := w.recognize(t, e.Stream, e.Event)
 		if known := t.partitions[e.Stream][key]; known == nil || known.find(marker) == nil || !includes(e.Stream) {
-			w.violate("a tail has event %s of %.40q, which was refused or is not asked for: %s", key, e.Stream, r)
+			w.violate(WrongData, "a tail has event %s of %.40q, which was refused or is not asked for: %s", key, e.Stream, r)
 		}
 		if found[e.Stream] == nil {
 			found[e.Stream] = map[string]bool{}
@@ -75,7 +75,7 @@ func (w *world) checkTail(r *request, includes func(stream string) bool) {
 	for _, name := range slices.DeleteFunc(t.names(), func(name string) bool { return !includes(name) }) {
 		for _, key := range slices.Sorted(maps.Keys(t.partitions[name])) {
 			if row := t.partitions[name][key]; !found[name][key] && !row.mayShow("", by) {
-				w.violate("a tail at %d replicas has passed event %s of %.40q without it: %s; %s", asked, key, name, r, row)
+				w.violate(WrongData, "a tail at %d replicas has passed event %s of %.40q without it: %s; %s", asked, key, name, r, row)
 				return
 			}
 		}
@@ -145,7 +145,7 @@ func (w *world) follow(r *request, until time.Time) (events []matchLine, complet
 		}
 	}
 	if owed {
-		w.violate("a tail has not caught up after %d empty polls, although enough healthy replicas were in reach (%s): %s", empty, w.describeFaults(), r)
+		w.violate(SlowWork, "a tail has not caught up after %d empty polls, although enough healthy replicas were in reach (%s): %s", empty, w.describeFaults(), r)
 	}
 	return events, false
 }

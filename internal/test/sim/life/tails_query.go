@@ -41,7 +41,7 @@ func (w *world) tailLines() {
 	}
 	for _, l := range w.sightings(s) {
 		if l.certain && !came[l.pushedLine] {
-			w.violate("a tail of %s at %d replicas has passed line %s of %s without it", query.text, s.asked, l.key, l.stream)
+			w.violate(WrongData, "a tail of %s at %d replicas has passed line %s of %s without it", query.text, s.asked, l.key, l.stream)
 			return
 		}
 	}
@@ -92,7 +92,9 @@ func (w *world) watchLines() {
 // dialSocket returns nil if the handshake has failed.
 func (w *world) dialSocket(r *request) *websocket.Conn {
 	got := &response{request: r, err: errNoNode}
-	if r.to = w.anyNode(); r.to == nil {
+	r.to = w.anyNode()
+	w.count(w.demandOf(r))
+	if r.to == nil {
 		w.explainResponse(got, 0)
 		return nil
 	}
@@ -133,12 +135,12 @@ func (w *world) readSocket(socket *websocket.Conn, s *search, query stage, owed 
 			Dropped []json.RawMessage `json:"dropped_entries"`
 		}
 		if w.decode(got, text, &message) && len(message.Dropped) > 0 {
-			w.violate("a live tail has dropped entries: %s", got)
+			w.violate(WrongData, "a live tail has dropped entries: %s", got)
 		}
 		for _, stream := range message.Streams {
 			for _, l := range w.judgeEntries(s, query, got, stream) {
 				if r := w.tables[eventsTable].event(eventName{l.stream, l.key}); r == nil || came[l] && !r.mayComeAgain(time.Time{}) {
-					w.violate("a live tail has line %s of %s, which was not written, or not as often: %v", l.key, l.stream, r)
+					w.violate(WrongData, "a live tail has line %s of %s, which was not written, or not as often: %v", l.key, l.stream, r)
 				}
 				came[l] = true
 				delete(owed, l)

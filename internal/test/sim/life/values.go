@@ -18,12 +18,13 @@ func (w *world) drawKey() (bucket, key string) {
 
 // valueRequest addresses a value in the path or in the query.
 func (w *world) valueRequest(method, bucket, key string) *request {
-	if w.chance(2) {
-		return newRequest(method, "/v1/kv/"+url.PathEscape(bucket)+"/"+url.PathEscape(key))
+	r := newRequest(method, "/v1/kv/"+url.PathEscape(bucket)+"/"+url.PathEscape(key))
+	if !w.chance(2) {
+		r.path = "/v1/kv"
+		r.query.Set("bucket", bucket)
+		r.query.Set("key", key)
 	}
-	r := newRequest(method, "/v1/kv")
-	r.query.Set("bucket", bucket)
-	r.query.Set("key", key)
+	r.partition = keyOf(valuesTable, bucket, key)
 	return r
 }
 
@@ -115,7 +116,7 @@ func (w *world) failCondition(r *request, bucket, key string, asked int) {
 	}
 	row, by := w.tables[valuesTable].row(bucket, key), w.reader(asked, got.began)
 	if got.status == exists && !row.mayExist(by) || got.status != exists && !row.mayShow("", by) {
-		w.violate("a conditional read at %d replicas contradicts the writes: %s; %s", asked, got, row)
+		w.violate(WrongData, "a conditional read at %d replicas contradicts the writes: %s; %s", asked, got, row)
 	}
 }
 
@@ -138,7 +139,7 @@ func (w *world) checkValue(r *request, bucket, key string, asked int) map[string
 func (w *world) recognizeValue(t *table, bucket, key, value string) (marker string) {
 	marker = value[:min(len(value), markerLength)]
 	if v := t.row(bucket, key).find(marker); value == "" || v != nil && v.payload != value {
-		w.violate("the value of %.40q in %q differs from what was put: %.100q", key, bucket, value)
+		w.violate(WrongData, "the value of %.40q in %q differs from what was put: %.100q", key, bucket, value)
 	}
 	return marker // judge reports a marker that nobody put
 }
@@ -175,7 +176,7 @@ func (w *world) listKeys() {
 	for key, row := range t.partitions[bucket] {
 		wanted := strings.HasPrefix(key, prefix)
 		if listed[key] && !(wanted && row.mayExist(by)) || !listed[key] && wanted && !row.mayShow("", by) {
-			w.violate("key %.40q is listed: %v, at %d replicas: %s; %s", key, listed[key], asked, r, row)
+			w.violate(WrongData, "key %.40q is listed: %v, at %d replicas: %s; %s", key, listed[key], asked, r, row)
 		}
 	}
 }

@@ -224,8 +224,8 @@ func (w *world) reapWorkers() {
 			return false
 		}
 		w.observeFaults()
-		if k.err != nil && k.fate != isCutOff && k.began.Sub(w.troubled) > recovery && w.currentGroup() != nil {
-			w.violate("%s has failed on a healthy cluster: %v", k.options.Worker, k.err)
+		if k.err != nil && k.fate != isCutOff && k.began.After(w.troubled) && w.currentGroup() != nil {
+			w.violate(FailedRequest, "%s has failed on a healthy cluster: %v", k.options.Worker, k.err)
 		}
 		return true
 	})
