@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -234,4 +235,32 @@ func TestOnlyTheJoinerHasARow(t *testing.T) {
 			t.Error("the range has not come")
 		}
 	})
+}
+
+// A node whose records of leaves are damaged refuses each comparison of roots at once. Its peer must
+// not ask again at the speed of the network, and must notice when the refusals end.
+func TestRefusedComparisonIsNotRepeatedAtOnce(t *testing.T) {
+	for _, reason := range []string{reasonCorrupt, reasonBusy, reasonStale} {
+		bubble(t, func(cfg *Config) { *cfg = DefaultConfig() }, func(t *testing.T, c *cluster, a, b *node) {
+			const refusing = 20 * time.Second
+			ends := time.Now().Add(refusing)
+			var refused atomic.Int64
+			c.intercept = func(from, _ int, kind string, _ []byte) error {
+				time.Sleep(10 * time.Millisecond)
+				if kind != message.Roots || time.Now().After(ends) {
+					return nil
+				}
+				if from == a.number {
+					refused.Add(1)
+				}
+				return refusal(reason, "not now")
+			}
+			a.apply(t, kit.Rows.Entry("p1", 1, 1, "only here"))
+			c.until(t, time.Hour, func() bool { return !a.verified(rangeOf("p1"), b.number).IsZero() })
+			c.checkEqual(t)
+			if n := refused.Load(); n < 2 || n > int64(refusing/again)+1 {
+				t.Errorf("%s: %d comparisons were refused in %s", reason, n, refusing)
+			}
+		})
+	}
 }

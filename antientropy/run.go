@@ -113,7 +113,7 @@ func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t 
 		}
 		return func(now time.Time) {
 			if err != nil {
-				t.peer.asking = false
+				plan.notCompared(now, t.peer)
 				a.failed(plan, now, t.peer, "compare roots", err)
 				return
 			}

@@ -294,6 +294,13 @@ func (s *schedule) compared(now time.Time, p *peer, ranges []shared, alike []mes
 	s.retry(now, p)
 }
 
+// notCompared takes that a comparison of roots has failed. The next comparison waits even if the
+// failure is no fault of the peer: a damaged record of a leaf fails each attempt, and at once.
+func (s *schedule) notCompared(now time.Time, p *peer) {
+	p.asking = false
+	p.due = now.Add(min(again, s.cfg.Round))
+}
+
 // retry has roots compared again soon if something is urgent, but nobody works on it.
 func (s *schedule) retry(now time.Time, p *peer) {
 	if at := now.Add(again); len(p.queue) == 0 && p.open == 0 && len(p.urgent) > 0 && at.Before(p.due) {

@@ -96,3 +96,7 @@ plant 'marks: a leaf of a window stays clean after a write' \
 plant 'marks: a summed leaf stays clean after a repair' \
   --test ./antientropy TestConverge \
   --edit replica/marks.go '/^func (m \*marks) soil/,/^}/s/if s.dirty.has(r) {/if s.dirty.has(r) || s.known.has(r) \&\& s.Space == record.SpaceWindows {/'
+
+plant 'a refused comparison of roots is repeated at once' \
+  --test ./antientropy TestRefusedComparisonIsNotRepeatedAtOnce \
+  --edit antientropy/run.go 's/plan.notCompared(now, t.peer)/t.peer.asking = false/'
