@@ -7,4 +7,4 @@ plant 'console: align=0 still moves the points of a query on labels' \
 
 plant 'console: events have parsed labels that no client has asked for' \
   --test ./internal/query/loki TestLinesHaveParsedLabelsOnRequest \
-  --edit internal/query/loki/encode.go 's/if withParsed {/if true {/'
+  --edit internal/query/loki/encode.go 's/if q.Parsed {/if true {/'
