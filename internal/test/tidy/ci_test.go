@@ -169,6 +169,12 @@ func TestCIMatrixRunsEveryStepOnce(t *testing.T) {
 	if err := json.Unmarshal(list.out.Bytes(), &names); err != nil {
 		t.Fatalf("%v: %s", err, &list.out)
 	}
+	if want := submatches(t, `(?m)^([^#\s]+)`, suites); !slices.Equal(names, want) {
+		t.Fatalf("the matrix has\n%q, want\n%q", names, want)
+	}
+	if testing.Short() {
+		return // a run of each suite takes seconds, even with fake tools
+	}
 	for _, name := range names {
 		made = append(made, startCIWith(t, suites, ".ci/run", "", "TURN="+name).finish(0)...)
 	}

@@ -27,8 +27,9 @@ func anchors(page string) (all []string) {
 	return all
 }
 
-// brokenLinks returns the links of a page that lead to no file, or to no heading in it.
-func brokenLinks(path, page string) (broken []string) {
+// brokenLinks returns the links of a page that lead to no file, or to no heading in it. Many links
+// lead to the same long pages, so known keeps their anchors, by the page's text.
+func brokenLinks(path, page string, known map[string][]string) (broken []string) {
 	for _, link := range markdownLink.FindAllStringSubmatch(codeInMarkdown.ReplaceAllString(page, ""), -1) {
 		if strings.Contains(link[1], "://") {
 			continue
@@ -44,16 +45,33 @@ func brokenLinks(path, page string) (broken []string) {
 			text, _ := os.ReadFile(file) // a directory has no headings
 			target = string(text)
 		}
-		if anchor != "" && !slices.Contains(anchors(target), anchor) {
+		if anchor == "" {
+			continue
+		}
+		if known[target] == nil {
+			known[target] = anchors(target)
+		}
+		if !slices.Contains(known[target], anchor) {
 			broken = append(broken, link[1])
 		}
 	}
 	return broken
 }
 
+// pagesNamedIn returns the paths of the manual's pages in a source file. The pattern has no literal
+// prefix, which makes it slow, so it sees only the few lines that can match.
+func pagesNamedIn(source string) (pages []string) {
+	for line := range strings.Lines(source) {
+		if strings.Contains(line, "docs/") {
+			pages = append(pages, pageInSource.FindAllString(line, -1)...)
+		}
+	}
+	return pages
+}
+
 func TestBrokenLinksAreFound(t *testing.T) {
 	const page = "# A `flag`, or two\n[a](#a-flag-or-two) [b](#none) [c](doc.go) [d](gone.md) [e](doc.go#none) `[f](code)`"
-	if got, want := brokenLinks("page.md", page), []string{"#none", "gone.md", "doc.go#none"}; !slices.Equal(got, want) {
+	if got, want := brokenLinks("page.md", page, map[string][]string{}), []string{"#none", "gone.md", "doc.go#none"}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -61,6 +79,7 @@ func TestBrokenLinksAreFound(t *testing.T) {
 // TestLinks checks the links of all pages, and the pages that source files name.
 func TestLinks(t *testing.T) {
 	root := filepath.Join("..", "..", "..")
+	known := map[string][]string{}
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -76,12 +95,12 @@ func TestLinks(t *testing.T) {
 			return err
 		}
 		if filepath.Ext(path) == ".md" {
-			for _, link := range brokenLinks(path, string(text)) {
+			for _, link := range brokenLinks(path, string(text), known) {
 				t.Errorf("%s: the link %s leads nowhere", path, link)
 			}
 			return nil
 		}
-		for _, page := range pageInSource.FindAllString(string(text), -1) {
+		for _, page := range pagesNamedIn(string(text)) {
 			if _, err := os.Stat(filepath.Join(root, page)); err != nil {
 				t.Errorf("%s names %s, which does not exist", path, page)
 			}
