@@ -125,7 +125,8 @@ race race-core:
 # CI gives a number of inputs: Go's fuzzer can report the end of its own time as a failure.
 .PHONY: fuzz
 fuzz: ## each fuzzer for FUZZ=20s or for FUZZ=2000x inputs: ONLY=regexp picks some, such as ONLY=^cql/
-	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|' | grep -E '$(or $(ONLY),.)') && \
+	@targets=$$(git grep --untracked -o '^func Fuzz[A-Za-z0-9_]*' -- '*_test.go' | sed 's|/[^/]*:func |/|' | grep -E '$(or $(ONLY),.)') || \
+	  { echo 'no fuzzer matches ONLY=$(ONLY)' >&2; exit 2; }; \
 	for f in $$targets; do \
 	  echo "$$f"; $(GO) test -vet=off ./$${f%/*} -run '^$$' -fuzz "^$${f##*/}$$" -fuzztime $(or $(FUZZ),20s) -fuzzminimizetime 20x || exit 1; \
 	done
@@ -148,6 +149,7 @@ SIM = bin/sim.test -test.v -test.timeout 60m $(or $(SIM_$(or $(KIND),faults)),$(
 
 .PHONY: sim
 sim: ## simulate a cluster under KIND=faults, layout or backup: SEEDS=20 runs seeds 1 to 20, SEED=k prints the faults of one
+	@[ '$(SEEDS)' -ge 1 ] 2>/dev/null || { echo "SEEDS is '$(SEEDS)': give a number above 0, such as 20" >&2; exit 2; }
 	$(GO) test -c -vet=off -o bin/sim.test ./internal/test/sim
 ifdef SEED
 	$(SIM) -seed $(SEED)
@@ -171,10 +173,13 @@ planted: ## plant bugs, one at a time: a test must find each. SET=cluster, clien
 compat: ## hold this tree against each release in scripts/compat/releases: Go API, surface, rolling upgrade; RELEASE=0.4 picks one
 	$(LAZY_GC) bash scripts/compat/check.sh
 
+MIGRATED = 0.1:96b2979 $(shell awk '/^[0-9]/ { print $$1 ":" $$2 }' scripts/compat/releases)
+
 # The fixtures of the quick tests are kept from such runs: FIXTURES=1 writes them again.
 .PHONY: migrate
 migrate: ## back up directories that each release's binary has written, restore them, and compare; RELEASE=0.4 picks one
-	set -e; for release in 0.1:96b2979 $$(awk '!/^#/ && NF { print $$1 ":" $$2 }' scripts/compat/releases); do \
+	$(if $(RELEASE),$(if $(filter $(RELEASE):%,$(MIGRATED)),,$(error RELEASE is '$(RELEASE)': give 0.1 or a release in scripts/compat/releases)))
+	set -e; for release in $(MIGRATED); do \
 	  name=$${release%:*}; \
 	  [ "$${RELEASE:-$$name}" = $$name ] || continue; \
 	  rm -rf bin/migrate && mkdir -p bin/migrate && git archive $${release#*:} | tar -x -C bin/migrate; \
