@@ -37,3 +37,32 @@ func TestFullDiskIsNamed(t *testing.T) {
 		})
 	}
 }
+
+// TestFullDiskOfTheBatchLogIsNamed: CQL reports a full disk, in place of a timeout, by LogError.DiskFull.
+func TestFullDiskOfTheBatchLogIsNamed(t *testing.T) {
+	for name, c := range map[string]struct {
+		refusal wire.Verdict
+		full    bool
+	}{
+		"by its reason":       {wire.Verdict{Code: wire.Failed, Reason: wire.ReasonDiskFull, Detail: "out of space"}, true},
+		"by the words of 0.5": {wire.Verdict{Code: wire.Failed, Detail: "storage: the disk is full: 3 MiB are free"}, true},
+		"another failure":     {wire.Verdict{Code: wire.Failed, Detail: "the hint store has failed"}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			cl := newCluster(t, 3, 3, nil)
+			for _, n := range cl.nodes {
+				n.behave(func(n *node) { n.refuses = &c.refusal })
+			}
+			coordinator := cl.nodes[0].coordinator
+			w, err := begin(coordinator, WriteOptions{}, twoTables...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = coordinator.CommitLogged(t.Context(), w)
+			if e, ok := errors.AsType[*LogError](err); !ok || e.DiskFull != c.full {
+				t.Errorf("%s: got %#v, want a LogError whose DiskFull is %t", name, err, c.full)
+			}
+			time.Sleep(time.Minute)
+		})
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -32,5 +33,25 @@ func TestJoiningNodeBlamesNobody(t *testing.T) {
 	}
 	if err := n.closeStores(); err != nil {
 		t.Error(err)
+	}
+}
+
+// TestOlderDirectoryIsRefusedByKindAndWords: the refused node reads the kind, or the words if it runs
+// release 0.5. The node's own hello stands in for a member's, so that only the catalog judges it.
+func TestOlderDirectoryIsRefusedByKindAndWords(t *testing.T) {
+	n := runSingleNode(t)
+	later := n.hello()
+	later.Boot++
+	if err := n.catalog.Admit(later); err != nil {
+		t.Fatal(err)
+	}
+	err := n.admit(n.hello())
+	if wire.RefusalKind(err) != copyguard.KindOlderDirectory || !oldtext.OlderDirectory(err.Error()) {
+		t.Errorf("an earlier start is refused with kind %q: %v", wire.RefusalKind(err), err)
+	}
+
+	later.Store = uuid.Nil
+	if err := n.admit(later); err == nil || wire.RefusalKind(err) == copyguard.KindOlderDirectory {
+		t.Errorf("a hello without a store id is refused with kind %q: %v", wire.RefusalKind(err), err)
 	}
 }

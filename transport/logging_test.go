@@ -82,3 +82,12 @@ func TestAStoppedPeerIsAWarningOnlyIfItStaysDown(t *testing.T) {
 		}
 	})
 }
+
+// TestTheWordsOfAStoppingNodeAreFixed: the item that ends a connection has no reason code. A peer of
+// any release tells a planned stop by these words, and would otherwise warn at each rolling restart.
+func TestTheWordsOfAStoppingNodeAreFixed(t *testing.T) {
+	const released = "the node is stopping"
+	if verdictStopping.Detail != released {
+		t.Errorf("a stopping node says %q, but releases up to 0.5 send and expect %q", verdictStopping.Detail, released)
+	}
+}
