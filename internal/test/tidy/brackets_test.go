@@ -18,7 +18,7 @@ import (
 const toleratedFile = "testdata/mixed_operators.txt"
 
 // toleratedMax is the length of that list. Lower it with the list, and never raise it.
-const toleratedMax = 506
+const toleratedMax = 502
 
 func TestMixedOperatorsHaveBrackets(t *testing.T) {
 	content, err := os.ReadFile(toleratedFile)
