@@ -111,6 +111,7 @@ func (w *world) isErased(e *erasure) bool {
 		r.query.Set("prefix", e.stream)
 	}
 	r.needsAllMembers = true
+	r.polls = true
 	r.query.Set("at", strconv.FormatInt(e.at, 10))
 	if w.chance(2) {
 		r.query.Set("timeout", "5s")

@@ -38,6 +38,8 @@ type request struct {
 
 	patience time.Duration // after which the client leaves; 0: requestPatience
 
+	polls bool // the operator repeats it until some work is done, so the share leaves it out
+
 	partition       partitionKey
 	needs           int // replicas; 0: a quorum
 	needsAllMembers bool
@@ -165,7 +167,7 @@ func (w *world) send(r *request) *response {
 	}
 	w.logIn(r)
 	got := w.exchange(w.http, r)
-	if r.port == sim.HTTPPort {
+	if r.port == sim.HTTPPort && !r.polls {
 		w.count(w.demandOf(r))
 	}
 	w.session = cmp.Or(got.header.Get("Dunlin-Clock"), w.session)
