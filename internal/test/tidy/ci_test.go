@@ -190,6 +190,10 @@ func TestCIRefusesABadList(t *testing.T) {
 		fakeSuites + "\nmore weekly make more",
 		fakeSuites + "\nmore nightly",
 		fakeSuites + "\n3 nightly make more",
+		fakeSuites + "\nmore nightly make more\r\n",
+		fakeSuites + "\nmore nightly # make more",
+		fakeSuites + "\nmore nightly make more; # make most",
+		fakeSuites + "\nmore nightly ;",
 	} {
 		startCIWith(t, suites, ".ci/run --matrix", "").finish(2)
 	}
@@ -223,6 +227,7 @@ func TestCIStartsNoRotatingSuiteAfter45Minutes(t *testing.T) {
 func TestCIFailsWithAStep(t *testing.T) {
 	startCI(t, "lint) exit 2 ;;").finish(1, "FAILED .* make lint", "left out +turn 2, second: make race")
 	startCI(t, "sim) exit 2 ;;", "TURN=chaos").finish(1, "FAILED .* make sim")
+	startCIWith(t, "piped commit make lint | cat", ".ci/run", "lint) exit 2 ;;").finish(1, "FAILED .* make lint . cat")
 	made := startCI(t, "chaos) takes 69; exit 2 ;;").finish(1, "FAILED +4140 s  make chaos")
 	requireMade(t, made, "test", "lint", "race", "chaos")
 }
