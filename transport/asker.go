@@ -341,7 +341,7 @@ func (s *asker) send() error {
 			s.mu.Unlock()
 			if !ok {
 				if settled && stopping == nil {
-					return errors.New(verdictStopping.Detail)
+					return errStopping
 				}
 				break
 			}

@@ -244,8 +244,12 @@ func (t *Transport) emptyFrame() wire.Frame {
 func (c *conn) end(why error) {
 	text := why.Error()
 	text = text[:min(len(text), wire.DetailMax)]
+	var reason uint32
+	if errors.Is(why, errStopping) {
+		reason = endStopping
+	}
 	f := wire.Frame{Buf: c.t.pool.Get(wire.HeaderSize), Items: 1, Opened: c.t.now()}
-	*f.Buf = append(wire.AppendItem(*f.Buf, wire.KindEnd, 0, 0, len(text)), text...)
+	*f.Buf = append(wire.AppendItem(*f.Buf, wire.KindEnd, 0, reason, len(text)), text...)
 	_ = c.writeFrame(f)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/wire"
@@ -208,7 +209,7 @@ func (l *line) receive(c *conn, version uint64) error {
 		err = d.handle(*frame)
 		l.t.answersRoom.give(len(*frame))
 		l.t.pool.Put(frame)
-		if ended := endedError(""); errors.As(err, &ended) {
+		if errors.As(err, new(endedError)) {
 			return err
 		}
 		if err != nil {
@@ -218,10 +219,27 @@ func (l *line) receive(c *conn, version uint64) error {
 	}
 }
 
-// endedError is why the peer closed the connection, in its words.
-type endedError string
+// endedError is why the peer closed the connection.
+type endedError struct {
+	text     string // in the peer's words
+	stopping bool
+}
 
-func (e endedError) Error() string { return "the peer closed the connection: " + string(e) }
+// endStopping is the argument of wire.KindEnd from a node that stops. Releases up to 0.5 send 0, and
+// ignore the argument.
+const endStopping = 1
+
+func endedBy(it wire.Item) endedError {
+	text := string(it.Payload)
+	return endedError{text, it.Arg == endStopping || oldtext.Stopping(text)}
+}
+
+func (e endedError) Error() string { return "the peer closed the connection: " + e.text }
+
+func peerIsStopping(err error) bool {
+	ended, _ := errors.AsType[endedError](err)
+	return ended.stopping
+}
 
 // answerDecoder turns frames of answers into outcomes; it keeps its buffers.
 type answerDecoder struct {
@@ -270,7 +288,7 @@ func (d *answerDecoder) item(it *wire.Item) (err error) {
 			d.outcomes, err = d.line.answered(d.ids, 0, v, nil, d.outcomes)
 		}
 	case wire.KindEnd:
-		return endedError(it.Payload)
+		return endedBy(*it)
 	default:
 		// The caller owns its answer, while the frame goes back to the pool. That drops large ones.
 		own := it.Payload

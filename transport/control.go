@@ -181,7 +181,7 @@ func (c *conn) readCallAnswer() ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(items) == 1 && items[0].Kind == wire.KindEnd:
-		return nil, endedError(items[0].Payload)
+		return nil, endedBy(items[0])
 	case len(items) != 1 || items[0].Kind != wire.KindCallAnswer:
 		return nil, errAnswerKind
 	}

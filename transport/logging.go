@@ -73,7 +73,7 @@ func (l *line) logEnd(ctx context.Context, address string, err error) {
 			level = slog.LevelInfo
 		}
 		message = "an additional connection to peer is closed"
-	case errors.Is(err, endedError(verdictStopping.Detail)):
+	case peerIsStopping(err):
 		l.to.allowStartup()
 		level = slog.LevelInfo
 		message = "peer is stopping"

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -83,11 +84,18 @@ func TestAStoppedPeerIsAWarningOnlyIfItStaysDown(t *testing.T) {
 	})
 }
 
-// TestTheWordsOfAStoppingNodeAreFixed: the item that ends a connection has no reason code. A peer of
-// any release tells a planned stop by these words, and would otherwise warn at each rolling restart.
-func TestTheWordsOfAStoppingNodeAreFixed(t *testing.T) {
-	const released = "the node is stopping"
-	if verdictStopping.Detail != released {
-		t.Errorf("a stopping node says %q, but releases up to 0.5 send and expect %q", verdictStopping.Detail, released)
+// A peer that took a planned stop for a failure would warn at each rolling restart.
+func TestPlannedStopIsKnownByItsCodeOrByTheWordsOfOldReleases(t *testing.T) {
+	if !oldtext.Stopping(errStopping.Error()) {
+		t.Errorf("releases up to 0.5 do not recognize %q", errStopping)
+	}
+	for _, c := range []struct {
+		arg      uint32
+		text     string
+		stopping bool
+	}{{endStopping, "goodbye", true}, {0, "the node is stopping", true}, {0, "frame refused", false}} {
+		if got := peerIsStopping(endedBy(wire.Item{Arg: c.arg, Payload: []byte(c.text)})); got != c.stopping {
+			t.Errorf("an end with the argument %d and %q is a stop: %v", c.arg, c.text, got)
+		}
 	}
 }

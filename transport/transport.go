@@ -190,7 +190,7 @@ func (t *Transport) shutdown(cancel context.CancelFunc, stop context.CancelCause
 	select {
 	case <-served:
 	case <-expired:
-		stop(errors.New(verdictStopping.Detail))
+		stop(errStopping)
 		t.arriving.Empty()
 		t.strangers.Empty()
 		<-served

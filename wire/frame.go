@@ -46,7 +46,7 @@ const (
 	KindListAnswer Kind = 19
 	KindCallAnswer Kind = 20
 	KindScanAnswer Kind = 21
-	KindEnd        Kind = 31 // the answering end closes the connection; payload: why
+	KindEnd        Kind = 31 // the answering end closes the connection; argument: 1 if its node stops; payload: why
 )
 
 // IsRequest reports whether a kind travels from the node that asks.

@@ -20,8 +20,8 @@ import (
 	"time"
 )
 
-// Patience is how long a call may run before its Standby takes over. That repeats the request and
-// may cost its connection, so Patience is longer than a busy scheduler usually delays a goroutine.
+// Patience is how long a call may run before its Standby takes over. That repeats the request,
+// so Patience is longer than a busy scheduler usually delays a goroutine.
 const Patience = 250 * time.Millisecond
 
 // A call that ends after its hedge delay was late, and was not hedged. A busy scheduler makes a few

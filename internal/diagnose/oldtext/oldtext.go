@@ -4,7 +4,7 @@
 // A released text cannot change, so these matches cannot go stale. Never add a match for a message of
 // the current release: give that refusal a code, such as a wire.Reason or client.Problem.Reason.
 //
-// Nodes and commands of 0.5 look for the words of the first four functions in the refusals of later
+// Nodes and commands of 0.5 look for the words of the first five functions in the refusals of later
 // releases too. The tests of the packages that write those refusals therefore check that they still match.
 package oldtext
 
@@ -21,6 +21,9 @@ func OlderDirectory(text string) bool { return strings.Contains(text, "older cop
 
 // MergeUnfinished recognizes a problem that lacks client.ReasonMergeUnfinished.
 func MergeUnfinished(detail string) bool { return strings.Contains(detail, "dunlin table forget") }
+
+// Stopping recognizes the end of a connection that lacks the argument of a node that stops.
+func Stopping(text string) bool { return text == "the node is stopping" }
 
 // LacksConditions recognizes how release 0.2 refuses a conditional write.
 func LacksConditions(detail string) bool {
