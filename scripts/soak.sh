@@ -6,6 +6,7 @@
 #   [LIVES=200] scripts/soak.sh TEST_BINARY DURATION JOBS [FIRST_SEED]
 set -euo pipefail
 cd "$(dirname "$0")/.."
+(($# >= 3)) || { echo "usage: scripts/soak.sh TEST_BINARY DURATION JOBS [FIRST_SEED], or make soak" >&2; exit 2; }
 binary=$1 duration=$2 jobs=$3
 first=${4:-$(date +%s)000}
 lives=${LIVES:-}
@@ -19,7 +20,7 @@ refuse() {
 }
 [[ $lives =~ ^([1-9][0-9]*)?$ ]] || refuse "LIVES is '$lives': give a number, such as 200"
 [[ $jobs =~ ^[1-9][0-9]*$ ]] || refuse "JOBS is '$jobs': give a number, such as 2"
-[[ $first =~ ^[1-9][0-9]*$ ]] || refuse "SEED is '$first': give a number above 0"
+[[ $first =~ ^[1-9][0-9]{0,17}$ ]] || refuse "SEED is '$first': give a number above 0, of at most 18 digits"
 [[ $duration =~ ^([1-9][0-9]*)([smh])$ ]] || refuse "FOR is '$duration': give seconds, minutes or hours, such as 90s, 20m or 1h"
 declare -A unit=([s]=1 [m]=60 [h]=3600)
 end=$((SECONDS + BASH_REMATCH[1] * unit[${BASH_REMATCH[2]}]))

@@ -172,7 +172,9 @@ func (w *world) settle(d *draft, status int, p promise, got *response) {
 	switch {
 	case d.invalid && status/100 == 2:
 		w.violate(BrokenPromise, "the invalid event %s was accepted: %s", d.key, got)
+	case d.invalid && status/100 == 4:
 	case d.invalid:
+		w.explainResponse(got, status)
 	case status/100 == 2:
 		w.stored(d, p, got.began)
 	case refused && w.mayBeTooOld(d):
@@ -412,6 +414,7 @@ func (w *world) lineStatuses(got *response, lines int) []int {
 	r := got.request
 	statuses := make([]int, lines)
 	if got.status == http.StatusServiceUnavailable {
+		w.explainResponse(got, got.status)
 		return slices.Repeat([]int{got.status}, lines)
 	}
 	var results []lineResult

@@ -25,7 +25,8 @@ const wholeCluster = 0
 
 // demand is what a request needs of the cluster.
 type demand struct {
-	through    *machine // nil: no node was in service
+	through    *machine  // nil: no node was in service
+	began      time.Time // by the process's clock. An excuse that held then holds for the whole request
 	partition  partitionKey
 	replicas   int
 	reads      bool // and neither writes nor votes
@@ -43,16 +44,16 @@ func (w *world) widens(l level) bool { return w.moving > 0 && !strings.HasSuffix
 // faultOf returns the fault for which a machine need not serve as a replica of the request, or "".
 func (d demand) faultOf(m *machine) string {
 	t := &m.troubles
-	cutOff := t.cutOff.excuses() || (m.member && d.through.troubles.cutOff.excuses())
+	cutOff := t.cutOff.excuses(d.began) || (m.member && d.through.troubles.cutOff.excuses(d.began))
 	needsSpace := !d.reads || d.replicas > 1 || d.widened // a read of several replicas may have to repair them
 	switch {
-	case t.away.excuses():
+	case t.away.excuses(d.began):
 		return "away"
 	case cutOff && m != d.through:
 		return "cut off"
-	case t.hung.excuses():
+	case t.hung.excuses(d.began):
 		return "hung"
-	case needsSpace && t.lacksRoom():
+	case needsSpace && t.lacksRoom(d.began):
 		return "full"
 	case t.hasDamage():
 		return "damaged"
@@ -80,9 +81,9 @@ func (w *world) excuse(d demand) string {
 	switch {
 	case d.provoked:
 		return "provoked"
-	case w.healthy():
+	case w.healthy(d.began):
 		return ""
-	case d.through == nil, d.through.troubles.away.excuses():
+	case d.through == nil, d.through.troubles.away.excuses(d.began):
 		return "coordinator away"
 	case d.replicas == wholeCluster:
 		return "needs all members"
@@ -113,7 +114,7 @@ func (w *world) narrowExcuse(d demand) string {
 		return ""
 	case d.through.leaving:
 		return leavingCoordinator
-	case d.through.troubles.hung.excuses():
+	case d.through.troubles.hung.excuses(d.began):
 		return hungCoordinator
 	case d.increments && slices.ContainsFunc(w.possibleReplicas(d.partition), func(m *machine) bool { return d.faultOf(m) != "" }):
 		return faultyLeader
@@ -150,8 +151,8 @@ func (w *world) isNarrowlyExcused(f failure) bool {
 	if f.through.leaving && (refused || f.status == 0) {
 		return true
 	}
-	inTime := f.took <= atOnce || time.Since(f.through.hangBegan) <= hangNoticed
-	if f.through.troubles.hung.excuses() && refused && inTime {
+	inTime := f.took <= atOnce || f.began.Sub(f.through.hangBegan)+f.took <= hangNoticed
+	if f.through.troubles.hung.excuses(f.began) && refused && inTime {
 		return true
 	}
 	return f.increments && slices.ContainsFunc(w.machines, func(m *machine) bool {
@@ -176,7 +177,7 @@ func (w *world) explain(f failure) {
 	case f.provoked:
 	case !w.mustSucceed(f.demand), w.isNarrowlyExcused(f):
 		w.happened("excused failure")
-	case w.healthy():
+	case w.healthy(f.began):
 		w.violate(FailedRequest, "a request has failed on a healthy cluster (%s): %s", w.describeFaults(), f.text)
 	default:
 		w.violate(FailedRequest, "a request has failed after %s through machine %d, although %d healthy replicas were in reach (%s): %s",

@@ -30,7 +30,7 @@ func TestAFaultExcusesOnlyWhatItMust(t *testing.T) {
 		machines := []*machine{{member: true, troubles: c.own}, {member: true, troubles: c.peer}, {member: true}, {}}
 		for level := 1; level <= 3; level++ {
 			for reads, highest := range map[bool]int{false: c.writes, true: c.read} {
-				d := demand{through: machines[0], replicas: level, reads: reads}
+				d := demand{through: machines[0], began: time.Now(), replicas: level, reads: reads}
 				if got := d.lacks(3, machines) == ""; got != (level <= highest) {
 					t.Errorf("%s: a request that needs %d replicas (a read: %v) must succeed: %v", c.name, level, reads, got)
 				}
@@ -53,7 +53,7 @@ func TestAFullDiskExcusesAReadOfOneReplicaOnlyInATopologyChange(t *testing.T) {
 		{"local_one", 1, true},
 	} {
 		w := &world{moving: c.moving}
-		d := demand{through: machines[0], replicas: 1, reads: true, widened: w.widens(level{c.level, 1})}
+		d := demand{through: machines[0], began: time.Now(), replicas: 1, reads: true, widened: w.widens(level{c.level, 1})}
 		if got := d.lacks(1, machines) == ""; got != c.mustSucceed {
 			t.Errorf("a read at %s during %d topology changes must succeed: %v", c.level, c.moving, got)
 		}
@@ -80,7 +80,7 @@ func TestOnlyAReplicaExcusesARequest(t *testing.T) {
 		{"the ring is unknown", nil, keyOf(eventsTable, "orders"), "away"},
 	} {
 		w.ring = c.ring
-		d := demand{through: alive, replicas: 1}
+		d := demand{through: alive, began: time.Now(), replicas: 1}
 		if got := d.lacks(1, w.possibleReplicas(c.partition)); got != c.fault {
 			t.Errorf("%s: the request is excused by %q, want %q", c.name, got, c.fault)
 		}
@@ -93,7 +93,7 @@ func TestIncrementMayLoseOnlyAFaultyLeader(t *testing.T) {
 	alive := &machine{id: "alive", member: true}
 	w := &world{machines: []*machine{dead, alive}}
 	for _, leader := range w.machines {
-		f := failure{demand: demand{through: alive, replicas: 1, increments: true}, text: "the write may have been applied (replica " + leader.id + ": timeout)"}
+		f := failure{demand: demand{through: alive, began: time.Now(), replicas: 1, increments: true}, text: "the write may have been applied (replica " + leader.id + ": timeout)"}
 		if got := w.isNarrowlyExcused(f); got != (leader == dead) {
 			t.Errorf("the leader is %s, and the failure is excused: %v", leader.id, got)
 		}
@@ -116,6 +116,7 @@ func TestRequestHadToSucceedOnlyIfItsFailureIsReported(t *testing.T) {
 			{through: w.machines[0], replicas: 1},
 			{replicas: 1},
 		} {
+			d.began = time.Now()
 			w.count(d)
 			w.explain(failure{demand: d, status: http.StatusServiceUnavailable})
 		}

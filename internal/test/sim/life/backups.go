@@ -43,7 +43,7 @@ func (w *world) command(name string, replicas int, run func(context.Context, *re
 	}
 	w.note("  %s: %v", name, err)
 	if err != nil {
-		w.explain(failure{demand: demand{through: to, replicas: replicas}, took: time.Since(began), text: name + ": " + err.Error()})
+		w.explain(failure{demand: demand{through: to, began: began, replicas: replicas}, took: time.Since(began), text: name + ": " + err.Error()})
 	}
 	return err == nil
 }

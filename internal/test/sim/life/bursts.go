@@ -53,6 +53,7 @@ func (w *world) openTail(ctx context.Context, stream string, events int) (*slowT
 	r := newRequest(http.MethodGet, "/v1/streams/"+url.PathEscape(stream)+"/tail")
 	w.withBatch(r, events)
 	r.to = w.connectedNode()
+	r.began = time.Now()
 	tail := &slowTail{request: r, check: w.newTailCheck(r)}
 	if r.to == nil {
 		return tail, errNoNode

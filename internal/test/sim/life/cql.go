@@ -22,7 +22,8 @@ type statement struct {
 	text      string
 	level     level
 	pageSize  int
-	to        *machine // nil: any node that is in service
+	to        *machine  // nil: any node that is in service
+	began     time.Time // by the process's clock
 	ddl       bool
 	partition partitionKey
 }
@@ -53,6 +54,7 @@ func (w *world) execute(s statement) *result {
 	if s.to == nil {
 		s.to = w.anyNode()
 	}
+	s.began = time.Now()
 	r := &result{statement: s, err: errNoNode}
 	if s.to == nil {
 		w.count(w.demandOfStatement(s))
@@ -60,9 +62,8 @@ func (w *world) execute(s statement) *result {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), requestPatience)
 	defer cancel()
-	began := time.Now()
 	r.rows, r.err = w.converse(ctx, s)
-	r.took = time.Since(began)
+	r.took = time.Since(s.began)
 	r.status = statusOf(r.err)
 	w.sent += len(s.text)
 	w.count(w.demandOfStatement(s))
@@ -150,7 +151,7 @@ func (w *world) succeeded(r *result) bool {
 }
 
 func (w *world) demandOfStatement(s statement) demand {
-	d := demand{through: s.to, partition: s.partition, replicas: max(s.level.replicas, 1)}
+	d := demand{through: s.to, began: s.began, partition: s.partition, replicas: max(s.level.replicas, 1)}
 	switch {
 	case s.ddl:
 		d.replicas = wholeCluster

@@ -57,7 +57,8 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 // first, but a read of two replicas can overlap with both appends. So the data is asked for again.
 func (w *world) explainMissingData(letterID, dataID string) {
 	got := w.send(newRequest(http.MethodGet, "/v1/streams/"+deadLetterStream+"/events/"+dataID))
-	if got.status == http.StatusNotFound && !w.group.sloppy {
+	responded := w.expect(got, http.StatusOK, http.StatusNotFound)
+	if responded && got.status == http.StatusNotFound && !w.group.sloppy {
 		w.violate(WrongData, "the dead letter %s lacks its data, %s", letterID, dataID)
 	}
 }

@@ -77,7 +77,7 @@ func (w *world) hangDisk() {
 func (w *world) hang(m *machine, duration time.Duration) {
 	began := time.Now()
 	ends := began.Add(duration)
-	inService := !m.troubles.away.excuses()
+	inService := !m.troubles.away.excuses(began)
 	holds := func() bool { return inService && m.troubles.away.seen.Before(began) && time.Now().Before(ends) }
 	m.hangBegan = began
 	m.troubles.hung.seen = ends

@@ -21,11 +21,11 @@ func TestRecoveryCountsFromTheEndOfAFault(t *testing.T) {
 			})
 			w.partition()
 			w.tend()
-			if w.healthy() {
+			if w.healthy(time.Now()) {
 				t.Error("the cluster counts as healthy at the moment when the partition ends")
 			}
 			time.Sleep(recovery + time.Second)
-			if !w.healthy() {
+			if !w.healthy(time.Now()) {
 				t.Error("the partition still excuses failures after the deadline")
 			}
 			w.probeForData(w.anyNode())

@@ -49,14 +49,11 @@ func (w *world) heal() {
 	wait(func() string { return pendingUnless(!w.filling && !w.outage(), "a fault has not ended") })
 	w.endWorkers()
 	before := w.workDone()
+	// A node cannot repair its own records, and erasures wait for it as for a dead node until it has rejoined.
+	w.revealDamage((*machine).fragile)
 	wait(w.unfinishedChores)
 	wait(w.unfinishedMerges)
-	for _, m := range w.members() {
-		if m.hidden && !w.failed() {
-			w.stop(m)
-			w.bringBack(m, 0)
-		}
-	}
+	w.revealDamage(func(*machine) bool { return true })
 	wait(w.unrepaired(time.Now())) // the scrub reports the time of the process, not of the machine
 	wait(w.uncollected(w.now()))
 	wait(w.overdue)
@@ -71,6 +68,16 @@ func (w *world) heal() {
 	w.excuseUncertainEvents()
 	w.readEverything()
 	w.drainGroup()
+}
+
+// revealDamage restarts those of some nodes whose caches may hide a flipped bit.
+func (w *world) revealDamage(among func(*machine) bool) {
+	for _, m := range w.members() {
+		if m.hidden && among(m) && !w.failed() {
+			w.stop(m)
+			w.bringBack(m, 0)
+		}
+	}
 }
 
 func (w *world) unfinishedChores() string {

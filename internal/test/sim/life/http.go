@@ -38,7 +38,8 @@ type request struct {
 
 	patience time.Duration // after which the client leaves; 0: requestPatience
 
-	polls bool // the operator repeats it until some work is done, so the share leaves it out
+	began time.Time // by the process's clock, when it was last sent
+	polls bool      // it is repeated until some work is done, and the share leaves it out
 
 	partition       partitionKey
 	needs           int // replicas; 0: a quorum
@@ -194,6 +195,7 @@ func (w *world) afterWrite(ended bool) {
 }
 
 func (w *world) exchange(client *http.Client, r *request) *response {
+	r.began = time.Now()
 	got := &response{request: r, began: w.now(), err: errNoNode}
 	if r.to == nil {
 		return got
@@ -243,7 +245,7 @@ func (w *world) explainResponse(got *response, status int) {
 
 func (w *world) demandOf(r *request) demand {
 	impatient := r.patience > 0 && r.patience < requestPatience
-	d := demand{through: r.to, partition: r.partition, reads: r.reads, widened: r.widened, provoked: r.hasty || r.leaves || impatient}
+	d := demand{through: r.to, began: r.began, partition: r.partition, reads: r.reads, widened: r.widened, provoked: r.hasty || r.leaves || impatient}
 	if !r.needsAllMembers {
 		d.replicas = cmp.Or(r.needs, w.settings.quorum())
 	}

@@ -142,6 +142,7 @@ const (
 	threeReplicas = 1
 	oneNode       = 2
 	fiveNodes     = 3
+	oneReplica    = 5 // on three nodes
 )
 
 // scenario founds a cluster, and runs a story in place of random eras.

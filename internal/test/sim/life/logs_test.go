@@ -1,6 +1,7 @@
 package life
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"testing"
@@ -71,4 +72,39 @@ func (w *world) refusedLogs(m *machine) []string {
 		return nil
 	}
 	return refusal.Logs
+}
+
+// A node cannot repair its records of leaves. While their damage is hidden, the node must not spin,
+// and the operator must let it rejoin before waiting for an erasure.
+func TestDamagedRecordsOfLeavesOnARunningNode(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes seconds")
+	}
+	r := scenario(t, threeReplicas, func(w *world) {
+		m := w.members()[0]
+		w.loadLargeStream(false)
+		w.idle(2 * time.Minute)
+		w.stop(m)
+		w.start(m) // the start moves the records from the log to a table file
+		w.awaitStart(m)
+		w.idle(recovery / 4)
+		for range 20 {
+			w.step(action{name: "append lines", do: (*world).appendLines})
+		}
+		w.stop(m)
+		w.start(m)
+		w.awaitStart(m)
+		for _, f := range w.rowFiles(m) {
+			if at := bytes.Index(f.Content, []byte("leaf/")); at >= 0 {
+				m.hidden = true
+				w.damageBit(m, f, 8*at)
+			}
+		}
+		w.eraseStream("orders")
+		w.idle(time.Minute)
+		w.heal()
+	})
+	if r.Happened["flipped bit"] == 0 || r.Happened["erasure"] == 0 {
+		t.Errorf("no erasure has met the damage: %v", r.Happened)
+	}
 }

@@ -26,7 +26,9 @@ func (w *world) found() {
 	w.addAnalyst(first)
 	w.configure(first, false, "")
 	if w.settings.Protected {
-		w.expect(w.send(adminRequest(first, http.MethodPost, "/v1/auth", struct{}{})), http.StatusOK)
+		w.insist("requiring logins", func(to *machine) bool {
+			return w.expect(w.send(adminRequest(to, http.MethodPost, "/v1/auth", struct{}{})), http.StatusOK)
+		})
 	}
 	for _, m := range w.machines[1:w.settings.Nodes] {
 		w.await(time.Minute, time.Second, func() string { return pendingUnless(w.join(m), "no invitation") })

@@ -43,15 +43,15 @@ type trouble struct {
 
 func recent(fault time.Time) bool { return time.Since(fault) <= recovery }
 
-// excuses reports whether the fault may still fail a request.
-func (t trouble) excuses() bool {
-	settled := t.recovered.After(t.seen) && time.Since(t.recovered) > settling
-	return recent(t.seen) && !settled
+// excuses reports whether the fault may fail a request that began at a time, and has just ended.
+func (t trouble) excuses(began time.Time) bool {
+	settled := t.recovered.After(t.seen) && began.Sub(t.recovered) > settling
+	return began.Sub(t.seen) <= recovery && !settled
 }
 
 // awaitsEvidence reports whether the fault has ended, and evidence would shorten its excuse.
 func (t trouble) awaitsEvidence() bool {
-	return t.excuses() && time.Now().After(t.seen) && !t.recovered.After(t.seen)
+	return recent(t.seen) && time.Now().After(t.seen) && !t.recovered.After(t.seen)
 }
 
 // troubles are the faults of a machine.
@@ -65,13 +65,13 @@ type troubles struct {
 	scrub   scrubWatch // since the last flip or start
 }
 
-func (t *troubles) lacksRoom() bool { return time.Since(t.full) <= roomNeeded+settling }
+func (t *troubles) lacksRoom(began time.Time) bool { return began.Sub(t.full) <= roomNeeded+settling }
 
 func (t *troubles) hasDamage() bool { return len(t.flipped) > 0 }
 
-// any reports whether some fault of the machine may still fail a request.
-func (t *troubles) any() bool {
-	return t.away.excuses() || t.cutOff.excuses() || t.hung.excuses() || t.lacksRoom() || t.hasDamage()
+// excuse reports whether some fault of the machine may fail a request that began at a time.
+func (t *troubles) excuse(began time.Time) bool {
+	return t.away.excuses(began) || t.cutOff.excuses(began) || t.hung.excuses(began) || t.lacksRoom(began) || t.hasDamage()
 }
 
 // scrubWatch tells when a scrub has read everything since some time. That takes the ends of two
@@ -108,24 +108,23 @@ func (w *world) observeFaults() {
 		w.moved = now
 		w.ring = nil
 	}
-	if w.isTroubled() {
+	if w.isTroubled(now) {
 		w.troubled = now
 	}
 }
 
-func (w *world) isTroubled() bool {
-	changing := time.Since(w.moved) <= settling
-	return changing || w.outage() || slices.ContainsFunc(w.machines, func(m *machine) bool { return m.troubles.any() })
+func (w *world) isTroubled(since time.Time) bool {
+	changing := since.Sub(w.moved) <= settling
+	return changing || w.outage() || slices.ContainsFunc(w.machines, func(m *machine) bool { return m.troubles.excuse(since) })
 }
 
-// healthy reports whether no fault can explain the failure of any request.
-func (w *world) healthy() bool {
+// healthy reports whether no fault can explain the failure of any request that began at a time.
+func (w *world) healthy(since time.Time) bool {
 	w.observeFaults()
-	return !w.isTroubled()
+	return !w.isTroubled(since)
 }
 
-// lookForRecovery ends the excuses for which there is evidence. It runs between steps, so no request
-// that began under an excuse is judged without it.
+// lookForRecovery ends the excuses for which there is evidence. It runs between steps, when no request is open.
 func (w *world) lookForRecovery() {
 	if time.Since(w.looked) < lookEvery {
 		return
@@ -182,7 +181,7 @@ func isAlive(status *admin.Status, m *machine) bool {
 func (w *world) isRepaired(m *machine) bool {
 	gone := !slices.ContainsFunc(m.troubles.flipped, w.cluster.Disk(m.index).Exists)
 	var repair admin.Repair
-	if m.troubles.away.excuses() || !w.peek(m, "/v1/repair", &repair) {
+	if m.troubles.away.excuses(time.Now()) || !w.peek(m, "/v1/repair", &repair) {
 		return false
 	}
 	scrubbed := m.troubles.scrub.hasReadAll(repair.Scrub) && !m.hidden

@@ -23,7 +23,7 @@ func TestEvidenceEndsAnExcuse(t *testing.T) {
 		{"evidence about an earlier fault", trouble{ago(recovery / 4), ago(recovery / 2)}, true},
 		{"evidence during a hang", trouble{ago(-time.Minute), ago(recovery / 2)}, true},
 	} {
-		if got := c.trouble.excuses(); got != c.excuses {
+		if got := c.trouble.excuses(time.Now()); got != c.excuses {
 			t.Errorf("%s: the fault excuses a request: %v", c.name, got)
 		}
 	}
@@ -53,7 +53,6 @@ func (w *world) idle(duration time.Duration) {
 func TestExcuseLastsAsLongAsItsFault(t *testing.T) {
 	scenario(t, threeReplicas, func(w *world) {
 		m, through := w.machines[0], w.machines[1]
-		all, quorum := demand{through: through, replicas: 3}, demand{through: through, replicas: 2}
 		for _, fault := range []struct {
 			name       string
 			begin, end func()
@@ -65,13 +64,18 @@ func TestExcuseLastsAsLongAsItsFault(t *testing.T) {
 			w.idle(recovery / 4)
 			fault.begin()
 			w.idle(15 * time.Second)
+			all := demand{through: through, began: time.Now(), replicas: 3}
+			quorum := demand{through: through, began: time.Now(), replicas: 2}
 			if got := w.excuse(all); got != fault.name || !w.mustSucceed(quorum) {
 				t.Errorf("%s: a write to all is excused by %q, and to a quorum by %q", fault.name, got, w.excuse(quorum))
 			}
 			fault.end()
 			w.idle(recovery / 4)
-			if !w.healthy() {
+			if !w.healthy(time.Now()) {
 				t.Errorf("%s: the excuse has outlasted the evidence: %s", fault.name, w.describeFaults())
+			}
+			if w.mustSucceed(all) {
+				t.Errorf("%s: a request that began during the fault has lost its excuse", fault.name)
 			}
 		}
 	})
@@ -100,7 +104,7 @@ func TestRepairedReplicaIsDamagedUntilItVotes(t *testing.T) {
 		w.start(down)
 		w.await(5*time.Minute, lookEvery, func() string {
 			w.tend()
-			return pendingUnless(w.healthy(), w.describeFaults())
+			return pendingUnless(w.healthy(time.Now()), w.describeFaults())
 		})
 		w.stop(down)
 		w.expect(w.send(r), http.StatusNotFound)

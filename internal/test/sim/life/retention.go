@@ -92,9 +92,9 @@ func (w *world) setRule(prefix string, days int) {
 // renewRules sets the suspended and overridden rules again, as the doctor advises, and counts them.
 func (w *world) renewRules() (renewed int) {
 	var list client.StreamRetention
-	if w.failed() || !w.fetch(adminRequest(w.connectedNode(), http.MethodGet, rulesPath, nil), &list) {
-		return 0
-	}
+	w.insist("listing the retention rules", func(to *machine) bool {
+		return w.fetch(adminRequest(to, http.MethodGet, rulesPath, nil), &list)
+	})
 	for _, r := range list.Rules {
 		if r.Overridden {
 			r.Days = int(time.Duration(list.TableRetentionSeconds) * time.Second / day)

@@ -53,3 +53,17 @@ func (w *world) replicasInReceipt(r *request) (nodes []string) {
 	slices.Sort(nodes)
 	return nodes
 }
+
+// A false alarm: a shipper's request names one stream, and its refused records need the replicas of another.
+func TestShipperAlsoNeedsTheStreamOfRefusedRecords(t *testing.T) {
+	r := scenario(t, oneReplica, func(w *world) {
+		w.idle(recovery / 4)
+		w.stop(w.possibleReplicas(keyOf(eventsTable, refusedStream))[0])
+		for range 60 {
+			w.step(action{name: "ship CloudEvents", do: (*world).shipCloudEvents})
+		}
+	})
+	if r.Happened["ring"] == 0 || r.Happened["excused failure"] == 0 {
+		t.Errorf("no request has failed while the ring was known: %v", r.Happened)
+	}
+}

@@ -157,6 +157,7 @@ func (w *world) shipCloudEvents() {
 	if !w.chance(3) {
 		stream = w.drawStream()
 		r = w.streamRequest(http.MethodPost, stream, "/events")
+		r.partition = partitionKey{} // a refused record goes to another stream
 	}
 	p := w.withWriteLevel(r, w.tables[eventsTable])
 	drafts := w.drawDrafts(stream)

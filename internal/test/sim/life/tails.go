@@ -118,6 +118,7 @@ func (w *world) follow(r *request, until time.Time) (events []matchLine, complet
 	for poll := 0; poll < polls || (owed && empty < pollsIfOwed && poll < pollsInBacklog); poll++ {
 		before := len(events)
 		r.to = nil
+		r.polls = poll > 0
 		got := w.send(r)
 		if !w.expect(got, http.StatusOK) {
 			return events, false

@@ -85,26 +85,34 @@ func (w *world) watchLines() {
 	if err := w.readSocket(socket, s, query, owed); err != nil {
 		text := fmt.Sprintf("the live tail of %s lacks %d lines: %v", query.text, len(owed), err)
 		w.note("  %s", text)
-		w.explain(failure{demand: w.demandOf(s.request), text: text})
+		w.explain(failure{demand: w.demandOf(s.request), status: statusOfClose(err), text: text})
 	}
+}
+
+// statusOfClose returns 503 if a node has closed a live tail so that its client fails over, and otherwise 0.
+func statusOfClose(err error) int {
+	if websocket.CloseStatus(err) == websocket.StatusTryAgainLater {
+		return http.StatusServiceUnavailable
+	}
+	return 0
 }
 
 // dialSocket returns nil if the handshake has failed.
 func (w *world) dialSocket(r *request) *websocket.Conn {
 	got := &response{request: r, err: errNoNode}
 	r.to = w.anyNode()
+	r.began = time.Now()
 	w.count(w.demandOf(r))
 	if r.to == nil {
 		w.explainResponse(got, 0)
 		return nil
 	}
 	w.logIn(r)
-	began := time.Now()
 	socket, in, err := websocket.Dial(context.Background(), w.target(r), &websocket.DialOptions{HTTPClient: w.http, HTTPHeader: r.header})
 	if in != nil {
 		got.status = in.StatusCode
 	}
-	got.err, got.took = err, time.Since(began)
+	got.err, got.took = err, time.Since(r.began)
 	w.note("  machine %d: %s", r.to.index, got)
 	if err != nil {
 		w.explainResponse(got, got.status)

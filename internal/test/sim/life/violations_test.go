@@ -5,6 +5,9 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"time"
+
+	"github.com/coder/websocket"
 )
 
 func TestViolationsAreReportedByKind(t *testing.T) {
@@ -109,8 +112,42 @@ func TestRequestDoesNotOverrideASloppyTable(t *testing.T) {
 
 // Without its status, a hung node's refusal would pass for a response that is missing.
 func TestEachLineOfARefusedRequestIsRefused(t *testing.T) {
-	got := &response{request: newRequest(http.MethodPost, "/v1/events"), status: http.StatusServiceUnavailable}
-	if statuses := new(world).lineStatuses(got, 2); !slices.Equal(statuses, []int{got.status, got.status}) {
-		t.Errorf("the lines have the statuses %v", statuses)
+	scenario(t, oneNode, func(w *world) {
+		got := &response{request: newRequest(http.MethodPost, "/v1/events"), status: http.StatusServiceUnavailable}
+		got.request.hasty = true
+		if statuses := w.lineStatuses(got, 2); !slices.Equal(statuses, []int{got.status, got.status}) {
+			t.Errorf("the lines have the statuses %v", statuses)
+		}
+	})
+}
+
+// A node whose disk hangs may close a live tail, as it refuses a request.
+func TestHungNodeMayCloseALiveTailOnlyWithARefusal(t *testing.T) {
+	hung := &machine{member: true, troubles: troubles{hung: trouble{seen: time.Now().Add(time.Minute)}}}
+	for code, excused := range map[websocket.StatusCode]bool{websocket.StatusTryAgainLater: true, websocket.StatusInternalError: false} {
+		f := failure{demand: demand{through: hung, began: time.Now()}, status: statusOfClose(websocket.CloseError{Code: code})}
+		if got := new(world).isNarrowlyExcused(f); got != excused {
+			t.Errorf("a close with %s is excused: %v", code, got)
+		}
 	}
+}
+
+// With one replica, a lost disk may take the group's row. The cluster is healthy after the
+// replacement, and a worker still fails.
+func TestWorkerMayFailWhileItsGroupMayBeLost(t *testing.T) {
+	scenario(t, oneNode, func(w *world) {
+		w.ensureGroup()
+		w.idle(recovery / 4)
+		for _, lost := range []bool{true, false} {
+			w.machines[0].damaged = lost
+			ended := &worker{began: time.Now(), err: io.EOF, ended: make(chan struct{})}
+			close(ended.ended)
+			w.workers = []*worker{ended}
+			w.reapWorkers()
+			if reported := len(w.report.Violations) > 0; reported == lost {
+				t.Errorf("rows may be lost: %v, and the worker's failure is reported: %v", lost, reported)
+			}
+		}
+		w.report.Violations = nil
+	})
 }

@@ -224,7 +224,8 @@ func (w *world) reapWorkers() {
 			return false
 		}
 		w.observeFaults()
-		if k.err != nil && k.fate != isCutOff && k.began.After(w.troubled) && w.currentGroup() != nil {
+		explained := k.fate == isCutOff || !k.began.After(w.troubled) || w.mayHaveLostRows()
+		if k.err != nil && !explained && w.currentGroup() != nil {
 			w.violate(FailedRequest, "%s has failed on a healthy cluster: %v", k.options.Worker, k.err)
 		}
 		return true
