@@ -29,7 +29,7 @@ func TestMixedOperatorsHaveBrackets(t *testing.T) {
 	if len(tolerated) > toleratedMax {
 		t.Errorf("%s has grown: add brackets to the new expression instead", toleratedFile)
 	}
-	refused, used := checkBrackets(sources(t), tolerated)
+	refused, used := checkBrackets(allSources(t), tolerated)
 	for _, at := range refused {
 		t.Errorf("%s: && and || are mixed without brackets; add them, or name a part of the condition", at)
 	}

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,8 +21,10 @@ type sourceFile struct {
 	path string // relative to the repository, slashes
 	pkg  string // directory, relative; "." for the root
 	test bool
-	ast  *ast.File
-	fset *token.FileSet
+	// apart is set in a module of its own, which measures or uses Dunlin from outside.
+	apart bool
+	ast   *ast.File
+	fset  *token.FileSet
 }
 
 // lines returns the number of lines of the file.
@@ -51,8 +54,14 @@ func (f sourceFile) imports() []string {
 	return paths
 }
 
-// sources parses every Go file of the repository except generated ones.
+// sources returns the Go files of Dunlin's module, except generated ones.
 func sources(t *testing.T) []sourceFile {
+	t.Helper()
+	return slices.DeleteFunc(slices.Clone(allSources(t)), func(f sourceFile) bool { return f.apart })
+}
+
+// allSources also returns the files of the repository's other modules.
+func allSources(t *testing.T) []sourceFile {
 	t.Helper()
 	files, err := parseOnce()
 	if err != nil {
@@ -70,18 +79,21 @@ var parseOnce = sync.OnceValues(parseSources)
 func parseSources() ([]sourceFile, error) {
 	root := filepath.Join("..", "..", "..")
 	var files []sourceFile
+	apart := map[string]bool{} // by directory
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
 		name := d.Name()
 		if d.IsDir() {
-			if path != root && (strings.HasPrefix(name, ".") || name == "testdata") {
+			if path == root {
+				return nil
+			}
+			if strings.HasPrefix(name, ".") || slices.Contains([]string{"testdata", "bin", "node_modules"}, name) {
 				return fs.SkipDir
 			}
-			if _, err := os.Stat(filepath.Join(path, "go.mod")); err == nil && path != root {
-				return fs.SkipDir // a module of its own, which measures Dunlin from outside
-			}
+			_, err := os.Stat(filepath.Join(path, "go.mod"))
+			apart[path] = err == nil || apart[filepath.Dir(path)]
 			return nil
 		}
 		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, ".pb.go") {
@@ -98,11 +110,12 @@ func parseSources() ([]sourceFile, error) {
 		}
 		rel = filepath.ToSlash(rel)
 		files = append(files, sourceFile{
-			path: rel,
-			pkg:  filepath.ToSlash(filepath.Dir(rel)),
-			test: strings.HasSuffix(name, "_test.go"),
-			ast:  parsed,
-			fset: fset,
+			path:  rel,
+			pkg:   filepath.ToSlash(filepath.Dir(rel)),
+			test:  strings.HasSuffix(name, "_test.go"),
+			apart: apart[filepath.Dir(path)],
+			ast:   parsed,
+			fset:  fset,
 		})
 		return nil
 	})

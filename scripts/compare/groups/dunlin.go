@@ -66,7 +66,7 @@ func consumeTails(ctx context.Context, o *options, c *client.Client, parts int) 
 	for part := range parts {
 		running.Go(func() {
 			for x, err := range c.Tail(tailing, client.TailOptions{Prefix: prefix, Part: fmt.Sprint(part+1, "/", parts), After: "start"}) {
-				if err != nil || x.Mark == nil && got.add(x.Event) == o.events {
+				if err != nil || (x.Mark == nil && got.add(x.Event) == o.events) {
 					stop(err)
 				}
 			}

@@ -76,7 +76,7 @@ func kept(stores []*store, reuse bool) bool {
 			return true
 		}
 		want, err := s.newReceipt(first.Load)
-		sameProgram := got.Program == want.Program || s.ours && reuse
+		sameProgram := got.Program == want.Program || (s.ours && reuse)
 		return err != nil || !sameProgram || got.Settings != want.Settings || !got.Load.Equal(want.Load)
 	})
 }

@@ -110,7 +110,7 @@ func (d *side) readPage(ctx context.Context, n int64) error {
 		return err
 	}
 	want := min(int(d.written[stream].count.Load()), 100)
-	if len(page.Events) > want || len(page.Events) < want && page.Next == nil {
+	if len(page.Events) > want || (len(page.Events) < want && page.Next == nil) {
 		return fmt.Errorf("a page of %s has %d events, and should have %d", streamName(stream), len(page.Events), want)
 	}
 	return nil
