@@ -348,6 +348,10 @@ bench-groups: build ## server CPU for an event of a consumer group, a plain tail
 	$(GO) build -C scripts/compare -o ../../bin/compare/ ./groups github.com/nats-io/nats-server/v2
 	bin/compare/groups $(ARGS)
 
+.PHONY: bench-inline
+bench-inline: build ## server CPU for a small SELECT that runs inline, and for one that does not: ARGS=-h
+	$(GO) run -C scripts/compare ./inline $(ARGS)
+
 .PHONY: compare
 compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd, one at a time: ROUNDS=3 EACH=20s OPEN=1m WARMUP=4m BASELINE=binary ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra

@@ -52,7 +52,7 @@ func main() {
 	o := new(options)
 	flag.StringVar(&o.dunlin, "dunlin", "../../bin/dunlin", "the binary")
 	flag.IntVar(&o.network, "network", 76, "the third part of the nodes' loopback addresses")
-	flag.IntVar(&o.rounds, "rounds", 101, "measurements of each node, for each number of clients")
+	flag.IntVar(&o.rounds, "rounds", 31, "measurements of each node, for each number of clients")
 	flag.Parse()
 	if o.rounds < 1 || flag.NArg() > 0 {
 		log.Fatal("inline: give -rounds of at least 1, and no arguments")
