@@ -80,7 +80,7 @@ func TestReferenceIsCurrent(t *testing.T) {
 
 	undocumented := servedRoutes(t)
 	objects := newJSONObjects(t)
-	objects.named("admin.fail") // the introduction links to it
+	objects.named("client.Problem") // the introduction links to it
 	page := readText(t, "testdata/introduction.txt")
 	for _, section := range sections {
 		page += "\n## " + section.Title + "\n"
