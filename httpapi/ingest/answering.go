@@ -1,8 +1,10 @@
 package ingest
 
 import (
+	"errors"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/diagnose/diskfault"
 	"github.com/dunlindb/dunlin/internal/panics"
 )
 
@@ -105,9 +107,12 @@ func (b *bulk) note(x *batch) {
 			err = x.outcome.Row(x.lines[i].row).Err
 		}
 	}
-	patience := 0
-	if b.request.Form == Summary {
-		patience = 2 * b.g.cfg.Pipeline
+	patience := 2 * b.g.cfg.Pipeline
+	switch {
+	case b.request.Form != Summary:
+		patience = 0
+	case errors.Is(x.err, diskfault.ErrHangs): // this node's own disk: the client must fail over, not wait
+		patience = 1
 	}
 	b.trouble.note(b.g.metrics, err, patience)
 }

@@ -184,8 +184,13 @@ func (t *trouble) note(m *metrics, err error, patience int) {
 	if !problem.Retriable(&p) {
 		return
 	}
-	if t.inARow++; t.inARow == patience {
-		t.giveUp <- err
+	t.inARow++
+	if patience > 0 && t.inARow >= patience {
+		select {
+		case t.giveUp <- err:
+		default: // an earlier batch has given up already
+		}
+		return
 	}
 	if p.RetryAfter == 0 {
 		return // it is not for lack of room

@@ -28,3 +28,7 @@ plant 'sick: a stalled node serves reads' \
 plant 'sick: two replicas that refuse together each rely on the other' \
   --test ./coordinator TestSloppyQuorumSurvivesOverlappingRefusals \
   --edit coordinator/handoff.go 's/ | g.givenUp//'
+
+plant 'a hung node tries batch after batch of a large request' \
+  --test ./internal/test/sim/life TestHungNodeRefusesALargeRequestAtOnce \
+  --edit httpapi/ingest/answering.go 's/^\t\tpatience = 1$//'

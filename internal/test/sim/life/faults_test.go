@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -86,5 +87,21 @@ func TestHeldTableIsNoUnfinishedMerge(t *testing.T) {
 				t.Error("the model expects the end of a merge that nobody has begun")
 			}
 		})
+	})
+}
+
+// A node whose disk hangs must not make a large request wait while batch after batch fails.
+func TestHungNodeRefusesALargeRequestAtOnce(t *testing.T) {
+	scenario(t, threeReplicas, func(w *world) {
+		hung := w.machines[0]
+		w.idle(recovery / 4)
+		w.hang(hung, time.Minute)
+		w.idle(2 * hangNoticed)
+		r := newRequest(http.MethodPost, "/v1/streams/orders/events")
+		r.to = hung
+		r.setBody("application/x-ndjson", strings.Repeat(`{"data":"`+strings.Repeat("x", 1000)+`"}`+"\n", 3000))
+		if got := w.send(r); got.status != http.StatusServiceUnavailable || got.took > atOnce/4 {
+			t.Errorf("after %s: %s", got.took, got)
+		}
 	})
 }
