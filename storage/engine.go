@@ -51,10 +51,11 @@ type Engine struct {
 	replay            logfile.Replay     // below recorder; unused in a Workspace
 	recorder          *stopmark.Recorder // below freshLogs; nil in a Workspace
 	sectors           *sectors.Watch     // below recorder; nil in a Workspace
-	lock              *pebble.Lock       // of the directory
-	health            io.Closer          // of the watch over slow disk operations; nil in the simulator
-	pace              *scheduler         // of the row store's compactions
-	runs              *runs.Store        // all reads and writes of rows go through it
+	damaged           damagedFiles
+	lock              *pebble.Lock // of the directory
+	health            io.Closer    // of the watch over slow disk operations; nil in the simulator
+	pace              *scheduler   // of the row store's compactions
+	runs              *runs.Store  // all reads and writes of rows go through it
 	barrier           runs.Barrier
 	format            uint64 // of the directory, at the start
 	facts             *Meta

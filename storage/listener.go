@@ -38,6 +38,7 @@ func (e *Engine) listener() pebble.EventListener {
 				e.metrics.corruptReads.Add(1)
 			}
 			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
+			e.damaged.note(info.Path)
 			// A compaction that fails before the runs are open is retried, and reports the file again.
 			if store := e.openedRuns.Load(); store != nil {
 				store.NoteDamagedFile(info.Bounds.Start)

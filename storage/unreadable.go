@@ -50,7 +50,8 @@ func (e *Engine) UnreadableFiles() (needed, replaced []string) {
 
 // RetryUnreadable reads those files again, which keeps UnreadableFiles true. It returns the places at
 // which rows cannot be read. A compaction or a merge that meets such a place tells nobody, and would
-// otherwise fail until the scrub comes by. Only one goroutine may call RetryUnreadable.
+// otherwise fail until the scrub comes by. RetryUnreadable also removes damaged files that hold only
+// deleted rows. Only one goroutine may call it.
 func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, err error) {
 	if !e.gate.enter() {
 		return nil, ErrClosed
@@ -66,7 +67,7 @@ func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, 
 		}
 		return failedAt, err
 	})
-	return damaged, e.wakeCompactions()
+	return damaged, errors.Join(e.removeHiddenDamage(ctx), e.wakeCompactions())
 }
 
 // readThrough is a sectors.Search.

@@ -20,3 +20,11 @@ plant 'manifest: any invalid last record counts as torn' \
 plant 'manifest: a later record proves no sync' \
   --test ./storage TestDamageInManifests \
   --edit storage/manifestcheck.go 's/ || m.recordBeginsAfter(at)//'
+
+plant 'a damaged file of deleted rows stays, and fails each compaction' \
+  --test ./storage TestDamagedFileIsRemovedOnlyIfAllItsRowsAreDeleted \
+  --edit storage/listener.go '/e.damaged.note(info.Path)/d'
+
+plant 'a damaged file that cannot be read passes for deleted rows' \
+  --test ./storage TestDamagedFileIsRemovedOnlyIfAllItsRowsAreDeleted \
+  --edit storage/internal/runs/salvage.go 's/return key != nil || err != nil/return key != nil \&\& err == nil/'

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -28,8 +29,35 @@ func (s *Store) Renew(ctx context.Context, span PhysicalSpan) error {
 	return s.replaceFiles(ctx, span, &salvaged{store: s, keep: func([]byte) bool { return true }, whole: true})
 }
 
+// Discard removes the files of a span that ShowsNothing, damaged or not. It does nothing if the span
+// has gained a key.
+func (s *Store) Discard(ctx context.Context, span PhysicalSpan) error {
+	return s.replaceFiles(ctx, span, &salvaged{store: s, keep: func([]byte) bool { return false }, empty: true})
+}
+
+// ShowsNothing reports whether reads of a span succeed, and find no key. They skip a file that lies
+// under a newer range deletion. Like any read, they seek only in the windows that a source has.
+func (s *Store) ShowsNothing(span PhysicalSpan) bool {
+	parts := []PhysicalSpan{span}
+	if src := s.sourceOf(span); src != nil && bytes.Compare(span.Upper, src.rows().Upper) <= 0 {
+		if extents := src.extents.Load(); extents != nil {
+			parts = nil
+			for _, e := range *extents {
+				parts = append(parts, span.intersect(src.span(e.window)))
+			}
+		}
+	}
+	return !slices.ContainsFunc(slices.DeleteFunc(parts, PhysicalSpan.empty), func(part PhysicalSpan) bool {
+		key, err := s.first(part)
+		return key != nil || err != nil
+	})
+}
+
 func (s *Store) replaceFiles(ctx context.Context, span PhysicalSpan, out *salvaged) error {
 	return s.Exclusively(func() error {
+		if out.empty && !s.ShowsNothing(span) {
+			return nil
+		}
 		defer out.discard()
 		if err := s.deleteDerivedOfDamage(span); err != nil {
 			return err
@@ -82,6 +110,7 @@ type salvaged struct {
 	store  *Store
 	keep   func(logical []byte) bool
 	whole  bool // no damaged block is skipped
+	empty  bool // the span must show nothing
 	tables []*tableWriter
 	size   int    // of the last table
 	last   []byte // in a run: the logical key of the last pack

@@ -1,0 +1,63 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+)
+
+// A damaged file may hold only deleted rows. For example, a table is dropped, and a bit flips in one
+// of its files before a compaction has removed that file. Reads and the scrub seek past the range
+// deletion, so no repair begins. But each compaction that needs the file fails, and erasures wait for
+// those. The engine therefore removes such a file, which costs no row and needs no witness.
+
+// damagedFilesMax limits the names that wait. A file that is left out is reported again.
+const damagedFilesMax = 64
+
+// damagedFiles are the files of the row store in which Pebble has met damage.
+type damagedFiles struct {
+	mu    sync.Mutex
+	names map[string]bool
+}
+
+func (d *damagedFiles) note(path string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if filepath.Base(filepath.Dir(path)) != rowsDir || len(d.names) == damagedFilesMax {
+		return
+	}
+	if d.names == nil {
+		d.names = map[string]bool{}
+	}
+	d.names[filepath.Base(path)] = true
+}
+
+func (d *damagedFiles) take() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	names := slices.Sorted(maps.Keys(d.names))
+	d.names = nil
+	return names
+}
+
+// removeHiddenDamage removes the damaged tables between whose bounds no read finds a key.
+func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
+	for _, name := range e.damaged.take() {
+		tables, _ := tablesIn(e.rows, name) // without options, the list needs no I/O and cannot fail
+		for i := range tables {
+			span := runs.PhysicalSpan(fileSpan(&tables[i]))
+			if string(span.Lower) <= keyRowStore || !e.runs.ShowsNothing(span) {
+				continue
+			}
+			e.env.Logger.Warn("storage: a damaged file has only deleted rows; removing it", "file", name)
+			discard := func() error { return e.runs.Discard(ctx, span) }
+			err = errors.Join(err, e.Quiesce(ctx, func() error { return e.replace(span, discard) }))
+		}
+	}
+	return err
+}

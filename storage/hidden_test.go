@@ -1,0 +1,73 @@
+package storage
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+)
+
+// No read meets a damaged file under a range deletion, so only its removal lets compactions go on.
+// A file that may have one live row must stay, for a repair with a witness.
+func TestDamagedFileIsRemovedOnlyIfAllItsRowsAreDeleted(t *testing.T) {
+	for _, sealing := range []bool{false, true} {
+		for _, spared := range []string{"no row", "the first row", "the last row"} {
+			t.Run(fmt.Sprintf("sealing=%v/%s is spared", sealing, spared), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) { damageDeletedRows(t, newLayered(t, sealing), spared) })
+			})
+		}
+	}
+}
+
+func damageDeletedRows(t *testing.T, l *layered, spared string) {
+	name := filepath.Base(l.small)
+	l.flip(t, l.size-200) // the properties, without which the file cannot be opened
+	e := l.open(t)
+	defer e.Close()
+	tables, err := tablesIn(e.rows, name)
+	succeed(t, err)
+	first, last := runs.Logical(tables[0].Smallest.UserKey), runs.Logical(tables[0].Largest.UserKey)
+	deleted := Span{Lower: first, Upper: slices.Concat(last, []byte{0})}
+	switch spared {
+	case "the first row":
+		deleted.Lower = slices.Concat(first, []byte{0})
+	case "the last row":
+		deleted.Upper = last
+	}
+	succeed(t, e.Rewrite(t.Context(), 0, func(b *Batch) error {
+		b.DeleteRange(deleted.Lower, deleted.Upper)
+		return nil
+	}))
+	succeed(t, e.rows.Flush())
+	want := maps.Clone(l.rows)
+	maps.DeleteFunc(want, func(key string, _ []byte) bool { return Gaps{deleted}.Has([]byte(key)) })
+	compact := func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		return e.rows.Compact(ctx, []byte{0}, keysEnd, false)
+	}
+	if compact() == nil {
+		t.Fatal("no compaction has met the damage")
+	}
+	_, err = e.RetryUnreadable(t.Context())
+	succeed(t, err)
+	tables, err = tablesIn(e.rows, name)
+	succeed(t, err)
+	if removed := len(tables) == 0; removed != (spared == "no row") {
+		t.Fatalf("the file was removed: %v", removed)
+	}
+	if len(tables) > 0 {
+		return
+	}
+	succeed(t, compact())
+	if got := contents(t, e); len(want) == 0 || !maps.EqualFunc(got, want, bytes.Equal) {
+		t.Errorf("the store has %d rows, and had %d", len(got), len(want))
+	}
+}
