@@ -124,6 +124,12 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 	if c.knows(h) {
 		return nil
 	}
+	// An adoption stores the document, and no deadline ends a wait for the disk. The learner can wait.
+	if c.env.Stalled != nil {
+		if err := c.env.Stalled(); err != nil {
+			return fmt.Errorf("catalog: cannot store version %s: %w", h.version, err)
+		}
+	}
 	ctx, cancel := bounded(ctx, c.cfg.ProposeTimeout)
 	defer cancel()
 	if err := c.pulling.acquire(ctx); err != nil {

@@ -32,3 +32,7 @@ plant 'sick: two replicas that refuse together each rely on the other' \
 plant 'a hung node tries batch after batch of a large request' \
   --test ./internal/test/sim/life TestHungNodeRefusesALargeRequestAtOnce \
   --edit httpapi/ingest/answering.go 's/^\t\tpatience = 1$//'
+
+plant 'a request waits while a hung node stores a newer catalog' \
+  --test ./internal/test/sim/life TestHungNodeRefusesARequestForANewTableAtOnce \
+  --edit catalog/learn.go 's/if c.env.Stalled != nil {/if false {/'

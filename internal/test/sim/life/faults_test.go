@@ -105,3 +105,22 @@ func TestHungNodeRefusesALargeRequestAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// The first group creates a table. A node whose disk hangs cannot store that change of the catalog.
+func TestHungNodeRefusesARequestForANewTableAtOnce(t *testing.T) {
+	scenario(t, threeReplicas, func(w *world) {
+		hung := w.machines[0]
+		w.idle(recovery / 4)
+		w.hang(hung, time.Minute)
+		w.idle(2 * hangNoticed)
+		create := newRequest(http.MethodPut, groupPath)
+		create.to = w.machines[1]
+		create.setBody("application/json", mustJSON(client.GroupConfig{Prefix: groupPrefix}))
+		w.expect(w.send(create), http.StatusOK)
+		r := newRequest(http.MethodGet, groupPath)
+		r.to = hung
+		if got := w.send(r); got.status != http.StatusServiceUnavailable || got.took > atOnce/4 {
+			t.Errorf("after %s: %s", got.took, got)
+		}
+	})
+}
