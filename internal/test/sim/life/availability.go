@@ -81,12 +81,12 @@ func (w *world) excuse(d demand) string {
 	switch {
 	case d.provoked:
 		return "provoked"
+	case d.replicas == wholeCluster && !w.hasRested(d.began):
+		return "needs all members"
 	case w.healthy(d.began):
 		return ""
 	case d.through == nil, d.through.troubles.away.excuses(d.began):
 		return "coordinator away"
-	case d.replicas == wholeCluster:
-		return "needs all members"
 	}
 	if fault := d.lacks(w.settings.Replicas, w.possibleReplicas(d.partition)); fault != "" {
 		return "replica " + fault

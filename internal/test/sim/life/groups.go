@@ -71,6 +71,9 @@ func (w *world) askGroup(method, path string, body, into any) bool {
 	}
 	w.withTimeout(r)
 	got := w.send(r)
+	if method == http.MethodPut && r.to != nil { // the first group creates a table
+		w.learnSchema(r.to)
+	}
 	if got.status == http.StatusNotFound && w.mayHaveLostRows() {
 		w.forgetGroup()
 		return false

@@ -22,7 +22,7 @@ import (
 //	full                    the disk has had room for 30 s
 //
 // So a node that claims to have recovered is held to that claim, and a node that makes no claim gains
-// only the time until the deadline.
+// only the time until the deadline. Requests that need all members always get that minute.
 
 const (
 	// recovery is the deadline after a fault.
@@ -122,6 +122,17 @@ func (w *world) isTroubled(since time.Time) bool {
 func (w *world) healthy(since time.Time) bool {
 	w.observeFaults()
 	return !w.isTroubled(since)
+}
+
+// hasRested is healthy without regard to evidence of a node's return. An operator's request may need more
+// than nodes that serve: a merge, for example, waits for hints whose replay is still backing off.
+func (w *world) hasRested(since time.Time) bool {
+	return w.healthy(since) && !slices.ContainsFunc(w.machines, func(m *machine) bool {
+		t := &m.troubles
+		return slices.ContainsFunc([]time.Time{t.away.seen, t.cutOff.seen, t.hung.seen, t.full}, func(seen time.Time) bool {
+			return since.Sub(seen) <= recovery
+		})
+	})
 }
 
 // lookForRecovery ends the excuses for which there is evidence. It runs between steps, when no request is open.

@@ -74,6 +74,10 @@ func TestExcuseLastsAsLongAsItsFault(t *testing.T) {
 			if !w.healthy(time.Now()) {
 				t.Errorf("%s: the excuse has outlasted the evidence: %s", fault.name, w.describeFaults())
 			}
+			// A false alarm: a merge was refused, since the hints for the node had not been replayed yet.
+			if w.mustSucceed(demand{through: through, began: time.Now(), replicas: wholeCluster}) {
+				t.Errorf("%s: a request that needs all members has lost its excuse before the deadline", fault.name)
+			}
 			if w.mustSucceed(all) {
 				t.Errorf("%s: a request that began during the fault has lost its excuse", fault.name)
 			}
