@@ -21,7 +21,7 @@ const damagedFilesMax = 64
 
 // damagedFiles are the files of the row store in which Pebble has met damage.
 type damagedFiles struct {
-	mu    sync.Mutex
+	mu    sync.Mutex // guards names
 	names map[string]bool
 }
 
