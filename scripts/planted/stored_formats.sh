@@ -19,7 +19,7 @@ plant_format 'a character that Unicode folds to s is unknown' TestUnicodeFoldsNo
 
 plant 'stored formats: logfmt learns an escape' \
   --test ./internal/format/synopsis TestStoredSynopsesAgreeWithTheLanguage \
-  --edit internal/query/logql/logfmt/logfmt.go 's/^\t\tif startsWithEscape(rest\[i:\]) {/if string(rest[i:min(i+4, len(rest))]) == `\\x41` { char, size = 0x41, 4 }\n&/'
+  --edit internal/query/logql/logfmt/logfmt.go 's/^\t\tif startsWithEscape(rest\[i:\]) {/if string(rest[i:min(i+4, len(rest))]) == "\\\\x41" { char, size = 0x41, 4 }\n&/'
 
 plant 'stored formats: a pack has another hash' \
   --test ./storage/internal/runs TestStoredPacksHaveTheStoredSynopses \
