@@ -150,9 +150,15 @@ func (w *world) stored(d *draft, p promise, began time.Time) {
 	v.kind = d.kind
 	v.line = d.line
 	v.journal = d.journal
+	// All attempts have the same marker, which dunlin/refused keeps if any of them was refused.
 	v.unnamed = d.copied
-	for i := range r.versions { // an earlier attempt has the same marker
-		r.versions[i].unnamed = r.versions[i].unnamed || d.copied && r.versions[i].value == d.marker
+	if earlier := r.find(d.marker); earlier != nil && earlier.unnamed {
+		v.unnamed = true
+	}
+	for i := range r.versions {
+		if v.unnamed && r.versions[i].value == d.marker {
+			r.versions[i].unnamed = true
+		}
 	}
 	v.rewritable = w.rewritableUntil(d, r, p, began)
 	if d.exact {

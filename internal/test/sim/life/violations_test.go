@@ -151,3 +151,20 @@ func TestWorkerMayFailWhileItsGroupMayBeLost(t *testing.T) {
 		w.report.Violations = nil
 	})
 }
+
+// A shipper's line may be too old at one attempt, and be accepted at another, when the retention
+// period has changed. No erasure of its stream reaches the copy in dunlin/refused.
+func TestRefusedAttemptKeepsItsMarkerOutOfErasures(t *testing.T) {
+	for _, refused := range [][2]bool{{false, false}, {false, true}, {true, false}} {
+		w := newWorld(Options{Seed: 1})
+		w.tables = map[string]*table{eventsTable: new(table).emptied()}
+		d := w.newDraft("orders")
+		for _, d.copied = range refused {
+			w.stored(d, promise{}, w.now())
+		}
+		sought := len(markersOf(w.tables[eventsTable].partitions[d.stream])) > 0
+		if sought == (refused[0] || refused[1]) {
+			t.Errorf("the attempts were refused: %v, and an erasure must remove the marker: %v", refused, sought)
+		}
+	}
+}
