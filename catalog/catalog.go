@@ -73,6 +73,9 @@ type Env struct {
 	Space func() error
 	// Stalled returns an error while the disk hangs. It may be nil: it never does.
 	Stalled func() error
+	// StalledAdoption takes the place of Stalled for a request that needs a newer version. Such a request
+	// waits for a disk that is slow, if no other node has a better one. It may be nil: requests always wait.
+	StalledAdoption func() error
 	// Alive reports whether another member can be expected to answer. It may be nil: all can.
 	Alive func(ring.NodeID) bool
 	// OnGone hears, once, that this node is no member any more, with a *document.GoneError. It

@@ -116,9 +116,10 @@ type node struct {
 	// reads, if set, is the newest format that it reports to others; guarded by f.mu.
 	reads int
 
-	catalog *Catalog
-	adopt   func(*schema.View) error
-	done    chan struct{}
+	catalog                  *Catalog
+	adopt                    func(*schema.View) error
+	stalled, stalledAdoption func() error
+	done                     chan struct{}
 }
 
 // node adds a node that is not started.
@@ -148,6 +149,7 @@ func (n *node) open() (*Catalog, error) {
 	return Open(cfg, Env{
 		Meta: run, Caller: run, Store: n.store, Boot: n.boot, Ceiling: n.ceiling, Key: ring.Key(sha256.Sum256(n.store[:])),
 		Entropy: entropy, Rand: rand.New(rand.NewPCG(seed, 2)),
+		Stalled: n.stalled, StalledAdoption: n.stalledAdoption,
 		Passed: func(t hlc.Timestamp) bool { return n.clock.IsZero() || t <= hlc.FromTime(n.clock) },
 		OnAdopt: func(v *schema.View) error {
 			if n.adopt != nil {

@@ -125,8 +125,8 @@ func (c *Catalog) reach(ctx context.Context, h news) error {
 		return nil
 	}
 	// An adoption stores the document, and no deadline ends a wait for the disk. The learner can wait.
-	if c.env.Stalled != nil {
-		if err := c.env.Stalled(); err != nil {
+	if c.env.StalledAdoption != nil {
+		if err := c.env.StalledAdoption(); err != nil {
 			return fmt.Errorf("catalog: cannot store version %s: %w", h.version, err)
 		}
 	}

@@ -241,7 +241,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
 		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
-		Token:  n.token, Alive: liveness{n}.Reachable, Space: n.space.Check, Stalled: n.ceiling.Stalled,
+		Token:  n.token, Alive: liveness{n}.Reachable, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,
 	})
 	if err != nil {

@@ -35,4 +35,4 @@ plant 'a hung node tries batch after batch of a large request' \
 
 plant 'a request waits while a hung node stores a newer catalog' \
   --test ./internal/test/sim/life TestHungNodeRefusesARequestForANewTableAtOnce \
-  --edit catalog/learn.go 's/if c.env.Stalled != nil {/if false {/'
+  --edit catalog/learn.go 's/if c.env.StalledAdoption != nil {/if false {/'
