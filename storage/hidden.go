@@ -37,17 +37,25 @@ func (d *damagedFiles) note(path string) {
 	d.names[filepath.Base(path)] = true
 }
 
-func (d *damagedFiles) take() []string {
+func (d *damagedFiles) list() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	names := slices.Sorted(maps.Keys(d.names))
-	d.names = nil
-	return names
+	return slices.Sorted(maps.Keys(d.names))
+}
+
+func (d *damagedFiles) forget(names []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, name := range names {
+		delete(d.names, name)
+	}
 }
 
 // removeHiddenDamage removes the damaged tables between whose bounds no read finds a key.
 func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
-	for _, name := range e.damaged.take() {
+	names := e.damaged.list()
+	defer e.damaged.forget(names) // afterwards, because the reads below report the same damage again
+	for _, name := range names {
 		tables, _ := tablesIn(e.rows, name) // without options, the list needs no I/O and cannot fail
 		for i := range tables {
 			span := runs.PhysicalSpan(fileSpan(&tables[i]))

@@ -63,6 +63,9 @@ func damageDeletedRows(t *testing.T, l *layered, spared string) {
 	if removed := len(tables) == 0; removed != (spared == "no row") {
 		t.Fatalf("the file was removed: %v", removed)
 	}
+	if names := e.damaged.list(); len(names) > 0 {
+		t.Errorf("the next pass would read %v again, although nothing else has met the damage", names)
+	}
 	if len(tables) > 0 {
 		return
 	}

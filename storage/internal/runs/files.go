@@ -62,6 +62,7 @@ type levelReader struct {
 	store *Store
 	span  PhysicalSpan
 	whole bool // damage is an error anywhere
+	empty bool // no entry is wanted, so only the bounds of the span are checked
 	next  func() (entry, bool)
 
 	at        entry           // its key is nil at the end
@@ -151,7 +152,7 @@ func (r *levelReader) readFile(info *pebble.SSTableInfo, yield func(entry) bool)
 	if above && err == nil {
 		err = walkFile(file, PhysicalSpan{Lower: span.Upper, Upper: bounds.Upper}, false, first)
 	}
-	if err != nil {
+	if err != nil || r.empty {
 		return err
 	}
 	if r.whole {

@@ -32,7 +32,7 @@ func (s *Store) Renew(ctx context.Context, span PhysicalSpan) error {
 // Discard removes the files of a span that ShowsNothing, damaged or not. It does nothing if the span
 // has gained a key.
 func (s *Store) Discard(ctx context.Context, span PhysicalSpan) error {
-	return s.replaceFiles(ctx, span, &salvaged{store: s, keep: func([]byte) bool { return false }, empty: true})
+	return s.replaceFiles(ctx, span, &salvaged{store: s, empty: true})
 }
 
 // ShowsNothing reports whether reads of a span succeed, and find no key. They skip a file that lies
@@ -110,7 +110,7 @@ type salvaged struct {
 	store  *Store
 	keep   func(logical []byte) bool
 	whole  bool // no damaged block is skipped
-	empty  bool // the span must show nothing
+	empty  bool // the span must show nothing, and its deleted rows, which may be gigabytes, are not read
 	tables []*tableWriter
 	size   int    // of the last table
 	last   []byte // in a run: the logical key of the last pack
@@ -135,7 +135,7 @@ func (o *salvaged) copy(ctx context.Context, span PhysicalSpan) error {
 	}
 	readers := make([]*levelReader, len(levels))
 	for i, files := range levels {
-		r := &levelReader{store: s, span: span, whole: o.whole}
+		r := &levelReader{store: s, span: span, whole: o.whole, empty: o.empty}
 		next, stop := iter.Pull(r.entries(files))
 		defer stop()
 		r.next = next
