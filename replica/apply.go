@@ -27,9 +27,13 @@ type apply struct {
 
 	view    *schema.View // that it was planned by
 	parts   []part       // one for each committer concerned
+	shares  [][]span     // by committer: where its rows lie in the group
 	pending atomic.Int32 // parts that are not done
 	verdict atomic.Pointer[wire.Verdict]
 }
+
+// span is consecutive entries of a group, as offsets in bytes.
+type span struct{ from, to uint32 }
 
 // part is what one committer does for a group. It is a storage.Item.
 type part struct {
@@ -78,7 +82,10 @@ func (a *apply) submit() {
 
 // start plans the group by a view that has its version, and queues it.
 func (a *apply) start(v *schema.View) {
-	a.view, a.parts = v, a.parts[:0]
+	a.view = v
+	if a.shares == nil {
+		a.shares = make([][]span, len(a.r.committers))
+	}
 	if verdict := a.plan(); verdict.Code != wire.OK || len(a.parts) == 0 {
 		a.end(verdict)
 		return
@@ -93,7 +100,7 @@ func (a *apply) start(v *schema.View) {
 	}
 }
 
-// plan finds the committers concerned, and checks that the entries can be read and may be
+// plan splits the rows among the committers, and checks that the entries can be read and may be
 // stored by the view.
 func (a *apply) plan() wire.Verdict {
 	for rest := a.group.Entries; len(rest) > 0; {
@@ -108,20 +115,45 @@ func (a *apply) plan() wire.Verdict {
 		if _, v := tableOf(a.view, k.Table, k.Token.Range(), a.group.Version); v.Code != wire.OK {
 			return v
 		}
-		a.concern(a.r.engine.CommitterOf(k.Token.Range()))
+		size := len(a.group.Entries)
+		a.assign(a.r.engine.CommitterOf(k.Token.Range()), span{uint32(size - len(rest)), uint32(size - len(next))})
 		rest = next
 	}
 	return wire.Verdict{}
 }
 
-// concern adds a part for a committer, unless there is one.
-func (a *apply) concern(committer int) {
-	for i := range a.parts {
-		if a.parts[i].committer == committer {
-			return
+// assign gives the next entry to a committer, which so need not walk the entries of the others.
+func (a *apply) assign(committer int, entry span) {
+	share := a.shares[committer]
+	last := len(share) - 1
+	switch {
+	case last < 0:
+		a.parts = append(a.parts, part{a: a, committer: committer})
+	case share[last].to == entry.from:
+		share[last].to = entry.to
+		return
+	}
+	a.shares[committer] = append(share, entry)
+}
+
+// plannedRow is an entry of a group, whole and in its two parts.
+type plannedRow struct{ entry, key, value []byte }
+
+// each yields the part's rows, in the order of the group.
+func (p *part) each(yield func(plannedRow) bool) {
+	share := p.a.shares[p.committer]
+	if len(p.a.parts) == 1 { // a guard may have replaced the entries, as that of an increment does
+		share = []span{{0, uint32(len(p.a.group.Entries))}}
+	}
+	for _, s := range share {
+		for rest := p.a.group.Entries[s.from:s.to]; len(rest) > 0; {
+			key, value, next, _ := record.NextEntry(rest) // plan has read it before
+			if !yield(plannedRow{rest[:len(rest)-len(next)], key, value}) {
+				return
+			}
+			rest = next
 		}
 	}
-	a.parts = append(a.parts, part{a: a, committer: committer})
 }
 
 // Bytes is what the part counts in its queue.
@@ -160,15 +192,10 @@ func (p *part) Stage(b *storage.Batch) {
 		b.Sync()
 	}
 	p.tooLate = a.r.arrived(a.group.Place, c.closed)
-	alone, accepted := len(a.parts) == 1, a.group.Born.Seconds()
-	for rest := a.group.Entries; len(rest) > 0; {
-		key, value, next, _ := record.NextEntry(rest) // plan has read it before
-		entry := rest[:len(rest)-len(next)]
-		rest = next
-		if !alone && !p.owns(key) {
-			continue
-		}
-		c.tallies.count(c.view, key, entry, accepted) // retired rows too: a peer may not know the cutoff yet
+	accepted := a.group.Born.Seconds()
+	for row := range p.each {
+		key, value := row.key, row.value
+		c.tallies.count(c.view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
 		if c.floors && retired(c.view, key) {
 			p.retired++
 			continue
@@ -191,22 +218,11 @@ func (p *part) Stage(b *storage.Batch) {
 	p.changed = c.marks.takeChanged()
 }
 
-// owns reports whether a row is this part's.
-func (p *part) owns(key []byte) bool {
-	t, _ := record.KeyToken(key)
-	return p.a.r.engine.CommitterOf(t.Range()) == p.committer
-}
-
 // check is plan for the part's rows, by the committer's view, which is a newer one.
 func (p *part) check(v *schema.View) wire.Verdict {
-	for rest := p.a.group.Entries; len(rest) > 0; {
-		key, _, next, _ := record.NextEntry(rest)
-		rest = next
-		if !p.owns(key) {
-			continue
-		}
-		t, _ := record.KeyToken(key)
-		table, _ := record.KeyTable(key)
+	for row := range p.each {
+		t, _ := record.KeyToken(row.key)
+		table, _ := record.KeyTable(row.key)
 		if _, verdict := tableOf(v, table, t.Range(), p.a.group.Version); verdict.Code != wire.OK {
 			return verdict
 		}
@@ -270,8 +286,12 @@ func (a *apply) end(v wire.Verdict) {
 	if v.Code != wire.OK {
 		r.metrics.refusedGroups[v.Code].Inc()
 	}
+	for i := range a.parts {
+		committer := a.parts[i].committer
+		a.shares[committer] = a.shares[committer][:0]
+	}
 	clear(a.parts)
-	*a = apply{r: r, parts: a.parts[:0]}
+	*a = apply{r: r, parts: a.parts[:0], shares: a.shares}
 	r.applies.Put(a)
 	sink.Done(tag, v)
 }
