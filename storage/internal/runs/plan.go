@@ -38,7 +38,8 @@ func NewConfig(memtable int64, cores int) Config {
 		SealFanIn:  6, MergeFanIn: 8, Merges: 2, Final: 48 << 30,
 		Piece: min(2*memtable, 256<<20), Trim: 4 * memtable,
 		Level: pack.Small, Interim: pack.Interim,
-		Workers:   int(max(3, min(int64(cores/4), memtable/workerMemory))),
+		// With the worker for large merges, that is three quarters of the cores. Only a backlog has so many jobs.
+		Workers:   int(max(3, min(int64(cores*3/4-1), memtable/workerMemory))),
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20, SettleAfter: time.Minute,
 		Backlog: 6,
 	}
