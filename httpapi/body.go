@@ -175,6 +175,13 @@ type whole struct {
 	what  string // it is called, for errors
 	limit int
 	huge  bool // its limit may be more than all memory for bodies
+	// likely, unless 0, is about the memory that the body will take. The request waits for that and for
+	// unpacked in one step. A second step may be refused without a wait, because requests that all hold
+	// some memory would wait for one another.
+	likely int
+	// unpacked takes the first bytes of a body of a size, and returns the memory that its caller will need
+	// beside the body. It may be nil.
+	unpacked func(head []byte, size int) int
 }
 
 // readBody reads a body of limited size; what it is called is for the error.
@@ -221,7 +228,10 @@ func (a *API) readWhole(w *answer, r *http.Request, want whole, u unfolding) ([]
 	}
 	if err == nil {
 		w.rc.SetReadDeadline(time.Time{})
-		return all, nil
+		if want.likely > 0 { // an estimate may have been too high
+			err = w.holdWhole(r.Context(), want, w.withUnpacked(want, all, cap(all)))
+		}
+		return all, err
 	}
 	waitsToSend := tooLong && r.Header.Get("Expect") != ""
 	if want.huge && !waitsToSend {
@@ -259,7 +269,12 @@ func (w *answer) readAll(ctx context.Context, body io.Reader, want whole, expect
 			if w.exceedsShare(want, size) && expected < int64(len(buf)) {
 				size = limit + 1 // each step on the way would be garbage of this order
 			}
-			if err := w.holdWhole(ctx, want, size); err != nil {
+			reserved := size
+			if size > freeBytes && max(int64(len(buf)), expected) < int64(want.likely) {
+				size = min(size, want.likely)
+				reserved = w.withUnpacked(want, buf, min(want.likely, limit+1))
+			}
+			if err := w.holdWhole(ctx, want, reserved); err != nil {
 				return buf, err
 			}
 			buf = append(make([]byte, 0, size), buf...)
@@ -275,6 +290,38 @@ func (w *answer) readAll(ctx context.Context, body io.Reader, want whole, expect
 			return buf, err
 		}
 	}
+}
+
+// Estimates for a body whose size no header gives.
+const (
+	likelyRatio = 24      // twice what logs usually shrink by
+	likelyBytes = 2 << 20 // shippers' batches have about 1 MiB
+)
+
+// likelySize returns how much memory readAll will probably take for a request's body.
+func (a *API) likelySize(r *http.Request) int {
+	size := int64(likelyBytes)
+	switch {
+	case r.ContentLength < 0:
+	case r.Header.Get("Content-Encoding") == "":
+		return int(r.ContentLength) + 1
+	default:
+		size = likelyRatio * min(r.ContentLength, a.cfg.MemoryBytes)
+	}
+	return int(min(size, a.cfg.MemoryBytes/4))
+}
+
+// withUnpacked adds whole.unpacked to the size of a buffer that begins with head. It adds nothing for a
+// request that would then exceed its share: that request would keep large pages waiting for its upload.
+func (w *answer) withUnpacked(want whole, head []byte, size int) int {
+	if want.unpacked == nil {
+		return size
+	}
+	both := size + want.unpacked(head, size)
+	if w.exceedsShare(want, both) {
+		return size
+	}
+	return both
 }
 
 // holdWhole takes memory for a buffer of a size. A huge body gets half of it at most, so that other

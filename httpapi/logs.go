@@ -48,7 +48,8 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	}
 	isJSON := media == typeJSON
 	transcode := isJSON && declaredCharset(r.Header) != nil
-	body, err := a.readWhole(w, r, whole{what: "request", limit: otlpMax, huge: true}, unfolding{free: otlpMax, sniff: true, text: transcode})
+	want := whole{what: "request", limit: otlpMax, huge: true, likely: a.likelySize(r)}
+	body, err := a.readWhole(w, r, want, unfolding{free: otlpMax, sniff: true, text: transcode})
 	if errors.As(err, new(*rows.TooLargeError)) {
 		return otlp.TooLarge(otlpMax)
 	}

@@ -44,7 +44,7 @@ func (a *API) postPush(w *answer, r *http.Request) error {
 		r.Header.Del("Content-Encoding") // push.Decode finds the block, which other senders do not declare
 	}
 	media, _ := mediaType(r.Header)
-	want := whole{what: "request", limit: push.MaxBytes, huge: true}
+	want := whole{what: "request", limit: push.MaxBytes, huge: true, likely: a.likelySize(r), unpacked: push.UnpackedSize}
 	body := push.Body{JSON: media == typeJSON, Hold: func(bytes int) error { return w.holdWhole(r.Context(), want, bytes) }}
 	transcode := body.JSON && declaredCharset(r.Header) != nil
 	body.Bytes, err = a.readWhole(w, r, want, unfolding{free: push.MaxBytes, text: transcode})

@@ -82,6 +82,16 @@ func Decode(b Body, o Options) (iter.Seq[ingest.Record], error) {
 	return Protobuf(plain, o)
 }
 
+// UnpackedSize takes the first bytes of a body of a size, and returns the memory that Decode will need
+// beside that body. The first byte of JSON passes for a length below 128, which does no harm.
+func UnpackedSize(head []byte, size int) int {
+	unpacked, err := s2.DecodedLen(head)
+	if err != nil || unpacked > min(maxSnappyRatio*size, MaxBytes) {
+		return 0
+	}
+	return unpacked
+}
+
 func startsWithBrace(body []byte) bool {
 	return bytes.HasPrefix(bytes.TrimLeft(body, "\ufeff \t\r\n"), []byte("{"))
 }
