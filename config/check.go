@@ -8,8 +8,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/dunlindb/dunlin/config/internal/machine"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/machine"
 )
 
 // Check looks at what a valid configuration names on this machine. It changes nothing and takes

@@ -6,8 +6,8 @@ import (
 	"os"
 	"strings"
 
-	"github.com/dunlindb/dunlin/config/internal/machine"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/machine"
 )
 
 // autoBudget is the value of memory.budget that follows the machine. It is the default.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/dunlindb/dunlin/config/internal/machine"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/machine"
 )
 
 func TestMemoryIsBytesOrAShare(t *testing.T) {

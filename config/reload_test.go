@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/dunlindb/dunlin/config/internal/machine"
+	"github.com/dunlindb/dunlin/internal/measure/machine"
 )
 
 const secretToken = "a-token-that-nobody-may-see-0123"

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/config/internal/machine"
 	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/measure/machine"
 )
 
 // kind says how a setting's text is read and how its flag looks.

@@ -59,6 +59,8 @@ type Env struct {
 	// DataConnections is the most connections for writes and reads to one peer, up to 8;
 	// 0: it follows the cores and the memory budget.
 	DataConnections int
+	// CPUQuota is how many cores the process may use, if that is less than GOMAXPROCS; 0: it is not.
+	CPUQuota float64
 	// MaxFeatureLevel holds the cluster at a level, so that a simulation can upgrade it; 0: no limit.
 	MaxFeatureLevel schema.FeatureLevel
 }

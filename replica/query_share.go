@@ -38,8 +38,8 @@ type queryShare struct {
 	rate              conc.Rate // in microseconds of work
 }
 
-func newQueryShare(percent, cores int) *queryShare {
-	share := float64(cmp.Or(percent, defaultQueryCPUPercent)*cores) / 100
+func newQueryShare(percent int, cores float64) *queryShare {
+	share := float64(cmp.Or(percent, defaultQueryCPUPercent)) * cores / 100
 	permits := int64(math.Ceil(share))
 	return &queryShare{
 		cores:    share,

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,8 +42,10 @@ type Env struct {
 	Stalled func() error
 	// StalledWrites takes the place of Stalled for writes, which a slow disk still stores. It may be nil.
 	StalledWrites func() error
-	Logger        *slog.Logger
-	Registerer    prometheus.Registerer
+	// CPUQuota takes the place of GOMAXPROCS for the share of queries; 0: there is none.
+	CPUQuota   float64
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
 }
 
 // stalled is the verdict of a replica whose disk hangs, or OK. Overloaded tells coordinators of every
@@ -150,7 +153,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 		adopting:   make(chan struct{}, 1),
 		raising:    make(chan struct{}, 1),
 		closing:    make(chan struct{}, 1),
-		queries:    newQueryShare(cfg.QueryCPUPercent, runtime.GOMAXPROCS(0)),
+		queries:    newQueryShare(cfg.QueryCPUPercent, cmp.Or(env.CPUQuota, float64(runtime.GOMAXPROCS(0)))),
 		quarantine: newQuarantine(),
 		committers: make([]committer, env.Engine.Committers()),
 		leaves:     &rangeMarks{},

@@ -13,6 +13,7 @@ type Worker struct {
 	backlog func() float64
 	busy    func() bool // requestsArrive, or a test's
 	wait    func()      // awaitIdle, or a test's
+	quota   *quota      // nil: the process has none
 
 	rows   int           // since the last look at the clock
 	slice  time.Duration // the length of the present slice
@@ -23,7 +24,7 @@ type Worker struct {
 // NewWorker returns a Worker for one goroutine at a time. backlog says how far its work is behind,
 // from 0 to 1, and must not block. At 1, the Worker no longer gives way. nil is always 0.
 func NewWorker(backlog func() float64) *Worker {
-	return &Worker{backlog: backlog, busy: requestsArrive, wait: awaitIdle, slice: sliceMin}
+	return &Worker{backlog: backlog, busy: requestsArrive, wait: awaitIdle, quota: processQuota.Load(), slice: sliceMin}
 }
 
 // Did counts work that is worth so many small rows. If the slice is over and requests are arriving,
@@ -67,6 +68,12 @@ func (w *Worker) look() {
 	if backlog >= 1 || !w.busy() {
 		w.ends = began.Add(sliceIdle)
 		return
+	}
+	if w.quota != nil {
+		overrun := min(began.Sub(w.ends), waitMax) // beyond that, the goroutine has rather waited than worked
+		time.Sleep(w.quota.charge(w.slice+overrun, backlog))
+		w.waited += time.Since(began)
+		began = time.Now() // nextSlice must not pay this pause back
 	}
 	w.wait()
 	now := time.Now()

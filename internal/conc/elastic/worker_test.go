@@ -3,6 +3,7 @@ package elastic
 import (
 	"fmt"
 	"math"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -107,5 +108,26 @@ func TestALongWaitBuysLittleTime(t *testing.T) {
 func BenchmarkAwaitIdle(b *testing.B) {
 	for b.Loop() {
 		awaitIdle()
+	}
+}
+
+func TestWorkersShareAPartOfTheQuota(t *testing.T) {
+	// With a full backlog, only the kernel holds the two Workers back.
+	for backlog, want := range map[float64]float64{0: 0.25, 0.5: 0.375, 1: 2} {
+		synctest.Test(t, func(t *testing.T) {
+			const work = 200 * time.Millisecond
+			shared := newQuota(0.5)
+			began := time.Now()
+			var both sync.WaitGroup
+			for range 2 {
+				s := simulate(backlog, 0)
+				s.quota = shared
+				both.Go(func() { s.work(work) })
+			}
+			both.Wait()
+			if cores := 2 * work.Seconds() / time.Since(began).Seconds(); math.Abs(cores-want) > 0.02 {
+				t.Errorf("with a backlog of %v, the Workers used %.3f cores, want %v", backlog, cores, want)
+			}
+		})
 	}
 }

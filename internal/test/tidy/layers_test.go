@@ -29,7 +29,7 @@ var libraryOf = map[string][]string{
 	"github.com/schollz/progressbar/v3":       {"cmd/dunlin"},
 	"golang.org/x/crypto":                     {"access"},
 	"golang.org/x/crypto/x509roots":           {"cmd/dunlin"},
-	"golang.org/x/sys":                        {"cmd/dunlin", "config", "internal/conc/elastic", "node", "storage"},
+	"golang.org/x/sys":                        {"cmd/dunlin", "internal/conc/elastic", "internal/measure/machine", "node", "storage"},
 	"golang.org/x/term":                       {"cmd/dunlin"},
 	"google.golang.org/protobuf":              {"httpapi"},
 	"golang.org/x/text":                       {},

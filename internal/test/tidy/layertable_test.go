@@ -54,6 +54,7 @@ var layers = [][]string{
 		"internal/query/running: lists and cancels queries",
 		"internal/measure/traffic: the console's counters",
 		"internal/measure/metric: makes and registers metrics",
+		"internal/measure/machine: the limits of the machine or cgroup",
 		"internal/measure/schedwait: waits for a processor",
 		"internal/query/logql/syntax",
 		"internal/query/logql/logfmt",

@@ -22,6 +22,7 @@ func TestMemoryIsTheLeastOfMachineAndCgroups(t *testing.T) {
 		{"no cgroups", "", "", nil, 64 * gib},
 		{"v2, no limit", "0::/a\n", v2, files{"cg/a/memory.max": "max\n"}, 64 * gib},
 		{"v2, above the machine", "0::/a\n", v2, files{"cg/a/memory.max": "137438953472\n"}, 64 * gib},
+		{"v2, only throttled", "0::/a\n", v2, files{"cg/a/memory.max": "max\n", "cg/a/memory.high": "1073741824\n"}, gib},
 		{"v2, namespace", "0::/\n", v2, files{"cg/memory.max": "1073741824\n"}, gib},
 		{"v2, outside the namespace", "0::/../b\n", v2, files{"cg/memory.max": "1073741824\n"}, 64 * gib},
 		{"v2, nested", "0::/a/b:c/d\n", v2, files{
@@ -50,5 +51,29 @@ func TestMemoryIsTheLeastOfMachineAndCgroups(t *testing.T) {
 	}
 	if got, err := linuxMemory(fstest.MapFS{}); err == nil {
 		t.Errorf("without /proc: %d", got)
+	}
+}
+
+func TestCPUQuotaIsTheLeastOfTheCgroups(t *testing.T) {
+	const mounts = "30 25 0:26 / /v2 rw - cgroup2 cgroup2 rw\n31 25 0:27 / /v1 rw - cgroup cgroup rw,cpu,cpuacct\n"
+	type files = map[string]string
+	for _, c := range []struct {
+		name, cgroup string
+		files        files
+		want         float64
+	}{
+		{"no cgroups", "", nil, 0},
+		{"v2, no quota", "0::/a\n", files{"v2/a/cpu.max": "max 100000\n"}, 0},
+		{"v2, nested", "0::/a/b\n", files{"v2/cpu.max": "400000 100000\n", "v2/a/cpu.max": "5000 10000\n", "v2/a/b/cpu.max": "150000 100000\n"}, 0.5},
+		{"v1, no quota", "3:cpu,cpuacct:/a\n", files{"v1/a/cpu.cfs_quota_us": "-1\n", "v1/a/cpu.cfs_period_us": "100000\n"}, 0},
+		{"v1", "3:cpu,cpuacct:/a\n", files{"v1/a/cpu.cfs_quota_us": "150000\n", "v1/a/cpu.cfs_period_us": "100000\n"}, 1.5},
+	} {
+		root := fstest.MapFS{"proc/self/cgroup": {Data: []byte(c.cgroup)}, "proc/self/mountinfo": {Data: []byte(mounts)}}
+		for name, text := range c.files {
+			root[name] = &fstest.MapFile{Data: []byte(text)}
+		}
+		if got := linuxCPUQuota(root); got != c.want {
+			t.Errorf("%s: %v, want %v", c.name, got, c.want)
+		}
 	}
 }

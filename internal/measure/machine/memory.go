@@ -1,6 +1,6 @@
-// Package machine finds out how much memory this process may use.
+// Package machine finds out how much memory, CPU and disk space this process may use.
 //
-// That is the machine's memory or, on Linux, the lowest limit of the process's cgroup and its
+// Memory is the machine's memory or, on Linux, the lowest limit of the process's cgroup and its
 // ancestors, whichever is less. Both versions of cgroups are understood, also where a container
 // sees only its own part of the hierarchy.
 package machine

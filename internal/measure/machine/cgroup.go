@@ -19,24 +19,36 @@ func linuxMemory(root fs.FS) (int64, error) {
 		return 0, errors.New("/proc/meminfo has no MemTotal")
 	}
 	least := kib << 10
+	for _, dir := range cgroupDirs(root, "memory") {
+		least = min(least,
+			numberAfter(root, dir+"/memory.max", ""),
+			numberAfter(root, dir+"/memory.high", ""), // beyond it, the kernel slows the process to a crawl
+			numberAfter(root, dir+"/memory.limit_in_bytes", ""),
+			numberAfter(root, dir+"/memory.stat", "hierarchical_memory_limit "), // version 1: of hidden ancestors too
+		)
+	}
+	return least, nil
+}
+
+// cgroupDirs lists the directories in which a controller may have limits for this process.
+func cgroupDirs(root fs.FS, controller string) (dirs []string) {
 	// A line is "hierarchy:controllers:path". Version 2 names no controllers.
 	for line := range strings.Lines(read(root, "/proc/self/cgroup")) {
 		fields := strings.SplitN(strings.TrimSuffix(line, "\n"), ":", 3)
 		switch {
 		case len(fields) < 3:
 		case fields[1] == "":
-			least = min(least, cgroupLimit(root, "cgroup2", fields[2]))
-		case slices.Contains(strings.Split(fields[1], ","), "memory"):
-			least = min(least, cgroupLimit(root, "cgroup", fields[2]))
+			dirs = append(dirs, withAncestors(root, "cgroup2", fields[2])...)
+		case slices.Contains(strings.Split(fields[1], ","), controller):
+			dirs = append(dirs, withAncestors(root, "cgroup", fields[2])...)
 		}
 	}
-	return least, nil
+	return dirs
 }
 
-// cgroupLimit is the lowest limit of a cgroup and of those ancestors that are visible. Mounts of
+// withAncestors lists the directories of a cgroup and of those ancestors that are visible. Mounts of
 // other controllers need not be told apart: they have none of the files.
-func cgroupLimit(root fs.FS, fsType, cgroup string) int64 {
-	least := int64(unlimited)
+func withAncestors(root fs.FS, fsType, cgroup string) (dirs []string) {
 	for _, m := range mounts(root, fsType) {
 		// A container may have its own cgroup mounted as the top, and still be told the host's path.
 		below, ok := strings.CutPrefix(cgroup+"/", strings.TrimSuffix(m.top, "/")+"/")
@@ -44,18 +56,13 @@ func cgroupLimit(root fs.FS, fsType, cgroup string) int64 {
 			continue
 		}
 		for dir := path.Clean("/" + below); ; dir = path.Dir(dir) {
-			at := path.Join(m.point, dir)
-			least = min(least,
-				numberAfter(root, at+"/memory.max", ""),
-				numberAfter(root, at+"/memory.limit_in_bytes", ""),
-				numberAfter(root, at+"/memory.stat", "hierarchical_memory_limit "), // version 1: of hidden ancestors too
-			)
+			dirs = append(dirs, path.Join(m.point, dir))
 			if dir == "/" {
 				break
 			}
 		}
 	}
-	return least
+	return dirs
 }
 
 // mount says which cgroup is mounted where.
