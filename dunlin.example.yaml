@@ -107,6 +107,12 @@ advertise:
   # --advertise-gossip-port, DUNLIN_ADVERTISE_GOSSIP_PORT
   gossip_port: 0
 
+internode:
+  # Compress the rows that this node sends to other nodes. A node reads compressed rows with either value.
+  # Turn it off on all nodes if an untrusted writer can also watch the sizes of packets between nodes.
+  # --internode-compression, DUNLIN_INTERNODE_COMPRESSION
+  compression: true
+
 http:
   # Host names that clients may use for this node, besides IP addresses, localhost, the advertised hosts and the
   # machine's name. Other names are refused, to prevent DNS rebinding.

@@ -47,6 +47,10 @@ func (a *AntiEntropy) Handle(ctx context.Context, from ring.NodeID, kind string,
 	return answer, nil
 }
 
+// RespondsWithRows reports whether Handle responds to a kind of call with plain rows, which are worth
+// compressing. Packs are compressed already.
+func RespondsWithRows(kind string) bool { return kind == message.Rows || kind == message.Piece }
+
 // refused turns an error into one that crosses to the peer.
 func refused(err error) error {
 	if control, ok := errors.AsType[*wire.ControlError](err); ok {

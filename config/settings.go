@@ -28,7 +28,7 @@ func (s setting) environment() string {
 
 // settings is the table of all settings, in the order of the example file.
 func settings() []setting {
-	groups := [][]setting{identitySettings(), listenSettings(), advertiseSettings(), clientSettings(), storageSettings(), limitSettings(), logSettings(), metricsSettings()}
+	groups := [][]setting{identitySettings(), listenSettings(), advertiseSettings(), internodeSettings(), clientSettings(), storageSettings(), limitSettings(), logSettings(), metricsSettings()}
 	var all []setting
 	for _, g := range groups {
 		all = append(all, g...)
@@ -98,6 +98,13 @@ func advertiseSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Advertise.InternodePort }},
 		{key: "advertise.gossip_port", kind: kindInt, help: "Port on advertise.host that is mapped to listen.gossip_port, for TCP and UDP. 0 means the same port.",
 			field: func(c *Config) any { return &c.Node.Advertise.GossipPort }},
+	}
+}
+
+func internodeSettings() []setting {
+	return []setting{
+		{key: "internode.compression", kind: kindBool, help: "Compress the rows that this node sends to other nodes. A node reads compressed rows with either value.\nTurn it off on all nodes if an untrusted writer can also watch the sizes of packets between nodes.",
+			field: func(c *Config) any { return &c.Node.InternodeCompression }},
 	}
 }
 

@@ -42,6 +42,9 @@ type Config struct {
 	Timeouts    Timeouts
 	HTTPHosts   []string // names by which clients may call this node, beside its own
 
+	// InternodeCompression compresses the rows that this node sends to other nodes.
+	InternodeCompression bool
+
 	// ConsoleData serves the data API and CQL on the admin port.
 	ConsoleData bool
 	// ConsoleRemoteData lets other machines use the data API and CQL on the admin port of an open cluster.
@@ -162,6 +165,8 @@ func DefaultConfig() Config {
 		Clock:   Clock{MaxSkew: 5 * time.Second},
 
 		QueryCPUPercent: 25,
+
+		InternodeCompression: true,
 
 		Hints:       Hints{Enabled: true, MaxAge: 3 * time.Hour, TargetBytes: 2 << 30, TotalBytes: 8 << 30, ReplayRate: 16 << 20},
 		Rebalance:   Rebalance{GiveUp: 10 * time.Minute, BytesPerSecond: 64 << 20, LatencyPercent: 200},

@@ -270,7 +270,7 @@ func (n *Node) openTransport(handler transport.Handler) error {
 	n.transport, err = transport.New(cfg, transport.Env{
 		Self: n.catalog.Self(), Listener: listener, Dial: n.env.Network.Dial, Handshake: handshake, Handler: handler,
 		Member: n.catalog.MemberOf, Admit: n.admit, Transient: transientRefusal, Screen: n.screen, Hello: n.hello, Clock: n.clock, Machine: n.env.Physical,
-		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn,
+		CatalogVersion: n.catalog.Version, OnPeerVersion: n.catalog.Learn, Compresses: n.compresses,
 		Rand: n.env.random(3), Logger: n.log, Registerer: n.env.Registry, Panics: n.panics,
 	})
 	return err

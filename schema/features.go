@@ -63,8 +63,10 @@ const (
 	FeatureLabelSets = FeatureGroupReports
 	// FeatureSynopses allows directory format 6, in which sealed events have synopses. It is the same level.
 	FeatureSynopses = FeatureGroupReports
+	// FeatureCompression is the first level after release 0.5. It allows compressed messages between nodes.
+	FeatureCompression FeatureLevel = 8
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,
 // because it changes between releases and exported constants do not.
-func NewestFeatureLevel() FeatureLevel { return FeatureGroupReports }
+func NewestFeatureLevel() FeatureLevel { return FeatureCompression }

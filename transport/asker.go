@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/transport/internal/compress"
 	"github.com/dunlindb/dunlin/transport/slot"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -97,8 +98,8 @@ func (s *asker) receive() error {
 	version := s.from.Version
 	var items []wire.Item
 	for {
-		frame, err := s.conn.readFrame(int(s.limits.RequestBytes)+frameSlack, s.t.requestsRoom)
-		if errors.Is(err, errTooLong) {
+		frame, err := s.conn.readExpanded(int(s.limits.RequestBytes)+frameSlack, s.t.requestsRoom)
+		if errors.Is(err, errTooLong) || errors.Is(err, compress.ErrDamaged) {
 			s.t.metrics.refusedFrames.Inc()
 		}
 		if err != nil {
@@ -275,8 +276,9 @@ func (s *asker) answer(id uint32, v wire.Verdict) {
 	})
 }
 
-// answerWith settles a request with the payload of an answer, which it may keep.
-func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
+// answerWith settles a request with the payload of an answer, which it may keep. call is as for
+// Env.Compresses.
+func (s *asker) answerWith(id uint32, kind wire.Kind, call string, payload []byte) {
 	if limit := int(min(s.limits.AnswerBytes, s.from.Limits.AnswerBytes)); len(payload) > limit {
 		v := wire.Verdict{Code: wire.TooLarge, Detail: fmt.Sprintf("the response has %d bytes, but the limit is %d", len(payload), limit)}
 		if limit < int(s.limits.AnswerBytes) || kind == wire.KindCallAnswer {
@@ -285,7 +287,17 @@ func (s *asker) answerWith(id uint32, kind wire.Kind, payload []byte) {
 		s.answer(id, v)
 		return
 	}
+	var compressed []byte
+	if s.t.compresses(len(payload), call) {
+		encoder := compress.NewEncoder()
+		defer encoder.Release()
+		compressed = encoder.EncodeOnce(payload)
+	}
 	s.settle(id, func(q *wire.Queue) {
+		if compressed != nil {
+			s.t.queueCompressed(q, s.t.now(), wire.Item{Kind: kind, ID: id, Payload: compressed}, len(payload))
+			return
+		}
 		if len(payload) > bulk.Threshold {
 			q.Lend(s.t.now(), wire.AppendItem(nil, kind, id, 0, len(payload)), payload)
 			return

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/oldtext"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/transport/internal/compress"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -202,7 +203,10 @@ func (l *line) send(c *conn) error {
 func (l *line) receive(c *conn, version uint64) error {
 	d := answerDecoder{line: l, version: version}
 	for {
-		frame, err := c.readFrame(int(l.limits.AnswerBytes)+frameSlack, l.t.answersRoom)
+		frame, err := c.readExpanded(int(l.limits.AnswerBytes)+frameSlack, l.t.answersRoom)
+		if errors.Is(err, compress.ErrDamaged) {
+			l.t.metrics.refusedFrames.Inc()
+		}
 		if err != nil {
 			return err
 		}

@@ -8,6 +8,7 @@
 // callers are coalesced: a caller encodes into the line's current frame under a mutex, the
 // sender wakes, yields once and drains; there is no added delay and no message per write.
 // A node with many cores opens more lines for writes and reads (lanes.go).
+// Large groups and responses travel compressed (compression.go).
 // Who is no peer yet is called by address, on a connection for one control call.
 //
 // Invariants:

@@ -81,6 +81,10 @@ type Env struct {
 	// one on that connection. It is called from receive loops and must not block.
 	// May be nil.
 	OnPeerVersion func(from ring.NodeID, version uint64)
+	// Compresses reports whether a large message may be compressed now, which all peers must then
+	// understand. call is the kind of the control call that the message responds to. It is empty for a
+	// group, and for the response of a Method. Compresses must not block. Nil: nothing is compressed.
+	Compresses func(call string) bool
 	// Rand spreads reconnects; Transport guards it, nobody else may use it.
 	Rand       *rand.Rand
 	Logger     *slog.Logger

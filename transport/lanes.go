@@ -95,13 +95,13 @@ func (p *peer) pickLane(turn *atomic.Uint32, from, to int) *line {
 }
 
 // enter queues a request on a lane, or on the first line if the lane is nil or refuses it.
-func (p *peer) enter(lane *line, kind wire.Kind, size int, deadline time.Time, o caller, encode func([]byte) []byte, tail []byte) (on *line, id uint32, refused wire.Verdict) {
+func (p *peer) enter(lane *line, kind wire.Kind, payload requestPayload, deadline time.Time, o caller, encode func([]byte) []byte) (on *line, id uint32, refused wire.Verdict) {
 	if lane != nil {
-		if id, refused = lane.enterLending(kind, size, deadline, o, encode, tail); refused.Code == wire.OK {
+		if id, refused = lane.enterPayload(kind, payload, deadline, o, encode); refused.Code == wire.OK {
 			return lane, id, refused
 		}
 	}
-	id, refused = p.requests.enterLending(kind, size, deadline, o, encode, tail)
+	id, refused = p.requests.enterPayload(kind, payload, deadline, o, encode)
 	return p.requests, id, refused
 }
 

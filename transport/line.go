@@ -98,23 +98,31 @@ func newLine(p *peer, purpose wire.Purpose) *line {
 // enter takes a slot for a request of size encoded bytes, and with a non-nil
 // encode puts it into the current frame. It neither blocks nor tells the caller.
 func (l *line) enter(kind wire.Kind, size int, deadline time.Time, o caller, encode func([]byte) []byte) (id uint32, refused wire.Verdict) {
-	return l.enterLending(kind, size, deadline, o, encode, nil)
+	return l.enterPayload(kind, requestPayload{size: size}, deadline, o, encode)
 }
 
-// enterLending is enter for a request that may end with a tail, which encode leaves out: see wire.Queue.Lend.
-func (l *line) enterLending(kind wire.Kind, size int, deadline time.Time, o caller, encode func([]byte) []byte, tail []byte) (id uint32, refused wire.Verdict) {
+// requestPayload describes the payload of a request that is about to be queued. The function that encodes
+// the payload is no field, since it would escape to the heap with the tail.
+type requestPayload struct {
+	size       int    // without compression
+	tail       []byte // is left out by encode, and not copied: see wire.Queue.Lend
+	compressed []byte // unless nil, is sent in place of the whole payload
+}
+
+// enterPayload is enter for a request that may have a tail, or be compressed.
+func (l *line) enterPayload(kind wire.Kind, p requestPayload, deadline time.Time, o caller, encode func([]byte) []byte) (id uint32, refused wire.Verdict) {
 	now := l.t.now()
 	end := l.t.at(deadline)
 	if end <= now {
 		return 0, verdictTooLate
 	}
 	l.mu.Lock()
-	v := l.refusal(size)
+	v := l.refusal(p.size)
 	if v.Code != wire.OK {
 		l.mu.Unlock()
 		return 0, v
 	}
-	id, ok := l.slots.Add(now, end, wire.ItemSize+size, uint8(kind), o)
+	id, ok := l.slots.Add(now, end, wire.ItemSize+p.size, uint8(kind), o)
 	if !ok {
 		l.mu.Unlock()
 		if !isLane(l.purpose) { // what a lane refuses goes to the first line
@@ -125,11 +133,13 @@ func (l *line) enterLending(kind wire.Kind, size int, deadline time.Time, o call
 	wakeSweeper := l.slots.Open() == 1
 	wakeSender := encode != nil && l.queue.Empty()
 	switch {
-	case tail != nil:
-		l.queue.Lend(now, encode(wire.AppendItem(nil, kind, id, budget(end-now), size)), tail)
+	case p.compressed != nil:
+		l.t.queueCompressed(&l.queue, now, wire.Item{Kind: kind, ID: id, Arg: budget(end - now), Payload: p.compressed}, p.size)
+	case p.tail != nil:
+		l.queue.Lend(now, encode(wire.AppendItem(nil, kind, id, budget(end-now), p.size)), p.tail)
 	case encode != nil:
-		f := l.queue.Room(now, size)
-		b := wire.AppendItem(*f.Buf, kind, id, budget(end-f.Opened), size)
+		f := l.queue.Room(now, p.size)
+		b := wire.AppendItem(*f.Buf, kind, id, budget(end-f.Opened), p.size)
 		*f.Buf = encode(b)
 	}
 	if kind == wire.KindApply && l.owes.Load() == 0 {

@@ -154,7 +154,7 @@ func (s *stub[Q, A]) callRemote(ctx context.Context, p *peer, request *Q) (respo
 	}
 	deadline, _ := ctx.Deadline()
 	c := &call{done: make(chan struct{})}
-	l, id, refused := p.enter(p.readLane(), s.Kind, size, deadline, caller{call: c}, encode, nil)
+	l, id, refused := p.enter(p.readLane(), s.Kind, requestPayload{size: size}, deadline, caller{call: c}, encode)
 	if refused.Code != wire.OK {
 		return response, notSent(refused)
 	}

@@ -17,6 +17,7 @@ type metrics struct {
 	requestItems, answerItems prometheus.Observer
 
 	sentBytes, receivedBytes prometheus.Counter
+	savedBytes               prometheus.Counter
 	timeouts, overloads      prometheus.Counter
 	lateAnswers              prometheus.Counter
 	unknownAnswers           prometheus.Counter
@@ -56,8 +57,9 @@ func newMetrics(reg prometheus.Registerer) (*metrics, error) {
 		answerSeconds:      answers,
 		requestItems:       items.WithLabelValues("request"),
 		answerItems:        items.WithLabelValues("answer"),
-		sentBytes:          set.Counter("sent_bytes_total", "Bytes sent to peers, before encryption."),
-		receivedBytes:      set.Counter("received_bytes_total", "Bytes received from peers, after decryption."),
+		sentBytes:          set.Counter("sent_bytes_total", "Bytes sent to peers, after compression and before encryption."),
+		receivedBytes:      set.Counter("received_bytes_total", "Bytes received from peers, after decryption and before decompression."),
+		savedBytes:         set.Counter("compression_saved_bytes_total", "Bytes by which compression has shortened messages to peers."),
 		timeouts:           set.Counter("timeouts_total", "Requests to peers that timed out."),
 		overloads:          set.Counter("overloads_total", "Requests not sent because too many requests or bytes were in flight to the peer."),
 		lateAnswers:        set.Counter("late_answers_total", "Responses from peers that arrived after the request had timed out or been cancelled."),

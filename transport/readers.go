@@ -85,7 +85,9 @@ func (q *query) execute() {
 	}
 	ctx := conc.WithLazyDeadline(s.conn.ctx, q.deadline)
 	defer ctx.Cancel()
+	call := ""
 	if q.kind == wire.KindCall {
+		call = q.request.(*wire.Call).Kind
 		s.begin(q.id, ctx.Cancel)
 	}
 	from := s.from
@@ -102,6 +104,6 @@ func (q *query) execute() {
 	case err != nil:
 		s.answer(q.id, verdictOf(err))
 	default:
-		s.answerWith(q.id, q.kind+responseOffset, payload)
+		s.answerWith(q.id, q.kind+responseOffset, call, payload)
 	}
 }

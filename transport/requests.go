@@ -7,6 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/transport/internal/compress"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -28,12 +29,18 @@ func (t *Transport) Apply(to ring.NodeID, g *wire.Group, deadline time.Time, sin
 	if p.local {
 		return p.applyHere(g, deadline, o)
 	}
-	head, tail := *g, []byte(nil)
-	if len(g.Entries) > bulk.Threshold {
-		head.Entries, tail = nil, g.Entries
+	head := *g
+	payload := requestPayload{size: wire.GroupSize(g)}
+	switch {
+	case len(g.Entries) > bulk.Threshold:
+		head.Entries, payload.tail = nil, g.Entries
+	case t.compresses(payload.size, ""):
+		encoder := compress.NewEncoder()
+		defer encoder.Release()
+		payload.compressed = compressGroup(encoder, *g)
 	}
 	encode := func(b []byte) []byte { return wire.AppendGroup(b, &head) }
-	_, id, refused := p.enter(p.writeLane(g), wire.KindApply, wire.GroupSize(g), deadline, o, encode, tail)
+	_, id, refused := p.enter(p.writeLane(g), wire.KindApply, payload, deadline, o, encode)
 	if refused.Code != wire.OK {
 		sink.Done(tag, refused)
 	}

@@ -14,7 +14,8 @@ import (
 //
 // The layout is fixed: encoding and decoding an item cost nanoseconds, and
 // nothing is generated. New kinds are sent once all members know them; an
-// unknown kind ends the connection.
+// unknown kind ends the connection. The top bit of a kind marks a compressed item, which
+// package transport expands before Decode.
 const (
 	// LengthSize is the length of the length with which hellos and frames begin,
 	// HeaderSize that of a frame's header, ItemSize that of an item's.

@@ -51,8 +51,7 @@ func (q *Queue) Room(now int64, size int) *Frame {
 	size += ItemSize
 	c := &q.current
 	if c.Buf != nil && (len(*c.Buf)+size > q.Target || c.Items >= itemsMax-1) {
-		q.closed = append(q.closed, *c)
-		*c = Frame{}
+		q.CloseFrame()
 	}
 	if c.Buf == nil {
 		c.Buf = q.Pool.Get(max(HeaderSize+size, min(q.hint, q.Target)))
@@ -66,13 +65,18 @@ func (q *Queue) Room(now int64, size int) *Frame {
 	return c
 }
 
-// Lend adds one item, header first, as a frame of its own. Its tail is not copied, and must never
-// change: the frame may be sent long after its caller has stopped waiting.
-func (q *Queue) Lend(now int64, head, tail []byte) {
+// CloseFrame makes the next item the first of a frame.
+func (q *Queue) CloseFrame() {
 	if q.current.Buf != nil {
 		q.closed = append(q.closed, q.current)
 		q.current = Frame{}
 	}
+}
+
+// Lend adds one item, header first, as a frame of its own. Its tail is not copied, and must never
+// change: the frame may be sent long after its caller has stopped waiting.
+func (q *Queue) Lend(now int64, head, tail []byte) {
+	q.CloseFrame()
 	buf := q.Pool.Get(HeaderSize + len(head))
 	copy((*buf)[HeaderSize:], head)
 	q.closed = append(q.closed, Frame{Buf: buf, Items: 1, Opened: now, Tail: &tail})

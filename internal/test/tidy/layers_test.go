@@ -23,6 +23,7 @@ var libraryOf = map[string][]string{
 	"github.com/spf13/pflag":                  {"config", "cmd/dunlin"},
 	"github.com/klauspost/compress":           {"httpapi", "cql/wire", "client", "internal/input/textfile", "internal/backup/rowchunk", "internal/backup", "storage/internal/runs"},
 	"github.com/minio/minio-go/v7":            {"internal/backup/objstore"},
+	"github.com/minio/minlz":                  {"transport"},
 	"gopkg.in/ini.v1":                         {"internal/backup/objstore"},
 	"github.com/pierrec/lz4/v4":               {"cql/wire"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"bench"},

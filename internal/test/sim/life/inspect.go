@@ -94,7 +94,8 @@ func (w *world) scrape(m *machine) {
 	}
 	m.work.current = work{sums["dunlin_antientropy_pulled_rows_total"], sums["dunlin_storage_pebble_wal_written_bytes_total"]}
 	for event, metric := range map[string]string{
-		"seal": "dunlin_storage_sealed_rows_total", "merge": "dunlin_storage_merged_rows_total",
+		"compressed message": "dunlin_transport_compression_saved_bytes_total",
+		"seal":               "dunlin_storage_sealed_rows_total", "merge": "dunlin_storage_merged_rows_total",
 		"tombstone GC": "dunlin_replica_purged_keys_total", "scrub": "dunlin_scrub_passes_total",
 		"repair of damage": "dunlin_antientropy_rebuilt_ranges_total", "moved pack": "dunlin_antientropy_received_packs_total",
 		"pack skipped by its filter": searchedRows + `{way="filter"}`, "count from a synopsis": searchedRows + `{way="synopsis"}`,

@@ -29,6 +29,7 @@ type settings struct {
 	KeyBytes        int
 	Committers      int
 	DataConnections int
+	Compression     bool
 	// LateCompactions leaves deleted bytes in files for as long as a real store does.
 	LateCompactions bool
 	// Release is the feature level at which the cluster is founded; 0: the newest.
@@ -47,6 +48,7 @@ func drawSettings(seed uint64, draw *rand.Rand) settings {
 		Replicas:        shape.replicas,
 		Protected:       draw.IntN(3) == 0,
 		ConsoleData:     seed%5 != 4,
+		Compression:     seed%7 != 6,
 		LateCompactions: seed%3 == 0,
 		Hints:           draw.IntN(4) > 0,
 		HintsMaxAge:     oneOf(draw, 20*time.Second, 3*time.Hour),
@@ -77,6 +79,7 @@ func (s *settings) apply(cfg *node.Config) {
 	cfg.Limits.KeyBytes = s.KeyBytes
 	cfg.Storage.Committers = s.Committers
 	cfg.Rebalance.GiveUp = node.DefaultConfig().Rebalance.GiveUp
+	cfg.InternodeCompression = s.Compression
 	cfg.ConsoleRemoteData = true
 	cfg.ConsoleData = s.ConsoleData
 }
