@@ -352,6 +352,11 @@ bench-groups: build ## server CPU for an event of a consumer group, a plain tail
 bench-inline: build ## server CPU for a small SELECT that runs inline, and for one that does not: ARGS=-h
 	$(GO) run -C scripts/compare ./inline $(ARGS)
 
+.PHONY: bench-deployment
+bench-deployment: build ## bytes between nodes, and the cost of many committers: BASELINE=binary ARGS=-h
+	$(GO) build -C scripts/compare -o ../../bin/deployment ./deployment
+	bin/deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
+
 .PHONY: compare
 compare: build ## put the same loads on Dunlin, Cassandra, NATS JetStream and etcd, one at a time: ROUNDS=3 EACH=20s OPEN=1m WARMUP=4m BASELINE=binary ARGS=-h (needs Java 17)
 	bash scripts/drivers/get.sh cassandra

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/loop"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
+)
+
+// variant is a way to start a cluster.
+type variant struct {
+	title, binary string
+	nodes         int
+	flags         []string
+}
+
+func measureTraffic(ctx context.Context, o *options) error {
+	compressed := variant{"compressed", o.dunlin, 3, []string{servers.SmallBudget}}
+	plain := variant{"not compressed", o.dunlin, 3, []string{servers.SmallBudget, "--internode-compression=false"}}
+	if o.baseline != "" {
+		plain = variant{"baseline", o.baseline, 3, compressed.flags}
+	}
+	if err := compare(ctx, o, batches, plain, compressed); err != nil {
+		return err
+	}
+	return compare(ctx, o, pushes, plain, compressed)
+}
+
+// measureCommitters has a budget whose memtables put off the first seal, which committers do not affect.
+func measureCommitters(ctx context.Context, o *options) error {
+	with := func(title, binary, committers string) variant {
+		return variant{title, binary, 1, []string{"--replication-factor=1", "--memory-budget=8GiB", "--storage-committers=" + committers}}
+	}
+	variants := []variant{with("1 committer", o.dunlin, "1"), with("16 committers", o.dunlin, "16")}
+	if o.baseline != "" {
+		variants = append(variants, with("baseline, 1 committer", o.baseline, "1"), with("baseline, 16 committers", o.baseline, "16"))
+	}
+	return compare(ctx, o, batches, variants...)
+}
+
+// cluster is a variant that runs, and what was measured of it.
+type cluster struct {
+	*servers.Dunlin
+	title  string
+	before map[string]float64 // metrics
+	cpu    []float64          // by round, in seconds
+}
+
+func (v variant) start(ctx context.Context, o *options, number int) (*servers.Dunlin, error) {
+	const firstNetwork = 90
+	hosts, err := servers.FreeHosts(firstNetwork+number, "7483")
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(o.dir, "")
+	if err != nil {
+		return nil, err
+	}
+	return servers.StartDunlinOn(ctx, v.binary, dir, hosts[:v.nodes], v.flags...)
+}
+
+// compare gives each variant the same requests in turns, and prints the costs as ratios to the first.
+func compare(ctx context.Context, o *options, l load, variants ...variant) error {
+	var clusters []*cluster
+	for i, v := range variants {
+		nodes, err := v.start(ctx, o, i)
+		if err != nil {
+			return err
+		}
+		defer nodes.Kill()
+		before, err := nodes.Metrics(ctx)
+		if err != nil {
+			return err
+		}
+		clusters = append(clusters, &cluster{Dunlin: nodes, title: v.title, before: before})
+	}
+	var requests, lineBytes int64
+	order := slices.Clone(clusters)
+	for range o.rounds {
+		var bodies [][]byte
+		for range o.events / l.events {
+			body, lines := l.body(requests)
+			bodies = append(bodies, body)
+			requests++
+			lineBytes += int64(lines)
+		}
+		for _, c := range order {
+			if err := c.measure(ctx, l, bodies); err != nil {
+				return fmt.Errorf("%s: %w", c.title, err)
+			}
+		}
+		slices.Reverse(order)
+	}
+	events := requests * l.events
+	fmt.Printf("\n%s, of %d bytes each:\n\n", l.title, lineBytes/events)
+	return printCosts(ctx, clusters, float64(events))
+}
+
+// measure sends requests to all nodes in rotation, and waits for the work that follows at once.
+func (c *cluster) measure(ctx context.Context, l load, bodies [][]byte) error {
+	urls := c.URLs()
+	before := c.Usage()
+	err := loop.Each(ctx, l.callers, int64(len(bodies)), func(ctx context.Context, _ int, i int64) error {
+		return l.post(ctx, urls[int(i)%len(urls)], bodies[i])
+	})
+	if err != nil {
+		return err
+	}
+	err = c.AwaitQuiet(ctx, time.Minute)
+	c.cpu = append(c.cpu, c.Usage().Since(before).CPU.Seconds())
+	return err
+}
+
+func printCosts(ctx context.Context, clusters []*cluster, events float64) error {
+	fmt.Println("| | bytes between nodes for an event | CPU for an event, µs | CPU ÷ the first row (quartiles) |\n|---|---|---|---|")
+	for _, c := range clusters {
+		after, err := c.Metrics(ctx)
+		if err != nil {
+			return err
+		}
+		each := func(metric string) float64 { return (after[metric] - c.before[metric]) / events }
+		if copies := each("dunlin_replica_applied_rows_total"); copies < float64(len(c.Hosts)) {
+			return fmt.Errorf("%s: the %d replicas have applied only %.3f rows for an event", c.title, len(c.Hosts), copies)
+		}
+		var total float64
+		var ratios []float64
+		for round, cpu := range c.cpu {
+			total += cpu
+			ratios = append(ratios, cpu/clusters[0].cpu[round])
+		}
+		slices.Sort(ratios)
+		fmt.Printf("| %s | %.0f | %.1f | %.2f (%.2f–%.2f) |\n", c.title, each("dunlin_transport_sent_bytes_total"), total*1e6/events,
+			report.Median(ratios), ratios[len(ratios)/4], ratios[len(ratios)*3/4])
+	}
+	return nil
+}

@@ -1,0 +1,86 @@
+// Deployment measures the costs that a small machine hides: the bytes between nodes, and the
+// committers of many cores.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"syscall"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
+)
+
+type options struct {
+	dunlin, baseline, dir string
+
+	parts  []string
+	rounds int
+	events int64
+}
+
+var parts = map[string]func(context.Context, *options) error{
+	"traffic":    measureTraffic,
+	"committers": measureCommitters,
+}
+
+func main() {
+	log.SetFlags(0)
+	o, err := parseOptions()
+	if err != nil {
+		log.Fatal("deployment: ", err)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	err = run(ctx, o)
+	stop()
+	if err != nil {
+		log.Fatal("deployment: ", err)
+	}
+}
+
+func parseOptions() (*options, error) {
+	o := new(options)
+	all := strings.Join(slices.Sorted(maps.Keys(parts)), ",")
+	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
+	flag.StringVar(&o.baseline, "baseline", "", "another binary to compare with; by default, traffic is compared with that without compression")
+	flag.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
+	flag.IntVar(&o.rounds, "rounds", 15, "measurements of each cluster")
+	flag.Int64Var(&o.events, "events", 30_000, "events in a measurement")
+	names := flag.String("parts", all, "what to measure")
+	flag.Parse()
+	if o.rounds < 1 || o.events < pushLines || flag.NArg() > 0 {
+		return nil, fmt.Errorf("give -rounds of at least 1, -events of at least %d, and no arguments", pushLines)
+	}
+	o.parts = strings.Split(*names, ",")
+	for _, name := range o.parts {
+		if parts[name] == nil {
+			return nil, fmt.Errorf("-parts: %q is not one of %s", name, all)
+		}
+	}
+	return o, nil
+}
+
+func run(ctx context.Context, o *options) (err error) {
+	if err := os.MkdirAll(o.dir, 0o755); err != nil {
+		return err
+	}
+	o.dir, err = os.MkdirTemp(o.dir, "deployment-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(o.dir)) }()
+	fmt.Printf("%d rounds of %d events on %s.\n", o.rounds, o.events, report.Machine())
+	for _, name := range o.parts {
+		if err := parts[name](ctx, o); err != nil {
+			return fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	return nil
+}
