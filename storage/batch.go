@@ -72,6 +72,7 @@ func (b *Batch) sort() {
 		}
 		b.keep(b.keys.Merge(r.key, r.value, newest))
 	}
+	b.store.listRecent(b.rows, b.newest)
 	if b.engine != nil {
 		b.engine.countUnflushed(b.rows)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/recent"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/storage/internal/sectors"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
@@ -63,6 +64,7 @@ type Engine struct {
 	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
+	recent            *recent.Journal
 	arrivals          arrivals
 	bulkKeys          bulkKeys
 	readers           sync.Pool // of *slicer
@@ -135,6 +137,7 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
+	e.recent = recent.New(int(memory.memtable/journalShare), e.newest.at.Load)
 	e.disk.engine = e
 	e.witness.fs = env.FS
 	e.reclaimer = newReclaimer(e)

@@ -58,10 +58,9 @@ func (n *newest) raise(to int64) {
 	}
 }
 
-// noteNewest notes the places of a batch's rows before they are committed. About once a minute
-// that takes a sync of the meta store.
+// noteNewest keeps the stored bound ahead of a batch's rows, before they are committed. About once a
+// minute that takes a sync of the meta store.
 func (c *committer) noteNewest(b *Batch) {
-	c.engine.newest.raise(b.newest)
 	if b.newest <= c.bound || b.failed != nil {
 		return
 	}

@@ -28,6 +28,7 @@ var layers = [][]string{
 		"internal/input/cqlname: table names in commands",
 		"internal/diagnose/diskfault: marks on errors and log lines",
 		"internal/diagnose/oldtext: refusals without a reason code",
+		"storage/internal/recent: the newest keys, for tails",
 		"internal/conc: sleeping, signals, back-off and rates",
 	},
 	1: {
