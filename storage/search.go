@@ -123,6 +123,7 @@ func (e *Engine) Search(ctx context.Context, q *SearchRequest, visitor SearchVis
 			break
 		}
 	}
+	s.rows.iter.NoteSearch()
 	s.Waited = s.rows.worker.Waited()
 	return s.SearchResult, nil
 }

@@ -107,5 +107,6 @@ func (u *unsealedCursor) close() error {
 	if iter == nil {
 		return nil
 	}
+	iter.NoteSearch()
 	return iter.Close()
 }

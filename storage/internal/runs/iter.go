@@ -93,6 +93,7 @@ type Iter struct {
 	err     error
 	culprit *source // in which err was met
 	skipped int     // packs
+	walked  int     // moves in generations
 
 	target  []byte
 	scratch boundsBuffer
@@ -131,7 +132,7 @@ func (s *Store) newIter(root *pebble.Iterator, sources []*source, ordinary bool,
 	it.store, it.root, it.sources, it.ordinary = s, root, sources, ordinary
 	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
 	it.query.times = nil
-	it.unused, it.skipped = append(it.unused, root), 0
+	it.unused, it.skipped, it.walked = append(it.unused, root), 0, 0
 	it.SetBounds(o.Lower, o.Upper)
 	return it
 }
@@ -328,6 +329,9 @@ func (it *Iter) count(i int) int {
 // moved puts the first child in its place, after it has moved to a row or found none.
 func (it *Iter) moved(found bool, err error) {
 	c := it.heap[0]
+	if c.source != nil && c.source.kind == generation {
+		it.walked++
+	}
 	if err != nil {
 		it.err, it.culprit = err, c.source
 		return

@@ -24,6 +24,8 @@ type Config struct {
 	// After IdleAfter without writes, generations are sealed if they have IdleBytes together.
 	IdleAfter time.Duration
 	IdleBytes int64
+	// From EarlyBytes on, searches can have generations sealed early; 0: never. See searched.go.
+	EarlyBytes int64
 	// After SettleAfter without writes, interim runs are packed again; 0: never.
 	SettleAfter time.Duration
 	// Backlog is how many jobs of either kind may wait before the store is Behind; 0: any number.
@@ -32,6 +34,10 @@ type Config struct {
 
 // NewConfig returns the sizes for a database with memtables of a size, and a number of cores.
 func NewConfig(memtable int64, cores int) Config {
+	var early int64
+	if memtable > 2*leastMemtable {
+		early = 4 * leastMemtable // about what a store with such memtables has unsealed on average
+	}
 	return Config{
 		// Its files then lie at most three deep in level 0, which Pebble compacts from four.
 		Generation: memtable * 7 / 4,
@@ -41,9 +47,12 @@ func NewConfig(memtable int64, cores int) Config {
 		// With the worker for large merges, that is three quarters of the cores. Only a backlog has so many jobs.
 		Workers:   int(max(3, min(int64(cores*3/4-1), memtable/workerMemory))),
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 20, SettleAfter: time.Minute,
-		Backlog: 6,
+		EarlyBytes: early, Backlog: 6,
 	}
 }
+
+// leastMemtable is that of the least default budget.
+const leastMemtable = 8 << 20
 
 // workerMemory is about what a job needs for its packs, compressor and files.
 const workerMemory = 4 << 20
@@ -55,6 +64,7 @@ func SimulatedConfig() Config {
 		Generation: 16 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 1, Final: 1 << 30,
 		Piece: 64 << 10, Trim: 64 << 10, Level: pack.Fast, Workers: 2,
 		IdleAfter: 10 * time.Second, IdleBytes: 1 << 10, SettleAfter: 15 * time.Second,
+		EarlyBytes: 8 << 10,
 	}
 }
 
@@ -74,6 +84,7 @@ type candidate struct {
 	size, packed int64
 	fast         int64 // packed bytes in the fast codec
 	unsummarized bool
+	early        bool // searches wait for its seal
 }
 
 // plan returns the jobs that are due among candidates, as lists of their indexes. Candidates are
@@ -81,20 +92,20 @@ type candidate struct {
 func (c Config) plan(all []candidate, idle bool) [][]int {
 	var generations, repairs []int
 	var unsealed int64
-	recovered, newestRun := false, -1
+	pressing, newestRun := false, -1
 	for i, s := range all {
 		switch {
 		case s.kind == generation:
 			generations = append(generations, i)
 			unsealed += s.size
-			recovered = recovered || s.unsummarized
+			pressing = pressing || s.unsummarized || s.early
 		case s.unsummarized || s.size == 0: // a copy has a summary, and nothing is left of an empty one
 			repairs = append(repairs, i)
 		default:
 			newestRun = i
 		}
 	}
-	jobs := group(generations, c.SealFanIn, recovered || idle && unsealed >= c.IdleBytes)
+	jobs := group(generations, c.SealFanIn, pressing || (idle && unsealed >= c.IdleBytes))
 	jobs = append(jobs, group(repairs, c.MergeFanIn, true)...)
 	var mergeable []int
 	for i, s := range all {

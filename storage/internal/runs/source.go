@@ -35,6 +35,7 @@ type source struct {
 	size         int64     // raw bytes that it has now, about
 	unsummarized bool      // it was found without a summary
 	edited       bool      // size may be too high
+	early        bool      // a generation that is sealed without waiting for others
 	writers      int       // batches that are writing to a generation
 	job          *job      // that reads or writes it
 	retryAt      time.Time // a job could not read it

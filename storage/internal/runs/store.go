@@ -68,6 +68,7 @@ type Store struct {
 	lastID   uint32
 	open     *source   // the generation that takes writes; nil until one needs it
 	written  time.Time // when rows were last written
+	searched int64     // unsealed rows that searches have walked: see noteSearched
 	failing  bool      // the last job ended with an error other than damage
 	backfill backfill
 	stats    Stats // the counters
