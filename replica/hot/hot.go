@@ -31,6 +31,7 @@ const (
 // Sampler samples the rows of one goroutine, which calls Row. Top is safe for concurrent use.
 type Sampler struct {
 	most   int
+	exact  int // rows that are looked at before each doubling of stands
 	random *rand.Rand
 	left   int // rows until the next one that is looked at
 
@@ -44,8 +45,16 @@ type Sampler struct {
 }
 
 // New makes a Sampler that knows the heaviest partitions, so many, of tables with windows.
-func New(most int) *Sampler {
-	return &Sampler{most: most, random: rand.New(rand.NewPCG(1, 2)), left: 1, stands: 1, begun: time.Now(), now: map[string]*Count{}}
+func New(most int) *Sampler { return NewOneOf(1, most) }
+
+// NewOneOf is New for one of several samplers that divide the partitions among them. Together they look
+// at about as many rows as a single one would, so their number does not add to the cost of a row.
+func NewOneOf(samplers, most int) *Sampler {
+	const exactMin = 256
+	return &Sampler{
+		most: most, exact: max(exact/samplers, exactMin), random: rand.New(rand.NewPCG(1, 2)),
+		left: 1, stands: 1, begun: time.Now(), now: map[string]*Count{},
+	}
 }
 
 // Row counts a row that is written.
@@ -75,7 +84,7 @@ func (s *Sampler) Row(key []byte, size int) {
 	if len(s.now) >= 2*s.most {
 		s.forget()
 	}
-	if s.looked++; s.looked >= exact {
+	if s.looked++; s.looked >= s.exact {
 		s.looked, s.stands = 0, 2*s.stands
 	}
 	if s.stands > 1 { // at random, so that no order of writes hides any

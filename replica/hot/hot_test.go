@@ -76,3 +76,17 @@ func BenchmarkRow(b *testing.B) {
 		s.Row(key, 100)
 	}
 }
+
+func TestOneOfManySamplersSkipsAsOftenAsASingleOne(t *testing.T) {
+	single, shared := New(10), NewOneOf(16, 10)
+	key := kit.Days.Key("a", 1)
+	for row := range 1 << 20 {
+		single.Row(key, 100)
+		if row%16 == 0 {
+			shared.Row(key, 100)
+		}
+	}
+	if shared.stands < single.stands/2 {
+		t.Errorf("one of 16 samplers looks at one row in %d, and a single one at one in %d", shared.stands, single.stands)
+	}
+}
