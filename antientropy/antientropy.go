@@ -207,6 +207,9 @@ type Scope struct {
 	// Full has all rows compared that equal hashes of read rows do not cover, and dirty leaves hashed as soon as
 	// they settle. Otherwise only what has arrived since the last comparison is read.
 	Full bool
+	// Hinted says that hints may bring what is missing. A range then becomes urgent only if its sums cannot
+	// tell, as after a restart, or still differ when the hints have stopped coming.
+	Hinted bool
 }
 
 // Urge has ranges compared at once, without waiting for settling or for their

@@ -20,6 +20,7 @@
 // A range that is being written has no root. It is verified by the sums of what both sides have
 // applied (package tally), which costs no read. If these differ, a session walks only the keys that
 // have arrived since the range was last verified. Package internal/verify chooses among these ways.
+// While a replica is still falling behind or receiving hints, sessions wait (postpone.go).
 //
 // A leaf of a window is hashed from the sums that sealed runs store (summed.go). A session that reads
 // such a leaf replaces that hash by the hash of its rows (recount.go).

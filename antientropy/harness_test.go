@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,7 +58,8 @@ type node struct {
 	view   *schema.View
 	hints  fakeHints
 	sums   sumWatch
-	purge  time.Time // it exchanges with the others about purging again
+	behind atomic.Bool // what its readings say
+	purge  time.Time   // it exchanges with the others about purging again
 
 	registry *prometheus.Registry
 }
@@ -101,7 +103,7 @@ func (c *cluster) open(tb testing.TB, n *node) {
 	clock := hlc.New(time.Now, 0, time.Hour)
 	clock.Raise(hlc.FromTime(time.Now().Add(1e6 * time.Hour)))
 	n.ae, err = New(c.cfg, Env{
-		Self: n.id, Replica: n.Replica, Marks: n.Replica, Purger: n.Replica, Gaps: unfilled{n.Replica}, Past: n.Replica, Tallies: n.Replica,
+		Self: n.id, Replica: n.Replica, Marks: n.Replica, Purger: n.Replica, Gaps: unfilled{n.Replica}, Past: n.Replica, Tallies: lagging{n.Replica, &n.behind},
 		WantedBaselines: n.Replica.WantedBaselines,
 		ReceivePacks:    func(v *schema.View) (Reception, error) { return n.Replica.ReceivePacks(v) },
 		Hints:           &n.hints, Engine: n.engine, Clock: trusted{clock},

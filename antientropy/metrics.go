@@ -29,6 +29,7 @@ type metrics struct {
 	dirty      prometheus.Gauge
 	clean      prometheus.Gauge
 	waiting    prometheus.Gauge
+	postponed  prometheus.Gauge
 	rebuilt    prometheus.Counter
 	lost       prometheus.Counter
 	atRisk     prometheus.Counter
@@ -63,6 +64,7 @@ func newMetrics(reg prometheus.Registerer, pace func() float64) *metrics {
 		dirty:      set.Gauge("dirty_leaves", "Merkle leaves written since they were last hashed. A large one can stay dirty for a day; it is verified all the same."),
 		clean:      set.Gauge("clean_leaves", "Merkle leaves whose hash is current."),
 		waiting:    metric.MustSet(reg, "dunlin_purge_").Gauge("waiting_seconds", "Age of the oldest tombstone or expired data that awaits tombstone GC, not counting dirty leaves; 0 if there is none."),
+		postponed:  set.Gauge("postponed_peers", "Peers with which sessions wait for up to 10 minutes, because one of the two replicas is still falling behind or receiving hints."),
 		rebuilt:    set.Counter("rebuilt_ranges_total", "Damaged ranges that were restored from other replicas."),
 		lost:       set.Counter("lost_ranges_total", "Damaged ranges with data that no replica can read, and ranges that a recovery has left without a replica. That data is lost."),
 		atRisk:     set.Counter("possibly_lost_ranges_total", "Ranges in which all replicas were damaged among the same keys, and exchanged what they could read. A row that was damaged on all of them is lost."),

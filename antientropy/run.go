@@ -49,6 +49,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 				}
 			})
 		}
+		a.metrics.postponed.Set(float64(plan.postponed(time.Now())))
 		timer := time.NewTimer(plan.pause(time.Now()))
 		select {
 		case result := <-results:
@@ -99,14 +100,14 @@ func (a *AntiEntropy) takeUp(plan *schedule, v *schema.View) {
 		} else if scope.Table != 0 {
 			continue
 		}
-		plan.urge(scope, placement)
+		plan.urge(time.Now(), scope, placement)
 	}
 }
 
 // do works on a task, and returns what it tells the schedule.
 func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t task) func(now time.Time) {
 	if t.roots != nil {
-		alike, err := a.compareRanges(ctx, v, t.peer.id, t.roots)
+		outcomes, err := a.compareRanges(ctx, v, t.peer.id, t.roots)
 		var summed map[shared]bool
 		if err == nil && t.urgent {
 			summed, err = a.summedRanges(ctx, v, t.roots)
@@ -117,7 +118,10 @@ func (a *AntiEntropy) do(ctx context.Context, plan *schedule, v *schema.View, t 
 				a.failed(plan, now, t.peer, "compare roots", err)
 				return
 			}
+			plan.weigh(now, t.peer, t.roots, outcomes)
+			alike := make([]message.Likeness, len(outcomes))
 			for i, r := range t.roots {
+				alike[i] = outcomes[i].Likeness
 				if _, full := t.peer.full[r]; full && summed[r] && alike[i] == message.Alike {
 					alike[i] = message.Unsettled // a session reads what the sums stand for
 				}

@@ -49,6 +49,13 @@ type peer struct {
 	urgent   map[shared]struct{}
 	full     map[shared]struct{} // of those: Scope.Full
 	open     int                 // sessions
+
+	hinted       map[shared]time.Time // Scope.Hinted, and when
+	postponement postponement
+}
+
+func newPeer(id ring.NodeID) *peer {
+	return &peer{id: id, deferred: map[shared]int{}, urgent: map[shared]struct{}{}, full: map[shared]struct{}{}, hinted: map[shared]time.Time{}}
 }
 
 // task is something to do with a peer: compare the roots of all ranges, or make one equal.
@@ -81,7 +88,7 @@ func (s *schedule) meet(v *schema.View, self ring.NodeID, complete func(shared, 
 		if met[m] == nil {
 			id := v.Ring.Member(m).ID
 			if met[m] = before[id]; met[m] == nil {
-				met[m] = &peer{id: id, deferred: map[shared]int{}, urgent: map[shared]struct{}{}, full: map[shared]struct{}{}}
+				met[m] = newPeer(id)
 			}
 			met[m].ranges = nil
 			s.order = append(s.order, met[m])
@@ -138,6 +145,7 @@ func (p *peer) forget(self ring.NodeID) {
 	gone := func(r shared) bool { _, ok := still[r]; return !ok }
 	p.queue = slices.DeleteFunc(p.queue, gone)
 	maps.DeleteFunc(p.deferred, func(r shared, _ int) bool { return gone(r) })
+	maps.DeleteFunc(p.hinted, func(r shared, _ time.Time) bool { return gone(r) })
 	for r := range p.urgent {
 		if gone(r) {
 			delete(p.urgent, r)
@@ -147,7 +155,7 @@ func (p *peer) forget(self ring.NodeID) {
 }
 
 // urge makes ranges urgent: placement is that of a scope's table; "" means all.
-func (s *schedule) urge(scope Scope, placement string) {
+func (s *schedule) urge(now time.Time, scope Scope, placement string) {
 	for _, p := range s.order {
 		if scope.Peer != (ring.NodeID{}) && scope.Peer != p.id {
 			continue
@@ -156,11 +164,16 @@ func (s *schedule) urge(scope Scope, placement string) {
 			if placement != "" && placement != r.placement || scope.Ranges != nil && !slices.Contains(scope.Ranges, r.id) {
 				continue
 			}
+			p.after, p.failures = time.Time{}, 0
+			if scope.Hinted && !scope.Full {
+				p.expectHints(r, now)
+				continue
+			}
 			p.urgent[r] = struct{}{}
 			if scope.Full {
 				p.full[r] = struct{}{}
 			}
-			p.due, p.after, p.failures = time.Time{}, time.Time{}, 0
+			p.due = time.Time{}
 		}
 	}
 }
@@ -214,6 +227,9 @@ const patience = 6
 func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool) {
 	half := (s.cfg.Sessions + 1) / 2
 	if p.open >= half || len(s.open) >= s.cfg.Sessions || !urgent && s.calm >= half {
+		return task{}, false
+	}
+	if !urgent && p.postponement.holds(now, s.cfg.Round) {
 		return task{}, false
 	}
 	at := slices.IndexFunc(p.queue, func(r shared) bool {

@@ -150,14 +150,23 @@ func (a *AntiEntropy) serveSums(ctx context.Context, from ring.NodeID, body []by
 	if err != nil {
 		return nil, err
 	}
+	if v := a.env.Replica.View(); v == nil || v.Features < schema.FeatureLagReports {
+		for i := range readings {
+			readings[i].Behind = false // the peer may not know the flag
+		}
+	}
 	return message.EncodeReadings(readings), nil
 }
 
 // compareRanges compares ranges with a peer without reading a row: by their roots, and by their sums
 // where the roots have not settled. The ranges of a placement follow each other.
-func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (alike []message.Likeness, err error) {
+func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) (outcomes []verify.Outcome, err error) {
 	if !a.usesSums(v) {
-		return a.compareRoots(ctx, v, peer, ranges)
+		alike, err := a.compareRoots(ctx, v, peer, ranges)
+		for _, likeness := range alike {
+			outcomes = append(outcomes, verify.Outcome{Likeness: likeness})
+		}
+		return outcomes, err
 	}
 	for len(ranges) > 0 {
 		end := slices.IndexFunc(ranges, func(r shared) bool { return r.placement != ranges[0].placement })
@@ -168,14 +177,14 @@ func (a *AntiEntropy) compareRanges(ctx context.Context, v *schema.View, peer ri
 		if err != nil {
 			return nil, err
 		}
-		alike, ranges = append(alike, some...), ranges[end:]
+		outcomes, ranges = append(outcomes, some...), ranges[end:]
 	}
-	return alike, nil
+	return outcomes, nil
 }
 
 // comparePlacement is compareRanges for one placement: a round of package verify for each range.
 // The sums must be read before the roots, as verify.Link.Compare explains.
-func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) ([]message.Likeness, error) {
+func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer ring.NodeID, ranges []shared) ([]verify.Outcome, error) {
 	active, err := a.active(ctx, v, peer, ranges)
 	if err != nil {
 		return nil, err
@@ -195,6 +204,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 	if err != nil {
 		return nil, err
 	}
+	outcomes := make([]verify.Outcome, len(ranges))
 	var advances []tally.Advance
 	for i, r := range ranges {
 		root, err := a.root(ctx, v, r)
@@ -206,7 +216,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 		outcome := link.Compare(sample, alike[i], root.settled)
 		a.links.unlock()
 
-		alike[i] = outcome.Likeness
+		outcomes[i] = outcome
 		if outcome.EndRests {
 			a.hashing.endRests[r.id].Store(true)
 		}
@@ -217,7 +227,7 @@ func (a *AntiEntropy) comparePlacement(ctx context.Context, v *schema.View, peer
 			advances = append(advances, tally.Advance{Range: rangeAt(v, r.id), Epoch: sample.Own.Epoch, Mark: outcome.Baseline})
 		}
 	}
-	return alike, a.env.Tallies.AdvanceBaselines(ctx, peer, q, advances)
+	return outcomes, a.env.Tallies.AdvanceBaselines(ctx, peer, q, advances)
 }
 
 // active lists the ranges of one placement that need a sample.

@@ -211,15 +211,15 @@ func (n *Node) welcome(id ring.NodeID, joining bool) {
 		n.hints.Wake()
 	}
 	if n.antientropy != nil && !joining {
-		n.antientropy.Urge(antientropy.Scope{Peer: id})
+		n.antientropy.Urge(antientropy.Scope{Peer: id, Hinted: n.hints != nil})
 	}
 }
 
 // dropped hears of writes that no hint carries to a replica: its ranges are
-// compared at once. No ranges means all.
+// repaired urgently, once the hints that were kept have arrived. No ranges means all.
 func (n *Node) dropped(target ring.NodeID, ranges []token.RangeID, _ []uint32) {
 	if n.antientropy != nil {
-		n.antientropy.Urge(antientropy.Scope{Peer: target, Ranges: ranges})
+		n.antientropy.Urge(antientropy.Scope{Peer: target, Ranges: ranges, Hinted: true})
 	}
 }
 

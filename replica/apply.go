@@ -43,6 +43,7 @@ type part struct {
 	bytes     int             // staged
 	entries   int             // staged, of secondary indexes
 	retired   int             // rows below a retention floor, which are dropped
+	repeated  int             // rows that the store has already, which are left out
 	tooLate   bool            // its place was closed when it came
 	changed   []token.RangeID // whose leaves' records it has changed
 }
@@ -193,8 +194,18 @@ func (p *part) Stage(b *storage.Batch) {
 	}
 	p.tooLate = a.r.arrived(a.group.Place, c.closed)
 	accepted := a.group.Born.Seconds()
+	repeats := a.mayRepeat()
+	if repeats {
+		a.r.noteBehind()
+	}
 	for row := range p.each {
 		key, value := row.key, row.value
+		// The first copy of the part was stored whole or not at all. So a new row ends the lookups.
+		repeats = repeats && a.r.isRepeat(b, row)
+		if repeats {
+			p.repeated++
+			continue
+		}
 		c.tallies.count(c.view, key, row.entry, accepted) // retired rows too: a peer may not know the cutoff yet
 		if c.floors && retired(c.view, key) {
 			p.retired++
@@ -253,10 +264,14 @@ func (p *part) Done(err error) {
 		if p.retired > 0 {
 			m.retiredRows.Add(float64(p.retired))
 		}
+		if p.repeated > 0 {
+			m.repeatedRows.Add(float64(p.repeated))
+		}
 		if p.tooLate {
 			a.refuse(wire.Verdict{Code: wire.Late, Detail: "the write is behind the tail watermark"})
 		}
 	case errors.Is(err, storage.ErrOverloaded):
+		a.r.noteBehind()
 		a.refuse(wire.VerdictFor(wire.Overloaded, err))
 	default:
 		if p.rows > 0 {

@@ -102,6 +102,7 @@ type Replica struct {
 
 	queries *queryShare
 
+	lastLate  atomic.Int64 // hlc.Timestamp: see isBehind
 	following atomic.Int32 // who asks for changes now
 
 	// adopted is the view that every committer serves by; nil before the first.
@@ -170,7 +171,7 @@ func New(cfg Config, env Env) (*Replica, error) {
 	for i := range r.committers {
 		r.committers[i].marks = newMarks(r.leaves)
 		r.committers[i].tallies = newTallies(env.Engine, i)
-		r.committers[i].hot = hot.New(hotMost)
+		r.committers[i].hot = hot.NewOneOf(len(r.committers), hotMost)
 		r.committers[i].names = names.NewWriter(cfg.NameSlots / len(r.committers))
 		if cfg.NameSlotsGrow {
 			r.committers[i].names.BorrowFrom(env.Engine)

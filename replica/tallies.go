@@ -158,6 +158,7 @@ func (t *tallies) read(peer ring.NodeID, q *tally.Query, r tally.Range) tally.Re
 func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
 	// The mark comes first: each committer then finishes, and so has counted, all that came before it.
 	mark := uint64(r.engine.MarkArrival())
+	behind := r.isBehind()
 	readings := make([]tally.Reading, len(q.Ranges))
 	id := func(i int) token.RangeID { return q.Ranges[i].ID }
 	err := r.withTallies(ctx, len(q.Ranges), id, func(t *tallies, i int) {
@@ -165,6 +166,7 @@ func (r *Replica) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Qu
 		if !r.InQuarantine(id(i)) {
 			readings[i] = t.read(peer, q, q.Ranges[i])
 			readings[i].Mark = mark
+			readings[i].Behind = behind
 		}
 	})
 	if err != nil {

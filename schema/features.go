@@ -65,6 +65,8 @@ const (
 	FeatureSynopses = FeatureGroupReports
 	// FeatureCompression is the first level after release 0.5. It allows compressed messages between nodes.
 	FeatureCompression FeatureLevel = 8
+	// FeatureLagReports lets a replica tell a peer that it is behind, beside its sums. It is the same level.
+	FeatureLagReports = FeatureCompression
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

@@ -48,7 +48,7 @@ func messages() map[string]struct {
 	add("roots", roots.Encode(), roots, func(b []byte) (any, error) { return DecodeRootsRequest(b) })
 	query := tally.Query{Generation: 1, Placement: "three", Cut: 1 << 31, Ranges: []tally.Range{{ID: 0, Changed: 5}, {ID: 1023, Changed: 300}}}
 	add("tallies", EncodeTalliesRequest(&query), query, func(b []byte) (any, error) { return DecodeTalliesRequest(b) })
-	readings := []tally.Reading{{}, {Epoch: 1 << 40, Sum: 1 << 63, Mark: 1<<40 + 7, Latest: 1 << 31, Baseline: 3 << 40, Complete: true}}
+	readings := []tally.Reading{{}, {Epoch: 1 << 40, Sum: 1 << 63, Mark: 1<<40 + 7, Latest: 1 << 31, Baseline: 3 << 40, Complete: true}, {Behind: true}}
 	add("readings", EncodeReadings(readings), readings, func(b []byte) (any, error) { return DecodeReadings(b) })
 	since := RowsRequest{Subject: about, Parts: []Part{part}}
 	since.Since = 1<<40 + 7

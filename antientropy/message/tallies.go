@@ -30,6 +30,12 @@ func DecodeTalliesRequest(b []byte) (q tally.Query, err error) {
 	return q, r.end()
 }
 
+// The flags of a reading.
+const (
+	readingComplete = 1 << iota
+	readingBehind   // from schema.FeatureLagReports
+)
+
 // EncodeReadings returns the response: a reading for each range of the request.
 func EncodeReadings(all []tally.Reading) []byte {
 	b := binary.AppendUvarint([]byte{messageVersion}, uint64(len(all)))
@@ -38,7 +44,14 @@ func EncodeReadings(all []tally.Reading) []byte {
 		for _, v := range [...]uint64{one.Epoch, one.Mark, uint64(max(one.Latest, 0)), one.Baseline} {
 			b = binary.AppendUvarint(b, v)
 		}
-		b = appendFlag(b, one.Complete)
+		var flags byte
+		if one.Complete {
+			flags |= readingComplete
+		}
+		if one.Behind {
+			flags |= readingBehind
+		}
+		b = append(b, flags)
 	}
 	return b
 }
@@ -47,10 +60,10 @@ func EncodeReadings(all []tally.Reading) []byte {
 func DecodeReadings(b []byte) (all []tally.Reading, err error) {
 	r := newReader(b)
 	for range r.Count(8 + 5) {
-		all = append(all, tally.Reading{
-			Sum: r.Uint64(), Epoch: r.Uvarint(), Mark: r.Uvarint(), Latest: int64(r.UpTo(math.MaxInt64)), Baseline: r.Uvarint(),
-			Complete: r.flag(),
-		})
+		one := tally.Reading{Sum: r.Uint64(), Epoch: r.Uvarint(), Mark: r.Uvarint(), Latest: int64(r.UpTo(math.MaxInt64)), Baseline: r.Uvarint()}
+		flags := r.Flags(readingComplete | readingBehind)
+		one.Complete, one.Behind = flags&readingComplete != 0, flags&readingBehind != 0
+		all = append(all, one)
 	}
 	return all, r.end()
 }

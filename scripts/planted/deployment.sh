@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Compression between nodes, and the limits of a container.
+# Compression between nodes, the limits of a container, large memtables, and a replica that falls behind.
 
 plant 'compression: a node does not wait for the feature level' \
   --test ./internal/test/sim/life TestCompressionNeedsTheSettingAndTheFeatureLevel \
@@ -16,3 +16,27 @@ plant 'compression: the limit counts compressed bytes' \
 plant 'container: a push takes its memory in steps' \
   --test ./httpapi TestBurstOfPushesIsQueued \
   --edit httpapi/push.go 's/ likely: a.likelySize(r),//'
+
+plant 'journal: a batch that makes room leaves the floor where it is' \
+  --test ./storage/internal/recent TestJournalMissesNoKey \
+  --edit storage/internal/recent/journal.go '/j.floor = max(j.floor, j.batches\[0\].newest)/d'
+
+plant 'journal: received packs leave the floor where it is' \
+  --test ./storage TestTailSeesReceivedPacks \
+  --edit storage/packs.go '/e.recent.Missed(newest)/d'
+
+plant 'journal: a tail does not use it' \
+  --test ./storage TestCaughtUpTailLooksOnlyAtNewRows \
+  --edit storage/changes.go '/^\t\tc.useJournal(/d'
+
+plant 'repeats: any stored row under the key makes a hint a repeat' \
+  --test ./replica TestLateWritesAreStored \
+  --edit replica/repeats.go 's/bytes.Equal(stored, row.value)/!bytes.Equal(stored, nil)/'
+
+plant 'postponement: sessions do not wait' \
+  --test ./antientropy TestHintsSpareSessions \
+  --edit antientropy/schedule.go 's/if !urgent && p.postponement.holds(/if false \&\& p.postponement.holds(/'
+
+plant 'postponement: it has no limit' \
+  --test ./antientropy TestPostponementHasALimit \
+  --edit antientropy/postpone.go 's/ && now.Sub(p.began) < postponeRounds\*round//'

@@ -38,7 +38,8 @@ const waitMax = 4
 //	valid    other                           | unverified   the roots' result
 //
 // The schedule opens a session at once for a range that is different. For an unsettled range it opens
-// one after Config.Deferrals rounds, also if the sums verify the range: see Plan.CheckFirst.
+// one after Config.Deferrals rounds, also if the sums verify the range: see Plan.CheckFirst. While any
+// range of the peer drifts, it postpones both kinds.
 //
 // A waiting range whose leaves are all hashed here is called different in rounds 4, 8, 16 and so on.
 // Waiting longer may be in vain: roots do not settle while a tombstone lies between the two replicas' GC
@@ -62,6 +63,11 @@ type Outcome struct {
 	Baseline uint64
 	// EndRests asks that the range's leaves be hashed without waiting for their rests to end.
 	EndRests bool
+	// SumsApply says that the sums will verify the range, once both replicas have received the same writes.
+	SumsApply bool
+	// Drift says that a replica is behind, and that the difference of the sums is still changing. A changing
+	// difference alone would not do: the read repairs of one busy key change it in every round.
+	Drift bool
 }
 
 // NeedsSample reports whether this round has to read the sums. settled says that this replica has
@@ -95,6 +101,8 @@ func (l *Link) Compare(s *tally.Sample, roots message.Likeness, settled bool) Ou
 func (l *Link) compareSums(s *tally.Sample, settled bool) Outcome {
 	outcome := Outcome{Likeness: message.Unsettled}
 	result, point := l.sums.Observe(s)
+	outcome.SumsApply = l.sums.Applies(s) && s.HasBaselines()
+	outcome.Drift = outcome.SumsApply && l.sums.Drifts() && (s.Own.Behind || s.Peer.Behind)
 	switch {
 	case result == tally.Verified:
 		l.enter(inStep)

@@ -26,7 +26,7 @@ import (
 //
 // A session finds the leaves in hashed to differ, and those in dirty without a hash. A SAMPLE is
 //
-//	[sums=(OWN,PEER)] [epoch=N] [baselines=own|peer|both] [complete] [recent]
+//	[sums=(OWN,PEER)] [epoch=N] [baselines=own|peer|both] [complete] [recent] [behind]
 //
 // epoch is the peer's, and 0 makes the sample invalid. recent says that the cut leaves out a write.
 // The nth sample after "new" is read at second n, and has the peer's mark 100+n.
@@ -100,6 +100,9 @@ func (s *script) round(t *testing.T, d *datadriven.TestData) string {
 	if o.Baseline != 0 {
 		lines = append(lines, fmt.Sprint("advance the baseline to ", o.Baseline))
 	}
+	if o.Drift {
+		lines = append(lines, "the difference drifts")
+	}
 	if o.EndRests {
 		lines = append(lines, "end the rests")
 	}
@@ -134,6 +137,7 @@ func (s *script) read(t *testing.T, d *datadriven.TestData) *tally.Sample {
 	peer.Epoch = arg(t, d, "epoch", uint64(1))
 	peer.Sum = uint64(sums[1])
 	peer.Mark = uint64(100 + s.seconds)
+	peer.Behind = d.HasArg("behind")
 	if d.HasArg("recent") {
 		peer.Latest++
 	}

@@ -36,6 +36,8 @@ type Reading struct {
 	Baseline uint64
 	// Complete says that the replica has nothing of the range that it has not counted in this epoch.
 	Complete bool
+	// Behind says that the replica has lately received hints or late writes, or refused writes for overload.
+	Behind bool
 }
 
 // Advance moves a replica's baseline of a range to a mark of the peer, unless an epoch has ended.
@@ -95,8 +97,10 @@ type Pair struct {
 	// last. The older ones matter because repairing a lost write undoes what the loss did to the sums:
 	// without them every repair would cause one more session, which sends the repaired rows back.
 	offsets [4]uint64
-	waiting Point // the earliest that no sample has covered yet
-	misses  int
+	waiting Point  // the earliest that no sample has covered yet
+	misses  int    // samples in a row whose difference was no offset
+	missed  uint64 // the difference in the last of them
+	drifts  bool
 }
 
 // Rebase records that each replica was found to have all that the other had when a valid sample
@@ -107,7 +111,7 @@ func (p *Pair) Rebase(s *Sample) {
 		p.epochs, p.offsets = s.epochs(), [...]uint64{offset, offset, offset, offset}
 	}
 	p.use(offset)
-	p.waiting, p.misses = s.Point(), 0
+	p.waiting, p.misses, p.drifts = s.Point(), 0, false
 }
 
 func (p *Pair) knows(offset uint64) bool { return slices.Contains(p.offsets[:], offset) }
@@ -122,8 +126,17 @@ func (p *Pair) use(offset uint64) {
 	p.offsets[0] = offset
 }
 
+// Applies reports whether there is an offset for the epochs of a sample that Observe has taken. Otherwise
+// the sums cannot verify the range, whatever the replicas still receive.
+func (p *Pair) Applies(s *Sample) bool { return s.Valid() && p.epochs == s.epochs() }
+
+// Drifts reports whether the last two samples both differed, and by different amounts. A replica may
+// then still miss writes, or receive those that it has missed.
+func (p *Pair) Drifts() bool { return p.drifts }
+
 // Observe takes the next sample. The point is set if the verdict is Verified.
 func (p *Pair) Observe(s *Sample) (Verdict, Point) {
+	p.drifts = false
 	if !s.Valid() {
 		return Unknown, Point{}
 	}
@@ -136,6 +149,8 @@ func (p *Pair) Observe(s *Sample) (Verdict, Point) {
 		return Diverged, Point{}
 	}
 	if !p.knows(s.offset()) {
+		p.drifts = p.misses > 0 && s.offset() != p.missed
+		p.missed = s.offset()
 		p.misses++
 		if p.misses > missesMax {
 			return Diverged, Point{}

@@ -1,0 +1,141 @@
+package antientropy
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/replication/tally"
+	"github.com/dunlindb/dunlin/replica"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// lagging is a replica that is behind when the test says so. It has no clock by which to tell.
+type lagging struct {
+	*replica.Replica
+	behind *atomic.Bool
+}
+
+func (l lagging) ReadTallies(ctx context.Context, peer ring.NodeID, q *tally.Query) ([]tally.Reading, error) {
+	readings, err := l.Replica.ReadTallies(ctx, peer, q)
+	for i := range readings {
+		readings[i].Behind = l.behind.Load()
+	}
+	return readings, err
+}
+
+// fallBehind writes two rows a second, and returns the rows that the second node has missed: every
+// other one. Now and then each node finds the other dead and alive again, as happens to a slow node.
+func (s *steady) fallBehind(d time.Duration) (missed [][]byte) {
+	s.nodes[1].behind.Store(true)
+	for second := range d / time.Second {
+		row := s.row()
+		s.nodes[0].apply(s.t, row)
+		missed = append(missed, row)
+		if second%15 == 3 {
+			s.welcome()
+		}
+		s.write(time.Second)
+	}
+	return missed
+}
+
+func (s *steady) welcome() {
+	for _, n := range s.nodes {
+		n.ae.Urge(Scope{Peer: s.nodes[1-n.number].id, Hinted: true})
+	}
+}
+
+// replay gives the second node its missed rows as hints, one a second.
+func (s *steady) replay(missed [][]byte) {
+	for _, row := range missed {
+		s.nodes[1].apply(s.t, row)
+		s.write(time.Second)
+	}
+}
+
+func TestHintsSpareSessions(t *testing.T) {
+	steadily(t, func(s *steady, a, _ *node) {
+		missed := s.fallBehind(time.Minute)
+		if peers := a.counter(a.ae.metrics.postponed); peers != 1 {
+			s.t.Errorf("sessions with %d peers are postponed", peers)
+		}
+		s.replay(missed)
+		s.expectRepair()
+		s.write(30 * time.Second)
+		if read, peers := s.rowsRead(), a.counter(a.ae.metrics.postponed); read > 0 || peers > 0 {
+			s.t.Errorf("%d rows were read, and sessions with %d peers are still postponed", read, peers)
+		}
+	})
+}
+
+func TestWritesWithoutHintsAreRepairedAfterThePostponement(t *testing.T) {
+	steadily(t, func(s *steady, _, _ *node) {
+		missed := s.fallBehind(time.Minute)
+		s.replay(missed[1:])
+		s.expectRepair()
+	})
+}
+
+// TestReadRepairsPostponeNothing: they unbalance the sums in each round, but no hint is on its way.
+func TestReadRepairsPostponeNothing(t *testing.T) {
+	steadily(t, func(s *steady, a, b *node) {
+		for range 40 {
+			a.apply(s.t, s.row())
+			s.write(time.Second)
+		}
+		if b.counter(b.ae.metrics.rowsPulled) == 0 || a.counter(a.ae.metrics.postponed) > 0 {
+			s.t.Error("the sessions were postponed")
+		}
+	})
+}
+
+func TestOlderPeersHearOfNoLag(t *testing.T) {
+	bubble(t, func(*Config) {}, func(t *testing.T, c *cluster, a, b *node) {
+		b.behind.Store(true)
+		for _, level := range []schema.FeatureLevel{schema.FeatureLagReports, schema.FeatureLagReports - 1} {
+			v := *b.view
+			v.Features = level
+			b.ae.env.Replica = viewed{b.Replica, &v}
+			r := shared{v.Ring.PlacementName(0), 0}
+			samples, err := a.ae.sample(t.Context(), b.id, a.ae.queryOf(&v, []shared{r}))
+			if err != nil || samples[0].Peer.Behind != (level == schema.FeatureLagReports) {
+				t.Errorf("level %d: %+v, %v", level, samples[0], err)
+			}
+		}
+	})
+}
+
+func TestPostponementHasALimit(t *testing.T) {
+	long(t)
+	steadily(t, func(s *steady, a, b *node) {
+		id, began := rangeOf(steadyPartition), time.Now()
+		s.fallBehind(postponeRounds*s.cfg.Round + time.Minute)
+		if !a.verified(id, 1).After(began.Add(time.Minute)) || b.counter(b.ae.metrics.rowsPulled) == 0 {
+			s.t.Errorf("the range was last verified %s after the drift began", a.verified(id, 1).Sub(began))
+		}
+	})
+}
+
+// TestUrgentSessionsAreNotPostponed: an operator has asked, or a restart has made the sums useless.
+func TestUrgentSessionsAreNotPostponed(t *testing.T) {
+	for name, urge := range map[string]func(s *steady, a, b *node){
+		"asked": func(_ *steady, a, _ *node) { a.ae.Urge(Scope{Ranges: []token.RangeID{rangeOf(steadyPartition)}}) },
+		"restarted": func(s *steady, _, b *node) {
+			s.restart(b, b.fs)
+			s.welcome()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			steadily(t, func(s *steady, a, b *node) {
+				s.fallBehind(40 * time.Second)
+				urge(s, a, b)
+				time.Sleep(5 * time.Second)
+				s.checkEqual(s.t)
+			})
+		})
+	}
+}

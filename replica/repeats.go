@@ -1,0 +1,64 @@
+package replica
+
+import (
+	"bytes"
+	"time"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// A replica that is slow gets many writes twice: it applies a write after the coordinator has given up
+// waiting, and then gets the hint. Applying the write again would change no row. But the sums would
+// count it twice, and a second sealed run would have it, and anti-entropy takes both for a difference
+// between the replicas. It would then read all recent rows, just when the node is short of CPU.
+//
+// So a write that comes late is first looked up, and left out if the store has the very same bytes.
+// Other writes do not read. Leaving a row out of the sums verifies nothing false: see ADR 61.
+
+// repeatAge is from when a write may be a repeat. Too high a value would cost repairs, and too low a
+// value a read for each batch. No row depends on it, so a wrong clock does no harm.
+const repeatAge = hlc.Timestamp(500 * time.Millisecond / time.Microsecond)
+
+// behindFor is how long a replica counts as behind after a late write: the longest pause of a hint replay.
+const behindFor = hlc.Timestamp(30 * time.Second / time.Microsecond)
+
+// mayRepeat reports whether the group is old enough to be a hint, or a write that its hint has overtaken.
+func (a *apply) mayRepeat() bool {
+	clock := a.r.env.Clock
+	if clock == nil || a.guard != nil || a.group.Pulled {
+		return false
+	}
+	return clock.Last()-a.group.Born >= repeatAge
+}
+
+// noteBehind records that a write has come late, or was refused for overload.
+func (r *Replica) noteBehind() {
+	if r.env.Clock != nil {
+		r.lastLate.Store(int64(r.env.Clock.Last()))
+	}
+}
+
+// isBehind reports whether more hints are likely to come. Anti-entropy then waits for them.
+func (r *Replica) isBehind() bool {
+	if r.env.Clock == nil {
+		return false
+	}
+	since := r.env.Clock.Last() - hlc.Timestamp(r.lastLate.Load())
+	return since >= 0 && since < behindFor // a clock that was wrong may have gone back
+}
+
+// isRepeat reports whether the store has exactly this row, and will keep it.
+func (r *Replica) isRepeat(b *storage.Batch, row plannedRow) bool {
+	space, _ := record.KeySpace(row.key)
+	if space == record.SpaceHeads || space == record.SpacePaxos {
+		return false
+	}
+	at, _ := record.KeyToken(row.key)
+	if r.InQuarantine(at.Range()) { // the row may be dropped with damage near it
+		return false
+	}
+	stored, err := b.Get(row.key)
+	return err == nil && bytes.Equal(stored, row.value)
+}
