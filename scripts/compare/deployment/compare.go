@@ -98,7 +98,19 @@ func compare(ctx context.Context, o *options, l load, variants ...variant) error
 	}
 	events := requests * l.events
 	fmt.Printf("\n%s, of %d bytes each:\n\n", l.title, lineBytes/events)
-	return printCosts(ctx, clusters, float64(events))
+	if err := printCosts(ctx, clusters, float64(events)); err != nil {
+		return err
+	}
+	for _, c := range clusters {
+		err := o.profileRepeated(ctx, c, l.path, l.callers, func(ctx context.Context, i int64) error {
+			body, _ := l.body(requests + i)
+			return l.post(ctx, c.URLs()[int(i)%len(c.Hosts)], body)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // measure sends requests to all nodes in rotation, and waits for the work that follows at once.

@@ -67,7 +67,7 @@ func pushBody(number int64) (body []byte, lines int) {
 	return append(bytes.TrimSuffix(body, []byte(",")), "]}"...), lines
 }
 
-var client = &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true}}
+var httpClient = &http.Client{Timeout: time.Minute, Transport: &http.Transport{MaxIdleConnsPerHost: 256, DisableCompression: true}}
 
 func (l load) post(ctx context.Context, node string, body []byte) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, node+l.path, bytes.NewReader(body))
@@ -75,7 +75,7 @@ func (l load) post(ctx context.Context, node string, body []byte) error {
 		return err
 	}
 	request.Header.Set("Content-Type", l.contentType)
-	response, err := client.Do(request)
+	response, err := httpClient.Do(request)
 	if err != nil {
 		return err
 	}

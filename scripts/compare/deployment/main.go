@@ -1,5 +1,5 @@
-// Deployment measures the costs that a small machine hides: the bytes between nodes, and the
-// committers of many cores.
+// Deployment measures the costs that a small machine hides: the bytes between nodes, the
+// committers of many cores, a replica that falls behind, and a large memory budget.
 package main
 
 import (
@@ -19,7 +19,7 @@ import (
 )
 
 type options struct {
-	dunlin, baseline, dir string
+	dunlin, baseline, dir, profiles string
 
 	parts  []string
 	rounds int
@@ -29,6 +29,8 @@ type options struct {
 var parts = map[string]func(context.Context, *options) error{
 	"traffic":    measureTraffic,
 	"committers": measureCommitters,
+	"overload":   measureOverload,
+	"budget":     measureBudget,
 }
 
 func main() {
@@ -51,6 +53,7 @@ func parseOptions() (*options, error) {
 	flag.StringVar(&o.dunlin, "dunlin", "bin/dunlin", "the binary")
 	flag.StringVar(&o.baseline, "baseline", "", "another binary to compare with; by default, traffic is compared with that without compression")
 	flag.StringVar(&o.dir, "dir", "bin", "directory below which the nodes keep their data during the run")
+	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU profiles; by default none are kept")
 	flag.IntVar(&o.rounds, "rounds", 15, "measurements of each cluster")
 	flag.Int64Var(&o.events, "events", 30_000, "events in a measurement")
 	names := flag.String("parts", all, "what to measure")
