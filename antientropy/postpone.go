@@ -1,10 +1,12 @@
 package antientropy
 
 import (
+	"slices"
 	"time"
 
 	"github.com/dunlindb/dunlin/antientropy/internal/verify"
 	"github.com/dunlindb/dunlin/antientropy/message"
+	"github.com/dunlindb/dunlin/token"
 )
 
 // A replica that cannot keep up misses writes, and gets them later as hints. Sessions would read all
@@ -30,52 +32,66 @@ const postponeRounds = 60
 
 // postponement is the drift between this node and one peer. The zero value has seen none.
 type postponement struct {
-	began time.Time // of the first drift
-	until time.Time // when the drift counts as over, unless a comparison shows more
+	began    time.Time // of the first drift; zero: there has been none since all sessions were done
+	until    time.Time // when the drift counts as over, unless more is seen
+	compared time.Time // when the last comparison succeeded
 }
 
-// drifting reports whether the drift has begun and not ended, also beyond the limit.
-func (p *postponement) drifting() bool { return !p.began.IsZero() }
+// drifting reports whether the drift goes on, also beyond the limit.
+func (p *postponement) drifting(now time.Time) bool { return now.Before(p.until) }
 
 // holds reports whether sessions that are not urgent have to wait.
 func (p *postponement) holds(now time.Time, round time.Duration) bool {
-	return now.Before(p.until) && now.Sub(p.began) < postponeRounds*round
+	return p.drifting(now) && now.Sub(p.began) < postponeRounds*round
 }
 
-// note takes the result of a comparison. whole says that it covered all of the peer's ranges.
-func (p *postponement) note(now time.Time, round time.Duration, drift, whole bool) {
-	switch {
-	case drift:
-		if !p.drifting() {
-			p.began = now
-		}
-		p.until = now.Add(round * 3 / 2)
-	case whole && !now.Before(p.until):
-		*p = postponement{}
+// extend notes drift. The time in which the peer could not be reached does not count toward the limit:
+// no session was possible, and the hints of that time are only now to come.
+func (p *postponement) extend(now time.Time, round time.Duration) {
+	wasAway := now.Sub(p.compared) > (patience+2)*round
+	if p.began.IsZero() || wasAway {
+		p.began = now
 	}
+	p.until = now.Add(round * 3 / 2)
 }
 
-// expectHints notes that a peer has missed writes of a range, which hints may still bring.
-func (p *peer) expectHints(r shared, now time.Time) {
+// expectHints notes that a peer has missed writes of a range, which hints may still bring. That counts
+// as drift, since the next comparison may come before the first hint.
+func (s *schedule) expectHints(now time.Time, p *peer, r shared) {
 	if _, known := p.hinted[r]; !known {
 		p.due, p.round = time.Time{}, time.Time{}
 	}
 	p.hinted[r] = now
+	p.postponement.extend(now, s.cfg.Round)
+}
+
+// mayWait reports whether the session of a range may be postponed. A replica that abstains from
+// conditional writes, after damage, votes again only when all its peers have verified the range.
+func (s *schedule) mayWait(id token.RangeID) bool {
+	if s.abstains == nil {
+		return true
+	}
+	_, abstains := s.abstains(id)
+	return !abstains
 }
 
 // weigh takes the outcomes of a comparison, before compared does. It notes drift, and decides for each
 // range in peer.hinted whether the hints have sufficed, or the range becomes urgent.
 func (s *schedule) weigh(now time.Time, p *peer, ranges []shared, outcomes []verify.Outcome) {
-	drift := false
-	for _, o := range outcomes {
-		drift = drift || o.Drift
+	if slices.ContainsFunc(outcomes, func(o verify.Outcome) bool { return o.Drift }) {
+		p.postponement.extend(now, s.cfg.Round)
 	}
-	p.postponement.note(now, s.cfg.Round, drift, len(ranges) == len(p.ranges))
+	p.postponement.compared = now
+	// The limit runs on until the queue is empty. Otherwise short lulls in an overload would renew it,
+	// and the last ranges of the queue would never have their sessions.
+	if !p.postponement.drifting(now) && len(p.queue) == 0 && len(ranges) == len(p.ranges) {
+		p.postponement.began = time.Time{}
+	}
 
 	for i, r := range ranges {
 		missed, hinted := p.hinted[r]
 		o := outcomes[i]
-		lost := o.Likeness == message.Different && !p.postponement.drifting()
+		lost := o.Likeness == message.Different && !p.postponement.drifting(now)
 		switch {
 		case !hinted:
 		case o.Likeness == message.Alike || o.BySums.After(missed):

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/internal/verify"
+	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/internal/replication/tally"
 	"github.com/dunlindb/dunlin/replica"
 	"github.com/dunlindb/dunlin/ring"
@@ -106,6 +108,67 @@ func TestOlderPeersHearOfNoLag(t *testing.T) {
 				t.Errorf("level %d: %+v, %v", level, samples[0], err)
 			}
 		}
+	})
+}
+
+// drifting is a schedule with one peer and one range, whose sums differ in each round.
+type drifting struct {
+	schedule
+	peer *peer
+	now  time.Time
+}
+
+func newDrifting() *drifting {
+	cfg := DefaultConfig()
+	d := &drifting{peer: newPeer(ring.NodeID{1}), now: time.Unix(1e9, 0)}
+	d.peer.ranges = []shared{{"three", 7}}
+	d.schedule = schedule{cfg: &cfg, order: []*peer{d.peer}, open: map[token.RangeID]struct{}{}}
+	return d
+}
+
+// rounds compares so many times, and returns the kind of session that could begin after the last.
+func (d *drifting) rounds(n int, drift bool) string {
+	for range n {
+		d.weigh(d.now, d.peer, d.peer.ranges, []verify.Outcome{{Likeness: message.Different, SumsApply: true, Drift: drift}})
+		d.compared(d.now, d.peer, d.peer.ranges, []message.Likeness{message.Different})
+		d.now = d.now.Add(d.cfg.Round)
+	}
+	for kind, urgent := range map[string]bool{"urgent": true, "ordinary": false} {
+		if t, ok := d.session(d.peer, urgent, d.now.Add(-d.cfg.Round)); ok {
+			d.ended(d.now, t, refusal(reasonBusy, "the range is still to be verified"))
+			d.peer.enqueue(t.of)
+			return kind
+		}
+	}
+	return "no"
+}
+
+func TestPostponedSchedule(t *testing.T) {
+	expect := func(t *testing.T, got, want string) {
+		t.Helper()
+		if got != want {
+			t.Errorf("%s session can begin, want %s session", got, want)
+		}
+	}
+	t.Run("a peer returns after a long absence", func(t *testing.T) {
+		d := newDrifting()
+		expect(t, d.rounds(3, true), "no")
+		d.now = d.now.Add(time.Hour)
+		d.urge(d.now, Scope{Hinted: true}, "")
+		expect(t, d.rounds(1, false), "no") // the first hint has not come yet
+		expect(t, d.rounds(postponeRounds-1, true), "no")
+		expect(t, d.rounds(2, false), "urgent") // the hints have not sufficed
+	})
+	t.Run("a lull does not renew the limit", func(t *testing.T) {
+		d := newDrifting()
+		expect(t, d.rounds(postponeRounds-5, true), "no")
+		expect(t, d.rounds(3, false), "ordinary")
+		expect(t, d.rounds(3, true), "ordinary")
+	})
+	t.Run("the replica abstains", func(t *testing.T) {
+		d := newDrifting()
+		d.abstains = func(token.RangeID) (time.Time, bool) { return time.Time{}, true }
+		expect(t, d.rounds(3, true), "ordinary")
 	})
 }
 

@@ -32,6 +32,8 @@ type schedule struct {
 	sources map[shared][]*peer
 	// headStart precedes the sessions of those ranges; nil: there is none.
 	headStart *headStart
+	// abstains is Env.Abstains.
+	abstains func(token.RangeID) (after time.Time, abstains bool)
 }
 
 // peer is a node that shares ranges with this one.
@@ -166,7 +168,7 @@ func (s *schedule) urge(now time.Time, scope Scope, placement string) {
 			}
 			p.after, p.failures = time.Time{}, 0
 			if scope.Hinted && !scope.Full {
-				p.expectHints(r, now)
+				s.expectHints(now, p, r)
 				continue
 			}
 			p.urgent[r] = struct{}{}
@@ -229,13 +231,12 @@ func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool
 	if p.open >= half || len(s.open) >= s.cfg.Sessions || !urgent && s.calm >= half {
 		return task{}, false
 	}
-	if !urgent && p.postponement.holds(now, s.cfg.Round) {
-		return task{}, false
-	}
+	held := !urgent && p.postponement.holds(now, s.cfg.Round)
 	at := slices.IndexFunc(p.queue, func(r shared) bool {
 		_, taken := s.open[r.id]
 		_, presses := p.urgent[r]
-		return !taken && presses == urgent && s.mayCompare(p, r, now)
+		postponed := held && s.mayWait(r.id)
+		return !taken && presses == urgent && !postponed && s.mayCompare(p, r, now)
 	})
 	if at < 0 {
 		return task{}, false

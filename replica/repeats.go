@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
@@ -59,6 +58,5 @@ func (r *Replica) isRepeat(b *storage.Batch, row plannedRow) bool {
 	if r.InQuarantine(at.Range()) { // the row may be dropped with damage near it
 		return false
 	}
-	stored, err := b.Get(row.key)
-	return err == nil && bytes.Equal(stored, row.value)
+	return b.Holds(row.key, row.value)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // TestRepeatedWritesCountOnce: a replica that gets a write and its hint ends with the sums of one that
@@ -62,6 +63,22 @@ func TestLateWritesAreStored(t *testing.T) {
 		}
 		if rows := f.count(t, kit.Rows.ID, "p"); rows != 2 {
 			t.Errorf("%d rows are stored", rows)
+		}
+	})
+}
+
+// TestHintsForDamagedRangesAreStored: the copy that the replica can still read may be dropped with a damaged block.
+func TestHintsForDamagedRangesAreStored(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := withClock(t)
+		write := group(entry("p", 1))
+		write.Born = hlc.FromTime(time.Now())
+		f.mustApply(t, write)
+		time.Sleep(3 * time.Second)
+		f.addGap(t, gap(storage.Met, rowsLeaf("p")))
+		f.mustApply(t, write)
+		if applied := testutil.ToFloat64(f.metrics.appliedRows); applied != 2 {
+			t.Errorf("%v of 2 rows were applied", applied)
 		}
 	})
 }

@@ -31,8 +31,9 @@ type Batch struct {
 	inserts  *pebble.Batch // what Insert has not applied yet; nil: nothing
 	inserted int           // bytes of all keys that Insert was given
 
-	reads map[string]batchRead // by Get
-	sync  bool                 // whatever the durability
+	reads  map[string]batchRead // by Get
+	wasted int                  // bytes that Holds has read in vain
+	sync   bool                 // whatever the durability
 }
 
 func (e *Engine) newBatch() *Batch {

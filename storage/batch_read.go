@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
@@ -95,4 +96,22 @@ func (e *Engine) get(key []byte) ([]byte, error) {
 		err = closing
 	}
 	return value, corruptedAt("storage: get", key, err)
+}
+
+// wastedMax is how many bytes of other values Holds reads for one batch. Small writes to large rows
+// would otherwise have the committer read far more than it writes.
+const wastedMax = 1 << 20
+
+// Holds reports whether a row's stored value, or a fragment of it in this batch, has exactly these
+// bytes. It is for the same callers as Get. In doubt it says no, also after an error.
+func (b *Batch) Holds(key, value []byte) bool {
+	if b.wasted >= wastedMax {
+		return false
+	}
+	stored, err := b.engine.get(key)
+	if err == nil && bytes.Equal(stored, value) {
+		return true
+	}
+	b.wasted += len(stored)
+	return slices.ContainsFunc(b.rows, func(r entry) bool { return bytes.Equal(r.key, key) && bytes.Equal(r.value, value) })
 }

@@ -31,11 +31,15 @@ plant 'journal: a tail does not use it' \
 
 plant 'repeats: any stored row under the key makes a hint a repeat' \
   --test ./replica TestLateWritesAreStored \
-  --edit replica/repeats.go 's/bytes.Equal(stored, row.value)/!bytes.Equal(stored, nil)/'
+  --edit storage/batch_read.go 's/bytes.Equal(stored, value)/stored != nil/'
+
+plant 'repeats: a row that may be dropped with damage makes a hint a repeat' \
+  --test ./replica TestHintsForDamagedRangesAreStored \
+  --edit replica/repeats.go 's/if r.InQuarantine(/if false \&\& r.InQuarantine(/'
 
 plant 'postponement: sessions do not wait' \
   --test ./antientropy TestHintsSpareSessions \
-  --edit antientropy/schedule.go 's/if !urgent && p.postponement.holds(/if false \&\& p.postponement.holds(/'
+  --edit antientropy/schedule.go 's/held := !urgent && /held := false \&\& /'
 
 plant 'postponement: it has no limit' \
   --test ./antientropy TestPostponementHasALimit \

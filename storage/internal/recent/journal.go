@@ -9,7 +9,8 @@
 //   - Every fragment of the journal's table whose time is after the floor has its key in a batch,
 //     before a reader of the store can see the fragment. A listed key may lack a row.
 //   - The batches take no more than the limit in bytes.
-//   - Without a tail there is no table, and a write costs one atomic load.
+//   - Once the limit's worth of keys has come without a read, the journal is dropped. A write then
+//     costs one atomic load.
 //
 // The package does no I/O, and has no goroutines.
 package recent
@@ -85,9 +86,13 @@ func (j *Journal) Missed(newest int64) {
 	j.floor = max(j.floor, newest)
 }
 
+// cursorBatchesMax limits the memory of a cursor, and the time for which it holds up the writers. Each
+// page of a tail makes a new cursor, so a longer backlog is read faster from the store.
+const cursorBatchesMax = 16 << 10
+
 // Since returns a superset of the table's keys that have a fragment with a time after the given one.
-// ok is false if the journal does not reach back so far. In either case, the journal follows the table
-// from now on.
+// ok is false if the journal does not reach back so far, or too many batches have come since.
+// In either case, the journal follows the table from now on.
 func (j *Journal) Since(table uint32, after int64) (keys *Cursor, ok bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -99,7 +104,10 @@ func (j *Journal) Since(table uint32, after int64) (keys *Cursor, ok bool) {
 		return nil, false
 	}
 	first := sort.Search(len(j.batches), func(i int) bool { return j.batches[i].through > after })
-	keys = &Cursor{}
+	if len(j.batches)-first > cursorBatchesMax {
+		return nil, false
+	}
+	keys = &Cursor{heap: make(positions, 0, len(j.batches)-first)}
 	for _, b := range j.batches[first:] {
 		if b.newest > after {
 			keys.heap = append(keys.heap, position{batch: b.Batch})
