@@ -28,6 +28,7 @@ type Dunlin struct {
 
 	binary, dir string
 	flags       []string
+	placement   Placement
 }
 
 // startLimit is long because bench-wide may start a hundred nodes on a few cores.
@@ -49,9 +50,8 @@ func StartDunlin(ctx context.Context, binary, dir string, network int, flags ...
 	return StartDunlinOn(ctx, binary, dir, hosts, flags...)
 }
 
-// StartDunlinOn creates a cluster in dir, with a node on each host. It returns when the cluster
-// uses the newest formats of its binary.
-func StartDunlinOn(ctx context.Context, binary, dir string, hosts []string, flags ...string) (*Dunlin, error) {
+// StartDunlin is StartDunlinOn for the hosts of a placement.
+func (p Placement) StartDunlin(ctx context.Context, binary, dir string, hosts []string, flags ...string) (*Dunlin, error) {
 	token, err := invite.NewToken(rand.Reader)
 	if err != nil {
 		return nil, err
@@ -59,7 +59,7 @@ func StartDunlinOn(ctx context.Context, binary, dir string, hosts []string, flag
 	if err := os.WriteFile(filepath.Join(dir, "join-token"), []byte(token), 0o600); err != nil {
 		return nil, err
 	}
-	d := &Dunlin{Hosts: hosts, binary: binary, dir: dir, flags: flags}
+	d := &Dunlin{Hosts: hosts, binary: binary, dir: dir, flags: flags, placement: p}
 	if err := d.start(ctx, nil); err != nil {
 		d.Kill()
 		return nil, err
@@ -80,13 +80,18 @@ func (d *Dunlin) start(ctx context.Context, more []string) error {
 	return d.awaitFormed(ctx)
 }
 
-func (d *Dunlin) launch(node int, more []string) (*Process, error) {
+func (d *Dunlin) launch(node int, more []string) (p *Process, err error) {
 	role := "--bootstrap" // a member ignores both
 	if node > 0 {
 		role = "--join=" + d.Hosts[0]
 	}
 	args := []string{"serve", role, "--data-dir", d.dataDir(node), "--listen-host", d.Hosts[node], "--join-token-file", filepath.Join(d.dir, "join-token")}
-	return Launch(d.dir, filepath.Base(d.dataDir(node)), d.binary, slices.Concat(args, d.flags, more)...)
+	args = slices.Concat(args, d.flags, d.placement.Flags[d.Hosts[node]], more)
+	err = d.placement.Enter(d.Hosts[node], func() error {
+		p, err = Launch(d.dir, filepath.Base(d.dataDir(node)), d.binary, args...)
+		return err
+	})
+	return p, err
 }
 
 func (d *Dunlin) dataDir(node int) string { return filepath.Join(d.dir, "n"+strconv.Itoa(node+1)) }
@@ -155,21 +160,29 @@ func (d *Dunlin) URLs() (urls []string) {
 
 // Admin gets a path from a node's admin port.
 func (d *Dunlin) Admin(ctx context.Context, node int, path string) ([]byte, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+d.Hosts[node]+":7483"+path, nil)
+	return d.AdminRequest(ctx, node, http.MethodGet, path, "")
+}
+
+// AdminRequest sends a request to a node's admin port. Its content is JSON, or empty.
+func (d *Dunlin) AdminRequest(ctx context.Context, node int, method, path, content string) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, method, "http://"+d.Hosts[node]+":7483"+path, strings.NewReader(content))
 	if err != nil {
 		return nil, err
 	}
-	if key, err := os.ReadFile(filepath.Join(d.dataDir(node), "admin.key")); err == nil { // only profiles need it
+	if content != "" {
+		req.Header.Set("Content-Type", "application/json")
+	}
+	if key, err := os.ReadFile(filepath.Join(d.dataDir(node), "admin.key")); err == nil { // profiles and changes need it
 		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(key)))
 	}
-	response, err := adminClient.Do(req)
+	response, err := d.placement.Client.Do(req)
 	if err != nil {
 		return nil, err
 	}
 	defer func() { _ = response.Body.Close() }()
 	body, err := io.ReadAll(response.Body)
-	if err == nil && response.StatusCode != http.StatusOK {
-		err = fmt.Errorf("GET %s: %s: %s", req.URL, response.Status, body)
+	if err == nil && response.StatusCode >= http.StatusMultipleChoices {
+		err = fmt.Errorf("%s %s: %s: %s", method, req.URL, response.Status, body)
 	}
 	return body, err
 }
@@ -178,20 +191,33 @@ func (d *Dunlin) Admin(ctx context.Context, node int, path string) ([]byte, erro
 func (d *Dunlin) Metrics(ctx context.Context) (map[string]float64, error) {
 	sums := map[string]float64{}
 	for node := range d.Hosts {
-		body, err := d.Admin(ctx, node, "/metrics")
+		own, err := d.NodeMetrics(ctx, node)
 		if err != nil {
-			return nil, errors.Join(d.Check(), err)
+			return nil, err
 		}
-		for line := range strings.Lines(string(body)) {
-			if !strings.HasPrefix(line, "dunlin_") {
-				continue
-			}
-			value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
-			if err != nil {
-				return nil, fmt.Errorf("metric %q: %w", line, err)
-			}
-			sums[line[:strings.IndexAny(line, "{ ")]] += value
+		for name, value := range own {
+			sums[name] += value
 		}
+	}
+	return sums, nil
+}
+
+// NodeMetrics returns each metric of one node, summed over its labels.
+func (d *Dunlin) NodeMetrics(ctx context.Context, node int) (map[string]float64, error) {
+	body, err := d.Admin(ctx, node, "/metrics")
+	if err != nil {
+		return nil, errors.Join(d.Check(), err)
+	}
+	sums := map[string]float64{}
+	for line := range strings.Lines(string(body)) {
+		if !strings.HasPrefix(line, "dunlin_") {
+			continue
+		}
+		value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndexByte(line, ' '):]), 64)
+		if err != nil {
+			return nil, fmt.Errorf("metric %q: %w", line, err)
+		}
+		sums[line[:strings.IndexAny(line, "{ ")]] += value
 	}
 	return sums, nil
 }
