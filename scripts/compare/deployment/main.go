@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/dunlindb/dunlin/scripts/compare/internal/report"
 )
@@ -24,6 +25,8 @@ type options struct {
 	parts  []string
 	rounds int
 	events int64
+
+	network networkOptions
 }
 
 var parts = map[string]func(context.Context, *options) error{
@@ -31,6 +34,9 @@ var parts = map[string]func(context.Context, *options) error{
 	"committers": measureCommitters,
 	"overload":   measureOverload,
 	"budget":     measureBudget,
+
+	"network-zones": measureZones,
+	"network-far":   measureFar,
 }
 
 func main() {
@@ -56,6 +62,9 @@ func parseOptions() (*options, error) {
 	flag.StringVar(&o.profiles, "profiles", "", "directory for CPU profiles; by default none are kept")
 	flag.IntVar(&o.rounds, "rounds", 15, "measurements of each cluster")
 	flag.Int64Var(&o.events, "events", 30_000, "events in a measurement")
+	flag.DurationVar(&o.network.turn, "network-turn", 2*time.Second, "length of a measurement of writes across a network")
+	flag.Int64Var(&o.network.stored, "network-stored", 600_000, "events that network-far stores before its join; its other steps use a part of that number")
+	flag.StringVar(&o.network.steps, "network-steps", farSteps, "what network-far measures after its join")
 	names := flag.String("parts", all, "what to measure")
 	flag.Parse()
 	if o.rounds < 1 || o.events < pushLines || flag.NArg() > 0 {
