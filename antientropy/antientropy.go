@@ -147,6 +147,8 @@ type AntiEntropy struct {
 	bulkWalks bulkWalks
 	links     links
 	recounts  recounts
+	distances distances
+	granted   atomic.Int64 // bytes of the large pages of packs that are being served
 	rebuild   *rebuild
 	headStart atomic.Pointer[headStart] // of the topology change that is streaming; Run replaces it
 	wake      chan struct{}             // one slot
@@ -188,6 +190,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
+	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/4)
 	a.rebuild = newRebuild(a, a)
 	a.hashing.rests = a.loadRests()
 	a.hashing.corrupt = map[record.Leaf]struct{}{}

@@ -23,6 +23,8 @@ type Config struct {
 	CalmBytes, UrgentBytes int
 	// Sessions is how many are open at once.
 	Sessions int
+	// FarSessions is how many sessions with a distant peer may count as one of those; 0 means 1.
+	FarSessions int
 	// PieceRows and PieceTime bound one walk through rows, here and for an answer.
 	PieceRows int
 	PieceTime time.Duration
@@ -48,7 +50,7 @@ type Config struct {
 func DefaultConfig() Config {
 	return Config{
 		Settle: 10 * time.Second, Deferrals: 30, Round: 10 * time.Second,
-		CalmBytes: 8 << 20, UrgentBytes: 64 << 20, Sessions: 16,
+		CalmBytes: 8 << 20, UrgentBytes: 64 << 20, Sessions: 16, FarSessions: 8,
 		PieceRows: 10_000, PieceTime: 2 * time.Millisecond, AnswerBytes: 128 << 10, WholeBytes: 8 << 20, Serving: 16,
 		CallTimeout: 10 * time.Second, BackoffMin: time.Second, BackoffMax: time.Minute,
 		Rebuild: 2 * time.Second, Purge: purge.DefaultConfig(),

@@ -44,6 +44,8 @@ type headStart struct {
 	over atomic.Bool // sessions may begin; plan no longer changes
 	plan packPlan
 
+	streams atomic.Int32 // that hold pages of packs
+
 	saving chan struct{} // one slot, held while the layers of plan are used or stored
 }
 

@@ -194,6 +194,8 @@ func (s *packStream) take() (pack, first []byte) {
 // fetch fills a stream, one page ahead, until the run ends or its source is given up.
 func (h *headStart) fetch(ctx context.Context, s *packStream, m message.PacksRequest) {
 	defer close(s.pages)
+	h.streams.Add(1)
+	defer h.streams.Add(-1)
 	for waits := 0; !s.source.silent.Load(); {
 		page, err := h.askForPacks(ctx, s.source, &m)
 		if err != nil {
@@ -219,18 +221,21 @@ func (h *headStart) fetch(ctx context.Context, s *packStream, m message.PacksReq
 }
 
 // askForPacks gets a page, and pays for its bytes. It repeats the request for as long as a restart of
-// the source may take.
+// the source may take. It leaves the size of the next page in the request.
 func (h *headStart) askForPacks(ctx context.Context, source *packSource, m *message.PacksRequest) (page message.PacksAnswer, err error) {
 	a := h.a
 	until := time.Now().Add(patienceCalls * a.cfg.CallTimeout)
 	for retries := 0; ctx.Err() == nil; retries++ {
 		var body []byte
+		began := time.Now()
 		if body, err = a.call(ctx, source.Peer, message.Packs, m.Encode()); err == nil {
 			page, err = message.DecodePacksAnswer(body, m.From)
 		}
 		if err == nil {
+			m.Bytes = h.nextPageBytes(source.Peer, min(m.Bytes, len(body)), time.Since(began))
 			return page, a.throttle.spend(ctx, true, moveCost*len(body))
 		}
+		m.Bytes = 0
 		if time.Now().After(until) || source.silent.Load() {
 			return page, err
 		}

@@ -59,7 +59,9 @@ func (a *AntiEntropy) servePacks(ctx context.Context, from ring.NodeID, body []b
 	if err != nil {
 		return nil, err
 	}
-	page, err := a.env.Engine.ReadPacks(m.Run, m.From, a.cfg.AnswerBytes, func(l record.Leaf) bool {
+	size, release := a.grantPage(m.Bytes)
+	defer release()
+	page, err := a.env.Engine.ReadPacks(m.Run, m.From, size, func(l record.Leaf) bool {
 		return wantsLeaf(v, m.Ranges, l) && a.sendsPacks(v, from, l)
 	})
 	if err != nil {

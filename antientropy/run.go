@@ -28,7 +28,7 @@ func (a *AntiEntropy) Run(ctx context.Context) error {
 	}
 	defer a.headStart.Store(nil)
 	var view *schema.View
-	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, abstains: a.env.Abstains, open: map[token.RangeID]struct{}{}}
+	plan := schedule{cfg: &a.cfg, alive: a.env.Alive, abstains: a.env.Abstains, farness: a.farness, open: map[token.RangeID]struct{}{}}
 	results := make(chan func(now time.Time))
 	for {
 		if v := a.env.Replica.View(); v != nil && v != view {

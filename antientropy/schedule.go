@@ -34,6 +34,8 @@ type schedule struct {
 	headStart *headStart
 	// abstains is Env.Abstains.
 	abstains func(token.RangeID) (after time.Time, abstains bool)
+	// farness is how many sessions with a peer count as one; nil: 1.
+	farness func(ring.NodeID) int
 }
 
 // peer is a node that shares ranges with this one.
@@ -224,11 +226,9 @@ func (p *peer) compares(now time.Time, round time.Duration) (ranges []shared) {
 // patience is for how many rounds roots are not compared while ranges wait for sessions.
 const patience = 6
 
-// session opens one with a peer, if there is room and something to do. One peer has no more
-// than half of the room, since it may be slow.
+// session opens one with a peer, if there is room and something to do.
 func (s *schedule) session(p *peer, urgent bool, now time.Time) (t task, ok bool) {
-	half := (s.cfg.Sessions + 1) / 2
-	if p.open >= half || len(s.open) >= s.cfg.Sessions || !urgent && s.calm >= half {
+	if !s.hasRoom(p, urgent) {
 		return task{}, false
 	}
 	held := !urgent && p.postponement.holds(now, s.cfg.Round)

@@ -132,6 +132,8 @@ func (c Config) transport() transport.Config {
 	s.ControlBytes = bulk.MutationMax + 1<<20                // anti-entropy's pieces
 	s.QueueBytes = int(3*c.inFlightBytes()) + s.RequestBytes // in flight, stragglers, and bulk writes
 	s.LargeBytes = max(s.LargeBytes, int(2*c.inFlightBytes()))
+	// Each distant peer may have that many times the sessions of anti-entropy, whatever this node's budget.
+	s.ControlCalls *= antientropy.DefaultConfig().FarSessions
 	return scaleTransport(s, runtime.GOMAXPROCS(0), c.Storage.MemoryBudget)
 }
 
@@ -195,6 +197,8 @@ func (c Config) antientropy() antientropy.Config {
 	s.CalmBytes, s.UrgentBytes = c.AntiEntropy.cpuPercent(runtime.GOMAXPROCS(0))*(coreBytes/100), int(c.Rebalance.BytesPerSecond)
 	s.Purge.Lag, s.Purge.Pace, s.Purge.Skew = c.AntiEntropy.PurgeLag, c.AntiEntropy.PurgePace, c.Clock.MaxSkew
 	s.MutationBytes = max(c.cqlBytes(), defaultCQLRowBytes+bulk.Overhead)
+	const budgetOfSessions = 128 << 20 // Config.Sessions of them hold about a tenth of that
+	s.FarSessions = int(min(c.Storage.MemoryBudget/budgetOfSessions, int64(s.FarSessions)))
 	s.Purge.Every = min(s.Purge.Every, s.Purge.Lag/5)
 	return s
 }

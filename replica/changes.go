@@ -28,7 +28,7 @@ import (
 // reader with a wrong clock must not make appends late.
 const closeBehind = hlc.Timestamp(100 * time.Millisecond / time.Microsecond)
 
-// changesAtOnce is how many may ask at a time. It is half of the control calls that a node
+// changesAtOnce is how many may ask at a time. It is at most half of the control calls that a node
 // serves: however many clients follow events, the catalog and anti-entropy go on.
 const changesAtOnce = 32
 

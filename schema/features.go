@@ -67,6 +67,9 @@ const (
 	FeatureCompression FeatureLevel = 8
 	// FeatureLagReports lets a replica tell a peer that it is behind, beside its sums. It is the same level.
 	FeatureLagReports = FeatureCompression
+	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
+	// anti-entropy sessions. It is the same level.
+	FeatureFarPeers = FeatureCompression
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

@@ -63,6 +63,9 @@ type PacksRequest struct {
 	Ranges map[string]token.Set // that are wanted, by the name of a placement
 	Run    uint32
 	From   []byte // packs that end before this key are skipped
+	// Bytes is the size of the page that is wanted; 0 leaves it to the source, and is not encoded.
+	// Any other value needs schema.FeatureFarPeers.
+	Bytes int
 }
 
 // Encode returns the message.
@@ -74,7 +77,11 @@ func (m *PacksRequest) Encode() []byte {
 			b = binary.BigEndian.AppendUint64(b, word)
 		}
 	}
-	return wire.AppendBytes(binary.AppendUvarint(b, uint64(m.Run)), m.From)
+	b = wire.AppendBytes(binary.AppendUvarint(b, uint64(m.Run)), m.From)
+	if m.Bytes > 0 {
+		b = binary.AppendUvarint(b, uint64(m.Bytes))
+	}
+	return b
 }
 
 // DecodePacksRequest reads the message; the error is ErrMessage.
@@ -90,6 +97,10 @@ func DecodePacksRequest(b []byte) (m PacksRequest, err error) {
 		m.Ranges[placement] = ranges
 	}
 	m.Run, m.From = uint32(r.UpTo(math.MaxUint32)), r.bytes()
+	if len(r.B) > 0 {
+		m.Bytes = int(r.UpTo(math.MaxInt32))
+		r.Bad = r.Bad || m.Bytes == 0
+	}
 	return m, r.end()
 }
 
