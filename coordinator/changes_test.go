@@ -233,6 +233,32 @@ func TestTailConfirmsAMissingRow(t *testing.T) {
 	})
 }
 
+// A distant replica lacks an event of each of many streams. One page must bring them all, and not stall.
+func TestTailReadsDisputedPartitionsTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const streams = 300
+		r, ids := newReplicas(t, 3, 3, nil), events.NewIDs(1)
+		r.nodes[2].behave(func(n *node) { n.dead = true })
+		res, err := r.nodes[0].write(t, WriteOptions{}, func(w *Write) {
+			for i := range 2 * streams {
+				appendEvent(t, w, fmt.Sprint("stream ", i%streams), ids.Next(time.Now()), false)
+			}
+		})
+		if err != nil || res.Err() != nil {
+			t.Fatal(err, res.Err())
+		}
+		r.nodes[2].behave(func(n *node) { n.dead = false })
+		time.Sleep(time.Second)
+		r.delay = 60 * time.Millisecond
+		seen := map[string]int{}
+		page := r.nodes[0].follow(t, ChangesRequest{Level: quorum.All}, seen)
+		if len(seen) != 2*streams || len(page.Rows) != len(seen) || len(page.Standing) > 0 {
+			t.Errorf("%d events came in %d rows, and %d ranges stall", len(seen), len(page.Rows), len(page.Standing))
+		}
+		time.Sleep(time.Second) // for the reads that a quorum has outrun
+	})
+}
+
 // TestLateAppends: what was stamped before readers closed the past is written again, at a later
 // place, and comes then. Its timestamp stays.
 func TestLateAppends(t *testing.T) {

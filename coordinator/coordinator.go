@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/coordinator/pace"
 	"github.com/dunlindb/dunlin/hlc"
@@ -125,6 +126,7 @@ type Coordinator struct {
 	latencies     *latencies
 	watchdog      *watchdog.Watchdog
 	pacer         *pace.Pacer
+	settlers      *semaphore.Weighted // the further readers of share.settleAll
 	coalescer     coalescer
 	scattered     scattered
 	proposers     proposers
@@ -155,6 +157,7 @@ func New(cfg Config, env Env) (*Coordinator, error) {
 		latencies: newLatencies(cfg.HedgeDelay, cfg.HedgeMin),
 		watchdog:  watchdog.New(cfg.Reads / inlineShare),
 		pacer:     pace.New(cfg.Pace),
+		settlers:  semaphore.NewWeighted(int64(cfg.Reads / settleShare)),
 		samplers:  samplers{writes: sampling.NewSampler(), reads: sampling.NewSampler()},
 	}
 	c.scattered.changed = make(chan struct{}, 1)

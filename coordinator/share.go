@@ -155,14 +155,7 @@ func (x *share) merge(ctx context.Context, responses []*wire.ChangesAnswer) erro
 	if err := x.take(first.Rows, open); err != nil {
 		return err
 	}
-	for len(open) > 0 {
-		n, err := x.settle(ctx, open)
-		if err != nil {
-			return err
-		}
-		open = open[n:]
-	}
-	return nil
+	return x.settleAll(ctx, open)
 }
 
 // disputes are keys of rows that some replicas have, and others do not show.
@@ -215,56 +208,4 @@ func (x *share) take(entries []byte, without disputes) error {
 		}
 		return nil
 	})
-}
-
-// settle reads the disputed rows of the first partition that has some, and returns their number.
-//
-// Any quorum may show a row, which lets the read hedge. But only the replicas that have closed the
-// slice can show that it lacks one. Another may still get the row, and complete its quorum.
-func (x *share) settle(ctx context.Context, open disputes) (n int, err error) {
-	first, err := record.ParseKey(open[0])
-	if err != nil {
-		return 0, err
-	}
-	last := first
-	for n = 1; n < len(open); n++ {
-		k, err := record.ParseKey(open[n])
-		if err != nil || !bytes.Equal(k.Partition, first.Partition) {
-			break
-		}
-		last = k
-	}
-	q := ReadRequest{
-		Table: x.slice.table, Partition: first.Partition, Start: first.Suffix, End: successor(last.Suffix),
-		Options: ReadOptions{Level: x.slice.q.Level},
-	}
-	rows, err := x.readDisputed(ctx, q, open)
-	if err == nil && len(rows) < n {
-		q.among = x.closed
-		rows, err = x.readDisputed(ctx, q, open)
-	}
-	x.rows = append(x.rows, rows...)
-	return n, err
-}
-
-// readDisputed returns the disputed rows that a read finds with an ingest time in the slice.
-func (x *share) readDisputed(ctx context.Context, q ReadRequest, open disputes) (rows []Changed, err error) {
-	for more := true; more; {
-		result, err := x.slice.c.Read(ctx, &q)
-		if err != nil {
-			return nil, err
-		}
-		for _, row := range result.Rows {
-			key, err := x.slice.table.Shape.AppendRowKey(nil, token.Of(q.Partition), q.Partition, row.Suffix)
-			if err != nil {
-				return nil, errors.Join(errors.New("coordinator: a row that was read has no key"), err)
-			}
-			if open.has(key) && row.Row.LastPlace(int64(x.mark)) > int64(x.slice.q.After) {
-				rows = append(rows, Changed{Partition: q.Partition, Row: row, Key: key})
-			}
-		}
-		more = result.More
-		q.Start = successor(result.End)
-	}
-	return rows, nil
 }
