@@ -223,10 +223,12 @@ func (f *follower) slice(ctx context.Context, ranges token.Set, after, to hlc.Ti
 	stands := standing{}
 	published := false
 	for {
+		began := time.Now()
 		page, b, err := f.t.read(ctx, &q)
 		if err != nil {
 			return after, stands, err
 		}
+		q.MaxBytes = f.t.cfg.nextPageBytes(q.MaxBytes, page, time.Since(began))
 		maps.Copy(stands, page.Standing)
 		q.Ranges = q.Ranges.Without(standing(page.Standing).ranges())
 		ended := page.Next == nil || q.Ranges.Empty()

@@ -28,6 +28,8 @@ type aloneState struct {
 	retry   time.Time // until then
 	// pageRows limits the next page, and doubles with each; 0: only bytes limit it.
 	pageRows int
+	// pageBytes limits the next page; 0: Config.PageBytes does.
+	pageBytes int
 }
 
 // firstPageRows is small for a client with small batches, which may hang up after the first one.
@@ -61,14 +63,17 @@ func (d *reader) catchUp(ctx context.Context, ranges token.Set, until, to hlc.Ti
 
 // readPage reads and sends the next page of span i.
 func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
-	if err := d.out.w.Hold(ctx, d.t.cfg.PageBytes); err != nil {
+	span := d.cursor.Spans[i]
+	q := d.pageRequest(span, to)
+	if err := d.out.w.Hold(ctx, q.MaxBytes); err != nil {
 		return err
 	}
-	span := d.cursor.Spans[i]
-	page, b, err := d.t.read(ctx, d.pageRequest(span, to))
+	began := time.Now()
+	page, b, err := d.t.read(ctx, q)
 	if err != nil {
 		return err
 	}
+	d.alone.pageBytes = d.t.cfg.nextPageBytes(q.MaxBytes, page, time.Since(began))
 	d.t.metrics.alone.Inc()
 	d.standing = page.Standing
 	if isOutOfReach(span, page) {
@@ -105,7 +110,7 @@ func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
 func (d *reader) pageRequest(span cursor.Span, to hlc.Timestamp) *coordinator.ChangesRequest {
 	q := &coordinator.ChangesRequest{
 		Ranges: span.Ranges, Prefix: []byte(d.q.Prefix), After: span.At, To: to, Level: d.q.Level,
-		MaxRows: d.alone.pageRows, MaxBytes: d.t.cfg.PageBytes,
+		MaxRows: d.alone.pageRows, MaxBytes: max(d.alone.pageBytes, d.t.cfg.PageBytes),
 	}
 	if d.q.Stream != nil {
 		q.Partition = rows.StreamPartition(d.q.Stream)

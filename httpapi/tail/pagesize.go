@@ -1,0 +1,29 @@
+package tail
+
+import (
+	"time"
+
+	"github.com/dunlindb/dunlin/coordinator"
+)
+
+// A page begins where the previous page has ended, so a slice gets one page in each round trip. Only
+// larger pages let a tail keep up across datacenters.
+const (
+	// slowPage is more than a page of Config.PageBytes takes within a datacenter.
+	slowPage = 20 * time.Millisecond
+	// riskyPage keeps a page of twice the size far from the two seconds after which its ranges stall.
+	riskyPage = 400 * time.Millisecond
+)
+
+// nextPageBytes is the limit for the page that follows one with a limit of last bytes.
+func (c Config) nextPageBytes(last int, page *coordinator.ChangesPage, took time.Duration) int {
+	switch {
+	case page.Next == nil || len(page.Standing) > 0:
+		return c.PageBytes
+	case took > riskyPage:
+		return max(c.PageBytes, last/2)
+	case took >= slowPage:
+		return max(c.PageBytes, min(2*last, c.FarPageBytes))
+	}
+	return last
+}
