@@ -4,6 +4,8 @@ import (
 	"sync"
 
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/wire"
 )
 
@@ -38,11 +40,13 @@ func newChunk() *chunk { return &chunk{done: make(chan struct{}, 1)} }
 
 // reset empties the chunk.
 func (c *chunk) reset() {
+	for i := range c.kept {
+		if c.kept[i].end-c.kept[i].start > bulk.Threshold { // the transport has not copied it, and may still be sending it
+			c.data = nil
+		}
+	}
 	clear(c.kept)
 	clear(c.boxes)
-	if len(c.data) > bulk.Threshold { // the transport has not copied it, and may still be sending it
-		c.data = nil
-	}
 	c.data, c.kept, c.boxes = c.data[:0], c.kept[:0], c.boxes[:0]
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -141,11 +145,28 @@ func (c *chunk) verdict(k *kept) (fate, wire.Verdict) {
 	return settle(c.verdicts[k.from:k.to])
 }
 
+// farHintsMax keeps a chunk that exceeds Config.ReplayBytes within half of the transport's slots.
+const farHintsMax = 4096
+
+// chunkBytes limits a chunk for a target. Each chunk ends with a round trip in which nothing is sent,
+// and that to another datacenter takes as long as a small chunk does.
+func (h *Handoff) chunkBytes(v *schema.View, target ring.NodeID) int {
+	self, isMember := v.Ring.Index(h.env.Self)
+	other, isKnown := v.Ring.Index(target)
+	if isMember && isKnown && v.Ring.Member(self).Datacenter != v.Ring.Member(other).Datacenter {
+		return max(h.cfg.ReplayBytes, h.cfg.FarReplayBytes)
+	}
+	return h.cfg.ReplayBytes
+}
+
 // fillChunk reads a chunk from a span of a queue: at least one hint, if there is one,
-// and otherwise at most Config.ReplayBytes.
-func (h *Handoff) fillChunk(c *chunk, id queueID, from, to uint64) error {
+// and otherwise at most limit bytes.
+func (h *Handoff) fillChunk(c *chunk, id queueID, from, to uint64, limit int) error {
 	err := h.store.Scan(id.key(from), id.key(to+1), func(key, value []byte) bool {
-		if len(c.kept) > 0 && len(c.data)+len(value) > h.cfg.ReplayBytes {
+		if len(c.kept) == farHintsMax {
+			limit = h.cfg.ReplayBytes
+		}
+		if len(c.kept) > 0 && len(c.data)+len(value) > limit {
 			return false
 		}
 		_, seq, _ := parseKey(key)

@@ -26,6 +26,8 @@ type Config struct {
 	ReplayRate int64
 	// ReplayBytes bounds the bytes that one queue has sent and that are not answered.
 	ReplayBytes int
+	// FarReplayBytes, if more, replaces ReplayBytes for a target in another datacenter.
+	FarReplayBytes int
 	// ReplayTimeout is the deadline of each group that is replayed.
 	ReplayTimeout time.Duration
 	// Poll is how often liveness and ages are looked at while there are hints.
@@ -42,7 +44,7 @@ func DefaultConfig() Config {
 		TargetBytes: 2 << 30, TotalBytes: 8 << 30, MaxAge: 3 * time.Hour,
 		CountedBytes: 2 << 30, SegmentBytes: 8 << 20,
 		BufferBytes: 4 << 20, SyncInterval: 100 * time.Millisecond,
-		ReplayRate: 16 << 20, ReplayBytes: 1 << 20, ReplayTimeout: 5 * time.Second,
+		ReplayRate: 16 << 20, ReplayBytes: 1 << 20, FarReplayBytes: 4 << 20, ReplayTimeout: 5 * time.Second,
 		Poll: time.Second, BackoffMin: 500 * time.Millisecond, BackoffMax: 30 * time.Second,
 		Attempts: 8,
 	}

@@ -78,7 +78,7 @@ func (r *replay) step(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	r.chunk.reset()
-	err = h.fillChunk(r.chunk, q.id, from, to)
+	err = h.fillChunk(r.chunk, q.id, from, to, h.chunkBytes(view, q.id.target))
 	if len(r.chunk.kept) == 0 {
 		if err != nil {
 			return false, err

@@ -405,6 +405,36 @@ func TestThrottle(t *testing.T) {
 	})
 }
 
+func TestReplayToAnotherDatacenterWaitsForFewerRoundTrips(t *testing.T) {
+	cfg := testConfig()
+	cfg.SegmentBytes, cfg.FarReplayBytes = 1<<20, 4*cfg.ReplayBytes
+	bubble(t, cfg, func(t *testing.T, w *world) {
+		members := kit.Members(3)
+		members[2].Datacenter = "dc2"
+		w.view.Store(kit.Cluster(t, members, 3, kit.Rows).View())
+		w.setDead(true, 2, 3)
+		w.latency = 60 * time.Millisecond
+		w.run()
+		for i := range 300 {
+			w.h.Keep(kit.Node(2), groupOf(now(), i))
+			w.h.Keep(kit.Node(3), groupOf(now(), i))
+		}
+		synctest.Wait()
+		w.setDead(false, 2, 3)
+		w.drain()
+		trips, last := map[ring.NodeID]int{}, map[ring.NodeID]time.Time{}
+		for _, d := range w.sent {
+			if d.at.Sub(last[d.to]) >= w.latency {
+				trips[d.to]++
+			}
+			last[d.to] = d.at
+		}
+		if near, far := trips[kit.Node(2)], trips[kit.Node(3)]; len(w.sent) != 600 || far > near/3 || far < near/5 {
+			t.Errorf("%d hints took %d round trips within the datacenter, and %d to another", len(w.sent), near, far)
+		}
+	})
+}
+
 // TestHintsStayUntilFollowersHaveThem, and hold up no others meanwhile.
 func TestHintsStayUntilFollowersHaveThem(t *testing.T) {
 	cfg := testConfig()

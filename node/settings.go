@@ -178,6 +178,7 @@ func (c Config) catalog() catalog.Config {
 func (c Config) hints() hinted.Config {
 	s := hinted.DefaultConfig()
 	s.MaxAge, s.TargetBytes, s.TotalBytes, s.ReplayRate = c.Hints.MaxAge, c.Hints.TargetBytes, c.Hints.TotalBytes, c.Hints.ReplayRate
+	s.FarReplayBytes = int(min(int64(s.FarReplayBytes), c.Storage.MemoryBudget/256))
 	return s
 }
 
