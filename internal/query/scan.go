@@ -25,6 +25,8 @@ const (
 	lanesMin, lanesMax = 2, 96
 	// Each round holds responses, of a few MiB at worst. So only a large budget allows more than lanesAlways.
 	lanesAlways, budgetOfLane = 12, 16 << 20
+	// A round that waits for another datacenter keeps no permit busy meanwhile, so farLanes times as many run.
+	farLanes = 3
 	// A seek for one stream costs about as much as passing a few hundred events of other streams.
 	listedStreamsMax  = 256
 	listedPrefixesMax = 4
@@ -82,14 +84,31 @@ func (e *Engine) plan(ctx context.Context, program *logql.Program, o Options, in
 	s := &scan{Engine: e, Options: o, turn: make(chan struct{}, 1), sink: into, memory: reservation{hold: o.Hold}}
 	s.request = round.Request{Program: program, Streams: s.listed(ctx, program, round.Select(program, o.Readable))}
 	s.marks = newMarksCache()
-	s.lanes = divide(s.request.Streams.Ranges(), e.laneCount(view.Ring.Members()), view, view.Current(o.Table))
+	table := view.Current(o.Table)
+	count := e.laneCount(view.Ring.Members(), crossesDatacenters(view, table, o.Level))
+	s.lanes = divide(s.request.Streams.Ranges(), count, view, table)
 	return s, nil
 }
 
 // laneCount returns how many rounds keep all replicas busy, as far as the memory allows.
-func (e *Engine) laneCount(members int) int {
+func (e *Engine) laneCount(members int, far bool) int {
 	affordable := int(min(max(e.MemoryBudget/budgetOfLane, lanesAlways), lanesMax))
-	return min(max(members*max(e.Permits, 1), lanesMin), affordable)
+	wanted := members * max(e.Permits, 1)
+	if far {
+		wanted *= farLanes
+	}
+	return min(max(wanted, lanesMin), affordable)
+}
+
+// crossesDatacenters reports whether a level may need a table's replicas in several datacenters.
+func crossesDatacenters(view *schema.View, table *schema.TableView, level quorum.Level) bool {
+	if table == nil || level == quorum.One || level == quorum.LocalOne || level == quorum.LocalQuorum {
+		return false
+	}
+	replicas := view.Ring.Current(table.Placement, 0) // one range stands for all
+	return slices.ContainsFunc(replicas, func(m uint16) bool {
+		return view.Ring.Member(m).Datacenter != view.Ring.Member(replicas[0]).Datacenter
+	})
 }
 
 // listed replaces prefixes by their streams, if those are few. A listing at the query's level has
