@@ -39,7 +39,7 @@ func measureFar(ctx context.Context, o *options) error {
 	}
 	few := min(o.rounds, 3)
 	steps := map[string][]repeated{
-		"query":  {{few, countAll}},
+		"query":  {{1, askForBaselines}, {few, countAll}},
 		"tail":   {{few, tailBacklog(n.stored / 10)}},
 		"hints":  {{1, replayHints(n.stored / 4)}},
 		"repair": {{1, repairMissed(n.stored / 10)}},

@@ -17,7 +17,8 @@ func (c *linked) missEvents(ctx context.Context, events int64) error {
 	return c.StartAgain(farNode)
 }
 
-// replayHints times a replay from its first acknowledged hint, which leaves out the far node's start.
+// replayHints times a replay from its first acknowledged chunk, which leaves out the far node's start.
+// A replay that is over at the first look has no figure.
 func replayHints(events int64) turn {
 	return func(ctx context.Context, c *linked) ([]figure, error) {
 		const replayed = "dunlin_hinted_replayed_bytes_total"
@@ -28,15 +29,15 @@ func replayHints(events int64) turn {
 		if err := c.missEvents(ctx, events); err != nil {
 			return nil, err
 		}
-		// The replay has begun between two looks. The earlier one counts, so the rate is not overstated.
-		began, bytes := time.Now(), 0.0
+		var began time.Time
+		var first, bytes float64 // that were replayed at began, and by now
 		err = c.await(ctx, 50*time.Millisecond, func(ctx context.Context) error {
 			now, err := c.NodeMetrics(ctx, 0)
 			if err != nil {
 				return err
 			}
-			if bytes = now[replayed] - before[replayed]; bytes == 0 {
-				began = time.Now()
+			if bytes = now[replayed] - before[replayed]; first == 0 {
+				began, first = time.Now(), bytes
 			}
 			if left := now["dunlin_hinted_stored_hints"]; bytes == 0 || left > 0 {
 				return fmt.Errorf("%.0f hints are left, after a replay of %.0f bytes", left, bytes)
@@ -46,8 +47,11 @@ func replayHints(events int64) turn {
 		if err != nil {
 			return nil, err
 		}
-		rate := bytes / 1e6 / time.Since(began).Seconds()
-		return []figure{{"Hint replay, MB a second", rate}}, c.awaitVerified(ctx, farNode)
+		var figures []figure
+		if bytes > first {
+			figures = []figure{{"Hint replay, MB a second", (bytes - first) / 1e6 / time.Since(began).Seconds()}}
+		}
+		return figures, c.awaitVerified(ctx, farNode)
 	}
 }
 

@@ -11,12 +11,25 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"github.com/dunlindb/dunlin/scripts/compare/internal/servers"
 )
+
+// askForBaselines runs a query, and waits for the round of anti-entropy that it prompts. Replicas that
+// this round has compared scan once for all (ADR 80). Otherwise the cluster that joined first would
+// have that advantage alone.
+func askForBaselines(ctx context.Context, c *linked) ([]figure, error) {
+	const round = 12 * time.Second
+	if _, err := countAll(ctx, c); err != nil {
+		return nil, err
+	}
+	return nil, servers.Sleep(ctx, round)
+}
 
 // countAll counts all events at each_quorum, which needs the far node. No event has the text of the
 // filter, so the replicas must look at each line.
 func countAll(ctx context.Context, c *linked) ([]figure, error) {
-	const rounds = "dunlin_coordinator_query_rounds_total"
+	const rounds, confirmed = "dunlin_coordinator_query_rounds_total", "dunlin_coordinator_query_confirmed_rounds_total"
 	before, err := c.NodeMetrics(ctx, 0)
 	if err != nil {
 		return nil, err
@@ -40,6 +53,7 @@ func countAll(ctx context.Context, c *linked) ([]figure, error) {
 	return []figure{
 		{"Count of all events at `each_quorum`, s", took.Seconds()},
 		{"Count of all events, rounds", after[rounds] - before[rounds]},
+		{"Count of all events, rounds that one replica answered", after[confirmed] - before[confirmed]},
 	}, err
 }
 
