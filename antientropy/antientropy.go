@@ -148,6 +148,7 @@ type AntiEntropy struct {
 	links     links
 	recounts  recounts
 	distances distances
+	pulls     atomic.Int64 // that are being served
 	granted   atomic.Int64 // bytes of the large pages of packs that are being served
 	rebuild   *rebuild
 	headStart atomic.Pointer[headStart] // of the topology change that is streaming; Run replaces it
@@ -190,7 +191,7 @@ func New(cfg Config, env Env) (*AntiEntropy, error) {
 		large:     make(chan struct{}, largeMax), parked: map[pair]*intake{}, ticket: uint64(time.Now().UnixNano()),
 		busy: map[pair]struct{}{}, copied: map[token.RangeID]struct{}{}, pulled: map[uint32]amount{}, ledger: ledger.New(env.Self),
 	}
-	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/4)
+	a.env.Call = a.distances.timed(env.Call, cfg.CallTimeout/10)
 	a.rebuild = newRebuild(a, a)
 	a.hashing.rests = a.loadRests()
 	a.hashing.corrupt = map[record.Leaf]struct{}{}

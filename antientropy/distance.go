@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dunlindb/dunlin/antientropy/message"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -33,13 +34,16 @@ type distance struct {
 type callFunc = func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
 
 // timed returns a call that notes its durations. One that takes longer than slow shows that the link
-// or the peer is the limit, and not the round trip.
+// or the peer is the limit, and not the round trip. Slow must be well below the two seconds after which
+// a tail stalls, since its calls wait behind the pages. A pull is never slow: it makes calls itself.
 func (d *distances) timed(call callFunc, slow time.Duration) callFunc {
 	return func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error) {
 		began := time.Now()
 		response, err := call(ctx, to, kind, body)
-		if took := time.Since(began); err == nil || took >= slow { // a failure may never have left this node
-			d.note(to, took, took >= slow)
+		took := time.Since(began)
+		isSlow := took >= slow && kind != message.Pull
+		if err == nil || isSlow { // a failure may never have left this node
+			d.note(to, took, isSlow)
 		}
 		return response, err
 	}
@@ -87,6 +91,16 @@ func (a *AntiEntropy) farness(peer ring.NodeID) int {
 	}
 	return max(1, min(int(a.distances.roundTrip(peer)/sessionWork), a.cfg.FarSessions))
 }
+
+// farBytes scales a limit for distant peers with the memory that Config.FarSessions stands for.
+func (c *Config) farBytes(most int) int {
+	full := DefaultConfig().FarSessions
+	return most / full * min(max(c.FarSessions, 1), full)
+}
+
+// pullsMax is how many pulls are served at once. Each holds a page, and peers with larger budgets may
+// open more sessions than this node's memory allows.
+func (c *Config) pullsMax() int64 { return int64(4 * c.Sessions * max(c.FarSessions, 1)) }
 
 // hasRoom reports whether another session with a peer may open. One peer has no more than half of the
 // room, since it may be slow. What is not urgent has half of the room too, however far its peers are.

@@ -34,8 +34,8 @@ func (h *headStart) nextPageBytes(source ring.NodeID, last int, took time.Durati
 	}
 	// A larger page would only wait for the throttle, and cost clients a longer piece of work.
 	paced := float64(a.cfg.UrgentBytes) * a.env.Pace() * trip.Seconds()
-	// Each stream holds two pages. Together they take what the sessions after them may buffer.
-	affordable := sharedParts * a.cfg.WholeBytes / (2 * max(1, int(h.streams.Load())))
+	// Each stream holds two pages. Together they take no more than the sessions after them may buffer.
+	affordable := a.cfg.farBytes(sharedParts*a.cfg.WholeBytes) / (2 * max(1, int(h.streams.Load())))
 	if next = min(next, int(min(paced, packPageMax)), affordable); next <= a.cfg.AnswerBytes {
 		return 0
 	}
@@ -43,11 +43,11 @@ func (h *headStart) nextPageBytes(source ring.NodeID, last int, took time.Durati
 }
 
 // grantPage returns the size of a page for a peer that wants so many bytes. The large pages that are
-// being served share Config.WholeBytes, until release is called.
+// being served share up to Config.WholeBytes, until release is called.
 func (a *AntiEntropy) grantPage(wanted int) (bytes int, release func()) {
 	if bytes = min(wanted, packPageMax); bytes > a.cfg.AnswerBytes {
 		release = func() { a.granted.Add(-int64(bytes)) }
-		if a.granted.Add(int64(bytes)) <= int64(a.cfg.WholeBytes) {
+		if a.granted.Add(int64(bytes)) <= int64(a.cfg.farBytes(a.cfg.WholeBytes)) {
 			return bytes, release
 		}
 		release()

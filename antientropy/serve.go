@@ -332,6 +332,10 @@ func (a *AntiEntropy) servePull(ctx context.Context, from ring.NodeID, body []by
 	if _, _, err := a.admit(from, &m.Subject, m.Parts...); err != nil {
 		return nil, err
 	}
+	defer a.pulls.Add(-1)
+	if a.pulls.Add(1) > a.cfg.pullsMax() {
+		return nil, refusal(reasonBusy, "%d pulls are already in progress", a.cfg.pullsMax())
+	}
 	claim := pair{m.ID, from}
 	if len(m.Parts) == 0 || !a.begin(claim) {
 		return nil, refusal(reasonBusy, "range %d has a session already", m.ID)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -16,6 +15,9 @@ import (
 // settleShare is which part of Config.Reads all tails together may add by reading several disputed
 // partitions at once.
 const settleShare = 32
+
+// settleBytes limits a page of such a read, which covers all rows between the disputed ones.
+const settleBytes = 256 << 10
 
 // disputedPartition is the disputed rows of one partition.
 type disputedPartition struct {
@@ -48,24 +50,25 @@ func (x *share) settleAll(ctx context.Context, open disputes) error {
 		return err
 	}
 	c := x.slice.c
-	var taken atomic.Int64
 	reading, ctx := errgroup.WithContext(ctx)
-	work := func() error {
-		for i := taken.Add(1) - 1; i < int64(len(partitions)); i = taken.Add(1) - 1 {
-			if err := x.settle(ctx, &partitions[i]); err != nil {
+	settle := func(p *disputedPartition) error {
+		return c.env.Panics.Do(panics.Coordinator, func() error { return x.settle(ctx, p) })
+	}
+	// A permit is for one partition, so that all shares get some. A share that finds none reads the
+	// partition itself, and so never waits for other shares.
+	reading.Go(func() error {
+		for i := range partitions {
+			if c.settlers.TryAcquire(1) {
+				reading.Go(func() error {
+					defer c.settlers.Release(1)
+					return settle(&partitions[i])
+				})
+			} else if err := settle(&partitions[i]); err != nil {
 				return err
 			}
 		}
 		return nil
-	}
-	// The first reader needs no permit, so that a share never waits for other shares.
-	reading.Go(func() error { return c.env.Panics.Do(panics.Coordinator, work) })
-	for readers := 1; readers < len(partitions) && c.settlers.TryAcquire(1); readers++ {
-		reading.Go(func() error {
-			defer c.settlers.Release(1)
-			return c.env.Panics.Do(panics.Coordinator, work)
-		})
-	}
+	})
 	if err := reading.Wait(); err != nil {
 		return err
 	}
@@ -82,7 +85,7 @@ func (x *share) settleAll(ctx context.Context, open disputes) error {
 func (x *share) settle(ctx context.Context, p *disputedPartition) (err error) {
 	q := ReadRequest{
 		Table: x.slice.table, Partition: p.first.Partition, Start: p.first.Suffix, End: successor(p.last.Suffix),
-		Options: ReadOptions{Level: x.slice.q.Level},
+		MaxBytes: settleBytes, Options: ReadOptions{Level: x.slice.q.Level},
 	}
 	p.rows, err = x.readDisputed(ctx, q, p.open)
 	if err == nil && len(p.rows) < len(p.open) {

@@ -2,6 +2,7 @@ package hinted
 
 import (
 	"sync"
+	"time"
 
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/ring"
@@ -148,7 +149,19 @@ func (c *chunk) verdict(k *kept) (fate, wire.Verdict) {
 // farHintsMax keeps a chunk that exceeds Config.ReplayBytes within half of the transport's slots.
 const farHintsMax = 4096
 
-// chunkBytes limits a chunk for a target. Each chunk ends with a round trip in which nothing is sent,
+// quickChunk is the longest time in which a chunk counts as answered at once. A chunk of twice the size
+// then still leaves the link free long before live writes would time out behind it.
+const quickChunk = 500 * time.Millisecond
+
+// nextChunkBytes returns the limit after a chunk that had a limit of last bytes, and took some time.
+func (h *Handoff) nextChunkBytes(v *schema.View, target ring.NodeID, last int, took time.Duration) int {
+	if took > quickChunk {
+		return max(last/2, h.cfg.ReplayBytes)
+	}
+	return min(2*last, h.chunkBytes(v, target))
+}
+
+// chunkBytes is the largest chunk for a target. Each chunk ends with a round trip in which nothing is sent,
 // and that to another datacenter takes as long as a small chunk does.
 func (h *Handoff) chunkBytes(v *schema.View, target ring.NodeID) int {
 	self, isMember := v.Ring.Index(h.env.Self)

@@ -26,7 +26,7 @@ type Config struct {
 	ReplayRate int64
 	// ReplayBytes bounds the bytes that one queue has sent and that are not answered.
 	ReplayBytes int
-	// FarReplayBytes, if more, replaces ReplayBytes for a target in another datacenter.
+	// FarReplayBytes, if more, is up to where ReplayBytes grows for a target in another datacenter.
 	FarReplayBytes int
 	// ReplayTimeout is the deadline of each group that is replayed.
 	ReplayTimeout time.Duration

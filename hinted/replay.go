@@ -21,6 +21,7 @@ type replay struct {
 	at    *segment   // that the chunk was read from
 	group wire.Group // the one that is being sent
 	sent  tally      // hints that are done
+	limit int        // of the next chunk, in bytes
 }
 
 // verdictError is why a replay stops.
@@ -78,14 +79,16 @@ func (r *replay) step(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	r.chunk.reset()
-	err = h.fillChunk(r.chunk, q.id, from, to, h.chunkBytes(view, q.id.target))
+	err = h.fillChunk(r.chunk, q.id, from, to, r.limit)
 	if len(r.chunk.kept) == 0 {
 		if err != nil {
 			return false, err
 		}
 		return true, r.pass(s, to, tally{}) // what it counts is not there
 	}
+	began := time.Now()
 	r.send(ctx, view)
+	r.limit = h.nextChunkBytes(view, q.id.target, r.limit, time.Since(began))
 	if q.id.class == Counted {
 		r.appendAgain(ctx, view)
 	}

@@ -405,6 +405,18 @@ func TestThrottle(t *testing.T) {
 	})
 }
 
+func TestChunksStaySmallOnASlowLink(t *testing.T) {
+	members := kit.Members(2)
+	members[1].Datacenter = "dc2"
+	v := kit.Cluster(t, members, 2, kit.Rows).View()
+	h := &Handoff{cfg: DefaultConfig(), env: Env{Self: kit.Node(1)}}
+	for _, limit := range []int{h.cfg.ReplayBytes, 2 * h.cfg.ReplayBytes} {
+		if next := h.nextChunkBytes(v, kit.Node(2), limit, time.Second); next != h.cfg.ReplayBytes {
+			t.Errorf("a slow chunk of %d bytes is followed by one of %d", limit, next)
+		}
+	}
+}
+
 func TestReplayToAnotherDatacenterWaitsForFewerRoundTrips(t *testing.T) {
 	cfg := testConfig()
 	cfg.SegmentBytes, cfg.FarReplayBytes = 1<<20, 4*cfg.ReplayBytes

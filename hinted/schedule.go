@@ -87,7 +87,7 @@ func (h *Handoff) consider(ctx context.Context, now time.Time, view *schema.View
 	q.running = start
 	h.mu.Unlock()
 	if start {
-		r := &replay{h: h, q: q, chunk: newChunk()}
+		r := &replay{h: h, q: q, chunk: newChunk(), limit: h.cfg.ReplayBytes}
 		h.replays.Go(func() { r.run(ctx) })
 	}
 	return nil

@@ -246,7 +246,6 @@ func (c Config) httpapi() httpapi.Config {
 	s.Connections = min(places(4), int(c.Storage.MemoryBudget/connectionBytes))
 	s.MemoryBytes = c.Storage.MemoryBudget / budgetParts * bodiesParts
 	s.Tail.KeptBytes = min(s.Tail.KeptBytes, c.Storage.MemoryBudget/budgetParts/2)
-	// A reader that is a few pages behind its follower must still find them.
-	s.Tail.FarPageBytes = int(min(int64(s.Tail.FarPageBytes), s.Tail.KeptBytes/4, c.Storage.MemoryBudget/1024))
+	s.Tail.FarPageBytes = int(min(int64(s.Tail.FarPageBytes), c.Storage.MemoryBudget/1024))
 	return s
 }

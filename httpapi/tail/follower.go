@@ -228,7 +228,9 @@ func (f *follower) slice(ctx context.Context, ranges token.Set, after, to hlc.Ti
 		if err != nil {
 			return after, stands, err
 		}
-		q.MaxBytes = f.t.cfg.nextPageBytes(q.MaxBytes, page, time.Since(began))
+		// A reader that is a few pages behind must still find them in the log.
+		fitting := max(f.t.cfg.PageBytes, int(f.t.keptBytes()/8))
+		q.MaxBytes = min(f.t.nextPageBytes(q.MaxBytes, page, time.Since(began)), fitting)
 		maps.Copy(stands, page.Standing)
 		q.Ranges = q.Ranges.Without(standing(page.Standing).ranges())
 		ended := page.Next == nil || q.Ranges.Empty()

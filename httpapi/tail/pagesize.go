@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // A page begins where the previous page has ended, so a slice gets one page in each round trip. Only
@@ -16,14 +17,25 @@ const (
 )
 
 // nextPageBytes is the limit for the page that follows one with a limit of last bytes.
-func (c Config) nextPageBytes(last int, page *coordinator.ChangesPage, took time.Duration) int {
+func (t *Tailer) nextPageBytes(last int, page *coordinator.ChangesPage, took time.Duration) int {
+	c := &t.cfg
 	switch {
 	case page.Next == nil || len(page.Standing) > 0:
 		return c.PageBytes
 	case took > riskyPage:
 		return max(c.PageBytes, last/2)
-	case took >= slowPage:
+	case took >= slowPage && hasDatacenters(t.env.View()): // within one, the page has waited for a busy node
 		return max(c.PageBytes, min(2*last, c.FarPageBytes))
 	}
 	return last
+}
+
+// hasDatacenters reports whether the members are in more than one datacenter.
+func hasDatacenters(v *schema.View) bool {
+	for m := range uint16(v.Ring.Members()) {
+		if v.Ring.Member(m).Datacenter != v.Ring.Member(0).Datacenter {
+			return true
+		}
+	}
+	return false
 }

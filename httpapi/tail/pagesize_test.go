@@ -16,17 +16,19 @@ func TestPagesGrowWithTheRoundTrip(t *testing.T) {
 	const pageRows, pages, growth = 20, 64, 8
 	for _, test := range []struct {
 		roundTrip      time.Duration
+		replicas       []int // by datacenter
 		largest, pages int
 	}{
-		{time.Millisecond, 1, pages},
-		{60 * time.Millisecond, growth, 3 + pages/growth},
-		{riskyPage + time.Millisecond, 1, pages},
+		{time.Millisecond, []int{2, 1}, 1, pages},
+		{60 * time.Millisecond, []int{3}, 1, pages},
+		{60 * time.Millisecond, []int{2, 1}, growth, 3 + pages/growth},
+		{riskyPage + time.Millisecond, []int{2, 1}, 1, pages},
 	} {
 		for _, alone := range []bool{false, true} {
-			t.Run(fmt.Sprint(test.roundTrip, " alone=", alone), func(t *testing.T) {
+			t.Run(fmt.Sprint(test.roundTrip, test.replicas, " alone=", alone), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s, l := newSource(t), &listener{}
-					s.slow = test.roundTrip
+					s.slow, s.view = test.roundTrip, datacenters(t, test.replicas...)
 					var limits []int // of the pages after the first
 					s.fault = func(q *coordinator.ChangesRequest) fault {
 						if q.From != nil {

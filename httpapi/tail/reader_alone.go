@@ -73,7 +73,7 @@ func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
 	if err != nil {
 		return err
 	}
-	d.alone.pageBytes = d.t.cfg.nextPageBytes(q.MaxBytes, page, time.Since(began))
+	d.alone.pageBytes = d.t.nextPageBytes(q.MaxBytes, page, time.Since(began))
 	d.t.metrics.alone.Inc()
 	d.standing = page.Standing
 	if isOutOfReach(span, page) {
