@@ -11,7 +11,7 @@ plant 'followers: what was held keeps its first place' \
 
 plant 'followers: any quorum may show that a row is missing' \
   --test ./coordinator TestTailConfirmsAMissingRow \
-  --edit coordinator/share.go '/q.among = x.closed/d'
+  --edit coordinator/disputed.go '/q.among = x.closed/d'
 
 plant 'followers: a start forgets what was closed' \
   --test ./replica TestWhatWasClosedStaysClosed \
