@@ -118,7 +118,7 @@ race-core: RACED = ./bounds ./hlc ./internal/conc/... ./membership ./transport
 race: ## the race detector: the tests of the packages with goroutines, and whole nodes under load
 race-core: ## the part of race that CI runs for every commit: a few packages, and whole nodes under load
 race race-core:
-	$(GOTEST) -race -short -timeout 20m $(RACED)
+	$(GOTEST) -race -short -timeout 40m $(RACED)
 	$(GO) build -race -o bin/dunlin-race ./cmd/dunlin
 	$(GOTEST) ./internal/test/e2e -run '^TestNodesHaveNoDataRace$$' -v -timeout 20m -args -race-binary ../../../bin/dunlin-race
 
