@@ -258,7 +258,8 @@ func TestDamageBeforeASyncedRecordIsRefusedAfterACrash(t *testing.T) {
 	for _, store := range storeNames {
 		fs := killed(running)
 		log := newestLogOf(t, fs, store)
-		flipBit(t, fs, log, bytes.Index(readAll(t, fs, log), storeKey(records-2)))
+		// Pebble ends a sync before it notes the synced offset, so the very next record may lack that offset.
+		flipBit(t, fs, log, bytes.Index(readAll(t, fs, log), storeKey(records-3)))
 		expectRefusal(t, log, fs, filepath.Base(log))
 	}
 }
