@@ -52,6 +52,7 @@ func TestExampleIsTheCode(t *testing.T) {
 	}
 	want := Default()
 	want.Node.Storage.MemoryBudget, want.budgetReason = chooseBudget(availableMemory)
+	want.Node.Storage.MachineMemory, _ = availableMemory()
 	if !reflect.DeepEqual(c, want) {
 		t.Errorf("the example is not the defaults:\n got %+v\nwant %+v", c, want)
 	}

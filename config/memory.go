@@ -43,6 +43,9 @@ func chooseBudget(memory func() (int64, error)) (budget int64, reason string) {
 
 // setBudget reads memory.budget: a size, a share of the memory, or autoBudget.
 func (c *Config) setBudget(text string) (err error) {
+	if available, err := availableMemory(); err == nil {
+		c.Node.Storage.MachineMemory = available
+	}
 	if strings.EqualFold(strings.TrimSpace(text), autoBudget) {
 		c.Node.Storage.MemoryBudget, c.budgetReason = chooseBudget(availableMemory)
 		return nil

@@ -83,11 +83,12 @@ type TLS struct {
 
 // Storage chooses durability and memory.
 type Storage struct {
-	Durability   string        // "sync": acknowledged means fsynced; "periodic": synced every SyncInterval
-	SyncInterval time.Duration // for periodic
-	MemoryBudget int64         // bytes for the whole node
-	Committers   int           // 0: one per four cores
-	DiskReserve  int64         // bytes kept free for compactions; 0: it grows with the store
+	Durability    string        // "sync": acknowledged means fsynced; "periodic": synced every SyncInterval
+	SyncInterval  time.Duration // for periodic
+	MemoryBudget  int64         // bytes for the whole node
+	MachineMemory int64         // bytes of the machine or cgroup; 0: unknown
+	Committers    int           // 0: one per four cores
+	DiskReserve   int64         // bytes kept free for compactions; 0: it grows with the store
 }
 
 // Clock bounds how far clocks may differ.

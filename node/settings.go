@@ -57,6 +57,9 @@ func (c Config) storage() storage.Config {
 	s.Durability = storage.Durability(c.Storage.Durability)
 	s.SyncInterval = c.Storage.SyncInterval
 	s.Memory = c.dataBudget()/budgetParts*storageParts - min(overshootBytes, c.dataBudget()/10)
+	if c.Storage.MachineMemory > 0 {
+		s.PageCache = max(1, c.Storage.MachineMemory-c.Storage.MemoryBudget)
+	}
 	s.Committers = c.Storage.Committers
 	if c.Storage.DiskReserve > 0 {
 		s.DiskReserve = c.Storage.DiskReserve

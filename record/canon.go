@@ -98,20 +98,30 @@ func (c *Canon) Row(key, suffix, fragment []byte) (sum Digest, ok bool, err erro
 		d.add(key, fragment)
 		return d.Sum(), true, nil
 	}
-	if err := c.takeRow(suffix, fragment); err != nil {
+	if err := DecodeRow(fragment, &d.row); err != nil {
 		return Digest{}, false, err
 	}
-	if d.row.IsZero() {
-		return Digest{}, false, nil
+	sum, ok = c.DecodedRow(key, suffix, fragment, &d.row)
+	return sum, ok, nil
+}
+
+// DecodedRow is Row for a caller that has decoded the fragment already. It may change the row.
+func (c *Canon) DecodedRow(key, suffix, fragment []byte, row *Row) (sum Digest, ok bool) {
+	d := &c.digester
+	d.Now = c.Now
+	d.sum.Reset()
+	c.reduceRow(suffix, row)
+	if row.IsZero() {
+		return Digest{}, false
 	}
-	if c.ageRow(&d.row); c.Purgeable || d.row.expires() { // else it is in canonical form, as no other can be decoded
+	if c.ageRow(row); c.Purgeable || row.expires() { // else it is in canonical form, as no other can be decoded
 		d.hashes = d.hashes[:0]
-		d.shrink(&d.row)
-		d.scratch = d.row.Append(d.scratch[:0])
+		d.shrink(row)
+		d.scratch = row.Append(d.scratch[:0])
 		fragment = d.scratch
 	}
 	d.add(key, fragment)
-	return d.Sum(), true, nil
+	return d.Sum(), true
 }
 
 // age lowers Oldest to a time, unless there is none.

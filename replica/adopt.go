@@ -45,6 +45,11 @@ func (r *Replica) Adopt(ctx context.Context, v *schema.View) error {
 // raiseFormat lets the store write the newest directory format that a view's feature level allows.
 func (r *Replica) raiseFormat(v *schema.View) error {
 	switch level := v.Features; {
+	case level >= schema.FeatureLoggedRows:
+		if err := r.engine.KeepSynopses(eventTables(v)); err != nil {
+			return err
+		}
+		return r.engine.LogRows()
 	case level >= schema.FeatureSynopses:
 		return r.engine.KeepSynopses(eventTables(v))
 	case level >= schema.FeatureExtendedRuns:

@@ -70,6 +70,9 @@ const (
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
+	// FeatureLoggedRows allows directory format 7, in which unsealed rows stay in the write-ahead log. It is
+	// the same level.
+	FeatureLoggedRows = FeatureCompression
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

@@ -89,21 +89,12 @@ func (e *Engine) acceptLogs(damaged []string) error {
 	logs = append(logs, damaged...)
 	slices.Sort(logs)
 	logs = slices.Compact(logs)
-	for _, name := range e.env.AcceptDamagedLogs {
-		if !slices.Contains(logs, name) {
-			e.env.Logger.Warn("storage: this node has no damaged log of that name, so the flag --accept-damaged-log has no effect. Remove it", "log", name)
-		}
-	}
 	if len(logs) == 0 {
 		return nil
 	}
-	encoded, _ := json.Marshal(logs) // strings cannot fail
-	if err := e.facts.SetAll(map[string][]byte{keyAcceptedLogs: encoded, keyLostWrites: {1}}); err != nil {
+	if err := e.recordAccepted(logs); err != nil {
 		return err
 	}
-	e.metrics.corruption.Inc()
-	e.env.Logger.Error("storage: starting without the damaged records of a log. All rows of this node are in doubt until it has compared them "+
-		"with their other replicas. Where no replica is healthy, writes may be lost and deleted rows may return. Check the disk", "logs", logs)
 	e.replay.Damaged = map[string][]uint64{}
 	e.replay.AfterLoss = runs.WithoutRewrites
 	for _, store := range []string{rowsDir, hintsDir} {
@@ -113,6 +104,26 @@ func (e *Engine) acceptLogs(damaged []string) error {
 			return fmt.Errorf("storage: remove the mark of a clean stop: %w", err)
 		}
 	}
+	return nil
+}
+
+func (e *Engine) warnOfNeedlessFlags(accepted []string) {
+	for _, name := range e.env.AcceptDamagedLogs {
+		if !slices.Contains(accepted, name) {
+			e.env.Logger.Warn("storage: this node has no damaged log of that name, so the flag --accept-damaged-log has no effect. Remove it", "log", name)
+		}
+	}
+}
+
+// recordAccepted stores the names of all logs that HandleAcceptedLogs is to report.
+func (e *Engine) recordAccepted(logs []string) error {
+	encoded, _ := json.Marshal(logs) // strings cannot fail
+	if err := e.facts.SetAll(map[string][]byte{keyAcceptedLogs: encoded, keyLostWrites: {1}}); err != nil {
+		return err
+	}
+	e.metrics.corruption.Inc()
+	e.env.Logger.Error("storage: starting without the damaged records of a log. All rows of this node are in doubt until it has compared them "+
+		"with their other replicas. Where no replica is healthy, writes may be lost and deleted rows may return. Check the disk", "logs", logs)
 	return nil
 }
 

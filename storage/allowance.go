@@ -55,9 +55,14 @@ func (a *allowance) settle() {
 	if a.release != nil {
 		a.release()
 	}
-	// Without cgo the cache is smaller than Config.Memory, since it is on the heap too.
-	a.release = a.cache.Reserve(int(float64(taken) * float64(a.cache.MaxSize()) / float64(a.memory)))
+	a.release = a.reserve(int(taken))
 	a.taken = taken
+}
+
+// reserve takes resident bytes from the cache, until release is called.
+func (a *allowance) reserve(bytes int) (release func()) {
+	// Without cgo the cache is smaller than Config.Memory, since it is on the heap too.
+	return a.cache.Reserve(int(float64(bytes) * float64(a.cache.MaxSize()) / float64(a.memory)))
 }
 
 // countFiles charges for the table files that there are now. If they have outgrown the allowance, and

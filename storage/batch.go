@@ -55,16 +55,22 @@ func (b *Batch) Merge(key, value []byte) {
 	b.size += len(key) + len(value)
 }
 
+// inspect notes what the batch must know of a row, and returns the row's record.Latest.
+func (b *Batch) inspect(r entry) (newest int64) {
+	newest = latest(r.key, r.value)
+	b.newest = max(b.newest, newest)
+	if space, _ := record.KeySpace(r.key); record.Frees(space, r.value) {
+		b.deletes(r.key)
+	}
+	return newest
+}
+
 // sort adds the rows in the order of their keys: a memtable takes a row faster that lies beside
 // the one before.
 func (b *Batch) sort() {
 	slices.SortFunc(b.rows, func(x, y entry) int { return bytes.Compare(x.key, y.key) })
 	for _, r := range b.rows {
-		newest := latest(r.key, r.value)
-		b.newest = max(b.newest, newest)
-		if space, _ := record.KeySpace(r.key); record.Frees(space, r.value) {
-			b.deletes(r.key)
-		}
+		newest := b.inspect(r)
 		if b.counter != nil {
 			b.hot = b.counter.count(b.hot, r.key, r.value)
 		}
@@ -73,7 +79,7 @@ func (b *Batch) sort() {
 		}
 		b.keep(b.keys.Merge(r.key, r.value, newest))
 	}
-	b.store.listRecent(b.rows, b.newest)
+	b.store.newest.raise(b.newest)
 	if b.engine != nil {
 		b.engine.countUnflushed(b.rows)
 	}

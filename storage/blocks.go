@@ -13,7 +13,8 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
-// Damage is unreadable blocks in the ordinary keys, in one generation or in one run.
+// Damage is unreadable blocks in the ordinary keys, in one generation or in one run. A pointer
+// block also counts as unreadable if one of its rows is.
 type Damage struct {
 	// From (inclusive) and To (exclusive) enclose the blocks. They are physical keys, not those of rows.
 	From, To []byte
@@ -71,6 +72,11 @@ func (e *Engine) FindDamage(ctx context.Context, key []byte) (all []*Damage, err
 		if found {
 			all = append(all, e.describeDamage(span))
 		}
+		rows, err := e.damagedRows(ctx, part, key)
+		if err != nil {
+			return nil, fmt.Errorf("storage: look for damage: %w", err)
+		}
+		all = append(all, rows...)
 	}
 	return all, nil
 }

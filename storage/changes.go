@@ -8,7 +8,6 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
-	"github.com/dunlindb/dunlin/storage/internal/recent"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -67,10 +66,6 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 		return out, corrupted("storage: changes", err)
 	}
 	defer func() { err = errors.Join(err, c.heads.close(), corrupted("storage: changes", c.iter.Close())) }()
-	c.keys = c.iter
-	if q.Appended {
-		c.useJournal(e.recent)
-	}
 	prefix := record.AppendSpacePrefix(nil, q.Shape.Table, record.SpaceHeads)
 	if c.heads, err = headsBehind(&Cursor{engine: e, iter: c.iter}, q.Shape.Table, prefix, record.After(bytes.Clone(prefix)), nil); err == nil {
 		err = c.walk(ctx, &out)
@@ -82,8 +77,6 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 type changes struct {
 	q         *ChangesRequest
 	iter      *runs.Iter
-	keys      candidates // iter, or the journal's keys
-	journaled bool       // the latter
 	heads     headFinder
 	headed    token.Set
 	state     visibility
@@ -93,39 +86,24 @@ type changes struct {
 	scratch   []byte
 }
 
-// candidates walks a superset of the slice's keys.
-type candidates interface {
-	First() bool
-	SeekGE(key []byte) bool
-	NextPrefix() bool
-	Key() []byte
-}
-
-// useJournal has the walk take its keys from the journal, if that reaches back to the slice.
-func (c *changes) useJournal(journal *recent.Journal) {
-	if keys, ok := journal.Since(c.q.Shape.Table, c.q.After); ok {
-		c.keys, c.journaled = keys, true
-	}
-}
-
 func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 	ok := false
 	if len(c.q.From) > 0 {
-		ok = c.keys.SeekGE(append(bytes.Clone(c.q.From), 0))
+		ok = c.iter.SeekGE(append(bytes.Clone(c.q.From), 0))
 	} else {
-		ok = c.keys.First()
+		ok = c.iter.First()
 	}
 	c.opening = c.iter.Skipped() // every page pays these again, so they must not use up its limit
 	for ok {
 		if err := looked(ctx, &out.Looked); err != nil {
 			return err
 		}
-		key, err := record.ParseKey(c.keys.Key())
+		key, err := record.ParseKey(c.iter.Key())
 		if err != nil {
 			return errors.Join(ErrCorrupt, err)
 		}
-		if beyond := c.q.leap(c.keys.Key(), &key); beyond != nil {
-			ok = c.keys.SeekGE(beyond)
+		if beyond := c.q.leap(c.iter.Key(), &key); beyond != nil {
+			ok = c.iter.SeekGE(beyond)
 			continue
 		}
 		if c.full(out) {
@@ -136,42 +114,26 @@ func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 			ok = c.pass(&key, out)
 			continue
 		}
-		if err := c.visit(&key, out); err != nil {
+		if err := c.take(&key, out); err != nil {
 			return err
 		}
-		ok = c.keys.NextPrefix() // as in Cursor.Next
+		out.Last = append(out.Last[:0], c.iter.Key()...)
+		ok = c.iter.NextPrefix() // as in Cursor.Next
 	}
 	return corruptedAt("storage: changes", out.Last, c.iter.Error())
-}
-
-// visit reads the row of the candidate at hand. The journal may name a key that has been removed, or
-// is not committed yet.
-func (c *changes) visit(key *record.Key, out *ChangesAnswer) error {
-	at := c.keys.Key()
-	if c.journaled {
-		found := c.iter.SeekGE(at) && bytes.Equal(c.iter.Key(), at)
-		if !found {
-			return corruptedAt("storage: changes", at, c.iter.Error())
-		}
-	}
-	if err := c.take(key, out); err != nil {
-		return err
-	}
-	out.Last = append(out.Last[:0], at...)
-	return nil
 }
 
 // pass leaps over a partition that is not wanted. Readers are told where a walk ended, and may
 // not know its name: so that is noted by its token alone, which lies before it.
 func (c *changes) pass(key *record.Key, out *ChangesAnswer) bool {
-	at := c.keys.Key()
+	at := c.iter.Key()
 	whole := len(at) - len(key.Suffix)
 	c.scratch = record.AppendPartition(append(c.scratch[:0], at[:whole-len(record.PartitionOf(at, key.Suffix))]...), key.Token, nil)
 	if bytes.Compare(c.scratch, out.Last) > 0 && bytes.Compare(c.scratch, c.q.From) > 0 {
 		out.Last = append(out.Last[:0], c.scratch...)
 	}
 	c.scratch = record.After(append(c.scratch[:0], at[:whole]...))
-	return c.keys.SeekGE(c.scratch)
+	return c.iter.SeekGE(c.scratch)
 }
 
 // rowsPerSkippedPack is about how many rows can be looked at in the time that reading a pack takes.

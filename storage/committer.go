@@ -295,6 +295,9 @@ func (c *committer) runExclusive(x *exclusive) {
 func (c *committer) commit(b *Batch, end int) {
 	defer b.keys.Close()
 	b.applyInserts()
+	if c.full == nil { // a buffer would keep Pebble from recycling its logs
+		b.logRows()
+	}
 	b.sort()
 	if c.rows = b.rows; cap(c.rows) > queueKept {
 		c.rows = nil
@@ -313,10 +316,10 @@ func (c *committer) commit(b *Batch, end int) {
 		apply, done.synced = c.engine.applySynced, true
 		done.syncs, done.err = c.syncs, b.failed
 	}
-	if done.err == nil && !b.b.Empty() {
-		c.engine.metrics.batchBytes.Observe(float64(b.b.Len()))
-		c.engine.written.Add(uint64(b.b.Count()))
-		c.engine.disk.wrote(b.b.Len())
+	if rows, size := b.keys.Logged(); done.err == nil && (!b.b.Empty() || rows > 0) {
+		c.engine.metrics.batchBytes.Observe(float64(b.b.Len() + size))
+		c.engine.written.Add(uint64(b.b.Count()) + uint64(min(rows, 1))) // logged rows have one key together
+		c.engine.disk.wrote(b.b.Len() + size)
 		c.engine.pressure.ask()
 		if err := c.engine.applyBatch(b, apply); err != nil {
 			done.err = fmt.Errorf("storage: commit: %w", err)

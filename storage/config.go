@@ -39,6 +39,8 @@ type Config struct {
 	// DiskReserveGrows makes DiskReserve the least reserve: it grows with the stores and with
 	// Memory, to at most 5 % of the volume.
 	DiskReserveGrows bool
+	// PageCache is about how many bytes of files the kernel can cache beside the process; 0: enough.
+	PageCache int64
 }
 
 // DefaultConfig is a synced engine with 96 MiB.

@@ -35,6 +35,11 @@ func (e *Engine) damageAround(key []byte) (all Span, found bool, err error) {
 		if err == nil && damaged && len(parts) > 1 {
 			s, err = narrowToFiles(e.rows, part, s)
 		}
+		if err == nil && !damaged && runs.InLogged(part.Lower) {
+			var rows runs.Span
+			rows, damaged, err = e.runs.DamagedRowsNear(part, key)
+			s = Span(rows)
+		}
 		switch {
 		case err != nil:
 			return all, false, err

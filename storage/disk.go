@@ -69,7 +69,7 @@ func (e *Engine) reserve(volume uint64) uint64 {
 
 // storedBytes is the size of the stores that a reserve follows, given the row store's metrics.
 func (e *Engine) storedBytes(rows *pebble.Metrics) uint64 {
-	return rows.DiskSpaceUsage() + e.hints.Metrics().DiskSpaceUsage()
+	return rows.DiskSpaceUsage() + e.logs.Bytes() + e.hints.Metrics().DiskSpaceUsage()
 }
 
 // deleteReserve is how many bytes must be free for a delete, which is a write to the log too. Deletes

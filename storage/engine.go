@@ -18,7 +18,6 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
-	"github.com/dunlindb/dunlin/storage/internal/recent"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/storage/internal/sectors"
 	"github.com/dunlindb/dunlin/storage/internal/stopmark"
@@ -30,7 +29,8 @@ const (
 	formatUnsealed = 3 // a range has several leaves of a table; new directories begin here
 	formatSealed   = 4 // the row store may have generations and runs: see StartSealing
 	formatExtended = 5 // runs may be extended: see ExtendRuns
-	formatVersion  = 6 // runs may have synopses: see KeepSynopses
+	formatSynopses = 6 // runs may have synopses: see KeepSynopses
+	formatVersion  = 7 // generations may be logged: see LogRows
 )
 
 // The stores' directories.
@@ -49,8 +49,9 @@ type Engine struct {
 
 	meta, rows, hints *pebble.DB
 	freshLogs         *freshLogs         // the file system of all stores
+	logs              *logfile.Keeper    // below freshLogs
 	replay            logfile.Replay     // below recorder; unused in a Workspace
-	recorder          *stopmark.Recorder // below freshLogs; nil in a Workspace
+	recorder          *stopmark.Recorder // below logs; nil in a Workspace
 	sectors           *sectors.Watch     // below recorder; nil in a Workspace
 	damaged           damagedFiles
 	lock              *pebble.Lock // of the directory
@@ -64,7 +65,6 @@ type Engine struct {
 	tentative         bool // the boot number is left to CountBoot
 	windows           *Windows
 	newest            newest
-	recent            *recent.Journal
 	arrivals          arrivals
 	bulkKeys          bulkKeys
 	readers           sync.Pool // of *slicer
@@ -137,7 +137,6 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.pressure.tell = func(shedding bool, sublevels int) {
 		env.Logger.Warn("storage: compactions or sealing are behind", "writes_refused", shedding, "sublevels", sublevels)
 	}
-	e.recent = recent.New(int(memory.memtable/journalShare), e.newest.at.Load)
 	e.disk.engine = e
 	e.witness.fs = env.FS
 	e.reclaimer = newReclaimer(e)
@@ -150,7 +149,8 @@ func newEngine(cfg Config, env Env) *Engine {
 	e.watchSectors()
 	e.replay.FS = orderedMarkers{e.tableFS()}
 	e.recorder = stopmark.NewRecorder(&e.replay)
-	e.freshLogs = &freshLogs{FS: e.recorder}
+	e.logs = logfile.NewKeeper(e.recorder, e.tableFS(), filepath.Join(cfg.Dir, rowsDir))
+	e.freshLogs = &freshLogs{FS: e.logs}
 	if !env.Simulated {
 		return e
 	}
@@ -203,9 +203,15 @@ func (e *Engine) openStores() error {
 			if err := e.acceptLogs(accepted); err != nil {
 				return err
 			}
+			if err := e.syncLiveLogs(); err != nil {
+				return e.openError(rowsDir, err)
+			}
 		}
 	}
-	return errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions))
+	if err := errors.Join(e.restoreOwnKeys(), e.bulkKeys.load(e.rows), e.openRuns(rowOptions)); err != nil {
+		return err
+	}
+	return e.checkBufferedLogs()
 }
 
 // complete is a file that exists once all three stores were made, so that a
@@ -475,6 +481,7 @@ func (e *Engine) Close() (err error) {
 		e.syncer.stop()
 		e.witness.syncer.stop()
 		e.running.Wait()
+		e.evictAtStop()
 		e.metrics.unwatch()
 		e.gate.close()
 		err = e.closeStores()

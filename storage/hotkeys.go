@@ -62,18 +62,34 @@ type writeCounter [counterSlots]struct {
 	lead   uint8 // so many writes of other keys do not take the slot yet
 }
 
+// claim gives a key its slot, unless another key leads there. had says that the slot was the key's already.
+func (c *writeCounter) claim(hash uint32) (had, has bool) {
+	slot := &c[hash%counterSlots]
+	switch {
+	case slot.hash == hash:
+		return true, true
+	case slot.lead > 0:
+		slot.lead--
+		return false, false
+	}
+	slot.hash, slot.writes, slot.bytes = hash, 0, 0
+	return false, true
+}
+
+// isRepeated reports whether a key was written a short while ago, and remembers the key.
+func (c *writeCounter) isRepeated(key []byte) bool {
+	had, _ := c.claim(hashKey(key))
+	return had
+}
+
 // count counts a write, and appends the key to hot if it is due.
 func (c *writeCounter) count(hot []hotKey, key, value []byte) []hotKey {
 	const leadMax = 8
 	hash := hashKey(key)
-	slot := &c[hash%counterSlots]
-	if slot.hash != hash {
-		if slot.lead > 0 {
-			slot.lead--
-			return hot
-		}
-		slot.hash, slot.writes, slot.bytes = hash, 0, 0
+	if _, has := c.claim(hash); !has {
+		return hot
 	}
+	slot := &c[hash%counterSlots]
 	slot.lead = min(slot.lead+1, leadMax)
 	slot.writes++
 	slot.bytes += uint32(len(value))

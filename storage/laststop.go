@@ -108,6 +108,9 @@ func (e *Engine) openPebble(name string, options *pebble.Options) (*pebble.DB, e
 // closeStores closes what is open, and unlocks the directory.
 func (e *Engine) closeStores() error {
 	errs := []error{e.witness.close()}
+	if e.runs != nil {
+		e.runs.Close()
+	}
 	for _, s := range []store{{name: rowsDir, db: e.rows}, {name: hintsDir, db: e.hints}, {name: metaDir, db: e.meta}} {
 		if s.db != nil {
 			errs = append(errs, e.closeStore(s))

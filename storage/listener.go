@@ -33,10 +33,7 @@ func (e *Engine) listener() pebble.EventListener {
 		// Left nil this would end the process: what is damaged is refused to the
 		// reader instead, with ErrCorrupt.
 		DataCorruption: func(info pebble.DataCorruptionInfo) {
-			e.metrics.corruption.Inc()
-			if !errors.Is(info.Details, ErrUnreadable) { // UnreadableFiles has those, until the error passes
-				e.metrics.corruptReads.Add(1)
-			}
+			e.countDamage(info.Details)
 			warn("storage: damaged data on disk", "file", info.Path, "error", info.Details)
 			e.damaged.note(info.Path)
 			// A compaction that fails before the runs are open is retried, and reports the file again.
@@ -47,6 +44,14 @@ func (e *Engine) listener() pebble.EventListener {
 		LowDiskSpace: func(info pebble.LowDiskSpaceInfo) {
 			e.env.Logger.WarnContext(diskfault.Symptom(), "storage: the disk is filling up", "total_bytes", info.TotalBytes, "free_bytes", info.AvailBytes)
 		},
+	}
+}
+
+// countDamage counts a read that has met damage.
+func (e *Engine) countDamage(err error) {
+	e.metrics.corruption.Inc()
+	if !errors.Is(err, ErrUnreadable) { // UnreadableFiles has those, until the error passes
+		e.metrics.corruptReads.Add(1)
 	}
 }
 

@@ -114,7 +114,6 @@ func (r *Reception) Close() error {
 // whose files a tail must then not skip. Calls do not overlap, as a Reception's caller ensures.
 func (e *Engine) noteReceived(newest int64) error {
 	e.newest.raise(newest)
-	e.recent.Missed(newest)
 	if newest < time.Now().UnixMicro()-newestAhead { // the next start begins at its clock
 		return nil
 	}

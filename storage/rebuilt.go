@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"encoding/binary"
 	"errors"
 	"io/fs"
 	"math"
@@ -116,7 +117,13 @@ func (w *Workspace) rebuildStore(links string, files storeFiles, options *pebble
 
 // replayLogs reports whether a log before the newest is damaged. Only the newest can be torn by a crash.
 func (s storeFiles) replayLogs(db *pebble.DB, dir string, options *pebble.Options) (lost bool, err error) {
-	first, _ := slices.BinarySearch(s.logs, s.manifest.FirstLog)
+	// Logs that are kept for their rows have gaps between them, and too few keys for LogsToReplay to see those.
+	value, _, err := get(db, []byte(keyFlushedLog))
+	if err != nil {
+		return false, err
+	}
+	flushed, _ := binary.Uvarint(value)
+	first, _ := slices.BinarySearch(s.logs, max(s.manifest.FirstLog, flushed+1))
 	isRowStore := options.Merger != nil // no other store has a merger
 	logs, err := rebuild.Files{Dir: dir, Tables: s.tables, Logs: s.logs[first:], Ingests: isRowStore}.LogsToReplay(options)
 	if err != nil {

@@ -350,7 +350,8 @@ func (r *reclaimer) releaseLogs(ctx context.Context) error {
 		return nil
 	}
 	m := e.rows.Metrics()
-	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || m.WAL.PhysicalSize+m.WAL.ObsoletePhysicalSize < e.memory.memtable/2 {
+	logs := m.WAL.PhysicalSize + m.WAL.ObsoletePhysicalSize + e.logs.Bytes()
+	if s := e.disk.look(); s == nil || s.free < m.WAL.Size || logs < e.memory.memtable/2 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, reclaimRestMax)

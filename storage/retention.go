@@ -29,11 +29,12 @@ func (e *Engine) WindowSizes(ctx context.Context, table, below uint32) (map[uint
 		return nil, corrupted("storage: size of windows", err)
 	}
 	for _, w := range doomed {
-		size, err := e.diskUsage(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
+		prefix := record.AppendWindowPrefix(nil, table, w)
+		size, err := e.diskUsage(Span{Lower: prefix, Upper: afterWindow(table, w)})
 		if err != nil {
 			return nil, corrupted("storage: size of windows", err)
 		}
-		sizes[w] = size
+		sizes[w] = size + e.runs.BufferedBytes(prefix)
 	}
 	return sizes, nil
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+
 	"github.com/dunlindb/dunlin/record"
 )
 
@@ -81,6 +83,27 @@ func TestMoreMemoryDoesNotFillTheDisk(t *testing.T) {
 		key := binary.BigEndian.AppendUint64(record.AppendWindowPrefix(nil, filledTable, 0), uint64(n)<<32)
 		if err := submit(e, key, value); err != nil {
 			t.Fatalf("after %d MiB: %v", n*rowBytes/mib, err)
+		}
+	}
+}
+
+func TestWideSealsNeedPageCacheAndRoomBeyondTheReserve(t *testing.T) {
+	for _, c := range []struct {
+		stored, pageCache int64
+		free              uint64
+		wide              bool
+	}{
+		{0, 0, 6 * gib, true},
+		{0, 700 * mib, 6 * gib, true},
+		{0, 600 * mib, 6 * gib, false},
+		{0, 0, 5 * gib, false},
+		{900 * gib, 0, 51 * gib, false}, // 50 GiB are reserved
+	} {
+		cfg, plain := DefaultConfig(), runs.NewConfig(leanMemtable, 2)
+		cfg.PageCache = c.pageCache
+		volume := describedVolume{FS: vfs.NewMem(), usage: vfs.DiskUsage{TotalBytes: 1000 * gib, AvailBytes: c.free}, stored: c.stored}
+		if wide := cfg.fitRuns(plain, cfg.roomOn(volume)) != plain; wide != c.wide {
+			t.Errorf("%+v: the seals are wide: %v", c, wide)
 		}
 	}
 }

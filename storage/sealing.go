@@ -7,9 +7,11 @@ import (
 	"runtime"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -53,13 +55,18 @@ var newRunsConfig = runs.NewConfig
 
 // openRuns finds the generations and runs of the row store, which was opened with some options.
 func (e *Engine) openRuns(options *pebble.Options) (err error) {
-	cfg, err := newRunsConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0)).Overridden()
+	plain := newRunsConfig(int64(e.memory.memtable), runtime.GOMAXPROCS(0))
+	cfg, err := plain.Overridden()
 	if err != nil {
 		return err
+	}
+	if cfg == plain {
+		cfg = e.cfg.fitRuns(plain, e.cfg.roomOn(e.env.FS))
 	}
 	if e.env.Simulated {
 		cfg = runs.SimulatedConfig()
 	}
+	cfg.Uncached = !e.cfg.caches(cfg)
 	options = options.Clone()
 	options.EnsureDefaults()
 	e.runs, err = runs.Open(e.rows, cfg, runs.Env{
@@ -73,6 +80,9 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Room:     e.disk.room,
 		Wrote:    e.disk.wrote,
 		Worker:   e.writingWorker,
+
+		Logs: e.logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
+		NoRoomToFree: e.disk.checkReclaiming, UrgentWorker: e.urgentWorker,
 	})
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)
@@ -83,15 +93,37 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		e.runs.Seal()
 	case formatExtended:
 		e.runs.Extend()
+	case formatSynopses:
+		return e.resumeSynopses()
 	case formatVersion:
+		e.runs.LogRows()
 		return e.resumeSynopses()
 	}
 	return nil
 }
 
+// roomPerCache is how many times the logs of two seals must fit on the disk for wide seals. A backlog has more.
+const roomPerCache = 8
+
+// fitRuns widens the seals if their logs fit into the page cache, and into the room beyond the disk's reserve.
+func (c Config) fitRuns(plain runs.Config, room uint64) runs.Config {
+	wide, ok := plain.Widened()
+	if ok && c.caches(wide) && room >= uint64(roomPerCache*wide.CacheNeeded()) {
+		return wide
+	}
+	return plain
+}
+
+// caches reports whether the page cache holds the logs that seals read at random.
+func (c Config) caches(sizes runs.Config) bool {
+	return c.PageCache == 0 || c.PageCache >= sizes.CacheNeeded()
+}
+
 // openRunsToRead is openRuns for an engine of a Workspace.
 func (e *Engine) openRunsToRead() (err error) {
-	e.runs, err = runs.Open(e.rows, runs.Config{}, runs.Env{})
+	logs := logfile.NewKeeper(vfs.Default, vfs.Default, filepath.Join(e.cfg.Dir, rowsDir))
+	free := func(int) func() { return func() {} }
+	e.runs, err = runs.Open(e.rows, runs.Config{}, runs.Env{Logs: logs, Charge: free})
 	return corrupted("storage: find sealed runs", err)
 }
 
@@ -116,6 +148,10 @@ func (e *Engine) startRuns() error {
 	set.GaugeFunc("missing_synopses_bytes", "Bytes of sealed runs that dunlin synopses build would rewrite. Even at 0, recent events and those near repaired damage may lack synopses.",
 		func() float64 { return float64(e.runs.Undescribed().Bytes) })
 	counter("sealed_rows_total", "Rows written to a sealed run for the first time.", func(s runs.Stats) int64 { return s.SealedRows })
+	counter("unlogged_rows_total", "Rows of windowed tables that went through the memtable, at a higher cost, because both buffers were full, or a batch was too large or had too many windows.",
+		func(s runs.Stats) int64 { return s.UnloggedRows })
+	set.GaugeFunc("kept_log_bytes", "Bytes of flushed write-ahead logs that are kept for their unsealed rows, or for reuse.",
+		func() float64 { return float64(e.logs.Bytes()) })
 	counter("merged_rows_total", "Rows rewritten by merges of sealed runs.", func(s runs.Stats) int64 { return s.MergedRows })
 	counter("run_written_bytes_total", "Compressed bytes written to sealed runs, by seals and merges.", func(s runs.Stats) int64 { return s.PackedBytes })
 	counter("seal_failures_total", "Seals and merges that ended early because of damage, an I/O error or a full disk. They are retried.",
@@ -126,7 +162,7 @@ func (e *Engine) startRuns() error {
 // parts returns where the keys of a span are stored.
 func (e *Engine) parts(s Span) []runs.Part { return e.runs.Parts(runs.Span(s)) }
 
-// diskUsage estimates the bytes that the keys of a span take in table files.
+// diskUsage estimates the bytes that the keys of a span take in table files, and in the logs that these point to.
 func (e *Engine) diskUsage(s Span) (total uint64, err error) {
 	for _, part := range e.parts(s) {
 		for _, stored := range append(e.runs.Synopses(part.PhysicalSpan), part.PhysicalSpan) {
@@ -134,7 +170,7 @@ func (e *Engine) diskUsage(s Span) (total uint64, err error) {
 			if err != nil {
 				return 0, err
 			}
-			total += size
+			total += uint64(float64(size) * part.Weight)
 		}
 	}
 	return total, nil

@@ -96,9 +96,16 @@ func awaitIdle(t *testing.T, e *Engine) {
 	}
 }
 
+// logRows gives an engine the newest format.
+func logRows(t testing.TB, e *Engine) {
+	t.Helper()
+	succeed(t, e.KeepSynopses([]uint32{hourlyShape.Table}))
+	succeed(t, e.LogRows())
+}
+
 func fillSealed(t *testing.T, fs FS) *Engine {
 	e := mustOpen(t, testConfig(), fs)
-	succeed(t, e.KeepSynopses([]uint32{9}))
+	logRows(t, e)
 	for n := 0; n < sealedRows; n += 150 {
 		writeSealed(t, e, n, n+150)
 		synctest.Wait()
@@ -138,21 +145,24 @@ func expectSealed(t *testing.T, r RowReader, gone func(n int) bool) {
 func TestSealingRaisesTheFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fs := vfs.NewMem()
-		for _, want := range []uint64{formatUnsealed, formatUnsealed, formatSealed, formatExtended, formatVersion} {
+		for _, want := range []uint64{formatUnsealed, formatUnsealed, formatSealed, formatExtended, formatSynopses, formatVersion} {
 			e := mustOpen(t, testConfig(), fs)
-			from := int(e.Identity().Boot-1) * sealedRows / 5
-			writeSealed(t, e, from, from+sealedRows/5)
+			from := int(e.Identity().Boot-1) * sealedRows / 6
+			writeSealed(t, e, from, from+sealedRows/6)
 			awaitIdle(t, e)
 			format, err := e.storedFormat()
 			if sealed := e.runs.Stats().SealedRows; err != nil || format != want || sealed > 0 != (want >= formatSealed) {
 				t.Errorf("format %d (%v) with %d sealed rows, want format %d", format, err, sealed, want)
 			}
-			expectSealed(t, RowReader{e}, func(n int) bool { return n >= from+sealedRows/5 })
+			expectSealed(t, RowReader{e}, func(n int) bool { return n >= from+sealedRows/6 })
 			if e.RunsExtended() != (want >= formatExtended) {
 				t.Errorf("format %d: runs are extended: %v", format, e.RunsExtended())
 			}
-			if e.runs.KeepsSynopses() != (want == formatVersion) {
+			if e.runs.KeepsSynopses() != (want >= formatSynopses) {
 				t.Errorf("format %d: runs get synopses: %v", format, e.runs.KeepsSynopses())
+			}
+			if e.runs.LogsRows() != (want == formatVersion) {
+				t.Errorf("format %d: rows are logged: %v", format, e.runs.LogsRows())
 			}
 			switch e.Identity().Boot {
 			case 2:
@@ -161,6 +171,9 @@ func TestSealingRaisesTheFormat(t *testing.T) {
 				succeed(t, e.ExtendRuns())
 			case 4:
 				succeed(t, e.KeepSynopses(nil))
+			case 5:
+				succeed(t, e.LogRows())
+				succeed(t, e.KeepSynopses([]uint32{9}))
 			}
 			succeed(t, e.Close())
 		}

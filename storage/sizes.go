@@ -23,7 +23,8 @@ const (
 
 	// leanMemtable is the size on a nearly full disk. It is that of a budget of 160 MiB.
 	leanMemtable = 8 << 20
-	// roomPerMemtable is three times what logs and unsealed rows take on disk, in memtables.
+	// roomPerMemtable is nearly three times what logs and unsealed rows take on disk, in memtables.
+	// Wide seals need more, and have their own rule: see fitRuns.
 	roomPerMemtable = 64
 )
 
@@ -82,8 +83,14 @@ func (c Config) memoryOn(fs FS) memory {
 		return m
 	}
 	c.DiskReserve = c.leastReserve(m)
+	return m.fitRoom(c.roomOn(fs))
+}
+
+// roomOn returns how many bytes are free beyond the reserve, before the stores are open.
+func (c Config) roomOn(fs FS) uint64 {
+	volume := volumeOf(fs, c.Dir)
 	reserve := c.reserveFor(storedBytes(fs, c.Dir), volume.TotalBytes)
-	return m.fitRoom(volume.AvailBytes - min(volume.AvailBytes, reserve))
+	return volume.AvailBytes - min(volume.AvailBytes, reserve)
 }
 
 // volumeOf measures the volume on which a directory is, or will be made. A file system that

@@ -17,8 +17,8 @@ type Stats struct {
 
 // TableStats estimates one table from the sizes of its files.
 type TableStats struct {
-	Bytes     uint64 // in table files
-	Unflushed uint64 // bytes in memtables and the write-ahead log, uncompressed
+	Bytes     uint64 // in table files, and in the logs that these point to
+	Unflushed uint64 // bytes in memory and the write-ahead log, uncompressed
 	Windows   int
 }
 
@@ -30,6 +30,7 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		return s, ErrClosed
 	}
 	defer e.gate.leave()
+	s.Bytes = e.logs.Bytes()
 	for _, db := range []*pebble.DB{e.meta, e.rows, e.hints} {
 		s.Bytes += db.Metrics().DiskSpaceUsage()
 	}
@@ -39,7 +40,8 @@ func (e *Engine) Stats(tables []uint32) (Stats, error) {
 		if err != nil {
 			return Stats{}, corrupted("storage: stats", err)
 		}
-		s.Tables[id] = TableStats{Bytes: n, Unflushed: e.unflushed.of(id, e.flushed.Load()), Windows: windows}
+		unflushed := e.unflushed.of(id, e.flushed.Load()) + e.runs.BufferedBytes(record.AppendSpacePrefix(nil, id, record.SpaceWindows))
+		s.Tables[id] = TableStats{Bytes: n, Unflushed: unflushed, Windows: windows}
 	}
 	return s, nil
 }

@@ -53,7 +53,7 @@ type Stopped struct {
 	salvaged *[]string // behind a pointer, because a released type must stay comparable
 }
 
-// Salvaged names the damaged table files of which Rescue shows only the readable blocks.
+// Salvaged names the damaged files of which Rescue shows only the readable blocks or rows.
 func (s *Stopped) Salvaged() []string { return *s.salvaged }
 
 // Meta returns the meta store.
@@ -100,6 +100,9 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	if err := e.openRunsToRead(); err != nil {
 		return nil, err
 	}
+	if err := s.checkLoggedRows(salvage); err != nil {
+		return nil, err
+	}
 	if !salvage {
 		if err := e.facts.loadCheckpoint(); err != nil {
 			return nil, fmt.Errorf("storage: %w", err)
@@ -115,6 +118,24 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 		intact = false // a young store has its id only in its log
 	}
 	return s, e.checkStoreIDs(intact)
+}
+
+// checkLoggedRows notes the rows that the logs have lost. A rescue also leaves out those that cannot be read.
+func (s *Stopped) checkLoggedRows(salvage bool) error {
+	store := s.engine.runs
+	lost := store.LostLogs()
+	switch {
+	case !salvage && len(lost) > 0:
+		return s.engine.openError(rowsDir, lostRowsError(lost[0]))
+	case !salvage:
+		return nil
+	}
+	s.LostRows = s.LostRows || len(lost) > 0
+	damaged, err := store.SkipDamagedRows()
+	for _, name := range damaged {
+		*s.salvaged = append(*s.salvaged, filepath.Join(rowsDir, name))
+	}
+	return corrupted("storage: read unsealed rows", err)
 }
 
 // openMeta opens the meta store, and reads the format.

@@ -31,6 +31,12 @@ func (s *LeafSum) MayHave(columns record.Columns) bool {
 	return slices.ContainsFunc(columns, func(id uint16) bool { return s.columns&record.ColumnBit(id) != 0 })
 }
 
+// IsSealing reports whether writes have ended, and the last seals still have rows of a leaf. SumLeaf is
+// cheaper after those seals.
+func (e *Engine) IsSealing(l record.Leaf) bool {
+	return l.Space == record.SpaceWindows && e.runs.IsSealing(l)
+}
+
 // SumLeaf returns the content of a leaf of a window at one moment after the call, without reading the
 // rows of runs that have its sum. known is false if a partition or range tombstone may hide a row, if
 // damage is in the way, or if more than budget bytes of other rows than recent ones have no sum.

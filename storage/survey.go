@@ -18,7 +18,7 @@ const (
 
 // survey is what the estimates of rows know of the table files. It is immutable.
 type survey struct {
-	unpacked listing // the files of ordinary keys and of generations
+	unpacked listing // the files of ordinary keys and of keyed generations
 	rows     uint64  // RowsEstimate
 	until    time.Time
 }
@@ -36,11 +36,13 @@ func (e *Engine) survey() (*survey, error) {
 	files := listing(levels).count()
 	s := &survey{until: now.Add(time.Duration(files) * surveyLife)}
 	for _, level := range levels {
-		level = slices.DeleteFunc(level, func(f pebble.SSTableInfo) bool { return runs.InRun(f.Smallest.UserKey) })
+		level = slices.DeleteFunc(level, func(f pebble.SSTableInfo) bool {
+			return runs.InRun(f.Smallest.UserKey) || runs.InLogged(f.Smallest.UserKey)
+		})
 		s.unpacked = append(s.unpacked, slices.Clone(level))
 	}
 	packed, _ := e.runs.Packed()
-	s.rows = e.written.Load() - e.flushed.Load() + estimateEntries(s.unpacked...) + packed
+	s.rows = e.written.Load() - e.flushed.Load() + estimateEntries(s.unpacked...) + packed + e.runs.LoggedRows()
 	if files > surveyFilesMin {
 		e.lastSurvey.Store(s)
 	}

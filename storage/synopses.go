@@ -13,7 +13,7 @@ import (
 // before the caller has read its schema.
 const keyEventTables = "storage/event-tables"
 
-// KeepSynopses is ExtendRuns for the newest format, in which the sealed packs of some tables of events
+// KeepSynopses is ExtendRuns for format 6, in which the sealed packs of some tables of events
 // have synopses for searches. Each call replaces the tables of the last. It raises the directory's
 // format for good, since release 0.4 would delete a pack and leave its synopsis.
 func (e *Engine) KeepSynopses(eventTables []uint32) error {
@@ -25,7 +25,11 @@ func (e *Engine) KeepSynopses(eventTables []uint32) error {
 	if err != nil || e.runs.KeepsSynopses() && bytes.Equal(stored, encoded) {
 		return err
 	}
-	err = e.facts.SetAll(map[string][]byte{keyFormat: binary.AppendUvarint(nil, formatVersion), keyEventTables: encoded})
+	format := uint64(formatSynopses)
+	if e.runs.LogsRows() {
+		format = formatVersion
+	}
+	err = e.facts.SetAll(map[string][]byte{keyFormat: binary.AppendUvarint(nil, format), keyEventTables: encoded})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math"
 	"path/filepath"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/internal/measure/metric"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/storage/internal/sectors"
 )
@@ -58,16 +60,32 @@ func (e *Engine) RetryUnreadable(ctx context.Context) (damaged []*CorruptError, 
 	}
 	defer e.gate.leave()
 	e.sectors.Retry(func(f *sectors.File, from []byte) ([]byte, error) {
+		if number := logfile.Number(f.Name); number != 0 && f.Store == rowsDir {
+			key, err := e.runs.ReadLog(number)
+			damaged = appendCorrupt(damaged, corruptedAt("storage: read an unreadable log again", key, err))
+			return nil, err
+		}
 		failedAt, err := e.readThrough(ctx, f, from)
 		if pebble.IsCorruptionError(err) && f.Store == rowsDir {
 			key, cause := e.runs.NoteUnreadable(failedAt)
-			if found, ok := errors.AsType[*CorruptError](corruptedAt("storage: read an unreadable file again", key, cause)); ok {
-				damaged = append(damaged, found)
-			}
+			damaged = appendCorrupt(damaged, corruptedAt("storage: read an unreadable file again", key, cause))
 		}
 		return failedAt, err
 	})
+	for _, key := range e.runs.UnreportedDamage() {
+		damaged = append(damaged, &CorruptError{At: key, cause: errSealMetDamage})
+	}
 	return damaged, errors.Join(e.removeHiddenDamage(ctx), e.wakeCompactions())
+}
+
+var errSealMetDamage = fmt.Errorf("storage: seal: %w: an unsealed row is damaged", ErrCorrupt)
+
+// appendCorrupt appends an error if it is a *CorruptError.
+func appendCorrupt(all []*CorruptError, err error) []*CorruptError {
+	if found, ok := errors.AsType[*CorruptError](err); ok {
+		return append(all, found)
+	}
+	return all
 }
 
 // readThrough is a sectors.Search.

@@ -25,7 +25,7 @@ import (
 // readRule says whether a read of a table file fails.
 type readRule func(path string, from, to int64) bool
 
-// wornFS fails reads of table files with EIO, by a rule that a test may change.
+// wornFS fails reads of table files and of unsealed rows with EIO, by a rule that a test may change.
 type wornFS struct {
 	vfs.FS
 	rule atomic.Pointer[readRule]
@@ -40,7 +40,7 @@ func (w *wornFS) failAt(path string, at int64) {
 
 func (w *wornFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := w.FS.Open(path, options...)
-	if err != nil || filepath.Ext(path) != ".sst" {
+	if ext := filepath.Ext(path); err != nil || (ext != ".sst" && ext != ".log") {
 		return file, err
 	}
 	return wornFile{file, path, w}, nil

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -144,7 +145,7 @@ func (e *Engine) writeAgain(key []byte) error {
 }
 
 // awaitGone waits until the logs that there are and the tables that are not used any more have
-// been removed. Each flush lets go of one log.
+// been removed. Each flush lets go of one log, unless that log has unsealed rows.
 func (e *Engine) awaitGone(ctx context.Context, s store) error {
 	doomed, err := e.files(s)
 	if err != nil {
@@ -161,15 +162,33 @@ func (e *Engine) awaitGone(ctx context.Context, s store) error {
 			return nil
 		}
 		names := slices.Sorted(maps.Keys(doomed))
-		if slices.ContainsFunc(names, isLog) {
-			if err := flush(ctx, s.db); err != nil {
-				return err
-			}
+		if err := e.pushLogsOut(ctx, s, names); err != nil {
+			return err
 		}
 		if err := conc.Sleep(ctx, wipeEvery); err != nil {
 			return errors.Join(err, fmt.Errorf("%d files, such as %s", len(names), names[0]))
 		}
 	}
+}
+
+// pushLogsOut does the next step towards the removal of the logs among some files.
+func (e *Engine) pushLogsOut(ctx context.Context, s store, names []string) error {
+	var last uint64
+	inUse := false
+	for _, name := range names {
+		number := logfile.Number(name)
+		last = max(last, number)
+		inUse = inUse || (number != 0 && (s.name != rowsDir || !e.logs.Abandoned(number)))
+	}
+	if inUse {
+		if err := flush(ctx, s.db); err != nil {
+			return err
+		}
+	}
+	if s.name == rowsDir && last != 0 && e.runs.FreeLogs(last) {
+		return errors.New(`a log has unsealed rows that cannot be read, and stays until these are repaired: see "dunlin doctor"`)
+	}
+	return nil
 }
 
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }

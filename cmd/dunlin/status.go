@@ -34,7 +34,7 @@ keyspaces has the replicas of a range in each datacenter, without those that are
 being copied.
 
 The sizes of tables are estimates for the asked node only. Recent writes count
-uncompressed, so a table's size can drop when the memtable is flushed. ROWS WRITTEN
+uncompressed, so a table's size can drop at their flush or seal. ROWS WRITTEN
 and ROWS READ count what that node has coordinated since it started.
 
 The exit code is 0 whatever the cluster's state. To check it, use "dunlin doctor".`,

@@ -28,6 +28,9 @@ var shared = map[string]bool{
 	"storage/trim.go":       false,
 	"storage/internal/runs": true, // every read of rows reaches Pebble through it
 
+	"storage/internal/runs/rowlog":       true,
+	"storage/internal/logfile/keeper.go": true,
+
 	"replica":              true,
 	"replica/acceptor.go":  false, // votes and increments change rows only on a committer
 	"replica/increment.go": false,

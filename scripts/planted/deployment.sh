@@ -17,18 +17,6 @@ plant 'container: a push takes its memory in steps' \
   --test ./httpapi TestBurstOfPushesIsQueued \
   --edit httpapi/push.go 's/ likely: a.likelySize(r),//'
 
-plant 'journal: a batch that makes room leaves the floor where it is' \
-  --test ./storage/internal/recent TestJournalMissesNoKey \
-  --edit storage/internal/recent/journal.go '/j.floor = max(j.floor, j.batches\[0\].newest)/d'
-
-plant 'journal: received packs leave the floor where it is' \
-  --test ./storage TestTailSeesReceivedPacks \
-  --edit storage/packs.go '/e.recent.Missed(newest)/d'
-
-plant 'journal: a tail does not use it' \
-  --test ./storage TestCaughtUpTailLooksOnlyAtNewRows \
-  --edit storage/changes.go '/^\t\tc.useJournal(/d'
-
 plant 'repeats: any stored row under the key makes a hint a repeat' \
   --test ./replica TestLateWritesAreStored \
   --edit storage/batch_read.go 's/bytes.Equal(stored, value)/stored != nil/'

@@ -30,6 +30,7 @@ const (
 	format4 = 4 // with sealed runs, which storage hides
 	format5 = 5 // with extended runs, likewise
 	format6 = 6 // with synopses, likewise
+	format7 = 7 // with rows in kept logs, likewise
 )
 
 // Keys of the meta store that all formats share.
@@ -146,7 +147,7 @@ func (d *directory) load() (err error) {
 	switch d.store.Format {
 	case format1:
 		err = d.loadFormat1(meta)
-	case format3, format4, format5, format6:
+	case format3, format4, format5, format6, format7:
 		err = d.loadFormat3(meta)
 	default:
 		err = fmt.Errorf("it has format version %d, which no release wrote: run the binary that wrote it", d.store.Format)

@@ -173,7 +173,7 @@ func TestWrongDirectories(t *testing.T) {
 		_, err = tryOpen(t, levelOne(), d)
 		expectError(t, err, d.path, want)
 	}
-	for format, want := range map[byte]string{2: "no release wrote", 7: "newer binary"} {
+	for format, want := range map[byte]string{2: "no release wrote", 8: "newer binary"} {
 		d := newDisk(t, c, 2)
 		d.must(d.engine.Meta().Set("storage/format", []byte{format}))
 		_, err = tryOpen(t, levelOne(), d)

@@ -224,12 +224,6 @@ func TestDamagedLogOfASingleNode(t *testing.T) {
 
 	// The flag stays in the node's unit file, and the next log is damaged too.
 	n.writeKV(http.MethodPut, "later", "value of later")
-	events, c := newJournal(), connect(t, 1, n)
-	for i := range 20 {
-		if _, err := events.append(t.Context(), c, fmt.Sprint("stream-", i%4), fmt.Sprint(i), "one"); err != nil {
-			t.Fatal(err)
-		}
-	}
 	n.stopCleanly()
 	next := n.damageLogRecords("value of later", "")
 	n.startWith(acceptLog, log)
@@ -245,7 +239,19 @@ func TestDamagedLogOfASingleNode(t *testing.T) {
 	n.awaitRefusal(strings.Join(both, " "))
 	n.startWith(both...)
 	n.awaitHealed()
-	events.check(t, c, "after two accepted logs", "one", events.names()...)
+
+	// Only a crash leaves events in a live log. Those after the damage must stay.
+	n.writeKV(http.MethodPut, "last", "value of last")
+	events, c := newJournal(), connect(t, 1, n)
+	for i := range 20 {
+		if _, err := events.append(t.Context(), c, fmt.Sprint("stream-", i%4), fmt.Sprint(i), "one"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	n.kill()
+	n.startAsAdvised(n.damageLogRecords("value of last", ""))
+	n.awaitHealed()
+	events.check(t, c, "after three accepted logs", "one", events.names()...)
 }
 
 func TestValuesThatImitateLogsStopNoStart(t *testing.T) {

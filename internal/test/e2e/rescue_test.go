@@ -22,10 +22,13 @@ func TestSafeguardsOfARescue(t *testing.T) {
 	o := operator{n}
 	locationUser{t, n}.load(loaded)
 	n.stopCleanly()
-	n.start() // a start writes the log into a table
+	n.start()
 	n.awaitReady()
+	await(t, readyDeadline, "the start to seal the events", func() bool { return metric(n, "dunlin_storage_unsealed_bytes") == 0 })
 	n.runCQL(insertEvent("before-the-damage", "t") + insertEvent("in-the-damage", "t"))
-	n.stopCleanly()
+	// A clean stop would take the events out of the live log. After a crash, later records must prove the damage.
+	n.runCQL(insertEvent("later-1", "t") + insertEvent("later-2", "t") + insertEvent("later-3", "t"))
+	n.kill()
 	damage(t, n)
 	log := n.damageLogRecords("in-the-damage", "")
 	before := filesIn(t, n.dir)

@@ -28,7 +28,6 @@ var layers = [][]string{
 		"internal/input/cqlname: table names in commands",
 		"internal/diagnose/diskfault: marks on errors and log lines",
 		"internal/diagnose/oldtext: refusals without a reason code",
-		"storage/internal/recent: the newest keys, for tails",
 		"internal/conc: sleeping, signals, back-off and rates",
 	},
 	1: {
@@ -70,7 +69,7 @@ var layers = [][]string{
 		"certs",
 		"internal/measure/usage: usage and rate limits by user",
 		"internal/replication/tally: sums of applied writes",
-		"storage/internal/logfile: reads write-ahead logs",
+		"storage/internal/logfile: reads and keeps write-ahead logs",
 		"internal/query/logql: the query language",
 	},
 	3: {

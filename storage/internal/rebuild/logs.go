@@ -3,7 +3,6 @@ package rebuild
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 
@@ -13,9 +12,6 @@ import (
 
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
-
-// LogName is the name of a log.
-func LogName(number uint64) string { return fmt.Sprintf("%06d.log", number) }
 
 // Files are the numbers of the table files and logs in a directory, in order. The tables must be
 // readable throughout.
@@ -169,7 +165,7 @@ func Replay(db *pebble.DB, dir string, number uint64) (whole bool, err error) {
 var errUndecodable = errors.New("the batch cannot be decoded")
 
 func readBatches(dir string, number uint64, visit func(batchrepr.Header, []byte) error) (whole bool, err error) {
-	log, err := logfile.Read(vfs.Default, filepath.Join(dir, LogName(number)))
+	log, err := logfile.Read(vfs.Default, filepath.Join(dir, logfile.Name(number)))
 	if err != nil {
 		return false, err
 	}

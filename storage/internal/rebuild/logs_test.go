@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
 func numbered(t *testing.T, dir, extension string) []uint64 {
@@ -143,7 +145,7 @@ func TestDamagedLogIsNoGap(t *testing.T) {
 	ingest(t, db, dir, keyOf(1), nil) // a table file that is newer than all logs
 	must(t, db.Close())
 	files := Files{Dir: dir, Tables: numbered(t, dir, ".sst"), Logs: numbered(t, dir, ".log")}
-	middle := filepath.Join(dir, LogName(files.Logs[1]))
+	middle := filepath.Join(dir, logfile.Name(files.Logs[1]))
 	data, err := os.ReadFile(middle)
 	must(t, err)
 	data[100] ^= 1

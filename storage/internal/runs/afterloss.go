@@ -13,6 +13,7 @@ import (
 // pack A by B, and this one replaces B by C. Then the run would have both A and C, which overlap. Or suppose
 // that this batch deletes a span which B's rows precede. It would delete all of A, whose key may lie in that span.
 // So a batch that depends on the keys of packs loses all its changes to runs. The rows that it removed from them stay.
+// The same goes for pointer blocks.
 func WithoutRewrites(batch []byte) []byte {
 	kept := slices.Clone(batch[:batchrepr.HeaderLen])
 	header, _ := batchrepr.ReadHeader(batch)
@@ -26,7 +27,7 @@ func WithoutRewrites(batch []byte) []byte {
 		case !more:
 			batchrepr.SetCount(kept, header.Count)
 			return kept
-		case kind != pebble.InternalKeyKindLogData && InRun(key):
+		case kind != pebble.InternalKeyKindLogData && (InRun(key) || isPointerBlock(key)):
 			rewrites = rewrites || dependsOnPackKeys(kind, Logical(key))
 			header.Count--
 		default:

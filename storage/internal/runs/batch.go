@@ -10,12 +10,13 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // Batch writes logical keys to a batch of Pebble. It belongs to one goroutine, and nobody else
 // may write its keys meanwhile. Close must follow.
 //
-// All its rows go to one generation, which stays unsealed until Close. What it removes from that
+// The rows of Merge go to one keyed generation, which stays unsealed until Close. What it removes from that
 // one, and from ordinary keys, is in order among its writes. The other sources can change until
 // the last moment, so Apply deals with them.
 type Batch struct {
@@ -26,6 +27,7 @@ type Batch struct {
 	added   tally
 	removed []Span
 	garbage []PhysicalSpan
+	commit  *rowlog.Commit // the rows of Log; nil: there are none
 }
 
 // Batch returns a Batch that writes to b.
@@ -114,15 +116,20 @@ func (b *Batch) remove(span Span) error {
 }
 
 // Empty reports whether Apply has nothing to do. Removals from runs reach Pebble's batch only in Apply.
-func (b *Batch) Empty() bool { return b.batch.Empty() && len(b.removed) == 0 }
+func (b *Batch) Empty() bool { return b.batch.Empty() && len(b.removed) == 0 && b.commit == nil }
 
-// Apply completes the batch of Pebble and commits it with apply. garbage is the physical spans
+// Apply completes the batch of Pebble and commits it with apply, which should wait for no sync. garbage is the physical spans
 // of sources in which it has removed something. If it fails before apply, nothing is written.
 func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []PhysicalSpan, err error) {
 	s := b.store
-	if b.added.rows > 0 {
-		s.note(b.target, &b.added)
-		if err := s.env.Barrier.restore(b.batch); err != nil {
+	if err := b.noteAdded(); err != nil {
+		return nil, err
+	}
+	if b.commit != nil {
+		if ok, err := b.applyLogged(apply); ok || err != nil {
+			return nil, err
+		}
+		if err := b.noteAdded(); err != nil {
 			return nil, err
 		}
 	}
@@ -136,9 +143,19 @@ func (b *Batch) Apply(apply func(*pebble.Batch) error) (garbage []PhysicalSpan, 
 		}
 		defer e.announce()
 		garbage = e.garbage
-		return apply(b.batch)
+		return e.commit(apply)
 	})
 	return garbage, err
+}
+
+// noteAdded accounts for the rows that Merge has added since the last call.
+func (b *Batch) noteAdded() error {
+	if b.added.rows == 0 {
+		return nil
+	}
+	b.store.note(b.target, &b.added)
+	b.added = tally{}
+	return b.store.env.Barrier.restore(b.batch)
 }
 
 // Close ends the batch, applied or not. It leaves the batch of Pebble open.
@@ -146,6 +163,11 @@ func (b *Batch) Close() {
 	if b.target != nil {
 		b.store.release(b.target)
 		b.target = nil
+	}
+	if b.commit != nil {
+		b.commit.Reset()
+		commits.Put(b.commit)
+		b.commit = nil
 	}
 }
 
@@ -170,17 +192,22 @@ func (s *Store) release(g *source) {
 	}
 }
 
-// note accounts for rows before they are written to a generation, and closes it if it is full.
+// note accounts for rows before they are written to a keyed generation, and closes it if it is full.
 func (s *Store) note(g *source, rows *tally) {
-	now := time.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	g.widen(rows.windows)
-	g.volume.add(rows.volume)
-	g.size += rows.raw
+	s.account(g, rows)
 	if g == s.open && g.size >= s.cfg.Generation {
 		s.open = nil
 	}
+}
+
+// account makes a generation cover rows that are about to be written. mu is held.
+func (s *Store) account(g *source, rows *tally) {
+	now := time.Now()
+	g.widen(rows.windows)
+	g.volume.add(rows.volume)
+	g.size += rows.raw
 	if now.Sub(s.written) >= s.cfg.IdleAfter {
 		conc.Signal(s.wake) // a worker must watch for the store to be idle again
 	}

@@ -21,9 +21,10 @@ type child struct {
 	key   []byte // logical: of that row, or where it waits
 	bound []byte // memory for the key at which it waits
 
-	iter *pebble.Iterator // of ordinary keys or a generation
-	pack *pack.Pack       // of a run
-	row  int              // in pack
+	iter   *pebble.Iterator // of ordinary keys or a keyed generation
+	pack   *pack.Pack       // of a run
+	logged *loggedChild     // of a logged generation; it stays for reuse
+	row    int              // in pack, or in the pointer block
 }
 
 // decodedPack is a pack that an Iter may come back to, as a scan does that alternates among windows.
@@ -61,6 +62,8 @@ func decodePack(p *pack.Pack, iter *pebble.Iterator) error {
 func lastKey(p *pack.Pack) []byte { return p.Key(p.Len() - 1) }
 
 func (c *child) packed() bool { return c.source != nil && c.source.kind == run }
+
+func (c *child) isLogged() bool { return c.source != nil && c.source.kind == logged }
 
 func (c *child) prefix() []byte {
 	if c.source == nil {
@@ -117,6 +120,9 @@ func (it *Iter) retire(c *child) {
 		it.unused = append(it.unused, c.iter)
 		c.iter = nil
 	}
+	if c.logged != nil {
+		c.logged.release()
+	}
 	if c.pack == nil {
 		return
 	}
@@ -141,6 +147,8 @@ func (it *Iter) seek(c *child, key []byte) (found bool, err error) {
 		return false, nil
 	case it.reverse && bytes.Compare(key, it.query.Lower) <= 0:
 		return false, nil
+	case c.isLogged():
+		return it.seekLogged(c, key)
 	case !c.packed():
 		return it.seekRows(c, key)
 	case waited && it.ruledOut(c):
@@ -154,6 +162,8 @@ func (it *Iter) step(c *child) (found bool, err error) {
 	switch {
 	case it.exact:
 		return false, nil
+	case c.isLogged():
+		return it.stepLogged(c)
 	case c.packed() && it.reverse:
 		return it.standAt(c, c.row-1)
 	case c.packed():
@@ -165,9 +175,12 @@ func (it *Iter) step(c *child) (found bool, err error) {
 }
 
 func (it *Iter) value(c *child) (value []byte, err error) {
-	if c.packed() {
+	switch {
+	case c.packed():
 		value, err = it.packedValue(c)
-	} else {
+	case c.isLogged():
+		value, err = c.loggedValue()
+	default:
 		value, err = c.iter.ValueAndErr()
 	}
 	if err != nil {
@@ -334,21 +347,14 @@ func (it *Iter) standAt(c *child, row int) (found bool, err error) {
 // loadPack decodes the first pack that ends at or after a key, or the last that ends before it.
 // found is false if that has no rows in the bounds.
 func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error) {
+	bounds, ok := it.blockBounds(c, key, back)
+	if !ok {
+		return false, nil
+	}
 	iter, err := it.iterForLoad()
 	if err != nil {
 		return false, err
 	}
-	b := &it.scratch
-	b.lower, b.upper = append(b.lower[:0], c.prefix()...), append(b.upper[:0], c.prefix()...)
-	if back {
-		b.lower, b.upper = append(b.lower, it.query.Lower...), append(b.upper, key...)
-	} else {
-		b.lower, b.upper = append(b.lower, key...), appendPacksEnd(b.upper, it.query.Upper)
-	}
-	if bytes.Compare(b.lower, b.upper) >= 0 || !it.reverse && bytes.Compare(key, it.query.Upper) >= 0 {
-		return false, nil
-	}
-	bounds := PhysicalSpan{Lower: b.lower, Upper: b.upper}
 	if masks := c.source.masks.Load(); masks != nil && it.ordinary {
 		found, err = it.findUnmaskedPack(iter, bounds, *masks, back)
 	} else {
@@ -362,6 +368,20 @@ func (it *Iter) loadPack(c *child, key []byte, back bool) (found bool, err error
 	}
 	err = decodePack(c.pack, iter)
 	return err == nil, err
+}
+
+// blockBounds returns the keys of the packs or pointer blocks that may have rows in the bounds, from a key
+// on or before it. ok is false if there are none. The span is valid until the next seek of any child.
+func (it *Iter) blockBounds(c *child, key []byte, back bool) (_ PhysicalSpan, ok bool) {
+	b := &it.scratch
+	b.lower, b.upper = append(b.lower[:0], c.prefix()...), append(b.upper[:0], c.prefix()...)
+	if back {
+		b.lower, b.upper = append(b.lower, it.query.Lower...), append(b.upper, key...)
+	} else {
+		b.lower, b.upper = append(b.lower, key...), appendPacksEnd(b.upper, it.query.Upper)
+	}
+	pastBounds := !it.reverse && bytes.Compare(key, it.query.Upper) >= 0
+	return PhysicalSpan{Lower: b.lower, Upper: b.upper}, !pastBounds && bytes.Compare(b.lower, b.upper) < 0
 }
 
 // findPack moves to the first pack of a span that may have rows for the query, or to the last pack.

@@ -26,7 +26,7 @@ func (s *ColumnScan) openUnsealed(bounds Span) error {
 			return err
 		}
 		generations := slices.DeleteFunc(slices.Clone(s.iter.sources), func(src *source) bool { return src.kind == run })
-		u.iter = s.iter.store.newIter(root, generations, true, IterOptions{Upper: []byte{0}})
+		u.iter = s.iter.derive(root, generations, true, IterOptions{Upper: []byte{0}})
 		u.iter.OnlySuffixes(s.Span)
 	}
 	s.cost += openCost

@@ -36,7 +36,7 @@ func (s *Store) Doubted(damaged PhysicalSpan, windows [][]byte) (spans []Span) {
 	if src == nil {
 		return nil
 	}
-	if src.kind == run {
+	if src.hasBlocks() {
 		all.Lower = s.firstRow(src, damaged.Lower)
 	}
 	if extents := src.extents.Load(); extents != nil {
@@ -140,7 +140,7 @@ func (s *Store) loseFilter(src *source) {
 	conc.Signal(s.wake)
 }
 
-// Read reads all keys and values of a span, masked or not.
+// Read reads all keys and values of a span, masked or not, and the rows that these point to.
 func (s *Store) Read(span PhysicalSpan) error {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper})
 	if err != nil {
@@ -149,7 +149,10 @@ func (s *Store) Read(span PhysicalSpan) error {
 	for ok := iter.First(); ok && err == nil; ok = iter.Next() {
 		_, err = iter.ValueAndErr()
 	}
-	return cmp.Or(err, iter.Close())
+	if err = cmp.Or(err, iter.Close()); err != nil {
+		return err
+	}
+	return s.readLoggedRows(span)
 }
 
 // Mask makes reads skip some damaged spans of runs, in place of those of the last call. The caller

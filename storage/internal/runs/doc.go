@@ -1,6 +1,7 @@
 // Package runs keeps the rows of windowed tables out of Pebble's compactions, and packs them.
 //
-// Such a row is written under the prefix of a generation. A generation is closed after about two
+// Such a row is written to a generation. A logged generation leaves its rows in Pebble's log: see
+// logged.go. A keyed one has them as keys under its prefix. It is closed after about two
 // memtables, so its files overlap nothing and Pebble has no reason to rewrite them. Background
 // jobs seal a few generations into a run, whose values are compressed packs of rows, and merge
 // runs of one size into a larger one, until a run has its final size. Generations and runs are sources;
@@ -19,6 +20,9 @@
 //   - A pack's key is that of its last row. The packs of a run do not overlap, and each lies in
 //     one leaf: one token range of one window of one table. So removing whole leaves reads no
 //     pack, and cannot fail for damage.
+//   - The pointer blocks of a logged generation keep the same rules. Until it has those, its buffer has
+//     its rows, and its keys say which commits and removals a start must repeat.
+//   - A log is kept until no generation and no reader needs it. It may have rows that were removed.
 //   - A run's stored Sum of a leaf describes exactly its rows there. The batch that removes any of
 //     these rows deletes the sum. A run that lacks the sum is read.
 //   - A stored synopsis describes exactly its pack, and is deleted with the pack or earlier. No pack
@@ -28,5 +32,5 @@
 //
 // An Iter merges the sources row by row. A ColumnScan reads the runs by columns, for searches.
 //
-// Goroutines: the workers, from Start until Stop.
+// Goroutines: the workers and the evictor, from Start until Stop.
 package runs

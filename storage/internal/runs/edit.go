@@ -33,6 +33,8 @@ type edit struct {
 	garbage []PhysicalSpan
 	changes []change
 	excised []PhysicalSpan // the synopses that a Cut removes beside the batch
+
+	removals []bufferRemoval
 }
 
 // change says that a source loses rows in a logical span.
@@ -94,9 +96,12 @@ func (e *edit) remove(spans []Span, except *source) error {
 }
 
 func (e *edit) removeFrom(src *source, spans []Span) error {
+	if src.isBuffered() {
+		return e.removeFromBuffer(src, spans)
+	}
 	for _, span := range spans {
-		if src.kind == run && span.isKey() {
-			continue // its pack is rewritten
+		if src.hasBlocks() && span.isKey() {
+			continue // its pack or pointer block is rewritten
 		}
 		physical := src.span(span)
 		if err := cmp.Or(deleteSpan(e.batch, physical), e.deleteSynopses(src, span)); err != nil {
@@ -109,9 +114,9 @@ func (e *edit) removeFrom(src *source, spans []Span) error {
 }
 
 // rewriteEdges rewrites the packs in which a bound of some sorted, disjoint spans falls. Every
-// other pack with rows of a span lies inside it, and so does its key.
+// other pack with rows of a span lies inside it, and so does its key. The same goes for pointer blocks.
 func (e *edit) rewriteEdges(src *source, spans []Span) error {
-	if src.kind != run || len(spans) == 0 {
+	if !src.hasBlocks() || len(spans) == 0 {
 		return nil
 	}
 	iter, err := e.store.db.NewIter(nil)
@@ -120,7 +125,11 @@ func (e *edit) rewriteEdges(src *source, spans []Span) error {
 	}
 	defer iter.Close() // its errors were returned with the seeks
 	var done []byte    // the last row of the last pack
-	for _, span := range spans {
+	rewrite := e.rewritePack
+	if src.kind == logged {
+		rewrite = e.rewritePointers
+	}
+	for i, span := range spans {
 		edges := [][]byte{span.Lower, span.Upper}
 		if span.isKey() {
 			edges = edges[:1]
@@ -132,7 +141,7 @@ func (e *edit) rewriteEdges(src *source, spans []Span) error {
 			iter.SetBounds(src.key(edge), src.key(appendPacksEnd(nil, edge)))
 			if iter.First() {
 				done = append(done[:0], Logical(iter.Key())...)
-				err = e.rewritePack(src, iter, spans)
+				err = rewrite(src, iter, spans[i:]) // an earlier span has ended before this pack
 			}
 			if err = cmp.Or(err, iter.Error()); err != nil {
 				return &DamageError{At: edge, Err: err}
@@ -197,6 +206,9 @@ func (e *edit) announce() {
 	defer s.mu.Unlock()
 	for _, c := range e.changes {
 		c.source.edited = true
+		if g := c.source.logged; g != nil && g.sealAt.IsZero() && s.cfg.RemovedAfter > 0 {
+			g.sealAt = time.Now().Add(s.cfg.RemovedAfter)
+		}
 		switch j := c.source.job; {
 		case j == nil:
 		case j.output == c.source:
@@ -222,6 +234,12 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			return err
 		}
 		for _, src := range sources {
+			if src.isBuffered() {
+				if err := e.removeFromBuffer(src, []Span{span}); err != nil {
+					return err
+				}
+				continue
+			}
 			doomed = append(doomed, src.span(span))
 			e.changes = append(e.changes, change{src, span})
 			if err := s.checkBounds(src.span(span), src.rows()); err != nil {
@@ -241,7 +259,10 @@ func (s *Store) Cut(span Span) (garbage []PhysicalSpan, err error) {
 			return err
 		}
 		// Rows that stay must be durable under their new keys before their old packs go.
-		if err := e.batch.Commit(pebble.Sync); err != nil {
+		if err := e.commit(func(b *pebble.Batch) error { return b.Commit(pebble.NoSync) }); err != nil {
+			return err
+		}
+		if err := s.db.LogData(nil, pebble.Sync); err != nil {
 			return err
 		}
 		garbage = slices.Concat(e.garbage, e.excised, doomed)

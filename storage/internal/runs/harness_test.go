@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -45,19 +46,21 @@ type testStore struct {
 	full    error  // what DiskFull returns
 	writing func() // is called for each pack that a job writes
 	checker describer
+	charged atomic.Int64 // for buffers
 }
 
 func testConfig() Config {
 	return Config{
-		Generation: 8 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 2, Piece: 8 << 10, Trim: 4 << 10,
+		Generation: 8 << 10, Buffer: 8 << 10, ReadAhead: 8 << 10, SealFanIn: 2, MergeFanIn: 3, Merges: 2, Piece: 8 << 10, Trim: 4 << 10,
 		Level: pack.Fast, Workers: 2, IdleAfter: time.Hour, IdleBytes: 1, Backlog: 3,
 	}
 }
 
 func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 	t.Helper()
+	logs := logfile.NewKeeper(fs, fs, testDir)
 	options := &pebble.Options{
-		FS: fs, Logger: quietLogger{}, FormatMajorVersion: pebble.FormatValueSeparation, MemTableSize: 256 << 10,
+		FS: logs, Logger: quietLogger{}, FormatMajorVersion: pebble.FormatValueSeparation, MemTableSize: 256 << 10,
 		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}},
 		Merger: &pebble.Merger{Name: "test", Merge: func(_, value []byte) (pebble.ValueMerger, error) {
 			m := new(valueMerger)
@@ -70,16 +73,24 @@ func openStore(t testing.TB, fs vfs.FS, marks *atomic.Uint64) *testStore {
 	options.EnsureDefaults()
 	db, err := pebble.Open(testDir, options)
 	must(t, err)
+	must(t, db.Flush()) // as in the engine: rows go to no store's first log
 	s := &testStore{t: t, marks: marks, writing: func() {}}
 	s.Store, err = Open(db, testConfig(), Env{
 		FS: fs, Dir: testDir, Table: options.MakeWriterOptions(6, db.TableFormat()), Logger: slog.New(slog.DiscardHandler),
 		Barrier: new(Barrier), Arrival: marks.Load, Stopped: func() error { return nil }, DiskFull: func() error { return s.full },
 		Reader: options.MakeReaderOptions(), Merger: options.Merger,
 		Wrote: func(int) { s.writing() }, Room: func() int64 { return 1 << 40 },
+		Logs: logs, Charge: s.charge, NoRoomToFree: func() error { return nil },
 	})
 	must(t, err)
 	must(t, s.removeTemps())
+	logs.ReleaseFrom(0)
 	return s
+}
+
+func (s *testStore) charge(bytes int) (release func()) {
+	s.charged.Add(int64(bytes))
+	return func() { s.charged.Add(int64(-bytes)) }
 }
 
 // newStore opens an empty store that seals.
@@ -92,7 +103,11 @@ func newStore(t testing.TB) *testStore {
 
 func (s *testStore) close() {
 	s.Stop()
+	s.Close()
 	must(s.t, s.db.Close())
+	if left := s.charged.Load(); left != 0 {
+		s.t.Errorf("%d bytes of buffers are not freed", left)
+	}
 }
 
 func must(t testing.TB, err error) {
@@ -113,7 +128,7 @@ func (s *testStore) write(sync *pebble.WriteOptions, stage func(*Batch)) {
 	must(s.t, err)
 }
 
-// step runs the most urgent job, and reports whether there was one.
+// step runs the most urgent job or else the evictor, and reports whether there was one.
 func (s *testStore) step(ctx context.Context, idle bool) (ran bool, err error) {
 	now := time.Now()
 	if idle {
@@ -121,6 +136,10 @@ func (s *testStore) step(ctx context.Context, idle bool) (ran bool, err error) {
 	}
 	s.remeasure()
 	j, _ := s.pick(now)
+	if _, due := s.nextEviction(); j == nil && due {
+		_, err = s.tend(ctx)
+		return true, err
+	}
 	if j == nil {
 		return false, nil
 	}

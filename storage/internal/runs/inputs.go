@@ -3,10 +3,16 @@ package runs
 import (
 	"bytes"
 	"cmp"
+
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // NoteFlush tells the store that the database has flushed memtables. It does not block.
-func (s *Store) NoteFlush() { s.flushes.Add(1) }
+func (s *Store) NoteFlush() {
+	s.flushes.Add(1)
+	conc.Signal(s.wakeEvictor) // see bufferFlushesMax
+}
 
 // inputReader reads a job's inputs for one piece.
 //
@@ -20,6 +26,48 @@ type inputReader struct {
 
 	iter    *Iter
 	flushes uint64 // Store.flushes before the last attempt at a snapshot
+}
+
+// prepareLogs has the logs of the job's inputs read ahead. The result frees the memory for that.
+func (j *job) prepareLogs() (free func()) {
+	s := j.store
+	s.mu.Lock()
+	memory := s.cfg.ReadAhead / int64(max(1, s.runningSeals())) // a backlog must not take the whole block cache
+	share := float64(memory) / float64(max(1, memory, sizeOf(j.inputs)))
+	var sizes []int
+	for _, in := range j.inputs {
+		sizes = append(sizes, int(share*float64(in.size)))
+	}
+	s.mu.Unlock()
+
+	fetcher := new(rowlog.Fetcher)
+	j.ahead = map[*source]*rowlog.ReadAhead{}
+	for i, in := range j.inputs {
+		if in.kind != logged || len(in.logged.evicted.Load().logs) == 0 {
+			continue
+		}
+		for _, log := range in.logged.evicted.Load().logs {
+			log.Prefetch() // after a reboot, or where a backlog has pushed it out of the page cache
+		}
+		if ahead, err := rowlog.NewReadAhead(sizes[i], fetcher, s.env.Charge); err == nil { // else each row is read alone
+			j.ahead[in] = ahead
+		}
+	}
+	return func() {
+		for _, ahead := range j.ahead {
+			ahead.Free()
+		}
+	}
+}
+
+// runningSeals needs mu.
+func (s *Store) runningSeals() (count int) {
+	for _, src := range s.list() {
+		if j := src.job; j != nil && j.output == src && len(j.inputs) > 0 && !j.merges() {
+			count++
+		}
+	}
+	return count
 }
 
 // open takes the first snapshot. Unless that fails, the caller must close r.iter.
@@ -41,7 +89,11 @@ func (r *inputReader) snapshot(from []byte) error {
 	if err != nil {
 		return err
 	}
-	r.iter = s.newIter(root, r.job.inputs, false, IterOptions{Lower: from})
+	// No input is buffered, and only the job can drop one. So its moment keeps nothing from being freed.
+	m := &moment{epoch: new(epoch)}
+	m.epoch.readers.Add(1)
+	r.iter = s.newIter(root, r.job.inputs, m, false, IterOptions{Lower: from})
+	r.iter.ahead = r.job.ahead
 	return nil
 }
 

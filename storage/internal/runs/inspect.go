@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // Stats describes a Store. Bytes are raw unless they are called packed.
@@ -29,6 +30,7 @@ type Stats struct {
 	SealedRows, MergedRows int64
 	PackedBytes            int64
 	Conflicts, Failures    int64
+	UnloggedRows           int64 // that went to a keyed generation because no buffer had room
 }
 
 func (c *Stats) wrote(merged bool, v volume) {
@@ -55,7 +57,7 @@ func (s *Store) Stats() Stats {
 	stats := s.stats
 	running := map[kind]int{}
 	for _, src := range s.list() {
-		if src.kind == generation {
+		if src.kind != run {
 			stats.Unsealed += src.size
 		} else {
 			stats.Runs++
@@ -63,7 +65,7 @@ func (s *Store) Stats() Stats {
 		if j := src.job; j != nil && src == j.output {
 			stats.Pending += max(1, sizeOf(j.inputs)-src.size)
 			if !j.large && len(j.inputs) > 0 { // a Reception has none
-				running[j.inputs[0].kind]++
+				running[jobKind(j.inputs)]++
 			}
 		} else if j != nil {
 			stats.Pending++ // an output without rows is unlisted before its inputs
@@ -74,13 +76,25 @@ func (s *Store) Stats() Stats {
 	for _, inputs := range due {
 		stats.Pending += max(1, sizeOf(inputs))
 		if !s.cfg.large(inputs) { // those only make reads cheaper, and may take an hour to catch up
-			waiting[inputs[0].kind]++
+			waiting[jobKind(inputs)]++
 		}
 	}
-	stats.Behind = s.cfg.Backlog > 0 && !s.failing && max(waiting[generation], waiting[run]) >= s.cfg.Backlog
+	tooMany := waiting[generation] >= cmp.Or(s.cfg.SealBacklog, s.cfg.Backlog) || waiting[run] >= s.cfg.Backlog
+	stats.Behind = s.cfg.Backlog > 0 && !s.failing && tooMany
 	stats.Crowded = s.cfg.Backlog > 0 && !s.failing && 2*waiting[run] >= s.cfg.Backlog
 	stats.Backlog = s.cfg.backlog(max(running[generation]+waiting[generation], running[run]+waiting[run]))
+	if s.cfg.SealBacklog > 0 && waiting[generation] > 0 { // all workers are busy, and Behind is near
+		stats.Backlog = 1
+	}
 	return stats
+}
+
+// jobKind is run for a merge, and generation for a seal.
+func jobKind(inputs []*source) kind {
+	if inputs[0].kind == run {
+		return run
+	}
+	return generation
 }
 
 // backlog is Stats.Backlog for so many jobs of one kind that are running or due.
@@ -130,7 +144,9 @@ type Part struct {
 	PhysicalSpan
 	Prefix []byte // that its keys have before the logical key
 	First  []byte // no row has a logical key before it
-	Packed bool   // its values are packs
+	Packed bool   // its values are packs or pointer blocks
+	// Weight is how many bytes on disk each of its bytes stands for. A pointer stands for a row in a log.
+	Weight float64
 }
 
 // Synopses returns where the synopses of the packs in a physical span are stored; nowhere outside a run.
@@ -146,17 +162,23 @@ func (s *Store) Synopses(packs PhysicalSpan) []PhysicalSpan {
 // where its last row is.
 func (s *Store) Parts(span Span) []Part {
 	span = span.clamp()
-	parts := []Part{{PhysicalSpan: span.ordinary()}}
+	parts := []Part{{PhysicalSpan: span.ordinary(), Weight: 1}}
 	if !span.maySeal() {
 		return parts
 	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	// Extents are not asked: files may hold deleted rows and damage beyond them.
 	for _, src := range s.list() {
 		first := record.AppendSpacePrefix(nil, 1, record.SpaceWindows)
 		if all := src.extents.Load(); all != nil && len(*all) > 0 {
 			first = (*all)[0].window.Lower
 		}
-		parts = append(parts, Part{PhysicalSpan: src.span(span), Prefix: src.prefix, First: first, Packed: src.kind == run})
+		part := Part{PhysicalSpan: src.span(span), Prefix: src.prefix, First: first, Packed: src.kind != generation, Weight: 1}
+		if v := src.volume; src.kind == logged && v.packed > 0 {
+			part.Weight = max(1, float64(v.raw-v.rows*rowOverhead)/float64(v.packed))
+		}
+		parts = append(parts, part)
 	}
 	return parts
 }
@@ -190,8 +212,12 @@ func (s *Store) Remnants(span Span) (spans []PhysicalSpan, err error) {
 // sampledPacks is how many headers EstimateRows reads.
 const sampledPacks = 16
 
-// EstimateRows estimates the rows in the packs of a part.
+// EstimateRows estimates the rows in the packs or pointer blocks of a part.
 func (s *Store) EstimateRows(part Part) (uint64, error) {
+	if InLogged(part.Lower) {
+		onDisk, err := s.db.EstimateDiskUsage(part.Lower, part.Upper)
+		return (onDisk - min(onDisk, blockSize)) / rowlog.PointerSize, err // the estimate has a whole block too many
+	}
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: part.Lower, UpperBound: part.Upper})
 	if err != nil {
 		return 0, err

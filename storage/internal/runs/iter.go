@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // IterOptions says what an Iter shows.
@@ -21,9 +22,12 @@ type IterOptions struct {
 	Filters []pebble.BlockPropertyFilter
 	// WrittenAfter skips fragments whose record.Latest is not later. It needs a forward walk.
 	WrittenAfter int64
-	// ArrivedSince skips runs whose rows all arrived before this mark.
+	// ArrivedSince skips runs and logged rows that arrived before this mark.
 	ArrivedSince uint64
 }
+
+// everyArrival is the ArrivedSince that skips all runs, and nothing else.
+const everyArrival = math.MaxUint64
 
 // Iter walks logical keys as they were when it was made, and merges what the sources have of
 // each. It is used like Pebble's iterator, but a walk does not change direction without a seek,
@@ -54,7 +58,8 @@ type IterOptions struct {
 // # Rules, and what breaks without each
 //
 //  1. The list of sources is the same before and after the root iterator is made (NewIter). Otherwise
-//     a job could move rows to a run that the list lacks, and the rows would be found nowhere.
+//     a job could move rows to a run that the list lacks, and the rows would be found nowhere. So is the
+//     moment of the buffers. Otherwise the Iter could show a write, and lack an earlier one.
 //  2. All Pebble iterators are clones of the root, and so show one moment. With a moment for each child,
 //     a row that a job moves could be missed in its new run, and then be gone from its old one.
 //  3. A waiting child's key is never beyond its next row. Otherwise the walk would pass that row
@@ -73,13 +78,16 @@ type IterOptions struct {
 type Iter struct {
 	store    *Store
 	sources  []*source
-	ordinary bool // ordinary keys are read too, and masks apply: the iterator is not a job's
+	moment   *moment // in which the Iter counts as a reader
+	ordinary bool    // ordinary keys are read too, and masks apply: the iterator is not a job's
 	filters  []pebble.BlockPropertyFilter
 	since    uint64
 	query    query
 	bounds   boundsBuffer // of the query
 	children []*child     // one for ordinary keys, and for each source that may have rows in the bounds
 	plain    bool         // only root is used
+
+	ahead map[*source]*rowlog.ReadAhead // of a seal
 
 	root    *pebble.Iterator   // the others are its clones
 	clones  []*pebble.Iterator // to be closed
@@ -108,28 +116,36 @@ var iters = sync.Pool{New: func() any { return new(Iter) }}
 // retainedMax is the most memory for merging that a pooled Iter keeps.
 const retainedMax = 256 << 10
 
-// NewIter makes an iterator. It does no I/O.
+// NewIter makes an iterator. It does no I/O, except for one lookup while buffered rows are being removed.
 func (s *Store) NewIter(o IterOptions) (*Iter, error) {
 	span := Span{Lower: o.Lower, Upper: o.Upper}.clamp()
 	for {
 		// A list that is the same before and after has every source with keys at that moment.
-		sources := s.sources.Load()
+		m, sources := s.enter(), s.sources.Load()
 		root, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Lower, UpperBound: span.Upper, PointKeyFilters: o.Filters})
+		if err == nil && s.sources.Load() == sources && s.moment.Load() == m && m.agreesWith(root) {
+			return s.newIter(root, *sources, m, true, o), nil
+		}
+		s.leave(m)
+		if err == nil {
+			err = root.Close()
+		}
 		if err != nil {
-			return nil, err
-		}
-		if s.sources.Load() == sources {
-			return s.newIter(root, *sources, true, o), nil
-		}
-		if err := root.Close(); err != nil {
 			return nil, err
 		}
 	}
 }
 
-func (s *Store) newIter(root *pebble.Iterator, sources []*source, ordinary bool, o IterOptions) *Iter {
+// derive makes an Iter of the same moment over some of the sources, given a clone of the root.
+func (it *Iter) derive(root *pebble.Iterator, sources []*source, ordinary bool, o IterOptions) *Iter {
+	it.moment.epoch.readers.Add(1)
+	return it.store.newIter(root, sources, it.moment, ordinary, o)
+}
+
+// newIter takes over a root, and the place of a reader in a moment.
+func (s *Store) newIter(root *pebble.Iterator, sources []*source, m *moment, ordinary bool, o IterOptions) *Iter {
 	it := iters.Get().(*Iter)
-	it.store, it.root, it.sources, it.ordinary = s, root, sources, ordinary
+	it.store, it.root, it.sources, it.moment, it.ordinary = s, root, sources, m, ordinary
 	it.filters, it.since, it.query.after = o.Filters, o.ArrivedSince, o.WrittenAfter
 	it.query.times = nil
 	it.unused, it.skipped, it.walked = append(it.unused, root), 0, 0
@@ -144,7 +160,7 @@ func (it *Iter) Clone(lower, upper []byte) (*Iter, error) {
 	if err != nil {
 		return nil, err
 	}
-	return it.store.newIter(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
+	return it.derive(root, it.sources, it.ordinary, IterOptions{Lower: lower, Upper: upper}), nil
 }
 
 // OnlySuffixes lets the iterator skip, from the next SetBounds on, the sources that have no row in a
@@ -178,7 +194,7 @@ func (it *Iter) findChildren(span Span) {
 	it.query.Span = Span{Lower: it.bounds.lower, Upper: it.bounds.upper}
 	it.query.partition = it.query.Span.partition()
 	for _, src := range it.sources {
-		if src.kind == run && src.arrival.Load() < it.since {
+		if (src.kind == run && src.arrival.Load() < it.since) || it.skipsGeneration(src) {
 			continue
 		}
 		if e, ok := src.find(&it.query); ok {
@@ -329,7 +345,7 @@ func (it *Iter) count(i int) int {
 // moved puts the first child in its place, after it has moved to a row or found none.
 func (it *Iter) moved(found bool, err error) {
 	c := it.heap[0]
-	if c.source != nil && c.source.kind == generation {
+	if c.source != nil && c.source.kind != run {
 		it.walked++
 	}
 	if err != nil {
@@ -439,6 +455,8 @@ func (it *Iter) Close() error {
 	}
 	clear(it.decoded)
 	it.clones, it.unused, it.decoded = it.clones[:0], it.unused[:0], it.decoded[:0]
+	it.store.leave(it.moment)
+	it.moment, it.ahead = nil, nil
 	it.store, it.root, it.packs, it.sources, it.filters, it.err, it.culprit = nil, nil, nil, nil, nil, nil, nil
 	if cap(it.merged)+it.merger.Retained() <= retainedMax {
 		iters.Put(it)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // job copies the merged rows of some sources into a new run, and then drops them.
@@ -29,6 +30,8 @@ type job struct {
 
 	interim    bool      // the output will soon be merged, and takes the fast codec
 	fastInputs []*source // that may have packs in that codec
+
+	ahead map[*source]*rowlog.ReadAhead // for the logged inputs
 
 	writer    pack.Writer
 	filters   filterWriter
@@ -86,12 +89,21 @@ func (j *job) run(ctx context.Context) error {
 	return err
 }
 
+// diskFull returns an error while the job must not take more space.
+func (j *job) diskFull() error {
+	if len(j.inputs) == 1 && j.inputs[0].kind == logged {
+		return j.store.env.NoRoomToFree()
+	}
+	return j.store.env.DiskFull()
+}
+
 func (j *job) complete() bool { return string(j.next) == reserved }
 
 func (j *job) copyAll(ctx context.Context) error {
+	defer j.prepareLogs()()
 	cfg := &j.store.cfg
 	for !j.complete() {
-		if err := cmp.Or(ctx.Err(), j.store.env.Stopped(), j.store.env.DiskFull()); err != nil {
+		if err := cmp.Or(ctx.Err(), j.store.env.Stopped(), j.diskFull()); err != nil {
 			return err
 		}
 		switch err := j.copyPiece(ctx); {

@@ -19,7 +19,12 @@ import (
 //	ff 01 id | ff 01                  its summary
 //	ff 01 id | ff 02 | window | token the Sum of the leaf that begins there
 //	ff 01 id | ff 03 | key of a pack  the synopsis of that pack
-//	ff 02 id | key                    a row of a generation, as a merge operand
+//	ff 02 id | key                    a row of a keyed generation, as a merge operand
+//	ff 03 id | key of the last row    a pointer block of a logged generation that is evicted
+//	ff 03 id | ff 01                  its summary
+//	ff 03 id | ff 04                  its times and logs
+//	ff 03 id | ff 05 | offset         a commit of a logged generation that is buffered
+//	ff 03 id | ff 06 | offset         a removal from that buffer
 //
 // A key with such a prefix is physical, and one without it is logical.
 const (
@@ -30,6 +35,9 @@ const (
 	summaryTag  = reserved + "\x01"
 	sumTag      = reserved + "\x02"
 	synopsisTag = reserved + "\x03"
+	evictedTag  = reserved + "\x04"
+	commitTag   = reserved + "\x05"
+	removalTag  = reserved + "\x06"
 
 	// windowSize is the length of what all keys of one window of a table begin with.
 	windowSize = 4 + 1 + 4
@@ -40,7 +48,8 @@ type kind byte
 
 const (
 	run        kind = 1
-	generation kind = 2
+	generation kind = 2 // a keyed one
+	logged     kind = 3
 )
 
 // Span is the logical keys from Lower (inclusive) to Upper (exclusive), wherever they are stored.
@@ -146,8 +155,14 @@ func Logical(key []byte) []byte {
 // InRun reports whether a key of the store belongs to a run.
 func InRun(key []byte) bool { return inSource(key) && kind(key[1]) == run }
 
+// InLogged reports whether a key of the store belongs to a logged generation.
+func InLogged(key []byte) bool { return inSource(key) && kind(key[1]) == logged }
+
+// isPointerBlock reports whether a key of the store is that of a pointer block, or a bound among those.
+func isPointerBlock(key []byte) bool { return InLogged(key) && string(Logical(key)) < reserved }
+
 func inSource(key []byte) bool {
-	return len(key) >= prefixSize && key[0] == reserved[0] && (kind(key[1]) == run || kind(key[1]) == generation)
+	return len(key) >= prefixSize && key[0] == reserved[0] && run <= kind(key[1]) && kind(key[1]) <= logged
 }
 
 func sourcePrefix(k kind, id uint32) []byte {
@@ -191,7 +206,7 @@ func leading(b []byte) uint64 {
 // SpanPolicy extends a policy for ordinary keys so that no table file has keys of two sources,
 // or of a source and ordinary keys. Nor has one both packs and sums: a file with the deletion of a pack
 // and of its sum would overlap all later packs of the run, and Pebble would rewrite these.
-// For the same reason synopses have files of their own.
+// For the same reason synopses have files of their own. So do pointer blocks, whose repair replaces whole files.
 func SpanPolicy(ordinary pebble.SpanPolicyFunc) pebble.SpanPolicyFunc {
 	return func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		policy, end, err := ordinary(start)
@@ -200,9 +215,9 @@ func SpanPolicy(ordinary pebble.SpanPolicyFunc) pebble.SpanPolicyFunc {
 			limit = nextPrefix(start)
 		}
 		switch {
-		case !InRun(start):
-		case string(Logical(start)) < reserved:
+		case isPointerBlock(start), InRun(start) && string(Logical(start)) < reserved:
 			limit = slices.Concat(start[:prefixSize], []byte(reserved))
+		case !InRun(start):
 		case string(Logical(start)) < synopsisTag:
 			limit = slices.Concat(start[:prefixSize], []byte(synopsisTag))
 		}

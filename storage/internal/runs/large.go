@@ -52,7 +52,7 @@ func (c Config) planLarge(all []candidate, mergeable []int) (jobs [][]int) {
 		}
 		groups[class] = append(groups[class], i)
 		weights[class] += all[i].weight()
-		if len(groups[class]) == c.MergeFanIn || weights[class] >= c.Final {
+		if len(groups[class]) == cmp.Or(c.LargeFanIn, c.MergeFanIn) || weights[class] >= c.Final {
 			jobs = append(jobs, groups[class])
 			groups[class], weights[class] = nil, 0
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -53,6 +54,18 @@ func (s *Store) SumLeaf(l record.Leaf, budget int) (Sum, Effort, error) {
 	return r.sum, r.effort, err
 }
 
+// IsSealing reports whether the store is idle, and a running seal has rows of a leaf of a window. The seal
+// stores their sum, so SumLeaf would hash them in vain. Under writes a seal may always be running, and a
+// caller that waited for none would starve. IsSealing does no I/O.
+func (s *Store) IsSealing(l record.Leaf) bool {
+	lower, upper := l.Bounds()
+	rows := newQuery(Span{Lower: lower, Upper: upper})
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	idle := time.Since(s.written) >= s.cfg.IdleAfter
+	return idle && slices.ContainsFunc(s.list(), func(src *source) bool { return src.kind != run && src.job != nil && src.mayHave(&rows) })
+}
+
 // leafReader is one call of SumLeaf.
 type leafReader struct {
 	store *Store
@@ -84,7 +97,7 @@ func (r *leafReader) begin() (err error) {
 		case isInput && bytes.Compare(rows.Upper, j.next) <= 0: // the output has these rows
 		case isInput && bytes.Compare(rows.Lower, j.next) < 0:
 			return ErrInJob
-		case src.kind == generation:
+		case src.kind != run:
 			r.generations = append(r.generations, src)
 		case j != nil && !isInput && r.addPending(&j.sums):
 		default:
@@ -168,7 +181,7 @@ func (r *leafReader) addRows(sources []*source, ordinary bool, limit int, tooMuc
 		return err
 	}
 	span := r.leaf.span()
-	it := r.store.newIter(root, sources, ordinary, IterOptions{Lower: span.Lower, Upper: span.Upper})
+	it := r.all.derive(root, sources, ordinary, IterOptions{Lower: span.Lower, Upper: span.Upper})
 	limit += r.effort.Bytes
 	for ok := it.First(); ok && err == nil; ok = it.NextPrefix() {
 		var value []byte
@@ -179,7 +192,7 @@ func (r *leafReader) addRows(sources []*source, ordinary bool, limit int, tooMuc
 		r.effort.Bytes += len(it.Key()) + len(value)
 		err = tooMuch
 		if r.effort.Bytes <= limit {
-			err = r.hasher.add(&r.sum, it.Key(), value)
+			err = r.hasher.add(&r.sum, it.Key(), value, nil)
 		}
 	}
 	return cmp.Or(err, it.Close())

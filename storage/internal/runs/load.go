@@ -14,7 +14,8 @@ import (
 const assumedRatio = 4
 
 // load finds the sources, oldest first. Damage does not fail it: what cannot be read of a source
-// is assumed to be there, so that reads meet the damage and report it.
+// is assumed to be there, so that reads meet the damage and report it. With an error, found has
+// the sources that may hold logs.
 func (s *Store) load() (found []*source, err error) {
 	prefixes, err := s.findPrefixes()
 	if err != nil {
@@ -22,10 +23,14 @@ func (s *Store) load() (found []*source, err error) {
 	}
 	for _, prefix := range prefixes {
 		src := newSource(kind(prefix[1]), binary.BigEndian.Uint32([]byte(prefix[2:])))
-		if err := s.describe(src); err != nil {
-			return nil, err
-		}
 		found = append(found, src)
+		err := s.describe(src)
+		if err == nil && src.kind == logged {
+			err = s.loadLogged(src)
+		}
+		if err != nil {
+			return found, err
+		}
 	}
 	slices.SortFunc(found, func(a, b *source) int { return cmp.Compare(a.id, b.id) })
 	return found, nil
@@ -105,7 +110,7 @@ func (s *Store) describe(src *source) error {
 }
 
 func (s *Store) readSummary(src *source) (sum summary, ok bool, err error) {
-	if src.kind != run {
+	if src.kind == generation {
 		return sum, false, nil
 	}
 	value, closer, err := s.db.Get(src.key([]byte(summaryTag)))

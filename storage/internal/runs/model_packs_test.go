@@ -86,7 +86,7 @@ func (r *trial) betweenPieces() {
 	case 0:
 		r.locked(r.noteCrash)
 	case 1:
-		r.job()
+		r.job(false)
 		r.store.writing = func() {}
 	case 2:
 		r.read()

@@ -19,6 +19,7 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
 	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
 // counterKey is an ordinary key that every batch sets to its number.
@@ -46,12 +47,26 @@ type trial struct {
 	synopsesAt int
 	described  bool // that step has come
 	census     *synopsisCensus
+	// logAt is the step until which generations are written as by release 0.5.
+	logAt   int
+	logging bool // that step has come
+	logs    *logCensus
+	old     *oldReader
 
 	mu      sync.Mutex // guards the fields below, which Pebble's goroutines use too
 	chance  *rand.Rand
 	armed   bool
 	synced  int // batches that must survive a crash
 	crashes []crash
+}
+
+// logCensus counts what the trials have done to logged generations.
+type logCensus struct{ pointers, inline, replayed, removals, overflows int }
+
+// oldReader is an iterator that stays open while the store changes.
+type oldReader struct {
+	iter  *Iter
+	shows model
 }
 
 // crash is what was durable before some operation on the disk.
@@ -141,7 +156,7 @@ func (r *trial) stage(b *Batch, removals bool) error {
 		}
 		r.now.merge(key, value)
 		r.arrived[string(key)] = r.marks.Load()
-		return b.Merge(key, value, record.Latest(value))
+		return r.merge(b, key, value, !removals && n%8 > 0)
 	case n > 6:
 		key = r.storedKey()
 		delete(r.now, string(key))
@@ -156,13 +171,21 @@ func (r *trial) stage(b *Batch, removals bool) error {
 	return b.DeleteRange(s.Lower, s.Upper)
 }
 
+func (r *trial) merge(b *Batch, key, value []byte, mayLog bool) error {
+	if mayLog && b.MayLog() {
+		b.Log(key, value, record.Latest(value))
+		return nil
+	}
+	return b.Merge(key, value, record.Latest(value))
+}
+
 // stageDense writes enough of one partition for a pack that merges can copy.
 func (r *trial) stageDense(b *Batch) {
 	for i := range 4 {
 		key, value := rowKey(1, 3, 0, r.clock+i), fragment(1, int64(r.clock), bytes.Repeat([]byte{byte(i)}, 5<<10))
 		r.now.merge(key, value)
 		r.arrived[string(key)] = r.marks.Load()
-		must(r.t, b.Merge(key, value, record.Latest(value)))
+		must(r.t, r.merge(b, key, value, true))
 	}
 }
 
@@ -185,8 +208,8 @@ func (r *trial) batch(removals bool, durability *pebble.WriteOptions) {
 	}
 }
 
-// job runs a job, amid which rows are removed and read, and which may be interrupted.
-func (r *trial) job() {
+// job runs a job or the evictor, amid which rows are removed and read, and which may be interrupted.
+func (r *trial) job(evictor bool) {
 	ctx, cancel := context.WithCancel(r.t.Context())
 	defer cancel()
 	busy := r.random.IntN(2) == 0
@@ -204,8 +227,50 @@ func (r *trial) job() {
 			r.batch(true, pebble.NoSync)
 		}
 	}
-	if _, err := r.store.step(ctx, r.random.IntN(10) == 0); !errors.Is(err, context.Canceled) {
+	var err error
+	if evictor {
+		_, err = r.store.tend(ctx)
+	} else {
+		_, err = r.store.step(ctx, r.random.IntN(10) == 0)
+	}
+	if !errors.Is(err, context.Canceled) {
 		must(r.t, err)
+	}
+}
+
+// readOld checks that a reader still shows its moment, whatever was evicted, sealed or recycled since.
+func (r *trial) readOld() {
+	r.closeOld()
+	r.old = &oldReader{r.store.iter(IterOptions{}), maps.Clone(r.now)}
+}
+
+func (r *trial) closeOld() {
+	if r.old != nil {
+		r.old.shows.check(r.t, r.old.iter, Span{}, r.random.IntN(2) == 0)
+		must(r.t, r.old.iter.Close())
+		r.old = nil
+	}
+}
+
+// countLogged adds the present logged generations of a store to the census.
+func (r *trial) countLogged(s *testStore) {
+	for _, g := range s.list() {
+		replay := rowlog.Replay{}
+		if g.isBuffered() {
+			must(r.t, s.readCommitKeys(g, &replay))
+		}
+		if g.inherited {
+			r.logs.replayed += len(replay.Commits)
+			r.logs.removals += len(replay.Removed)
+		}
+		must(r.t, s.eachBlock(g.rows(), func(_ *source, block *rowlog.Block) (bool, error) {
+			if block.Location(0) == (rowlog.Location{}) {
+				r.logs.inline++
+			} else {
+				r.logs.pointers++
+			}
+			return true, nil
+		}))
 	}
 }
 
@@ -281,6 +346,10 @@ func (r *trial) recovered(s *testStore, synced int) (batch int) {
 	if batch < synced {
 		r.t.Fatalf("a crash went back to batch %d, though %d was synced", batch, synced)
 	}
+	if lost := s.LostLogs(); len(lost) > 0 {
+		r.t.Fatalf("a crash passes for damage in %s", lost)
+	}
+	r.countLogged(s)
 	s.check(r.history[batch])
 	s.checkStoredSums()
 	s.checkSynopses()
@@ -313,11 +382,16 @@ func (r *trial) keepSynopses() {
 	if r.described {
 		r.store.KeepSynopses([]uint32{1})
 	}
+	if r.logging {
+		r.store.LogRows()
+	}
 }
 
 func (r *trial) close() {
 	r.locked(func() { r.armed = false })
+	r.closeOld()
 	stats := r.store.Stats()
+	r.logs.overflows += int(stats.UnloggedRows)
 	r.totals.SealedRows += stats.SealedRows
 	r.totals.MergedRows += stats.MergedRows
 	r.copied += r.store.CopiedRows()
@@ -338,20 +412,26 @@ func (r *trial) run(steps int) {
 			r.store.Extend()
 		}
 		r.described = step >= r.synopsesAt
+		r.logging = step >= r.logAt
 		r.keepSynopses()
+		if r.logging && r.random.IntN(5) == 0 {
+			r.job(true)
+		}
 		switch n := r.random.IntN(100); {
 		case n < 8:
 			r.batch(true, pebble.Sync)
 		case n < 60:
 			r.batch(n < 25, pebble.NoSync)
 		case n < 80:
-			r.job()
+			r.job(false)
 		case n < 81:
 			r.cut()
 		case n < 85:
 			r.readRecent()
 		case n < 88:
 			r.receive()
+		case n < 91:
+			r.readOld()
 		default:
 			r.read()
 		}
@@ -380,6 +460,7 @@ func TestModel(t *testing.T) {
 	var totals Stats
 	var sums sumChecks
 	var census synopsisCensus
+	var logs logCensus
 	var copied int64
 	var pieces int
 	for seed := range seeds {
@@ -387,7 +468,7 @@ func TestModel(t *testing.T) {
 			r := &trial{
 				t: t, random: rand.New(rand.NewPCG(seed, 1)), chance: rand.New(rand.NewPCG(seed, 2)),
 				now: model{}, arrived: map[string]uint64{}, totals: &totals, sums: &sums, extendAt: int(seed%2) * 50,
-				census: &census, synopsesAt: int(seed%2) * 70,
+				census: &census, synopsesAt: int(seed%2) * 70, logs: &logs, logAt: int(seed%2) * 100,
 			}
 			r.run(150)
 			copied += r.copied
@@ -399,6 +480,9 @@ func TestModel(t *testing.T) {
 	}
 	if totals.SealedRows == 0 || totals.MergedRows == 0 || totals.Conflicts == 0 || sums.unread == 0 || sums.inJobs == 0 || copied == 0 || pieces == 0 {
 		t.Errorf("the trials were too tame: %+v, %+v, %d copied rows, %d received pieces", totals, sums, copied, pieces)
+	}
+	if min(logs.pointers, logs.inline, logs.replayed, logs.removals, logs.overflows) == 0 {
+		t.Errorf("the trials were too tame for logged generations: %+v", logs)
 	}
 	if census.described == 0 || census.gaps == 0 {
 		t.Errorf("the trials were too tame for synopses: %+v", census)

@@ -17,8 +17,12 @@ func (c Config) Overridden() (Config, error) {
 	if text == "" {
 		return c, nil
 	}
+	before := c
 	if err := json.Unmarshal([]byte(text), &c); err != nil {
 		return c, fmt.Errorf("storage: read $%s: %w", overrideVariable, err)
+	}
+	if c.Buffer == before.Buffer { // both kinds of generation shrink alike, also for a binary without Buffer
+		c.Buffer = int64(float64(c.Buffer) * float64(c.Generation) / float64(before.Generation))
 	}
 	return c, nil
 }

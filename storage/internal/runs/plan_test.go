@@ -65,6 +65,42 @@ func TestRowsAreMergedTwiceAtMost(t *testing.T) {
 	}
 }
 
+// Wide seals end in runs of the same size, and a read meets about as many runs on the way there.
+func TestWideSealsPackARowOnceLess(t *testing.T) {
+	plain := NewConfig(8<<20, 2)
+	wide, ok := plain.Widened()
+	if _, again := NewConfig(20<<20, 2).Widened(); !ok || again {
+		t.Fatalf("memtables of 8 MiB get wide seals: %v, and those of 20 MiB: %v", ok, again)
+	}
+	plainPackings, plainRuns := ingest(plain, 400<<30)
+	packings, runs := ingest(wide, 400<<30)
+	if packings > 3 || plainPackings < 3.8 || runs > 1.1*plainRuns {
+		t.Errorf("%.2f packings and %.1f runs, against %.2f and %.1f", packings, runs, plainPackings, plainRuns)
+	}
+}
+
+// ingest runs all jobs for so many bytes, and returns how often a row was packed, and the mean number of runs.
+func ingest(c Config, size int64) (packings, runs float64) {
+	var sources []candidate
+	var rewritten int64
+	steps := size / c.sealSize()
+	for range steps {
+		rewritten += c.sealSize()
+		sources = append(sources, candidate{kind: run, size: c.sealSize()})
+		for jobs := c.plan(sources, false); len(jobs) > 0; jobs = c.plan(sources, false) {
+			output := candidate{kind: run}
+			for _, i := range slices.Backward(jobs[0]) {
+				output.size += sources[i].size
+				sources = slices.Delete(sources, i, i+1)
+			}
+			rewritten += output.size
+			sources = append(sources, output)
+		}
+		runs += float64(len(sources)) / float64(steps)
+	}
+	return float64(rewritten) / float64(size), runs
+}
+
 // TestJobsRunAtFullSpeedBeforeTheStoreIsBehind, and give way while one job of a kind is enough.
 func TestJobsRunAtFullSpeedBeforeTheStoreIsBehind(t *testing.T) {
 	c := NewConfig(8<<20, 2)

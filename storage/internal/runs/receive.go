@@ -78,7 +78,7 @@ func (r *Reception) Add(encoded []byte, see func(key, suffix, value []byte) erro
 		key, value := r.pack.Key(i), r.values[start:end]
 		suffix, _ := suffixOf(key)
 		p.rows.add(key, suffix, value, record.Latest(value))
-		p.sumRow(key, value)
+		p.sumRow(key, value, nil)
 		if err := p.job.filters.add(key); err != nil {
 			return 0, err
 		}

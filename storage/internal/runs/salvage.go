@@ -113,7 +113,7 @@ type salvaged struct {
 	empty  bool // the span must show nothing, and its deleted rows, which may be gigabytes, are not read
 	tables []*tableWriter
 	size   int    // of the last table
-	last   []byte // in a run: the logical key of the last pack
+	last   []byte // the logical key of the last pack or pointer block
 }
 
 // copy writes the merge of what the files can show of a span.
@@ -130,7 +130,7 @@ func (o *salvaged) copy(ctx context.Context, span PhysicalSpan) error {
 		return err
 	}
 	defer pin.Close() // without the pack before the span, only that overlap goes unnoticed
-	if InRun(span.Lower) && pin.Last() && bytes.HasPrefix(pin.Key(), span.Lower[:prefixSize]) {
+	if (InRun(span.Lower) || isPointerBlock(span.Lower)) && pin.Last() && bytes.HasPrefix(pin.Key(), span.Lower[:prefixSize]) {
 		o.last = bytes.Clone(Logical(pin.Key()))
 	}
 	readers := make([]*levelReader, len(levels))
@@ -172,6 +172,13 @@ func (o *salvaged) add(key []byte, operands [][]byte) error {
 		}
 		o.last = Logical(key)
 	}
+	if g := o.store.sourceOf(PhysicalSpan{Lower: key}); isPointerBlock(key) && g != nil && !o.whole {
+		last, rest, err := salvagePointers(g, Logical(key), value, o.last)
+		if last == nil || err != nil {
+			return err
+		}
+		key, value, o.last = g.key(last), rest, last
+	}
 	if o.size >= pieceFileMax {
 		if err := cmp.Or(o.tables[len(o.tables)-1].close(), o.store.env.DiskFull()); err != nil {
 			return err
@@ -206,22 +213,15 @@ func (s *Store) merge(key []byte, operands [][]byte) ([]byte, error) {
 
 // install replaces the span by the files.
 func (o *salvaged) install(span PhysicalSpan) error {
-	db, keys := o.store.db, pebble.KeyRange{Start: span.Lower, End: span.Upper}
 	if len(o.tables) == 0 {
-		return db.Excise(context.Background(), keys)
+		return o.store.excise([]PhysicalSpan{span})
 	}
-	var paths []string
 	for _, t := range o.tables {
 		if err := t.close(); err != nil {
 			return err
 		}
-		paths = append(paths, t.path)
 	}
-	_, err := db.IngestAndExcise(context.Background(), paths, nil, nil, keys)
-	for _, t := range o.tables {
-		t.ingested = err == nil
-	}
-	return err
+	return o.store.ingestInPlaceOf(span, o.tables...)
 }
 
 func (o *salvaged) discard() {

@@ -24,13 +24,13 @@ func (s *Store) noteSearched(rows int) {
 	var waiting []*source
 	var unsealed volume
 	for _, src := range s.list() {
-		if src.kind == generation && src.job == nil && !src.early {
+		if src.kind != run && src.job == nil && !src.early {
 			waiting = append(waiting, src)
 			unsealed.add(src.volume)
 		}
 	}
 	if unsealed.raw < s.cfg.EarlyBytes {
-		s.searched = 0 // the least budget has as many unsealed rows, so these walks prove nothing
+		s.searched = 0 // so few rows are no reason for a small run
 		return
 	}
 	s.searched += int64(rows)
@@ -41,5 +41,6 @@ func (s *Store) noteSearched(rows int) {
 		g.early = true
 	}
 	s.open, s.searched = nil, 0
+	s.closeLogged()
 	conc.Signal(s.wake)
 }

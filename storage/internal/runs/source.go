@@ -19,6 +19,7 @@ type source struct {
 	inherited bool
 	// described says that the store kept synopses when the run was begun.
 	described bool
+	logged    *loggedState // of a logged generation
 
 	// extents are sorted by window, and only ever widen. nil: the source may have any row.
 	extents    atomic.Pointer[[]*extent]
@@ -46,7 +47,7 @@ type source struct {
 type volume struct {
 	rows   int64
 	raw    int64 // bytes of keys and values, with rowOverhead
-	packed int64 // bytes of packs
+	packed int64 // bytes of packs, or of pointer blocks
 	fast   int64 // of those, the bytes in the fast codec
 }
 
@@ -74,8 +75,14 @@ type extent struct {
 func newSource(k kind, id uint32) *source {
 	s := &source{kind: k, id: id, prefix: sourcePrefix(k, id)}
 	s.extents.Store(new([]*extent))
+	if k == logged {
+		s.logged = new(loggedState)
+	}
 	return s
 }
+
+// hasBlocks reports whether each key of a source stands for the rows since the key before, in one leaf.
+func (s *source) hasBlocks() bool { return s.kind == run || (s.kind == logged && !s.isBuffered()) }
 
 // key returns the physical form of a logical key.
 func (s *source) key(logical []byte) []byte { return slices.Concat(s.prefix, logical) }

@@ -13,10 +13,12 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/dunlindb/dunlin/internal/conc/elastic"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
-// Env is what a Store uses of the engine around it. One that only reads needs none of it.
+// Env is what a Store uses of the engine around it. One that only reads needs Logs and Charge.
 type Env struct {
 	FS      vfs.FS
 	Dir     string                // of the database; files wait there to be ingested
@@ -25,18 +27,30 @@ type Env struct {
 	Merger  *pebble.Merger        // of the database
 	Logger  *slog.Logger
 	Barrier *Barrier // that hears of the compactions of the database
+	// Logs is the file system of the database. The Store ends the Keeper's first hold.
+	Logs *logfile.Keeper
+	// Charge accounts for the memory of buffers.
+	Charge rowlog.Charge
+	// Damaged hears of each read of a logged row that has met damage. It must not block, and may be nil.
+	Damaged func(error)
+	// Flushed hears that a log and all before it are flushed, although they may be kept. It may be nil.
+	Flushed func(log uint64) error
 	// Arrival returns a mark at or after the arrival of all committed rows.
 	Arrival func() uint64
 	// Stopped returns the fatal error after which nothing may be written.
 	Stopped func() error
 	// DiskFull returns an error while jobs must not take more space.
 	DiskFull func() error
+	// NoRoomToFree is DiskFull for work that frees more than it writes.
+	NoRoomToFree func() error
 	// Room returns how many bytes can be written before the disk is full.
 	Room func() int64
 	// Wrote hears of the bytes that jobs write.
 	Wrote func(bytes int)
 	// Worker returns the Worker with which a job gives way to requests; nil: jobs do not.
 	Worker func() *elastic.Worker
+	// UrgentWorker is the same for work that is always behind.
+	UrgentWorker func() *elastic.Worker
 }
 
 // Store is the sources in a database. It is safe for concurrent use.
@@ -48,13 +62,19 @@ type Store struct {
 	copied atomic.Int64 // see CopiedRows
 
 	sources     atomic.Pointer[[]*source] // replaced under mu; older ones first
+	moment      atomic.Pointer[moment]    // replaced under mu
 	sealing     atomic.Bool
+	logging     atomic.Bool
 	extended    atomic.Bool
 	eventTables atomic.Pointer[[]uint32] // see KeepSynopses
 	temps       atomic.Uint64            // temporary files so far
 	flushes     atomic.Uint64            // calls of NoteFlush
 	room        atomic.Int64             // Env.Room, when a worker last asked
+	full        atomic.Bool              // Env.DiskFull, likewise
 	wake        chan struct{}            // one slot: there may be a job
+	wakeEvictor chan struct{}            // one slot
+	locator     rowlog.Locator           // belongs to the evictor
+	lostLogs    []uint64                 // see LostLogs
 	stop        context.CancelFunc
 	workers     sync.WaitGroup
 
@@ -66,19 +86,30 @@ type Store struct {
 
 	mu       sync.Mutex // guards the fields below, and some of each source
 	lastID   uint32
-	open     *source   // the generation that takes writes; nil until one needs it
+	open     *source   // the keyed generation that takes writes; nil until one needs it
 	written  time.Time // when rows were last written
 	searched int64     // unsealed rows that searches have walked: see noteSearched
 	failing  bool      // the last job ended with an error other than damage
 	backfill backfill
 	stats    Stats // the counters
+
+	openLogged *source        // is to logged generations what open is to keyed ones
+	spare      *rowlog.Buffer // that nobody reads any more, for the next one
+	dropSpares bool           // see FreeLogs
+	epochs     []*epoch       // that are over, and may have readers
+	retired    []retired
 }
 
-// Open finds the sources of a database.
+// Open finds the sources of a database. Close must follow.
 func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
 	s := &Store{db: db, cfg: cfg, env: env, opened: time.Now(), wake: make(chan struct{}, 1), editLock: make(chan struct{}, 1), stop: func() {}}
+	s.wakeEvictor = make(chan struct{}, 1)
+	s.locator = rowlog.Locator{Keeper: env.Logs, LeastBytes: cfg.Buffer / leastLogShare}
+	s.moment.Store(&moment{epoch: new(epoch)})
 	found, err := s.load()
+	s.sources.Store(&found)
 	if err != nil {
+		s.Close()
 		return nil, err
 	}
 	for _, src := range found {
@@ -87,7 +118,6 @@ func Open(db *pebble.DB, cfg Config, env Env) (*Store, error) {
 	if len(found) > 0 {
 		s.lastID = found[len(found)-1].id
 	}
-	s.sources.Store(&found)
 	return s, nil
 }
 
@@ -143,6 +173,9 @@ func (s *Store) unlist(src *source) {
 	defer s.mu.Unlock()
 	all := slices.DeleteFunc(slices.Clone(s.list()), func(o *source) bool { return o == src })
 	s.sources.Store(&all)
+	if src.kind == logged {
+		s.retire(src, func() { closeLogs(src.logged.evicted.Load().logs) }, nil)
+	}
 }
 
 // restartReaders makes each NewIter that is under way begin again.

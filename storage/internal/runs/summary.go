@@ -2,7 +2,7 @@ package runs
 
 import "encoding/binary"
 
-// summary is what a run stores of itself, once it is complete.
+// summary is what a run or an evicted generation stores of itself, once it is complete.
 type summary struct {
 	volume
 	arrival   uint64
@@ -17,11 +17,15 @@ const (
 	summaryDescribed = 3 // the same fields, of a run that was written with synopses
 )
 
-// summarize describes a run that was written by this process. Store.mu is held.
+// summarize describes a run or a logged generation that this process has written. Store.mu is held.
 func (s *source) summarize() summary {
 	sum := summary{volume: s.volume, arrival: s.arrival.Load(), described: s.described}
 	for _, e := range *s.extents.Load() {
-		sum.windows = append(sum.windows, boundsOfRanges([windowSize]byte(e.window.Lower), *e.times.Load(), e.newest.Load()))
+		times := timeRanges{{e.least.Load(), e.greatest.Load()}}
+		if s.kind == run {
+			times = *e.times.Load()
+		}
+		sum.windows = append(sum.windows, boundsOfRanges([windowSize]byte(e.window.Lower), times, e.newest.Load()))
 	}
 	return sum
 }

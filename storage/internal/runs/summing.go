@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs/pack"
 )
 
@@ -102,18 +103,18 @@ func (p *piece) beginSum(leaf leafKey) leafSum {
 	return l
 }
 
-// sumRow takes each row that goes into a pack, unless the job is a merge.
-func (p *piece) sumRow(key, value []byte) {
+// sumRow takes each row that goes into a pack, unless the job is a merge. decoded is as for hasher.add.
+func (p *piece) sumRow(key, value []byte, decoded *record.Row) {
 	if p.job.merges() {
 		return
 	}
-	if l := p.sumOf(key); l != nil {
-		p.hash(l, &l.sum, key, value)
+	if l := p.sumOf(key); l != nil && p.job.sums.hasher.add(&l.sum, key, value, decoded) != nil {
+		l.void = true // reads report the row
 	}
 }
 
 func (p *piece) hash(l *leafSum, to *Sum, key, value []byte) {
-	if p.job.sums.hasher.add(to, key, value) != nil {
+	if p.job.sums.hasher.add(to, key, value, nil) != nil {
 		l.void = true // reads report the row
 	}
 }
@@ -139,7 +140,7 @@ func (p *piece) sumUnited(key []byte, fragments [][]byte, merged []byte) {
 // sumIterated is sumRow and sumUnited for the row at an iterator. packed is nil if it goes into no pack.
 func (p *piece) sumIterated(it *Iter, packed []byte) error {
 	if packed != nil {
-		p.sumRow(it.Key(), packed)
+		p.sumRow(it.Key(), packed, p.job.writer.LastRow())
 	}
 	if !p.job.merges() || packed != nil && !it.Scattered() || !Sealable(it.Key()) {
 		return nil

@@ -53,8 +53,8 @@ type hasher struct {
 	ready bool
 }
 
-// add fails for a fragment that cannot be decoded.
-func (h *hasher) add(to *Sum, key, fragment []byte) error {
+// add fails for a fragment that cannot be decoded. decoded is the fragment's row, or nil; add may change it.
+func (h *hasher) add(to *Sum, key, fragment []byte, decoded *record.Row) (err error) {
 	c := &h.canon
 	if !h.ready {
 		h.ready = true
@@ -64,7 +64,13 @@ func (h *hasher) add(to *Sum, key, fragment []byte) error {
 		_ = c.SetHead(nil) // which cannot fail
 	}
 	c.Oldest, c.Expires, c.Columns = to.Oldest, to.Expires, to.Columns
-	digest, counts, err := c.Row(key, nil, fragment)
+	var digest record.Digest
+	var counts bool
+	if decoded != nil {
+		digest, counts = c.DecodedRow(key, nil, fragment, decoded)
+	} else {
+		digest, counts, err = c.Row(key, nil, fragment)
+	}
 	if counts {
 		to.Add(digest)
 	}

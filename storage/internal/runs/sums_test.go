@@ -32,7 +32,7 @@ func (m model) sums(t testing.TB) map[record.Leaf]*Sum {
 		if all[leaf] == nil {
 			all[leaf] = new(emptySum())
 		}
-		must(t, h.add(all[leaf], []byte(key), value))
+		must(t, h.add(all[leaf], []byte(key), value, nil))
 	}
 	return all
 }
@@ -66,7 +66,7 @@ func (s *testStore) checkStoredSums() {
 		must(s.t, decodePack(&p, iter))
 		for i := range p.Len() {
 			value, err := p.Value(i)
-			must(s.t, errors.Join(err, h.add(found[key], p.Key(i), value)))
+			must(s.t, errors.Join(err, h.add(found[key], p.Key(i), value, nil)))
 		}
 	}
 }

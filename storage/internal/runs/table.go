@@ -32,13 +32,14 @@ func IsPiece(name string) bool { return strings.HasSuffix(name, pieceSuffix) }
 
 // tableWriter writes a table file to be ingested. The file is made for the first key.
 type tableWriter struct {
-	store     *Store
-	path      string
-	blockSize int
-	writer    *sstable.Writer // nil before the first key, and after close
-	created   bool
-	ingested  bool
-	err       error // a table that lacks a key must not be completed
+	store      *Store
+	path       string
+	blockSize  int
+	compressed bool
+	writer     *sstable.Writer // nil before the first key, and after close
+	created    bool
+	ingested   bool
+	err        error // a table that lacks a key must not be completed
 }
 
 func (s *Store) newTable(suffix string) *tableWriter {
@@ -67,7 +68,9 @@ func (t *tableWriter) create() error {
 	file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: writeBackBytes})
 	options := t.store.env.Table
 	options.BlockSize = t.blockSize
-	options.Compression = sstable.NoCompression
+	if !t.compressed {
+		options.Compression = sstable.NoCompression
+	}
 	options.FilterPolicy = nil
 	options.Comparer = withExactIndex(options.Comparer)
 	t.writer = sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)
@@ -96,6 +99,18 @@ func (t *tableWriter) close() error {
 
 // ingest makes closed files a durable part of the database, all or none. They must not overlap.
 func (s *Store) ingest(tables ...*tableWriter) error {
+	return ingestWith(tables, func(paths []string) error { return s.db.Ingest(context.Background(), paths) })
+}
+
+// ingestInPlaceOf is ingest, and removes all other keys of a span in the same step. Some table must have a key.
+func (s *Store) ingestInPlaceOf(span PhysicalSpan, tables ...*tableWriter) error {
+	return ingestWith(tables, func(paths []string) error {
+		_, err := s.db.IngestAndExcise(context.Background(), paths, nil, nil, pebble.KeyRange{Start: span.Lower, End: span.Upper})
+		return err
+	})
+}
+
+func ingestWith(tables []*tableWriter, ingest func(paths []string) error) error {
 	var paths []string
 	for _, t := range tables {
 		if t.created {
@@ -105,7 +120,7 @@ func (s *Store) ingest(tables ...*tableWriter) error {
 	if len(paths) == 0 {
 		return nil
 	}
-	err := s.db.Ingest(context.Background(), paths)
+	err := ingest(paths)
 	for _, t := range tables {
 		t.ingested = err == nil
 	}

@@ -58,7 +58,7 @@ type watchedFS struct {
 // Open is vfs.FS's.
 func (f watchedFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(path, options...)
-	if err != nil || !isTable(path) {
+	if err != nil || !(isTable(path) || isLog(path)) {
 		return file, err
 	}
 	return &table{File: file, path: path, watch: f.watch}, nil
@@ -68,6 +68,9 @@ func (f watchedFS) Open(path string, options ...vfs.OpenOption) (vfs.File, error
 func (f watchedFS) Unwrap() vfs.FS { return f.FS }
 
 func isTable(path string) bool { return filepath.Ext(path) == ".sst" }
+
+// isLog is true of the logs that unsealed rows are read from. A start reads a log with Read, which is not watched.
+func isLog(path string) bool { return filepath.Ext(path) == ".log" }
 
 type table struct {
 	vfs.File

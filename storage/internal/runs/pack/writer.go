@@ -142,6 +142,15 @@ func (w *Writer) LastKey() []byte {
 // LastLatest returns the record.Latest of the last row of the open pack, and at least 0.
 func (w *Writer) LastLatest() int64 { return w.rows[len(w.rows)-1].latest }
 
+// LastRow returns the row that Add has just decoded, or nil if the pack keeps its value whole. The caller may
+// change the row, which is valid until the next call of any other method.
+func (w *Writer) LastRow() *record.Row {
+	if w.entry.isRaw() {
+		return nil
+	}
+	return &w.codec.row
+}
+
 // Reset drops the rows added.
 func (w *Writer) Reset() { w.drop(len(w.rows)) }
 

@@ -43,7 +43,7 @@ func TestCaughtUpTailLooksOnlyAtNewRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := mustOpen(t, testConfig(), vfs.NewMem())
 		defer e.Close()
-		succeed(t, e.ExtendRuns())
+		logRows(t, e)
 		now := time.Now().UnixMicro()
 		stage(t, e, func(b *Batch) {
 			for n := range 300 {
@@ -53,7 +53,7 @@ func TestCaughtUpTailLooksOnlyAtNewRows(t *testing.T) {
 		q := ChangesRequest{Ranges: token.AllRanges(), Prefix: []byte("orders/"), Appended: true, MaxRows: 100, MaxLooked: 1000}
 		q.After, q.To = now, now+1
 		if _, looked := readSlice(t, e, q); looked < 300 {
-			t.Fatalf("the first poll has looked at %d rows, so the others do not test the journal", looked)
+			t.Fatalf("the first poll has looked at %d rows, so the others show nothing", looked)
 		}
 		for n := range 5 {
 			q.After, q.To = q.To, q.To+1
@@ -65,14 +65,14 @@ func TestCaughtUpTailLooksOnlyAtNewRows(t *testing.T) {
 	})
 }
 
-// TestJournalAgreesWithTheStore reads each slice twice: as a tail does, and by a walk that skips nothing.
-func TestJournalAgreesWithTheStore(t *testing.T) {
+// TestTailsSkipNoRow reads each slice twice: as a tail does, and by a walk that skips nothing.
+func TestTailsSkipNoRow(t *testing.T) {
 	for seed := range uint64(4) {
 		synctest.Test(t, func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 2))
 			e := mustOpen(t, testConfig(), vfs.NewMem())
 			defer e.Close()
-			succeed(t, e.ExtendRuns())
+			logRows(t, e)
 			stream := func() string { return fmt.Sprint("s", random.IntN(30)) }
 			now, saved := time.Now().UnixMicro(), 0
 			for step := range 400 {
@@ -116,7 +116,7 @@ func TestJournalAgreesWithTheStore(t *testing.T) {
 	}
 }
 
-// TestTailSeesReceivedPacks: their rows pass no committer, and so are not in the journal.
+// TestTailSeesReceivedPacks: their rows pass no committer.
 func TestTailSeesReceivedPacks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		source, e := mustOpen(t, testConfig(), vfs.NewMem()), mustOpen(t, testConfig(), vfs.NewMem())

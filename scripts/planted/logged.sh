@@ -1,0 +1,82 @@
+# shellcheck shell=bash
+# Unsealed rows in the write-ahead log (ADR 88).
+
+plant 'logged: Pebble may recycle a log that has rows' \
+  --test ./storage TestLoggedRowsAreWrittenOnceBeforeTheirSeal \
+  --edit storage/internal/logfile/keeper.go 's/return k.open\[number\] > 0 || /return /'
+
+plant 'logged: a buffer does not hold its logs' \
+  --test ./storage/internal/runs TestModel \
+  --edit storage/internal/logfile/keeper.go 's/return floor <= number })/return floor == 0 })/'
+
+plant 'logged: a commit is acknowledged without being logged' \
+  --test ./storage TestLoggedRowsOutliveCrashes \
+  --edit storage/internal/runs/logged.go 's/b.batch.LogData(g.buffer.Encode(b.commit), nil)/b.batch.LogData(g.buffer.Encode(b.commit)[:0], nil)/'
+
+plant 'logged: a start forgets a removal' \
+  --test ./storage TestLoggedRowsOutliveCrashes \
+  --edit storage/internal/runs/rowlog/replay.go 's/b.restore(c, r.Removed, visit)/b.restore(c, nil, visit)/'
+
+plant 'logged: a start does not sync the logs that it replays' \
+  --test ./storage TestPowerLossAfterAKillLosesNoReplayedRow \
+  --edit storage/logged.go 's/errors.Join(file.Sync(), file.Close())/errors.Join(file.Close())/'
+
+plant 'logged: a start does not miss a damaged commit' \
+  --test ./storage TestDamagedLogOfABufferNeedsAnOperator \
+  --edit storage/internal/runs/rowlog/replay.go 's/whole = !r.Unlisted && len(found) == len(r.Commits)/whole = !r.Unlisted/'
+
+plant 'logged: a row is read without its checksum' \
+  --test ./storage TestDamagedLoggedRowCostsOnlyItsRange \
+  --edit storage/internal/runs/rowlog/block.go 's/if crc32.Checksum(entry, castagnoli) != p.checksum/if false/'
+
+plant 'logged: a read error of a log is no damage' \
+  --test ./storage TestUnreadableLoggedRowMayComeBack \
+  --edit storage/internal/sectors/fs.go 's/isTable(path) || isLog(path)/isTable(path)/'
+
+plant 'logged: the repair of a row drops its whole block' \
+  --test ./storage TestDamagedLoggedRowCostsOnlyItsRange \
+  --edit storage/internal/runs/logged_damage.go 's/return err == nil && bytes.Compare(rowKey, last) > 0/return false \&\& bytes.Compare(rowKey, last) > 0/'
+
+plant 'logged: an erasure does not have the rows sealed' \
+  --test ./storage TestWipeOfLoggedRows \
+  --edit storage/internal/runs/logged.go '/^\t\t\tsrc.early = true$/d'
+
+plant 'logged: a full disk seals nothing' \
+  --test ./storage TestWipeOfLoggedRows \
+  --edit storage/internal/runs/job.go 's/len(j.inputs) == 1 && j.inputs\[0\].kind == logged/false/'
+
+plant 'logged: dropped rows wait for the next full seal' \
+  --test ./storage TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle \
+  --edit storage/internal/runs/edit.go 's/s.cfg.RemovedAfter > 0/s.cfg.RemovedAfter < 0/'
+
+plant 'logged: a rescue stops at a damaged row' \
+  --test ./storage TestWorkspaceReadsLoggedRows \
+  --edit storage/internal/runs/logged_damage.go '/state.lost = lost/d'
+
+plant 'logged: anti-entropy skips the rows that arrived with its mark' \
+  --test ./storage/internal/runs TestModel \
+  --edit storage/internal/runs/rowlog/buffer.go 's/b.arrivals\[i\].mark >= mark/b.arrivals[i].mark > mark/'
+
+plant 'logged: a tail walks the whole buffer' \
+  --test ./storage TestCaughtUpTailLooksOnlyAtNewRows \
+  --edit storage/internal/runs/logged_child.go 's/from = g.view.WrittenAfter(it.query.after)/from = 0/'
+
+plant 'logged: a pointer has the time of an older commit' \
+  --test ./storage TestTailsSkipNoRow \
+  --edit storage/internal/runs/rowlog/evict.go 's/e.view.commits\[commit\].newest/e.view.commits[0].newest/'
+
+plant "logged: a row is shown after its partition's header" \
+  --test ./storage TestReadersSeeWholeBatchesInOrder \
+  --edit storage/logged.go 's/slices.BinarySearch(keyed, t); found/slices.BinarySearch(keyed, t); found \&\& !runs.MayLog(r.key, r.value)/'
+
+plant 'logged: a reader sees half of a removal' \
+  --test ./storage TestReadersSeeWholeBatchesInOrder \
+  --edit storage/internal/runs/iter.go 's/ && m.agreesWith(root)//'
+
+plant 'logged: a buffer is not charged to the budget again' \
+  --test ./storage/internal/runs TestModel \
+  --edit storage/internal/runs/rowlog/buffer.go 's/next.charged, next.releases = b.charged, b.releases/next.charged = b.charged/'
+
+plant 'logged: a node does not wait for the feature level' \
+  --test ./replica TestFormatFollowsTheFeatureLevel \
+  --edit replica/adopt.go 's/level >= schema.FeatureLoggedRows/level >= schema.FeatureLoggedRows-1/'

@@ -1,0 +1,306 @@
+package runs
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/replication/bulk"
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
+)
+
+// This file writes to logged generations (ADR 88). Such a generation goes through these states:
+//
+//	open      commits go to its buffer and to Pebble's log
+//	closed    it waits for its last writer, and then for the evictor
+//	evicted   its pointer blocks are in Pebble, and its buffer is freed; only now may a job take it
+//	dropped   a seal has its rows, and its logs are freed
+
+// loggedState is what only a logged generation has.
+type loggedState struct {
+	firstEpoch uint64 // no reader of an earlier one knows the generation
+	// evicted is set under Store.editLock, before any reader looks for pointer blocks.
+	evicted atomic.Pointer[evicted]
+	// damaged is the logical key of a pointer block of which a row could not be read; nil: none is known.
+	damaged    atomic.Pointer[[]byte]
+	unreported atomic.Bool // a job has met that damage, and nobody else knows
+
+	// Store.mu guards the fields below.
+	firstLog uint64    // it needs no earlier log
+	flushes  uint64    // Store.flushes when it was opened
+	sealAt   time.Time // see Config.RemovedAfter; zero: no row was removed
+
+	// The fields below belong to the evictor.
+	lastLog uint64          // no commit is in a later log
+	flushed <-chan struct{} // of the flush that has closed that log
+}
+
+// evicted is what readers need beside the pointer blocks. It never changes.
+type evicted struct {
+	logs  []*logfile.Held
+	times *rowlog.Times            // nil: unknown
+	lost  map[rowlog.Location]bool // see SkipDamagedRows
+}
+
+const (
+	// buffersMax is one that takes writes, and one that is being evicted.
+	buffersMax = 2
+	// commitMax is the room in a buffer beyond Config.Buffer, for the commit that fills it.
+	commitMax = 2 << 20
+	// indexShare limits the index of a buffer, as a divisor of its size. Only rows that are tiny, or are
+	// spread over hundreds of windows, reach that.
+	indexShare, indexMin = 4, 1 << 20
+	// commitWindowsMax keeps a single commit from taking a large part of that limit.
+	commitWindowsMax = 32
+	// bufferFlushesMax closes a buffer that fills slowly while other tables are busy: it holds all their logs.
+	bufferFlushesMax = 4
+)
+
+// LogRows lets batches write to logged generations from now on. Only directory format 7 may have these.
+func (s *Store) LogRows() {
+	s.Extend()
+	s.logging.Store(true)
+}
+
+// LogsRows reports whether LogRows was called.
+func (s *Store) LogsRows() bool { return s.logging.Load() }
+
+// MayLog reports whether Batch.Log takes a row.
+func MayLog(key, value []byte) bool { return len(value) <= bulk.Threshold && Sealable(key) }
+
+var commits = sync.Pool{New: func() any { return new(rowlog.Commit) }}
+
+// MayLog reports whether Log may be called. A removal is in order only among Pebble's keys.
+func (b *Batch) MayLog() bool { return len(b.removed) == 0 && b.store.LogsRows() }
+
+// Log is Merge for a row that readers may see a moment after the batch's other keys. The row is durable
+// with those keys, and visible before Apply returns. Its bytes must not change until then, and no removal
+// may follow in the batch.
+func (b *Batch) Log(key, value []byte, latest int64) {
+	if b.commit == nil {
+		b.commit = commits.Get().(*rowlog.Commit)
+	}
+	b.commit.Add(rowlog.Row{Key: key, Value: value, Latest: latest})
+}
+
+// Logged returns how many rows were given to Log, and the bytes that they add to Pebble's log.
+func (b *Batch) Logged() (rows, bytes int) {
+	if b.commit == nil {
+		return 0, 0
+	}
+	return len(b.commit.Rows()), b.commit.Size()
+}
+
+// applyLogged is Apply for a batch with logged rows. ok is false if no buffer has room for these. They
+// have then become keys of the batch, which is not applied yet.
+func (b *Batch) applyLogged(apply func(*pebble.Batch) error) (ok bool, err error) {
+	s := b.store
+	g, firstLog, ok := s.reserve(b.commit, tallyOf(b.commit))
+	if !ok {
+		for _, row := range b.commit.Rows() {
+			if err := b.Merge(row.Key, row.Value, row.Latest); err != nil {
+				return false, err
+			}
+		}
+		return false, nil
+	}
+
+	applied := false
+	defer func() { s.publish(g, b.commit, applied) }() // also when a fatal error ends the goroutine inside Pebble
+	if err := s.env.Barrier.restore(b.batch); err != nil {
+		return true, err
+	}
+	if err := b.batch.Set(g.source.numbered(commitTag, b.commit.Offset()), binary.AppendUvarint(nil, firstLog), nil); err != nil {
+		return true, err
+	}
+	if err := b.batch.LogData(g.buffer.Encode(b.commit), nil); err != nil {
+		return true, err
+	}
+	err = apply(b.batch)
+	applied = err == nil
+	return true, err
+}
+
+// tallyOf sums up a commit with each of its windows once. It stops if there are too many.
+func tallyOf(c *rowlog.Commit) *tally {
+	t := new(tally)
+	for _, row := range c.Rows() {
+		last := len(t.windows) - 1
+		if last > 0 && t.windows[last].window != [windowSize]byte(row.Key) { // addUnsealed looks only at the last one
+			if i := slices.IndexFunc(t.windows, func(b bounds) bool { return b.window == [windowSize]byte(row.Key) }); i >= 0 {
+				t.windows[i], t.windows[last] = t.windows[last], t.windows[i]
+			}
+		}
+		suffix, _ := suffixOf(row.Key)
+		t.addUnsealed(row.Key, suffix, row.Value, row.Latest)
+		if len(t.windows) > commitWindowsMax {
+			break
+		}
+	}
+	return t
+}
+
+// numbered returns the physical key of a commit or a removal.
+func (s *source) numbered(tag string, offset uint32) []byte {
+	key := make([]byte, 0, prefixSize+len(tag)+4)
+	return binary.BigEndian.AppendUint32(append(append(key, s.prefix...), tag...), offset)
+}
+
+// reserve gives a commit its place in the open buffer, and accounts for its rows. If ok, publish must follow.
+func (s *Store) reserve(c *rowlog.Commit, rows *tally) (g buffered, firstLog uint64, ok bool) {
+	if int64(c.Size()) > s.cfg.Buffer+commitMax || len(rows.windows) > commitWindowsMax {
+		return g, 0, false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for s.openLogged == nil || !s.moment.Load().find(s.openLogged).buffer.Reserve(c) {
+		s.closeLogged()
+		if !s.createLogged() {
+			s.stats.UnloggedRows += rows.rows
+			return g, 0, false
+		}
+	}
+	g = *s.moment.Load().find(s.openLogged)
+	g.source.writers++
+	s.account(g.source, rows)
+	if size, index := g.buffer.Size(); size >= s.cfg.Buffer || index >= max(s.cfg.Buffer/indexShare, indexMin) {
+		s.closeLogged()
+	}
+	return g, g.source.logged.firstLog, true
+}
+
+// createLogged opens a logged generation, and reports whether there was memory for it. mu is held.
+func (s *Store) createLogged() bool {
+	if len(s.moment.Load().buffers) >= buffersMax {
+		return false
+	}
+	buffer, err := s.newBuffer(s.lastID + 1)
+	if err != nil {
+		return false // Pebble's memtable may have room all the same
+	}
+	g := s.create(logged)
+	g.logged.firstEpoch, g.logged.firstLog, g.logged.flushes = s.moment.Load().epoch.number, s.env.Logs.HoldNew(), s.flushes.Load()
+	s.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
+	s.openLogged = g
+	return true
+}
+
+// newBuffer needs mu.
+func (s *Store) newBuffer(generation uint32) (*rowlog.Buffer, error) {
+	spare := s.spare
+	if spare == nil {
+		return rowlog.NewBuffer(generation, int(s.cfg.Buffer+commitMax), s.env.Charge)
+	}
+	s.spare = nil
+	return spare.Reuse(generation), nil
+}
+
+// replaceSpare keeps a buffer that nobody reads any more, or nil, and frees the one before.
+func (s *Store) replaceSpare(next *rowlog.Buffer) {
+	s.mu.Lock()
+	if len(s.moment.Load().buffers) < buffersMax || next == nil {
+		s.spare, next = next, s.spare
+	}
+	s.mu.Unlock()
+	if next != nil {
+		next.Free()
+	}
+}
+
+// closeLogged ends the writes to the open logged generation, if there is one. mu is held.
+func (s *Store) closeLogged() {
+	if s.openLogged != nil {
+		s.openLogged = nil
+		conc.Signal(s.wakeEvictor)
+	}
+}
+
+// publish shows a commit to readers, if its batch was applied.
+func (s *Store) publish(g buffered, c *rowlog.Commit, applied bool) {
+	if applied {
+		g.buffer.Publish(c)
+	} else {
+		g.buffer.Skip(c)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.advance(nil)
+	mark := s.env.Arrival() // after the rows have become visible, so that a later mark may skip them
+	g.buffer.NoteArrival(s.moment.Load().find(g.source).view, mark)
+	g.source.arrival.Store(mark)
+	g.source.writers--
+	if g.source != s.openLogged && g.source.writers == 0 {
+		conc.Signal(s.wakeEvictor)
+	}
+}
+
+// isBuffered reports whether a source is a logged generation that is not evicted yet.
+func (s *source) isBuffered() bool { return s.kind == logged && s.logged.evicted.Load() == nil }
+
+// isEarly reports whether a generation is to be sealed without waiting for others. mu is held.
+func (s *Store) isEarly(g *source, now time.Time) bool {
+	if g.kind != logged {
+		return g.early
+	}
+	hasRemovedRows := !g.logged.sealAt.IsZero() && !now.Before(g.logged.sealAt)
+	return g.early || hasRemovedRows || s.full.Load() // a full disk needs the room of its logs
+}
+
+// FreeLogs has all generations sealed that need a log up to a number, and the spare logs deleted. It does
+// not wait. damaged says that one of those generations cannot be sealed before its repair.
+func (s *Store) FreeLogs(last uint64) (damaged bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, src := range s.list() {
+		if src.kind == logged && src.logged.firstLog <= last {
+			src.early = true
+			damaged = damaged || time.Now().Before(src.retryAt)
+		}
+	}
+	s.dropSpares = true
+	conc.Signal(s.wake)
+	conc.Signal(s.wakeEvictor)
+	return damaged
+}
+
+// firstOf returns the least number of some logs, or a number above all.
+func firstOf(logs []*logfile.Held) uint64 {
+	first := uint64(math.MaxUint64)
+	for _, log := range logs {
+		first = min(first, log.Number)
+	}
+	return first
+}
+
+func closeLogs(logs []*logfile.Held) {
+	for _, log := range logs {
+		log.Close()
+	}
+}
+
+// BufferedBytes returns the bytes that buffers have of a table or a window, given the prefix of its keys.
+func (s *Store) BufferedBytes(prefix []byte) (total uint64) {
+	for _, g := range s.moment.Load().buffers {
+		total += uint64(g.view.Bytes(prefix))
+	}
+	return total
+}
+
+// LoggedRows estimates the rows in logged generations.
+func (s *Store) LoggedRows() (rows uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, src := range s.list() {
+		if src.kind == logged {
+			rows += uint64(src.volume.rows)
+		}
+	}
+	return rows
+}

@@ -1,0 +1,141 @@
+package runs
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io/fs"
+	"math"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/storage/internal/logfile"
+	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
+)
+
+// loadLogged gives a logged generation that was found its logs, or makes its buffer again. describe has run.
+func (s *Store) loadLogged(g *source) error {
+	g.early = true // as a keyed generation is, so that restarts do not pile up small ones
+	encoded, closer, err := s.db.Get(g.key([]byte(evictedTag)))
+	switch {
+	case err == nil:
+		times, logs := decodeEvicted(encoded)
+		return cmp.Or(closer.Close(), s.loadEvicted(g, times, logs))
+	case errors.Is(err, pebble.ErrNotFound) && !g.unsummarized, pebble.IsCorruptionError(err):
+		return s.loadEvicted(g, nil, nil)
+	case !errors.Is(err, pebble.ErrNotFound):
+		return err
+	case s.isEmpty(g):
+		return s.replay(g)
+	}
+	return s.loadEvicted(g, nil, nil) // a rescue has left out its damaged summary
+}
+
+// loadEvicted opens a generation's logs. Without times these are unknown, and may be any.
+func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (err error) {
+	if times == nil {
+		if numbers, err = s.env.Logs.Numbers(0); err != nil {
+			return err
+		}
+	}
+	state := &evicted{times: times}
+	g.logged.evicted.Store(state)
+	for _, number := range numbers {
+		log, err := s.env.Logs.OpenLog(number)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // a read of its rows reports damage
+		}
+		if err != nil {
+			return err
+		}
+		state.logs = append(state.logs, log)
+	}
+	g.logged.firstLog = firstOf(state.logs)
+	g.size = max(g.size, g.volume.raw) // its logs stay whole until it is sealed
+	return nil
+}
+
+// replay makes the buffer of a generation that an earlier process has not evicted. The generation stays closed.
+func (s *Store) replay(g *source) error {
+	r := rowlog.Replay{Generation: g.id}
+	if err := s.readCommitKeys(g, &r); pebble.IsCorruptionError(err) {
+		r.Unlisted, r.FirstLog = true, 0
+	} else if err != nil {
+		return err
+	}
+	var rows tally
+	buffer, suspect, whole, err := r.Buffer(s.env.Logs, s.env.Charge, func(row rowlog.Row) {
+		suffix, _ := suffixOf(row.Key)
+		rows.addUnsealed(row.Key, suffix, row.Value, row.Latest)
+	})
+	if err != nil {
+		return err
+	}
+	if !whole {
+		s.lostLogs = append(s.lostLogs, suspect)
+	}
+	g.widen(rows.windows)
+	g.volume, g.size, g.unsummarized = rows.volume, rows.raw, false
+	g.logged.firstLog = r.FirstLog
+	s.env.Logs.HoldFrom(r.FirstLog)
+	s.advance(func(m *moment) { m.buffers = append(m.buffers, buffered{source: g, buffer: buffer}) })
+	return nil
+}
+
+// readCommitKeys reads which commits and removals Pebble has recovered of a buffered generation.
+func (s *Store) readCommitKeys(g *source, r *rowlog.Replay) error {
+	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: g.key([]byte(commitTag)), UpperBound: nextPrefix(g.prefix)})
+	if err != nil {
+		return err
+	}
+	r.FirstLog = math.MaxUint64 // if there is no commit
+	for ok := iter.First(); ok && err == nil; ok = iter.Next() {
+		var value []byte
+		if value, err = iter.ValueAndErr(); err == nil && !addCommitKey(r, Logical(iter.Key()), value) {
+			err = pebble.ErrCorruption
+		}
+	}
+	return cmp.Or(err, iter.Close())
+}
+
+// addCommitKey reports whether it could decode a key of a commit or of a removal.
+func addCommitKey(r *rowlog.Replay, key, value []byte) (ok bool) {
+	if len(key) != len(commitTag)+4 {
+		return false
+	}
+	if string(key[:len(removalTag)]) == removalTag {
+		r.Removed, ok = rowlog.AppendRemoved(r.Removed, value)
+		return ok
+	}
+	firstLog, size := binary.Uvarint(value)
+	r.FirstLog = firstLog
+	r.Commits = append(r.Commits, binary.BigEndian.Uint32(key[len(commitTag):]))
+	return size > 0
+}
+
+// LostLogs names the logs in which Open has missed rows of a buffered generation. Any leaf may lack rows
+// then, or have rows that were removed. The evidence stays until Start.
+func (s *Store) LostLogs() (names []string) {
+	for _, number := range s.lostLogs {
+		names = append(names, logfile.Name(number))
+	}
+	return slices.Compact(names)
+}
+
+// Close frees the buffers and closes the logs. It follows Stop, and the Close of every Iter and Batch.
+// The logs stay held, since Pebble may still be deleting files.
+func (s *Store) Close() {
+	s.env.Logs.HoldFrom(0)
+	s.freeRetired()
+	s.replaceSpare(nil)
+	for _, g := range s.moment.Load().buffers {
+		g.buffer.Free()
+	}
+	for _, src := range s.list() {
+		if src.kind == logged && !src.isBuffered() {
+			closeLogs(src.logged.evicted.Load().logs)
+		}
+	}
+	s.moment.Store(&moment{epoch: new(epoch)})
+}

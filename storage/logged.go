@@ -1,0 +1,170 @@
+package storage
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/storage/internal/runs"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// This file is the engine's part in leaving unsealed rows in the write-ahead log (ADR 88).
+
+// LogRows has the rows of windowed tables stay in the write-ahead log until they are sealed, also after
+// a restart. It follows KeepSynopses. It raises the directory's format for good, since release 0.5
+// would delete those logs.
+func (e *Engine) LogRows() error {
+	if e.runs.LogsRows() {
+		return nil
+	}
+	if !e.runs.KeepsSynopses() {
+		return errors.New("storage: LogRows must follow KeepSynopses")
+	}
+	if err := e.facts.Set(keyFormat, binary.AppendUvarint(nil, formatVersion)); err != nil {
+		return err
+	}
+	e.runs.LogRows()
+	return nil
+}
+
+// logRows takes those rows out of a complete batch that need not be keys of Pebble.
+//
+// Readers see logged rows a moment after the batch's keys. So a partition's rows go the same way: if
+// one needs a key, all get keys. For example, a mutation deletes a partition and inserts a row. No
+// reader may find the partition empty.
+func (b *Batch) logRows() {
+	if !b.keys.MayLog() {
+		return
+	}
+	var keyed []token.Token
+	for _, r := range b.rows {
+		// A key that is written often must be one of Pebble's, where hotKeys can collapse it.
+		if !runs.MayLog(r.key, r.value) || b.counter.isRepeated(r.key) {
+			t, _ := record.KeyToken(r.key)
+			keyed = append(keyed, t)
+		}
+	}
+	if len(keyed) == len(b.rows) {
+		return
+	}
+	slices.Sort(keyed)
+	b.rows = slices.DeleteFunc(b.rows, func(r entry) bool {
+		t, _ := record.KeyToken(r.key)
+		if _, found := slices.BinarySearch(keyed, t); found {
+			return false
+		}
+		b.keys.Log(r.key, r.value, b.inspect(r))
+		return true
+	})
+}
+
+// keyFlushedLog has the number of a log that is flushed, for a rescue that has no manifest to tell it. The
+// key sorts before keyRowStore, where no Cut reaches.
+const keyFlushedLog = "\x00\x00\x00\x00storage/flushed"
+
+func (e *Engine) noteFlushedLog(number uint64) error {
+	return e.rows.Set([]byte(keyFlushedLog), binary.AppendUvarint(nil, number), pebble.NoSync)
+}
+
+// syncLiveLogs precedes the recovery of the row store. After a kill, the end of a log may be only in
+// the page cache. Pebble makes the keys durable that it replays, but the rows stay where they are.
+func (e *Engine) syncLiveLogs() error {
+	if e.format < formatVersion {
+		return nil
+	}
+	dir := filepath.Join(e.cfg.Dir, rowsDir)
+	names, err := liveLogs(e.env.FS, dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		file, err := e.env.FS.Open(filepath.Join(dir, name))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(file.Sync(), file.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkBufferedLogs is checkDataLogs for the logs that Pebble has flushed, but that had rows of a buffer.
+// Only the open row store can tell which those are. A refusal leaves the evidence for the next start.
+func (e *Engine) checkBufferedLogs() error {
+	accepted, err := e.acceptedLogs()
+	if err != nil {
+		return err
+	}
+	var lost []string
+	var refusal error
+	for _, file := range e.runs.LostLogs() {
+		name := path.Join(rowsDir, file)
+		if slices.Contains(accepted, name) {
+			continue
+		}
+		lost = append(lost, name)
+		if refusal == nil && !slices.Contains(e.env.AcceptDamagedLogs, name) {
+			refusal = e.openError(rowsDir, lostRowsError(file))
+		}
+	}
+	if refusal != nil {
+		return &DamagedLogsError{Logs: lost, cause: refusal}
+	}
+	accepted = append(accepted, lost...)
+	e.warnOfNeedlessFlags(accepted)
+	if len(lost) == 0 {
+		return nil
+	}
+	return e.recordAccepted(accepted)
+}
+
+func lostRowsError(log string) error {
+	return fmt.Errorf("%w: cannot recover the newest rows, which begin in %s: a log, or the table file that lists their commits, is damaged or missing", ErrCorrupt, log)
+}
+
+// evictionAtStopMax limits the time that a stop spends on eviction, since a failing flush never ends.
+const evictionAtStopMax = 10 * time.Second
+
+// evictAtStop is the last write of an engine. If it fails, the next start replays the buffers.
+func (e *Engine) evictAtStop() {
+	if m := e.rows.Metrics(); m.MemTable.Count >= memtableStop-1 || m.Levels[0].Sublevels >= shedFrom {
+		return // Pebble would hold up the flush, with no limit
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), evictionAtStopMax)
+	defer cancel()
+	done := make(chan struct{})
+	go func() { // a fatal error would end the caller's goroutine
+		defer close(done)
+		if err := e.runs.EvictAll(ctx); err != nil && e.stopped() == nil {
+			e.env.Logger.Warn("storage: the next start has to replay the unsealed rows", "error", err)
+		}
+	}()
+	<-done
+}
+
+// noteDamagedRow hears that a read of a logged row has met damage.
+func (e *Engine) noteDamagedRow(err error) {
+	e.countDamage(err)
+	e.env.Logger.Warn("storage: damaged data on disk", "file", "a log of "+rowsDir, "error", err)
+}
+
+// damagedRows is FindDamage for the rows that the pointer blocks of a part point to.
+func (e *Engine) damagedRows(ctx context.Context, part runs.Part, key []byte) (all []*Damage, err error) {
+	found, err := e.runs.DamagedRows(ctx, part, key)
+	for _, rows := range found {
+		d := e.describeDamage(rows.PhysicalSpan)
+		d.Unreadable = d.Unreadable || errors.Is(rows.Err, ErrUnreadable)
+		all = append(all, d)
+	}
+	return all, err
+}
