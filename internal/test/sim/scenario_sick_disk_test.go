@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/netip"
 	"regexp"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -103,10 +104,11 @@ func (o *outage) holdUp(machine int, hangs func(disk.Op) bool) (reached *atomic.
 	return reached, sync.OnceFunc(func() { close(resumed) })
 }
 
-// slowDown makes each sync of a machine's logs take some time.
+// slowDown makes each sync of a machine's open logs take some time.
 func (o *outage) slowDown(machine int, sync time.Duration) {
 	o.c.Disk(machine).Inject(func(op disk.Op) error {
-		if syncsOf(".log")(op) {
+		// Pebble closes a log under a mutex, and virtual time stands still while a writer waits for that.
+		if syncsOf(".log")(op) && !strings.Contains(string(debug.Stack()), "rotateWAL") {
 			time.Sleep(sync)
 		}
 		return nil

@@ -34,7 +34,7 @@ func (d *Disk) MakeUnreadable(path string, offset int) error {
 func (d *Disk) MakeTextUnreadable(dir string, text []byte) (paths []string) {
 	for _, f := range d.Files(dir) {
 		at := bytes.LastIndex(f.Content, text)
-		if at >= 0 && isTable(f.Path) && d.MakeUnreadable(f.Path, at) == nil {
+		if at >= 0 && strings.HasSuffix(f.Path, ".sst") && d.MakeUnreadable(f.Path, at) == nil {
 			paths = append(paths, f.Path)
 		}
 	}
@@ -66,12 +66,15 @@ func (d *Disk) canRead(path string, offset int64, length int) bool {
 	return !d.allSectorsBad
 }
 
-func isTable(path string) bool { return strings.HasSuffix(path, ".sst") }
+// hasRows reports the files that a running node reads: tables, and the logs of unsealed rows.
+func hasRows(path string) bool {
+	return strings.HasSuffix(path, ".sst") || strings.HasSuffix(path, ".log")
+}
 
 // Open opens a file for reading. An injector cannot stand in for it, since an Op has no length.
 func (f fileSystem) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 	file, err := f.FS.Open(path, options...)
-	if err != nil || !isTable(path) {
+	if err != nil || !hasRows(path) {
 		return file, err
 	}
 	return &tableFile{File: file, path: path, disk: f.disk}, nil

@@ -78,6 +78,10 @@ func (w *world) flipBit() {
 	if m == nil {
 		return
 	}
+	if w.extra.IntN(3) == 0 {
+		w.damageLoggedRows(m)
+		return
+	}
 	if files := w.rowFiles(m); w.chance(3) && len(files) > 0 {
 		m.hidden = true
 		w.damageOrWearOut(m, w.drawFile(files))
@@ -152,26 +156,30 @@ func (w *world) damageBit(m *machine, f disk.File, bit int) map[string]bool {
 
 // excuseDamage tells the model what damage to a file may cost, and returns the file's markers.
 func (w *world) excuseDamage(m *machine, f disk.File) map[string]bool {
-	held := markersIn(w.allMarkers(), f)
+	held := markersIn(w.allMarkers(), append(w.logsBehind(m, f), f)...)
+	kept := isStoreLog(f) && hasFile(w.keptLogs(m), f)
 	w.note("%s has %d values", f.Path, len(held))
 	first := !m.damaged
 	m.damaged = true
 	m.troubles.flipped = append(m.troubles.flipped, f.Path)
 	m.troubles.scrub = scrubWatch{since: time.Now()}
 	flip := vitalFlip{path: f.Path}
-	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log")) }
+	harm := func() { w.harm(m, held, strings.HasSuffix(f.Path, ".log") && !kept) }
+	if kept { // it may also have had rows of a buffer, for which a start after a crash refuses it
+		flip.accepted = func() { w.harm(m, held, true) }
+	}
 	switch {
 	case hasOnlySynopses(f): // they are derived from packs, so their loss excuses no missing value
 		w.happened("flipped bit in synopses")
 		held = nil
-	case m.stoppedCleanly && isStoreLog(f): // the node must refuse to start, or have everything
+	case m.stoppedCleanly && isStoreLog(f) && !kept: // the node must refuse to start, or have everything
 		flip.accepted = harm
-	case w.settings.Replicas == 1 && isRowFile(f):
+	case w.settings.Replicas == 1 && (isRowFile(f) || kept):
 		m.doubted = append(m.doubted, harm) // a sole replica drops nothing by itself
 	default:
 		harm()
 	}
-	if isVital(f) {
+	if isVital(f) && !(kept && m.stoppedCleanly) {
 		m.vital = append(m.vital, flip)
 	}
 	if first {

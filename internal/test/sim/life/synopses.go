@@ -17,9 +17,20 @@ func isSynopsisKey(key []byte) bool {
 
 // hasOnlySynopses reports whether a file is an intact table file with synopses, and with no other key or deletion.
 func hasOnlySynopses(f disk.File) bool {
-	if !isRowFile(f) {
-		return false
-	}
+	synopses, others := 0, 0
+	intact := isRowFile(f) && eachEntry(f, func(key, _ []byte, isSet bool) {
+		if isSet && isSynopsisKey(key) {
+			synopses++
+		} else {
+			others++
+		}
+	})
+	return intact && synopses > 0 && others == 0
+}
+
+// eachEntry visits the keys of a table file, and one nil key if the file has range deletions. It reports
+// whether the file is intact.
+func eachEntry(f disk.File, visit func(key, value []byte, isSet bool)) bool {
 	schema := colblk.DefaultKeySchema(pebble.DefaultComparer, 16)
 	reader, err := sstable.NewMemReader(f.Content, sstable.ReaderOptions{
 		KeySchemas: sstable.MakeKeySchemas(&schema), Mergers: map[string]*pebble.Merger{"dunlin.lww.v1": nil},
@@ -33,14 +44,17 @@ func hasOnlySynopses(f disk.File) bool {
 		return false
 	}
 	defer iter.Close()
-	keys := 0
 	for kv := iter.First(); kv != nil; kv = iter.Next() {
-		if !isSynopsisKey(kv.K.UserKey) || kv.Kind() != pebble.InternalKeyKindSet {
+		value, _, err := kv.Value(nil)
+		if err != nil {
 			return false
 		}
-		keys++
+		visit(kv.K.UserKey, value, kv.Kind() == pebble.InternalKeyKindSet)
 	}
-	return keys > 0 && iter.Error() == nil && !reader.Attributes.Has(sstable.AttributeRangeDels)
+	if reader.Attributes.Has(sstable.AttributeRangeDels) {
+		visit(nil, nil, false)
+	}
+	return iter.Error() == nil
 }
 
 // missingSynopses asks how many runs of the cluster lack synopses. With POST, the members also rewrite them.
