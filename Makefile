@@ -353,7 +353,7 @@ bench-inline: build ## server CPU for a small SELECT that runs inline, and for o
 	$(GO) run -C scripts/compare ./inline $(ARGS)
 
 .PHONY: bench-deployment
-bench-deployment: build ## bytes between nodes, many committers, a slow replica, a budget of 8 GiB, and (as root) a network with delays: BASELINE=binary ARGS=-h
+bench-deployment: build ## bytes between nodes, many committers, a slow replica, a budget of 8 GiB, an event's whole life, and (as root) a network with delays: BASELINE=binary ARGS=-h
 	$(GO) build -C scripts/compare -o ../../bin/deployment ./deployment
 	bin/deployment $(if $(BASELINE),-baseline $(BASELINE)) $(ARGS)
 

@@ -35,11 +35,15 @@ var (
 )
 
 func batchBody(number int64) (body []byte, lines int) {
-	logs := eventgen.Scattered(1)
+	body = appendBatch(nil, eventgen.Scattered(1), number)
+	return body, len(body)
+}
+
+func appendBatch(body []byte, logs eventgen.Logs, number int64) []byte {
 	for i := range int64(batchEvents) {
 		body = logs.AppendLine(body, number*batchEvents+i, time.Now())
 	}
-	return body, len(body)
+	return body
 }
 
 const (

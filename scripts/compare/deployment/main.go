@@ -1,5 +1,5 @@
 // Deployment measures the costs that a small machine hides: the bytes between nodes, the
-// committers of many cores, a replica that falls behind, and a large memory budget.
+// committers of many cores, a replica that falls behind, a large memory budget, and the work that follows a write.
 package main
 
 import (
@@ -27,6 +27,7 @@ type options struct {
 	events int64
 
 	network networkOptions
+	life    lifeOptions
 }
 
 var parts = map[string]func(context.Context, *options) error{
@@ -34,6 +35,7 @@ var parts = map[string]func(context.Context, *options) error{
 	"committers": measureCommitters,
 	"overload":   measureOverload,
 	"budget":     measureBudget,
+	"life":       measureLife,
 
 	"network-zones": measureZones,
 	"network-far":   measureFar,
@@ -65,6 +67,11 @@ func parseOptions() (*options, error) {
 	flag.DurationVar(&o.network.turn, "network-turn", 1500*time.Millisecond, "length of a measurement of writes across a network")
 	flag.Int64Var(&o.network.stored, "network-stored", 400_000, "events that network-far stores before its join; its other steps use a part of that number")
 	flag.StringVar(&o.network.steps, "network-steps", farSteps, "what network-far measures after its join")
+	flag.Int64Var(&o.life.events, "life-events", 1_200_000, "events that life writes")
+	flag.IntVar(&o.life.nodes, "life-nodes", 3, "nodes of life: 1 or 3")
+	flag.Float64Var(&o.life.rate, "life-rate", 0, "events a second of life; 0 is the top rate")
+	flag.StringVar(&o.life.budgets, "life-budgets", "160MiB,auto", "memory budgets of life")
+	flag.StringVar(&o.life.streams, "life-streams", "100000,2000", "over how many streams life writes")
 	names := flag.String("parts", all, "what to measure")
 	flag.Parse()
 	if o.rounds < 1 || o.events < pushLines || flag.NArg() > 0 {

@@ -77,6 +77,18 @@ func (o *options) profileRepeated(ctx context.Context, c *cluster, kind string, 
 	return o.keepProfile(p, c.title+" "+kind)
 }
 
+// maybeProfile runs work, and saves its profile if the options ask for that.
+func (o *options) maybeProfile(ctx context.Context, nodes *servers.Dunlin, title string, work func() error) error {
+	if o.profiles == "" {
+		return work()
+	}
+	p, err := profileDuring(ctx, nodes, work)
+	if err != nil {
+		return err
+	}
+	return o.keepProfile(p, title)
+}
+
 // keepProfile saves a profile, if the options ask for that.
 func (o *options) keepProfile(p *profile.Profile, title string) error {
 	if o.profiles == "" {
