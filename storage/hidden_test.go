@@ -56,6 +56,7 @@ func damageDeletedRows(t *testing.T, l *layered, spared string) {
 	if compact() == nil {
 		t.Fatal("no compaction has met the damage")
 	}
+	synctest.Wait() // for Pebble's background work, which may meet the damage too
 	_, err = e.RetryUnreadable(t.Context())
 	succeed(t, err)
 	tables, err = tablesIn(e.rows, name)
