@@ -403,6 +403,9 @@ func (e *Engine) Committers() int { return len(e.committers) }
 
 // Submit queues an item for a committer and does not wait. The errors are
 // ErrOverloaded and ErrClosed; then Done is not called.
+//
+// The item may write rows only in the committer's own ranges: see CommitterOf. That committer
+// replaces a frequently written key by its merge, and would overwrite another committer's write.
 func (e *Engine) Submit(committer int, it Item) error {
 	return e.committers[committer].submit(it, !isEssential(it))
 }

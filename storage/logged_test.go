@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -508,17 +509,28 @@ func TestReadersSeeWholeBatchesInOrder(t *testing.T) {
 	var writers, readers sync.WaitGroup
 	var ended atomic.Bool
 	for committer := range e.Committers() {
-		s := orderedStream{t: t, e: e, name: fmt.Appendf(nil, "stream-%d", committer)}
+		s := orderedStream{t: t, e: e, name: streamOf(e, committer)}
 		writers.Go(func() { s.write(committer, rounds) })
 		readers.Go(func() {
 			for !ended.Load() && !t.Failed() {
 				s.read()
+				runtime.Gosched() // with few cores, the readers would starve the committers
 			}
 		})
 	}
 	writers.Wait()
 	ended.Store(true)
 	readers.Wait()
+}
+
+// streamOf names a stream in a range of a committer.
+func streamOf(e *Engine, committer int) []byte {
+	for n := 0; ; n++ {
+		name := fmt.Appendf(nil, "stream-%d", n)
+		if e.CommitterOf(token.Of(name).Range()) == committer {
+			return name
+		}
+	}
 }
 
 type orderedStream struct {

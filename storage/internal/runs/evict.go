@@ -88,7 +88,9 @@ func (s *Store) nextEviction() (_ buffered, ok bool) {
 // EvictAll evicts all buffers, so that the next start has nothing to replay, and damage to their logs costs
 // only a repair. It follows Stop and the last write.
 func (s *Store) EvictAll(ctx context.Context) error {
-	s.count(func(*Stats) { s.closeLogged() })
+	s.mu.Lock()
+	s.closeLogged()
+	s.mu.Unlock()
 	for g, ok := s.nextEviction(); ok; g, ok = s.nextEviction() {
 		if err := s.evict(ctx, g); err != nil {
 			return err
