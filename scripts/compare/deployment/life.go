@@ -4,8 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/dunlindb/dunlin/internal/test/eventgen"
@@ -18,7 +18,7 @@ type lifeOptions struct {
 	events  int64
 	nodes   int
 	rate    float64
-	budgets string
+	length  time.Duration
 	streams string
 }
 
@@ -28,17 +28,17 @@ var lifeStreams = map[string]eventgen.Logs{"100000": eventgen.Scattered(1), "200
 type lifeCost struct {
 	servers.Usage
 	events, stored float64
-	writing        time.Duration
+	writing, p99   time.Duration
 }
 
 // measureLife gives the cost of an event until it is sealed, merged, has its synopsis and is verified.
 // The clusters run one after the other, since a pause between two turns would have the rows sealed.
 func measureLife(ctx context.Context, o *options) error {
-	fmt.Printf("\n%d log events in batches of %d, on %d nodes:\n\n", o.life.events, batchEvents, o.life.nodes)
-	fmt.Println("| streams | budget | binary | CPU for an event, µs | bytes that a replica writes | and keeps | events a second | peak memory, MiB |")
-	fmt.Println("|---|---|---|---|---|---|---|---|")
+	fmt.Printf("\nLog events in batches of %d, on %d nodes:\n\n", batchEvents, o.life.nodes)
+	fmt.Println("| streams | budget | binary | events | CPU for an event, µs | bytes that a replica writes | and keeps | events a second | p99 of a batch, ms | peak memory, MiB |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|---|")
 	for streams := range strings.SplitSeq(o.life.streams, ",") {
-		for budget := range strings.SplitSeq(o.life.budgets, ",") {
+		for budget := range strings.SplitSeq(o.budgets, ",") {
 			if err := compareLives(ctx, o, streams, budget); err != nil {
 				return fmt.Errorf("%s streams at %s: %w", streams, budget, err)
 			}
@@ -53,7 +53,7 @@ func compareLives(ctx context.Context, o *options, streams, budget string) error
 		return errors.New("-life-streams: give 100000 or 2000")
 	}
 	flags := []string{"--memory-budget=" + budget, fmt.Sprint("--replication-factor=", o.life.nodes)}
-	var figures [][5]float64
+	var figures [][7]float64
 	for _, v := range []variant{{"baseline", o.baseline, o.life.nodes, flags}, {"this", o.dunlin, o.life.nodes, flags}} {
 		if v.binary == "" {
 			continue
@@ -63,9 +63,12 @@ func compareLives(ctx context.Context, o *options, streams, budget string) error
 			return fmt.Errorf("%s: %w", v.title, err)
 		}
 		rows := c.events * float64(v.nodes)
-		f := [5]float64{float64(c.CPU.Microseconds()) / c.events, float64(c.Written) / rows, c.stored / rows, c.events / c.writing.Seconds(), float64(c.Memory >> 20)}
+		f := [7]float64{
+			c.events, float64(c.CPU.Microseconds()) / c.events, float64(c.Written) / rows, c.stored / rows,
+			c.events / c.writing.Seconds(), milliseconds(c.p99), float64(c.Memory >> 20),
+		}
 		figures = append(figures, f)
-		fmt.Printf("| %s | %s | %s | %.1f | %.0f | %.1f | %.0f | %.0f |\n", streams, budget, v.title, f[0], f[1], f[2], f[3], f[4])
+		fmt.Printf("| %s | %s | %s | %.0f | %.1f | %.0f | %.1f | %.0f | %.0f | %.0f |\n", streams, budget, v.title, f[0], f[1], f[2], f[3], f[4], f[5], f[6])
 	}
 	if len(figures) == 1 {
 		return nil
@@ -92,10 +95,11 @@ func live(ctx context.Context, o *options, v variant, logs eventgen.Logs, title 
 	before := nodes.Usage()
 	work := func() error {
 		began := time.Now()
-		if err := writeLife(ctx, o, nodes, logs); err != nil {
+		latencies, err := writeLife(ctx, o, nodes, logs)
+		if err != nil {
 			return err
 		}
-		c.writing = time.Since(began)
+		c.writing, c.events, c.p99 = time.Since(began), float64(len(latencies)*batchEvents), latencies[len(latencies)*99/100]
 		if err := nodes.AwaitSettled(ctx, time.Now()); err != nil {
 			return err
 		}
@@ -104,7 +108,7 @@ func live(ctx context.Context, o *options, v variant, logs eventgen.Logs, title 
 	if err := o.maybeProfile(ctx, nodes, title, work); err != nil {
 		return c, err
 	}
-	c.Usage, c.events = nodes.Usage().Since(before), float64(o.life.events/batchEvents*batchEvents)
+	c.Usage = nodes.Usage().Since(before)
 	metrics, err := nodes.Metrics(ctx)
 	if err != nil {
 		return c, err
@@ -117,24 +121,35 @@ func live(ctx context.Context, o *options, v variant, logs eventgen.Logs, title 
 	return c, err
 }
 
-// refusalsMax is how many batches may fail, in percent. Each is sent again, and its cost counts.
-const refusalsMax = 5
+// attemptsMax limits how often a batch is sent. The cost of each attempt counts.
+const attemptsMax = 30
 
-func writeLife(ctx context.Context, o *options, nodes *servers.Dunlin, logs eventgen.Logs) error {
-	urls, count := nodes.URLs(), o.life.events/batchEvents
-	var refusals atomic.Int64
-	schedule := loop.Schedule{Callers: batches.callers, Count: count, Rate: o.life.rate / batchEvents}
+// writeLife returns the sorted latencies of the batches, each from when it was due.
+func writeLife(ctx context.Context, o *options, nodes *servers.Dunlin, logs eventgen.Logs) ([]time.Duration, error) {
+	schedule := loop.Schedule{Callers: batches.callers, Length: o.life.length, Rate: o.life.rate / batchEvents}
+	if o.life.length == 0 {
+		schedule.Count = max(o.life.events/batchEvents, 1)
+	}
+	urls := nodes.URLs()
+	byCaller := make([][]time.Duration, schedule.Callers)
 	_, err := schedule.Run(ctx, func(ctx context.Context, r loop.Request) error {
-		body := appendBatch(nil, logs, r.Number)
-		for {
-			err := batches.post(ctx, urls[r.Number%int64(len(urls))], body)
-			if err == nil || refusals.Add(1)*100 > count*refusalsMax {
-				return err
-			}
-			if err := servers.Sleep(ctx, time.Second); err != nil {
-				return err
-			}
-		}
+		err := postUntilTaken(ctx, urls[r.Number%int64(len(urls))], appendBatch(nil, logs, r.Number))
+		byCaller[r.Caller] = append(byCaller[r.Caller], time.Since(r.Due))
+		return err
 	})
-	return err
+	latencies := slices.Concat(byCaller...)
+	slices.Sort(latencies)
+	return latencies, err
+}
+
+func postUntilTaken(ctx context.Context, url string, body []byte) error {
+	for attempt := 1; ; attempt++ {
+		err := batches.post(ctx, url, body)
+		if err == nil || attempt == attemptsMax {
+			return err
+		}
+		if err := servers.Sleep(ctx, time.Second); err != nil {
+			return err
+		}
+	}
 }

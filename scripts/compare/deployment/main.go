@@ -22,9 +22,10 @@ import (
 type options struct {
 	dunlin, baseline, dir, profiles string
 
-	parts  []string
-	rounds int
-	events int64
+	parts   []string
+	budgets string
+	rounds  int
+	events  int64
 
 	network networkOptions
 	life    lifeOptions
@@ -36,6 +37,7 @@ var parts = map[string]func(context.Context, *options) error{
 	"overload":   measureOverload,
 	"budget":     measureBudget,
 	"life":       measureLife,
+	"reads":      measureReads,
 
 	"network-zones": measureZones,
 	"network-far":   measureFar,
@@ -70,7 +72,8 @@ func parseOptions() (*options, error) {
 	flag.Int64Var(&o.life.events, "life-events", 1_200_000, "events that life writes")
 	flag.IntVar(&o.life.nodes, "life-nodes", 3, "nodes of life: 1 or 3")
 	flag.Float64Var(&o.life.rate, "life-rate", 0, "events a second of life; 0 is the top rate")
-	flag.StringVar(&o.life.budgets, "life-budgets", "160MiB,auto", "memory budgets of life")
+	flag.DurationVar(&o.life.length, "life-for", 0, "how long life writes, in place of -life-events")
+	flag.StringVar(&o.budgets, "budgets", "160MiB,auto", "memory budgets of life and reads")
 	flag.StringVar(&o.life.streams, "life-streams", "100000,2000", "over how many streams life writes")
 	names := flag.String("parts", all, "what to measure")
 	flag.Parse()
