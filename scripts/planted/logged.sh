@@ -80,3 +80,7 @@ plant 'logged: a buffer is not charged to the budget again' \
 plant 'logged: a node does not wait for the feature level' \
   --test ./replica TestFormatFollowsTheFeatureLevel \
   --edit replica/adopt.go 's/level >= schema.FeatureLoggedRows/level >= schema.FeatureLoggedRows-1/'
+
+plant 'logged: a search that reads the logs row by row does not hasten the seal' \
+  --test ./storage TestOneSearchHasScatteredRowsOfLogsSealed \
+  --edit storage/internal/runs/searched.go 's/^const rowsPerCall = 4/const rowsPerCall = 0/'

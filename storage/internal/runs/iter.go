@@ -101,7 +101,7 @@ type Iter struct {
 	err     error
 	culprit *source // in which err was met
 	skipped int     // packs
-	walked  int     // moves in generations
+	walked  int     // moves in generations, and see rowsPerCall
 
 	target  []byte
 	scratch boundsBuffer

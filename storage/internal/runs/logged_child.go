@@ -143,6 +143,9 @@ func (it *Iter) standAtPointer(c *child, row int) (found bool, err error) {
 	} else if !it.exact {
 		l.block.FetchNeighbors(row, 1, l.upper[1])
 	}
+	if l.block.NeedsCall(row) {
+		it.walked += rowsPerCall
+	}
 	if c.key, _, err = l.block.Row(row); err != nil {
 		return false, it.store.noteDamagedRow(c.source, &l.block, err)
 	}

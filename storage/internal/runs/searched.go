@@ -11,6 +11,10 @@ import "github.com/dunlindb/dunlin/internal/conc"
 // searchesPerSeal is how many times searches walk the unsealed rows before these are sealed early.
 const searchesPerSeal = 4
 
+// rowsPerCall is how many rows a search walks in the time of one system call. Scattered rows in the logs
+// need a call each, so the first search of such rows has them sealed.
+const rowsPerCall = 4
+
 // NoteSearch says that the iterator has served a search, and is about to be closed.
 func (it *Iter) NoteSearch() { it.store.noteSearched(it.walked) }
 

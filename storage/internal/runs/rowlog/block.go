@@ -266,6 +266,11 @@ func (b *Block) readEntry(row int, p pointer) ([]byte, error) {
 	return entry, nil
 }
 
+// NeedsCall reports whether Row would read the log for this row alone.
+func (b *Block) NeedsCall(row int) bool {
+	return b.read != row && !b.isFetched(row) && b.pointer(row).slot != inlineSlot
+}
+
 func (b *Block) isFetched(row int) bool {
 	return b.fetchFrom <= row && row < b.fetchFrom+len(b.starts)-1
 }
