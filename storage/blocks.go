@@ -201,7 +201,11 @@ func (e *Engine) ReadDamage(d *Damage) error {
 		return ErrClosed
 	}
 	defer e.gate.leave()
-	return corrupted("storage: read damaged blocks", e.runs.Read(d.physical()))
+	if err := e.runs.Read(d.physical()); err != nil {
+		return corrupted("storage: read damaged blocks", err)
+	}
+	e.runs.NoteReadable(d.physical())
+	return nil
 }
 
 // DropDamage removes the unreadable blocks, while nobody writes. All that other blocks and files have

@@ -23,6 +23,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/dunlindb/dunlin/internal/test/crashfs"
+	"github.com/dunlindb/dunlin/internal/test/imitate"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 	"github.com/dunlindb/dunlin/token"
@@ -119,6 +120,7 @@ func TestRowsLeaveLogsThatAreNotWorthKeeping(t *testing.T) {
 }
 
 // Each seed is a chain of starts. Two committers write and remove, and the power fails at some write or sync.
+// Some rows imitate the chunks of a log.
 func TestLoggedRowsOutliveCrashes(t *testing.T) {
 	seeds := uint64(30)
 	if testing.Short() {
@@ -159,7 +161,9 @@ const (
 func writeAndRemove(t *testing.T, e *Engine, o *outage, rng *rand.Rand, n int) {
 	for end := n + sealedRows/5 - 30; n < end; {
 		count, synced := 1+rng.IntN(30), e.cfg.Durability == Sync || rng.IntN(4) == 0
+		imitation := record.Row{Cells: []record.Cell{{Column: 1, Timestamp: 1, Value: imitate.Value(1, rng.IntN(2000))}}}
 		item := funcItem{done: make(chan error, 1), run: func(b *Batch) {
+			b.Merge(streamKey(t, "imitations", n), imitation.Append(nil))
 			for i := n; i < n+count; i++ {
 				b.Merge(sealedKey(i), sealedValue(i))
 			}
@@ -191,6 +195,7 @@ func expectPromises(t *testing.T, state string, e *Engine, promises map[string]i
 	if logs := unhandledLogs(t, e); len(logs) > 0 {
 		t.Fatalf("%s: the crash passes for damage in %v", state, logs)
 	}
+	expectNoForgery(t, state, e)
 	stored := contents(t, e)
 	for n := range sealedRows {
 		value, found := stored[string(sealedKey(n))]
@@ -322,8 +327,10 @@ func TestUnreadableLoggedRowMayComeBack(t *testing.T) {
 		if needed, _ := e.UnreadableFiles(); err != nil || len(met) != 1 || len(needed) != 1 {
 			t.Errorf("a retry has met %v (%v), and needs %v", met, err, needed)
 		}
+		time.Sleep(time.Minute) // a seal fails, and pauses
 		fs.recover()
 		succeed(t, e.ReadDamage(found[0]))
+		succeed(t, e.Wipe(t.Context(), nil))
 		expectSealed(t, RowReader{e}, unwritten)
 	})
 }
@@ -393,6 +400,11 @@ func TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle(t *testing.T) {
 		fs := vfs.NewMem()
 		e := fillLogged(t, testConfig(), fs)
 		defer e.Close()
+		for range 2 * memtableStop { // so that Pebble gives the first log up
+			put(t, e, otherKey(t), liveRow(1))
+			succeed(t, e.rows.Flush())
+			synctest.Wait()
+		}
 		stage(t, e, func(b *Batch) { b.DeleteTable(9) })
 		log, _ := logWith(t, fs, "data", 0)
 		for n := range 6 {
@@ -401,6 +413,9 @@ func TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle(t *testing.T) {
 		}
 		if stats := e.runs.Stats(); stats.Unsealed > 1000 {
 			t.Errorf("the rows in %s still count: %+v", log, stats)
+		}
+		if files := filesWith(t, fs, "data", sealedText(evictedRows/2)); len(files) > 0 {
+			t.Errorf("a dropped row is still in %v", files)
 		}
 	})
 }
@@ -479,6 +494,60 @@ func TestWorkspaceReadsLoggedRows(t *testing.T) {
 			t.Fatalf("without a manifest, row %d is lost", n)
 		}
 	}
+}
+
+// The key of one commit is in a damaged table file, and that of the next is in the live log.
+func TestDamagedKeysOfCommitsCostNoRow(t *testing.T) {
+	cfg, snapshot := testConfig(), t.TempDir()
+	cfg.Dir = t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		e := mustOpen(t, cfg, vfs.Default)
+		defer e.Close()
+		logRows(t, e)
+		succeed(t, e.rows.Flush())
+		writeSealed(t, e, 0, 5)
+		succeed(t, e.rows.Flush())
+		writeSealed(t, e, 5, 10)
+		synctest.Wait()
+		levels, err := e.rows.SSTables()
+		succeed(t, errors.Join(err, os.CopyFS(snapshot, os.DirFS(cfg.Dir))))
+		for _, file := range slices.Concat(levels...) {
+			if runs.InLogged(file.Largest.UserKey) {
+				flipBit(t, vfs.Default, fmt.Sprintf("%s/rows/%s.sst", snapshot, file.BackingSSTNum), 5)
+			}
+		}
+	})
+	w, err := NewWorkspace()
+	succeed(t, err)
+	defer w.Close()
+	if _, err := w.Open(snapshot); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("without a rescue, the error is %v", err)
+	}
+	s, err := w.Rescue(snapshot)
+	succeed(t, err)
+	expectSealed(t, s.RowReader, func(n int) bool { return n >= 10 })
+}
+
+func TestLoneLoggedRowWaitsForOneSync(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var syncs atomic.Int64
+		fs := newFaultyFS(vfs.NewMem(), func(op errorfs.Op) error {
+			if isSync(op) {
+				syncs.Add(1)
+			}
+			return nil
+		})
+		e := mustOpen(t, testConfig(), fs)
+		defer e.Close()
+		logRows(t, e)
+		put(t, e, sealedKey(0), sealedValue(0))
+		synctest.Wait()
+		fs.armed.Store(true)
+		put(t, e, sealedKey(1), sealedValue(1))
+		if rows := e.runs.LoggedRows(); rows != 2 || syncs.Load() != 1 {
+			t.Errorf("%d rows are logged, the last with %d syncs; want 2 and 1", rows, syncs.Load())
+		}
+	})
 }
 
 func TestKeyThatIsWrittenOftenLeavesTheLog(t *testing.T) {

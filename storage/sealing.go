@@ -119,11 +119,11 @@ func (c Config) caches(sizes runs.Config) bool {
 	return c.PageCache == 0 || c.PageCache >= sizes.CacheNeeded()
 }
 
-// openRunsToRead is openRuns for an engine of a Workspace.
-func (e *Engine) openRunsToRead() (err error) {
+// openRunsToRead is openRuns for an engine of a Workspace. salvaged says that a rescue has left out blocks or files.
+func (e *Engine) openRunsToRead(salvaged bool) (err error) {
 	logs := logfile.NewKeeper(vfs.Default, vfs.Default, filepath.Join(e.cfg.Dir, rowsDir))
 	free := func(int) func() { return func() {} }
-	e.runs, err = runs.Open(e.rows, runs.Config{}, runs.Env{Logs: logs, Charge: free})
+	e.runs, err = runs.Open(e.rows, runs.Config{}, runs.Env{Logs: logs, Charge: free, Salvaged: salvaged})
 	return corrupted("storage: find sealed runs", err)
 }
 

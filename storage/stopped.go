@@ -97,7 +97,7 @@ func (w *Workspace) open(dir string, salvage bool) (*Stopped, error) {
 	if e.rows, s.LostRows, err = w.openStore(s, rowsDir, e.merger(), salvage); err != nil {
 		return nil, err
 	}
-	if err := e.openRunsToRead(); err != nil {
+	if err := e.openRunsToRead(len(s.Salvaged()) > 0 || s.LostFiles); err != nil {
 		return nil, err
 	}
 	if err := s.checkLoggedRows(salvage); err != nil {

@@ -15,7 +15,8 @@ import (
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
-// What a Workspace uses, however many directories are open in it and however large they are.
+// What a Workspace uses, however many directories are open in it and however large they are. In addition,
+// a directory that was not stopped cleanly keeps the buffers of its unsealed rows in memory.
 const (
 	workspaceCacheBytes = 32 << 20
 	workspaceMemtable   = 4 << 20
@@ -150,7 +151,7 @@ func (w *Workspace) NewSpool() (*Spool, error) {
 		if err != nil {
 			return temporaryError(err)
 		}
-		return e.openRunsToRead()
+		return e.openRunsToRead(false)
 	})
 	if err != nil {
 		return nil, err

@@ -23,7 +23,7 @@ plant 'logged: a start does not sync the logs that it replays' \
 
 plant 'logged: a start does not miss a damaged commit' \
   --test ./storage TestDamagedLogOfABufferNeedsAnOperator \
-  --edit storage/internal/runs/rowlog/replay.go 's/whole = !r.Unlisted && len(found) == len(r.Commits)/whole = !r.Unlisted/'
+  --edit storage/internal/runs/rowlog/replay.go 's/whole = r.countListed(found) == /whole = r.countListed(found) <= /'
 
 plant 'logged: a row is read without its checksum' \
   --test ./storage TestDamagedLoggedRowCostsOnlyItsRange \
@@ -84,3 +84,19 @@ plant 'logged: a node does not wait for the feature level' \
 plant 'logged: a search that reads the logs row by row does not hasten the seal' \
   --test ./storage TestOneSearchHasScatteredRowsOfLogsSealed \
   --edit storage/internal/runs/searched.go 's/^const rowsPerCall = 4/const rowsPerCall = 0/'
+
+plant 'logged: logs with dropped rows wait as spares' \
+  --test ./storage TestRemovedRowsLeaveTheLogsOfAStoreThatIsNeverIdle \
+  --edit storage/internal/logfile/keeper.go 's/ && number > k.discarded//'
+
+plant 'logged: an erasure fails after a read error has passed' \
+  --test ./storage TestUnreadableLoggedRowMayComeBack \
+  --edit storage/blocks.go '/e.runs.NoteReadable/d'
+
+plant 'logged: a rescue leaves out the commits whose keys are damaged' \
+  --test ./storage TestDamagedKeysOfCommitsCostNoRow \
+  --edit storage/sealing.go 's/Salvaged: salvaged/Salvaged: false/'
+
+plant 'logged: a row has a sync of its own' \
+  --test ./storage TestLoneLoggedRowWaitsForOneSync \
+  --edit storage/internal/runs/logged.go 's/^\tapplied := false$/\tapplied := s.db.LogData(nil, pebble.Sync) != nil/'

@@ -25,6 +25,7 @@ type Keeper struct {
 	mu        sync.Mutex       // guards the fields below
 	oldest    uint64           // the first log of this process; 0: there is none yet
 	newest    uint64           // no later log exists
+	discarded uint64           // see Discard
 	floors    []uint64         // all logs from each of these on are held
 	open      map[uint64]int   // how often each of these is open
 	abandoned map[uint64]int64 // the size of each log that Pebble has given up
@@ -122,7 +123,17 @@ func (k *Keeper) unheld() []uint64 {
 }
 
 // isRecyclable is false for a log of an earlier process, as in Pebble: its format may be another. mu is held.
-func (k *Keeper) isRecyclable(number uint64) bool { return k.oldest != 0 && number >= k.oldest }
+func (k *Keeper) isRecyclable(number uint64) bool {
+	return k.oldest != 0 && number >= k.oldest && number > k.discarded
+}
+
+// Discard keeps the logs up to a number from becoming spares, so that Tidy deletes each as soon as nobody
+// holds it. A spare keeps its bytes until its turn comes, which takes days at a low rate of writes.
+func (k *Keeper) Discard(last uint64) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.discarded = max(k.discarded, last)
+}
 
 func (k *Keeper) takeSpare() (number uint64, ok bool) {
 	k.mu.Lock()

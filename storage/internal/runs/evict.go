@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/conc/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/runs/rowlog"
 )
 
@@ -61,9 +62,7 @@ func (s *Store) tend(ctx context.Context) (recheck time.Duration, err error) {
 func (s *Store) sparesWanted() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	unwanted := s.dropSpares || s.full.Load() || time.Since(s.written) >= s.cfg.IdleAfter
-	s.dropSpares = false
-	if unwanted {
+	if s.full.Load() || time.Since(s.written) >= s.cfg.IdleAfter {
 		return 0
 	}
 	return int(s.cfg.sealSize()/max(1, s.cfg.Buffer)) + 1
@@ -113,13 +112,15 @@ func (s *Store) evict(ctx context.Context, g buffered) error {
 			return err
 		}
 	}
-	e := eviction{store: s, buffered: g}
+	// Writes become dearer as soon as an eviction is late, so it counts as far behind.
+	e := eviction{store: s, buffered: g, worker: s.newUrgentWorker()}
 	// An earlier process may have ended with a failed sync. The kernel then has pages that the disk lacks.
 	if !s.cfg.Uncached && !g.source.inherited {
 		e.places = s.locator.Locate(g.buffer, s.firstLog(g.source))
 	}
 	err = e.attempt(ctx, s.Exclusively)
 	if errors.Is(err, errEdited) { // this time removals wait, so that the eviction cannot starve
+		e.worker = nil // a committer may be among those that wait
 		err = s.Exclusively(func() error { return e.attempt(ctx, func(f func() error) error { return f() }) })
 	}
 	if g.source.isBuffered() {
@@ -142,6 +143,7 @@ type eviction struct {
 	buffered
 	store  *Store
 	places rowlog.Places
+	worker *elastic.Worker // nil: the eviction does not give way
 }
 
 // attempt returns errEdited if rows are removed from the buffer while it writes the blocks.
@@ -175,14 +177,13 @@ func (e *eviction) attempt(ctx context.Context, exclusively func(func() error) e
 // write makes the generation's table files, and returns the bytes of its blocks.
 func (e *eviction) write(ctx context.Context, table, trailer *tableWriter, view *rowlog.View) (state *evicted, size int64, err error) {
 	s, g := e.store, e.source
-	// Writes become dearer as soon as an eviction is late, so it counts as far behind.
-	worker := s.newUrgentWorker()
 	var physical []byte
 	times, err := rowlog.Evict(view, &e.places, func(key, block []byte) error {
-		worker.DidBlock()
+		e.worker.DidBlock()
 		size += int64(len(block))
 		physical = append(append(physical[:0], g.prefix...), key...)
-		return cmp.Or(ctx.Err(), table.set(physical, block))
+		// Blocks that hold their rows can take as much of the disk as the whole buffer.
+		return cmp.Or(ctx.Err(), s.env.NoRoomToFree(), table.set(physical, block))
 	})
 	if err != nil {
 		return nil, 0, err

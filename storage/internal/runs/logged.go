@@ -253,7 +253,7 @@ func (s *Store) isEarly(g *source, now time.Time) bool {
 	return g.early || hasRemovedRows || s.full.Load() // a full disk needs the room of its logs
 }
 
-// FreeLogs has all generations sealed that need a log up to a number, and the spare logs deleted. It does
+// FreeLogs has all generations sealed that need a log up to a number, and those logs deleted. It does
 // not wait. damaged says that one of those generations cannot be sealed before its repair.
 func (s *Store) FreeLogs(last uint64) (damaged bool) {
 	s.mu.Lock()
@@ -264,10 +264,21 @@ func (s *Store) FreeLogs(last uint64) (damaged bool) {
 			damaged = damaged || time.Now().Before(src.retryAt)
 		}
 	}
-	s.dropSpares = true
+	s.env.Logs.Discard(last)
 	conc.Signal(s.wake)
 	conc.Signal(s.wakeEvictor)
 	return damaged
+}
+
+// retireLogs frees the logs of a dropped generation after its last reader. mu is held.
+func (s *Store) retireLogs(g *source) {
+	hasRemovedRows := !g.logged.sealAt.IsZero()
+	s.retire(g, func() {
+		closeLogs(g.logged.evicted.Load().logs)
+		if hasRemovedRows {
+			s.FreeLogs(g.logged.lastLog) // the next generation may have begun in that log
+		}
+	}, nil)
 }
 
 // firstOf returns the least number of some logs, or a number above all.

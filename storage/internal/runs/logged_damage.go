@@ -45,6 +45,14 @@ func (s *Store) UnreportedDamage() (keys [][]byte) {
 	return keys
 }
 
+// NoteReadable has a logged generation sealed without further pause, since the damage in a span has passed.
+// Erasures wait for that seal.
+func (s *Store) NoteReadable(span PhysicalSpan) {
+	if g := s.sourceOf(span); g != nil && g.kind == logged {
+		s.retry([]*source{g})
+	}
+}
+
 // eachBlock calls visit with the pointer blocks of a physical span, until visit returns false or an error.
 // A span outside an evicted generation has none.
 func (s *Store) eachBlock(span PhysicalSpan, visit func(*source, *rowlog.Block) (more bool, err error)) error {

@@ -26,10 +26,15 @@ func (s *Store) loadLogged(g *source) error {
 		return s.loadEvicted(g, nil, nil)
 	case !errors.Is(err, pebble.ErrNotFound):
 		return err
-	case s.isEmpty(g):
-		return s.replay(g)
 	}
-	return s.loadEvicted(g, nil, nil) // a rescue has left out its damaged summary
+	block, err := s.first(g.rows())
+	switch {
+	case block != nil, pebble.IsCorruptionError(err): // a rescue has left out its damaged summary
+		return s.loadEvicted(g, nil, nil)
+	case err != nil:
+		return err
+	}
+	return s.replay(g)
 }
 
 // loadEvicted opens a generation's logs. Without times these are unknown, and may be any.
@@ -58,8 +63,10 @@ func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (e
 
 // replay makes the buffer of a generation that an earlier process has not evicted. The generation stays closed.
 func (s *Store) replay(g *source) error {
-	r := rowlog.Replay{Generation: g.id}
-	if err := s.readCommitKeys(g, &r); pebble.IsCorruptionError(err) {
+	r := rowlog.Replay{Generation: g.id, Unlisted: s.env.Salvaged}
+	err := s.readCommitKeys(g, &r)
+	keysDamaged := pebble.IsCorruptionError(err)
+	if keysDamaged {
 		r.Unlisted, r.FirstLog = true, 0
 	} else if err != nil {
 		return err
@@ -72,7 +79,7 @@ func (s *Store) replay(g *source) error {
 	if err != nil {
 		return err
 	}
-	if !whole {
+	if keysDamaged || !whole {
 		s.lostLogs = append(s.lostLogs, suspect)
 	}
 	g.widen(rows.windows)

@@ -29,6 +29,8 @@ type Env struct {
 	Barrier *Barrier // that hears of the compactions of the database
 	// Logs is the file system of the database. The Store ends the Keeper's first hold.
 	Logs *logfile.Keeper
+	// Salvaged says that damaged blocks of the database were left out, which may have had the keys of commits.
+	Salvaged bool
 	// Charge accounts for the memory of buffers.
 	Charge rowlog.Charge
 	// Damaged hears of each read of a logged row that has met damage. It must not block, and may be nil.
@@ -95,7 +97,6 @@ type Store struct {
 
 	openLogged *source        // is to logged generations what open is to keyed ones
 	spare      *rowlog.Buffer // that nobody reads any more, for the next one
-	dropSpares bool           // see FreeLogs
 	epochs     []*epoch       // that are over, and may have readers
 	retired    []retired
 }
@@ -174,7 +175,7 @@ func (s *Store) unlist(src *source) {
 	all := slices.DeleteFunc(slices.Clone(s.list()), func(o *source) bool { return o == src })
 	s.sources.Store(&all)
 	if src.kind == logged {
-		s.retire(src, func() { closeLogs(src.logged.evicted.Load().logs) }, nil)
+		s.retireLogs(src)
 	}
 }
 

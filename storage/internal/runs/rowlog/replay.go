@@ -19,7 +19,7 @@ type Replay struct {
 }
 
 // Buffer makes the buffer again from the logs, and calls visit with each of its rows. whole says that
-// it has found all commits. If it has not, suspect is the log in which the first of them may be.
+// it has found all listed commits. If it has not, suspect is the log in which the first of them may be.
 func (r *Replay) Buffer(k *logfile.Keeper, charge Charge, visit func(Row)) (_ *Buffer, suspect uint64, whole bool, err error) {
 	numbers, err := k.Numbers(r.FirstLog)
 	if err != nil {
@@ -29,7 +29,7 @@ func (r *Replay) Buffer(k *logfile.Keeper, charge Charge, visit func(Row)) (_ *B
 	if err != nil {
 		return nil, 0, false, err
 	}
-	whole = !r.Unlisted && len(found) == len(r.Commits)
+	whole = r.countListed(found) == len(r.Commits)
 	suspect = r.suspect(found, numbers, broken)
 	capacity := 1
 	for _, c := range found {
@@ -104,8 +104,21 @@ func (r *Replay) read(k *logfile.Keeper, numbers []uint64) (found []loggedCommit
 }
 
 func (r *Replay) wants(id commitID) bool {
-	_, listed := slices.BinarySearch(r.Commits, id.offset)
-	return id.generation == r.Generation && (listed || r.Unlisted)
+	return id.generation == r.Generation && (r.Unlisted || r.lists(id.offset))
+}
+
+func (r *Replay) lists(offset uint32) bool {
+	_, listed := slices.BinarySearch(r.Commits, offset)
+	return listed
+}
+
+func (r *Replay) countListed(found []loggedCommit) (listed int) {
+	for _, c := range found {
+		if r.lists(c.offset) {
+			listed++
+		}
+	}
+	return listed
 }
 
 func isWellFormed(commit []byte) bool {
