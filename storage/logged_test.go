@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -294,9 +295,16 @@ func TestMissingLogPutsItsRowsInDoubt(t *testing.T) {
 		succeed(t, fillLogged(t, testConfig(), fs).Close())
 		log, _ := logWith(t, fs, "data", 0)
 		succeed(t, fs.Remove(log))
-		e := mustOpen(t, testConfig(), fs)
+		var logged bytes.Buffer
+		env := testEnv(fs)
+		env.Logger = slog.New(slog.NewTextHandler(&logged, nil))
+		e, err := Open(testConfig(), env)
+		succeed(t, err)
 		defer e.Close()
 		synctest.Wait()
+		if !strings.Contains(logged.String(), log) {
+			t.Errorf("the start does not name %s: %s", log, &logged)
+		}
 		doubted := Gaps(dropAllDamage(t, e))
 		for n := range evictedRows {
 			if !doubted.Has(sealedKey(n)) {

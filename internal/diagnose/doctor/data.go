@@ -60,7 +60,8 @@ func (e *exam) checkDamage() {
 		}
 		if r.Unreadable > 0 {
 			f.Severity = client.SeverityCritical
-			f.Detail = "Its disk may be failing, and no replica can read the damaged rows. Reads of the rows that are in doubt fail until you accept the loss."
+			f.Detail = "Its disk may be failing, and no replica can read the damaged rows. Reads of the rows that are in doubt fail until you accept the loss. " +
+				"If you have moved files such as rows/*.log out of its data directory, stop the node and put them back instead."
 			f.Fixes = []client.Fix{e.at(m, "Give up the damaged rows; deleted or older rows may reappear", "dunlin repair accept-loss")}
 		}
 		if r.Unreadable > 0 && len(r.UnreadableFiles) > 0 {
@@ -85,7 +86,7 @@ func (e *exam) checkCorruptReads(m *Member) {
 	if r.CorruptReads+len(r.ReplacedFiles) == 0 || r.LostRanges+r.PossiblyLostRanges > 0 {
 		return
 	}
-	files := "The log names the files."
+	files := "The log has the errors."
 	if len(r.ReplacedFiles) > 0 {
 		files = fmt.Sprintf("It has replaced unreadable parts of %s.", fileList(r.ReplacedFiles))
 	}

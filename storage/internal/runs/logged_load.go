@@ -49,6 +49,7 @@ func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (e
 	for _, number := range numbers {
 		log, err := s.env.Logs.OpenLog(number)
 		if errors.Is(err, fs.ErrNotExist) {
+			s.warnOfMissingLog(number)
 			continue // a read of its rows reports damage
 		}
 		if err != nil {
@@ -59,6 +60,15 @@ func (s *Store) loadEvicted(g *source, times *rowlog.Times, numbers []uint64) (e
 	g.logged.firstLog = firstOf(state.logs)
 	g.size = max(g.size, g.volume.raw) // its logs stay whole until it is sealed
 	return nil
+}
+
+// warnOfMissingLog may give the number away, since it is of an earlier process (ADR 77).
+func (s *Store) warnOfMissingLog(number uint64) {
+	if s.env.Logger == nil { // the store only reads
+		return
+	}
+	s.env.Logger.Warn("storage: a log with unsealed rows is missing. If you have moved it, stop the node and put it back. "+
+		"Otherwise only other replicas can supply its rows", "file", s.env.FS.PathJoin(s.env.Dir, logfile.Name(number)))
 }
 
 // replay makes the buffer of a generation that an earlier process has not evicted. The generation stays closed.
