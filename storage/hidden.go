@@ -51,21 +51,33 @@ func (d *damagedFiles) forget(names []string) {
 	}
 }
 
-// removeHiddenDamage removes the damaged tables between whose bounds no read finds a key.
+// removeHiddenDamage removes the damaged tables between whose bounds no read finds a key, and those
+// that have only a key which the store can do without.
 func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
 	names := e.damaged.list()
 	defer e.damaged.forget(names) // afterwards, because the reads below report the same damage again
 	for _, name := range names {
 		tables, _ := tablesIn(e.rows, name) // without options, the list needs no I/O and cannot fail
 		for i := range tables {
-			span := runs.PhysicalSpan(fileSpan(&tables[i]))
-			if string(span.Lower) <= keyRowStore || !e.runs.ShowsNothing(span) {
-				continue
-			}
-			e.env.Logger.Warn("storage: a damaged file has only deleted rows; removing it", "file", name)
-			discard := func() error { return e.runs.Discard(ctx, span) }
-			err = errors.Join(err, e.Quiesce(ctx, func() error { return e.replace(span, discard) }))
+			err = errors.Join(err, e.removeIfHidden(ctx, name, runs.PhysicalSpan(fileSpan(&tables[i]))))
 		}
 	}
 	return err
+}
+
+// removeIfHidden is removeHiddenDamage for one table of a file.
+func (e *Engine) removeIfHidden(ctx context.Context, file string, span runs.PhysicalSpan) error {
+	switch {
+	case span.IsKey(keyFlushedLog): // no node reads that key, and the next eviction writes it again
+		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
+		return e.cut(span.Lower, span.Upper)
+	case span.IsBarrier():
+		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
+		return e.runs.RemoveBarrier()
+	case string(span.Lower) <= keyRowStore || !e.runs.ShowsNothing(span):
+		return nil
+	}
+	e.env.Logger.Warn("storage: a damaged file has only deleted rows; removing it", "file", file)
+	discard := func() error { return e.runs.Discard(ctx, span) }
+	return e.Quiesce(ctx, func() error { return e.replace(span, discard) })
 }

@@ -11,6 +11,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"github.com/dunlindb/dunlin/storage/internal/runs"
 )
 
@@ -73,5 +75,44 @@ func damageDeletedRows(t *testing.T, l *layered, spared string) {
 	succeed(t, compact())
 	if got := contents(t, e); len(want) == 0 || !maps.EqualFunc(got, want, bytes.Equal) {
 		t.Errorf("the store has %d rows, and had %d", len(got), len(want))
+	}
+}
+
+// No read meets the number of the flushed log, or the barrier of compactions. Each can have a file to itself.
+func TestDamagedFileWithoutRowsIsRemoved(t *testing.T) {
+	for _, key := range []string{keyFlushedLog, "\xff\x00"} {
+		synctest.Test(t, func(t *testing.T) {
+			fs := vfs.NewMem()
+			e := fillLogged(t, testConfig(), fs)
+			rewrite := func() error {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				succeed(t, e.rows.Set([]byte(key), []byte{1}, nil))
+				return e.rows.Compact(ctx, []byte(key), []byte(key+"\x00"), false)
+			}
+			awaitIdle(t, e)
+			succeed(t, rewrite())
+			synctest.Wait()
+			levels, err := e.rows.SSTables()
+			succeed(t, err)
+			succeed(t, e.Close())
+			for _, file := range slices.Concat(levels...) {
+				if runs.PhysicalSpan(fileSpan(&file)).IsKey(key) {
+					flipBit(t, fs, fmt.Sprintf("data/rows/%s.sst", file.BackingSSTNum), int(file.Size)-200)
+				}
+			}
+
+			e = mustOpen(t, testConfig(), fs)
+			defer e.Close()
+			if rewrite() == nil {
+				t.Fatalf("%q: no compaction has met the damage", key)
+			}
+			_, err = e.RetryUnreadable(t.Context())
+			succeed(t, err)
+			if err := rewrite(); err != nil {
+				t.Errorf("%q: compactions still fail: %v", key, err)
+			}
+			expectSealed(t, RowReader{e}, unwritten)
+		})
 	}
 }

@@ -100,3 +100,7 @@ plant 'logged: a rescue leaves out the commits whose keys are damaged' \
 plant 'logged: a row has a sync of its own' \
   --test ./storage TestLoneLoggedRowWaitsForOneSync \
   --edit storage/internal/runs/logged.go 's/^\tapplied := false$/\tapplied := s.db.LogData(nil, pebble.Sync) != nil/'
+
+plant 'logged: a damaged file with the number of the flushed log stays' \
+  --test ./storage TestDamagedFileWithoutRowsIsRemoved \
+  --edit storage/hidden.go 's/case span.IsKey(keyFlushedLog):/case false:/'

@@ -9,6 +9,9 @@ import (
 // barrierKey lies between ordinary keys and sources, and so gets a file of its own.
 const barrierKey = reserved + "\x00"
 
+// IsBarrier reports whether the span has the Barrier's key, and no other.
+func (s PhysicalSpan) IsBarrier() bool { return s.IsKey(barrierKey) }
+
 // Barrier keeps generations out of the compactions of ordinary keys.
 //
 // Pebble widens a compaction of level 0 to all files there up to the next file of the base level.

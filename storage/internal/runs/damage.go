@@ -24,6 +24,11 @@ func (s *Store) sourceOf(span PhysicalSpan) *source {
 // InSource reports whether the span lies in a generation or a run.
 func (s PhysicalSpan) InSource() bool { return inSource(s.Lower) }
 
+// IsKey reports whether the span has one key, and no other.
+func (s PhysicalSpan) IsKey(key string) bool {
+	return string(s.Lower) == key && string(s.Upper) == key+"\x00"
+}
+
 // Doubted returns the logical spans that a damaged span may have had rows of, in order. In a source
 // each lies in one window. windows has the prefixes of all windows of the store, in order, for a
 // source that does not know its own.

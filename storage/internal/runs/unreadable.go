@@ -41,7 +41,7 @@ func (d Directory) ReadThrough(ctx context.Context, info *pebble.SSTableInfo, fr
 // repaired. A run whose derived keys lie there is copied, as by NoteDamagedFile.
 func (s *Store) NoteUnreadable(key []byte) (logical []byte, err error) {
 	if string(key) == barrierKey {
-		return nil, s.removeBarrier()
+		return nil, s.RemoveBarrier()
 	}
 	s.NoteDamagedFile(key)
 	// A file may begin with the node's own keys, or with the deletion of a whole source.
@@ -58,9 +58,9 @@ func (s *Store) NoteUnreadable(key []byte) (logical []byte, err error) {
 	return slices.Clone(rows.Lower), err
 }
 
-// removeBarrier removes the files of the Barrier's key without reading them, and has the next write
+// RemoveBarrier removes the files of the Barrier's key without reading them, and has the next write
 // restore the key. No read of rows meets such a file, but each compaction that needs it would fail.
-func (s *Store) removeBarrier() error {
+func (s *Store) RemoveBarrier() error {
 	span := PhysicalSpan(keySpan([]byte(barrierKey)))
 	levels, err := s.filesIn(span)
 	if err != nil {
