@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -444,8 +445,10 @@ func TestWipeOfLoggedRows(t *testing.T) {
 				}
 				return nil
 			}))
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			defer cancel()
 			began := time.Now()
-			succeed(t, e.Wipe(t.Context(), []Span{tableSpan(9)}))
+			succeed(t, e.Wipe(ctx, []Span{tableSpan(9)}))
 			if took := time.Since(began); took > 5*time.Second {
 				t.Errorf("the erasure has waited %s for the store to be idle", took)
 			}
