@@ -54,7 +54,7 @@ plant 'logged: a rescue stops at a damaged row' \
   --edit storage/internal/runs/logged_damage.go '/state.lost = lost/d'
 
 plant 'logged: anti-entropy skips the rows that arrived with its mark' \
-  --test ./storage/internal/runs TestModel \
+  --test ./storage/internal/runs/rowlog TestArrivedSinceSkipsOnlyEarlierMarks \
   --edit storage/internal/runs/rowlog/buffer.go 's/b.arrivals\[i\].mark >= mark/b.arrivals[i].mark > mark/'
 
 plant 'logged: a tail walks the whole buffer' \

@@ -144,3 +144,18 @@ func (m model) remove(t *testing.T, b *Buffer, random *rand.Rand, now int) {
 	}
 	b.Remove(&r)
 }
+
+// Rows that have arrived with a mark may have come after that mark was taken.
+func TestArrivedSinceSkipsOnlyEarlierMarks(t *testing.T) {
+	b, err := NewBuffer(1, 1<<10, free)
+	must(t, err)
+	defer b.Free()
+	for _, a := range []arrival{{end: 100, mark: 5}, {end: 200, mark: 5}, {end: 300, mark: 8}} {
+		b.NoteArrival(&View{end: a.end}, a.mark)
+	}
+	for mark, want := range map[uint64]uint32{4: 0, 5: 0, 6: 200, 8: 200, 9: 300} {
+		if got := b.ArrivedSince(mark); got != want {
+			t.Errorf("mark %d skips the rows before %d, want %d", mark, got, want)
+		}
+	}
+}
