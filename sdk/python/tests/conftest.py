@@ -1,12 +1,14 @@
 import asyncio
 import inspect
 import os
+import signal
 
 import pytest
 from fake import NODES, Cluster, VirtualLoop
+from programs import new_node, serving
 
 import dunlindb
-from dunlindb import _node
+from dunlindb import _exits, _host, _node
 
 
 @pytest.fixture(autouse=True)
@@ -16,10 +18,24 @@ def clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
             monkeypatch.delenv(name)
 
 
+@pytest.fixture(autouse=True)
+def unguarded_process():
+    yield
+    signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    _exits._after_fork()
+
+
+@pytest.fixture
+def node():
+    with serving(new_node()) as server:
+        yield server
+
+
 @pytest.fixture
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Cluster:
     cluster = Cluster()
     monkeypatch.setattr(_node, "new_connection", lambda _: cluster)
+    monkeypatch.setattr(_host, "lookup", cluster.lookup)
     return cluster
 
 

@@ -98,7 +98,7 @@ def ndjson(*lines: Json) -> bytes:
 
 
 def problem(status: int, **fields: Any) -> Json:
-    return {"type": "problem", "status": status, "detail": "refused", **fields}
+    return {"type": "urn:dunlin:problem:any", "status": status, "detail": "refused", **fields}
 
 
 def refusal(status: int, **fields: Any) -> httpx.Response:
@@ -151,6 +151,9 @@ class Cluster(httpx.AsyncBaseTransport):
         self.faults: deque[Fault] = deque()
         self.always: Fault = healthy
         self.hung: set[str] = set()  # nodes that respond to nothing
+        self.down: set[str] = set()  # nodes that refuse connections
+        self.addresses: dict[str, list[str]] = {}
+        self.clock_faults: deque[httpx.Response] = deque()
         self.requests: list[Seen] = []
         self.events: dict[tuple[str, str], Json] = {}  # in the order of writing
         self.refuse_line: Callable[[Seen, Json], Json | None] = lambda _request, _line: None
@@ -163,12 +166,19 @@ class Cluster(httpx.AsyncBaseTransport):
         self.latency = 0.0
         self.open_tails = 0
 
+    async def lookup(self, name: str) -> list[str]:
+        return self.addresses.get(name, [])
+
     def data(self, stream: str) -> list[Any]:
         return [event["data"] for event in self.events.values() if event["stream"] == stream]
 
     async def handle_async_request(self, request: httpx.Request) -> httpx.Response:
         if request.url.host in self.hung:
             await _time_out(request)
+        if request.url.host in self.down:
+            raise httpx.ConnectError("connection refused")
+        if request.method == "HEAD" and self.clock_faults:
+            return self.clock_faults.popleft()
         if request.method == "HEAD":
             return response(b"", headers={"Dunlin-Clock": str(self.clock)})
         url = request.url
@@ -246,6 +256,8 @@ class Group:
         self.granted = set(self.parts)
         self.protocol = 2
         self.lease = 30
+        self.tracks_failures = False
+        self.decide: Callable[[Json], None] = lambda _part: None  # changes a part after its commit
         self.syncs: list[Json] = []
         self.fault: Callable[[Json], httpx.Response | None] = lambda _: None
         cluster.routes["POST /v1/groups/g/sync"] = self._sync
@@ -262,10 +274,13 @@ class Group:
             if commit["after"] != part["after"]:
                 part.pop("stall", None)
             part.update({name: commit[name] for name in ("after", "stall", "dead_letters") if name in commit})
+            self.decide(part)
             if commit["release"] or body["leave"]:
                 part["token"] = str(int(part["token"]) + 1)
                 if part.pop("give_up", False):
                     self.granted.remove(part["part"])
         grants = [self.parts[n] for n in sorted(self.granted)]
         lease = {"valid_seconds": self.lease, "sync_seconds": 2, "protocol": self.protocol}
+        if self.tracks_failures:
+            lease["tracks_failures"] = True
         return response({"prefix": "in/", "type": "", "r": "quorum", "of": len(self.parts), "parts": grants} | lease)

@@ -1,50 +1,17 @@
 import asyncio
-import contextlib
 
 import fake
 import pytest
 from fake import Group, now, problem, refusal, until
+from workers import Recorder, fill, working
 
 import dunlindb
-from dunlindb import DunlinError, NewEvent
+from dunlindb import DunlinError
 
 
 @pytest.fixture
 def group(cluster):
     return Group(cluster)
-
-
-@contextlib.asynccontextmanager
-async def working(db, handler, **options):
-    stop = asyncio.Event()
-    worker = asyncio.create_task(db.consume("g", handler, stop=stop, **options))
-    try:
-        yield worker
-    finally:
-        stop.set()
-        await worker
-
-
-async def fill(db, count, stream="in/1"):
-    await db.append_many(NewEvent(stream, n) for n in range(count))
-
-
-class Recorder:
-    """A handler that fails on the bad events."""
-
-    def __init__(self, bad=(), seconds=0.0):
-        self.calls = []
-        self.handled = []
-        self.bad = bad
-        self.seconds = seconds
-
-    async def handle(self, events):
-        data = [event.data for event in events]
-        self.calls.append(data)
-        await asyncio.sleep(self.seconds * len(data))
-        if any(n in self.bad for n in data):
-            raise ValueError("bad " + "é" * 1000)
-        self.handled += data
 
 
 async def test_a_stop_finishes_the_batch_and_commits_no_more(db, group):
@@ -226,6 +193,7 @@ async def test_a_broken_handler_reaches_the_dead_letter_limit(cluster, db, group
         await asyncio.sleep(300)
     assert (len(cluster.data("dead")), group.parts[1]["after"]) == (3, "3")
     assert group.parts[1]["stall"]["reason"] == "dead_letter_limit"
+    assert not any("budget" in sync for sync in group.syncs)  # a node of release 0.5 refuses the field
 
 
 async def test_an_event_is_not_passed_without_its_dead_letter(cluster, db, group):
@@ -289,3 +257,18 @@ async def test_the_first_sync_and_the_last_commit_must_succeed(db, group):
         async with working(db, Recorder().handle):
             await asyncio.sleep(1)
     assert now() - began < 15
+
+
+async def test_only_an_established_worker_outlasts_a_gateway(db, group):
+    def gateway(_):
+        return fake.response(b"no route", 404)
+
+    async with working(db, Recorder().handle):
+        await until(lambda: group.syncs)
+        group.fault = gateway
+        with pytest.raises(dunlindb.NotFound):
+            await db.consume("g", Recorder().handle)
+        await asyncio.sleep(100)
+        group.fault = lambda _: None
+        await fill(db, 1)
+        await until(lambda: group.parts[1]["after"] == "1")

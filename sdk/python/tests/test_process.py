@@ -1,85 +1,10 @@
 """Real sockets and real processes: forks, exits and interrupts."""
 
-import json
 import os
 import signal
-import subprocess
-import sys
-import threading
-from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-from pathlib import Path
 
 import pytest
-
-import dunlindb
-
-
-class Node(BaseHTTPRequestHandler):
-    protocol_version = "HTTP/1.1"
-
-    def log_message(self, *_):
-        pass
-
-    def respond(self, body=b""):
-        self.send_response(200)
-        self.send_header("Dunlin-Clock", "1000")
-        self.send_header("Content-Length", str(len(body)))
-        if self.server.closes:
-            self.send_header("Connection", "close")
-        self.end_headers()
-        self.wfile.write(body)
-
-    def do_HEAD(self):
-        self.respond()
-
-    def do_GET(self):
-        self.server.reading.set()
-        self.rfile.read(1)  # until the client hangs up
-        self.server.hung_up.set()
-
-    def do_POST(self):
-        events = [json.loads(line) for line in self.rfile.read(int(self.headers["Content-Length"])).splitlines()]
-        self.server.events.update({event["id"]: (event["data"], self.client_address) for event in events})
-        reports = [{"line": number, "id": event["id"], "status": "ok"} for number, event in enumerate(events, 1)]
-        self.respond("".join(json.dumps(report) + "\n" for report in reports).encode())
-
-
-@pytest.fixture
-def node():
-    with ThreadingHTTPServer(("127.0.0.1", 0), Node) as server:
-        server.events = {}
-        server.closes = False
-        server.reading = threading.Event()
-        server.hung_up = threading.Event()
-        thread = threading.Thread(target=server.serve_forever, args=[0.01])
-        thread.start()
-        yield server
-        server.shutdown()
-        thread.join()
-
-
-def start(node, program: str) -> subprocess.Popen:
-    environment = {
-        "PYTHONPATH": str(Path(dunlindb.__file__).parents[1]),
-        "DUNLIN_NODE": f"localhost:{node.server_port}",
-    }
-    prelude = """
-import dunlindb, logging, multiprocessing, os, signal, sys
-dunlindb._client._EXIT_SECONDS = 600
-db = dunlindb.connect(timeout=600)
-"""
-    command = [sys.executable, "-W", "ignore::DeprecationWarning", "-c", prelude + program]
-    pipes = {"stdin": subprocess.PIPE, "stderr": subprocess.PIPE}
-    return subprocess.Popen(command, env=os.environ | environment, text=True, **pipes)
-
-
-def finish(process: subprocess.Popen) -> None:
-    with process:
-        try:
-            _, errors = process.communicate(timeout=600)
-        finally:
-            process.kill()
-    assert (process.returncode, errors) == (0, "")
+from programs import finish, outcome, start, stored
 
 
 def test_an_exit_flushes_producers_and_log_handlers(node):
@@ -96,9 +21,8 @@ del producer
 logging.info("the end")
 """
     finish(start(node, program))
-    stored = [data for data, _ in node.events.values()]
-    assert [data for data in stored if isinstance(data, int)] == list(range(2000))
-    assert [data["message"] for data in stored if isinstance(data, dict)] == ["the start", "the end"]
+    assert [data for data in stored(node) if isinstance(data, int)] == list(range(2000))
+    assert [data["message"] for data in stored(node) if isinstance(data, dict)] == ["the start", "the end"]
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="needs fork")
@@ -145,3 +69,100 @@ sys.stdin.read()
     finally:
         finish(process)
     assert [data for data, _ in node.events.values()] == ["interrupted"]
+
+
+@pytest.mark.parametrize("place", ["callback", "lookup"])
+def test_a_child_inherits_no_lock_of_the_background_work(node, place):
+    program = f"""
+lock, taken = threading.Lock(), threading.Event()
+def slow(real):
+    def call(*args, **kwargs):
+        with lock:  # as an import does
+            if not taken.is_set():
+                taken.set()
+                time.sleep(0.2)
+            return real(*args, **kwargs)
+    return call
+if {place == "lookup"}:
+    socket.getaddrinfo = slow(socket.getaddrinfo)
+else:
+    dunlindb._node.new_connection = slow(dunlindb._node.new_connection)
+db.producer().send("s", "parent")
+taken.wait()
+if os.fork() == 0:
+    assert not lock.locked()
+    db.append("s", "child")
+    sys.exit()
+os.wait()
+"""
+    finish(start(node, program))
+    assert sorted(stored(node)) == ["child", "parent"]
+
+
+@pytest.mark.parametrize("sender", ["db.producer().send('s', 1)", "dunlindb.LogHandler('s').handle(record)"])
+def test_sigterm_flushes_and_still_ends_the_process(node, sender):
+    program = f"record = logging.makeLogRecord(dict(name='shop'))\n{sender}\nsignal.raise_signal(signal.SIGTERM)"
+    assert outcome(start(node, program)) == (-signal.SIGTERM, "")
+    assert len(stored(node)) == 1
+
+
+def test_sigterm_in_the_middle_of_a_send_flushes(node):
+    program = """
+producer = db.producer()
+with producer._outbox.get()._lock:
+    producer.send("s", 1)
+    signal.raise_signal(signal.SIGTERM)
+while True:
+    time.sleep(0.01)
+"""
+    assert outcome(start(node, program)) == (-signal.SIGTERM, "")
+    assert stored(node) == [1]
+
+
+@pytest.mark.parametrize("end", ["", "signal.raise_signal(signal.SIGTERM)"])
+@pytest.mark.parametrize("send", ["db.producer().send('s', 1)", "asyncio.new_event_loop().run_until_complete(send())"])
+def test_what_an_exit_leaves_is_reported_without_logging(node, send, end):
+    node.status = 503
+    program = f"""
+logging.disable()
+dunlindb._exits.EXIT_SECONDS = dunlindb._exits.SIGTERM_SECONDS = 0.1
+async def send():
+    global producer
+    producer = dunlindb.connect_async().producer()
+    await producer.send("s", 1)
+{send}
+{end}
+"""
+    assert "1 buffered events were not acknowledged" in outcome(start(node, program))[1]
+
+
+@pytest.mark.parametrize(
+    "handling",
+    [
+        "signal.signal(signal.SIGTERM, lambda *_: None)",
+        "signal.signal(signal.SIGTERM, signal.SIG_IGN)",
+        "db.producer(); earlier = signal.signal(signal.SIGTERM, lambda *args: earlier(*args))",
+        pytest.param(
+            "import faulthandler; faulthandler.register(signal.SIGTERM, open(os.devnull, 'w'), all_threads=False)",
+            marks=pytest.mark.skipif(not os.path.exists("/proc/self/status"), reason="needs Linux"),
+        ),
+    ],
+)
+def test_a_signal_that_the_application_handles_ends_nothing(node, handling):
+    finish(start(node, handling + "\ndb.producer().send('s', 1)\nsignal.raise_signal(signal.SIGTERM)"))
+    assert stored(node) == [1]
+
+
+def test_a_process_that_cannot_be_guarded_is_told_once(node):
+    program = """
+thread = threading.Thread(target=lambda: [db.producer().send("s", n) for n in range(3)])
+thread.start()
+thread.join()
+"""
+    assert outcome(start(node, program))[1].count("main thread") == 1
+
+
+def test_an_event_after_the_last_flush_is_stored(node):
+    program = "producer = db.producer()\nproducer.send('s', 1)"
+    finish(start(node, program, first="import atexit; atexit.register(lambda: producer.send('s', 2))"))
+    assert stored(node) == [1, 2]

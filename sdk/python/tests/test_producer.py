@@ -65,3 +65,51 @@ def test_events_that_the_end_of_the_loop_drops_are_reported(cluster, caplog):
     cluster.always = hang
     asyncio.run(main())
     assert "1 events of a producer were not acknowledged" in caplog.text
+
+
+async def test_a_producer_outlasts_an_unexpected_error(cluster, db):
+    async def crash(*_):
+        raise ImportError("a bug")
+
+    cluster.faults.append(crash)
+    producer = db.producer()
+    for n in range(514):
+        await producer.send("s", n)
+    with pytest.raises(EventsFailed, match="512 of 514 .*a bug"):
+        await producer.flush()
+    await producer.send("s", 514)
+    await producer.close()
+    assert cluster.data("s") == [512, 513, 514]
+
+
+@pytest.mark.parametrize("status", [200, 301, 400, 401, 403, 404, 500])
+@pytest.mark.parametrize("page", [b"<html>", b'{"error":{"status":404}}\n'])
+async def test_a_producer_outlasts_a_gateways_pages(cluster, db, status, page):
+    cluster.clock_faults += [fake.response(b"", status) for _ in range(10)]
+    cluster.faults += [fake.reply(page, status)] * 10
+    async with db.producer() as producer:
+        await producer.send("s", 1)
+    assert cluster.data("s") == [1]
+
+
+async def test_a_gateways_size_limit_fails_only_the_large_event(cluster, db):
+    async def gateway(request, serve):
+        return fake.response(b"<html>", 413) if len(request.body) > 500 else await serve(request)
+
+    cluster.always = gateway
+    with pytest.raises(EventsFailed, match="1 of 3"):
+        async with db.producer() as producer:
+            for data in (1, "x" * 500, 2):
+                await producer.send("s", data)
+    assert cluster.data("s") == [1, 2]
+
+
+@pytest.mark.parametrize("of_clock", [True, False])
+async def test_a_nodes_refusal_without_a_problem_is_final(cluster, db, of_clock):
+    if of_clock:
+        cluster.clock_faults.append(fake.response(b"", 401, {"Dunlin-Clock": "1"}))
+    else:
+        cluster.faults.append(fake.reply({"accepted": 0, "failed": 1, "errors": []}, 400))
+    with pytest.raises(EventsFailed):
+        async with db.producer() as producer:
+            await producer.send("s", 1)

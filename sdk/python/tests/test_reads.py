@@ -9,7 +9,7 @@ import pytest
 from fake import NDJSON, hang, ndjson, refuse, reply, unreachable
 
 import dunlindb
-from dunlindb import NewEvent, Unavailable, Watermark, _ids
+from dunlindb import NewEvent, Unavailable, Watermark, _ids, _times
 
 
 def event(data, **fields):
@@ -110,7 +110,7 @@ async def test_a_tail_resumes_from_its_last_watermark_after_any_outage(cluster, 
     assert cluster.open_tails == 0
 
 
-@pytest.mark.parametrize(("fault", "attempts"), [(unreachable, 8), (refuse(403), 1)])
+@pytest.mark.parametrize(("fault", "attempts"), [(unreachable, 8), (refuse(403), 1), (reply(b"no route", 404), 1)])
 async def test_a_tail_that_cannot_begin_fails(cluster, db, fault, attempts):
     cluster.always = fault
     with pytest.raises(dunlindb.DunlinError):
@@ -172,3 +172,22 @@ async def test_only_a_missing_ca_is_asked_for(cluster, has_ca):
         with pytest.raises(Unavailable) as raised:
             await db.get("b", "k")
     assert ("set DUNLIN_CA" in str(raised.value)) != has_ca
+
+
+async def test_a_tail_from_now_keeps_its_beginning_by_the_clusters_clock(cluster, db):
+    cluster.faults += [hang, hang, page({"after": "1"})]
+    tail = db.tail("s")
+    await anext(tail)
+    await tail.aclose()
+    first, second, third = cluster.requests
+    assert (first.params["after"], third.params["after"]) == ("now", second.params["after"])
+    began = _times.instant(second.params["after"], "after") / 1e9
+    assert began == pytest.approx(cluster.clock / 1e6 - (second.time - first.time) - 1)
+
+
+async def test_an_established_tail_outlasts_a_gateway_but_no_refusal(cluster, db):
+    cluster.faults += [page({"after": "1"}), *[reply(b"no route", 404)] * 20, page({"after": "2"}), refuse(403)]
+    tail = db.tail("s")
+    assert [(await anext(tail)).after for _ in range(2)] == ["1", "2"]
+    with pytest.raises(dunlindb.AccessDenied):
+        await anext(tail)

@@ -13,7 +13,7 @@ import pytest
 from fake import NODES, Group
 
 import dunlindb
-from dunlindb import NewEvent, _async_client, _background
+from dunlindb import NewEvent, _async_client, _background, _exits
 from dunlindb._consume import handlers, worker
 
 
@@ -51,7 +51,7 @@ def hold_requests(cluster):
 @pytest.mark.parametrize("kind", ["Client", "Producer"])
 def test_both_clients_have_the_same_methods(kind):
     def surface(cls):
-        methods = {name: inspect.signature(method) for name, method in vars(cls).items() if name[0] != "_"}
+        methods = {name: inspect.signature(getattr(cls, name)) for name in dir(cls) if name[0] != "_"}
         return {name: [(p.name, p.kind, p.default) for p in s.parameters.values()] for name, s in methods.items()}
 
     assert surface(getattr(dunlindb, kind)) == surface(getattr(dunlindb, "Async" + kind))
@@ -110,6 +110,19 @@ def test_a_signal_is_a_clean_stop(client, group):
     client.consume("g", lambda _: signal.raise_signal(signal.SIGTERM), batch_size=2, stop_timeout="1h")
     assert group.parts[1]["after"] == "2"
     assert signal.getsignal(signal.SIGTERM) == signal.SIG_DFL
+
+
+@pytest.mark.parametrize("made_before", [True, False])
+def test_a_producer_leaves_sigterm_to_a_worker_and_is_guarded_afterwards(client, group, made_before):
+    def handle(_):
+        client.producer()
+        assert not _exits.sigterm.is_installed()
+        signal.raise_signal(signal.SIGTERM)
+
+    if made_before:
+        client.producer()
+    client.consume("g", handle, stop_timeout="1h")
+    assert _exits.sigterm.is_installed()
 
 
 @pytest.mark.parametrize("error", [KeyboardInterrupt, SystemExit])
@@ -273,3 +286,17 @@ def test_a_record_after_close_is_one_line_on_stderr(client, attach, capsys):
     logging.getLogger("shop").error("too\nlate: %d", 17)
     (line,) = capsys.readouterr().err.splitlines()
     assert line.endswith(r"the client is closed, so this record is not stored: ERROR shop 'too\nlate: 17'")
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [({}, "failed"), ({"style": "{"}, "failed"), ({"style": "$"}, "failed")]
+    + [({"format": "%(name)s %(message)s"}, "shop failed\nValueError: no stock")],
+)
+def test_basic_config_changes_only_a_message_whose_format_was_chosen(cluster, client, options, message):
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(logging.root, "handlers", [])
+        logging.basicConfig(handlers=[dunlindb.LogHandler("log", client)], **options)
+        logging.getLogger("shop").error("failed", exc_info=ValueError("no stock"))
+    client.close()
+    assert cluster.data("log") == [{"message": message, "logger": "shop", "exception": "ValueError: no stock"}]

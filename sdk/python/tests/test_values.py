@@ -105,6 +105,12 @@ def test_data_of_the_standard_types():
         {"type": 0},
         {"id": uuid.UUID(int=4, version=4)},
         {"time": -1},
+        {"key": "k"},
+        {"key": "", "time": 5},
+        {"key": 17, "time": 5},
+        {"key": "k", "time": 5, "id": _ids.new(5 * 10**9)},
+        {"key": "k", "time": 5, "seq": -1},
+        {"seq": 0, "time": 5},
         {"id": _ids.new(AT), "time": 5},
     ],
 )
@@ -182,9 +188,9 @@ def test_addresses(monkeypatch):
 @pytest.mark.parametrize(
     ("given", "port"),
     [("", 7480), (":", 7480), (":443", 443), (":7484", 7484), (":7471", 7471), (":7981", 7981)]
-    + [(":7481", 7480), (":7482", 7480), (":7483", 7480), (":9042", 7480), (":7493", 7490), (":9532", 7970)],
+    + [(":7481", 7481), (":7482", 7482), (":7483", 7483), (":9042", 9042), (":7493", 7493), (":9532", 9532)],
 )
-def test_ports_are_those_of_the_command(given, port):
+def test_a_port_is_taken_as_given(given, port):
     assert configure(f"http://a{given},[::1]{given}").urls == [f"http://a:{port}", f"http://[::1]:{port}"]
 
 

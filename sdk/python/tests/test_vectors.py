@@ -8,15 +8,18 @@ import pytest
 from fake import NODES, Cluster, healthy, lose_response, refuse, reply, response
 
 import dunlindb
-from dunlindb import _codec, _ids, _node
+from dunlindb import _codec, _host, _ids, _node
 from dunlindb._consume import letters
-from dunlindb._consume.sizer import Sizer, Verdict
+from dunlindb._consume.plan import Selection
+from dunlindb._consume.sizer import Sizer, Verdict, Wish
+from dunlindb._errors import is_rejection
 from dunlindb._retry import retry_after
 
 VECTORS = Path(__file__).parents[2] / "vectors"
+WISHES = {None: None, "later": Wish.LATER, "park": Wish.PARK}
 
 
-def story(events, size, attempts=0, timeout=None, slow=0, bad=(), hang=()):
+def story(events, size, attempts=0, timeout=None, slow=0, bad=(), hang=(), park=(), crashed=0):
     def handle(first, last):
         took = 0
         for event in range(first, last + 1):
@@ -25,19 +28,22 @@ def story(events, size, attempts=0, timeout=None, slow=0, bad=(), hang=()):
                 return timeout, "timeout"
             if event in bad:
                 return took, "fails"
+            if event in park:
+                return took, "parks"
         return took, "ok"
 
-    sizer = Sizer(size, timeout, attempts)
+    sizer = Sizer(size, timeout, attempts, crashed)
     calls, set_aside = [], []
     first = 1
     while first <= events and len(calls) < 1000:
         last = min(first + sizer.size - 1, events)
         took, result = handle(first, last)
         calls.append(f"{first}-{last} {result}")
+        wish = Wish.PARK if result == "parks" else None
         if result == "ok":
             sizer.succeeded(last - first + 1, took)
             first = last + 1
-        elif sizer.failed(last - first + 1, first, result == "timeout") is Verdict.BAD_EVENT:
+        elif sizer.failed(last - first + 1, first, result == "timeout", wish) is Verdict.BAD_EVENT:
             sizer.end_search()
             set_aside.append(first)
             first += 1
@@ -46,7 +52,25 @@ def story(events, size, attempts=0, timeout=None, slow=0, bad=(), hang=()):
 
 def verdicts(size, batches, attempts=0):
     sizer = Sizer(size, None, attempts)
+    batches = [batch | {"wish": WISHES[batch.get("wish")]} for batch in batches]
     return [sizer.failed(**batch).name.lower().replace("_", " ") for batch in batches]
+
+
+def lethal(attempts, crashes):
+    return Sizer(1, None, attempts).is_lethal(crashes)
+
+
+def hops(type, data):
+    count = letters.hops_of(_codec.to_event({"id": _ids.new(0), "type": type, "data": data}, b""))
+    return "stalls" if count > letters.HOPS_MAX else count
+
+
+def picks(events, error=None, again=False):
+    selection = Selection("g", "dead", None, None, error, again)
+    for event in events:
+        selection.add(_codec.to_event(event, b""))
+    picked, done = selection.pick()
+    return {"letters": [[*letter.older, letter.id] for letter in picked], "done": done}
 
 
 def new_ids(time, incarnation, skip, count):
@@ -67,8 +91,8 @@ def conditional_id(last, now):
 
 
 def dead_letter_ids(group, stream, id, time):
-    key = letters.key_of(group, _codec.to_event({"stream": stream, "id": id}, b""))
-    return {"key": key, "id": _ids.of_letter(int(time), key, 0), "data_id": _ids.of_letter(int(time), key, 1)}
+    key = letters.key_of(group, stream, id)
+    return {"key": key, "id": _ids.of_key(int(time), key, 0), "data_id": _ids.of_key(int(time), key, 1)}
 
 
 async def run(call, serve, attempts=1):
@@ -78,6 +102,7 @@ async def run(call, serve, attempts=1):
     cluster.routes["PUT /v1/kv"] = stored
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(_node, "new_connection", lambda _: cluster)
+        patch.setattr(_host, "lookup", cluster.lookup)
         async with dunlindb.connect_async(NODES, attempts=attempts) as db:
             try:
                 await call(db)
@@ -87,7 +112,7 @@ async def run(call, serve, attempts=1):
 
 
 async def stored(_request):
-    return response(b"", 204, {"ETag": '"v2"'})
+    return response({"acks": 2}, 200, {"ETag": '"v2"'})
 
 
 CLASSES = {
@@ -122,7 +147,7 @@ async def classify(status, headers, body):
         "class": CLASSES[type(error)],
         "retried": len(requests) > 1,
         "may_be_applied": error.may_be_applied,
-        "ends_worker": letters.is_rejection(error),
+        "ends_worker": is_rejection(error),
         "pause": retry_after(error),
     }
 
@@ -177,7 +202,8 @@ async def path_of_group(text):
 
 # Each function takes the fields of "given" as its arguments, so an unknown field raises TypeError.
 FILES = {
-    "batches": {"stories": story, "failures": verdicts},
+    "batches": {"stories": story, "failures": verdicts, "crashes": lethal},
+    "letters": {"hops": hops, "picks": picks},
     "ids": {"new": new_ids, "given": given_id, "conditional": conditional_id, "dead_letters": dead_letter_ids},
     "errors": {"responses": classify, "writes": outcome_of_write},
     "names": {"names": fate_of_name, "groups": path_of_group},

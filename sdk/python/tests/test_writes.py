@@ -307,7 +307,7 @@ async def test_invalid_conditional_appends_are_not_sent(cluster, db, events):
 
 
 async def test_a_conditional_put_is_retried_only_while_it_surely_was_not_applied(cluster, db):
-    cluster.faults += [unreachable, refuse(503), reply({}, headers={"ETag": 'W/"v2"'})]
+    cluster.faults += [unreachable, refuse(503), reply({"acks": 2}, headers={"ETag": 'W/"v2"'})]
     assert await db.put("b", "..", "é", if_match="v1", ttl=0.0001) == "v2"
     request = cluster.requests[-1]
     assert request.params == {"bucket": "b", "key": "..", "ttl": "1ms", "conditional": "1"}

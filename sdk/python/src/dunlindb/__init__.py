@@ -6,6 +6,9 @@
 from ._async_client import AsyncClient, connect_async
 from ._client import Client, Producer, connect
 from ._consume.options import Batch
+from ._consume.plan import DeadLetter
+from ._consume.replay import Replayed
+from ._consume.verdicts import Park, RetryLater
 from ._errors import (
     AccessDenied,
     BufferFull,
@@ -16,8 +19,10 @@ from ._errors import (
     InvalidRequest,
     NotFound,
     OutcomeUnknown,
+    ReplayFailed,
     Unavailable,
 )
+from ._groups import Group, GroupPosition
 from ._logging import LogHandler
 from ._model import Appended, Event, Match, NewEvent, Point, Series, Value, Watermark
 from ._producer import AsyncProducer
@@ -33,20 +38,27 @@ __all__ = [
     "BufferFull",
     "Client",
     "ConditionFailed",
+    "DeadLetter",
     "DunlinError",
     "Event",
     "EventsFailed",
     "Failure",
+    "Group",
+    "GroupPosition",
     "InvalidRequest",
     "LogHandler",
     "Match",
     "NewEvent",
     "NotFound",
     "OutcomeUnknown",
+    "Park",
     "Point",
     "Producer",
     "Pushed",
+    "ReplayFailed",
+    "Replayed",
     "Results",
+    "RetryLater",
     "Series",
     "Unavailable",
     "Value",

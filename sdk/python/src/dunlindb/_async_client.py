@@ -10,17 +10,21 @@ from time import time_ns
 from typing import Any, ParamSpec, TypeVar
 from uuid import UUID
 
-from . import _codec, _conditional, _ids, _reads, _tail, _times
+from . import _codec, _conditional, _exits, _ids, _reads, _tail, _times
 from ._batcher import Batcher
 from ._config import Config, configure
 from ._consume import handlers
 from ._consume.options import BATCH_SIZE_MAX, Batch, Stop, options
+from ._consume.plan import Selection
+from ._consume.replay import Replay, Replayed
 from ._consume.worker import Worker
-from ._errors import InvalidRequest, NotFound
+from ._errors import InvalidRequest, NotFound, is_foreign
+from ._groups import GroupCalls
 from ._model import Appended, Event, Level, Match, NewEvent, Series, Value, Watermark
+from ._names import Name, check_name
 from ._producer import BUFFER_BYTES, CLOSE_SECONDS, AsyncProducer, Outbox, ProducerOptions, producer_options
 from ._reads import Results
-from ._session import Request, Session
+from ._session import Request, Session, acknowledges_write, log
 from ._times import Bound, Duration, Time
 from ._writer import Load
 
@@ -28,11 +32,12 @@ P = ParamSpec("P")
 T = TypeVar("T")
 
 
-class AsyncClient:
+class AsyncClient(GroupCalls):
     """A client of a cluster, for the tasks of one event loop. `connect_async` makes one.
 
     `r` and `w` are consistency levels, such as "one", "quorum" (the default), "all" or a number of replicas.
     A cancelled write may have been applied.
+    `deadline` is as `Client` describes.
     """
 
     def __init__(self, config: Config) -> None:
@@ -42,29 +47,37 @@ class AsyncClient:
 
     async def append(
         self,
-        stream: str,
+        stream: Name,
         data: Any,
         *,
-        type: str | None = None,
+        type: Name | None = None,
         id: str | UUID | None = None,
         time: Time | None = None,
+        key: Name | None = None,
+        seq: int | None = None,
         w: Level | None = None,
+        deadline: Duration | None = None,
     ) -> Appended:
         """Stores an event. Concurrent appends share requests, and no retry stores an event twice.
 
         Args:
             stream: Any Unicode text, such as "orders/17".
             data: What `json.dumps` accepts, apart from NaN and the infinities. A datetime, date, Decimal or UUID
-                becomes a string, an Enum its value, and a dataclass an object.
+                becomes a string, an Enum its value, and a dataclass or a pydantic model an object.
             type: Such as "placed". Tails, groups and queries can select by type.
             id: A time UUID. Appending with the same id again replaces the event. Default: a new id.
             time: An aware datetime, RFC 3339 text, or Unix time in seconds. Default: now.
+            key: A business key, in place of `id`. It needs `time`, since the id is derived from both: a later append
+                with the same stream, key, time and `seq` replaces the event. So use the event's own time, never the
+                present. Tails and groups may receive the event again, with the same id.
+            seq: Orders the events with keys that have the same time, as a Kafka offset does. Its low 32 bits count.
+                It leaves fewer bits of the id to the key, so omit it if untrusted users choose the keys.
         """
         self._session.check_usable()
-        line = _codec.encode(stream, data, type, id, time)
+        line = _codec.encode(stream, data, type, id, time, key, seq, self._session.config.encoder)
         if w not in self._batchers:
             self._batchers[w] = Batcher(self._session, w)
-        await self._batchers[w].append(line)
+        await self._batchers[w].append(line, _times.deadline(deadline))
         return _codec.appended(line)
 
     async def append_many(
@@ -72,18 +85,19 @@ class AsyncClient:
         events: Iterable[NewEvent | Mapping[str, Any]] | AsyncIterable[NewEvent | Mapping[str, Any]],
         *,
         w: Level | None = None,
+        deadline: Duration | None = None,
     ) -> int:
         """Stores events of any streams, and returns their number. The call is not atomic.
 
         `events` has NewEvents, or dicts with their fields. It may be of any length, since it is read and sent some
         hundred events at a time. If the iterable raises, its last events may not have been sent. For a source that
-        pauses, use a producer.
+        pauses, use a producer. `deadline` covers all requests, but not the time that the iterable takes.
 
         Raises:
             EventsFailed: The call has stopped at a failure. It has taken `stored + failed` events from the iterable,
                 and all of those are stored, apart from the error's `failures`.
         """
-        load = Load(self._session, w)
+        load = Load(self._session, w, _times.deadline(deadline))
         if isinstance(events, AsyncIterable):
             async for event in events:
                 if load.add(event):
@@ -96,13 +110,14 @@ class AsyncClient:
 
     async def append_if(
         self,
-        stream: str,
+        stream: Name,
         data: Any,
         *,
         last: str | UUID | None,
-        type: str | None = None,
+        type: Name | None = None,
         id: str | UUID | None = None,
         w: Level | None = None,
+        deadline: Duration | None = None,
     ) -> Appended:
         """Appends an event only if `last` is the id of the stream's last event, or None and the stream is empty.
 
@@ -114,16 +129,18 @@ class AsyncClient:
             OutcomeUnknown: All attempts have failed, and one may have been applied. Repeat the call with the same
                 arguments and `id=error.id`: it succeeds if the event is or can be stored.
         """
-        return await self.append_many_if(stream, [NewEvent(stream, data, type=type)], last=last, id=id, w=w)
+        events = [NewEvent(stream, data, type=type)]
+        return await self.append_many_if(stream, events, last=last, id=id, w=w, deadline=deadline)
 
     async def append_many_if(
         self,
-        stream: str,
+        stream: Name,
         events: Sequence[NewEvent | Mapping[str, Any]],
         *,
         last: str | UUID | None,
         id: str | UUID | None = None,
         w: Level | None = None,
+        deadline: Duration | None = None,
     ) -> Appended:
         """Appends all events or none, with the condition and the errors of `append_if`.
 
@@ -133,11 +150,12 @@ class AsyncClient:
             events: Up to 1,000 events and 2 MiB, as dicts with "data" and an optional "type", or as NewEvents.
             id: The final event's id, from which the other ids follow. Pass `error.id` to repeat a call.
         """
-        return await _conditional.append_if(self._session, stream, events, last, id, w)
+        stream = check_name(stream, "stream")
+        return await _conditional.append_if(self._session, stream, events, last, id, w, _times.deadline(deadline))
 
     def read(
         self,
-        stream: str,
+        stream: Name,
         *,
         since: Bound | None = None,
         until: Bound | None = None,
@@ -145,6 +163,7 @@ class AsyncClient:
         desc: bool = False,
         limit: int | None = None,
         r: Level | None = None,
+        deadline: Duration | None = None,
     ) -> Results[Event]:
         """Iterates over a stream's events by time, and requests pages as they are consumed.
 
@@ -157,30 +176,44 @@ class AsyncClient:
             limit: The most events in all.
         """
         _reads.check_limit(limit)
-        now = time_ns()
-        params = {"order": "desc" if desc else None, "r": r}
-        if since is not None:
-            params["from"] = _times.to_text(min(_times.bound(since, "since", now), _times.END - _ids.TICK))
-        if until is not None and (end := _times.bound(until, "until", now)) < _times.END:
-            params["to"] = _times.to_text(end)
+        params = _reads.time_range(since, until) | {"order": "desc" if desc else None, "r": r}
         if after is not None:
             params["after"] = _ids.parse(after, "after")
-        return _reads.read(self._session, _codec.check_name(stream, "stream"), params, limit)
+        return _reads.read(self._session, check_name(stream, "stream"), params, limit, _times.deadline(deadline))
 
-    async def get(self, bucket: str, key: str, *, r: Level | None = None) -> Value | None:
+    async def delete_stream(
+        self, stream: Name, *, before: Bound | None = None, w: Level | None = None, deadline: Duration | None = None
+    ) -> None:
+        """Deletes the events of one stream, which need not exist. Events that are written later are kept.
+
+        Args:
+            before: Only the events with an earlier time, which is given as `until` in `read`.
+        """
+        stream = check_name(stream, "stream")
+        if stream.endswith("*"):
+            log.warning("delete_stream: the star is an ordinary character, so only the stream %r is deleted", stream)
+        params = {"stream": stream, "w": w}
+        if before is not None:
+            params["before"] = _times.to_text(min(_times.bound(before, "before", time_ns()), _times.END - _ids.TICK))
+        await self._write(Request("DELETE", "/v1/stream", params), deadline)
+
+    async def get(
+        self, bucket: Name, key: Name, *, r: Level | None = None, deadline: Duration | None = None
+    ) -> Value | None:
         """Returns a key's value, or None. With r="serial", the read is linearizable with conditional writes."""
+        request = Request("GET", "/v1/kv", _key(bucket, key) | {"r": r}, deadline=_times.deadline(deadline))
         try:
-            response = await self._session.call(Request("GET", "/v1/kv", _key(bucket, key) | {"r": r}))
+            response = await self._session.call(request)
         except NotFound as error:
-            if not error.problem.get("type"):  # a proxy's 404 says nothing about the key
+            if is_foreign(error):  # a proxy's 404 says nothing about the key
                 raise
             return None
         return Value(response.body, response.headers.get("Content-Type", ""), _conditional.version_of(response))
 
     async def put(
         self,
-        bucket: str,
-        key: str,
+        bucket: Name,
+        key: Name,
         data: bytes | str,
         *,
         content_type: str | None = None,
@@ -188,6 +221,7 @@ class AsyncClient:
         if_absent: bool = False,
         ttl: Duration | None = None,
         w: Level | None = None,
+        deadline: Duration | None = None,
     ) -> str | None:
         """Stores a value. Returns its new version if there is a condition, and otherwise None.
 
@@ -206,13 +240,25 @@ class AsyncClient:
         if ttl is not None:
             params["ttl"] = _times.milliseconds(_times.seconds(ttl, "ttl"))
         headers = {"Content-Type": _reads.header_value(content_type or default_type, "content_type")}
-        return await self._write_value(Request("PUT", "/v1/kv", params, headers, body), if_match, if_absent)
+        return await self._write(Request("PUT", "/v1/kv", params, headers, body), deadline, if_match, if_absent)
 
-    async def delete(self, bucket: str, key: str, *, if_match: str | None = None, w: Level | None = None) -> None:
+    async def delete(
+        self,
+        bucket: Name,
+        key: Name,
+        *,
+        if_match: str | None = None,
+        w: Level | None = None,
+        deadline: Duration | None = None,
+    ) -> None:
         """Deletes a key, which need not exist. `if_match` and the errors are those of `put`."""
-        await self._write_value(Request("DELETE", "/v1/kv", _key(bucket, key) | {"w": w}), if_match, False)
+        await self._write(Request("DELETE", "/v1/kv", _key(bucket, key) | {"w": w}), deadline, if_match)
 
-    async def _write_value(self, request: Request, if_match: str | None, if_absent: bool) -> str | None:
+    async def _write(
+        self, request: Request, deadline: Duration | None, if_match: str | None = None, if_absent: bool = False
+    ) -> str | None:
+        request.deadline = _times.deadline(deadline)
+        request.is_genuine = acknowledges_write
         if header := _conditional.condition(if_match, if_absent):
             return _conditional.version_of(
                 await _conditional.write_if(self._session, request, header, repeatable=False)
@@ -230,9 +276,10 @@ class AsyncClient:
         until: Bound | None = None,
         desc: bool = False,
         limit: int | None = None,
-        tenant: str | None = None,
+        tenant: Name | None = None,
         timeout: Duration = 30,
         r: Level | None = None,
+        deadline: Duration | None = None,
     ) -> Results[Match]:
         """Iterates over the matches of a LogQL log query, such as '{stream="orders"} |= "timeout"'.
 
@@ -253,7 +300,7 @@ class AsyncClient:
             "direction": "backward" if desc else "forward",
             "r": r,
         }
-        return _reads.Query(self._session, params, tenant, _times.seconds(timeout, "timeout")).matches(limit)
+        return _reads.Query(self._session, params, tenant, timeout, deadline).matches(limit)
 
     async def query_metric(
         self,
@@ -262,9 +309,10 @@ class AsyncClient:
         since: Bound | None = None,
         until: Bound | None = None,
         step: Duration | None = None,
-        tenant: str | None = None,
+        tenant: Name | None = None,
         timeout: Duration = 30,
         r: Level | None = None,
+        deadline: Duration | None = None,
     ) -> list[Series]:
         """Runs a LogQL metric query, such as 'sum by (type) (count_over_time({stream="orders"}[1h]))'.
 
@@ -285,17 +333,17 @@ class AsyncClient:
             params["end"] = end
             params["step"] = _times.milliseconds(_times.seconds(step, "step"))
             params["align"] = 0  # or a query on labels has its points at multiples of the step
-        return await _reads.Query(self._session, params, tenant, _times.seconds(timeout, "timeout")).series(route)
+        return await _reads.Query(self._session, params, tenant, timeout, deadline).series(route)
 
     def tail(
         self,
-        stream: str | None = None,
+        stream: Name | None = None,
         *,
-        prefix: str | None = None,
+        prefix: Name | None = None,
         query: str | None = None,
-        type: str | None = None,
+        type: Name | None = None,
         after: Watermark | Bound = "now",
-        tenant: str | None = None,
+        tenant: Name | None = None,
         r: Level | None = None,
     ) -> Results[Event | Watermark]:
         """Iterates without end over events, in the order in which they were written, and over watermarks.
@@ -309,35 +357,33 @@ class AsyncClient:
             query: Or the matches of a LogQL log query, for `tenant`.
             type: Only events of this type.
             after: A watermark or its `after`; "start"; "now", which is when the iteration begins; or a time of
-                writing, as `since` in `read`.
+                writing, as `since` in `read`. If the first node fails, "now" can be a second earlier.
         """
         if [stream, prefix, query].count(None) != 2:
             raise InvalidRequest('give one of stream, prefix and query; prefix="" follows all streams')
-        if isinstance(after, Watermark):
-            after = after.after
-        elif not isinstance(after, str) or _times.is_duration(after) or _times.is_time(after):
-            after = _times.to_text(_times.bound(after, "after", time_ns()))
+        after = after.after if isinstance(after, Watermark) else _times.position(after, "after", time_ns())
         params = {"prefix": prefix or None, "query": query, "type": type, "after": after, "r": r}
         path = "/v1/events"
         if stream is not None:
             path = "/v1/stream/tail"
-            params["stream"] = _codec.check_name(stream, "stream")
+            params["stream"] = check_name(stream, "stream")
         return Results(_tail.follow(self._session, path, params, _reads.tenant_header(tenant)))
 
     async def consume(
         self,
-        group: str,
+        group: Name,
         handler: Callable[[Batch], object],
         *,
         batch_size: int = BATCH_SIZE_MAX,
         attempts: int | None = None,
-        dead_letter: str | None = None,
+        dead_letter: Name | None = None,
         dead_letter_limit: int = 10,
+        dead_letter_period: Duration = "1h",
         parallel: int = 1,
         batch_timeout: Duration | None = None,
         stop: Stop | None = None,
         stop_timeout: Duration = 20,
-        worker: str | None = None,
+        worker: Name | None = None,
     ) -> None:
         """Runs a worker of a consumer group, as `Client.consume` describes. These things differ:
 
@@ -347,16 +393,43 @@ class AsyncClient:
         """
         handlers.check(handler)
         chosen = options(
-            group, batch_size, attempts, dead_letter, dead_letter_limit, parallel, batch_timeout, stop_timeout, worker
+            group,
+            batch_size,
+            attempts,
+            dead_letter,
+            dead_letter_limit,
+            dead_letter_period,
+            parallel,
+            batch_timeout,
+            stop_timeout,
+            worker,
         )
         should_stop = (lambda: False) if stop is None else stop.is_set
         await Worker(self._session, chosen, handlers.for_asyncio(handler), should_stop).run()
+
+    async def replay(
+        self,
+        group: Name,
+        handler: Callable[[Batch], object],
+        dead_letter: Name,
+        *,
+        since: Bound | None = None,
+        until: Bound | None = None,
+        error: str | None = None,
+        again: bool = False,
+        dry_run: bool = False,
+    ) -> Replayed:
+        """Replays dead letters, as `Client.replay` describes. The handler runs as in `consume`."""
+        handlers.check(handler)
+        selection = Selection(group, dead_letter, since, until, error, again)
+        return await Replay(self._session, selection, handlers.for_asyncio(handler), lambda: False).run(dry_run)
 
     def producer(
         self, *, w: Level | None = None, buffer_bytes: int = BUFFER_BYTES, max_wait: Duration = 30
     ) -> AsyncProducer:
         """Returns a producer, as `Client.producer` describes. Close it, or the client, before the event loop ends."""
         self._session.check_usable()
+        _exits.guard()
         return AsyncProducer(self._outbox(asyncio.get_running_loop(), producer_options(w, buffer_bytes, max_wait)))
 
     def _outbox(self, loop: asyncio.AbstractEventLoop, chosen: ProducerOptions) -> Outbox:
@@ -385,8 +458,8 @@ class AsyncClient:
         await self.close()
 
 
-def _key(bucket: str, key: str) -> dict[str, object]:
-    return {"bucket": _codec.check_name(bucket, "bucket"), "key": _codec.check_name(key, "key")}
+def _key(bucket: Name, key: Name) -> dict[str, object]:
+    return {"bucket": check_name(bucket, "bucket"), "key": check_name(key, "key")}
 
 
 def _value_bytes(data: bytes | str) -> tuple[bytes, str]:

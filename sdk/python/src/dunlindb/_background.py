@@ -7,7 +7,7 @@ import os
 import socket
 import threading
 from collections.abc import Coroutine, Generator
-from concurrent.futures import Future
+from concurrent.futures import Future, ThreadPoolExecutor, wait
 from typing import Any, TypeVar
 
 from ._errors import DunlinError
@@ -16,14 +16,30 @@ from ._reads import Results
 T = TypeVar("T")
 
 THREAD_NAME = "dunlindb"
+# How long a fork waits for the thread, which may need a lock that the forking thread holds.
+_PAUSE_SECONDS = 10.0
 
 
 class _Loop(asyncio.SelectorEventLoop):
+    def __init__(self) -> None:
+        super().__init__()
+        self._resolver = ThreadPoolExecutor(thread_name_prefix=THREAD_NAME)
+        self.lookups: set[Future[Any]] = set()
+
     async def getaddrinfo(self, host: Any, port: Any, **options: Any) -> Any:
         try:
-            return await super().getaddrinfo(host, port, **options)
+            lookup = self._resolver.submit(socket.getaddrinfo, host, port, **options)
         except RuntimeError:  # executors refuse work while the interpreter exits, which is when producers are flushed
             return socket.getaddrinfo(host, port, **options)
+        self.lookups.add(lookup)
+        lookup.add_done_callback(self.lookups.discard)
+        return await asyncio.wrap_future(lookup)
+
+
+class _Fork:
+    def __init__(self) -> None:
+        self.paused = threading.Event()
+        self.done = threading.Event()
 
 
 class Background:
@@ -33,7 +49,8 @@ class Background:
         # Reentrant, because a signal handler or a finalizer may log while its thread holds the lock.
         self.lock = threading.RLock()
         self.is_starting = False  # asyncio logs while it makes a loop, and that record must not ask for the loop
-        self._loop: asyncio.AbstractEventLoop | None = None
+        self._loop: _Loop | None = None
+        self._forks: dict[int, _Fork] = {}  # by the forking thread
         self._thread: threading.Thread | None = None
         self._closing: set[asyncio.Task[None]] = set()
 
@@ -47,9 +64,42 @@ class Background:
                 finally:
                     self.is_starting = False
                 self._thread = threading.Thread(target=loop.run_forever, name=THREAD_NAME, daemon=True)
-                self._thread.start()
+                loop.call_soon(self._wait_for_forks)  # those that have found no loop to pause
                 self._loop = loop
+                try:
+                    self._thread.start()
+                except RuntimeError:
+                    self._loop = None
+                    raise
             return self._loop
+
+    def runs(self, loop: asyncio.AbstractEventLoop) -> bool:
+        return loop is self._loop
+
+    def pause(self) -> None:
+        """Stops the thread between two callbacks, for a fork.
+
+        In a callback, the thread may be importing a module, or hold a lock of OpenSSL. A lookup holds locks of the C
+        library. The child would inherit those locks and half-made modules, and no thread that could finish them.
+        """
+        fork = self._forks[threading.get_ident()] = _Fork()
+        loop = self._loop
+        if loop and not self.is_current_thread():
+            loop.call_soon_threadsafe(self._wait_for_forks)
+            fork.paused.wait(_PAUSE_SECONDS)
+            wait(loop.lookups.copy(), _PAUSE_SECONDS)
+
+    def resume(self) -> None:
+        if fork := self._forks.pop(threading.get_ident(), None):
+            fork.done.set()
+
+    def _wait_for_forks(self) -> None:
+        for fork in self._forks.copy().values():
+            fork.paused.set()
+            # A KeyboardInterrupt can skip `resume`. Under gevent, this thread also exists in the child, and stays here.
+            while not fork.done.wait(2 * _PAUSE_SECONDS):
+                if self is current():
+                    fork.done.set()
 
     def is_current_thread(self) -> bool:
         return threading.current_thread() is self._thread
@@ -109,4 +159,7 @@ def _after_fork() -> None:
 
 
 if hasattr(os, "register_at_fork"):
-    os.register_at_fork(after_in_child=_after_fork)
+    # `logging` and the executors have registered earlier. So they take their locks after the thread has paused.
+    os.register_at_fork(
+        before=lambda: _current.pause(), after_in_parent=lambda: _current.resume(), after_in_child=_after_fork
+    )

@@ -10,10 +10,10 @@ import asyncio
 from dataclasses import dataclass, field
 
 from ._codec import Line
-from ._errors import DunlinError
+from ._errors import DunlinError, expired
 from ._model import Level
 from ._session import Session
-from ._writer import Chunk, Pending, write
+from ._writer import Chunk, LastError, Pending, write
 
 _PERMITS = 2  # requests of one consistency level in flight
 # How long a request keeps its permit. A node that hangs would otherwise hold up all appends until the timeout.
@@ -25,8 +25,20 @@ _PERMIT_SECONDS = 0.25
 class _Batch:
     chunk: Chunk = field(default_factory=Chunk)
     events: list[Pending] = field(default_factory=list)
-    callers: int = 0  # that still wait
+    last: LastError = field(default_factory=LastError)
     task: asyncio.Task[None] | None = None
+
+    async def limit(self, event: Pending, deadline: float) -> None:
+        """Fails one event at its deadline. No later attempt has that event, and the others go on."""
+        if deadline > 0:
+            await asyncio.wait([event.result], timeout=deadline)
+        if not event.result.done():
+            event.fail(expired(deadline, self.last.error))
+            self.cancel_if_unwanted()
+
+    def cancel_if_unwanted(self) -> None:
+        if self.task and all(event.result.done() for event in reversed(self.events)):
+            self.task.cancel()
 
 
 class Batcher:
@@ -39,7 +51,7 @@ class Batcher:
         self._permits: dict[asyncio.Task[None], asyncio.TimerHandle] = {}
         self.tasks: set[asyncio.Task[None]] = set()
 
-    async def append(self, line: Line) -> None:
+    async def append(self, line: Line, deadline: float | None) -> None:
         if self._open and not self._open.chunk.add(line):
             self._send(self._open)  # a full batch needs no permit, so only one batch ever waits
         if self._open is None:
@@ -49,15 +61,14 @@ class Batcher:
         batch = self._open
         event = Pending(line)
         batch.events.append(event)
-        batch.callers += 1
         try:
+            if deadline is not None:
+                await batch.limit(event, deadline)
             error = await event.result
         except asyncio.CancelledError:
-            if batch.callers == 1 and batch.task:
-                batch.task.cancel()
+            event.result.cancel()
+            batch.cancel_if_unwanted()
             raise
-        finally:
-            batch.callers -= 1
         if error:
             raise error
 
@@ -76,7 +87,7 @@ class Batcher:
         # The batch takes its timestamp after all its calls have begun. So the timestamp is above that
         # of each write that returned before any of them, as if each call had taken its own.
         self._open = None
-        batch.task = asyncio.create_task(write(self._session, batch.events, self._w))
+        batch.task = asyncio.create_task(write(self._session, batch.events, self._w, may_retry=batch.last))
         self.tasks.add(batch.task)
         batch.task.add_done_callback(lambda task: self._finish(task, batch))
         return batch.task

@@ -5,35 +5,31 @@ All threads of a process thus use one set of connections, and their concurrent a
 
 from __future__ import annotations
 
-import atexit
 import contextlib
 import functools
-import inspect
-import multiprocessing
-import multiprocessing.util
-import weakref
 from collections.abc import Callable, Coroutine, Generator, Iterable, Mapping
 from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
 from uuid import UUID
 
-from . import _background, _codec, _times
+from . import _background, _codec, _exits, _times
 from ._async_client import AsyncClient, connector
 from ._config import Config, configure
 from ._consume import handlers
 from ._consume.options import BATCH_SIZE_MAX, Batch, Stop, options
+from ._consume.plan import Selection
+from ._consume.replay import Replay, Replayed
 from ._consume.worker import Worker
-from ._errors import DunlinError, EventsFailed, InvalidRequest, Unavailable
+from ._errors import DunlinError
 from ._model import Level, NewEvent
+from ._names import Name
 from ._producer import BUFFER_BYTES, CLOSE_SECONDS, AsyncProducer, Outbox, ProducerOptions, producer_options
 from ._reads import Results
-from ._times import Duration, Time
+from ._times import Bound, Duration, Time
 from ._writer import Load
 
 P = ParamSpec("P")
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
-
-_EXIT_SECONDS = 10.0
 
 
 class _PerProcess(Generic[T]):
@@ -92,9 +88,13 @@ class Client:
 
     `r` and `w` are consistency levels, such as "one", "quorum" (the default), "all" or a number of replicas.
     A write that KeyboardInterrupt has ended may have been applied.
+
+    `deadline` is the most time for all attempts of a call, or of each page of `read` and `query`: a timedelta,
+    seconds, or text such as "500ms". The call then fails as after its last attempt, with `may_be_applied`.
     """
 
     def __init__(self, config: Config) -> None:
+        self._config = config
         self._core = _PerProcess(lambda: AsyncClient(config))
 
     append = _blocking(AsyncClient.append)
@@ -107,11 +107,22 @@ class Client:
     query = _iterating(AsyncClient.query)
     query_metric = _blocking(AsyncClient.query_metric)
     tail = _iterating(AsyncClient.tail)
+    delete_stream = _blocking(AsyncClient.delete_stream)
+    create_group = _blocking(AsyncClient.create_group)
+    show_group = _blocking(AsyncClient.show_group)
+    seek_group = _blocking(AsyncClient.seek_group)
+    resume_group = _blocking(AsyncClient.resume_group)
     close = _blocking(AsyncClient.close)
 
     @_documented_as(AsyncClient.append_many)
-    def append_many(self, events: Iterable[NewEvent | Mapping[str, Any]], *, w: Level | None = None) -> int:
-        load = Load(self._core.get()._session, w)
+    def append_many(
+        self,
+        events: Iterable[NewEvent | Mapping[str, Any]],
+        *,
+        w: Level | None = None,
+        deadline: Duration | None = None,
+    ) -> int:
+        load = Load(self._core.get()._session, w, _times.deadline(deadline))
         for event in events:
             if load.add(event):
                 _background.current().run(load.flush())
@@ -119,24 +130,26 @@ class Client:
 
     def consume(
         self,
-        group: str,
+        group: Name,
         handler: Callable[[Batch], object],
         *,
         batch_size: int = BATCH_SIZE_MAX,
         attempts: int | None = None,
-        dead_letter: str | None = None,
+        dead_letter: Name | None = None,
         dead_letter_limit: int = 10,
+        dead_letter_period: Duration = "1h",
         parallel: int = 1,
         batch_timeout: Duration | None = None,
         stop: Stop | None = None,
         stop_timeout: Duration = 20,
-        worker: str | None = None,
+        worker: Name | None = None,
     ) -> None:
-        """Runs a worker of a consumer group, which `dunlin group create` has made, until it is stopped.
+        """Runs a worker of a consumer group, which `create_group` has made, until it is stopped.
 
         The handler gets lists of events, on the calling thread, while a background thread renews the lease. A batch
         is committed after the handler has returned. If the handler raises, the events come again after a pause, and
         their part waits. Events also come again after a crash. Failures go to the logger "dunlindb".
+        A handler that knows the cause raises `RetryLater` or `Park`.
 
         In a clean stop, the worker finishes its batches, commits, and hands its parts over. No handler runs after
         the call has returned.
@@ -146,8 +159,10 @@ class Client:
             attempts: How often a batch may fail before it is split to find its bad event, and how often that event
                 may then fail alone. Default: 5 with `dead_letter`; otherwise a batch is never split.
             dead_letter: The stream to which a bad event is appended, so that its part can go on.
-            dead_letter_limit: How many events of a part may be dead-lettered in a row. After that, the handler
-                itself is suspect, and the part keeps trying its next event.
+            dead_letter_limit: How many events of a part may be dead-lettered within the period, or in a row. After
+                that, the handler itself is suspect. The part keeps trying its next bad event, and writes no dead
+                letter until that event succeeds, or until `resume_group`.
+            dead_letter_period: From a second to 30 days. With a node of release 0.5, only letters in a row count.
             parallel: The most handlers that run at once, each for another part and on another thread.
             batch_timeout: Sets `Batch.interrupted`. If the handler then raises, the part's batches are halved.
             stop: An Event that starts a clean stop. Without it, on the main thread, SIGINT and SIGTERM do so,
@@ -159,11 +174,18 @@ class Client:
             DunlinError: The first request has failed, the group was dropped, the user has lost access, or the stop
                 was not clean. The worker waits out all other failures.
         """
-        handlers.check(handler)
-        if inspect.iscoroutinefunction(handler):
-            raise InvalidRequest("the handler is asynchronous: use dunlindb.connect_async")
+        handlers.check_blocking(handler)
         chosen = options(
-            group, batch_size, attempts, dead_letter, dead_letter_limit, parallel, batch_timeout, stop_timeout, worker
+            group,
+            batch_size,
+            attempts,
+            dead_letter,
+            dead_letter_limit,
+            dead_letter_period,
+            parallel,
+            batch_timeout,
+            stop_timeout,
+            worker,
         )
         threads = handlers.Threads(handler)
 
@@ -172,14 +194,41 @@ class Client:
 
         work = Worker(self._core.get()._session, chosen, threads.handle, should_stop)
         with threads.stop_on_signals() if stop is None else contextlib.nullcontext():
-            running = _background.current().submit(work.run())
-            try:
-                threads.serve(running, parallel)
-            finally:
-                threads.stopping = True
-        if threads.fatal:
-            raise threads.fatal
-        running.result()
+            threads.run(work.run(), parallel)
+
+    def replay(
+        self,
+        group: Name,
+        handler: Callable[[Batch], object],
+        dead_letter: Name,
+        *,
+        since: Bound | None = None,
+        until: Bound | None = None,
+        error: str | None = None,
+        again: bool = False,
+        dry_run: bool = False,
+    ) -> Replayed:
+        """Gives a handler the events of a group's dead letters, each as a batch of one whose token is 0.
+
+        An event that fails again gets a new letter. The replay records each finished letter in the dead-letter stream,
+        and later replays leave that letter out. So the user needs to read that stream, and to append to it.
+
+        Args:
+            dead_letter: The stream that has the letters.
+            since: The earliest time of a failure. This and `until` are as in `read`.
+            error: Only the letters whose error contains this text.
+            again: Also the letters that have been replayed.
+            dry_run: Only returns the letters, and changes nothing.
+
+        Raises:
+            ReplayFailed: Some letters have failed. The others were replayed, unless the handler has raised
+                `RetryLater`, which ends the replay at once.
+        """
+        handlers.check_blocking(handler)
+        selection = Selection(group, dead_letter, since, until, error, again)
+        threads = handlers.Threads(handler)
+        work = Replay(self._core.get()._session, selection, threads.handle, lambda: threads.stopping)
+        return threads.run(work.run(dry_run), parallel=1)
 
     def producer(
         self, *, w: Level | None = None, buffer_bytes: int = BUFFER_BYTES, max_wait: Duration = 30
@@ -188,7 +237,8 @@ class Client:
 
         The producer retries for as long as the cluster is unavailable. An event that a node refuses is reported to
         the logger "dunlindb" at once, and by the next `flush` or `close`. When the interpreter exits, an open
-        producer is flushed for up to 10 s.
+        producer is flushed for up to 10 s, and for 5 s at a SIGTERM that the application does not handle. Events that
+        are left then are reported on stderr.
 
         Args:
             buffer_bytes: The most bytes of JSON that are not yet acknowledged.
@@ -204,12 +254,8 @@ class Client:
 
 
 def outbox_of(client: Client, chosen: ProducerOptions) -> _PerProcess[Outbox]:
-    def make() -> Outbox:
-        outbox = client._core.get()._outbox(_background.current().loop, chosen)
-        _open_outboxes.get().add(outbox)
-        return outbox
-
-    return _PerProcess(make)
+    _exits.guard()  # now, since the first event may come from another thread
+    return _PerProcess(lambda: client._core.get()._outbox(_background.current().loop, chosen))
 
 
 class Producer:
@@ -220,19 +266,22 @@ class Producer:
 
     def __init__(self, client: Client, chosen: ProducerOptions) -> None:
         self._outbox = outbox_of(client, chosen)
+        self._encoder = client._config.encoder
         self._closed = False
 
     @_documented_as(AsyncProducer.send)
     def send(
         self,
-        stream: str,
+        stream: Name,
         data: Any,
         *,
-        type: str | None = None,
+        type: Name | None = None,
         id: str | UUID | None = None,
         time: Time | None = None,
+        key: Name | None = None,
+        seq: int | None = None,
     ) -> str:
-        line = _codec.encode(stream, data, type, id, time)
+        line = _codec.encode(stream, data, type, id, time, key, seq, self._encoder)
         if self._closed:
             raise DunlinError("the producer is closed")
         outbox = self._outbox.get()
@@ -257,29 +306,5 @@ class Producer:
     def __exit__(self, *_: object) -> None:
         self.close()
 
-
-async def _flush_or_give_up(outbox: Outbox) -> None:
-    """Leaves a healthy producer open, since later functions of atexit may still log."""
-    with contextlib.suppress(EventsFailed):  # the outbox has reported these events
-        try:
-            await outbox.flush(_EXIT_SECONDS)
-        except Unavailable:
-            await outbox.close(0)
-
-
-def _flush_at_exit() -> None:
-    outboxes = list(_open_outboxes.existing() or ())
-    for flushing in [_background.current().submit(_flush_or_give_up(outbox)) for outbox in outboxes]:
-        flushing.result()
-
-
-def _track_outboxes() -> weakref.WeakSet[Outbox]:
-    if multiprocessing.parent_process():  # such a child ends without running the functions of atexit
-        multiprocessing.util.Finalize(None, _flush_at_exit, exitpriority=0)
-    return weakref.WeakSet()
-
-
-_open_outboxes = _PerProcess(_track_outboxes)
-atexit.register(_flush_at_exit)
 
 connect = connector("connect", configure, Client)

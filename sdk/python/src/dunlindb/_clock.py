@@ -6,6 +6,7 @@ cannot come from this machine: if its clock is slow, the write is acknowledged, 
 
 from __future__ import annotations
 
+from collections.abc import Hashable
 from dataclasses import dataclass
 
 # How long a node's reading is used, in seconds. This is well below the skew that nodes accept.
@@ -24,16 +25,16 @@ class Clock:
     def __init__(self) -> None:
         self.seen = 0  # the largest Dunlin-Clock of any response; each request sends it back
         self._last_stamp = 0
-        self._readings: dict[str, _Reading] = {}
+        self._readings: dict[Hashable, _Reading] = {}
 
     def observe(self, value: int) -> None:
         self.seen = max(self.seen, value)
 
-    def set_reading(self, node: str, value: int, monotonic: float, wall: float) -> None:
+    def set_reading(self, node: Hashable, value: int, monotonic: float, wall: float) -> None:
         """Takes the response to a request for the time. Other responses also reflect the timestamps of clients."""
         self._readings[node] = _Reading(value, monotonic, wall, monotonic + _READING_LIFE / 2)
 
-    def stamp(self, node: str, monotonic: float, wall: float) -> int | None:
+    def stamp(self, node: Hashable, monotonic: float, wall: float) -> int | None:
         """Returns a timestamp above all that this client has seen or made, or None if the node must be asked first."""
         reading = self._readings.get(node)
         if reading is None:

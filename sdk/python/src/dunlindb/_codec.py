@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import enum
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from datetime import date, time
 from decimal import Decimal
 from time import time_ns
@@ -15,6 +15,10 @@ from uuid import UUID
 from . import _ids, _times
 from ._errors import InvalidRequest, malformed
 from ._model import Appended, Event, Match, NewEvent
+from ._names import Name, check_name, optional_name
+
+Hook = Callable[[Any], Any]
+"""Converts a value for which JSON has no type, or raises TypeError."""
 
 
 class Line(NamedTuple):
@@ -25,8 +29,13 @@ class Line(NamedTuple):
     text: bytes
 
 
-def to_json_type(value: object) -> Any:
-    """Converts the standard library's types that have one obvious form in JSON."""
+def is_model(value: object) -> bool:
+    """Recognises an instance of a model of pydantic 2, which this package does not import."""
+    return callable(getattr(type(value), "model_dump", None))
+
+
+def to_json_type(value: Any) -> Any:
+    """Converts pydantic's models, and the standard library's types that have one obvious form in JSON."""
     if isinstance(value, date | time):
         return value.isoformat()
     if isinstance(value, Decimal | UUID):
@@ -35,17 +44,35 @@ def to_json_type(value: object) -> Any:
         return value.value
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
         return {field.name: getattr(value, field.name) for field in dataclasses.fields(value)}
+    if is_model(value):
+        return value.model_dump(mode="json")
     if isinstance(value, bytes | bytearray | memoryview):
         raise TypeError("JSON has no bytes: decode them, use json.loads if they are JSON, or use base64")
-    raise TypeError(f"JSON has no {type(value).__name__}: convert it to a dict, list, str or number")
+    raise TypeError(
+        f"JSON has no {type(value).__name__}: convert it to a dict, list or str, or connect with an encoder"
+    )
 
 
-_encoder = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=to_json_type)
+def json_encoder(hook: Hook | None) -> json.JSONEncoder:
+    def convert(value: object) -> Any:
+        try:
+            if hook:
+                return hook(value)
+        except TypeError:
+            pass  # the hook leaves this value to the client
+        except Exception as error:
+            raise ValueError(f"the encoder has raised {error!r}") from error
+        return to_json_type(value)
+
+    return json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=convert)
 
 
-def dumps(value: Any) -> bytes:
+_encoder = json_encoder(None)
+
+
+def dumps(value: Any, encoder: json.JSONEncoder = _encoder) -> bytes:
     try:
-        text = _encoder.encode(value)
+        text = encoder.encode(value)
     except (TypeError, ValueError, RecursionError) as error:
         raise InvalidRequest(f"the event's data cannot be written as JSON: {error}") from error
     # UTF-8 has no lone surrogates, which os.fsdecode makes. This turns each into its JSON escape, such as \udc80.
@@ -74,16 +101,6 @@ def _int_or_decimal(digits: str) -> int | Decimal:
         return Decimal(digits)
 
 
-def check_name(value: str, what: str) -> str:
-    if not isinstance(value, str) or not value:
-        raise InvalidRequest(f"{what} is {value!r}: give a str that is not empty")
-    try:
-        value.encode()
-    except UnicodeEncodeError:
-        raise InvalidRequest(f"{what} is {value!r}, which has a lone surrogate: names must be valid Unicode") from None
-    return value
-
-
 def as_new_event(event: NewEvent | Mapping[str, Any]) -> NewEvent:
     if isinstance(event, NewEvent):
         return event
@@ -93,21 +110,44 @@ def as_new_event(event: NewEvent | Mapping[str, Any]) -> NewEvent:
         raise InvalidRequest(f"give a NewEvent, or a dict with its fields: {error}") from None
 
 
-def encode(stream: str, data: Any, type: str | None, id: str | UUID | None, time: _times.Time | None) -> Line:
+def encode(
+    stream: Name,
+    data: Any,
+    type: Name | None,
+    id: str | UUID | None,
+    time: _times.Time | None,
+    key: Name | None = None,
+    seq: int | None = None,
+    encoder: json.JSONEncoder = _encoder,
+) -> Line:
     at = None if time is None else _times.check_event_time(_times.instant(time, "time"), "time")
+    return assemble(stream, _identify(id, at, key, seq), type, dumps(data, encoder))
+
+
+def _identify(id: str | UUID | None, at: int | None, key: Name | None, seq: int | None) -> str:
+    if key is not None:
+        if id is not None:
+            raise InvalidRequest("key and id exclude each other: give one of them")
+        if at is None:
+            raise InvalidRequest("key needs a time that each retry repeats: give the event's own time, not the present")
+        if seq is not None and (not isinstance(seq, int) or seq < 0):
+            raise InvalidRequest(f"seq is {seq!r}: give an int of at least 0")
+        return _ids.of_key(at, check_name(key, "key"), seq)
+    if seq is not None:
+        raise InvalidRequest("seq needs a key: give both, and a time")
     if id is None:
-        id = _ids.new(time_ns() if at is None else at)
-    else:
-        id = _ids.parse(id, "id")
-        if at is not None and at // 1000 != _ids.time_of(id) // 1000:
-            raise InvalidRequest("time differs from the time in id: give only one of them")
-    return assemble(stream, id, type, dumps(data))
+        return _ids.new(time_ns() if at is None else at)
+    id = _ids.parse(id, "id")
+    if at is not None and at // 1000 != _ids.time_of(id) // 1000:
+        raise InvalidRequest("time differs from the time in id: give only one of them")
+    return id
 
 
-def assemble(stream: str, id: str, type: str | None, data: bytes) -> Line:
-    head = f'{{"stream":{_encoder.encode(check_name(stream, "stream"))},"id":"{id}",'
-    if type is not None and type != "":
-        head += f'"type":{_encoder.encode(check_name(type, "type"))},'
+def assemble(stream: Name, id: str, type: Name | None, data: bytes) -> Line:
+    stream = check_name(stream, "stream")
+    head = f'{{"stream":{_encoder.encode(stream)},"id":"{id}",'
+    if type := optional_name(type, "type"):
+        head += f'"type":{_encoder.encode(type)},'
     return Line(stream, id, b'%b"data":%b}\n' % (head.encode(), data))
 
 

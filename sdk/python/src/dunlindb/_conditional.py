@@ -11,6 +11,7 @@ from uuid import UUID
 from . import _codec, _ids
 from ._errors import ConditionFailed, DunlinError, InvalidRequest, OutcomeUnknown
 from ._model import Appended, Level, NewEvent
+from ._names import check_name
 from ._session import NDJSON, Request, Response, Session
 
 _VERSION = re.compile(r"[!#-~]+")
@@ -63,6 +64,7 @@ async def append_if(
     last: str | UUID | None,
     id: str | UUID | None,
     w: Level | None,
+    deadline: float | None,
 ) -> Appended:
     """Appends all events or none. `id` is that of the final event."""
     # An iterator would run on the synchronous client's background thread, and be empty when the call is repeated.
@@ -70,9 +72,10 @@ async def append_if(
         raise InvalidRequest("events is empty or not a list: give a list of at least one event")
     version = None if last is None else _ids.parse(last, "last")
     final = _ids.after(version, time_ns(), len(events)) if id is None else _ids.parse(id, "id")
-    lines = [_encode(stream, *pair) for pair in zip(events, _ids.series(final, len(events)), strict=True)]
+    lines = [_encode(session, stream, *pair) for pair in zip(events, _ids.series(final, len(events)), strict=True)]
     body = b"".join(line.text for line in lines)
     request = Request("POST", "/v1/stream/events", {"stream": stream, "w": w}, {"Content-Type": NDJSON}, body)
+    request.deadline = deadline
     try:
         response = await write_if(session, request, condition(version, if_absent=version is None), repeatable=True)
         if final.encode() not in response.body:
@@ -84,10 +87,12 @@ async def append_if(
     return _codec.appended(lines[-1])
 
 
-def _encode(stream: str, event: NewEvent | Mapping[str, Any], id: str) -> _codec.Line:
+def _encode(session: Session, stream: str, event: NewEvent | Mapping[str, Any], id: str) -> _codec.Line:
     new = _codec.as_new_event({"stream": stream, **event} if isinstance(event, Mapping) else event)
-    if new.stream != stream:
+    if check_name(new.stream, "stream") != stream:
         raise InvalidRequest(f"an event is for {new.stream!r}, not {stream!r}: a conditional append has one stream")
     if new.id is not None or new.time is not None:
         raise InvalidRequest("an event has an id or a time, which a conditional append chooses: keep times in data")
-    return _codec.encode(stream, new.data, new.type, id, None)
+    if new.key is not None or new.seq is not None:
+        raise InvalidRequest("an event has a key or a seq, but a conditional append chooses the ids: keep keys in data")
+    return _codec.encode(stream, new.data, new.type, id, None, encoder=session.config.encoder)

@@ -4,28 +4,29 @@ from __future__ import annotations
 
 import base64
 import ipaddress
+import json
 import os
 import ssl
 from collections.abc import Iterable
 from dataclasses import dataclass, field
 from urllib.parse import urlsplit
 
-from . import _times
+from . import _codec, _times
 from ._errors import InvalidRequest
-
-HTTP_PORT = 7480
-_DEFAULT_PORTS = (HTTP_PORT, 7481, 7482, 7483, 9042)  # HTTP, internode, gossip, admin, CQL
-_PORT_OFFSETS = range(0, 500, 10)  # of the nodes of "dunlin dev" that share an address
+from ._names import plain
+from ._ports import HTTP_PORT
+from ._trust import Trust
 
 
 @dataclass(frozen=True)
 class Config:
     urls: list[str]
     authorization: str | None = field(repr=False)
-    tls: ssl.SSLContext
-    has_ca: bool
+    trust: Trust
     attempts: int
     timeout: float
+    hook: _codec.Hook | None
+    encoder: json.JSONEncoder  # with the hook
 
 
 def configure(
@@ -37,21 +38,25 @@ def configure(
     insecure: bool | None = None,
     attempts: int = 8,
     timeout: _times.Duration = 15,
+    encoder: _codec.Hook | None = None,
 ) -> Config:
     """Returns a client of a cluster. No connection is made before the first call.
 
     Args:
         nodes: HOST, HOST:PORT or URLs, as a list or with commas. Default: DUNLIN_NODE, or 127.0.0.1. Name several
             nodes, so that the client can fail over. An address without a scheme uses TLS if there is a `ca`, or if a
-            password would leave this machine. The default port is 7480, also in a URL, and a node's other default
-            ports, such as 9042, stand for it.
+            password would leave this machine. The default port is 7480, also in a URL. A name with several addresses
+            is several nodes. A port such as 9042 stands for 7480 only if it proves to be another listener of a node.
         user: Default: DUNLIN_USER.
         password: Default: DUNLIN_PASSWORD.
         ca: The file that `dunlin ca` prints, or an SSLContext. Default: DUNLIN_CA, or the system's certificates.
+            The file is read again after a certificate error.
         insecure: Allows the password to cross the network without TLS. Default: DUNLIN_INSECURE.
         attempts: How often a request is tried, on one node after another. Unless this is 1, a refusal by the user's
             write rate limit does not count: the call waits for its turn.
         timeout: How long a node may be silent before the attempt fails.
+        encoder: Converts a value in an event's data for which JSON has no type, as `default` of `json.dumps` does.
+            If it raises TypeError, the conversions of `append` apply. It may run on the client's own thread.
     """
     if nodes is None:
         nodes = os.environ.get("DUNLIN_NODE") or "127.0.0.1"
@@ -69,6 +74,8 @@ def configure(
         raise InvalidRequest("give both a user and a password (DUNLIN_USER and DUNLIN_PASSWORD), or neither")
     if attempts < 1:
         raise InvalidRequest(f"attempts is {attempts}: give at least 1")
+    if encoder is not None and not callable(encoder):
+        raise InvalidRequest(f"encoder is {encoder!r}: give a function that converts one value")
 
     addresses = nodes.split(",") if isinstance(nodes, str) else list(nodes)
     if not addresses:
@@ -76,9 +83,11 @@ def configure(
     urls = [_url(a.strip(), has_ca=ca is not None, has_secret=bool(user) and not insecure) for a in addresses]
     authorization = None
     if user:
-        login = f"{user}:{password}".encode(errors="surrogateescape")
+        login = f"{plain(user)}:{plain(password)}".encode(errors="surrogateescape")
         authorization = "Basic " + base64.b64encode(login).decode()
-    return Config(urls, authorization, _tls(ca, urls), ca is not None, attempts, _times.seconds(timeout, "timeout"))
+    trust = Trust(ca, uses_tls=any(url.startswith("https:") for url in urls))
+    seconds = _times.seconds(timeout, "timeout")
+    return Config(urls, authorization, trust, attempts, seconds, encoder, _codec.json_encoder(encoder))
 
 
 def _url(address: str, *, has_ca: bool, has_secret: bool) -> str:
@@ -107,15 +116,7 @@ def _url(address: str, *, has_ca: bool, has_secret: bool) -> str:
     scheme = parts.scheme or ("https" if has_ca or needs_tls else "http")
     if ":" in host:
         host = f"[{host}]"
-    return f"{scheme}://{host}:{_http_port(port or HTTP_PORT)}"
-
-
-def _http_port(given: int) -> int:
-    """Finds the HTTP port from any default port of a node, as the command does. Both read DUNLIN_NODE."""
-    for default in _DEFAULT_PORTS:
-        if given - default in _PORT_OFFSETS:
-            return HTTP_PORT + given - default
-    return given
+    return f"{scheme}://{host}:{port or HTTP_PORT}"
 
 
 def _is_loopback(host: str) -> bool:
@@ -123,14 +124,3 @@ def _is_loopback(host: str) -> bool:
         return ipaddress.ip_address(host).is_loopback
     except ValueError:
         return host == "localhost"
-
-
-def _tls(ca: str | os.PathLike[str] | ssl.SSLContext | None, urls: list[str]) -> ssl.SSLContext:
-    if isinstance(ca, ssl.SSLContext):
-        return ca
-    if ca is None and not any(url.startswith("https:") for url in urls):
-        return ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # unused; loading the system's certificates is slow
-    try:
-        return ssl.create_default_context(cafile=ca)
-    except OSError as error:
-        raise InvalidRequest(f'cannot read the CA file {str(ca)!r}: {error}: use the output of "dunlin ca"') from error

@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from ._model import NewEvent
 
 _EXCERPT_BYTES = 500  # of a proxy's error page
+_PROBLEM_PREFIX = "urn:dunlin:problem:"
 
 
 class DunlinError(Exception):
@@ -37,6 +38,7 @@ class DunlinError(Exception):
         self.may_be_applied = may_be_applied
         self.problem = dict(problem or {})
         self.id: str | None = None
+        self._foreign = False  # the response is not Dunlin's, but perhaps a gateway's
 
 
 class InvalidRequest(DunlinError, ValueError):
@@ -52,7 +54,7 @@ class NotFound(DunlinError):
 
 
 class Unavailable(DunlinError):
-    """No node has served the request in all its attempts. A later call may succeed."""
+    """No node has served the request in all its attempts, or before the deadline. A later call may succeed."""
 
 
 class ConditionFailed(DunlinError):
@@ -114,6 +116,18 @@ def events_failed(stored: int, failed: int, failures: Sequence[Failure]) -> Even
     return error
 
 
+class ReplayFailed(DunlinError):
+    """Some dead letters have failed in a replay, and wait for the next replay.
+
+    Attributes:
+        replayed: How many events the handler has taken.
+        failed: How many letters have failed. After `RetryLater`, the remaining letters were not tried.
+    """
+
+    replayed: int
+    failed: int
+
+
 _CLASSES: dict[int, type[DunlinError]] = {
     401: AccessDenied,
     403: AccessDenied,
@@ -128,26 +142,52 @@ _CLASSES: dict[int, type[DunlinError]] = {
 
 def from_problem(status: int, problem: Mapping[str, Any]) -> DunlinError:
     kind = _CLASSES.get(status, InvalidRequest if 400 <= status < 500 else DunlinError)
-    # A proxy's error has no type, and a 500 is a bug. Neither says what became of the write.
-    unexplained = status == 500 or (status > 500 and not problem.get("type"))
+    foreign = not str(problem.get("type")).startswith(_PROBLEM_PREFIX)
+    # Neither a proxy's error nor a node's bug says what became of the write.
+    unexplained = status == 500 or (status > 500 and foreign)
     detail = problem.get("detail") or problem.get("title") or responses.get(status, "unknown status")
     may_be_applied = bool(problem.get("may_have_applied")) or unexplained
-    return kind(f"{detail} ({status})", status=status, may_be_applied=may_be_applied, problem=problem)
+    error = kind(f"{detail} ({status})", status=status, may_be_applied=may_be_applied, problem=problem)
+    error._foreign = foreign
+    return error
 
 
-def from_response(status: int, headers: Mapping[str, str], body: bytes) -> DunlinError:
-    problem = None
-    if headers.get("content-type", "").startswith("application/problem+json"):
-        try:
-            problem = json.loads(body)
-        except ValueError:
-            problem = None
-    if not isinstance(problem, dict):
+def json_object(body: bytes) -> dict[str, Any]:
+    """Returns the fields of a body that may be anything. Only a JSON object has fields."""
+    try:
+        fields = json.loads(body)
+    except ValueError:
+        return {}
+    return fields if isinstance(fields, dict) else {}
+
+
+def from_response(method: str, status: int, headers: Mapping[str, str], body: bytes) -> DunlinError:
+    problem = json_object(body)
+    is_summary = {"accepted", "failed", "errors"} <= problem.keys()
+    if not problem or not headers.get("content-type", "").startswith("application/problem+json"):
         problem = {"detail": body[:_EXCERPT_BYTES].decode(errors="replace").strip()}
     retry_after = headers.get("retry-after", "")
     if retry_after.isdecimal():
         problem["retry_after"] = int(retry_after)
-    return from_problem(status, problem)
+    error = from_problem(status, problem)
+    if is_summary or (method == "HEAD" and "dunlin-clock" in headers):
+        error._foreign = False
+    return error
+
+
+def is_foreign(error: DunlinError) -> bool:
+    return error._foreign
+
+
+def is_rejection(error: DunlinError) -> bool:
+    """Returns whether all nodes would reject the request. A 500 may be the fault of one node."""
+    return error.status is not None and error.status < 500 and error.status != 429 and not is_foreign(error)
+
+
+def expired(deadline: float, last: DunlinError | None) -> Unavailable:
+    error = Unavailable(f"the deadline of {deadline:g} s has passed: {last or 'no node has responded'}")
+    error.__cause__ = last
+    return error
 
 
 def malformed(cause: object) -> Unavailable:

@@ -80,7 +80,15 @@ def series(final: str, count: int) -> list[str]:
     return [_format(time - back * TICK, 0)[:time_digits] + final[time_digits:] for back in reversed(range(count))]
 
 
-def of_letter(time: int, key: str, place: int) -> str:
-    """Returns `event.KeySeqID` for the places 0 and 1. Workers of all languages must agree on a dead letter's id."""
-    digest = hashlib.sha256(key.encode()).digest()
-    return _format(time, place << 56 | int.from_bytes(digest[:7], "big"))
+def of_key(time: int, key: str, seq: int | None = None) -> str:
+    """Returns the id that a node derives from a key: `event.KeyID`, or with `seq`, `event.KeySeqID`."""
+    hashed = int.from_bytes(hashlib.sha256(key.encode()).digest()[:8], "big")
+    if seq is None:
+        return _format(time, (hashed % (1 << 62)) ^ _COUNTER_FLIP)  # a hash has no order, so this undoes the flip
+    # The 62 bits are the length of seq (5 bits), seq without its leading 1, and as much of the hash as fits.
+    seq %= 1 << 32
+    length = max(seq.bit_length(), 1) - 1
+    width = max(length, 1)
+    rest = 62 - 5 - width
+    order = (length << width) | (seq % (1 << width))
+    return _format(time, (order << rest) | (hashed >> (64 - rest)))

@@ -18,6 +18,7 @@ from ._client import Client, connect, outbox_of
 from ._codec import Line
 from ._errors import BufferFull, DunlinError
 from ._model import Level
+from ._names import Name, check_name, plain
 from ._producer import BUFFER_BYTES, producer_options
 from ._times import Duration
 
@@ -27,13 +28,16 @@ _FLUSH_SECONDS = 5.0
 _GRACE_SECONDS = 1.0
 _SHOWN_MAX = 200  # characters of a message on stderr
 _DEPTH_MAX = 16  # of a value in `extra`
+# What basicConfig gives a handler if the application has chosen no format, in each style.
+_BASIC_FORMATS = (logging.BASIC_FORMAT, "{levelname}:{name}:{message}", "${levelname}:${name}:${message}")
 
 
 class LogHandler(logging.Handler):
     """Appends log records to a stream in the background.
 
     An event's type is the level, such as "error". Its data has "message", "logger", "exception" and "stack" if there
-    are any, and the fields of `extra`. With a formatter, "message" is the formatter's whole text.
+    are any, and the fields of `extra`. With a formatter, "message" is the formatter's whole text. The default
+    format of `basicConfig` is ignored.
 
     If the buffer is full, a call waits up to `max_wait`, but never on the thread of an event loop. Then records are
     dropped without waiting, until there is room again. The loss is reported on stderr, and by an event in the stream.
@@ -49,7 +53,7 @@ class LogHandler(logging.Handler):
 
     def __init__(
         self,
-        stream: str,
+        stream: Name,
         client: Client | None = None,
         *,
         level: int | str = logging.NOTSET,
@@ -57,10 +61,12 @@ class LogHandler(logging.Handler):
         buffer_bytes: int = BUFFER_BYTES,
         max_wait: Duration = 1,
     ) -> None:
-        self._stream = _codec.check_name(stream, "stream")
+        self._stream = check_name(stream, "stream")
         # A report through `logging` would come back to this handler.
         chosen = dataclasses.replace(producer_options(w, buffer_bytes, max_wait), report=_to_stderr, raises=False)
-        self._outbox = outbox_of(client or connect(), chosen)
+        client = client or connect()
+        self._outbox = outbox_of(client, chosen)
+        self._hook = client._config.hook
         self._max_wait = chosen.max_wait
         self.dropped = 0
         self._unreported = 0  # dropped records that the stream does not tell of yet
@@ -88,14 +94,17 @@ class LogHandler(logging.Handler):
             self.handleError(record)
 
     def _data(self, record: logging.LogRecord) -> dict[str, Any]:
-        data = {"message": self.format(record) if self.formatter else record.getMessage(), "logger": record.name}
-        if record.exc_info and not self.formatter:
+        data = {
+            "message": self.format(record) if _is_chosen(self.formatter) else record.getMessage(),
+            "logger": record.name,
+        }
+        if record.exc_info:
             data["exception"] = logging.Formatter().formatException(record.exc_info)
-        if record.stack_info and not self.formatter:
+        if record.stack_info:
             data["stack"] = record.stack_info
         for name, value in vars(record).items():
             if name not in _STANDARD_ATTRIBUTES:
-                data.setdefault(name, _plain(value))
+                data.setdefault(name, _plain(value, self._hook))
         return data
 
     def _send(self, line: Line) -> None:
@@ -142,6 +151,11 @@ class LogHandler(logging.Handler):
         super().close()
 
 
+def _is_chosen(formatter: logging.Formatter | None) -> bool:
+    is_basic = type(formatter) is logging.Formatter and formatter._fmt in _BASIC_FORMATS
+    return formatter is not None and not is_basic
+
+
 def _is_reconfiguring() -> bool:
     """Recognises a call by `dictConfig`, which holds the lock that httpx needs to look up its loggers."""
     is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
@@ -169,7 +183,7 @@ def _in_event_loop() -> bool:
     return True
 
 
-def _plain(value: object, parents: tuple[int, ...] = ()) -> Any:
+def _plain(value: object, hook: _codec.Hook | None, parents: tuple[int, ...] = ()) -> Any:
     """Converts any value to JSON's types. A record with an odd value in `extra` is worth more than an error."""
     if isinstance(value, float) and not math.isfinite(value):
         return str(value)
@@ -179,12 +193,15 @@ def _plain(value: object, parents: tuple[int, ...] = ()) -> Any:
         return "…"
     parents = (*parents, id(value))
     if isinstance(value, Mapping):
-        return {str(key): _plain(item, parents) for key, item in value.items()}
+        return {str(plain(key)): _plain(item, hook, parents) for key, item in value.items()}
     if isinstance(value, list | tuple | set | frozenset):
-        return [_plain(item, parents) for item in value]
-    if dataclasses.is_dataclass(value):
+        return [_plain(item, hook, parents) for item in value]
+    if hook:
+        with contextlib.suppress(Exception):
+            return _plain(hook(value), hook, parents)
+    if dataclasses.is_dataclass(value) or _codec.is_model(value):
         return repr(value)  # which leaves out the fields that the class hides, such as a password
     try:
-        return _plain(_codec.to_json_type(value), parents)
+        return _plain(_codec.to_json_type(value), hook, parents)
     except TypeError:
         return repr(value)

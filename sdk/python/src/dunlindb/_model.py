@@ -7,6 +7,7 @@ from datetime import datetime
 from typing import Any, NamedTuple
 from uuid import UUID
 
+from ._names import Name
 from ._pushed import Pushed, decode_pushed
 from ._times import Time
 
@@ -19,12 +20,14 @@ number of replicas. `get` and `read` also take "serial" and "local_serial"."""
 class NewEvent:
     """An event for `append_many` or `append_many_if`. The fields are the arguments of `append`."""
 
-    stream: str
+    stream: Name
     data: Any
     _: KW_ONLY
-    type: str | None = None
+    type: Name | None = None
     id: str | UUID | None = None
     time: Time | None = None
+    key: Name | None = None
+    seq: int | None = None
 
 
 @dataclass(frozen=True, slots=True)

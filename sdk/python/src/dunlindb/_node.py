@@ -8,11 +8,14 @@ import ssl
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator
 from contextlib import aclosing, asynccontextmanager
+from urllib.parse import urlsplit
 
 import httpx
 
-from ._config import HTTP_PORT
+from . import _ports
 from ._errors import Unavailable
+from ._ports import HTTP_PORT
+from ._trust import Trust, is_untrusted
 from ._waiting import now
 
 _CONNECT_TIMEOUT = 2.0
@@ -32,16 +35,25 @@ def new_connection(tls: ssl.SSLContext) -> httpx.AsyncBaseTransport:
 
 
 class Node:
-    def __init__(self, url: str, tls: ssl.SSLContext, *, has_ca: bool) -> None:
+    """`address` is one of several addresses of the URL's host. Without it, each connection looks the host up."""
+
+    def __init__(self, url: str, trust: Trust, address: str | None = None) -> None:
         self.url = url
-        self._tls = tls
-        self._has_ca = has_ca
+        self.origin = url  # with the HTTP port, if the given port is that of another listener
+        self.address = address
+        self._trust = trust
+        self._knows_port = False
+        self._probing = asyncio.Lock()
+        self._probes = 0
         self._has_responded = False
-        self._idle: deque[httpx.AsyncBaseTransport] = deque()
+        self._idle: deque[tuple[httpx.AsyncBaseTransport, ssl.SSLContext]] = deque()
         self._permits = asyncio.Semaphore(_CONNECTIONS)
         self._avoid_until = 0.0
         self._silent_at = math.inf  # when the node counts as silent, unless it responds to some request
         self._closed = False
+
+    def __str__(self) -> str:
+        return f"{self.origin} at {self.address}" if self.address else self.origin
 
     def is_silent(self) -> bool:
         """Returns whether the node may hang. This needs no timeout, for which a caller may never wait."""
@@ -51,17 +63,41 @@ class Node:
         """Returns the reasons to choose another node, the gravest first."""
         return self.is_silent(), now() < self._avoid_until, self._permits.locked()
 
+    async def find_port(self) -> None:
+        if self._knows_port:
+            return
+        self._expect_response()
+        earlier = self._probes
+        async with self._probing:
+            if self._probes != earlier:  # concurrent requests share a probe
+                return
+            prefix, _, given = self.url.rpartition(":")
+            port = await _ports.http_port(self.address or urlsplit(self.url).hostname or "", int(given))
+            self._probes += 1
+            if port:
+                self._knows_port = True
+                self.origin = f"{prefix}:{port}"
+
+    def _expect_response(self) -> None:
+        self._silent_at = min(self._silent_at, now() + _SILENCE_SECONDS)
+
     @asynccontextmanager
     async def exchange(
         self, request: httpx.Request, timeout: float, *, limited: bool
     ) -> AsyncIterator[tuple[httpx.Response, AsyncIterator[bytes]]]:
         """Sends a request, and gives the response with its body. Every failure of the network is `Unavailable`."""
         request.extensions["timeout"] = {"connect": min(timeout, _CONNECT_TIMEOUT), "read": timeout, "write": timeout}
+        if self.address:  # the request already has its Host header
+            request.extensions["sni_hostname"] = request.url.raw_host.decode()
+            request.url = request.url.copy_with(host=self.address)
+        while self._idle and self._idle[-1][1] is not self._trust.context:  # it would reconnect with the old CA
+            await self._idle.pop()[0].aclose()
         if limited:
             await self._acquire(timeout)
-        connection = self._idle.pop() if self._idle else new_connection(self._tls)
+        tls = self._trust.context
+        connection, tls = self._idle.pop() if self._idle else (new_connection(tls), tls)
         reusable = False
-        self._silent_at = min(self._silent_at, now() + _SILENCE_SECONDS)
+        self._expect_response()
         try:
             try:
                 response = await connection.handle_async_request(request)
@@ -79,7 +115,7 @@ class Node:
             if limited:
                 self._permits.release()
             if reusable and not self._closed and len(self._idle) < _CONNECTIONS:
-                self._idle.append(connection)
+                self._idle.append((connection, tls))
             else:
                 await connection.aclose()
 
@@ -92,7 +128,7 @@ class Node:
         await self._permits.acquire()
         if self.is_silent() and now() < self._avoid_until:
             self._permits.release()
-            raise Unavailable(f"{self.url} has not responded for {timeout:g} s")
+            raise Unavailable(f"{self} has not responded for {timeout:g} s")
 
     async def _body(self, response: httpx.Response) -> AsyncGenerator[bytes]:
         assert isinstance(response.stream, httpx.AsyncByteStream)
@@ -108,24 +144,17 @@ class Node:
         self._avoid_until = now() + _AVOID_SECONDS
         self._silent_at = now() if timed_out else math.inf
         reason = "timed out" if timed_out else str(error) or "the connection was closed"
-        if _is_untrusted(error) and not self._has_ca:
+        if is_untrusted(error) and self._trust.has_ca:
+            self._trust.reload()
+        elif is_untrusted(error):
             reason += ': set DUNLIN_CA to a file with the output of "dunlin ca"'
-        if not self._has_responded and not self.url.endswith(f":{HTTP_PORT}"):
+        if not self._has_responded and not self.origin.endswith(f":{HTTP_PORT}"):
             reason += f" (the HTTP API's default port is {HTTP_PORT})"
         if isinstance(error, httpx.ConnectError | httpx.ConnectTimeout):
-            return Unavailable(f"cannot connect to {self.url}: {reason}")
-        return Unavailable(f"no complete response from {self.url}: {reason}", may_be_applied=True)
+            return Unavailable(f"cannot connect to {self}: {reason}")
+        return Unavailable(f"no complete response from {self}: {reason}", may_be_applied=True)
 
     async def close(self) -> None:
         self._closed = True
         while self._idle:
-            await self._idle.pop().aclose()
-
-
-def _is_untrusted(error: BaseException | None) -> bool:
-    """Reports whether a certificate has failed verification. httpx and httpcore each wrap that error."""
-    while error is not None:
-        if isinstance(error, ssl.SSLCertVerificationError):
-            return True
-        error = error.__cause__ or error.__context__
-    return False
+            await self._idle.pop()[0].aclose()

@@ -12,10 +12,11 @@ from dataclasses import dataclass
 from typing import Any
 from uuid import UUID
 
-from . import _codec, _times
+from . import _codec, _exits, _times
 from ._codec import Line
 from ._errors import BufferFull, DunlinError, EventsFailed, Failure, InvalidRequest, Unavailable, events_failed
 from ._model import Level
+from ._names import Name
 from ._session import Session, log
 from ._waiting import Signal, cancel_and_wait
 from ._writer import Chunk, Pending, write
@@ -45,26 +46,32 @@ class Outbox:
 
     def __init__(self, session: Session, loop: asyncio.AbstractEventLoop, options: ProducerOptions) -> None:
         self._session = session
-        self._loop = loop
+        self.loop = loop
         self._options = options
+        self.encoder = session.config.encoder
 
         # The lock is reentrant, because a signal handler or a finalizer may log in the middle of `offer`.
         self._lock = threading.RLock()
         self._queue: deque[Line] = deque()
         self._bytes = 0  # of the queue and of the events in flight
-        self._accepted = 0
+        self.accepted = 0
         self._sending = False
         self.closed = False
 
-        # Only the event loop uses the fields below.
+        # Only the event loop changes the fields below.
         self._task: asyncio.Task[None] | None = None
         self._changed = Signal()
         self._in_flight: list[Pending] = []
-        self._settled = 0  # events that are stored or have failed
+        self.settled = 0  # events that are stored or have failed
         self._outage: BaseException | None = None  # why the events in flight are being retried
         self._retries = 0
         self._unreported = _Tally()
         self._last_raised: EventsFailed | None = None
+        _exits.track(self)
+
+    def is_interrupted(self) -> bool:
+        """Tells a signal handler that its own thread holds the lock, without which no event is sent."""
+        return bool(self._lock._is_owned())  # type: ignore[attr-defined]
 
     def offer(self, line: Line, *, force: bool = False) -> bool:
         """Accepts an event if the buffer has room. An empty buffer has room for an event of any size."""
@@ -74,24 +81,25 @@ class Outbox:
             if not force and self._bytes and self._bytes + len(line.text) > self._options.buffer_bytes:
                 return False
             self._bytes += len(line.text)
-            self._accepted += 1
+            self.accepted += 1
             self._queue.append(line)
             if not self._sending:
-                self._loop.call_soon_threadsafe(self._start)
+                self.loop.call_soon_threadsafe(self._start)
                 self._sending = True
+        _exits.note_event()
         return True
 
     async def put(self, line: Line) -> None:
         if not await self._changed.until(lambda: self.offer(line), self._options.max_wait):
-            raise BufferFull(f"the producer's buffer of {self._options.buffer_bytes} bytes is full: {self._why_slow()}")
+            raise BufferFull(f"the producer's buffer of {self._options.buffer_bytes} bytes is full: {self.why_slow()}")
 
     async def flush(self, timeout: float) -> None:
-        target = self._accepted
+        target = self.accepted
         raised_before = self._last_raised
-        if not await self._changed.until(lambda: self._settled >= target, timeout):
+        if not await self._changed.until(lambda: self.settled >= target, timeout):
             raise Unavailable(
-                f"{target - self._settled} events are not acknowledged after {timeout:g} s, "
-                f"and stay in the buffer: {self._why_slow()}",
+                f"{target - self.settled} events are not acknowledged after {timeout:g} s, "
+                f"and stay in the buffer: {self.why_slow()}",
                 may_be_applied=True,
             )
         self._raise_failures(raised_before)
@@ -102,28 +110,44 @@ class Outbox:
             self.closed = True
         self._changed.notify()
         try:
-            await self._changed.until(lambda: self._settled >= self._accepted, timeout)
+            await self._changed.until(lambda: self.settled >= self.accepted, timeout)
         finally:
             if self._task:
                 await cancel_and_wait(self._task)
             self._abandon()
         self._raise_failures(raised_before)
 
-    def _why_slow(self) -> str:
+    def why_slow(self) -> str:
         return str(self._outage or "the nodes are slower than the events arrive")
 
     def _start(self) -> None:
         if self._task is None or self._task.done():
-            self._task = self._loop.create_task(self._drain())
+            self._task = self.loop.create_task(self._drain())
             self._task.add_done_callback(self._drain_ended)
 
     async def _drain(self) -> None:
         await asyncio.sleep(_LINGER_SECONDS)
         while lines := self._next_chunk():
             self._in_flight = [Pending(line) for line in lines]
-            await write(self._session, self._in_flight, self._options.w, attempts=math.inf, may_retry=self._retry)
+            await self._write(self._in_flight)
             self._outage = None
             self._settle(keep_all=False)
+
+    async def _write(self, events: list[Pending]) -> None:
+        w = self._options.w
+        try:
+            await write(self._session, events, w, attempts=math.inf, outlasts_gateways=True, may_retry=self._retry)
+        except Exception as cause:  # noqa: BLE001 - these events fail, and the later events must still be sent
+            error = DunlinError(f"an unexpected error has ended the request: {cause!r}")
+            error.__cause__ = cause
+            for event in events:
+                event.fail(error)
+
+    def _report(self, message: str) -> None:
+        try:
+            self._options.report(message)
+        except Exception:  # noqa: BLE001 - a broken log handler must not end the producer
+            _exits.say(message)
 
     def _drain_ended(self, task: asyncio.Task[None]) -> None:
         """Reports the events that the task has left. An ending loop can cancel a task before its first line."""
@@ -145,11 +169,11 @@ class Outbox:
         self._outage = error
         self._retries += 1
         if self._retries == self._session.config.attempts:
-            self._options.report(f"a producer cannot send its events, and keeps trying: {error}")
+            self._report(f"a producer cannot send its events, and keeps trying: {error}")
         return True
 
     def _abandon(self) -> None:
-        error = Unavailable(f"the producer has ended before the event was acknowledged: {self._why_slow()}")
+        error = Unavailable(f"the producer has ended before the event was acknowledged: {self.why_slow()}")
         with self._lock:
             self.closed = True
             self._in_flight += [Pending(line) for line in self._queue]
@@ -164,7 +188,7 @@ class Outbox:
         tally = self._unreported
         self._retries = 0
         errors = []
-        for index, event in enumerate(events, self._settled):
+        for index, event in enumerate(events, self.settled):
             error = event.result.result()
             if error is None:
                 tally.stored += 1
@@ -174,12 +198,12 @@ class Outbox:
             if keep_all or tally.bytes < self._options.buffer_bytes:
                 tally.failures.append(Failure(index, _codec.to_new_event(event.line), error))
                 tally.bytes += len(event.line.text) + len(str(error))
-        self._settled += len(events)
+        if errors:  # first, because an exit goes on as soon as the events are settled
+            self._report(f"{len(errors)} events of a producer were not acknowledged: {errors[0]}")
+        self.settled += len(events)
         with self._lock:
             self._bytes -= sum(len(event.line.text) for event in events)
         self._changed.notify()
-        if errors:
-            self._options.report(f"{len(errors)} events of a producer were not acknowledged: {errors[0]}")
 
     def _raise_failures(self, raised_before: EventsFailed | None) -> None:
         """Raises new failures, and also those that a concurrent flush has raised while this one waited."""
@@ -208,19 +232,21 @@ class AsyncProducer:
 
     async def send(
         self,
-        stream: str,
+        stream: Name,
         data: Any,
         *,
-        type: str | None = None,
+        type: Name | None = None,
         id: str | UUID | None = None,
         time: _times.Time | None = None,
+        key: Name | None = None,
+        seq: int | None = None,
     ) -> str:
         """Puts an event into the buffer, and returns its id. The arguments are those of `append`.
 
         Raises:
             BufferFull: The buffer had no room within `max_wait`. The event was not accepted.
         """
-        line = _codec.encode(stream, data, type, id, time)
+        line = _codec.encode(stream, data, type, id, time, key, seq, self._outbox.encoder)
         if not self._outbox.offer(line):
             await self._outbox.put(line)
         return line.id

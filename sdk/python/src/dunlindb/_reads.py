@@ -7,11 +7,13 @@ import json
 from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Callable, Mapping
 from contextlib import aclosing
+from time import time_ns
 from typing import Any, Generic, TypeVar
 
-from . import _codec, _times
+from . import _codec, _ids, _times
 from ._errors import DunlinError, InvalidRequest, malformed
 from ._model import Event, Match, Point, Series
+from ._names import Name, check_name
 from ._oldtext import reason_of
 from ._session import NDJSON, Request, Response, Session, form, log
 from ._waiting import cancel_and_wait, now
@@ -76,13 +78,14 @@ def check_limit(limit: int | None) -> None:
         raise InvalidRequest(f"limit is {limit!r}: give a number of events, or None for all")
 
 
-def header_value(value: str, name: str) -> str:
-    if not _codec.check_name(value, name).isprintable() or value != value.strip():
+def header_value(value: Name, name: str) -> str:
+    value = check_name(value, name)
+    if not value.isprintable() or value != value.strip():
         raise InvalidRequest(f"{name} is {value!r}: remove its control characters, and the spaces around it")
     return value
 
 
-def tenant_header(tenant: str | None) -> dict[str, str]:
+def tenant_header(tenant: Name | None) -> dict[str, str]:
     return {"X-Scope-OrgID": header_value(tenant, "tenant")} if tenant else {}
 
 
@@ -110,10 +113,30 @@ def _is_ndjson(response: Response) -> bool:
     return bool(response.headers.get("Content-Type", "").startswith(NDJSON))
 
 
-def read(session: Session, stream: str, params: Mapping[str, object], limit: int | None) -> Results[Event]:
+def time_range(since: _times.Bound | None, until: _times.Bound | None) -> dict[str, object]:
+    present = time_ns()
+    params: dict[str, object] = {}
+    if since is not None:
+        params["from"] = _times.to_text(min(_times.bound(since, "since", present), _times.END - _ids.TICK))
+    if until is not None and (end := _times.bound(until, "until", present)) < _times.END:
+        params["to"] = _times.to_text(end)
+    return params
+
+
+async def read_one(session: Session, stream: str, id: str) -> Event:
+    """Reads an event at a quorum."""
+    response = await session.call(Request("GET", "/v1/stream/events/" + id, {"stream": stream, "r": "quorum"}))
+    return _codec.to_event(_codec.loads(response.body), response.body, stream)
+
+
+def read(
+    session: Session, stream: str, params: Mapping[str, object], limit: int | None, deadline: float | None = None
+) -> Results[Event]:
     async def fetch(page: dict[str, object]) -> Response:
         all_params = {"stream": stream, **params, **page}
-        return await session.call(Request("GET", "/v1/stream/events", all_params, {"Accept": NDJSON}))
+        return await session.call(
+            Request("GET", "/v1/stream/events", all_params, {"Accept": NDJSON}, deadline=deadline)
+        )
 
     pages = _pages(fetch, lambda line: _codec.to_event(_codec.loads(line), line, stream), _READ_PAGE, limit)
     return Results(_warn_if_empty(pages, stream) if stream.endswith("*") and limit != 0 else pages)
@@ -136,12 +159,20 @@ async def _warn_if_empty(pages: AsyncGenerator[list[Event]], stream: str) -> Asy
 class Query:
     """The requests of one LogQL query."""
 
-    def __init__(self, session: Session, params: Mapping[str, object], tenant: str | None, timeout: float) -> None:
+    def __init__(
+        self,
+        session: Session,
+        params: Mapping[str, object],
+        tenant: Name | None,
+        timeout: _times.Duration,
+        deadline: _times.Duration | None,
+    ) -> None:
         self._session = session
-        self._timeout = timeout
+        self._timeout = _times.seconds(timeout, "timeout")
+        self._deadline = _times.deadline(deadline)
         # With progress=1, a node sends an informational response each second. So a query may run for
         # much longer than the client's timeout, and a node that hangs is still noticed.
-        self._params = {**params, "timeout": _times.milliseconds(timeout), "progress": 1}
+        self._params = {**params, "timeout": _times.milliseconds(self._timeout), "progress": 1}
         # With this Accept, errors are problems in JSON, and the results of metric queries stay JSON.
         self._headers = {"Content-Type": "application/x-www-form-urlencoded", "Accept": NDJSON} | tenant_header(tenant)
 
@@ -177,7 +208,7 @@ class Query:
 
     async def _call(self, route: str, page: dict[str, object]) -> Response:
         body = form(self._params | page).encode()
-        request = Request("POST", "/loki/api/v1/" + route, headers=self._headers, body=body)
+        request = Request("POST", "/loki/api/v1/" + route, headers=self._headers, body=body, deadline=self._deadline)
         grace = self._session.config.timeout
         began = now()
 

@@ -6,8 +6,8 @@ import asyncio
 import logging
 import secrets
 import time
-from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Collection, Mapping
-from contextlib import asynccontextmanager, suppress
+from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from contextlib import AsyncExitStack, asynccontextmanager, suppress
 from dataclasses import dataclass, field, replace
 from typing import TypeVar
 from urllib.parse import urlencode
@@ -16,10 +16,21 @@ import httpx
 
 from ._clock import Clock
 from ._config import Config
-from ._errors import DunlinError, InvalidRequest, Unavailable, from_response, malformed
+from ._errors import (
+    DunlinError,
+    InvalidRequest,
+    Unavailable,
+    expired,
+    from_response,
+    is_foreign,
+    json_object,
+    malformed,
+)
+from ._host import Host
+from ._names import plain
 from ._node import Node
 from ._retry import Retries, jitter
-from ._waiting import cancel_and_wait, now
+from ._waiting import cancel_and_wait, now, within
 
 T = TypeVar("T")
 
@@ -34,6 +45,7 @@ _CLOCK_TIMEOUT = 5.0
 # A slower response to a request for the time may have waited for this process, and be old.
 _CLOCK_QUICK = 0.25
 _CLOCK_TRIES = 3
+_ROUNDS_REMEMBERED = 16  # a producer's attempts have no end
 
 
 @dataclass
@@ -48,8 +60,11 @@ class Request:
     stamped: bool = False  # all attempts carry one timestamp
     timeout: float | None = None  # replaces Config.timeout
     attempts: float | None = None  # replaces Config.attempts
+    deadline: float | None = None  # seconds for all attempts
+    outlasts_gateways: bool = False  # an error response that is not Dunlin's is retried
     limited: bool = True  # false: the request does not wait for a connection behind others
     may_retry: Callable[[DunlinError], bool] = lambda _: True
+    is_genuine: Callable[[Response], bool] = lambda _: True  # false: a gateway may have sent this success
 
 
 @dataclass
@@ -59,9 +74,22 @@ class Response:
     sent: float  # when the successful attempt began
 
 
+@dataclass
+class _History:
+    """What a request's attempts have done so far."""
+
+    in_doubt: bool = False
+    sending: bool = False
+    error: DunlinError | None = None
+
+
+def acknowledges_write(response: Response) -> bool:
+    return "Dunlin-Clock" in response.headers or "acks" in json_object(response.body)
+
+
 def form(params: Mapping[str, object]) -> str:
     try:
-        return urlencode({name: value for name, value in params.items() if value is not None})
+        return urlencode({name: plain(value) for name, value in params.items() if value is not None})
     except UnicodeEncodeError as error:
         raise InvalidRequest(f"{error.object!r} has a lone surrogate: give valid Unicode") from None
 
@@ -72,8 +100,8 @@ class Session:
         self.clock = Clock()
         self.append_only = False  # the user may append, but may not choose timestamps
         self.closed = False
-        self.nodes = [Node(url, config.tls, has_ca=config.has_ca) for url in config.urls]
-        self._turn = secrets.randbelow(len(self.nodes))
+        self.hosts = {url: Host(url, config.trust) for url in config.urls}
+        self._turn = secrets.randbelow(len(self.hosts))
         self._probes: dict[Node, asyncio.Task[None]] = {}
         self._next_rate_report = 0.0
         self._loop: asyncio.AbstractEventLoop | None = None
@@ -86,13 +114,18 @@ class Session:
         if loop is not self._loop:
             raise DunlinError("the client was first used in another event loop: call connect_async in each loop")
 
-    def pick(self, tried: Collection[Node] = ()) -> Node:
-        """Returns the next node in turn that was not tried, and if possible one that was reachable lately."""
-        self._turn = (self._turn + 1) % len(self.nodes)
-        untried = [n for n in self.nodes[self._turn :] + self.nodes[: self._turn] if n not in tried]
-        node = min(untried, key=Node.drawbacks)
-        self._turn = self.nodes.index(node)
-        for other in self.nodes:
+    async def pick(self, tried: Sequence[Node] = ()) -> Node:
+        """Returns a node of the next host that this round has not tried, if possible one that was reachable lately."""
+        self.check_usable()
+        urls = list(self.hosts)
+        this_round = {node.url for node in tried[len(tried) - len(tried) % len(urls) :]}
+        first = (self._turn + 1) % len(urls)
+        untried = [url for url in urls[first:] + urls[:first] if url not in this_round]
+        url = min(untried, key=lambda url: self.hosts[url].drawbacks())
+        self._turn = urls.index(url)
+        node = await self.hosts[url].pick(tried)
+        self.check_usable()
+        for other in (other for host in self.hosts.values() for other in host.nodes):
             if other is not node and other.is_silent() and other not in self._probes:
                 self._probes[other] = asyncio.create_task(self._probe(other))
         return node
@@ -100,6 +133,7 @@ class Session:
     async def _probe(self, node: Node) -> None:
         """Lets a silent node show that it responds again. A caller's request would risk a whole timeout for that."""
         try:
+            self.hosts[node.url].refresh()  # no request does that while all the host's nodes are silent
             with suppress(DunlinError):
                 await self._read_whole(node, replace(self._time_request(), limited=False))
         finally:
@@ -110,29 +144,44 @@ class Session:
 
     async def retry(self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]]) -> T:
         """Makes attempts until a node has served the request or has refused it for good."""
-        retries = Retries(len(self.nodes), request.attempts or self.config.attempts)
+        history = _History()
+        try:
+            return await within(request.deadline, self._attempts(request, attempt, history))
+        except TimeoutError:
+            if request.deadline is None:
+                raise
+        error = expired(request.deadline, history.error)
+        error.may_be_applied = history.in_doubt or (request.writes and history.sending)
+        raise error
+
+    async def _attempts(
+        self, request: Request, attempt: Callable[[Node, Request], Awaitable[T]], history: _History
+    ) -> T:
+        retries = Retries(len(self.hosts), request.attempts or self.config.attempts)
         tried: list[Node] = []
-        in_doubt = False
         while True:
-            node = self.pick(tried)
-            sent = False
             try:
+                node = await self.pick(tried)
                 if request.stamped and TIMESTAMP not in request.headers:
                     # Clocks differ, so a write goes first to the node by whose clock it is stamped.
                     request.headers[TIMESTAMP] = str(await self._timestamp(node))
-                sent = True
+                history.sending = True
                 return await attempt(node, request)
             except DunlinError as error:
-                in_doubt = in_doubt or (request.writes and sent and error.may_be_applied)
-                error.may_be_applied = in_doubt
+                history.in_doubt = history.in_doubt or (request.writes and history.sending and error.may_be_applied)
+                history.sending = False
+                history.error = error
+                error.may_be_applied = history.in_doubt
                 pause = retries.pause_after(error)
-                if not self.is_transient(error) or pause is None or not request.may_retry(error):
+                # A gateway's limit on the size is the same at each attempt.
+                waits = request.outlasts_gateways and is_foreign(error) and error.status != 413
+                if not (waits or self.is_transient(error)) or pause is None or not request.may_retry(error):
                     raise
                 if error.problem.get("field") == TIMESTAMP:
                     request.headers.pop(TIMESTAMP, None)
                 self._report_rate_limit(error)
             tried.append(node)
-            if len(tried) == len(self.nodes):
+            if len(tried) == len(self.hosts) * _ROUNDS_REMEMBERED:
                 tried.clear()
             await asyncio.sleep(jitter(pause))
 
@@ -149,14 +198,39 @@ class Session:
     async def open(self, node: Node, request: Request) -> AsyncIterator[tuple[httpx.Headers, AsyncIterator[bytes]]]:
         """Makes one attempt, and gives the headers and the body of a successful response."""
         self.check_usable()
+        try:
+            async with AsyncExitStack() as stack:
+                response, body = await self._exchange(stack, node, request)
+                self.clock.observe(_clock_of(response.headers))
+                if response.is_success:
+                    yield response.headers, body
+                    return
+                refusal = await _join(body)
+            raise from_response(request.method, response.status_code, response.headers, refusal)
+        except DunlinError as error:
+            if isinstance(error, Unavailable) or is_foreign(error):
+                self.hosts[node.url].note_failure()
+            raise
+
+    async def _exchange(
+        self, stack: AsyncExitStack, first: Node, request: Request
+    ) -> tuple[httpx.Response, AsyncIterator[bytes]]:
+        """Goes on to the host's other addresses while nothing was sent. So a refusing ::1 costs no attempt."""
+        host = self.hosts[first.url]
         timeout = request.timeout or self.config.timeout
-        async with node.exchange(self._build(node, request), timeout, limited=request.limited) as (response, body):
-            self.clock.observe(_clock_of(response.headers))
-            if response.is_success:
-                yield response.headers, body
-                return
-            refusal = await _join(body)
-        raise from_response(response.status_code, response.headers, refusal)
+        others = sorted((node for node in host.nodes if node is not first), key=Node.drawbacks)
+        errors = []
+        for node in (first, *others):
+            await node.find_port()
+            exchange = node.exchange(self._build(node, request), timeout, limited=request.limited)
+            try:
+                return await stack.enter_async_context(exchange)
+            except Unavailable as error:
+                if error.may_be_applied or not others:
+                    raise
+                host.note_failure()
+                errors.append(error)
+        raise Unavailable("; ".join(map(str, errors))) from errors[-1].__cause__
 
     def _build(self, node: Node, request: Request) -> httpx.Request:
         headers = {"User-Agent": "dunlindb-python", **request.headers}
@@ -165,7 +239,7 @@ class Session:
         if self.clock.seen and request.method != "HEAD":
             headers["Dunlin-Clock"] = str(self.clock.seen)
         query = form(request.params)
-        url = node.url + request.path + ("?" + query if query else "")
+        url = node.origin + request.path + ("?" + query if query else "")
         try:
             encoded = [(name.encode(), value.encode()) for name, value in headers.items()]
             return httpx.Request(request.method, url, headers=encoded, content=request.body)
@@ -175,17 +249,21 @@ class Session:
     async def _read_whole(self, node: Node, request: Request) -> Response:
         sent = now()
         async with self.open(node, request) as (headers, body):
-            return Response(headers, await _join(body), sent)
+            response = Response(headers, await _join(body), sent)
+            if not request.is_genuine(response):
+                raise malformed("it lacks the fields of a success")
+            return response
 
     async def _timestamp(self, node: Node) -> int:
-        while (stamp := self.clock.stamp(node.url, now(), time.time())) is None:
-            self.clock.set_reading(node.url, await self._ask_time(node), now(), time.time())
+        while (stamp := self.clock.stamp((node.url, node.address), now(), time.time())) is None:
+            self.clock.set_reading((node.url, node.address), await self.ask_time(node), now(), time.time())
         return stamp
 
     def _time_request(self) -> Request:
         return Request("HEAD", "/v1/openapi.yaml", timeout=min(self.config.timeout, _CLOCK_TIMEOUT))
 
-    async def _ask_time(self, node: Node) -> int:
+    async def ask_time(self, node: Node) -> int:
+        """Returns the cluster's clock, in microseconds."""
         for _ in range(_CLOCK_TRIES):
             response = await self._read_whole(node, self._time_request())
             if now() - response.sent < _CLOCK_QUICK:
@@ -193,7 +271,7 @@ class Session:
         value = _clock_of(response.headers)
         if not value:
             raise Unavailable(
-                f"{node.url} cannot timestamp writes: it has not joined a cluster, or its clock is skewed"
+                f"{node} cannot timestamp writes: it has not joined a cluster, its clock is skewed, or it is no node"
             )
         return value
 
@@ -201,8 +279,8 @@ class Session:
         self.closed = True
         for probe in list(self._probes.values()):
             await cancel_and_wait(probe)
-        for node in self.nodes:
-            await node.close()
+        for host in self.hosts.values():
+            await host.close()
 
 
 def _clock_of(headers: httpx.Headers) -> int:

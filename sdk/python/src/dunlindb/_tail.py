@@ -8,14 +8,16 @@ from contextlib import aclosing
 from typing import Any
 
 from . import _codec, _times
-from ._errors import DunlinError, Unavailable, malformed
+from ._errors import DunlinError, Unavailable, is_foreign, malformed
 from ._model import Event, Watermark
 from ._node import Node
 from ._retry import PAUSE_MIN, Retries, jitter
 from ._session import Request, Session, log, split_lines
+from ._waiting import now
 
 # A node sends a watermark at least every 10 s.
 _SILENCE_MIN = 15.0
+_CLOCK_MARGIN = 1.0  # covers the skew between nodes
 
 
 async def connection(
@@ -47,24 +49,32 @@ async def follow(
 ) -> AsyncGenerator[list[Event | Watermark]]:
     """Yields what arrives from any node, and resumes from the last watermark when a connection ends."""
     # A wrong address should fail at once. After the first response, the tail waits for the cluster.
-    retries = Retries(len(session.nodes), session.config.attempts)
+    retries = Retries(len(session.hosts), session.config.attempts)
     reported = True
+    established = False
+    is_first = True
+    began = now()
     while True:
         error: DunlinError = Unavailable("the node has ended the tail")
         try:
-            async with aclosing(connection(session, session.pick(), path, params, headers)) as arrivals:
+            node = await session.pick()
+            if params["after"] == "now" and not is_first:  # a second "now" would skip the events since the first
+                params["after"] = await _cluster_time_at(began, session, node)
+            async with aclosing(connection(session, node, path, params, headers)) as arrivals:
                 async for items in arrivals:
-                    retries = Retries(len(session.nodes), float("inf"))
+                    retries = Retries(len(session.hosts), float("inf"))
                     reported = False
+                    established = True
                     for item in items:
                         if isinstance(item, Watermark):
                             params["after"] = item.after
                     yield items
         except DunlinError as failure:
             failure.may_be_applied = False
-            if not session.is_transient(failure):
+            if not session.is_transient(failure) and not (established and is_foreign(failure)):
                 raise
             error = failure
+        is_first = False
         pause = retries.pause_after(error)
         if pause is None:
             raise error
@@ -72,3 +82,10 @@ async def follow(
             log.warning("tail: waiting for the cluster: %s", error)
             reported = True
         await asyncio.sleep(jitter(max(pause, PAUSE_MIN)))
+
+
+async def _cluster_time_at(moment: float, session: Session, node: Node) -> str:
+    """Converts a past moment of the monotonic clock. This machine's wall clock may be wrong."""
+    present = await session.ask_time(node) * 1000
+    ago = now() - moment + _CLOCK_MARGIN
+    return _times.to_text(present - round(ago * _times.SECOND))

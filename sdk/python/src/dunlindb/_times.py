@@ -48,6 +48,10 @@ def seconds(value: Duration, name: str, *, zero: bool = False) -> float:
     return length
 
 
+def deadline(value: Duration | None) -> float | None:
+    return None if value is None else seconds(value, "deadline", zero=True)
+
+
 def milliseconds(length: float) -> str:
     """Formats seconds as a parameter. It rounds up, because nodes read 0 as no limit."""
     return f"{math.ceil(length * 1000)}ms"
@@ -79,6 +83,13 @@ def bound(value: Bound, name: str, now: int) -> int:
     else:
         time = instant(value, name)
     return min(max(time, 0), END)
+
+
+def position(value: Bound, name: str, now: int) -> str:
+    """Returns where a tail or a group begins. Text such as "start", "now" or a cursor is left to the node."""
+    if isinstance(value, str) and not is_duration(value) and not is_time(value):
+        return value
+    return to_text(bound(value, name, now))
 
 
 def check_event_time(time: int, name: str) -> int:

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Callable, Coroutine
+from typing import Any, TypeVar
+
+T = TypeVar("T")
 
 
 def now() -> float:
@@ -55,3 +57,18 @@ async def cancel_and_wait(task: asyncio.Task[Any]) -> None:
     while not task.done():
         task.cancel()
         await asyncio.wait([task], timeout=0.1)
+
+
+async def within(seconds: float | None, work: Coroutine[Any, Any, T]) -> T:
+    """Raises TimeoutError if work takes too long. The work has then ended, and without any time it never begins."""
+    if seconds is None:
+        return await work
+    task = asyncio.create_task(work)
+    try:
+        if seconds > 0:
+            await asyncio.wait([task], timeout=seconds)
+    finally:
+        await cancel_and_wait(task)
+    if task.cancelled():
+        raise TimeoutError
+    return task.result()

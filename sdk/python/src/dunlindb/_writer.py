@@ -11,10 +11,11 @@ from typing import Any
 
 from . import _codec
 from ._codec import Line
-from ._errors import DunlinError, Failure, InvalidRequest, Unavailable, events_failed, from_problem, malformed
+from ._errors import DunlinError, Failure, InvalidRequest, Unavailable, events_failed, expired, from_problem, malformed
 from ._model import Level, NewEvent
 from ._node import Node
 from ._session import NDJSON, TIMESTAMP, Request, Session, split_lines
+from ._waiting import now, within
 
 # httpx reads no response before it has sent the whole request, and the node responds to each line at once.
 # These limits keep that response within the sockets' buffers.
@@ -53,16 +54,32 @@ class Pending:
         default_factory=lambda: asyncio.get_running_loop().create_future()
     )
     in_doubt: bool = False  # an attempt may have stored the event
+    sending: bool = False  # an attempt has the event, and no result for it yet
     error: DunlinError | None = None  # of the last attempt
+
+    def end_attempt(self, error: DunlinError) -> None:
+        self.sending = False
+        self.in_doubt = self.in_doubt or error.may_be_applied
 
     def fail(self, error: DunlinError) -> None:
         if self.result.done():
             return
         own = copy.copy(error)  # many events share a request's error, and each caller raises its own
         own.__cause__ = error.__cause__
+        self.in_doubt = self.in_doubt or self.sending
         own.may_be_applied = self.in_doubt
         own.id = self.line.id
         self.result.set_result(own)
+
+
+class LastError:
+    """A `may_retry` that keeps the last attempt's error, so that a deadline can name its cause."""
+
+    error: DunlinError | None = None
+
+    def __call__(self, error: DunlinError) -> bool:
+        self.error = error
+        return True
 
 
 async def write(
@@ -71,6 +88,7 @@ async def write(
     w: Level | None,
     *,
     attempts: float | None = None,
+    outlasts_gateways: bool = False,
     may_retry: Callable[[DunlinError], bool] = lambda _: True,
 ) -> None:
     """Gives each event its result. A retry has only the events that are still undecided."""
@@ -78,6 +96,7 @@ async def write(
     def request(stamped: bool) -> Request:
         made = Request("POST", "/v1/events", {"ack": "each", "w": w}, {"Content-Type": NDJSON}, stamped=stamped)
         made.attempts = attempts
+        made.outlasts_gateways = outlasts_gateways
         made.may_retry = may_retry
         return made
 
@@ -150,6 +169,8 @@ class _Write:
             return
         request.body = b"".join(event.line.text for event in sent)
         self._undecided = []
+        for event in sent:
+            event.sending = True
         reported = 0
         try:
             async with self._session.open(node, request) as (_, body), aclosing(split_lines(body)) as arrivals:
@@ -162,10 +183,6 @@ class _Write:
         except DunlinError as error:
             for event in sent[reported:]:
                 self._keep(event, error)
-        except BaseException:  # above all a cancellation
-            for event in sent[reported:]:
-                event.in_doubt = True
-            raise
         errors = [event.error for event in self._undecided if event.error]
         if errors:
             raise copy.copy(errors[-1]) from errors[-1].__cause__
@@ -189,11 +206,11 @@ class _Write:
         elif isinstance(error, Unavailable) or error.problem.get("field") == TIMESTAMP:
             self._keep(event, error)
         else:
-            event.in_doubt = event.in_doubt or error.may_be_applied
+            event.end_attempt(error)
             event.fail(error)
 
     def _keep(self, event: Pending, error: DunlinError) -> None:
-        event.in_doubt = event.in_doubt or error.may_be_applied
+        event.end_attempt(error)
         event.error = error
         self._undecided.append(event)
 
@@ -201,8 +218,10 @@ class _Write:
 class Load:
     """One call of `append_many`. The caller feeds it, so that the iterable is read on the caller's own thread."""
 
-    def __init__(self, session: Session, w: Level | None) -> None:
+    def __init__(self, session: Session, w: Level | None, deadline: float | None) -> None:
         self._session = session
+        self._deadline = deadline
+        self._waited = 0.0
         self._w = w
         self._chunk = Chunk()
         self._overflow: Line | None = None  # begins the next chunk
@@ -217,7 +236,8 @@ class Load:
             self._invalid = (NewEvent("", event), error)
             return True
         try:
-            line = _codec.encode(new.stream, new.data, new.type, new.id, new.time)
+            encoder = self._session.config.encoder
+            line = _codec.encode(new.stream, new.data, new.type, new.id, new.time, new.key, new.seq, encoder)
         except InvalidRequest as error:
             self._invalid = (new, error)
             return True
@@ -227,7 +247,7 @@ class Load:
 
     async def flush(self) -> None:
         events = [Pending(line) for line in self._chunk.lines]
-        await write(self._session, events, self._w)
+        await self._write(events)
         results = [(event.line, event.result.result()) for event in events]
         if self._overflow and any(error for _, error in results):
             results.append((self._overflow, DunlinError("the event was not sent, because an earlier one has failed")))
@@ -245,6 +265,20 @@ class Load:
         if self._overflow:
             self._chunk.add(self._overflow)
             self._overflow = None
+
+    async def _write(self, events: list[Pending]) -> None:
+        last = LastError()
+        writing = write(self._session, events, self._w, may_retry=last)
+        if self._deadline is None:
+            await writing
+            return
+        began = now()
+        try:
+            await within(self._deadline - self._waited, writing)
+        except TimeoutError:
+            for event in events:
+                event.fail(expired(self._deadline, last.error))
+        self._waited += now() - began
 
     async def finish(self) -> int:
         if self._chunk.lines:

@@ -56,8 +56,9 @@ class Gatherer:
     async def read(self, params: dict[str, Any]) -> DunlinError | None:
         """Follows one node, and returns why the connection has ended."""
         session = self._session
-        connection = _tail.connection(session, session.pick(), "/v1/events", params | {"batch": self.step}, {})
         try:
+            node = await session.pick()
+            connection = _tail.connection(session, node, "/v1/events", params | {"batch": self.step}, {})
             async with aclosing(connection):
                 async for items in connection:
                     for item in items:
@@ -79,6 +80,8 @@ class Gatherer:
             return True
         if item.stream == self._options.dead_letter and letters.group_of(item) == self._options.group:
             return False  # the group's prefix covers its own dead letters
+        if item.type.startswith(letters.REPLAYED_TYPE):
+            return False
         piece.events.append(item)
         piece.bytes += len(item.raw)
         # With steps, only a watermark ends a piece: a node sends one after each step, and after each page.

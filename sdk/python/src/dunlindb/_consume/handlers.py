@@ -9,14 +9,18 @@ import os
 import queue
 import signal
 import threading
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Coroutine, Iterator
 from concurrent.futures import Future
 from types import FrameType
-from typing import Any
+from typing import Any, TypeVar
 
+from .. import _background, _exits
 from .._errors import DunlinError, InvalidRequest
 from .options import Batch, Handler
 
+T = TypeVar("T")
+
+_IS_ASYNCHRONOUS = "the handler is asynchronous: use dunlindb.connect_async"
 _IS_GENERATOR = "the handler is a generator, whose body would never run: remove its yield"
 
 
@@ -25,6 +29,12 @@ def check(handler: object) -> None:
         raise InvalidRequest(f"the handler is {handler!r}: give a function that takes a list of events")
     if inspect.isgeneratorfunction(handler) or inspect.isasyncgenfunction(handler):
         raise InvalidRequest(_IS_GENERATOR)
+
+
+def check_blocking(handler: object) -> None:
+    check(handler)
+    if inspect.iscoroutinefunction(handler):
+        raise InvalidRequest(_IS_ASYNCHRONOUS)
 
 
 async def _outlast(call: asyncio.Future[Any]) -> Any:
@@ -80,8 +90,18 @@ class Threads:
         self._calls.put((batch, done))
         await _outlast(asyncio.wrap_future(done))
 
-    def serve(self, worker: Future[None], parallel: int) -> None:
-        """Runs handlers until the worker has ended."""
+    def run(self, work: Coroutine[Any, Any, T], parallel: int) -> T:
+        """Runs a worker or a replay in the background, and its handlers here."""
+        running = _background.current().submit(work)
+        try:
+            self._serve(running, parallel)
+        finally:
+            self.stopping = True
+        if self.fatal:
+            raise self.fatal
+        return running.result()
+
+    def _serve(self, worker: Future[Any], parallel: int) -> None:
         worker.add_done_callback(lambda _: self._calls.put(None))
         others = [threading.Thread(target=self._work, daemon=True) for _ in range(parallel - 1)]
         for thread in others:
@@ -109,7 +129,7 @@ class Threads:
             result = _call(self._handler, batch)
             if inspect.iscoroutine(result):
                 result.close()
-                self._end_with(InvalidRequest("the handler is asynchronous: use dunlindb.connect_async"))
+                self._end_with(InvalidRequest(_IS_ASYNCHRONOUS))
                 raise DunlinError("the handler has not run")
         except Exception as error:  # noqa: BLE001 - the worker reports it, and retries the batch
             done.set_exception(error)
@@ -126,7 +146,10 @@ class Threads:
     @contextlib.contextmanager
     def stop_on_signals(self) -> Iterator[None]:
         """Makes the first SIGINT or SIGTERM a clean stop, unless the application handles that signal itself."""
-        defaults = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: signal.SIG_DFL}
+        defaults: dict[int, Any] = {
+            signal.SIGINT: signal.default_int_handler,
+            signal.SIGTERM: _exits.sigterm if _exits.sigterm.is_installed() else signal.SIG_DFL,
+        }
         process = os.getpid()
         is_main = threading.current_thread() is threading.main_thread()
         taken = {number: usual for number, usual in defaults.items() if is_main and signal.getsignal(number) == usual}
@@ -135,6 +158,8 @@ class Threads:
             for number, usual in taken.items():
                 if signal.getsignal(number) is stop:
                     signal.signal(number, usual)
+            if signal.SIGTERM in taken:
+                _exits.guard_again()
 
         def stop(number: int, _frame: FrameType | None) -> None:
             self.stopping = True

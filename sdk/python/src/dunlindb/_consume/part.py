@@ -3,22 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-import time
 from collections.abc import Callable, Coroutine
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from .. import _codec, _times
 from .._errors import DunlinError
 from .._model import Event
 from .._retry import backoff, jitter, retry_after
 from .._session import log
 from .._waiting import Signal, cancel_and_wait, now
-from . import letters
+from . import letters, parking
+from .attempt import Attempt, locate
 from .gather import Gatherer, Piece
-from .letters import Letters
 from .options import Batch
-from .sizer import Sizer, Verdict
+from .progress import Passed, Progress
+from .sizer import Sizer, Verdict, Wish
+from .verdicts import wish_of
 
 if TYPE_CHECKING:
     from .worker import Worker
@@ -33,32 +32,10 @@ _HANDLER_PAUSE_MAX = 30.0
 # How long a batch is retried from memory. An event that was deleted meanwhile must not hold up its part
 # for ever, nor come back as a dead letter.
 _REREAD_SECONDS = 30.0
-_SLOW_FIRST_SECONDS = 20.0
 _SLOW_EVERY_SECONDS = 60.0
 # A batch of this length is committed at once. A crash before the next regular sync would repeat all its work.
 _COMMIT_SECONDS = 5.0
 _LETTER_SECONDS = 20.0  # limits steps 1 and 2 of a dead letter, so that a part that waits for them says so
-# How long the time of a letter stays in use. Retention could soon delete a dead letter with an old time.
-_LETTER_AGE_MAX = 3600 * _times.SECOND
-
-
-@dataclass
-class _Attempt:
-    """One call of the handler."""
-
-    events: list[Event]
-    began: float
-    since: int  # the same, by the wall clock
-    report_at: float  # when the call is next reported as slow
-
-    def __str__(self) -> str:
-        first = f"event {self.events[0].id} of stream {self.events[0].stream!r}"
-        return first if len(self.events) == 1 else f"the batch of {len(self.events)} events that begins with {first}"
-
-    def stall(self, reason: str, attempts: int) -> dict[str, Any]:
-        first = self.events[0]
-        where = {"stream": first.stream, "id": first.id, "events": len(self.events)}
-        return {"reason": reason, "since": _times.to_text(self.since), "attempts": attempts, **where}
 
 
 class PartReader:
@@ -78,34 +55,21 @@ class PartReader:
         self._options = worker.options
         self._name = f"{self.part}/{group['of']}"
         self._params = {name: group.get(name) or None for name in ("prefix", "type", "r")} | {"part": self._name}
-        self._sizer = Sizer(self._options.batch_size, self._options.batch_timeout, self._options.attempts)
-
-        self._after: str = grant["after"]
-        self._stall: dict[str, Any] | None = grant.get("stall")
-        self._letters = Letters.decode(grant.get("dead_letters"))
-        self._stored_letters: Letters | None = None  # in the group's row, by the last response
-        # How the reader has got past the last batch, until the next watermark commits that.
-        self._passed_letter: str | None = None
-        self._passed_by_handler = False
-        self._urgent = False
+        crashed = grant.get("crash", {}).get("events", 0)
+        self._sizer = Sizer(self._options.batch_size, self._options.batch_timeout, self._options.attempts, crashed)
+        self.progress = Progress(grant, worker.wake, self.changed)
 
         self._valid_until = 0.0
         self._expiry: asyncio.TimerHandle | None = None
         self._giving_up = False
         self._lost: str | None = None
-        self._running: _Attempt | None = None
+        self._running: Attempt | None = None
 
     def commit(self) -> dict[str, Any]:
-        commit = {"part": self.part, "token": self.token, "after": self._after, "release": self.ended}
-        if self._worker.reports and self._stall:
-            commit["stall"] = self._stall
-        if self._worker.reports and self._letters:
-            commit["dead_letters"] = self._letters.encode()
-        return commit
+        return self.progress.next_commit(reports=self._worker.reports, release=self.ended)
 
     def renew(self, grant: dict[str, Any], valid_until: float) -> None:
         self._giving_up = self._giving_up or grant.get("give_up", False)
-        self._stored_letters = Letters.decode(grant.get("dead_letters"))
         self._valid_until = valid_until
         if self._expiry:
             self._expiry.cancel()
@@ -122,7 +86,7 @@ class PartReader:
         if attempt is None or now() < attempt.report_at:
             return
         attempt.report_at = now() + _SLOW_EVERY_SECONDS
-        self._stall = self._stall or attempt.stall("running", attempts=0)
+        self.progress.stall = self.progress.stall or attempt.stall("running")
         self._report(f"the handler has been running for {now() - attempt.began:.0f} s on {attempt}")
 
     def _report(self, message: object, error: BaseException | None = None) -> None:
@@ -146,12 +110,12 @@ class PartReader:
         """Retries every failure of a tail. If the user has lost access, the next sync ends the worker."""
         failures = 0
         while self._wanted() and self._owns():
-            before = self._after
+            before = self.progress.after
             step = self._step()
             error = await self._tail(step)
             if error:
                 self._report(error)
-            if self._after != before:
+            if self.progress.after != before:
                 failures = 0
             if error or self._step() == step:
                 await self._pause(jitter(max(backoff(failures), retry_after(error))))
@@ -167,7 +131,7 @@ class PartReader:
     async def _tail(self, step: int | None) -> DunlinError | None:
         """Reads from one node. The events after the last watermark are dropped: the next tail has them again."""
         gatherer = Gatherer(self._worker.session, self._options, step, self.changed)
-        reading = asyncio.create_task(gatherer.read(self._params | {"after": self._after}))
+        reading = asyncio.create_task(gatherer.read(self._params | {"after": self.progress.after}))
         reading.add_done_callback(self.changed.notify)
         self.midway = False
 
@@ -186,7 +150,7 @@ class PartReader:
                 if not await self._take(piece, stepped=step is not None):
                     return None
         finally:
-            self._worker.turns.release(self)
+            self._worker.turns.release(self.changed)
             if self.midway and self._lost == ABORTED:
                 self._worker.interrupted = True
             await cancel_and_wait(reading)
@@ -196,32 +160,17 @@ class PartReader:
         if piece.events and not await self._deliver(piece.events, stepped=stepped):
             return False
         if piece.after is not None:
-            self._advance(piece.after)
+            self.progress.advance(piece.after)
             self.midway = False
-            self._worker.turns.release(self)
+            self._worker.turns.release(self.changed)
         return True
 
-    def _advance(self, after: str) -> None:
-        """Changes the cursor and the dead letters together: see step 3 in letters.py."""
-        if after != self._after:
-            self._stall = None
-        self._after = after
-        if self._letters and self._passed_letter:
-            self._letters = self._letters.appended(self._passed_letter)
-        elif self._letters and self._passed_by_handler:
-            self._letters = self._letters.handled()
-        if self._urgent:
-            self._worker.wake()
-        self._passed_letter = None
-        self._passed_by_handler = False
-        self._urgent = False
-
-    async def _take_turn(self) -> bool:
+    async def _take_turn(self, *, alone: bool = False) -> bool:
         """The reader keeps its turn up to its next watermark, so that a stop need not wait for other parts."""
         turns = self._worker.turns
-        turns.request(self)
-        await self.changed.until(lambda: turns.is_granted(self) or not self._wanted())
-        return turns.is_granted(self)
+        turns.request(self.changed, alone=alone)
+        await self.changed.until(lambda: turns.is_granted(self.changed) or not self._wanted())
+        return turns.is_granted(self.changed)
 
     async def _deliver(self, events: list[Event], *, stepped: bool) -> bool:
         """Offers events until each is handled or dead-lettered. Returns false if the connection must end.
@@ -240,20 +189,76 @@ class PartReader:
             if await self._offer(events[:size], stepped=stepped):
                 events = events[size:]
                 continue
-            await self._pause(backoff(max(self._sizer.failures - 1, 0), _HANDLER_PAUSE_MIN, _HANDLER_PAUSE_MAX))
+            await self._pause(backoff(self._sizer.retries, _HANDLER_PAUSE_MIN, _HANDLER_PAUSE_MAX))
             # Without steps, a new tail would repeat all events since the last watermark. That is done only
             # once the cluster has been upgraded, since a dead letter needs steps.
             reread = self._worker.reports and (not stepped or now() - read_at >= _REREAD_SECONDS)
             if not self._wanted() or reread or not await self._take_turn():
                 return False
-            # The failed handler may have changed the events' data.
-            events = [_codec.to_event(_codec.loads(event.raw), event.raw) for event in events]
+            events = [letters.as_stored(event) for event in events]
         return not events
 
     async def _offer(self, events: list[Event], *, stepped: bool) -> bool:
-        """Calls the handler once, and returns whether the part may go past the events."""
-        attempt = _Attempt(events, now(), time.time_ns(), now() + _SLOW_FIRST_SECONDS)
-        batch = Batch(events, self.part, int(self.token))
+        """Calls the handler at most once, and returns whether the part may go past the events."""
+        crashes = self._crashes_on(events)
+        if self._sizer.is_lethal(crashes) and await self._pass_lethal_event(Attempt(events), crashes, stepped=stepped):
+            return True
+        # A suspect runs alone, so that it is not blamed for a crash by another part's event.
+        if crashes and not await self._take_turn(alone=True):
+            return False
+        try:
+            if not await self._announce(events):
+                return False
+            attempt = Attempt(events)
+            error, timed_out = await self._call(attempt)
+        finally:
+            self.progress.end_trial()
+        if error is not None:
+            return await self._pass_failure(attempt, error, timed_out=timed_out, stepped=stepped)
+        took = now() - attempt.began
+        self._sizer.succeeded(len(events), took)
+        self.progress.passed = Passed(handled=True, recovered=self._held_among(events), urgent=took >= _COMMIT_SECONDS)
+        return True
+
+    def _key_of(self, event: Event) -> str:
+        return letters.key_of(self._options.group, event.stream, event.id)
+
+    def _held_among(self, events: list[Event]) -> str | None:
+        """Returns the key of the event whose dead letter the budget has refused, if a batch has that event."""
+        held: str | None = self.progress.grant.get("held")
+        return held if held and held in map(self._key_of, events) else None
+
+    def _crashes_on(self, events: list[Event]) -> int:
+        """Returns how many owners of the part in a row have died with this batch, if it is one event."""
+        crash = self.progress.grant.get("crash")
+        if not crash or len(events) != 1 or crash.get("key") != self._key_of(events[0]):
+            return 0
+        return int(crash.get("count", 0))
+
+    async def _announce(self, events: list[Event]) -> bool:
+        """Commits the batch as a trial, if the part has lost an owner. Returns whether the handler may run."""
+        if "crash" in self.progress.grant or self._sizer.singles:
+            self.progress.trial = {"key": self._key_of(events[0]), **locate(events)}
+            if not await self.progress.commit_now(give_up=lambda: not self._wanted()):
+                return False
+        return self._owns()
+
+    async def _pass_lethal_event(self, attempt: Attempt, crashes: int, *, stepped: bool) -> bool:
+        """Dead-letters an event without calling the handler, and returns whether it has.
+
+        An event that cannot be set aside must be tried again, since the handler may have been repaired. That may kill
+        this worker too, so the worker's other parts first get some time.
+        """
+        self._worker.turns.release(self.changed)
+        failure = DunlinError(f"{crashes} workers in a row have died while handling this event")
+        if await self._pass_bad_event(attempt, failure, crashes, stepped=stepped):
+            return True
+        await self._pause(_HANDLER_PAUSE_MAX)
+        return False
+
+    async def _call(self, attempt: Attempt) -> tuple[BaseException | None, bool]:
+        """Returns the handler's error, and whether the handler was interrupted."""
+        batch = Batch(attempt.events, self.part, int(self.token), self.progress.failures() + 1)
 
         def interrupt() -> None:
             batch.interrupted = True
@@ -264,27 +269,26 @@ class PartReader:
         self._running = attempt
         error = await self._supervise(handle(), self._options.batch_timeout, interrupt)
         self._running = None
-        took = now() - attempt.began
-        if error is None:
-            self._sizer.succeeded(len(events), took)
-            self._passed_by_handler = True
-            self._urgent = took >= _COMMIT_SECONDS
-            return True
+        return error, batch.interrupted
 
-        self._worker.turns.release(self)  # a bad event must not hold up the other parts
+    async def _pass_failure(self, attempt: Attempt, error: BaseException, *, timed_out: bool, stepped: bool) -> bool:
+        """Decides what follows a failed attempt, and returns whether the part may go past its event."""
+        self._worker.turns.release(self.changed)  # a bad event must not hold up the other parts
         if not self._wanted():
             # The stop or the handover may have caused the failure, so the events are not to blame.
             self._report(f"{attempt} has failed, and will come again: {letters.describe(error)}", error)
             return False
-        verdict = self._sizer.failed(len(events), (events[0].stream, events[0].id), timed_out=batch.interrupted)
+        first = attempt.events[0]
+        wish = wish_of(error)
+        verdict = self._sizer.failed(len(attempt.events), (first.stream, first.id), timed_out, wish)
         if verdict is Verdict.BAD_EVENT:
-            return await self._pass_bad_event(attempt, error, stepped=stepped)
+            return await self._pass_bad_event(attempt, error, self._sizer.failures, stepped=stepped)
         sequel = {
             Verdict.RETRY: "will come again",
             Verdict.HALVE: f"will come again in batches of {self._sizer.size}",
             Verdict.SPLIT: "will be split to find the bad event",
         }[verdict]
-        self._note_stall(attempt, "failing", sequel, error)
+        self._note_stall(attempt, "retry_later" if wish is Wish.LATER else "failing", sequel, error)
         return False
 
     async def _supervise(
@@ -304,16 +308,12 @@ class PartReader:
             return task.exception()
         return DunlinError(self._lost or "the task was cancelled") if in_time else TimeoutError(f"over {timeout:g} s")
 
-    def _note_stall(self, attempt: _Attempt, reason: str, sequel: str, error: BaseException) -> None:
-        """Logs a failure, and continues the stall that the part has had since its cursor last moved."""
-        stall = attempt.stall(reason, attempts=1) | {"error": letters.describe(error)}
-        if self._stall:
-            stall["since"] = self._stall["since"]
-            stall["attempts"] += self._stall["attempts"]
-        self._stall = stall
-        self._report(f"{attempt} has failed (attempt {stall['attempts']}), and {sequel}: {stall['error']}", error)
+    def _note_stall(self, attempt: Attempt, reason: str, sequel: str, error: BaseException) -> None:
+        text = letters.describe(error)
+        self.progress.note_stall(attempt.stall(reason) | {"error": text})
+        self._report(f"{attempt} has failed (attempt {self.progress.failures()}), and {sequel}: {text}", error)
 
-    async def _pass_bad_event(self, attempt: _Attempt, failure: BaseException, *, stepped: bool) -> bool:
+    async def _pass_bad_event(self, attempt: Attempt, failure: BaseException, attempts: int, *, stepped: bool) -> bool:
         """Dead-letters an event that has used up its attempts, and returns whether the part may go past it."""
         stream = self._options.dead_letter
         event = attempt.events[0]
@@ -321,53 +321,24 @@ class PartReader:
             sequel = "its part stays there until the handler takes it, or a dead-letter stream is given"
             self._note_stall(attempt, "bad_event", sequel, failure)
             return False
-        if letters.group_of(event) is not None:
-            # Two groups that cover each other's dead-letter streams would copy the copies for ever.
-            self._sizer.end_search()
-            self._report(f"{attempt} has failed, and is passed without a copy, since it is a dead letter", failure)
-            return True
-        if self._letters and self._letters.in_a_row >= self._options.dead_letter_limit:
-            sequel = (
-                f"will come again, since the part's last {self._letters.in_a_row} events were all dead-lettered: "
-                "repair the handler, or raise dead_letter_limit"
-            )
-            self._note_stall(attempt, "dead_letter_limit", sequel, failure)
-            return False
-
-        key = letters.key_of(self._options.group, event)
+        group = self._options.group
         error: BaseException | None = DunlinError("dead letters need all nodes at release 0.5: finish the upgrade")
         if stepped:
-            error = await self._supervise(self._dead_letter(stream, key, event, failure), _LETTER_SECONDS)
+            fields = letters.fields_of(group, self.part, attempts, failure, event)
+            work = parking.park(self._worker, self.progress, stream, fields, event)
+            error = await self._supervise(work, _LETTER_SECONDS)
+        if isinstance(error, parking.BudgetSpent):
+            remedy = f'run "dunlin group resume {group}"' if self._worker.tracked else "raise dead_letter_limit"
+            sequel = "will come again, since the part has spent its budget of dead letters"
+            sequel += f" (repair the handler, or {remedy})"
+            self._note_stall(attempt, "dead_letter_limit", sequel, failure)
+            return False
         if error:
             both = f"cannot append its dead letter to {stream!r}: {error}; the handler's error: "
             refusal = DunlinError(both + letters.describe(failure))
             self._note_stall(attempt, "dead_letter_refused", "will come again", refusal)
             return False
         self._sizer.end_search()
-        self._passed_letter = key
-        self._urgent = True
+        self.progress.passed = Passed(letter=self._key_of(event), urgent=True)
         self._report(f"{attempt} has failed, and was appended to {stream!r} as a dead letter", failure)
         return True
-
-    async def _dead_letter(self, stream: str, key: str, event: Event, failure: BaseException) -> None:
-        """Takes steps 1 and 2 of letters.py."""
-        session = self._worker.session
-        known = self._letters or Letters()
-        present = time.time_ns() // 1000 * 1000
-        at = known.time_of(key) or present
-        if abs(present - at) > _LETTER_AGE_MAX:
-            if await letters.exists(session, stream, key, at):
-                return
-            at = present
-
-        self._letters = known.begin(key, at)
-        self._worker.wake()
-        await self.changed.until(lambda: self._stored_letters and self._stored_letters.time_of(key) == at)
-
-        fields = {
-            "group": self._options.group,
-            "part": self.part,
-            "attempts": self._sizer.failures,
-            "error": letters.describe(failure),
-        }
-        await letters.append(session, stream, key, at, fields, event)

@@ -9,39 +9,20 @@ from collections.abc import Callable, Coroutine
 from typing import Any
 
 from .. import _codec
-from .._errors import DunlinError, malformed
+from .._errors import DunlinError, is_rejection, malformed
+from .._groups import group_request
 from .._retry import PAUSE_MAX
-from .._session import Request, Session, log
+from .._session import Session, log
 from .._waiting import Signal, cancel_and_wait, now
 from . import letters
 from .options import Handler, Options
 from .part import ABORTED, REVOKED, PartReader
+from .turns import Turns
 
 _PROTOCOL_REPORTS = 2  # from this protocol on, nodes take stalls, dead letters and the tail's parameter batch
 _STOP_POLL_SECONDS = 0.1
 _ABORT_SECONDS = 3.0  # how long the last commit waits for interrupted handlers
 _LEAVE_SECONDS = 10.0
-
-
-class Turns:
-    """Limits how many readers run the handler at once. Readers get their turns in the order of their requests."""
-
-    def __init__(self, parallel: int) -> None:
-        self._parallel = parallel
-        self._queue: list[PartReader] = []
-
-    def request(self, reader: PartReader) -> None:
-        if reader not in self._queue:
-            self._queue.append(reader)
-
-    def is_granted(self, reader: PartReader) -> bool:
-        return reader in self._queue[: self._parallel]
-
-    def release(self, reader: PartReader) -> None:
-        if reader in self._queue:
-            self._queue.remove(reader)
-            for granted in self._queue[: self._parallel]:
-                granted.changed.notify()
 
 
 class Worker:
@@ -53,6 +34,7 @@ class Worker:
         self.handler = handler
         self.turns = Turns(options.parallel)
         self.reports = False  # the nodes speak _PROTOCOL_REPORTS
+        self.tracked = False  # the nodes keep budgets and count crashes
         self.interrupted = False  # a reader was ended between a batch and its watermark
 
         self._should_stop = should_stop
@@ -158,7 +140,7 @@ class Worker:
         try:
             await letters.check_permission(self.session, self.options.dead_letter)
         except DunlinError as error:
-            if error.status == 403:
+            if error.status == 403 and is_rejection(error):
                 message = "group %s: a part will wait at its first bad event, since no dead letter can be appended: %s"
                 log.warning(message, self.options.group, error)
 
@@ -171,7 +153,7 @@ class Worker:
             try:
                 group, sent = await self._sync(commits)
             except DunlinError as error:
-                if self._seq == 1 or letters.is_rejection(error) or self.session.closed:
+                if self._seq == 1 or is_rejection(error) or self.session.closed:
                     raise
                 log.warning("group %s: cannot commit or renew the lease: %s", self.options.group, error)
                 pause = PAUSE_MAX
@@ -186,9 +168,11 @@ class Worker:
         body = {"worker": self._id, "seq": self._seq, "parts": commits, "stopping": self._stopping, "leave": leave}
         if self._valid_seconds:
             body["valid_seconds"] = self._valid_seconds
-        path = f"/v1/groups/{self.options.group}/sync"
-        request = Request("POST", path, headers={"Content-Type": "application/json"})
-        request.body = _codec.dumps(body)
+        options = self.options
+        if self.tracked and options.dead_letter:
+            body["budget"] = {"letters": options.dead_letter_limit, "period_seconds": options.dead_letter_period}
+        request = group_request("POST", options.group, "/sync", body)
+        request.outlasts_gateways = self._seq > 1  # a wrong address should fail at once
         request.timeout = self._sync_timeout
         request.limited = False
         response = await self.session.call(request)
@@ -200,6 +184,8 @@ class Worker:
     def _apply(self, sent: list[dict[str, Any]], group: dict[str, Any], valid_until: float) -> None:
         # The protocol never goes back, although one node may learn of the feature level after another.
         self.reports = self.reports or group.get("protocol", 0) >= _PROTOCOL_REPORTS
+        tracked = group.get("tracks_failures", False)
+        self.tracked = self.tracked or tracked
         if self.reports:
             self._valid_seconds = group["valid_seconds"]
         # A node that hangs must leave time to renew the lease at another node.
@@ -221,6 +207,7 @@ class Worker:
                 reader.lose(REVOKED)
             else:
                 reader.renew(grant, valid_until)
+                reader.progress.confirm(grant, tracked=tracked)
         for part, grant in grants.items():
             if part not in self._readers and not self.is_stopping():
                 self._start_reader(PartReader(self, group, grant), grant, valid_until)

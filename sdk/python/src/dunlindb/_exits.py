@@ -1,0 +1,168 @@
+"""Flushes the buffers of producers and log handlers when the process ends, and reports what is left in them."""
+
+from __future__ import annotations
+
+import asyncio
+import atexit
+import concurrent.futures
+import contextlib
+import multiprocessing
+import multiprocessing.util
+import os
+import threading
+import time
+import weakref
+from typing import TYPE_CHECKING
+
+from . import _background, _sigterm
+from ._errors import EventsFailed
+
+if TYPE_CHECKING:
+    from ._producer import Outbox
+
+EXIT_SECONDS = 10.0
+SIGTERM_SECONDS = 5.0  # Docker sends SIGKILL after 10 s
+_POLL_SECONDS = 0.005
+
+
+class _Process:
+    """The state that a child does not inherit."""
+
+    def __init__(self) -> None:
+        self.outboxes: set[weakref.ref[Outbox]] = set()  # a WeakSet cannot be copied while another thread adds to it
+        self.guarded_as: object = None  # the current process of multiprocessing, which changes while a child starts
+        self.needs_main_thread = False
+        self.has_finalizer = False
+        self.exiting: threading.Thread | None = None  # has made the last flush
+
+
+_process = _Process()
+
+
+def say(message: str) -> None:
+    """Writes to stderr without `logging` and `sys.stderr`, which a signal may have interrupted."""
+    with contextlib.suppress(OSError):
+        os.write(2, f"dunlindb: {message}\n".encode(errors="replace"))
+
+
+def track(outbox: Outbox) -> None:
+    _process.outboxes.add(weakref.ref(outbox, _process.outboxes.discard))
+
+
+def guard() -> None:
+    """Prepares for the exits that skip `atexit`."""
+    _process.guarded_as = multiprocessing.current_process()
+    was_told = _process.needs_main_thread
+    _process.needs_main_thread = not sigterm.install()
+    if _process.needs_main_thread and not was_told:
+        say("SIGTERM would lose buffered events: make a producer or a LogHandler on this process's main thread first")
+    if multiprocessing.parent_process() is None:
+        return
+    sigterm.watch()
+    if not _process.has_finalizer:
+        _process.has_finalizer = True
+        if multiprocessing.util.is_exiting():
+            _at_end_of_child()
+        else:
+            multiprocessing.util.Finalize(None, _at_end_of_child, exitpriority=0)
+
+
+def guard_again() -> None:
+    """Follows the removal of another handler of SIGTERM, which may have kept the guard out."""
+    if _process.guarded_as:
+        guard()
+
+
+def note_event() -> None:
+    """Follows each event that a buffer accepts."""
+    is_new = _process.guarded_as is not multiprocessing.current_process()
+    if is_new or (_process.needs_main_thread and threading.current_thread() is threading.main_thread()):
+        guard()
+    if _process.exiting and _process.exiting is threading.current_thread():  # in a later function of atexit
+        _wait_and_give_up([outbox for outbox in _outboxes() if _can_send(outbox)])
+
+
+def _outboxes() -> list[Outbox]:
+    return [outbox for reference in _process.outboxes.copy() if (outbox := reference())]
+
+
+def _can_send(outbox: Outbox) -> bool:
+    """Returns whether the outbox's event loop runs while this thread waits."""
+    with contextlib.suppress(RuntimeError):
+        if asyncio.get_running_loop() is outbox.loop:
+            return False
+    return outbox.loop.is_running() or _background.current().runs(outbox.loop)
+
+
+def _wait(seconds: float) -> None:
+    """Polls, because a signal handler must take no lock."""
+    end = time.monotonic() + seconds
+    for _ in range(2):  # a producer may report a refused event to a log handler
+        for outbox, target in [(outbox, outbox.accepted) for outbox in _outboxes()]:
+            while outbox.settled < target and _can_send(outbox) and time.monotonic() < end:
+                time.sleep(_POLL_SECONDS)
+
+
+def _report(outboxes: list[Outbox]) -> None:
+    for outbox in outboxes:
+        if left := outbox.accepted - outbox.settled:
+            why = outbox.why_slow() if _can_send(outbox) else "their event loop has stopped: close the client first"
+            say(f"the process is ending, and {left} buffered events were not acknowledged: {why}")
+
+
+def _at_sigterm() -> None:
+    try:
+        _wait(SIGTERM_SECONDS)
+    finally:
+        _report(_outboxes())
+
+
+def _wait_and_give_up(outboxes: list[Outbox]) -> None:
+    """Leaves a healthy producer open, since later functions of atexit may still use it."""
+    targets = [(outbox, outbox.accepted) for outbox in outboxes]
+    try:
+        _wait(EXIT_SECONDS)
+    finally:
+        _report(outboxes)
+    background = _background.current()
+    for outbox, target in targets:
+        if outbox.settled < target and background.runs(outbox.loop):
+            with contextlib.suppress(EventsFailed, concurrent.futures.TimeoutError):
+                background.run(outbox.close(0), EXIT_SECONDS)
+
+
+def _at_exit() -> None:
+    _process.exiting = threading.current_thread()
+    _wait_and_give_up(_outboxes())
+
+
+def _at_end_of_child() -> None:
+    """A child of multiprocessing skips `atexit`, and runs its finalizers before it waits for its threads."""
+
+    def others() -> list[threading.Thread]:
+        own = (threading.main_thread(), last)
+        return [
+            thread for thread in threading.enumerate() if thread.is_alive() and not thread.daemon and thread not in own
+        ]
+
+    def after_others() -> None:
+        while threads := others():
+            threads[0].join()
+        _at_exit()
+
+    last = threading.Thread(target=after_others, name="dunlindb-exit", daemon=False)
+    if others():
+        last.start()
+    else:
+        _at_exit()
+
+
+def _after_fork() -> None:
+    global _process
+    _process = _Process()
+
+
+sigterm = _sigterm.Guard(_at_sigterm, can_flush=lambda: not any(outbox.is_interrupted() for outbox in _outboxes()))
+atexit.register(_at_exit)
+if hasattr(os, "register_at_fork"):
+    os.register_at_fork(after_in_child=_after_fork)

@@ -1,0 +1,148 @@
+"""Runs a function before SIGTERM ends the process. A signal that the application handles is left alone."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import os
+import re
+import signal
+import socket
+import sys
+import threading
+import time
+from collections.abc import Callable
+from pathlib import Path
+from types import FrameType
+from typing import Any
+
+_POSTPONE_SECONDS = 0.001
+_WATCH_SECONDS = 0.1
+_MAIN_THREAD_SECONDS = 1.0  # how long the watcher leaves the signal to the main thread
+
+
+class Guard:
+    """A handler that calls `flush`, and then ends the process as the default does."""
+
+    def __init__(self, flush: Callable[[], None], can_flush: Callable[[], bool]) -> None:
+        self._flush = flush
+        self._can_flush = can_flush
+        self._terminating = False
+        self._server: Any = None
+        self._wakeup: tuple[socket.socket, socket.socket] | None = None
+        self._forking: set[int] = set()  # the threads for which `_before_fork` has blocked the signal
+        if hasattr(os, "register_at_fork"):
+            os.register_at_fork(before=self._before_fork, after_in_parent=self._unblock, after_in_child=self._in_child)
+
+    def is_installed(self) -> bool:
+        return signal.getsignal(signal.SIGTERM) is self
+
+    def install(self) -> bool:
+        """Returns false if the signal needs a handler, which this thread may not install."""
+        handler = signal.getsignal(signal.SIGTERM)
+        if handler != signal.SIG_DFL or _is_caught_in_c():
+            self._follow_uvicorn(getattr(handler, "__self__", None))
+            return True
+        try:
+            signal.signal(signal.SIGTERM, self)
+        except ValueError:
+            return False
+        return True
+
+    def __call__(self, _number: int, _frame: FrameType | None) -> None:
+        # An application's handler may call its predecessor, and the end of the process is then not ours to decide.
+        if self._terminating or not self.is_installed():
+            return
+        if not self._can_flush():
+            threading.Timer(_POSTPONE_SECONDS, os.kill, (os.getpid(), signal.SIGTERM)).start()
+            return
+        self._terminating = True
+        try:
+            self._flush()
+        finally:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    def _follow_uvicorn(self, server: Any) -> None:
+        """Flushes after uvicorn's shutdown.
+
+        uvicorn then restores the handler that it found at its start, and raises the signal again. It may have started
+        before it imported the application, and in that case neither this handler nor `atexit` runs.
+        """
+        is_uvicorn = isinstance(server, getattr(sys.modules.get("uvicorn"), "Server", ()))
+        if not is_uvicorn or server is self._server:
+            return
+        self._server = server
+        shutdown = server.shutdown
+
+        async def shutdown_and_flush(*args: Any, **kwargs: Any) -> None:
+            await shutdown(*args, **kwargs)
+            await asyncio.to_thread(self._flush)  # the producers of this loop need the loop
+
+        server.shutdown = shutdown_and_flush
+
+    def watch(self) -> None:
+        """Lets the signal end the process even if the main thread never runs the handler.
+
+        That thread may be in a long call of C, and Python misses a signal that arrives just as the thread begins to
+        wait for a lock. A Pool would then wait for its worker for ever.
+        """
+        if self._wakeup or not self.is_installed() or threading.current_thread() is not threading.main_thread():
+            return
+        reader, writer = self._wakeup = socket.socketpair()
+        writer.setblocking(False)
+        reader.settimeout(_WATCH_SECONDS)
+        other = signal.set_wakeup_fd(writer.fileno(), warn_on_full_buffer=False)
+        if other == -1:
+            threading.Thread(target=self._watch, args=[reader], name="dunlindb-sigterm", daemon=True).start()
+        else:
+            signal.set_wakeup_fd(other)  # an event loop wakes the main thread
+
+    def _watch(self, signals: socket.socket) -> None:
+        while True:
+            # This is read before the signal too, since an application's handler may restore its predecessor.
+            was_installed = self.is_installed()
+            with contextlib.suppress(TimeoutError):
+                if signal.SIGTERM in signals.recv(64) and was_installed and self.is_installed():
+                    break
+        time.sleep(_MAIN_THREAD_SECONDS)
+        if not self._terminating:
+            self._terminating = True
+            try:
+                self._flush()
+            finally:
+                os._exit(128 + signal.SIGTERM)  # only the main thread may restore the default
+
+    def _before_fork(self) -> None:
+        """Python discards the signals that a child has caught in its first moments, so the kernel must hold them."""
+        if self.is_installed() and signal.SIGTERM not in signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM]):
+            self._forking.add(threading.get_ident())
+
+    def _unblock(self) -> None:
+        if threading.get_ident() in self._forking:
+            self._forking.remove(threading.get_ident())
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
+
+    def _in_child(self) -> None:
+        """A child has no buffer yet, and its signals must not reach the parent's watcher."""
+        self._terminating = False
+        if self.is_installed():
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        if self._wakeup:
+            current = signal.set_wakeup_fd(-1)
+            if current != self._wakeup[1].fileno():
+                signal.set_wakeup_fd(current)
+            for end in self._wakeup:
+                end.close()
+            self._wakeup = None
+        self._unblock()
+        self._forking.clear()
+
+
+def _is_caught_in_c() -> bool:
+    """Asks Linux, since `signal.getsignal` does not see the handlers of a server that embeds Python."""
+    try:
+        caught = re.search(rb"^SigCgt:\s*(\w+)", Path("/proc/self/status").read_bytes(), re.MULTILINE)
+    except OSError:
+        return False
+    return bool(caught and int(caught[1], 16) & (1 << (signal.SIGTERM - 1)))
