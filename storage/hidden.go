@@ -68,11 +68,11 @@ func (e *Engine) removeHiddenDamage(ctx context.Context) (err error) {
 // removeIfHidden is removeHiddenDamage for one table of a file.
 func (e *Engine) removeIfHidden(ctx context.Context, file string, span runs.PhysicalSpan) error {
 	switch {
-	case span.IsKey(keyFlushedLog): // no node reads that key, and the next eviction writes it again
+	case span.IsKey(keyFlushedLog):
 		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
-		return e.cut(span.Lower, span.Upper)
+		return e.replaceFlushedLog(ctx, span)
 	case span.IsBarrier():
-		e.env.Logger.Warn("storage: a damaged file has no rows; removing it", "file", file)
+		e.env.Logger.Warn("storage: a damaged file has no rows; removing it, unless a file with other keys overlaps it", "file", file)
 		return e.runs.RemoveBarrier()
 	case string(span.Lower) <= keyRowStore || !e.runs.ShowsNothing(span):
 		return nil

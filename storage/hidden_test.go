@@ -109,6 +109,9 @@ func TestDamagedFileWithoutRowsIsRemoved(t *testing.T) {
 			}
 			_, err = e.RetryUnreadable(t.Context())
 			succeed(t, err)
+			if number, _, err := get(e.rows, []byte(keyFlushedLog)); len(number) == 0 || bytes.Equal(number, []byte{1}) {
+				t.Errorf("%q: a rescue finds the flushed log %x (%v)", key, number, err)
+			}
 			if err := rewrite(); err != nil {
 				t.Errorf("%q: compactions still fail: %v", key, err)
 			}

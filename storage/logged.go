@@ -75,6 +75,25 @@ func (e *Engine) noteFlushedLog(number uint64) error {
 	return e.rows.Set([]byte(keyFlushedLog), binary.AppendUvarint(nil, number), pebble.NoSync)
 }
 
+// replaceFlushedLog removes a damaged file that has only keyFlushedLog, and writes the key again. Without
+// the key, a rescue would replay the kept logs over newer keys.
+func (e *Engine) replaceFlushedLog(ctx context.Context, file runs.PhysicalSpan) error {
+	if err := e.cut(file.Lower, file.Upper); err != nil {
+		return err
+	}
+	newest := e.logs.Newest()
+	flushed, err := e.rows.AsyncFlush()
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return e.noteFlushedLog(newest)
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // syncLiveLogs precedes the recovery of the row store. After a kill, the end of a log may be only in
 // the page cache. Pebble makes the keys durable that it replays, but the rows stay where they are.
 func (e *Engine) syncLiveLogs() error {
