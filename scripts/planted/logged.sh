@@ -104,3 +104,19 @@ plant 'logged: a row has a sync of its own' \
 plant 'logged: a damaged file with the number of the flushed log stays' \
   --test ./storage TestDamagedFileWithoutRowsIsRemoved \
   --edit storage/hidden.go 's/case span.IsKey(keyFlushedLog):/case false:/'
+
+plant 'logged: a promise: a fence does not wait for the rows' \
+  --test ./storage TestFenceIsNotAheadOfLoggedRows \
+  --edit storage/checkpoint.go 's/number, pebble.Sync)/number, pebble.NoSync)/'
+
+plant 'logged: a promise: a baseline covers later rows of an evicted generation' \
+  --test ./storage TestRowsAfterAMarkAreFoundInBuffersAndLogs \
+  --edit storage/internal/runs/logged.go '/g.source.arrival.Store(mark)/d'
+
+plant 'logged: a promise: a log is read under a mutex' \
+  --test ./storage TestHungReadOfALogHoldsUpNoOtherWork \
+  --edit storage/internal/runs/evict.go 's/e.places = s.locator.Locate(g.buffer, s.firstLog(g.source))/s.mu.Lock(); e.places = s.locator.Locate(g.buffer, g.source.logged.firstLog); s.mu.Unlock()/'
+
+plant 'logged: a promise: a key passes for a commit' \
+  --test ./storage/internal/runs/rowlog TestOnlyLogDataIsACommit \
+  --edit storage/internal/runs/rowlog/commit.go 's/kind == pebble.InternalKeyKindLogData/kind <= pebble.InternalKeyKindLogData/'
