@@ -6,12 +6,15 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
@@ -24,7 +27,19 @@ type Batch struct {
 	Part   int // from 1
 	// Token is a fencing token: a later owner of the part has a higher one.
 	Token int64
+	// Attempt is 1, plus the failures and crashes of any worker since the part's cursor last moved.
+	Attempt int
 }
+
+// A handler gives a verdict by wrapping one of these errors, as in fmt.Errorf("%w: %w", ErrRetryLater, err).
+var (
+	// ErrRetryLater says that no event is to blame, as in an outage of the handler's database. The batch
+	// comes again, and none of its events becomes a dead letter. It overrules ErrPark.
+	ErrRetryLater = errors.New("retry later")
+	// ErrPark says that an event of the batch will never succeed. The batch is split at once, and an event
+	// that gets this verdict alone becomes a dead letter without more attempts, within DeadLetterLimit.
+	ErrPark = errors.New("park the event")
+)
 
 const (
 	leaveTimeout = 10 * time.Second
@@ -57,9 +72,8 @@ func (c *Client) Consume(ctx context.Context, group string, o ConsumeOptions, ha
 		parts:       map[int]*partReader{},
 		wake:        make(chan struct{}, 1),
 	}
-	if o.Parallel > 0 {
-		w.turn = make(chan struct{}, o.Parallel)
-	}
+	w.permits = int64(cmp.Or(o.Parallel, math.MaxInt32))
+	w.turns = semaphore.NewWeighted(w.permits)
 	// Handlers and syncs outlive ctx: a batch that was broken off would be handled twice.
 	working, abort := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer w.running.Wait()
@@ -93,9 +107,12 @@ type worker struct {
 	wake      chan struct{} // a reader has ended or has an urgent commit, or the worker is to stop
 	running   sync.WaitGroup
 
-	turn        chan struct{} // the permits of Parallel; nil without that option
-	reports     atomic.Bool   // the nodes speak groupsync.ProtocolReports
-	interrupted atomic.Bool   // StopTimeout has ended a reader between a batch and its watermark
+	turns   *semaphore.Weighted // a handler takes one permit, or all permits if it must run alone
+	permits int64               // of turns
+
+	tracked     atomic.Bool // a response has had TracksFailures
+	reports     atomic.Bool // the nodes speak groupsync.ProtocolReports
+	interrupted atomic.Bool // StopTimeout has ended a reader between a batch and its watermark
 
 	// Only the goroutine of Consume uses these.
 	seq          int64
@@ -150,6 +167,9 @@ func (w *worker) noteProtocol(response *groupsync.Response) {
 	if response.Protocol >= groupsync.ProtocolReports {
 		w.reports.Store(true)
 	}
+	if response.TracksFailures {
+		w.tracked.Store(true)
+	}
 	if w.reports.Load() {
 		w.validSeconds = response.ValidSeconds
 	}
@@ -173,12 +193,6 @@ func (w *worker) reportWarnings(warnings []string) {
 	w.warnings = warnings
 }
 
-// rejected reports whether all nodes would reject the request. A 500 may be the fault of one.
-func rejected(err error) bool {
-	p, ok := errors.AsType[*Problem](err)
-	return ok && !p.Retryable() && p.Status < http.StatusInternalServerError
-}
-
 func fromSeconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
 func (w *worker) reading() bool {
@@ -192,7 +206,7 @@ func (w *worker) reading() bool {
 
 func (w *worker) commits() (all []groupsync.Commit) {
 	for _, r := range w.parts {
-		commit := r.progress()
+		commit := r.nextCommit()
 		if !w.reports.Load() {
 			commit.Stall = nil
 			commit.DeadLetters = nil
@@ -208,6 +222,9 @@ func (w *worker) sync(ctx context.Context, body groupsync.Request) (response gro
 	body.Worker = w.id
 	body.Seq = w.seq
 	body.ValidSeconds = w.validSeconds
+	if o := &w.options; o.DeadLetter != "" && w.tracked.Load() {
+		body.Budget = &groupsync.Budget{Letters: o.DeadLetterLimit, PeriodSeconds: int(math.Ceil(o.DeadLetterPeriod.Seconds()))}
+	}
 	r := &request{method: http.MethodPost, path: "/sync"}
 	r.limit = func(ctx context.Context) (context.Context, context.CancelFunc) {
 		sent = time.Now()
@@ -230,6 +247,7 @@ func (w *worker) reconcile(sent []groupsync.Commit, response *groupsync.Response
 			r.abort(errRevoked)
 		default:
 			r.renew(response.Parts[i], validUntil)
+			r.confirm(&commit, response.TracksFailures)
 		}
 	}
 }

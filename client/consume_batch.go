@@ -36,6 +36,10 @@ type attempt struct {
 	reportAt time.Time // when the call is next reported as slow
 }
 
+func newAttempt(events []Event) *attempt {
+	return &attempt{events: events, began: time.Now(), reportAt: time.Now().Add(slowAfter)}
+}
+
 func (a *attempt) String() string {
 	first := &a.events[0]
 	if len(a.events) == 1 {
@@ -67,7 +71,7 @@ func (r *partReader) deliver(events []Event, stepped bool) bool {
 			events = events[size:]
 			continue
 		}
-		pause := conc.Backoff(handlerPauseMin, handlerPauseMax, max(r.sizer.Failures()-1, 0))
+		pause := conc.Backoff(handlerPauseMin, handlerPauseMax, r.sizer.Retries())
 		if conc.Sleep(r.wanted, pause) != nil {
 			return false
 		}
@@ -80,15 +84,43 @@ func (r *partReader) deliver(events []Event, stepped bool) bool {
 	return len(events) == 0
 }
 
-// offer calls the handler once, and reports whether the part may go past the events.
+// offer calls the handler at most once, and reports whether the part may go past the events.
 func (r *partReader) offer(events []Event, stepped bool) bool {
-	a := &attempt{events: events, began: time.Now(), reportAt: time.Now().Add(slowAfter)}
-	timedOut, err := r.call(a)
-	if err == nil {
-		r.sizer.Succeeded(len(events), time.Since(a.began))
-		r.passed = passed{handled: true, urgent: time.Since(a.began) >= commitAfter}
+	crashes := r.crashesOn(events)
+	if r.sizer.Lethal(crashes) && r.passLethalEvent(newAttempt(events), crashes, stepped) {
 		return true
 	}
+	// A suspect runs alone, so that it is not blamed for a crash by another part's event.
+	if crashes > 0 && !r.takeAllTurns() {
+		return false
+	}
+	if !r.beginTrial(events) {
+		return false
+	}
+	a := newAttempt(events)
+	timedOut, err := r.call(a)
+	r.endTrial()
+	if err != nil {
+		return r.passFailure(a, err, timedOut, stepped)
+	}
+	took := time.Since(a.began)
+	r.sizer.Succeeded(len(events), took)
+	r.passed = passed{handled: true, recovered: r.heldAmong(events), urgent: took >= commitAfter}
+	return true
+}
+
+func wishOf(err error) batching.Wish {
+	switch {
+	case errors.Is(err, ErrRetryLater):
+		return batching.Later
+	case errors.Is(err, ErrPark):
+		return batching.Park
+	}
+	return batching.NoWish
+}
+
+// passFailure decides what follows a failed attempt, and reports whether the part may go past its event.
+func (r *partReader) passFailure(a *attempt, err error, timedOut, stepped bool) bool {
 	r.releaseTurn() // a bad event must not hold up the other parts
 	if r.owned.Err() != nil || r.wanted.Err() != nil {
 		// The stop or the handover may have caused the failure, so the events are not to blame.
@@ -96,16 +128,21 @@ func (r *partReader) offer(events []Event, stepped bool) bool {
 		return false
 	}
 	next := "will come again"
-	switch r.sizer.Failed(len(events), events[0].ID+events[0].Stream, timedOut) {
+	wish := wishOf(err)
+	switch r.sizer.Failed(len(a.events), a.events[0].ID+a.events[0].Stream, timedOut, wish) {
 	case batching.Retry:
 	case batching.Halve:
 		next = fmt.Sprintf("will come again in batches of %d", r.sizer.Size())
 	case batching.Split:
 		next = "will be split to find the bad event"
 	case batching.BadEvent:
-		return r.passBadEvent(a, err, stepped)
+		return r.passBadEvent(a, err, r.sizer.Failures(), stepped)
 	}
-	r.stall(a, groupsync.StallFailing, next, err)
+	reason := groupsync.StallFailing
+	if wish == batching.Later {
+		reason = groupsync.StallRetryLater
+	}
+	r.stall(a, reason, next, err)
 	return false
 }
 
@@ -118,9 +155,13 @@ func (r *partReader) call(a *attempt) (timedOut bool, err error) {
 	}
 	r.setRunning(a)
 	defer r.setRunning(nil)
-	grant := r.progress()
+	commit := r.progress()
 	// The handler may sort or filter its slice, which retries, reports and dead letters must not see.
-	err = r.w.handle(ctx, Batch{Events: slices.Clone(a.events), Part: grant.Part, Token: grant.Token})
+	batch := Batch{Events: slices.Clone(a.events), Part: commit.Part, Token: commit.Token, Attempt: 1}
+	if commit.Stall != nil {
+		batch.Attempt += commit.Stall.Attempts
+	}
+	err = r.w.handle(ctx, batch)
 	return errors.Is(context.Cause(ctx), errBatchTimeout), err
 }
 

@@ -2,18 +2,12 @@ package client
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/event"
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
@@ -21,18 +15,12 @@ import (
 // id, and an id contains a time. The bad event's own time will not do, because the dead-letter stream's
 // retention period may be past it. The worker therefore takes three steps:
 //
-//  1. It chooses the present time, and commits it with the letter's key (groupsync.Letter).
+//  1. It chooses the present time, and commits it with the letter's key (groupsync.Letter). The node may
+//     refuse the letter for the part's budget, or replace the time by that of the event's recent letter.
 //  2. It appends the dead letter.
 //  3. It commits the cursor after the event, and removes the letter's key in the same commit.
 //
 // After a crash before step 3, the part's next owner meets the event again, and finds its time in the grant.
-
-// The types of the events in a dead-letter stream end in the group's name.
-const (
-	deadLetterType = "dunlin.dead_letter/"
-	// deadLetterDataType is that of an event with the data that has not fitted into its dead letter.
-	deadLetterDataType = "dunlin.dead_letter_data/"
-)
 
 const (
 	// deadLetterTimeout limits steps 1 and 2, so that a part that waits for them says so.
@@ -42,79 +30,66 @@ const (
 	letterAgeMax = time.Hour
 )
 
-var errNoDeadLetters = errors.New("dead letters need all nodes at release 0.5: finish the upgrade")
+var (
+	errNoDeadLetters = errors.New("dead letters need all nodes at release 0.5: finish the upgrade")
+	errBudgetSpent   = errors.New("the part has spent its budget of dead letters")
+	errNotStored     = errors.New("the group's row has not taken the letter")
+	errTooManyHops   = fmt.Errorf("the event is a dead letter with %d hops: check that no groups read each other's dead letters", hopsMax)
+)
 
-// deadLetterOf returns the group that has written an event as a dead letter, or as the data of one.
-func deadLetterOf(ev *Event) (group string, is bool) {
-	if group, is = strings.CutPrefix(ev.Type, deadLetterType); is {
-		return group, true
-	}
-	return strings.CutPrefix(ev.Type, deadLetterDataType)
-}
-
-// isOwnDeadLetter is true only if the group's prefix covers its dead-letter stream.
-func (w *worker) isOwnDeadLetter(ev *Event) bool {
+// skips is true of the records of replays, and of the worker's own dead letters if the group's prefix
+// covers their stream.
+func (w *worker) skips(ev *Event) bool {
 	group, is := deadLetterOf(ev)
-	return is && group == w.group && ev.Stream == w.options.DeadLetter
+	own := is && group == w.group && ev.Stream == w.options.DeadLetter
+	return own || strings.HasPrefix(ev.Type, replayRecordType)
 }
 
-// checkDeadLetterRight appends no events to the dead-letter stream. A missing right would otherwise show
-// only at the first bad event, which may come weeks later.
+// checkDeadLetterRight reports a missing right at the start. The first bad event may come weeks later.
 func (w *worker) checkDeadLetterRight(ctx context.Context) {
-	path, query := streamPath("/events", w.options.DeadLetter)
-	_, err := w.c.do(ctx, &request{method: http.MethodPost, path: path, query: query, header: contentType("application/x-ndjson")})
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusForbidden {
+	if err := w.c.checkAppendRight(ctx, w.options.DeadLetter); err != nil {
 		w.report(fmt.Errorf("a part will wait at its first bad event, because no dead letter can be appended: %w", err))
 	}
 }
 
 // passBadEvent dead-letters an event that has used up its attempts, and reports whether it has.
-func (r *partReader) passBadEvent(a *attempt, failure error, stepped bool) bool {
-	o := &r.w.options
-	if o.DeadLetter == "" {
+func (r *partReader) passBadEvent(a *attempt, failure error, attempts int, stepped bool) bool {
+	stream := r.w.options.DeadLetter
+	if stream == "" {
 		r.stall(a, groupsync.StallBadEvent, "its part stays there until the handler takes it, or a dead-letter stream is given", failure)
 		return false
 	}
-	if _, is := deadLetterOf(&a.events[0]); is {
-		// Two groups that cover each other's dead-letter streams would copy the copies for ever.
-		r.sizer.EndSearch()
-		r.report(fmt.Errorf("%s has failed, and is passed without a copy, since it is a dead letter already: %w", a, failure))
-		return true
-	}
-	if inARow := r.letters().InARow; inARow >= o.DeadLetterLimit {
-		next := fmt.Sprintf("will come again, since the part's last %d events were all dead-lettered: repair the handler, or raise the dead-letter limit", inARow)
-		r.stall(a, groupsync.StallDeadLetterLimit, next, failure)
-		return false
-	}
-	key := letterKey(r.w.group, &a.events[0])
+	ev := &a.events[0]
+	key := letterKey(r.w.group, ev)
+	d := deadLetter{Group: r.w.group, Part: r.progress().Part, Attempts: attempts, Error: cutError(failure), Hops: hopsOf(ev)}
 	err := errNoDeadLetters
 	if stepped {
-		err = r.deadLetter(key, &a.events[0], failure)
+		err = r.deadLetter(key, d, ev)
 	}
-	if err != nil {
-		err = fmt.Errorf("cannot append its dead letter to %q: %w; the handler's error: %w", o.DeadLetter, err, failure)
+	switch {
+	case errors.Is(err, errBudgetSpent):
+		next := fmt.Sprintf(`will come again, since %v (repair the handler, or run "dunlin group resume %s")`, err, r.w.group)
+		r.stall(a, groupsync.StallDeadLetterLimit, next, failure)
+		return false
+	case err != nil:
+		err = fmt.Errorf("cannot append its dead letter to %q: %w; the handler's error: %w", stream, err, failure)
 		r.stall(a, groupsync.StallDeadLetterRefused, "will come again", err)
 		return false
 	}
 	r.sizer.EndSearch()
 	r.passed = passed{letter: key, urgent: true}
-	r.report(fmt.Errorf("%s has failed, and was appended to %q as a dead letter: %w", a, o.DeadLetter, failure))
+	r.report(fmt.Errorf("%s has failed, and was appended to %q as a dead letter: %w", a, stream, failure))
 	return true
 }
 
-// letterKey differs between groups, and between events of two streams that have one id.
-func letterKey(group string, ev *Event) string {
-	sum := sha256.Sum256([]byte(group + "\x00" + ev.ID + "\x00" + ev.Stream))
-	return hex.EncodeToString(sum[:16])
-}
-
-// letterID is the id of a dead letter (0) or of the event with its data (1).
-func letterID(l groupsync.Letter, place uint32) string {
-	return event.KeySeqID(l.Time, []byte(l.Key), place).String()
-}
-
 // deadLetter takes steps 1 and 2.
-func (r *partReader) deadLetter(key string, ev *Event, failure error) error {
+func (r *partReader) deadLetter(key string, d deadLetter, ev *Event) error {
+	switch {
+	case d.Hops > hopsMax:
+		return errTooManyHops
+	case !r.w.tracked.Load() && r.letters().InARow >= r.w.options.DeadLetterLimit: // nodes of release 0.5 keep no budget
+		return errBudgetSpent
+	}
 	ctx, cancel := context.WithTimeout(r.owned, deadLetterTimeout)
 	defer cancel()
 	c := r.w.c
@@ -131,36 +106,36 @@ func (r *partReader) deadLetter(key string, ev *Event, failure error) error {
 	if !begun {
 		letter = groupsync.Letter{Key: key, Time: now}
 	}
-	if err := r.commitLetter(ctx, letter); err != nil {
+	letter, err := r.commitLetter(ctx, letter)
+	if err != nil {
 		return err
 	}
-	d := deadLetter{Group: r.w.group, Part: r.progress().Part, Attempts: r.sizer.Failures(), Error: cutError(failure)}
 	return c.appendDeadLetter(ctx, stream, letter, d, *ev)
 }
 
-// commitLetter returns when a sync's response has shown that the group's row has the letter.
-func (r *partReader) commitLetter(ctx context.Context, letter groupsync.Letter) error {
-	r.beginLetter(letter)
-	for !r.hasStored(letter) {
-		if err := conc.SleepOrWake(ctx, conc.Forever, r.synced); err != nil {
-			return fmt.Errorf("the group's row has not been written: %w", err)
-		}
+// commitLetter returns a letter as the group's row has stored it.
+func (r *partReader) commitLetter(ctx context.Context, letter groupsync.Letter) (groupsync.Letter, error) {
+	if err := r.commitNow(ctx, func(c *groupsync.Commit) { c.DeadLetters = c.DeadLetters.Begin(letter) }); err != nil {
+		return letter, err
 	}
-	return nil
+	grant := r.granted()
+	stored, found := grant.DeadLetters.Find(letter.Key)
+	switch {
+	case found:
+		return stored, nil
+	case grant.Held != "":
+		return letter, errBudgetSpent
+	}
+	return letter, errNotStored
 }
 
-func (r *partReader) beginLetter(letter groupsync.Letter) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.commit.DeadLetters = r.commit.DeadLetters.Begin(letter)
-	conc.Signal(r.w.wake)
-}
-
-func (r *partReader) hasStored(letter groupsync.Letter) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	stored, found := r.stored.Find(letter.Key)
-	return found && stored.Time.Equal(letter.Time)
+// heldAmong returns the key of the event whose dead letter the budget has refused, if a batch has that event.
+func (r *partReader) heldAmong(events []Event) string {
+	held := r.granted().Held
+	if held != "" && slices.ContainsFunc(events, func(ev Event) bool { return letterKey(r.w.group, &ev) == held }) {
+		return held
+	}
+	return ""
 }
 
 // letters never returns nil.
@@ -169,51 +144,4 @@ func (r *partReader) letters() *groupsync.DeadLetters {
 		return letters
 	}
 	return new(groupsync.DeadLetters)
-}
-
-// deadLetter is the data of a dead letter, without its field "event".
-type deadLetter struct {
-	Group    string `json:"group"`
-	Part     int    `json:"part"`
-	Attempts int    `json:"attempts"`
-	Error    string `json:"error"`
-	// DataID is the id of the event in the same stream that has the bad event's data.
-	DataID string `json:"data_id,omitempty"`
-}
-
-// appendDeadLetter writes two events if the data is as large, or as deeply nested, as a node accepts.
-// The data comes first, so that a dead letter never lacks it.
-func (c *Client) appendDeadLetter(ctx context.Context, stream string, l groupsync.Letter, d deadLetter, bad Event) error {
-	put := func(place uint32, kind string, data []byte) error {
-		_, err := c.Append(ctx, stream, Event{ID: letterID(l, place), Type: kind + d.Group, Data: data}, "quorum")
-		return err
-	}
-	err := put(0, deadLetterType, d.encode(&bad))
-	p, refused := errors.AsType[*Problem](err)
-	if !refused || !slices.Contains([]int{http.StatusRequestEntityTooLarge, http.StatusBadRequest}, p.Status) {
-		return err
-	}
-	if err := put(1, deadLetterDataType, bad.Data); err != nil {
-		return err
-	}
-	d.DataID = letterID(l, 1)
-	bad.Data = []byte("null")
-	return put(0, deadLetterType, d.encode(&bad))
-}
-
-// encode keeps the event's data byte for byte, which encoding/json would not.
-func (d deadLetter) encode(bad *Event) []byte {
-	text, _ := json.Marshal(d) // strings and numbers cannot fail
-	text = append(text[:len(text)-1], `,"event":`...)
-	return append(encodeEvent(text, bad), '}')
-}
-
-// cutError is as much of an error as is stored.
-func cutError(err error) string {
-	text := strings.ToValidUTF8(err.Error(), "\uFFFD")
-	if len(text) <= groupsync.ErrorMax {
-		return text
-	}
-	const cut = "…"
-	return strings.ToValidUTF8(text[:groupsync.ErrorMax-len(cut)], "") + cut
 }

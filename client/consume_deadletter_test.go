@@ -65,10 +65,10 @@ func TestDeadLettersKeepTheirEvents(t *testing.T) {
 		time.Sleep(time.Minute)
 		mustStop(t, w)
 
-		if w.logged("event own ") != 0 || w.logged("a dead letter already") != 1 {
-			t.Errorf("the log is %q", w.log)
+		if w.logged("event own ") != 0 || g.read()["failed"].Hops != 1 {
+			t.Errorf("the log is %q, and the other group's letter is copied as %+v", w.log, g.read()["failed"])
 		}
-		if events, _ := l.count(); events != 96 || g.part(1).After != "100" || len(g.letters) != 3 {
+		if events, _ := l.count(); events != 96 || g.part(1).After != "100" || len(g.letters) != 4 {
 			t.Fatalf("%d events handled, cursor %s, dead letters %v", events, g.part(1).After, g.letters)
 		}
 		a, b := g.read()["a"], g.read()["b"]

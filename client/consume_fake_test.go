@@ -18,8 +18,8 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
-// fakeGroup stands for a cluster with one group "g". All its parts have the same events, and a cursor is
-// the number of events before it.
+// fakeGroup stands for a cluster of release 0.5 with one group "g". All its parts have the same events,
+// and a cursor is the number of events before it.
 type fakeGroup struct {
 	t      *testing.T
 	events []Event
@@ -77,7 +77,7 @@ func (g *fakeGroup) serve(r *http.Request) (*http.Response, error) {
 	case !isEvent:
 		return g.append(r), nil
 	case g.letters[id].ID == "":
-		return reply(404, `{}`, problemJSON), nil
+		return reply(404, `{"type":"urn:dunlin:problem:not-found"}`, problemJSON), nil
 	}
 	return reply(200, `{}`), nil
 }
@@ -94,6 +94,9 @@ func (g *fakeGroup) sync(r *http.Request) *http.Response {
 	for _, c := range request.Parts {
 		if g.old && (c.Stall != nil || c.DeadLetters != nil || request.ValidSeconds != 0) {
 			g.t.Errorf("an old node refuses %+v", c)
+		}
+		if request.Budget != nil || c.Trial != nil || c.Recovered != "" {
+			g.t.Errorf("release 0.5 refuses %+v", request)
 		}
 		p := &g.parts[c.Part-1]
 		if c.Stall != nil || c.After != p.After {
@@ -156,7 +159,7 @@ func (g *fakeGroup) append(r *http.Request) *http.Response {
 		g.decode(r, &ev)
 	}
 	if g.refuse != nil && g.refuse(ev) != 0 {
-		return reply(g.refuse(ev), `{"detail":"refused here"}`, problemJSON)
+		return reply(g.refuse(ev), `{"type":"urn:dunlin:problem:bad-input","detail":"refused here"}`, problemJSON)
 	}
 	if r.ContentLength == 0 {
 		return reply(200, `{}`)

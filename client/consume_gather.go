@@ -66,7 +66,7 @@ func (g *gatherer) add(ctx context.Context, x Tailed) bool {
 		g.open.after = x.Mark.After
 		return g.pass(ctx) && g.stays(x.Mark)
 	}
-	if g.w.isOwnDeadLetter(&x.Event) {
+	if g.w.skips(&x.Event) {
 		return true
 	}
 	g.open.events = append(g.open.events, x.Event)

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
 )
 
 // ConsumeOptions adapt Consume. The zero value is ready to use.
@@ -35,16 +37,21 @@ type ConsumeOptions struct {
 	// DeadLetter is the stream to which a bad event is appended, so that its part can go on. The user
 	// needs the right to append to it. Empty: no event is passed.
 	DeadLetter string
-	// DeadLetterLimit is how many events of a part may be dead-lettered in a row; 0: 10. After that,
-	// the handler itself is suspect, and the part keeps trying its next event.
+	// DeadLetterLimit is how many events of a part may be dead-lettered within DeadLetterPeriod, or in a
+	// row; 0: 10. After that, the handler itself is suspect. The part keeps trying its next bad event, and
+	// writes no dead letter until that event succeeds, or until ResumeGroup.
 	DeadLetterLimit int
+	// DeadLetterPeriod is from a second to 30 days; 0: an hour. It needs feature level 8.
+	DeadLetterPeriod time.Duration
 }
 
 const (
-	stopTimeoutDefault     = 20 * time.Second
-	batchSizeMax           = 1000
-	attemptsDefault        = 5
-	deadLetterLimitDefault = 10
+	stopTimeoutDefault      = 20 * time.Second
+	batchSizeMax            = 1000
+	attemptsDefault         = 5
+	deadLetterLimitDefault  = 10
+	deadLetterPeriodDefault = time.Hour
+	deadLetterPeriodMax     = groupsync.PeriodSecondsMax * time.Second
 )
 
 func (o *ConsumeOptions) validate() error {
@@ -55,6 +62,10 @@ func (o *ConsumeOptions) validate() error {
 		return errors.New("client: Parallel, Attempts, DeadLetterLimit and BatchTimeout cannot be negative")
 	case o.DeadLetter == "" && o.DeadLetterLimit > 0:
 		return errors.New("client: DeadLetterLimit has no effect without DeadLetter: name a stream")
+	case o.DeadLetter == "" && o.DeadLetterPeriod != 0:
+		return errors.New("client: DeadLetterPeriod has no effect without DeadLetter: name a stream")
+	case o.DeadLetterPeriod != 0 && (o.DeadLetterPeriod < time.Second || o.DeadLetterPeriod > deadLetterPeriodMax):
+		return fmt.Errorf("client: DeadLetterPeriod is %s: give a second to 30 days", o.DeadLetterPeriod)
 	case strings.HasSuffix(o.DeadLetter, "*"):
 		return fmt.Errorf("client: DeadLetter is %q: name one stream, not a prefix", o.DeadLetter)
 	}
@@ -70,5 +81,6 @@ func (o *ConsumeOptions) setDefaults() {
 	if o.DeadLetter != "" {
 		o.Attempts = cmp.Or(o.Attempts, attemptsDefault)
 		o.DeadLetterLimit = cmp.Or(o.DeadLetterLimit, deadLetterLimitDefault)
+		o.DeadLetterPeriod = cmp.Or(o.DeadLetterPeriod, deadLetterPeriodDefault)
 	}
 }

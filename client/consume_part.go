@@ -32,26 +32,30 @@ type partReader struct {
 	synced chan struct{}
 
 	// Only the reader's goroutine uses these.
-	hasTurn bool // the reader holds a permit of w.turn
-	midway  bool // the handler has had events that no watermark covers yet
+	permits int64 // of w.turns, which the reader holds
+	midway  bool  // the handler has had events that no watermark covers yet
 	sizer   *batching.Sizer
 	passed  passed
 
 	mu sync.Mutex // guards the fields below
 	// commit is what the next sync sends. With Release, the reader has ended and the cursor is final.
-	// Its Stall and DeadLetters are replaced, never changed.
-	commit     groupsync.Commit
-	stored     *groupsync.DeadLetters // in the group's row, by the last response
-	running    *attempt               // nil: the handler is not running
+	// Its Stall, DeadLetters and Trial are replaced, never changed.
+	commit groupsync.Commit
+	// Each commitNow has a number. These are the last that was made, sent, and confirmed by a response.
+	made, sent, confirmed int
+
+	grant      groupsync.Grant // of the last response
+	running    *attempt        // nil: the handler is not running
 	validUntil time.Time
 	expiry     *time.Timer
 }
 
 // passed says how the reader has got past the last batch, until the next watermark commits that.
 type passed struct {
-	handled bool   // by the handler
-	letter  string // or by the dead letter with this key
-	urgent  bool   // the commit should not wait for the next regular sync
+	handled   bool   // by the handler
+	letter    string // or by the dead letter with this key
+	recovered string // the key of the held event, if the handler has taken that event
+	urgent    bool   // the commit should not wait for the next regular sync
 }
 
 func newPartReader(wanted, working context.Context, w *worker, group *groupsync.Response, grant groupsync.Grant) *partReader {
@@ -61,6 +65,9 @@ func newPartReader(wanted, working context.Context, w *worker, group *groupsync.
 		commit:  groupsync.Commit{Part: grant.Part, Token: grant.Token, After: grant.After, Stall: grant.Stall, DeadLetters: grant.DeadLetters},
 		synced:  make(chan struct{}, 1),
 		sizer:   batching.NewSizer(batching.Policy{Size: w.options.BatchSize, Timeout: w.options.BatchTimeout, Attempts: w.options.Attempts}),
+	}
+	if grant.Crash != nil {
+		r.sizer.Crashed(grant.Crash.Events)
 	}
 	r.owned, r.abort = context.WithCancelCause(working)
 	r.wanted, r.finish = context.WithCancel(wanted)
@@ -77,8 +84,13 @@ func (r *partReader) renew(grant groupsync.Grant, validUntil time.Time) {
 	defer r.mu.Unlock()
 	r.validUntil = validUntil
 	r.expiry.Reset(time.Until(validUntil))
-	r.stored = grant.DeadLetters
-	conc.Signal(r.synced)
+	r.grant = grant
+}
+
+func (r *partReader) granted() groupsync.Grant {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.grant
 }
 
 // owns looks at the clock, because after a pause of the process the reader may run before the timer.
@@ -112,6 +124,9 @@ func (r *partReader) advance(after string) {
 		r.commit.DeadLetters = r.commit.DeadLetters.Appended(last.letter)
 	case last.handled:
 		r.commit.DeadLetters = r.commit.DeadLetters.Handled()
+	}
+	if last.recovered != "" {
+		r.commit.Recovered = last.recovered
 	}
 	if last.urgent {
 		conc.Signal(r.w.wake)
@@ -220,21 +235,23 @@ func (r *partReader) take(p piece, stepped bool) bool {
 
 // takeTurn waits for a permit of Parallel, and gives up at a handover. The reader keeps the turn
 // up to its next watermark, so that a stop need not wait for the batches of other parts.
-func (r *partReader) takeTurn() bool {
-	if r.w.turn == nil || r.hasTurn {
-		return true
+func (r *partReader) takeTurn() bool { return r.permits > 0 || r.acquire(1) }
+
+// takeAllTurns waits until no other handler of the worker runs.
+func (r *partReader) takeAllTurns() bool {
+	r.releaseTurn() // two readers that each kept a permit would wait for each other
+	return r.acquire(r.w.permits)
+}
+
+func (r *partReader) acquire(permits int64) bool {
+	if r.w.turns.Acquire(r.wanted, permits) != nil {
+		return false
 	}
-	select {
-	case r.w.turn <- struct{}{}:
-		r.hasTurn = true
-	case <-r.wanted.Done():
-	}
-	return r.hasTurn
+	r.permits = permits
+	return true
 }
 
 func (r *partReader) releaseTurn() {
-	if r.hasTurn {
-		r.hasTurn = false
-		<-r.w.turn
-	}
+	r.w.turns.Release(r.permits)
+	r.permits = 0
 }

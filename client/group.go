@@ -74,8 +74,8 @@ type GroupPosition struct {
 // GroupStall says why a part does not move. Apart from Advice, its texts are the worker's, and may
 // have any character.
 type GroupStall struct {
-	// Reason is "running", "failing", "bad_event", "dead_letter_limit" or "dead_letter_refused".
-	// Later workers may report others.
+	// Reason is "running", "failing", "bad_event", "dead_letter_limit", "dead_letter_refused",
+	// "retry_later" or "crashed". Later workers may report others.
 	Reason   string    `json:"reason"`
 	Since    time.Time `json:"since"` // when the first attempt began
 	Attempts int       `json:"attempts"`
@@ -133,6 +133,18 @@ func (c *Client) SetGroup(ctx context.Context, name string, change GroupChange) 
 // SeekGroup moves cursors, to repeat events or to skip them. Running workers follow at their next sync.
 func (c *Client) SeekGroup(ctx context.Context, name string, seek GroupSeek) (Group, error) {
 	return parsed[Group](c.doGroup(ctx, &request{method: http.MethodPost, path: "/seek"}, name, seek))
+}
+
+// GroupResumed is the result of ResumeGroup.
+type GroupResumed struct {
+	// Parts were waiting at their limit. A retry whose first response was lost finds none.
+	Parts []int `json:"parts"`
+}
+
+// ResumeGroup gives a new budget of dead letters to a part that waits at its limit, or with 0 to all
+// such parts. A node of release 0.5 responds with status 404.
+func (c *Client) ResumeGroup(ctx context.Context, name string, part int) (GroupResumed, error) {
+	return parsed[GroupResumed](c.doGroup(ctx, &request{method: http.MethodPost, path: "/resume"}, name, map[string]int{"part": part}))
 }
 
 // DropGroup deletes a consumer group, which ends its workers, and returns its last state. If

@@ -118,6 +118,12 @@ func final(err error) bool {
 	return errors.As(err, &p) && !p.Retryable()
 }
 
+// rejected reports whether all nodes would reject the request. A 500 may be the fault of one.
+func rejected(err error) bool {
+	p, ok := errors.AsType[*Problem](err)
+	return ok && !foreign(err) && !p.Retryable() && p.Status < http.StatusInternalServerError
+}
+
 // Kind names an error in few words, for counting.
 func Kind(err error) string {
 	var p *Problem

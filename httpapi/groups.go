@@ -24,6 +24,8 @@ func (a *API) groupRoutes() []route {
 		{"PATCH /v1/groups/{group}", reader, a.serveGroup("set group", (*groupCall).set)},
 		{"DELETE /v1/groups/{group}", reader, a.serveGroup("drop group", (*groupCall).drop)},
 		{"POST /v1/groups/{group}/seek", reader, a.serveGroup("seek group", (*groupCall).seek)},
+		{"POST /v1/groups/{group}/resume", reader, a.serveGroup("resume group", (*groupCall).resume)},
+		{"POST /v1/groups/{group}/forget", reader, a.serveGroup("replay dead letters", (*groupCall).forget)},
 		{"POST /v1/groups/{group}/sync", reader, a.serveGroup("", (*groupCall).sync)},
 	}
 }
@@ -151,6 +153,30 @@ func (c *groupCall) seek() (any, error) {
 			return nil, err
 		}
 		return state.Describe(c.name, at.Now), nil
+	})
+}
+
+func (c *groupCall) resume() (any, error) {
+	var request struct {
+		Part int `json:"part"`
+	}
+	if err := c.readJSON(&request); err != nil {
+		return nil, err
+	}
+	c.notePart(request.Part)
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		resumed, err := state.Resume(request.Part, at)
+		return client.GroupResumed{Parts: resumed}, err
+	})
+}
+
+func (c *groupCall) forget() (any, error) {
+	var request groupsync.Forget
+	if err := c.readJSON(&request); err != nil {
+		return nil, err
+	}
+	return c.update(func(state *group.State, at group.Stamp) (any, error) {
+		return struct{}{}, state.Forget(request.Keys, at)
 	})
 }
 

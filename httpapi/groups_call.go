@@ -144,10 +144,14 @@ func unreadableGroup(row *groupstore.Row) error {
 		"an administrator can drop the group, or restore the table", row.Name, row.Unreadable)
 }
 
-func (c *groupCall) noteSeek(seek client.GroupSeek) {
-	if seek.Part != 0 {
-		c.subject += fmt.Sprintf(" part %d", seek.Part)
+func (c *groupCall) notePart(part int) {
+	if part != 0 {
+		c.subject += fmt.Sprintf(" part %d", part)
 	}
+}
+
+func (c *groupCall) noteSeek(seek client.GroupSeek) {
+	c.notePart(seek.Part)
 	c.subject += " to " + problem.Printable(seek.To)
 }
 

@@ -791,6 +791,37 @@ paths:
           description: The group after the seek.
           content: {application/json: {schema: {$ref: "#/components/schemas/Group"}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/resume:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      operationId: resumeGroup
+      tags: [groups]
+      summary: Give a new budget of dead letters to the parts that wait at their limit.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, properties: {part: {type: integer, minimum: 0, description: "default, or 0: all parts"}}}}}
+      responses:
+        "200":
+          description: The parts that were waiting. They have new tokens.
+          content: {application/json: {schema: {type: object, required: [parts], properties: {parts: {type: array, items: {type: integer}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/groups/{group}/forget:
+    parameters: [{$ref: "#/components/parameters/group"}]
+    post:
+      operationId: forgetDeadLetters
+      tags: [groups]
+      summary: Give some events a new dead letter at their next failure.
+      description: A replay sends this first, with the keys of its letters. No dead letter is deleted.
+      parameters: [{$ref: "#/components/parameters/timeout"}]
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, required: [keys], properties: {keys: {type: array, minItems: 1, maxItems: 1000, items: {type: string}}}}}}
+      responses:
+        "200":
+          description: The group no longer knows these keys.
+          content: {application/json: {schema: {type: object}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/groups/{group}/sync:
     parameters: [{$ref: "#/components/parameters/group"}]
     post:
@@ -1534,7 +1565,8 @@ components:
           type: string
           description: |
             `running`: the handler has not returned. `failing`: it fails on the batch. `bad_event`: it fails on this one event.
-            `dead_letter_limit`: too many events in a row were set aside. `dead_letter_refused`: the dead letter cannot be appended.
+            `dead_letter_limit`: the part has spent its budget. `dead_letter_refused`: the dead letter cannot be appended.
+            `retry_later`: the handler has asked for that. `crashed`: a worker has died during the batch.
         since: {type: string, format: date-time, description: when the first attempt began}
         attempts: {type: integer}
         error: {type: string, description: "the last error; 1 KiB of it is stored"}
@@ -1575,6 +1607,15 @@ components:
           description: |
             That of the last response that the worker has received; needs `protocol` 2. It matters when the lease is shortened:
             without it, a worker that misses the response may work on after its parts have moved.
+        budget:
+          type: object
+          description: |
+            The dead letters that each part may write within a period, or in a row; needs `tracks_failures`. The node then decides on each begun letter.
+            The grant lacks a letter that is over the budget, and has an earlier time for an event that has a recent letter. Continue with the grant's `dead_letters`.
+          required: [letters, period_seconds]
+          properties:
+            letters: {type: integer, minimum: 1}
+            period_seconds: {type: integer, minimum: 1, maximum: 2592000}
         parts:
           type: array
           items:
@@ -1587,6 +1628,16 @@ components:
               release: {type: boolean}
               stall: {$ref: "#/components/schemas/GroupStall", description: "needs `protocol` 2. A commit without it removes the stored stall if it moves the cursor"}
               dead_letters: {$ref: "#/components/schemas/GroupDeadLetters", description: "needs `protocol` 2. A commit without it changes nothing"}
+              recovered: {type: string, description: "the grant's `held`, once the handler has succeeded on that event. It renews the part's budget"}
+              trial:
+                type: object
+                description: While the grant has `crash`, commit each batch here before you call the handler, and leave it out once the handler has returned.
+                required: [key, stream, id, events]
+                properties:
+                  key: {type: string, description: "of the first event, as for its dead letter"}
+                  stream: {type: string, description: of the first event}
+                  id: {type: string, description: of the first event}
+                  events: {type: integer}
     GroupGrants:
       type: object
       required: [prefix, type, r, of, valid_seconds, sync_seconds, parts]
@@ -1598,6 +1649,7 @@ components:
         valid_seconds: {type: number}
         sync_seconds: {type: number, description: when the next request is due}
         protocol: {type: integer, description: "2 from feature level 7. Without it, the request's `stall` and `dead_letters` were not stored, and a node of release 0.4 refuses them"}
+        tracks_failures: {type: boolean, description: "true from feature level 8. A node of release 0.5 refuses `budget`, `recovered` and `trial`"}
         warnings: {type: array, items: {type: string}, description: "for the worker's log; a warning keeps its text while it holds"}
         parts:
           type: array
@@ -1611,6 +1663,14 @@ components:
               give_up: {type: boolean, description: "finish the batch, and send the part with `release`"}
               stall: {$ref: "#/components/schemas/GroupStall"}
               dead_letters: {$ref: "#/components/schemas/GroupDeadLetters"}
+              held: {type: string, description: the key of the event whose dead letter the budget has refused}
+              crash:
+                type: object
+                description: An earlier owner's lease has ended without a release. The object is empty if that owner had no `trial`.
+                properties:
+                  key: {type: string, description: of the trial}
+                  events: {type: integer, description: "of the trial. Try so many events one by one"}
+                  count: {type: integer, description: the owners in a row that have died with the event of `key` alone}
     Name: {type: string, minLength: 1, maxLength: 1024, description: UTF-8 of 1 to 1024 bytes}
     Level: {type: string, examples: [one, quorum, all, local_quorum, each_quorum, "2"]}
     Time: {type: string, description: "RFC 3339, Unix time, or another unambiguous format", examples: ["2026-01-02T03:04:05.678Z", "2026-01-02", "1767323045", "1767323045678"]}

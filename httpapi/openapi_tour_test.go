@@ -126,6 +126,8 @@ func (f *front) tourGroups() {
 	f.succeed("GET"+at, "GET /v1/groups")
 	f.want(f.do("PATCH"+at, `{"lease_seconds":60}`, jsonType), 200)
 	f.want(f.do("POST"+at+"/seek", `{"to":"now"}`, jsonType), 200)
+	f.want(f.do("POST"+at+"/resume", `{"part":1}`, jsonType), 200)
+	f.want(f.do("POST"+at+"/forget", `{"keys":["k"]}`, jsonType), 200)
 	f.succeed("DELETE" + at)
 }
 

@@ -73,6 +73,9 @@ const (
 	// FeatureLoggedRows allows directory format 7, in which unsealed rows stay in the write-ahead log. It is
 	// the same level.
 	FeatureLoggedRows = FeatureCompression
+	// FeatureGroupFailures lets a consumer group's row keep budgets of dead letters, and its workers' crashes.
+	// It is the same level.
+	FeatureGroupFailures = FeatureCompression
 )
 
 // NewestFeatureLevel is the highest level that this binary supports. It is not a constant,

@@ -11,4 +11,4 @@ plant 'consumers: an ordinary hint gets a new ingest time' \
 
 plant 'consumers: an event that is too large for its dead letter is dropped' \
   --test ./internal/test/sim/life TestWorkersHandleOrDeadLetterEachEvent \
-  --edit client/consume_deadletter.go 's/return put(0, deadLetterType, d.encode(&bad))/return nil/'
+  --edit client/deadletter.go 's/return put(0, deadLetterType, d.encode(&bad))/return nil/'

@@ -19,11 +19,11 @@ plant 'worker: the next owner gives a dead letter a new time' \
 
 plant 'worker: a dead letter is appended before its time is committed' \
   --test ./client TestDeadLetterIsStoredOnceAfterACrash \
-  --edit client/consume_deadletter.go 's/for !r.hasStored(letter) {/for false {/'
+  --edit client/consume_deadletter.go 's/letter, err := r.commitLetter(ctx, letter)/var err error/'
 
 plant 'worker: dead letters of two streams share an id' \
   --test ./client TestIDVectors \
-  --edit client/consume_deadletter.go 's/ + ev.Stream))/))/'
+  --edit client/deadletter.go 's/ + ev.Stream))/))/'
 
 plant 'worker: a new owner forgets the dead letters in a row' \
   --test ./client TestAnOutageDoesNotDrainTheBacklog \

@@ -1,11 +1,14 @@
 // Package batching decides how many events a worker gives its handler next, and when a failure is
 // the fault of one event. The package is pure.
 //
-// Two things make a batch smaller:
+// Three things make a batch smaller:
 //
 //   - A timeout halves the limit. The limit grows again when a batch was quick enough.
 //   - A batch that has used up its attempts is split, as in a binary search. If the 6th of 8 events
 //     is bad, the handler gets events 1-8 (fails), 1-4, 5-6 (fails), 5, and 6 (fails).
+//   - The events of a batch during which a worker has died come one by one.
+//
+// A handler can overrule the attempts: see Wish.
 //
 // Only an event that has failed alone, in all its attempts, is called bad. The sizes are no more than
 // a guess at where that event is, so the events may come in another order after a reconnect.
@@ -30,6 +33,8 @@ type Sizer struct {
 	splitting bool   // a bad event is sought among the suspects
 	failures  int    // of the current batch
 	alone     string // the event of the last failed batch, if it had only one
+	postponed int    // calls with the current batch that have ended with Later
+	singles   int    // the next events that come alone, after a crash
 }
 
 // NewSizer begins with the policy's size.
@@ -37,6 +42,9 @@ func NewSizer(p Policy) *Sizer { return &Sizer{policy: p, limit: p.Size} }
 
 // Size is the most events of the next batch.
 func (s *Sizer) Size() int {
+	if s.singles > 0 {
+		return 1
+	}
 	if s.splitting {
 		return min(s.limit, max(s.suspects/2, 1))
 	}
@@ -46,9 +54,14 @@ func (s *Sizer) Size() int {
 // Failures counts the attempts in a row that have failed with the current batch.
 func (s *Sizer) Failures() int { return s.failures }
 
+// Retries counts the pauses that the current batch has had. The next pause grows with that number.
+func (s *Sizer) Retries() int { return max(s.failures+s.postponed-1, 0) }
+
 // Succeeded notes that the handler has taken a batch.
 func (s *Sizer) Succeeded(events int, took time.Duration) {
 	s.failures = 0
+	s.postponed = 0
+	s.singles = max(s.singles-events, 0)
 	s.suspects = max(s.suspects-events, 0)
 	if s.suspects > 0 {
 		return
@@ -78,9 +91,21 @@ const (
 	BadEvent                // the batch's only event has used up its attempts
 )
 
+// Wish is what a failed handler asks for.
+type Wish int
+
+// The wishes.
+const (
+	NoWish Wish = iota
+	// Later blames no event. The attempts begin again, since the earlier failures probably had the same cause.
+	Later
+	// Park uses up the batch's attempts. It is ignored after a timeout, which may have caused the failure.
+	Park
+)
+
 // Failed notes that the handler has failed on a batch, or has run into the timeout. first identifies
 // the batch's first event.
-func (s *Sizer) Failed(events int, first string, timedOut bool) Verdict {
+func (s *Sizer) Failed(events int, first string, timedOut bool, wish Wish) Verdict {
 	alone := ""
 	if events == 1 {
 		alone = first
@@ -91,7 +116,11 @@ func (s *Sizer) Failed(events int, first string, timedOut bool) Verdict {
 	}
 	s.alone = alone
 	s.failures++
-	exhausted := s.policy.Attempts > 0 && s.failures >= s.policy.Attempts
+	if wish == Later {
+		s.failures = 0
+		s.postponed++
+	}
+	exhausted := (s.policy.Attempts > 0 && s.failures >= s.policy.Attempts) || (wish == Park && !timedOut)
 	switch {
 	case events == 1 && exhausted:
 		return BadEvent
@@ -101,7 +130,7 @@ func (s *Sizer) Failed(events int, first string, timedOut bool) Verdict {
 		s.limit = events / 2
 		s.suspect(events)
 		return Halve
-	case exhausted, s.splitting:
+	case exhausted, s.splitting && wish != Later:
 		// A half gets one attempt, since each attempt repeats the good events before the bad one.
 		s.splitting = true
 		s.suspect(events)
@@ -113,11 +142,14 @@ func (s *Sizer) Failed(events int, first string, timedOut bool) Verdict {
 func (s *Sizer) suspect(events int) {
 	s.suspects = events
 	s.failures = 0
+	s.postponed = 0
 }
 
-// EndSearch forgets the failures, as after the bad event was dead-lettered.
+// EndSearch notes that the bad event was dead-lettered.
 func (s *Sizer) EndSearch() {
 	s.failures = 0
+	s.postponed = 0
+	s.singles = max(s.singles-1, 0)
 	s.suspects = 0
 	s.splitting = false
 }

@@ -14,9 +14,10 @@ import (
 
 // handler is a part's events, numbered from 1, and what the handler makes of them.
 type handler struct {
-	events    int
-	bad, hang []int
-	cost      func(event int) time.Duration
+	events          int
+	bad, hang, park []int
+	crashed         int
+	cost            func(event int) time.Duration
 }
 
 // call returns the result of one batch.
@@ -28,14 +29,19 @@ func (h *handler) call(first, last int, timeout time.Duration) (took time.Durati
 			return timeout, "timeout"
 		case slices.Contains(h.bad, event):
 			return took, "fails"
+		case slices.Contains(h.park, event):
+			return took, "parks"
 		}
 	}
 	return took, "ok"
 }
 
+var wishes = map[string]Wish{"later": Later, "park": Park, "parks": Park}
+
 // run goes through the events as a worker with a dead-letter stream does.
 func (h *handler) run(p Policy) (calls []string, setAside []int) {
 	s := NewSizer(p)
+	s.Crashed(h.crashed)
 	for first := 1; first <= h.events && len(calls) < 100_000; {
 		last := min(first+s.Size()-1, h.events)
 		took, result := h.call(first, last, p.Timeout)
@@ -44,7 +50,7 @@ func (h *handler) run(p Policy) (calls []string, setAside []int) {
 		case result == "ok":
 			s.Succeeded(last-first+1, took)
 			first = last + 1
-		case s.Failed(last-first+1, fmt.Sprint(first), result == "timeout") == BadEvent:
+		case s.Failed(last-first+1, fmt.Sprint(first), result == "timeout", wishes[result]) == BadEvent:
 			s.EndSearch()
 			setAside = append(setAside, first)
 			first++
@@ -57,14 +63,17 @@ func TestBatchVectors(t *testing.T) {
 	vectors.Run(t, "../../../sdk/vectors/batches.json", map[string]vectors.Kind{
 		"stories":  vectors.Of(story),
 		"failures": vectors.Of(verdicts),
+		"crashes": vectors.Of(func(_ *testing.T, given struct{ Attempts, Crashes int }) any {
+			return NewSizer(Policy{Size: 1, Attempts: given.Attempts}).Lethal(given.Crashes)
+		}),
 	})
 }
 
 func story(_ *testing.T, given struct {
-	Events, Size, Attempts, Timeout, Slow int
-	Bad, Hang                             []int
+	Events, Size, Attempts, Timeout, Slow, Crashed int
+	Bad, Hang, Park                                []int
 }) any {
-	h := handler{events: given.Events, bad: given.Bad, hang: given.Hang}
+	h := handler{events: given.Events, bad: given.Bad, hang: given.Hang, park: given.Park, crashed: given.Crashed}
 	h.cost = func(event int) time.Duration {
 		if event <= given.Slow {
 			return time.Second
@@ -78,16 +87,16 @@ func story(_ *testing.T, given struct {
 func verdicts(_ *testing.T, given struct {
 	Size, Attempts int
 	Batches        []struct {
-		Events   int
-		First    string
-		TimedOut bool `json:"timed_out"`
+		Events      int
+		First, Wish string
+		TimedOut    bool `json:"timed_out"`
 	}
 }) any {
 	names := map[Verdict]string{Retry: "retry", Halve: "halve", Split: "split", BadEvent: "bad event"}
 	s := NewSizer(Policy{Size: given.Size, Attempts: given.Attempts})
 	var got []string
 	for _, b := range given.Batches {
-		got = append(got, names[s.Failed(b.Events, b.First, b.TimedOut)])
+		got = append(got, names[s.Failed(b.Events, b.First, b.TimedOut, wishes[b.Wish])])
 	}
 	return got
 }

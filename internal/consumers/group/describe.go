@@ -20,7 +20,7 @@ func (s *State) Describe(name string, now time.Time) client.Group {
 			g.UnownedParts++
 		}
 		if p.Stall != nil {
-			position.Stall = p.Stall.describe(position.Worker != "")
+			position.Stall = p.describeStall(name, i+1, position.Worker != "")
 			g.StalledParts++
 		}
 		if i == 0 || position.Complete.Before(g.Complete) {

@@ -10,7 +10,9 @@
 //     That is the lease of which the owner was last told, also if the group's has changed since.
 //   - The tokens of a part rise.
 //
-// Clocks decide only when a lease ends. A wrong clock can therefore repeat events, and skips none.
+// budget.go limits the dead letters of a part, and crash.go finds an event that kills its worker.
+//
+// Clocks decide only when a lease or a period ends. A wrong clock can therefore repeat events, and skips none.
 //
 // The package is pure.
 package group

@@ -22,8 +22,16 @@ const storedAtLevel7 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,
 	`"dead_letters":{"in_a_row":4,"begun":[{"key":"k","time":"2026-01-02T03:04:08.000001Z"}]}}],` +
 	`"workers":{"w":{"seq":3,"renewed":"2026-01-02T03:04:06Z","lease_seconds":600}}}`
 
+// storedAtLevel8 has the fields of budgets and crashes.
+const storedAtLevel8 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,"r":"all","lease_seconds":15},` +
+	`"parts":[{"after":"2026-01-02T03:04:05Z","moved":"2026-01-02T03:04:06Z","reset":"2026-01-01T00:00:00Z","owner":"w",` +
+	`"spent":[{"until":1767326850,"letters":2}],"hold":{"key":"k","at":"2026-01-02T03:04:07Z","letters":2},` +
+	`"trial":{"key":"k","stream":"s","id":"i","events":1},` +
+	`"crash":{"key":"k","events":1,"count":2,"at":"2026-01-02T03:04:07Z","first_token":3,"last_token":5}}],` +
+	`"workers":{"w":{"seq":3,"renewed":"2026-01-02T03:04:06Z"}},"recent":[{"key":"j","time":"2026-01-02T03:04:00Z"}]}`
+
 func TestStoredFormatKeepsItsBytes(t *testing.T) {
-	for _, want := range []string{storedByRelease04, storedAtLevel7} {
+	for _, want := range []string{storedByRelease04, storedAtLevel7, storedAtLevel8} {
 		s, err := Decode([]byte(want), "t")
 		if err != nil {
 			t.Fatal(err)
@@ -43,6 +51,7 @@ func TestSyncKeepsTheBytesOfRelease04(t *testing.T) {
 	} {
 		s := &stored{t: t, text: []byte(storedByRelease04), table: "t"}
 		s.at = Stamp{Now: time.Date(2026, 1, 2, 3, 4, 6, 0, time.UTC), Reports: reports}
+		commit.Trial = &groupsync.Trial{Key: "k"}
 		commit.Part, commit.Token, commit.After = 1, 7, "2026-01-02T03:04:05Z"
 		_, err := s.sync(groupsync.Request{Worker: "w", Seq: 3, Stopping: true, ValidSeconds: 594, Parts: []groupsync.Commit{commit}})
 		if err != nil || string(s.text) != storedByRelease04 {

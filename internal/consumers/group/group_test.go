@@ -37,7 +37,7 @@ func (s *stored) create(parts int) { s.createWith(client.GroupConfig{Parts: part
 func (s *stored) createWith(given client.GroupConfig) {
 	config, err := Normalize(given)
 	s.must(err)
-	s.at = Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), Reports: true}
+	s.at = Stamp{Now: time.Date(2026, 1, 2, 0, 0, 0, 0, time.UTC), Reports: true, Failures: true}
 	s.text, err = New(config, "", position+"start", s.at).Encode(s.table)
 	s.must(err)
 }
@@ -73,7 +73,8 @@ func (s *stored) set(change client.GroupChange) error {
 	return s.update(func(state *State) error { return state.Set(change, s.at) })
 }
 
-// parseCommit reads PART TOKEN CURSOR keep|release [stall=REASON] [in_a_row=N] [begun=KEY].
+// parseCommit reads PART TOKEN CURSOR keep|release [stall=REASON] [in_a_row=N] [begun=KEY]
+// [recovered=KEY] [trial=KEY/EVENTS].
 func (s *stored) parseCommit(line string) groupsync.Commit {
 	c := groupsync.Commit{Release: strings.Contains(line, "release")}
 	_, err := fmt.Sscan(line, &c.Part, &c.Token, &c.After)
@@ -86,6 +87,12 @@ func (s *stored) parseCommit(line string) groupsync.Commit {
 		case "in_a_row":
 			c.DeadLetters = new(groupsync.DeadLetters)
 			_, err := fmt.Sscan(value, &c.DeadLetters.InARow)
+			s.must(err)
+		case "recovered":
+			c.Recovered = value
+		case "trial":
+			c.Trial = new(groupsync.Trial)
+			_, err := fmt.Sscan(strings.ReplaceAll(value, "/", " "), &c.Trial.Key, &c.Trial.Events)
 			s.must(err)
 		case "begun":
 			c.DeadLetters = c.DeadLetters.Begin(groupsync.Letter{Key: value, Time: s.at.Now})
@@ -105,6 +112,12 @@ func grantLine(g groupsync.Grant) string {
 			line += " begun=" + l.Key
 		}
 	}
+	if g.Held != "" {
+		line += " held=" + g.Held
+	}
+	if g.Crash != nil {
+		line += fmt.Sprintf(" crash=%s/%d/%d", g.Crash.Key, g.Crash.Events, g.Crash.Count)
+	}
 	return line
 }
 
@@ -112,6 +125,10 @@ func (s *stored) syncStory(t *testing.T, d *datadriven.TestData) string {
 	r := groupsync.Request{Worker: d.CmdArgs[0].Key, Leave: d.HasArg("leave"), Stopping: d.HasArg("stopping")}
 	d.ScanArgs(t, "seq", &r.Seq)
 	d.MaybeScanArgs(t, "valid", &r.ValidSeconds)
+	if d.HasArg("budget") {
+		r.Budget = &groupsync.Budget{PeriodSeconds: 3600}
+		d.ScanArgs(t, "budget", &r.Budget.Letters)
+	}
 	for line := range strings.Lines(d.Input) {
 		r.Parts = append(r.Parts, s.parseCommit(line))
 	}
@@ -146,15 +163,20 @@ func (s *stored) setStory(t *testing.T, d *datadriven.TestData) string {
 	return fmt.Sprintf("lease=%d users=%v\n%s", state.Config.LeaseSeconds, state.Config.Users, strings.Join(state.RemovalWarnings(before), "\n"))
 }
 
-// TestStories runs testdata/stories. The lines of a sync are commits. With "old", a command goes to
+func TestStories(t *testing.T) { runStories(t, "testdata/stories", false) }
+
+func TestStoriesOfFailures(t *testing.T) { runStories(t, "testdata/failures", true) }
+
+// runStories takes failures for Stamp.Failures. The lines of a sync are commits. With "old", a command goes to
 // a node that is below the feature level of reports.
-func TestStories(t *testing.T) {
+func runStories(t *testing.T, file string, failures bool) {
 	s := &stored{t: t}
-	datadriven.RunTest(t, "testdata/stories", func(t *testing.T, d *datadriven.TestData) string {
+	datadriven.RunTest(t, file, func(t *testing.T, d *datadriven.TestData) string {
 		var number, wait int
 		d.MaybeScanArgs(t, "wait", &wait)
 		s.at.Now = s.at.Now.Add(time.Duration(wait) * time.Second)
 		s.at.Reports = !d.HasArg("old")
+		s.at.Failures = failures
 		var out strings.Builder
 		switch d.Cmd {
 		case "create":
@@ -163,6 +185,14 @@ func TestStories(t *testing.T) {
 		case "seek":
 			d.ScanArgs(t, "part", &number)
 			s.seek(number, "sought")
+		case "resume":
+			s.must(s.update(func(state *State) error {
+				resumed, err := state.Resume(0, s.at)
+				fmt.Fprint(&out, resumed)
+				return err
+			}))
+		case "forget":
+			s.must(s.update(func(state *State) error { return state.Forget([]string{d.CmdArgs[0].Key}, s.at) }))
 		case "restore":
 			s.table += "copy"
 		case "show":
@@ -296,6 +326,21 @@ func TestInvariants(t *testing.T) {
 	})
 }
 
+// fillFailures gives all parts the largest budget, hold and crash.
+func fillFailures(state *State, at Stamp) {
+	key := strings.Repeat("k", groupsync.KeyMax)
+	for i := range state.Parts {
+		p := &state.Parts[i]
+		for period := range 4 * spendingSlots {
+			p.spend(groupsync.Budget{PeriodSeconds: 1 << period}, at.Now)
+			p.Spent[len(p.Spent)-1].Letters = countMax
+			state.remember(Letter{Key: key, Time: at.Now})
+		}
+		p.Hold = &Hold{Key: key, At: at.Now, Letters: countMax}
+		p.Crash = &Crash{Key: key, Events: countMax, Count: countMax, At: at.Now, FirstToken: at.Token, LastToken: at.Token}
+	}
+}
+
 // TestTheLargestStateFitsARow fills every field with the character that JSON makes longest.
 func TestTheLargestStateFitsARow(t *testing.T) {
 	long := func(bytes, i int) string { return strings.Repeat("<", bytes-3) + fmt.Sprintf("%03d", i) }
@@ -322,6 +367,7 @@ func TestTheLargestStateFitsARow(t *testing.T) {
 
 	text := long(64<<10, 0)
 	stall := &groupsync.Stall{Reason: text, Attempts: 1 << 62, Error: text, Stream: text, ID: text, Events: 1 << 62}
+	trial := &groupsync.Trial{Key: text, Stream: text, ID: text, Events: 1 << 62}
 	letters := &groupsync.DeadLetters{InARow: 1 << 62}
 	for _, key := range []string{text, long(groupsync.KeyMax, 0), strings.Repeat("k", groupsync.KeyMax)} {
 		letters.Begun = append(letters.Begun, slices.Repeat([]groupsync.Letter{{Key: key, Time: s.at.Now}}, 2*groupsync.BegunMax)...)
@@ -330,10 +376,11 @@ func TestTheLargestStateFitsARow(t *testing.T) {
 		s.must(state.Seek(0, position+strings.Repeat("x", length), s.at))
 		r := groupsync.Request{Worker: long(textMax, 0), Seq: 1 << 62}
 		for i, p := range state.Parts {
-			r.Parts = append(r.Parts, groupsync.Commit{Part: i + 1, Token: p.Token, After: p.After, Stall: stall, DeadLetters: letters})
+			r.Parts = append(r.Parts, groupsync.Commit{Part: i + 1, Token: p.Token, After: p.After, Stall: stall, DeadLetters: letters, Trial: trial})
 		}
 		_, err := state.Sync(&r, s.at)
 		s.must(err)
+		fillFailures(state, s.at)
 		row, err := state.Encode(strings.Repeat("t", 80))
 		s.must(err)
 		last := state.Parts[partsMax-1]

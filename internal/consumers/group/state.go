@@ -31,6 +31,8 @@ type State struct {
 	Left map[string]Worker
 	// Overtaken is the latest loss to retention, also after its notice has ended.
 	Overtaken *Overtaken
+	// Recent has the latest dead letters of all parts, oldest first. It needs Stamp.Failures.
+	Recent []Letter
 }
 
 // Part is a fixed set of token ranges.
@@ -43,6 +45,11 @@ type Part struct {
 	// Stall and DeadLetters need Stamp.Reports.
 	Stall       *Stall       `json:"stall,omitempty"`
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
+	// The fields below need Stamp.Failures.
+	Spent []Spending `json:"spent,omitempty"`
+	Hold  *Hold      `json:"hold,omitempty"`
+	Trial *Trial     `json:"trial,omitempty"`
+	Crash *Crash     `json:"crash,omitempty"`
 }
 
 // Worker is a member of a group.
@@ -64,6 +71,8 @@ type Stamp struct {
 	// Reports says that the cluster has schema.FeatureGroupReports. Without it, a write adds no field
 	// that release 0.4 lacks. It keeps those that it finds: another node may have learned of the level first.
 	Reports bool
+	// Failures is the same for schema.FeatureGroupFailures, and the fields that release 0.5 lacks.
+	Failures bool
 }
 
 // New returns a group with a normalized configuration, whose parts begin after a cursor.
@@ -118,7 +127,9 @@ func (s *State) adoptRestored() {
 	for i := range s.Parts {
 		s.Parts[i].After = watermark(s.Parts[i].After)
 		s.Parts[i].Stall = nil
+		s.Parts[i].Crash = nil
 	}
+	s.Recent = nil // a replay after the backup may have told the group to forget these letters
 }
 
 // Admit returns why a user who is no administrator may not use the group. The right to read is not
@@ -153,6 +164,7 @@ func (s *State) Seek(number int, after string, at Stamp) error {
 	for i := range parts {
 		parts[i].seek(after, at)
 	}
+	s.Recent = nil
 	return nil
 }
 
@@ -164,13 +176,21 @@ func (s *State) CheckPart(number int) error {
 	return nil
 }
 
-// seek keeps the owner, which works on until its next sync. The new token voids its commits.
 func (p *Part) seek(after string, at Stamp) {
 	p.move(after, at.Now)
 	p.Reset = at.Now
-	p.Token = at.Token
+	p.regrant(at.Token)
 	p.Stall = nil
 	p.DeadLetters = nil
+	p.Spent = nil
+	p.Hold = nil
+	p.Crash = nil
+}
+
+// regrant keeps the owner, which works on until its next sync. The new token voids the owner's commits.
+func (p *Part) regrant(token int64) {
+	p.Token = token
+	p.Trial = nil
 }
 
 func (p *Part) move(after string, now time.Time) {

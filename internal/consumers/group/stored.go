@@ -13,6 +13,7 @@ type storedState struct {
 	Workers   map[string]Worker `json:"workers"`
 	Left      map[string]Worker `json:"left,omitempty"`
 	Overtaken *Overtaken        `json:"overtaken,omitempty"`
+	Recent    []Letter          `json:"recent,omitempty"`
 }
 
 type storedConfig struct {
@@ -29,7 +30,7 @@ func toStored(s *State) storedState {
 	config := storedConfig{Prefix: c.Prefix, Type: c.Type, Parts: c.Parts, Level: c.Level, LeaseSeconds: c.LeaseSeconds, Users: c.Users}
 	return storedState{
 		Format: s.Format, Table: s.Table, Config: config, Creator: s.Creator,
-		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken,
+		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken, Recent: s.Recent,
 	}
 }
 
@@ -38,6 +39,6 @@ func (s *storedState) state() *State {
 	config := client.GroupConfig{Prefix: c.Prefix, Type: c.Type, Parts: c.Parts, Level: c.Level, LeaseSeconds: c.LeaseSeconds, Users: c.Users}
 	return &State{
 		Format: s.Format, Table: s.Table, Config: config, Creator: s.Creator,
-		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken,
+		Parts: s.Parts, Workers: s.Workers, Left: s.Left, Overtaken: s.Overtaken, Recent: s.Recent,
 	}
 }

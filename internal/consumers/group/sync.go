@@ -17,6 +17,8 @@ const (
 	syncsPerLease = 6
 	// confirmInterval is when a worker that was just told of a shorter lease confirms it.
 	confirmInterval = 500 * time.Millisecond
+	// leftBytesMax has room for the ids of workersMax workers, unless JSON has to escape them.
+	leftBytesMax = workersMax * textMax
 )
 
 // Sync applies a worker's request, whose cursors the caller has checked. Repeating the worker's
@@ -26,11 +28,15 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 		return groupsync.Response{}, err
 	}
 	s.fenceRollback(r, at.Token)
+	s.expireRecent(at.Now)
 	// A caller whose lease has ended keeps the parts that no other sync has freed: nobody has had them.
 	warnings := s.commit(r, at)
 	s.renew(r, at.Now)
 	if r.Leave {
 		s.leave(r.Worker)
+	}
+	if at.Failures {
+		s.noteCrashes(at.Now)
 	}
 	s.expire(at.Now)
 	if len(s.Workers) > workersMax {
@@ -38,10 +44,11 @@ func (s *State) Sync(r *groupsync.Request, at Stamp) (groupsync.Response, error)
 	}
 	response := groupsync.Response{
 		Prefix: s.Config.Prefix, Type: s.Config.Type, Level: s.Config.Level, Of: len(s.Parts),
-		ValidSeconds: (s.lease() - leaseMargin).Seconds(),
-		SyncSeconds:  s.syncInterval(r.Worker, at).Seconds(),
-		Parts:        []groupsync.Grant{},
-		Warnings:     append(warnings, s.lossWarnings(at.Now)...),
+		ValidSeconds:   (s.lease() - leaseMargin).Seconds(),
+		SyncSeconds:    s.syncInterval(r.Worker, at).Seconds(),
+		Parts:          []groupsync.Grant{},
+		Warnings:       append(warnings, s.lossWarnings(at.Now)...),
+		TracksFailures: at.Failures,
 	}
 	if at.Reports {
 		response.Protocol = groupsync.ProtocolReports
@@ -71,7 +78,7 @@ func (s *State) checkSync(r *groupsync.Request) error {
 			return invalid("token", "is missing for part %d: send the token with which the part was granted", c.Part)
 		}
 	}
-	return nil
+	return checkBudget(r.Budget)
 }
 
 // fenceRollback renews the tokens if a worker has a later one than the state, as after a restore was
@@ -81,7 +88,7 @@ func (s *State) fenceRollback(r *groupsync.Request, token int64) {
 		return
 	}
 	for i := range s.Parts {
-		s.Parts[i].Token = token
+		s.Parts[i].regrant(token)
 	}
 }
 
@@ -89,7 +96,11 @@ func (s *State) leave(worker string) {
 	if s.Left == nil {
 		s.Left = map[string]Worker{}
 	}
-	if len(s.Left) < workersMax { // beyond that, a delayed request can hold parts for one lease
+	bytes := jsonSize(worker)
+	for id := range s.Left {
+		bytes += jsonSize(id)
+	}
+	if len(s.Left) < workersMax && bytes <= leftBytesMax { // beyond that, a delayed request can hold parts for one lease
 		s.Left[worker] = s.Workers[worker]
 	}
 	delete(s.Workers, worker)
@@ -100,11 +111,20 @@ func (s *State) commit(r *groupsync.Request, at Stamp) (warnings []string) {
 	for _, c := range r.Parts {
 		p := &s.Parts[c.Part-1]
 		if p.Owner != r.Worker || p.Token != c.Token {
+			p.retractCrash(c.Token)
 			continue
 		}
+		lettersBefore := p.DeadLetters
 		p.move(c.After, at.Now)
 		if at.Reports {
 			warnings = append(warnings, p.report(&c, at.Now)...)
+		}
+		if at.Failures {
+			p.noteTrial(c.Trial, at.Now)
+			p.refill(c.Recovered, at.Now)
+		}
+		if at.Failures && r.Budget != nil {
+			s.admitLetters(p, lettersBefore, *r.Budget, at.Now)
 		}
 		if c.Release {
 			p.Owner = ""
@@ -123,6 +143,7 @@ func (s *State) freeOrphans() {
 	for i := range s.Parts {
 		if _, known := s.Workers[s.Parts[i].Owner]; !known {
 			s.Parts[i].Owner = ""
+			s.Parts[i].Trial = nil
 		}
 	}
 }
@@ -149,13 +170,21 @@ func (s *State) assign(worker string, token int64) []groupsync.Grant {
 			owned++
 		}
 		if p.Owner == worker {
-			grants = append(grants, groupsync.Grant{
-				Part: i + 1, Token: p.Token, After: p.After, GiveUp: len(grants) >= share,
-				Stall: p.Stall.message(), DeadLetters: p.DeadLetters.message(),
-			})
+			grants = append(grants, p.grant(i+1, len(grants) >= share))
 		}
 	}
 	return grants
+}
+
+func (p *Part) grant(number int, giveUp bool) groupsync.Grant {
+	grant := groupsync.Grant{
+		Part: number, Token: p.Token, After: p.After, GiveUp: giveUp,
+		Stall: p.Stall.message(), DeadLetters: p.DeadLetters.message(), Crash: p.Crash.message(),
+	}
+	if p.Hold != nil {
+		grant.Held = p.Hold.Key
+	}
+	return grant
 }
 
 // share returns how many parts a worker should own, and how many it does. Each part of the remainder

@@ -22,6 +22,9 @@ type Request struct {
 	// ValidSeconds repeats that of the last response that the worker has received, from ProtocolReports
 	// on. After the lease was shortened, the worker keeps the longer lease until it repeats the shorter.
 	ValidSeconds float64 `json:"valid_seconds,omitempty"`
+	// Budget lets the node decide on the begun letters of the commits: the grant lacks a letter that is
+	// over the budget, and has an earlier time for a letter that exists. It needs Response.TracksFailures.
+	Budget *Budget `json:"budget,omitempty"`
 }
 
 // Commit says that all events of a part before a cursor have been handled.
@@ -34,6 +37,10 @@ type Commit struct {
 	Stall *Stall `json:"stall,omitempty"`
 	// DeadLetters replaces the stored ones. A commit without them changes nothing.
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
+	// Recovered repeats Grant.Held once the handler has succeeded on that event, which renews the budget.
+	Recovered string `json:"recovered,omitempty"`
+	// Trial is the announced batch, for as long as the handler has it. Only a Grant.Crash asks for trials.
+	Trial *Trial `json:"trial,omitempty"`
 }
 
 // Stall says why a part's cursor does not move.
@@ -60,10 +67,14 @@ const (
 	StallFailing = "failing"
 	// StallBadEvent: the handler fails on this one event, and the worker has no dead-letter stream.
 	StallBadEvent = "bad_event"
-	// StallDeadLetterLimit: so many events in a row were dead-lettered that the handler is suspect.
+	// StallDeadLetterLimit: the part has spent its budget of dead letters, so the handler is suspect.
 	StallDeadLetterLimit = "dead_letter_limit"
 	// StallDeadLetterRefused: the event's dead letter cannot be appended. Error says why.
 	StallDeadLetterRefused = "dead_letter_refused"
+	// StallRetryLater: the handler has asked to get the batch again later.
+	StallRetryLater = "retry_later"
+	// StallCrashed: a worker has died during the batch. The node reports this reason.
+	StallCrashed = "crashed"
 )
 
 // DeadLetters is what a part's next owner needs to know of its dead letters. A seek removes it.
@@ -102,6 +113,9 @@ type Response struct {
 	// Protocol is ProtocolReports once all nodes have that feature level, and else 0. With 0, the
 	// request's stalls and dead letters were not stored: this node may not have learned of the level yet.
 	Protocol int `json:"protocol,omitempty"`
+	// TracksFailures says that all nodes keep budgets and crashes. It is no new Protocol, because a worker
+	// that follows the manual of release 0.5 may compare that number with 2.
+	TracksFailures bool `json:"tracks_failures,omitempty"`
 	// Warnings are sentences for the worker's log. A warning keeps its text while it holds.
 	Warnings []string `json:"warnings,omitempty"`
 }
@@ -117,4 +131,7 @@ type Grant struct {
 	// Stall and DeadLetters are the stored ones, which a new owner continues.
 	Stall       *Stall       `json:"stall,omitempty"`
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
+	// Held is the key of the event whose dead letter the budget has refused.
+	Held  string `json:"held,omitempty"`
+	Crash *Crash `json:"crash,omitempty"`
 }

@@ -18,6 +18,7 @@ var readersOfMessages = map[string]string{
 	"explainNegativePosition": "pflag's words choose only the advice: TestMistakesAreExplainedOnce",
 	"statement.locate":        `CQL has no field for a position, which is "line L:C" by convention: TestPositionsOfTheParserAreLocated`,
 	"ranOutOfSpaceUnder":      "it looks for a path, and for no word",
+	"letterPicker.add":        "the user gives the text, to pick dead letters by their handler's error",
 }
 
 // TestNoDecisionByWording sees direct searches only, and does not follow a text through a variable.

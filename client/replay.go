@@ -1,0 +1,193 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+)
+
+// A replay deletes nothing. After each letter it appends a replay record to the dead-letter stream, and
+// the next replay, on any machine, leaves that letter out. A crash between the two repeats one event.
+
+// ReplayResult counts the letters of a replay. The rest of Replay.Letters was not tried.
+type ReplayResult struct {
+	Replayed int `json:"replayed"`
+	Failed   int `json:"failed"`
+}
+
+// ErrReplayFailed is the error of a replay that has tried all its letters, of which some have failed.
+var ErrReplayFailed = errors.New("client: some dead letters have failed, and wait for the next replay, which should not pick by time or error")
+
+// letterFailure is an error after which a replay goes on with the next letter.
+type letterFailure struct{ error }
+
+func (f letterFailure) Unwrap() error { return f.error }
+
+// Handle calls a handler with each letter's event, as a batch of one whose Token is 0. If the handler
+// fails, the event gets a new dead letter. ErrRetryLater ends the replay, and leaves the letter as it is.
+func (r *Replay) Handle(ctx context.Context, handle func(context.Context, Batch) error) (ReplayResult, error) {
+	return r.run(ctx, func(picked *DeadLetter, letter wholeLetter) error {
+		failure := handle(ctx, Batch{Events: []Event{letter.Event}, Part: letter.Part, Attempt: letter.Attempts + 1})
+		switch {
+		case failure == nil:
+			return r.record(ctx, picked)
+		case ctx.Err() != nil, errors.Is(failure, ErrRetryLater):
+			return failure
+		}
+		if err := r.parkAgain(ctx, picked, letter, failure); err != nil {
+			return fmt.Errorf("cannot replace the letter: %w; the handler's error: %w", err, failure)
+		}
+		return letterFailure{fmt.Errorf("the event has failed again, and has a new dead letter: %w", failure)}
+	})
+}
+
+// Append writes each letter's event to its stream again, with its id. A stream therefore gets no
+// duplicate, but every group and tail receives the event again, and a deleted or erased event returns.
+func (r *Replay) Append(ctx context.Context) (ReplayResult, error) {
+	group, err := r.c.Group(ctx, r.group)
+	if err != nil {
+		return ReplayResult{}, err
+	}
+	return r.run(ctx, func(picked *DeadLetter, letter wholeLetter) error {
+		ev := letter.Event
+		// Whoever may append a dead letter must not reach all streams by the rights of whoever replays it.
+		if !strings.HasPrefix(ev.Stream, group.Prefix) {
+			return letterFailure{errors.New("the event's stream is outside the group's prefix, so the event is not appended")}
+		}
+		if _, err := r.c.Append(ctx, ev.Stream, Event{ID: ev.ID, Type: ev.Type, Data: ev.Data}, "quorum"); err != nil {
+			return blameLetter(err)
+		}
+		return r.record(ctx, picked)
+	})
+}
+
+// blameLetter lets a replay go on after a refusal, and ends the replay in an outage.
+func blameLetter(err error) error {
+	if rejected(err) {
+		return letterFailure{err}
+	}
+	return err
+}
+
+func (r *Replay) run(ctx context.Context, replay func(*DeadLetter, wholeLetter) error) (result ReplayResult, err error) {
+	if err := r.prepare(ctx); err != nil {
+		return result, err
+	}
+	for i := range r.Letters {
+		if err := ctx.Err(); err != nil {
+			return result, err
+		}
+		picked := &r.Letters[i]
+		letter, err := r.read(ctx, picked.ID)
+		if err == nil {
+			err = replay(picked, letter)
+		}
+		if err == nil {
+			result.Replayed++
+			continue
+		}
+		result.Failed++
+		err = fmt.Errorf("dead letter %s, of stream %q: %w", picked.ID, picked.Stream, err)
+		if _, goesOn := errors.AsType[letterFailure](err); !goesOn {
+			return result, err
+		}
+		if r.options.OnError != nil {
+			r.options.OnError(err)
+		}
+	}
+	if result.Failed > 0 {
+		return result, ErrReplayFailed
+	}
+	return result, nil
+}
+
+// prepare finds a missing right before the first event is handled. It then tells the group that the
+// next failure of these events needs a new letter.
+func (r *Replay) prepare(ctx context.Context) error {
+	if len(r.Letters) == 0 {
+		return nil
+	}
+	if err := r.c.checkAppendRight(ctx, r.options.DeadLetter); err != nil {
+		return fmt.Errorf("a replay records its progress in the dead-letter stream: %w", err)
+	}
+	for letters := range slices.Chunk(r.Letters, groupsync.ForgetMax) {
+		var forget groupsync.Forget
+		for i := range letters {
+			forget.Keys = append(forget.Keys, letters[i].key(r.group))
+		}
+		_, err := r.c.doGroup(ctx, &request{method: http.MethodPost, path: "/forget"}, r.group, forget)
+		if p, ok := errors.AsType[*Problem](err); ok && rejected(err) && p.Status == http.StatusNotFound {
+			return nil // neither a dropped group nor a cluster with a node of release 0.5 remembers letters
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// read returns a letter with its event's data, which the plan does not keep in memory.
+func (r *Replay) read(ctx context.Context, id string) (wholeLetter, error) {
+	stored, err := r.c.Event(ctx, r.options.DeadLetter, id, "quorum")
+	if err != nil {
+		return wholeLetter{}, blameLetter(err)
+	}
+	letter, err := decodeLetter(stored.Data)
+	if err != nil {
+		return letter, letterFailure{err}
+	}
+	if letter.DataID == "" {
+		return letter, nil
+	}
+	if _, err := event.ParseID(letter.DataID); err != nil {
+		return letter, letterFailure{errMalformedLetter}
+	}
+	data, err := r.c.Event(ctx, r.options.DeadLetter, letter.DataID, "quorum")
+	if err != nil {
+		return letter, blameLetter(fmt.Errorf("cannot read the event's data, %s: %w", letter.DataID, err))
+	}
+	letter.Event.Data = data.Data
+	letter.DataID = ""
+	return letter, nil
+}
+
+// parkAgain appends the new letter before it records the old letter, so that a crash loses neither.
+func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter wholeLetter, failure error) error {
+	letter.Group = r.group
+	letter.Attempts++
+	letter.Error = cutError(failure)
+	next := groupsync.Letter{Key: picked.key(r.group), Time: r.c.cfg.Now().UTC().Truncate(time.Microsecond)}
+	if letterID(next, 0) == picked.ID { // the clock stands still
+		next.Time = next.Time.Add(time.Microsecond)
+	}
+	if err := r.c.appendDeadLetter(ctx, r.options.DeadLetter, next, letter.deadLetter, letter.Event); err != nil {
+		return err
+	}
+	return r.record(ctx, picked)
+}
+
+// record outlasts ctx, so that an orderly stop repeats nothing.
+func (r *Replay) record(ctx context.Context, picked *DeadLetter) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), deadLetterTimeout)
+	defer cancel()
+	for _, id := range slices.Concat(picked.older, []string{picked.ID}) {
+		parsed, err := event.ParseID(id)
+		if err != nil {
+			return fmt.Errorf("the letter's id %w", err)
+		}
+		data, _ := json.Marshal(replayRecord{Letter: id}) // a string cannot fail
+		record := Event{Key: id, Time: FormatTime(parsed.Time()), Type: replayRecordType + r.group, Data: data}
+		if _, err := r.c.Append(ctx, r.options.DeadLetter, record, "quorum"); err != nil {
+			return fmt.Errorf("cannot record the replay, so the next replay repeats this event: %w", err)
+		}
+	}
+	return nil
+}

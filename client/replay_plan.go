@@ -1,0 +1,141 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/internal/consumers/groupsync"
+)
+
+// ReplayOptions pick the dead letters of a replay. Only DeadLetter is required.
+type ReplayOptions struct {
+	// DeadLetter is the stream of ConsumeOptions.DeadLetter. The user needs the rights to read it and
+	// to append to it.
+	DeadLetter string
+	// From and To limit the time of the failure, as in ReadOptions.
+	From, To string
+	// Error is a text that the letter's error must contain.
+	Error string
+	// Again also picks the letters that have been replayed.
+	Again bool
+	// OnError is told of each letter that fails.
+	OnError func(error)
+}
+
+// DeadLetter describes a dead letter, without its event's data.
+type DeadLetter struct {
+	ID    string `json:"id"`
+	Time  string `json:"time"`
+	Error string `json:"error"`
+	// Stream and EventID are those of the failed event. They are empty if the letter is malformed.
+	Stream  string `json:"stream"`
+	EventID string `json:"event_id"`
+
+	older []string // the ids of earlier letters of the same event, which are replayed with this letter
+}
+
+// Replay is the dead letters that PlanReplay has picked. Handle or Append replays them.
+type Replay struct {
+	// Letters has one letter for each event, in the order of the events' first picked letters.
+	Letters []DeadLetter
+	// Done counts the letters that are left out because they have been replayed.
+	Done int
+
+	c       *Client
+	group   string
+	options ReplayOptions
+}
+
+// replayRecord is the data of the event which says that a dead letter has been replayed.
+type replayRecord struct {
+	Letter string `json:"letter"`
+}
+
+// PlanReplay reads a group's dead letters at a quorum, and changes nothing.
+func (c *Client) PlanReplay(ctx context.Context, group string, o ReplayOptions) (*Replay, error) {
+	if err := groupsync.CheckName(group); err != nil {
+		return nil, fmt.Errorf("client: %w", err)
+	}
+	if o.DeadLetter == "" || strings.HasSuffix(o.DeadLetter, "*") {
+		return nil, fmt.Errorf("client: DeadLetter is %q: name the stream that has the dead letters", o.DeadLetter)
+	}
+	p := letterPicker{group: group, options: o, replayed: map[string]bool{}}
+	for ev, err := range c.Events(ctx, o.DeadLetter, ReadOptions{From: o.From, To: o.To, Level: "quorum"}) {
+		if err != nil {
+			return nil, err
+		}
+		p.add(&ev)
+	}
+	r := &Replay{c: c, group: group, options: o}
+	r.Letters, r.Done = p.pick()
+	return r, nil
+}
+
+// letterPicker takes the events of a dead-letter stream in their order. A replay record has the time of
+// its letter, so a range of time has both or neither, in any order.
+type letterPicker struct {
+	group    string
+	options  ReplayOptions
+	matching []DeadLetter
+	replayed map[string]bool // by the letter's id
+}
+
+func (p *letterPicker) add(ev *Event) {
+	switch ev.Type {
+	case replayRecordType + p.group:
+		var record replayRecord
+		if json.Unmarshal(ev.Data, &record) == nil {
+			p.replayed[record.Letter] = true
+		}
+	case deadLetterType + p.group:
+		stored, _ := decodeLetter(ev.Data) // a malformed letter is picked, so that its replay reports it
+		if strings.Contains(stored.Error, p.options.Error) {
+			letter := DeadLetter{ID: ev.ID, Time: ev.Time, Error: stored.Error, Stream: stored.Event.Stream, EventID: stored.Event.ID}
+			p.matching = append(p.matching, letter)
+		}
+	}
+}
+
+// pick takes the newest letter of an event that has several, as after a seek.
+func (p *letterPicker) pick() (letters []DeadLetter, done int) {
+	places := map[string]int{}
+	for _, letter := range p.matching {
+		key := letter.key(p.group)
+		place, seen := places[key]
+		switch {
+		case p.replayed[letter.ID] && !p.options.Again:
+			done++
+		case seen && letter.Stream != "":
+			letter.older = slices.Concat(letters[place].older, []string{letters[place].ID})
+			letters[place] = letter
+		default:
+			places[key] = len(letters)
+			letters = append(letters, letter)
+		}
+	}
+	return letters, done
+}
+
+func (l *DeadLetter) key(group string) string {
+	return letterKey(group, &Event{Stream: l.Stream, ID: l.EventID})
+}
+
+// wholeLetter is all the data of a dead letter.
+type wholeLetter struct {
+	deadLetter
+	Event Event `json:"event"`
+}
+
+var errMalformedLetter = errors.New("its data is not that of a dead letter: delete the letter, or pick other times")
+
+func decodeLetter(data []byte) (wholeLetter, error) {
+	var l wholeLetter
+	if json.Unmarshal(data, &l) != nil || l.Event.Stream == "" || l.Event.ID == "" || l.Event.Data == nil {
+		return wholeLetter{}, errMalformedLetter
+	}
+	return l, nil
+}
