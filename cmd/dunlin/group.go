@@ -24,7 +24,8 @@ parts among the group's workers, and keeps a cursor for each. Every event is han
 at least once, and those of one stream in the tail's order.`,
 		Example: "  dunlin group create billing 'orders/*' --from start\n  dunlin group consume billing --exec ./bill.sh\n  dunlin group show billing",
 	}
-	cmd.AddCommand(newGroupCreate(), newGroupConsume(), newGroupShow(), newGroupList(), newGroupSet(), newGroupSeek(), newGroupDrop())
+	cmd.AddCommand(newGroupCreate(), newGroupConsume(), newGroupShow(), newGroupList(), newGroupSet(), newGroupSeek(),
+		newGroupResume(), newGroupReplay(), newGroupDrop())
 	return cmd
 }
 
@@ -202,6 +203,29 @@ func explainNegativePosition(_ *cobra.Command, err error) error {
 		err = fmt.Errorf("-%[1]s is read as a flag: for %[1]s ago, write %[1]s without the minus", found[1])
 	}
 	return &usageError{err}
+}
+
+func newGroupResume() *cobra.Command {
+	var part int
+	cmd := &cobra.Command{
+		Use:   "resume NAME",
+		Short: "Give a new budget of dead letters to the parts that have spent theirs",
+		Long: `Let the parts that wait at --dead-letter-limit set more events aside. Do that if the events
+are at fault. After an outage it is not needed: a part goes on when its event succeeds.`,
+		Example: "  dunlin group resume billing --part 3",
+		Args:    cobra.ExactArgs(1),
+	}
+	cmd.Flags().IntVar(&part, "part", 0, "resume only the part with this `NUMBER`, from 1")
+	return groupCommand(cmd, func(c *client.Client, args []string) (client.GroupResumed, error) {
+		if cmd.Flags().Changed("part") && part < 1 {
+			return client.GroupResumed{}, &usageError{errors.New("--part counts from 1: leave it out to resume all parts")}
+		}
+		if _, err := c.Group(cmd.Context(), args[0]); err != nil { // so that a 404 below is about the route
+			return client.GroupResumed{}, err
+		}
+		resumed, err := c.ResumeGroup(cmd.Context(), args[0], part)
+		return resumed, explainMissingResume(err)
+	}, groupprint.Resumed)
 }
 
 func newGroupDrop() *cobra.Command {

@@ -27,6 +27,12 @@ func TestConsumeChecksItsCommandLine(t *testing.T) {
 		"g --dead-letter d/* -- cat":           "name one stream",
 		"g --dead-letter-limit 3 -- cat":       "without --dead-letter",
 		"g --dead-letter-limit 0 -- cat":       "--dead-letter-limit is 0",
+		"g --dead-letter-period 1m -- cat":     "without --dead-letter",
+		"g --dead-letter-period 0s -- cat":     "give 1s to 720h",
+		"g --retry-code 75":                    "need a command",
+		"g --retry-code 0 -- cat":              "cannot be a verdict",
+		"g --park-code 127 -- cat":             "cannot be a verdict",
+		"g --park-code 3 --retry-code 3 -- a":  "one meaning",
 		"g --dead-letter a --dead-letter b":    "more than once",
 		"g -- ./missing-program --live --help": `cannot run "./missing-program"`,
 	} {
@@ -38,6 +44,24 @@ func TestConsumeChecksItsCommandLine(t *testing.T) {
 		code := run(t.Context(), strings.Fields("group consume --http http://127.0.0.1:1 "+line), io.Discard, &loud)
 		if code != wantCode || !strings.Contains(loud.String(), want) {
 			t.Errorf("%s: exit code %d, want %d with %q:\n%s", line, code, wantCode, want, &loud)
+		}
+	}
+}
+
+func TestReplayChecksItsCommandLine(t *testing.T) {
+	for line, want := range map[string]string{
+		"g -- cat":                            "give --dead-letter",
+		"g --dead-letter d":                   "say where the events go",
+		"g --dead-letter d/* --dry-run":       "name one stream",
+		"g --dead-letter d --append -- cat":   "either --append or a command",
+		"g --dead-letter d --error= -- cat":   "--error is empty",
+		"g --dead-letter d --since= -- cat":   "--since is empty",
+		"g --dead-letter d --since 24 -- cat": "give a unit",
+	} {
+		var loud strings.Builder
+		code := run(t.Context(), strings.Fields("group replay --http http://127.0.0.1:1 "+line), io.Discard, &loud)
+		if code != 2 || !strings.Contains(loud.String(), want) {
+			t.Errorf("%s: exit code %d, want 2 with %q:\n%s", line, code, want, &loud)
 		}
 	}
 }

@@ -29,6 +29,14 @@ func explainMissingGroups(err error) error {
 	return err
 }
 
+// explainMissingResume replaces the 404 of a node that knows a group, and not the route.
+func explainMissingResume(err error) error {
+	if p, ok := errors.AsType[*client.Problem](err); ok && p.Status == http.StatusNotFound {
+		return errors.New("this node runs an older release, which cannot resume a part: ask an upgraded node, or raise the workers' --dead-letter-limit")
+	}
+	return err
+}
+
 // explainMissingLimits replaces the 400 of a node that does not know write rate limits.
 func explainMissingLimits(err error) error {
 	p, ok := errors.AsType[*client.Problem](err)

@@ -41,6 +41,7 @@ func TestWorkerEnds(t *testing.T) {
 		"letter": (*workerCase).afterADeadLetter,
 		"limit":  (*workerCase).atTheDeadLetterLimit,
 		"closed": (*workerCase).withAClosedOutput,
+		"replay": (*workerCase).throughAReplay,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

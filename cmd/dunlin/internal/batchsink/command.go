@@ -52,6 +52,8 @@ func (s *Sink) execute(ctx context.Context, b Batch) error {
 		return o.explain(fmt.Errorf("the command was killed: %w", context.Cause(ctx)))
 	case exited && (exit.ExitCode() == exitCannotRun || exit.ExitCode() == exitNotFound):
 		return s.fail(fmt.Errorf("cannot run %s: %w", s.name, o.explain(o.exit)))
+	case exited:
+		return s.config.addVerdict(o.explain(o.exit), exit.ExitCode())
 	}
 	return o.explain(o.exit)
 }
@@ -91,7 +93,8 @@ func (s *Sink) runCommand(ctx context.Context, b Batch) (o outcome, err error) {
 	}
 	defer in.Close()
 	child := exec.CommandContext(ctx, s.args[0], s.args[1:]...)
-	child.Env = append(os.Environ(), "DUNLIN_GROUP="+s.config.Group, fmt.Sprint("DUNLIN_PART=", b.Part), fmt.Sprint("DUNLIN_PART_TOKEN=", b.Token))
+	child.Env = append(os.Environ(), "DUNLIN_GROUP="+s.config.Group, fmt.Sprint("DUNLIN_PART=", b.Part),
+		fmt.Sprint("DUNLIN_PART_TOKEN=", b.Token), fmt.Sprint("DUNLIN_ATTEMPT=", b.Attempt))
 	child.Stdin = in.file()
 
 	writing, stopWriting := outlast(ctx, lastOutputTimeout)

@@ -32,15 +32,19 @@ type Config struct {
 	// Parallel says that calls of Handle may overlap.
 	Parallel bool
 	// DeadLetters says that a failure can cost an event its handling, and not only a retry.
-	DeadLetters    bool
+	DeadLetters bool
+	// RetryCodes and ParkCodes are the exit codes that stand for client.ErrRetryLater and client.ErrPark.
+	RetryCodes, ParkCodes []int
+
 	Stdout, Stderr io.Writer
 }
 
 // Batch is events as NDJSON.
 type Batch struct {
-	Part  int
-	Token int64
-	Lines []byte
+	Part    int
+	Token   int64
+	Attempt int
+	Lines   []byte
 }
 
 // Sink handles the batches of one worker.

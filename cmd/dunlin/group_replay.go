@@ -1,0 +1,169 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/groupprint"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+)
+
+const replayHelp = `Give the events of a group's dead letters to a command, or with --append write them to
+their streams again. --since and --until go by the time of the failure.
+
+The command runs once for each event, with the input and the environment that it has under
+"dunlin group consume". DUNLIN_PART_TOKEN is 0. If the command fails, the event gets a new
+dead letter, and the replay goes on. An exit code of --retry-code ends the replay.
+
+No dead letter is deleted. The replay records each finished letter in the dead-letter
+stream, so after an interruption, run it again, on any machine. Run one replay at a time.
+The exit code is 1 unless all letters were replayed.`
+
+const replayExample = `  dunlin group replay billing --dead-letter billing/failed --since 24h --error timeout --dry-run
+  dunlin group replay billing --dead-letter billing/failed -- ./bill.py --live
+  dunlin group replay billing --dead-letter billing/failed --append`
+
+const appendWarning = `Every group and every tail of their streams receives these events again, not only this group.
+An event that was deleted, erased or overwritten since its failure returns.`
+
+// replayFlags is the command line of "dunlin group replay".
+type replayFlags struct {
+	handlerFlags
+	options              client.ReplayOptions
+	times                rangeFlags
+	output               outputFlag
+	timeout              time.Duration
+	appends, dryRun, yes bool
+}
+
+func newGroupReplay() *cobra.Command {
+	var nodes httpFlag
+	var flags replayFlags
+	cmd := &cobra.Command{
+		Use:                   "replay NAME --dead-letter STREAM [flags] [-- PROGRAM ARGS...]",
+		DisableFlagsInUseLine: true,
+		Short:                 "Handle a group's dead letters, or append their events again",
+		Long:                  replayHelp,
+		Example:               replayExample,
+		Args:                  flags.takeArguments,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := flags.check(cmd.Flags().Changed); err != nil {
+				return &usageError{err}
+			}
+			return nodes.with(cmd, func(c *client.Client) error { return flags.replay(cmd, c) })
+		},
+	}
+	nodes.add(cmd)
+	flags.addCommand(cmd)
+	flags.times.add(cmd)
+	flags.output.add(cmd, "text", "json")
+	f, o := cmd.Flags(), &flags.options
+	f.DurationVar(&flags.timeout, "exec-timeout", execTimeoutDefault, "time after which the command is killed, and has failed")
+	f.StringVar(&o.DeadLetter, "dead-letter", "", "`STREAM` that has the dead letters")
+	f.StringVar(&o.Error, "error", "", "only letters whose error contains this `TEXT`")
+	f.BoolVar(&o.Again, "again", false, "include the letters that have been replayed")
+	f.BoolVar(&flags.appends, "append", false, "append the events to their streams again, in place of a command")
+	f.BoolVar(&flags.dryRun, "dry-run", false, "list the letters, and change nothing")
+	f.BoolVar(&flags.yes, "yes", false, "append without asking")
+	return cmd
+}
+
+func (f *replayFlags) check(given func(flag string) bool) error {
+	if err := f.checkCommand(given); err != nil {
+		return err
+	}
+	switch {
+	case !given("dead-letter"):
+		return errors.New("give --dead-letter STREAM, as for the group's workers")
+	case f.appends && f.hasCommand():
+		return errors.New("give either --append or a command")
+	case !f.appends && !f.hasCommand() && !f.dryRun:
+		return errors.New(`say where the events go: give "-- PROGRAM", --exec or --append, or list them with --dry-run`)
+	case f.timeout <= 0:
+		return errors.New("--exec-timeout must be above 0")
+	case f.output.json() && !f.dryRun:
+		return errors.New("-o json is for the list of --dry-run")
+	}
+	// A variable that is not set must not widen a replay to all letters.
+	for name, value := range map[string]string{"error": f.options.Error, "since": f.times.since, "until": f.times.until, "from": f.times.from, "to": f.times.to} {
+		if given(name) && value == "" {
+			return fmt.Errorf("--%s is empty: give a value, or leave the flag out", name)
+		}
+	}
+	return checkDeadLetterStream(f.options.DeadLetter)
+}
+
+func (f *replayFlags) replay(cmd *cobra.Command, c *client.Client) error {
+	plan, err := f.plan(cmd.Context(), c)
+	if err != nil {
+		return err
+	}
+	groupprint.ReplayPlan(cmd.ErrOrStderr(), plan, f.sink.Group, f.options.DeadLetter)
+	switch {
+	case f.dryRun:
+		letters := append([]client.DeadLetter{}, plan.Letters...) // in JSON, none is []
+		return f.output.print(cmd, letters, func(out io.Writer) error { return groupprint.Letters(out, letters) })
+	case len(plan.Letters) == 0:
+		return nil
+	case f.appends:
+		return f.appendEvents(cmd, plan)
+	}
+	f.sink.DeadLetters = true
+	return f.runSink(cmd, func(ctx context.Context, handle batchHandler) error {
+		result, err := plan.Handle(ctx, func(ctx context.Context, b client.Batch) error {
+			// The first signal lets the command finish.
+			ctx, cancel := context.WithTimeoutCause(context.WithoutCancel(ctx), f.timeout, fmt.Errorf("it has exceeded --exec-timeout of %s", f.timeout))
+			defer cancel()
+			return handle(ctx, b)
+		})
+		return reportReplay(cmd, plan, result, err)
+	})
+}
+
+func (f *replayFlags) plan(ctx context.Context, c *client.Client) (*client.Replay, error) {
+	var times client.ReadOptions
+	if err := f.times.resolve(&times); err != nil {
+		return nil, err
+	}
+	options := f.options
+	options.From = times.From
+	options.To = times.To
+	options.OnError = logHandlerError
+	plan, err := c.PlanReplay(ctx, f.sink.Group, options)
+	if err == nil && len(plan.Letters)+plan.Done == 0 { // the group's name may be mistyped
+		_, err = c.Group(ctx, f.sink.Group)
+	}
+	return plan, err
+}
+
+func (f *replayFlags) appendEvents(cmd *cobra.Command, plan *client.Replay) error {
+	fmt.Fprintln(cmd.ErrOrStderr(), appendWarning)
+	switch {
+	case f.yes:
+	case !onTerminal(cmd):
+		return errors.New("nothing was changed: add --yes to append the events without being asked")
+	default:
+		if err := confirm(cmd, "Append "+text.Count(len(plan.Letters), "event", "events")+" again?"); err != nil {
+			return err
+		}
+	}
+	result, err := plan.Append(cmd.Context())
+	return reportReplay(cmd, plan, result, err)
+}
+
+func reportReplay(cmd *cobra.Command, plan *client.Replay, result client.ReplayResult, err error) error {
+	groupprint.Replayed(cmd.ErrOrStderr(), result, len(plan.Letters))
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, context.Canceled):
+		return errors.New("the replay was interrupted: run it again to continue")
+	}
+	return &restatedError{text.Plain(err.Error()), err} // it can hold what a command has printed
+}

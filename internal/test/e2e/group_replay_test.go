@@ -1,0 +1,70 @@
+//go:build linux
+
+package e2e
+
+import (
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// throughAReplay takes odd events by the commands from a verdict to the budget, and on to their replay.
+func (w *workerCase) throughAReplay() {
+	const stream = "failed/replay"
+	data := []string{`"cut \ud83d here"`, `{"n": 12345678901234567890, "s":"<&>"}`, `"` + strings.Repeat("x", 1<<20-100) + `"`}
+	for _, text := range data {
+		if _, err := w.c.Append(w.t.Context(), "replay/0", client.Event{Data: []byte(text)}, ""); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	const flags = "--attempts 100 --retry-code 75 --park-code 65,66 --dead-letter-limit 2 --dead-letter " + stream
+	worker := w.start(flags, `[ "$DUNLIN_ATTEMPT" = 1 ] && exit 75; exit 66`, "")
+	w.awaitPart("the limit", func(p client.GroupPosition) bool { return p.Stall != nil && p.Stall.Reason == "dead_letter_limit" })
+	w.wantCommand(0, "dunlin group resume replay --part", "show")
+	w.wantCommand(0, "has a new budget", "resume")
+	awaitCommittedBy(w.t, w.c, w.name)
+	stopWorker(worker)
+
+	replay := func(code int, want string, args ...string) {
+		w.t.Helper()
+		w.wantCommand(code, want, "replay", append([]string{"--dead-letter", stream}, args...)...)
+	}
+	handled := filepath.Join(w.dir, "handled")
+	replay(0, "exit status 66", "--dry-run")
+	replay(0, "Found 0 dead letters", "--until", "1h", "--exec", "false")
+	replay(1, "add --yes", "--append")
+	replay(1, "unread", "--", "true")
+	replay(1, "Failed: 1. Not tried: 2.", "--retry-code", "75", "--exec", "exit 75")
+	replay(1, "Failed: 3.", "--exec", "echo still down >&2; exit 1")
+	replay(1, "Replayed: 1. Failed: 0. Not tried: 2.", "--exec", "cat >>"+handled+"; kill $PPID; sleep 2")
+	replay(0, "Replayed: 2.", "--error", "still down", "--exec", "cat >>"+handled)
+	replay(0, "Already replayed: 6", "--exec", "cat >>"+handled)
+	exported := outputOf(w.t, "", "event", "export", "replay/0", "--http", w.url)
+	if got := contents(handled); got != exported || !strings.Contains(got, data[1]) {
+		w.t.Errorf("the command has got %.400s, want %.400s", got, exported)
+	}
+
+	forged := client.Event{Type: "dunlin.dead_letter/replay", Data: []byte(`{"event":{"stream":"other","id":"2cdf7600-1f6b-11f1-be23-e8160039594a","data":1}}`)}
+	if _, err := w.c.Append(w.t.Context(), stream, forged, ""); err != nil {
+		w.t.Fatal(err)
+	}
+	if err := w.c.DeleteStream(w.t.Context(), "replay/0", ""); err != nil {
+		w.t.Fatal(err)
+	}
+	replay(1, "outside the group's prefix", "--again", "--append", "--yes")
+	if got := outputOf(w.t, "", "event", "export", "replay/0", "--http", w.url); got != exported {
+		w.t.Errorf("the stream has %.400s, want %.400s", got, exported)
+	}
+}
+
+func (w *workerCase) wantCommand(code int, want, command string, args ...string) {
+	w.t.Helper()
+	cmd := exec.CommandContext(w.t.Context(), binary, slices.Concat([]string{"group", command, w.name, "--http", w.url}, args)...)
+	out, _ := cmd.CombinedOutput() // the exit code is checked
+	if got := cmd.ProcessState.ExitCode(); got != code || !strings.Contains(string(out), want) {
+		w.t.Fatalf("group %s %q: exit code %d, want %d with %q:\n%.2000s", command, args, got, code, want, out)
+	}
+}
