@@ -50,6 +50,7 @@ func TestClients(t *testing.T) {
 		{"aggregate", (*scenario).shareAggregate},
 		{"tail", (*scenario).tailAcrossKills},
 		{"group", (*scenario).shareGroup},
+		{"letters", (*scenario).surviveTrouble},
 		{"quorum", (*scenario).loseQuorum},
 	} {
 		t.Run(s.name, func(t *testing.T) { s.run(cluster.newScenario(t)) })

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/dunlindb/dunlin/client"
@@ -29,7 +30,7 @@ func (w *world) readDeadLetters(since time.Time) (letters map[eventName][]deadLe
 	stored, known := w.eventPages(r)
 	letters = map[eventName][]deadLetter{}
 	for _, e := range stored {
-		if e.Type == "dunlin.dead_letter_data/"+groupName {
+		if e.Type == "dunlin.dead_letter_data/"+groupName || e.Type == "dunlin.dead_letter_replayed/"+groupName {
 			continue
 		}
 		var letter deadLetter
@@ -64,26 +65,34 @@ func (w *world) explainMissingData(letterID, dataID string) {
 }
 
 // checkDeadLetters requires one dead letter at most for each write of an event, and only if a handler
-// has failed on that event alone.
+// has failed on that event alone, or has vanished with it.
 func (w *world) checkDeadLetters(letters map[eventName][]deadLetter, done ledgerEntries) {
 	t := w.table(eventsTable)
 	for name, all := range letters {
 		w.happened("dead letter")
 		for _, letter := range all {
-			isCopy := func(e client.Event) bool {
-				return e.ID == letter.Event.ID && e.Type == letter.Event.Type && bytes.Equal(e.Data, letter.Event.Data)
+			witnesses := done.failedAlone
+			if strings.Contains(letter.Error, "have died") {
+				witnesses = done.lostAlone
 			}
-			if !slices.ContainsFunc(done.failedAlone[name], isCopy) {
+			if !hasCopy(witnesses, letter.Event) {
 				w.violate(WrongData, "no handler has failed on the event of a dead letter: %s of %.40q, with the error %q and the data %.200s",
 					letter.Event.ID, name.stream, letter.Error, letter.Event.Data)
 				return
 			}
 		}
-		if r := t.event(name); len(all) > 1 && r != nil && !r.mayComeAgain(time.Time{}) {
+		if r := t.event(name); len(all) > 1 && r != nil && !r.mayComeAgain(time.Time{}) && !w.group.forgotten[all[0].Event.ID] {
 			w.violate(WrongData, "event %s of %.40q has %d dead letters, and was not written again: %s", name.key, name.stream, len(all), r)
 			return
 		}
 	}
+}
+
+func hasCopy(events map[eventName][]client.Event, want client.Event) bool {
+	name, _ := nameOf(want.Stream, want.Data)
+	return slices.ContainsFunc(events[name], func(e client.Event) bool {
+		return e.ID == want.ID && e.Type == want.Type && bytes.Equal(e.Data, want.Data)
+	})
 }
 
 // mayHaveDeadLetter reports whether a worker may have copied a value, which an erasure then does not reach.

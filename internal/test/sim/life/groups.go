@@ -28,6 +28,9 @@ type consumerGroup struct {
 	excused map[eventName]bool
 	// sloppy says that hints may have counted for dead letters, which a read then misses until a healing.
 	sloppy bool
+	// forgotten has the ids of the events that a replay has picked, which may get another dead letter.
+	forgotten map[string]bool
+	replayed  map[string]bool // the ids of the letters of replays that have succeeded
 }
 
 // groupEpoch changes with everything after which the manual wants a seek, since events may have
@@ -97,6 +100,7 @@ func (w *world) ensureGroup() bool {
 	if ready {
 		w.group = &consumerGroup{
 			epoch: w.groupEpoch(), created: w.now(), ledger: newLedger(), excused: map[eventName]bool{}, sloppy: w.tables[eventsTable].sloppy,
+			forgotten: map[string]bool{}, replayed: map[string]bool{},
 		}
 	}
 	return ready
@@ -116,6 +120,7 @@ func (w *world) manageGroup() {
 		return
 	}
 	w.changeGroup()
+	w.tendDeadLetters()
 }
 
 // changeGroup changes the lease under the running workers, whose handlers must still not overlap.
@@ -153,7 +158,7 @@ func (w *world) auditGroup() {
 	w.checkHandlers(done)
 	w.checkDeadLetters(letters, done)
 	w.checkConsumed(shown.Complete, func(name eventName) bool {
-		mayHaveLetter := (!known || g.sloppy) && len(done.failedAlone[name]) > 0
+		mayHaveLetter := (!known || g.sloppy) && len(done.failedAlone[name])+len(done.lostAlone[name]) > 0
 		return done.handled[name] != 0 || len(letters[name]) > 0 || mayHaveLetter || g.excused[name]
 	})
 }
@@ -249,5 +254,6 @@ func (w *world) drainGroup() {
 	})
 	w.endWorkers()
 	w.auditGroup()
+	w.replayDeadLetters()
 	w.happened("drained group")
 }

@@ -101,22 +101,26 @@ func (w *storyWorker) stop() error {
 }
 
 func (s *groupStory) startWorker(name string, perBatch time.Duration) *storyWorker {
+	return s.runWorker(client.ConsumeOptions{Worker: name, StopTimeout: 5 * time.Minute}, func(w *storyWorker, b client.Batch) error {
+		if w.failing.Load() {
+			return errors.New("failing")
+		}
+		s.beginBatch(b)
+		time.Sleep(perBatch)
+		s.endBatch(b)
+		return nil
+	})
+}
+
+func (s *groupStory) runWorker(options client.ConsumeOptions, handle func(*storyWorker, client.Batch) error) *storyWorker {
 	ctx, cancel := context.WithTimeout(s.ctx, 15*time.Minute)
 	ended := make(chan error, 1)
 	w := &storyWorker{RoundTripper: s.http.Transport, cancel: cancel, wait: sync.OnceValue(func() error { return <-ended })}
 	s.workers = append(s.workers, w)
 	c := s.connect(w)
-	options := client.ConsumeOptions{Worker: name, StopTimeout: 5 * time.Minute, OnError: func(err error) { s.note("%s: %v", name, err) }}
+	options.OnError = func(err error) { s.note("%s: %v", options.Worker, err) }
 	go func() {
-		ended <- c.Consume(ctx, "g", options, func(_ context.Context, b client.Batch) error {
-			if w.failing.Load() {
-				return errors.New("failing")
-			}
-			s.beginBatch(b)
-			time.Sleep(perBatch)
-			s.endBatch(b)
-			return nil
-		})
+		ended <- c.Consume(ctx, "g", options, func(_ context.Context, b client.Batch) error { return handle(w, b) })
 	}()
 	return w
 }

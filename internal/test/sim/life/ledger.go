@@ -28,7 +28,9 @@ type ledgerEntries struct {
 	// failedAlone has the event as it was in each batch of one on which a handler has failed by its own
 	// fault: not because it was interrupted by a crash or by the loss of its part.
 	failedAlone map[eventName][]client.Event
-	repeated    []eventName // handled twice under one token
+	// lostAlone is the same for the batches that were interrupted.
+	lostAlone map[eventName][]client.Event
+	repeated  []eventName // handled twice under one token
 	// breaches are violations, unless it turns out that a fault has taken the group's row or its clock.
 	breaches []string
 }
@@ -41,13 +43,15 @@ type call struct {
 }
 
 func newLedger() *ledger {
-	return &ledger{ledgerEntries: ledgerEntries{handled: map[eventName]int64{}, failedAlone: map[eventName][]client.Event{}}}
+	return &ledger{ledgerEntries: ledgerEntries{
+		handled: map[eventName]int64{}, failedAlone: map[eventName][]client.Event{}, lostAlone: map[eventName][]client.Event{},
+	}}
 }
 
 func (l *ledger) read() ledgerEntries {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return ledgerEntries{maps.Clone(l.handled), maps.Clone(l.failedAlone), slices.Clone(l.repeated), slices.Clone(l.breaches)}
+	return ledgerEntries{maps.Clone(l.handled), maps.Clone(l.failedAlone), maps.Clone(l.lostAlone), slices.Clone(l.repeated), slices.Clone(l.breaches)}
 }
 
 // begin checks a call against those that are running. The manual lets a stale worker finish a batch
@@ -93,7 +97,10 @@ func (l *ledger) end(c *call, err error) {
 				l.repeated = append(l.repeated, name)
 			}
 			l.handled[name] = c.batch.Token
-		case len(c.batch.Events) == 1 && err != errInterrupted:
+		case len(c.batch.Events) > 1, errors.Is(err, client.ErrRetryLater): // neither may lead to a dead letter
+		case err == errInterrupted:
+			l.lostAlone[name] = append(l.lostAlone[name], e)
+		default:
 			l.failedAlone[name] = append(l.failedAlone[name], e)
 		}
 	}
@@ -105,6 +112,8 @@ type temper struct {
 	lingers  time.Duration // after its context has ended
 	hangs    bool          // on a bad event, until its timeout
 	flaky    bool          // each fifth call fails, whatever its events are
+	judges   bool          // its errors have verdicts
+	dies     bool          // on a bad event, with its worker
 }
 
 // batchTimeMax lets a batch end within the worker's stop timeout.
@@ -149,7 +158,7 @@ func (h *handler) handle(ctx context.Context, b client.Batch) error {
 	}
 	c := &call{h.worker, ctx, b}
 	h.ledger.begin(c)
-	err := h.work(ctx, b.Events)
+	err := h.react(h.work(ctx, b.Events))
 	if h.worker.powered.Err() != nil {
 		err = errInterrupted
 	}
@@ -158,6 +167,18 @@ func (h *handler) handle(ctx context.Context, b client.Batch) error {
 		h.copied.Store(marker, true)
 	}
 	h.ledger.end(c, err)
+	return err
+}
+
+func (h *handler) react(err error) error {
+	switch t := h.worker.handler; {
+	case t.dies && errors.Is(err, errBadEvent):
+		h.worker.crash()
+	case t.judges && errors.Is(err, errBadEvent):
+		return fmt.Errorf("%w: %w", client.ErrPark, err)
+	case t.judges && errors.Is(err, errFlaky):
+		return fmt.Errorf("%w: %w", client.ErrRetryLater, err)
+	}
 	return err
 }
 

@@ -108,6 +108,8 @@ func (w *world) drawWorker() workerPlan {
 		lingers:  oneOf(w.draw, 0, 0, 2*time.Second),
 		hangs:    o.BatchTimeout > 0 && w.chance(2),
 		flaky:    w.chance(4),
+		judges:   w.chance(2),
+		dies:     plan.fate == crashes,
 	}
 	return plan
 }
@@ -140,7 +142,8 @@ func (w *world) startWorker(plan workerPlan) {
 			note(err)
 		}
 	}
-	c, h := w.connectWorker(k), &handler{worker: k, ledger: w.group.ledger, copied: &w.copied}
+	c := w.connectOperator(workerTransport{w.newHTTPClient(k.host).Transport, k})
+	h := &handler{worker: k, ledger: w.group.ledger, copied: &w.copied}
 	w.workers = append(w.workers, k)
 	go func() {
 		defer close(k.ended)
@@ -156,10 +159,10 @@ func (w *world) startWorker(plan workerPlan) {
 	}()
 }
 
-func (w *world) connectWorker(k *worker) *client.Client {
+func (w *world) connectOperator(transport http.RoundTripper) *client.Client {
 	cfg := client.Config{
 		Login: client.Login{User: operatorName, Password: w.secret, Insecure: true},
-		HTTP:  &http.Client{Transport: workerTransport{w.newHTTPClient(k.host).Transport, k}},
+		HTTP:  &http.Client{Transport: transport},
 		Rand:  rand.New(rand.NewPCG(w.route.Uint64(), 0)),
 		Now:   w.now,
 	}

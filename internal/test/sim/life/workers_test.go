@@ -32,9 +32,10 @@ func TestWorkersHandleOrDeadLetterEachEvent(t *testing.T) {
 			})
 			w.endWorkers()
 			w.drainGroup()
+			w.replayDeadLetters() // which must find none left
 		})
 	})
-	for _, event := range []string{"complete group", "dead letter", "dead letter of two events", "drained group"} {
+	for _, event := range []string{"complete group", "dead letter", "dead letter of two events", "drained group", "replayed dead letter"} {
 		if r.Happened[event] == 0 && !t.Failed() {
 			t.Errorf("this life had no %s", event)
 		}
