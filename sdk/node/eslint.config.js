@@ -10,6 +10,6 @@ export default [
   { files: ["src/**/*.ts"], languageOptions: { parserOptions: { projectService: true } } },
   {
     files: ["tests/**/*.js"],
-    languageOptions: { globals: { AbortController: "readonly", AbortSignal: "readonly", Buffer: "readonly", URL: "readonly", process: "readonly" } },
+    languageOptions: { globals: { AbortController: "readonly", AbortSignal: "readonly", Buffer: "readonly", URL: "readonly", process: "readonly", structuredClone: "readonly" } },
   },
 ];

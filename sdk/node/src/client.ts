@@ -1,9 +1,12 @@
+import type { Connection } from "./consume/deadletter.js";
 import { type ConsumeOptions, type Handler, readSettings } from "./consume/options.js";
+import { readReplaySettings, Replay, type ReplayOptions, type ReplayResult } from "./consume/replay.js";
 import { Worker } from "./consume/worker.js";
 import { InputError } from "./core/errors.js";
 import { type CallOptions, checkOptions, levelText, type WriteOptions } from "./core/input.js";
 import { Condition, Scope } from "./core/scope.js";
 import type { Ticks, Time } from "./core/time.js";
+import * as groups from "./groups.js";
 import * as kv from "./kv.js";
 import { Cluster } from "./net/cluster.js";
 import { type Config, type ConnectOptions, readConfig } from "./net/config.js";
@@ -11,11 +14,12 @@ import type { StoredEvent } from "./read/event.js";
 import { read, type ReadOptions } from "./read/pages.js";
 import { type MetricOptions, query, queryMetric, type QueryOptions, type Series } from "./read/query.js";
 import { tail, type TailOptions, type Watermark } from "./read/tail.js";
+import { deleteStream, type DeleteStreamOptions } from "./streams.js";
 import { Appender } from "./write/append.js";
 import { appendIf, type AppendIfOptions, appendManyIf, type AppendManyIfOptions, type NextEvent } from "./write/conditional.js";
-import { type Appended, appended, Encoder, type EventOptions, type NewEvent } from "./write/encode.js";
+import { type Appended, appended, Encoder, eventOptionNames, type EventOptions, type NewEvent } from "./write/encode.js";
 import { LogDestination, type LogOptions } from "./write/logs.js";
-import { appendMany } from "./write/many.js";
+import { appendMany, type AppendManyOptions } from "./write/many.js";
 import { Producer, type ProducerHost, type ProducerOptions } from "./write/producer.js";
 import { Sender } from "./write/sender.js";
 
@@ -40,7 +44,7 @@ export class Client {
   /** Ends as `close` finishes, which aborts all that still runs. */
   readonly #lifetime = new Scope();
   readonly #producers: ProducerHost["open"] = new Set();
-  readonly #workers = new Set<Promise<void>>();
+  readonly #workers = new Set<Promise<unknown>>();
   readonly #callEnded = new Condition();
   #calls = 0;
   #refusesCalls = false;
@@ -59,7 +63,7 @@ export class Client {
    */
   append(stream: string, data: unknown, options: AppendOptions = {}): Promise<Appended> {
     return this.#call(options, async (scope) => {
-      checkOptions(options, ["type", "id", "time", "w", "signal"]);
+      checkOptions(options, [...eventOptionNames, "w", "signal"]);
       const event = this.#encoder.encode(stream, data, options);
       await this.#appender.append(scope, event, levelText("w", options.w));
       return appended(event);
@@ -73,7 +77,7 @@ export class Client {
    * An invalid event fails alone. After any other failure the rest of the source is not read. Either way the call
    * throws `IncompleteError`, whose `stored` and `failed` add up to the events that were read.
    */
-  appendMany(events: Iterable<NewEvent> | AsyncIterable<NewEvent>, options: WriteOptions = {}): Promise<number> {
+  appendMany(events: Iterable<NewEvent> | AsyncIterable<NewEvent>, options: AppendManyOptions = {}): Promise<number> {
     return this.#call(options, (scope) => appendMany(this.#sender, this.#encoder, scope, events, options));
   }
 
@@ -95,6 +99,11 @@ export class Client {
   /** Makes an event's id in advance, for a program that stores it before the append. */
   newId(time?: Time): string {
     return this.#encoder.newId(time);
+  }
+
+  /** Deletes all events that have been written to one stream, or those before a time. Later appends are visible. */
+  deleteStream(stream: string, options: DeleteStreamOptions = {}): Promise<void> {
+    return this.#call(options, (scope) => deleteStream(this.#cluster, scope, this.#encoder.clock.now(), stream, options));
   }
 
   /** Yields a stream's events by time, and requests pages as they are needed. */
@@ -141,6 +150,29 @@ export class Client {
   }
 
   /**
+   * Creates a consumer group. A group that exists with the same settings, apart from `from`, keeps its cursors, so
+   * a program may call this at each start. Other settings give a `BadRequestError` with the status 409.
+   */
+  createGroup(group: string, options: groups.CreateGroupOptions): Promise<groups.CreatedGroup> {
+    return this.#call(options, (scope) => groups.create(this.#cluster, scope, this.#encoder.clock.now(), group, options));
+  }
+
+  /** Returns a group's settings, lag, waiting events and stalls. A missing group gives a `ResponseError` with the status 404. */
+  showGroup(group: string, options: CallOptions = {}): Promise<groups.Group> {
+    return this.#call(options, (scope) => groups.show(this.#cluster, scope, group, options));
+  }
+
+  /** Moves a group's cursors to `"start"`, `"now"`, an ingest time or an age, or one part's to a cursor. Running workers follow. */
+  seekGroup(group: string, to: Time, options: groups.PartOptions = {}): Promise<groups.Group> {
+    return this.#call(options, (scope) => groups.seek(this.#cluster, scope, this.#encoder.clock.now(), group, to, options));
+  }
+
+  /** Gives a new budget of dead letters to the parts that wait at their limit, and returns their numbers. Nodes of release 0.5 respond with 404. */
+  resumeGroup(group: string, options: groups.PartOptions = {}): Promise<number[]> {
+    return this.#call(options, (scope) => groups.resume(this.#cluster, scope, group, options));
+  }
+
+  /**
    * Runs a worker of a consumer group, until its signal aborts or the client is closed.
    *
    * For each part that the worker owns, the handler gets one batch after another. A batch is committed after the
@@ -152,18 +184,19 @@ export class Client {
    * The worker waits out all other failures.
    */
   async consume<T = unknown>(group: string, handler: Handler<T>, options: ConsumeOptions = {}): Promise<void> {
-    this.#checkOpen();
     const settings = readSettings(group, handler, options);
-    const wanted = new Scope(this.#open, Scope.of(options.signal));
-    const connection = { cluster: this.#cluster, appender: this.#appender, encoder: this.#encoder };
-    const running = new Worker(connection, settings, wanted, this.#lifetime).run();
-    this.#workers.add(running);
-    try {
-      await running;
-    } finally {
-      this.#workers.delete(running);
-      wanted.end();
-    }
+    await this.#work(options, (connection, wanted) => new Worker(connection, settings, wanted, this.#lifetime).run());
+  }
+
+  /**
+   * Calls a handler with the event of each dead letter that no replay has finished, as a batch of one whose token is 0.
+   *
+   * An event that fails again gets a new letter, and the call throws `ReplayError` after the other letters.
+   * `RetryLater` ends the replay at once with that error, and leaves the letter as it is.
+   */
+  async replay<T = unknown>(group: string, handler: Handler<T>, options: ReplayOptions): Promise<ReplayResult> {
+    const settings = readReplaySettings(group, handler, options);
+    return await this.#work(options, (connection, wanted) => new Replay(connection, settings, wanted, this.#lifetime).run());
   }
 
   /** Makes a producer, whose `send` does not wait for the cluster. */
@@ -177,7 +210,7 @@ export class Client {
   }
 
   /**
-   * Stops the workers, closes the producers, waits for the calls in progress, and then aborts reads, queries and
+   * Stops workers and replays, closes the producers, waits for the calls in progress, and then aborts reads, queries and
    * tails. It throws if a producer does, but not for a log destination's lines. A signal cuts the waiting short,
    * and aborts all that is left.
    *
@@ -227,6 +260,20 @@ export class Client {
       scope.end();
       this.#calls--;
       this.#callEnded.changed();
+    }
+  }
+
+  /** Runs a call that has a handler. `close` stops it first, since the handler may make other calls. */
+  async #work<T>(options: CallOptions, run: (connection: Connection, wanted: Scope) => Promise<T>): Promise<T> {
+    this.#checkOpen();
+    const wanted = new Scope(this.#open, Scope.of(options.signal));
+    const running = run({ cluster: this.#cluster, appender: this.#appender, encoder: this.#encoder }, wanted);
+    this.#workers.add(running);
+    try {
+      return await running;
+    } finally {
+      this.#workers.delete(running);
+      wanted.end();
     }
   }
 

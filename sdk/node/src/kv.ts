@@ -1,9 +1,10 @@
+import { types } from "node:util";
 import { hasStatus, InputError } from "./core/errors.js";
 import { type CallOptions, checkName, checkOptions, checkText, headerText, invalid, type Level, levelText, type WriteOptions } from "./core/input.js";
 import type { Scope } from "./core/scope.js";
 import { durationMs, isDurationText } from "./core/time.js";
 import type { Cluster, Request } from "./net/cluster.js";
-import type { Response } from "./net/exchange.js";
+import { bodyWith, type Response } from "./net/exchange.js";
 import { sendIf } from "./write/conditional.js";
 
 export interface Value {
@@ -46,6 +47,11 @@ function versionOf(response: Response): string {
   return (response.headers.etag ?? "").replace(/^W\/|"/g, "");
 }
 
+function writtenVersion(response: Response): string {
+  bodyWith<{ timestamp: number }>("timestamp", response);
+  return versionOf(response);
+}
+
 export async function get(cluster: Cluster, scope: Scope, bucket: string, key: string, options: GetOptions): Promise<Value | undefined> {
   checkOptions(options, ["r", "signal"]);
   const request = valueRequest("GET", bucket, key, { r: levelText("r", options.r) });
@@ -67,7 +73,7 @@ export async function get(cluster: Cluster, scope: Scope, bucket: string, key: s
 export async function put(cluster: Cluster, scope: Scope, bucket: string, key: string, value: string | Uint8Array, options: PutOptions): Promise<Written> {
   checkOptions(options, ["ifMatch", "ifAbsent", "ttl", "contentType", "w", "signal"]);
   const isText = typeof value === "string";
-  if (!isText && !(value instanceof Uint8Array)) {
+  if (!isText && !types.isUint8Array(value)) {
     throw invalid("the value", value, "give a string or a Uint8Array; for JSON, call stringify() first");
   }
   if (options.ttl !== undefined && !isDurationText(options.ttl)) {
@@ -91,9 +97,9 @@ export async function remove(cluster: Cluster, scope: Scope, bucket: string, key
 function write(cluster: Cluster, scope: Scope, request: Request, options: PutOptions): Promise<string> {
   const version = expectedVersion(options);
   if (version === undefined) {
-    return cluster.send(scope, { ...request, isWrite: true, stamped: true }, versionOf);
+    return cluster.send(scope, { ...request, isWrite: true, stamped: true }, writtenVersion);
   }
-  return sendIf(cluster, scope, { ...request, isWrite: true }, { version, recognized: false }, versionOf);
+  return sendIf(cluster, scope, { ...request, isWrite: true }, { version, recognized: false }, writtenVersion);
 }
 
 /** Returns null if the key must have no value, and undefined if the write has no condition. */

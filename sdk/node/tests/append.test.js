@@ -186,11 +186,35 @@ test("invalid arguments reject before any request", async (t) => {
     db.queryMetric("q", { since: "1h" }),
     db.consume("..", () => {}),
     db.consume("g"),
+    db.consume("g", () => {}, { deadLetterPeriod: "1h" }),
+    db.consume("g", () => {}, { deadLetter: "d", deadLetterPeriod: 60 }),
+    db.replay("g", () => {}, {}),
+    db.replay("g", () => {}, { deadLetter: "d", again: "false" }),
+    db.append("s", 1, { key: "k" }),
+    db.append("s", 1, { seq: 1 }),
+    ...[{ key: "" }, { key: "é".repeat(513) }, { id: db.newId() }, { seq: -1 }, { seq: 0.5 }].map((bad) => db.append("s", 1, { key: "k", time: new Date(), ...bad })),
+    db.deleteStream("s", { before: undefined }),
+    db.createGroup("g", {}),
+    db.seekGroup("g"),
+    db.seekGroup("g", "now", { part: 0 }),
   ];
   for (const [i, error] of (await Promise.all(attempts.map(failure))).entries()) {
     assert.ok(error instanceof InputError, `${i}: ${error}`);
   }
   assert.equal(calls.length, 0);
+});
+
+test("a key gives the id that a node derives, in every kind of append", async (t) => {
+  // A node of release 0.5 has returned these ids for the same fields.
+  const endings = [[undefined, "905d-0367dc154683"], [0, "8050-dd83e7dc1546"], [2, "8250-dd83e7dc1546"], [1000, "9368-50dd8367dc15"], [2 ** 32 - 1, "bf7f-7f7f7f41740d"], [2n ** 32n + 5n, "8468-ae0133ee0aa3"]];
+  const { db, calls } = await cluster(t, acknowledge);
+  const producer = db.producer();
+  for (const [seq, ending] of endings) {
+    const options = { key: "order-é", time: "2026-01-02T03:04:05.1234567Z", seq };
+    producer.send("s", 1, options);
+    await Promise.all([producer.flush(), db.append("s", 1, options), db.appendMany([{ stream: "s", data: 1, ...options }])]);
+    assert.deepEqual(calls.splice(0).map((call) => call.events[0].id), range(3).map(() => `b2959707-e787-11f0-${ending}`));
+  }
 });
 
 test("a conditional append keeps an id after the last one, also from a clock that is ahead", async (t) => {

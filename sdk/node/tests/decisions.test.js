@@ -5,6 +5,7 @@ import { problemError } from "../dist/core/errors.js";
 import { InputError } from "../dist/index.js";
 import { ClusterClock } from "../dist/net/clock.js";
 import { addressOf, readConfig } from "../dist/net/config.js";
+import { basePort } from "../dist/net/ports.js";
 import { Attempts } from "../dist/net/retry.js";
 import { Rotation } from "../dist/net/rotation.js";
 import { problem, range } from "./mock.js";
@@ -22,8 +23,9 @@ test("addresses get a port, and TLS where a password leaves the machine", () => 
   assert.deepEqual(origins({ nodes: "a" }, { ...login, DUNLIN_INSECURE: "true" }), ["http://a:7480"]);
 });
 
-test("any default port of a node stands for its HTTP port", () => {
-  assert.deepEqual(origins({ nodes: "a:9042,a:7483,a:7493,a:7484,a:9043" }), ["http://a:7480", "http://a:7480", "http://a:7490", "http://a:7484", "http://a:9043"]);
+test("a given port is kept, and only a node's other default ports are in doubt", () => {
+  assert.deepEqual(origins({ nodes: "a:9042,a:7483,a:7493,a:7484,a:9043" }), ["http://a:9042", "http://a:7483", "http://a:7493", "http://a:7484", "http://a:9043"]);
+  assert.deepEqual([7471, 7480, 7481, 7484, 7490, 7492, 7973, 7983, 9043, 9092].filter(basePort), [7481, 7492, 7973, 9092]);
 });
 
 test("messages name a port that URL leaves out", () => {
@@ -35,7 +37,7 @@ test("messages name a port that URL leaves out", () => {
 test("invalid settings are refused without showing a password", () => {
   const nodes = ["http://a", "https://u:secret@a", "https://a/v1", "ftp://a", "a:0", "a:65536", "a,", "", []].map((nodes) => ({ nodes }));
   const misplaced = ["https://u:secret@a", { nodes: "https://u:secret,1@a" }, { nodes: [new URL("https://u:secret@a")] }];
-  for (const options of [...nodes, ...misplaced, { user: "" }, { attempts: 0 }, { ca: Buffer.from("text") }, { node: "a" }]) {
+  for (const options of [...nodes, ...misplaced, { user: "" }, { attempts: 0 }, { ca: Buffer.from("text") }, { node: "a" }, { largeIntegers: "text" }]) {
     assert.throws(() => readConfig(options, login), (error) => error instanceof InputError && !error.message.includes("secret"));
   }
 });

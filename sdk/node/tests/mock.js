@@ -1,6 +1,8 @@
 // Scripted nodes on loopback ports, and clients that do not pause.
+import { execFile } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import http from "node:http";
+import https from "node:https";
 import { Client } from "../dist/client.js";
 import { readConfig } from "../dist/net/config.js";
 
@@ -53,8 +55,13 @@ class Call {
     } else if (results[0]?.error) {
       this.refuse(results[0].error.status, results[0].error);
     } else {
-      this.json({ id: results.at(-1)?.id }, 201);
+      this.json({ id: results.at(-1)?.id, timestamp: 1 }, 201);
     }
+  }
+
+  /** Responds as a gateway does by itself. */
+  page(status) {
+    this.response.writeHead(status, { "Content-Type": "text/html" }).end("<h1>Gateway</h1>");
   }
 
   /** Loses the response. */
@@ -67,15 +74,26 @@ export function problem(status, fields = {}) {
   return { type: "urn:dunlin:problem:test", title: "Refused", detail: "refused by the test", status, ...fields };
 }
 
-/** Starts nodes that pass each request to `serve(call, index)`, apart from requests for the time. */
-export async function cluster(t, serve, { nodes = 1, ...options } = {}) {
+export function tellTime(response) {
+  response.writeHead(200, { "Dunlin-Clock": String(nodeClock), "Content-Length": 0 }).end();
+}
+
+export function client(t, options) {
+  const config = readConfig({ timeout: "10m", ...options }, {});
+  const db = new Client({ ...config, clockTimeoutMs: config.timeoutMs, pauseMinMs: 1, pauseMaxMs: 1, handlerPauseMs: 0.001, handlerPauseMaxMs: 20 });
+  t.after(() => db.close({ signal: AbortSignal.abort() }).catch(() => {}));
+  return db;
+}
+
+/** Starts nodes that pass each request to `serve(call, index)`, and each request for the time to `clock`. */
+export async function cluster(t, serve, { nodes = 1, host = "127.0.0.1", port = 0, tls, clock = tellTime, ...options } = {}) {
   const calls = [];
   const arrivals = new EventEmitter();
   const urls = [];
   for (let node = 0; node < nodes; node++) {
-    const server = http.createServer(async (request, response) => {
+    const server = (tls ? https : http).createServer({ ...tls }, async (request, response) => {
       if (request.method === "HEAD") {
-        response.writeHead(200, { "Dunlin-Clock": String(nodeClock), "Content-Length": 0 }).end();
+        clock(response);
         return;
       }
       const chunks = await request.toArray().catch(() => undefined);
@@ -86,13 +104,11 @@ export async function cluster(t, serve, { nodes = 1, ...options } = {}) {
       }
     });
     server.keepAliveTimeout = 0;
-    await once(server.listen(0, "127.0.0.1"), "listening");
+    await once(server.listen(port, host), "listening");
     t.after(() => server.close().closeAllConnections());
-    urls.push(`http://127.0.0.1:${server.address().port}`);
+    urls.push(`${tls ? "https" : "http"}://${host}:${server.address().port}`);
   }
-  const config = readConfig({ nodes: urls, timeout: "10m", ...options }, {});
-  const db = new Client({ ...config, clockTimeoutMs: config.timeoutMs, pauseMinMs: 1, pauseMaxMs: 1, handlerPauseMs: 0.001 });
-  t.after(() => db.close({ signal: AbortSignal.abort() }).catch(() => {}));
+  const db = client(t, { nodes: urls, ...options });
   /** Waits until a predicate holds, which it tests after each request. */
   const until = async (holds) => {
     while (!holds()) {
@@ -100,6 +116,14 @@ export async function cluster(t, serve, { nodes = 1, ...options } = {}) {
     }
   };
   return { db, calls, urls, until };
+}
+
+/** Runs Node with arguments, and returns what it writes to stderr. */
+export function runNode(args, options) {
+  return new Promise((resolve, reject) => {
+    const done = (error, stdout, stderr) => (error ? reject(new Error(stdout + stderr, { cause: error })) : resolve(stderr));
+    execFile(process.execPath, args, { env: {}, ...options }, done);
+  });
 }
 
 export async function collect(iterable) {

@@ -1,9 +1,8 @@
 import assert from "node:assert/strict";
-import { execFile } from "node:child_process";
 import { test } from "node:test";
 import pino from "pino";
 import { BufferFullError, IncompleteError } from "../dist/index.js";
-import { cluster, failure, problem, range } from "./mock.js";
+import { cluster, failure, problem, range, runNode } from "./mock.js";
 
 const refuseBad = (call) => call.acknowledge(({ data }) => (data === "bad" || data.msg === "bad" ? problem(400) : undefined));
 const sent = (calls) => calls.flatMap((call) => call.events);
@@ -108,9 +107,7 @@ test("pino's lines are stored as they are, or go to the fallback", async (t) => 
 function runProgram(url, code) {
   const module = new URL("../dist/index.js", import.meta.url);
   const program = `import { connect } from "${module}"; const db = connect({ nodes: "${url}", timeout: "1h" }); ${code}`;
-  return new Promise((resolve, reject) => {
-    execFile(process.execPath, ["--input-type=module", "-e", program], { env: {} }, (error, _, stderr) => (error ? reject(error) : resolve(stderr)));
-  });
+  return runNode(["--input-type=module", "-e", program]);
 }
 
 test("a program ends by itself, after its buffered events", async (t) => {
@@ -141,4 +138,12 @@ test("a lost log line goes to stderr, and fails no close", async (t) => {
     const code = `const destination = db.logDestination("logs"); destination.write("bad\\n"); await ${owner}.close();`;
     assert.match(await runProgram(urls[0], code), /^dunlindb: .*refused by the test.*\n"bad"\n$/);
   }
+});
+
+test("a finished program stores its log lines after a short outage, and prints them in a long one", async (t) => {
+  const code = 'db.logDestination("logs").write("a\\nb\\n");';
+  const short = await cluster(t, (call, i) => (i < 2 ? call.refuse(503) : call.acknowledge()));
+  assert.deepEqual([await runProgram(short.urls[0], code), short.calls.length], ["", 3]);
+  const long = await cluster(t, (call) => call.refuse(503));
+  assert.match(await runProgram(long.urls[0], code), /ends during an outage; the last failure: refused by the test.*\n"a"\n"b"\n$/);
 });

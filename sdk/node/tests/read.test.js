@@ -1,7 +1,10 @@
 import assert from "node:assert/strict";
+import { performance } from "node:perf_hooks";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
+import { parseTime } from "../dist/core/time.js";
 import { AbortError, InputError, PermissionError, UnavailableError } from "../dist/index.js";
-import { cluster, collect, failure } from "./mock.js";
+import { cluster, collect, failure, nodeClock } from "./mock.js";
 
 const event = (id, data = "null", more = "") => `{"id":"${id}","time":"2026-01-02T03:04:05.1234567Z",${more}"data":${data}}`;
 
@@ -80,6 +83,26 @@ test("a tail ends at a refusal, if no node ever serves it, and with its client",
   await tail.next();
   const [error] = await Promise.all([failure(tail.next()), db.close()]);
   assert.ok(error instanceof AbortError);
+});
+
+test("a tail from now keeps its start through a failover, by the cluster's clock", async (t) => {
+  for (const after of [undefined, "now"]) {
+    const { db, calls } = await cluster(t, (call, i) => (i < 2 ? setTimeout(60).then(() => call.drop()) : call.write([{ after: "1" }])));
+    const beganMs = performance.now();
+    await db.tail({ stream: "s", after }).next();
+    const [first, second, third] = calls.map((call) => call.query.after);
+    const backMs = Number(nodeClock * 10n - parseTime("after", second)) / 1e4;
+    assert.deepEqual([first, third], [after, second]);
+    assert.ok(backMs >= 1050 && backMs <= 1000 + performance.now() - beganMs, String(backMs));
+  }
+});
+
+test("largeIntegers reads a large number back as a number", async (t) => {
+  const nanoseconds = 1767225600123 * 1e6;
+  const { db } = await cluster(t, (call) => call.lines([event("a", JSON.stringify(nanoseconds))]), { largeIntegers: "number" });
+  for (const events of [db.read("s"), db.query("q"), db.tail({ stream: "s" })]) {
+    assert.equal((await events.next()).value.data, nanoseconds);
+  }
 });
 
 test("a tail refuses a time of day without a zone", async (t) => {

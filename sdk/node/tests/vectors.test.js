@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { test } from "node:test";
-import { letterId, letterKey } from "../dist/consume/deadletter.js";
+import { hopsMax, hopsOf, letterId, letterKey } from "../dist/consume/letters.js";
+import { Picker } from "../dist/consume/picker.js";
 import { Sizer } from "../dist/consume/sizer.js";
 import { checkId, Ids, timeOfId } from "../dist/core/ids.js";
 import { formatTime } from "../dist/core/time.js";
@@ -15,7 +16,7 @@ const directory = new URL("../../vectors/", import.meta.url);
 const ticksOf = (nanoseconds) => BigInt(nanoseconds) / 100n;
 const nanosecondsOf = (id) => String(timeOfId(id) * 100n);
 
-function story({ events, size, attempts = Infinity, timeout = Infinity, slow = 0, bad = [], hang = [] }) {
+function story({ events, size, attempts = Infinity, timeout = Infinity, slow = 0, bad = [], hang = [], park = [], crashed = 0 }) {
   const handle = (first, last) => {
     let took = 0;
     for (let event = first; event <= last; event++) {
@@ -26,10 +27,13 @@ function story({ events, size, attempts = Infinity, timeout = Infinity, slow = 0
       if (bad.includes(event)) {
         return [took, "fails"];
       }
+      if (park.includes(event)) {
+        return [took, "parks"];
+      }
     }
     return [took, "ok"];
   };
-  const sizer = new Sizer({ batchSize: size, attempts, batchTimeoutMs: timeout === Infinity ? undefined : timeout * 1000 });
+  const sizer = new Sizer({ batchSize: size, attempts, batchTimeoutMs: timeout === Infinity ? undefined : timeout * 1000 }, crashed);
   const calls = [];
   const setAside = [];
   for (let first = 1; first <= events && calls.length < 1000; ) {
@@ -39,7 +43,7 @@ function story({ events, size, attempts = Infinity, timeout = Infinity, slow = 0
     if (result === "ok") {
       sizer.succeeded(last - first + 1, took * 1000);
       first = last + 1;
-    } else if (sizer.failed(last - first + 1, String(first), result === "timeout") === "bad event") {
+    } else if (sizer.failed(last - first + 1, String(first), result === "timeout", result === "parks" ? "park" : undefined) === "bad event") {
       sizer.endSearch();
       setAside.push(first++);
     }
@@ -49,7 +53,23 @@ function story({ events, size, attempts = Infinity, timeout = Infinity, slow = 0
 
 function verdicts({ size, attempts = Infinity, batches }) {
   const sizer = new Sizer({ batchSize: size, attempts });
-  return batches.map((batch) => strictly(batch, ({ events, first, timed_out }) => sizer.failed(events, first, timed_out)));
+  return batches.map((batch) => strictly(batch, ({ events, first, timed_out, wish }) => sizer.failed(events, first, timed_out, wish)));
+}
+
+function isLethal({ attempts = Infinity, crashes }) {
+  return new Sizer({ batchSize: 1, attempts }).isLethal(crashes);
+}
+
+function hops({ type, data }) {
+  const count = hopsOf({ type, json: JSON.stringify(data) });
+  return count > hopsMax ? "stalls" : count;
+}
+
+function picks({ events, error = "", again = false }) {
+  const picker = new Picker({ group: "g", error, again });
+  events.forEach((event) => strictly(event, ({ id, type, data }) => picker.add({ id, type, json: JSON.stringify(data) })));
+  const { picked, done } = picker.pick();
+  return { letters: picked.map(({ ids }) => ids), done };
 }
 
 function newIds({ time, incarnation, skip, count }) {
@@ -184,7 +204,8 @@ function strictly(given, compute, t) {
 }
 
 const files = {
-  "batches.json": { stories: story, failures: verdicts },
+  "batches.json": { stories: story, failures: verdicts, crashes: isLethal },
+  "letters.json": { hops, picks },
   "ids.json": { new: newIds, given: givenId, conditional: conditionalId, dead_letters: deadLetterIds },
   "errors.json": { responses: classify, writes: outcomeOfWrite },
   "names.json": { names: fateOfName, groups: pathOfGroup },

@@ -2,23 +2,24 @@
 // and an id contains a time. The bad event's own time will not do, because the dead-letter stream's retention
 // period may be past it. The worker therefore takes three steps:
 //
-//  1. It chooses the present time, and commits it with the letter's key.
+//  1. It chooses the present time, and commits it with the letter's key. The node may refuse the letter for the
+//     part's budget, or replace the time by that of the event's recent letter.
 //  2. It appends the dead letter.
 //  3. It commits the cursor after the event, and removes the letter's key in the same commit.
 //
 // After a crash before step 3, the part's next owner meets the event again, and finds its time in the grant.
 // That owner may be written in another language, so keys, ids and data are the same in all clients.
-import { createHash } from "node:crypto";
 import { PermissionError, refusesContent } from "../core/errors.js";
-import { keyedId } from "../core/ids.js";
+import { timeOfId } from "../core/ids.js";
 import { RawJson } from "../core/json.js";
 import type { Scope } from "../core/scope.js";
 import { formatTime, parseTime, ticksPerMs } from "../core/time.js";
 import { type Cluster, ndjson } from "../net/cluster.js";
 import { isRejection } from "../net/retry.js";
-import type { EventLine } from "../read/event.js";
+import { decodeEventLine, type EventLine } from "../read/event.js";
 import type { Appender } from "../write/append.js";
 import type { Encoder } from "../write/encode.js";
+import { dataType, type Facts, letterId, letterType, recordType } from "./letters.js";
 import type { Letter } from "./protocol.js";
 
 /** Retention could soon delete a dead letter that is appended with an older time. */
@@ -28,21 +29,6 @@ export interface Connection {
   cluster: Cluster;
   appender: Appender;
   encoder: Encoder;
-}
-
-/** Returns the group that has written an event as a dead letter, or as the data of one. */
-export function deadLetterGroup(event: EventLine): string | undefined {
-  return /^dunlin\.dead_letter(?:_data)?\/(.*)$/s.exec(event.type ?? "")?.[1];
-}
-
-/** The key differs between groups, and between events of two streams that have one id. */
-export function letterKey(group: string, event: Pick<EventLine, "id" | "stream">): string {
-  return createHash("sha256").update(`${group}\0${event.id}\0${event.stream}`).digest("hex").slice(0, 32);
-}
-
-/** The id of a dead letter (0), or of the event with its data (1). */
-export function letterId(letter: Letter, place: 0 | 1): string {
-  return keyedId(parseTime("a dead letter's time", letter.time), letter.key, place);
 }
 
 export class DeadLetterStream {
@@ -58,7 +44,7 @@ export class DeadLetterStream {
     try {
       return await this.connection.cluster.send(scope, request, () => undefined);
     } catch (error) {
-      return error instanceof PermissionError ? error : undefined;
+      return error instanceof PermissionError && isRejection(error) ? error : undefined;
     }
   }
 
@@ -73,9 +59,9 @@ export class DeadLetterStream {
     if (age <= letterAgeMax && age >= -letterAgeMax) {
       return begun;
     }
-    const request = { method: "GET", path: `/v1/stream/events/${letterId(begun, 0)}`, query: { stream: this.name, r: "quorum" } };
     try {
-      return await this.connection.cluster.send(scope, request, () => undefined);
+      await this.read(scope, letterId(begun, 0));
+      return undefined;
     } catch (error) {
       if (isRejection(error)) {
         return fresh; // the dead letter is missing, or the user may only append
@@ -84,24 +70,43 @@ export class DeadLetterStream {
     }
   }
 
+  /** Returns the text of an event's data. */
+  read(scope: Scope, id: string): Promise<string> {
+    const request = { method: "GET", path: `/v1/stream/events/${id}`, query: { stream: this.name, r: "quorum" } };
+    return this.connection.cluster.send(scope, request, ({ body }) => {
+      const event = decodeEventLine(body.toString());
+      if (event?.id !== id) {
+        throw new SyntaxError(`it is not the event ${id}`);
+      }
+      return event.json;
+    });
+  }
+
+  /** Notes that a letter has been replayed. The record has the letter's time, so retention removes both together. */
+  record(scope: Scope, id: string): Promise<void> {
+    const { appender, encoder } = this.connection;
+    const options = { key: id, time: formatTime(timeOfId(id)), type: recordType + this.group };
+    return appender.append(scope, encoder.encode(this.name, { letter: id }, options), "quorum");
+  }
+
   /**
    * Takes step 2. It writes two events if the data is as large, or as deeply nested, as a node accepts.
    * The data comes first, so that a dead letter never lacks it.
    */
-  async append(scope: Scope, letter: Letter, bad: EventLine, facts: { part: number; attempts: number; error: string }): Promise<void> {
+  async append(scope: Scope, letter: Letter, bad: EventLine, facts: Facts): Promise<void> {
     const { appender, encoder } = this.connection;
     const put = (place: 0 | 1, type: string, data: unknown) =>
-      appender.append(scope, encoder.encode(this.name, data, { id: letterId(letter, place), type: `${type}/${this.group}` }), "quorum");
-    const head = { group: this.group, ...facts };
+      appender.append(scope, encoder.encode(this.name, data, { id: letterId(letter, place), type: type + this.group }), "quorum");
+    const head = { group: this.group, ...facts, hops: facts.hops || undefined };
     const event = { stream: bad.stream, id: bad.id, time: bad.time, type: bad.type, data: new RawJson(bad.json) };
     try {
-      await put(0, "dunlin.dead_letter", { ...head, event });
+      await put(0, letterType, { ...head, event });
     } catch (error) {
       if (!refusesContent(error)) {
         throw error;
       }
-      await put(1, "dunlin.dead_letter_data", event.data);
-      await put(0, "dunlin.dead_letter", { ...head, data_id: letterId(letter, 1), event: { ...event, data: null } });
+      await put(1, dataType, event.data);
+      await put(0, letterType, { ...head, data_id: letterId(letter, 1), event: { ...event, data: null } });
     }
   }
 }

@@ -1,6 +1,5 @@
 import { Condition, Scope, startTimer } from "../core/scope.js";
-import { parseTime } from "../core/time.js";
-import { type Commit, type DeadLetters, findLetter, type Grant, type Letter, type Stall, withAppended, withBegun, withHandled } from "./protocol.js";
+import { type Commit, findLetter, type Grant, type Letter, type Stall, withAppended, withBegun, withHandled } from "./protocol.js";
 
 export const revoked = new Error("the part was reassigned, or its cursor was moved");
 export const leaseEnded = new Error("the lease has ended before it could be renewed");
@@ -10,6 +9,8 @@ export const stopTimedOut = new Error("the stop timeout has interrupted a batch,
 export interface Passage {
   /** The key of the event's dead letter; undefined if the handler has taken the batch. */
   letter?: string;
+  /** The key of the held event, if the handler has taken that event. */
+  recovered?: string | undefined;
   /** The commit should not wait for the next regular sync. */
   urgent: boolean;
 }
@@ -22,18 +23,22 @@ export class Lease {
   readonly wanted: Scope;
   /** Is replaced, never changed, because a sync compares its response with what it has sent. */
   commit: Commit;
-  /** The dead letters in the group's row, by the last response. */
-  #stored: DeadLetters | undefined;
-  readonly #renewed = new Condition();
+  /** Each `commitNow` has a number. These are the last that was made, sent, and confirmed by a response. */
+  #made = 0;
+  #sent = 0;
+  #confirmed = 0;
+  readonly #synced = new Condition();
   #validUntilMs = 0;
   #expiry: NodeJS.Timeout | undefined;
 
   constructor(
-    { part, token, after, stall, dead_letters }: Grant,
+    /** Of the last response. */
+    public grant: Grant,
     wanted: Scope,
     working: Scope,
     private readonly syncSoon: () => void,
   ) {
+    const { part, token, after, stall, dead_letters } = grant;
     this.commit = { part, token, after, stall, dead_letters };
     this.owned = new Scope(working);
     this.wanted = new Scope(wanted, this.owned);
@@ -50,8 +55,28 @@ export class Lease {
     this.#validUntilMs = validUntilMs;
     clearTimeout(this.#expiry);
     this.#expiry = startTimer(validUntilMs - performance.now(), () => this.owned.end(leaseEnded));
-    this.#stored = grant.dead_letters;
-    this.#renewed.changed();
+    this.grant = grant;
+  }
+
+  nextCommit(): Commit {
+    this.#sent = this.#made;
+    return this.commit;
+  }
+
+  /** Follows `renew` with the response to a commit. `tracked` is that response's `tracks_failures`. */
+  confirm(sent: Commit, tracked: boolean): void {
+    if (this.owned.ended) {
+      return;
+    }
+    this.#confirmed = this.#sent;
+    // A refused letter must not be sent again: the next budget would pay for an event that has not failed again.
+    if (tracked && this.commit.dead_letters === sent.dead_letters) {
+      this.commit = { ...this.commit, dead_letters: this.grant.dead_letters };
+    }
+    if (tracked && this.commit.recovered === sent.recovered) {
+      this.commit = { ...this.commit, recovered: undefined };
+    }
+    this.#synced.changed();
   }
 
   /** Looks at the clock, because after a pause of the process or a busy handler the reader may run before the timer. */
@@ -75,7 +100,7 @@ export class Lease {
       letters = passage.letter === undefined ? withHandled(letters) : withAppended(letters, passage.letter);
     }
     const stall = after === this.commit.after ? this.commit.stall : undefined;
-    this.commit = { ...this.commit, after, stall, dead_letters: letters };
+    this.commit = { ...this.commit, after, stall, dead_letters: letters, recovered: passage?.recovered ?? this.commit.recovered };
     if (passage?.urgent) {
       this.syncSoon();
     }
@@ -89,16 +114,40 @@ export class Lease {
     return attempts;
   }
 
-  /** Resolves when a sync's response has shown that the group's row has the letter: step 1 in deadletter.ts. */
-  async commitLetter(scope: Scope, letter: Letter): Promise<void> {
-    this.commit = { ...this.commit, dead_letters: withBegun(this.commit.dead_letters, letter) };
-    this.syncSoon();
-    const isStored = () => {
-      const stored = findLetter(this.#stored, letter.key);
-      return stored !== undefined && parseTime("time", stored.time) === parseTime("time", letter.time);
-    };
-    if (!(await this.#renewed.until(isStored, scope))) {
+  /** Takes step 1 in deadletter.ts. It returns the letter as the group's row has it, or undefined if the budget has refused it. */
+  async commitLetter(scope: Scope, letter: Letter): Promise<Letter | undefined> {
+    if (!(await this.#commitNow(scope, { dead_letters: withBegun(this.commit.dead_letters, letter) }))) {
       throw new Error("the group's row has not been written", { cause: scope.reason });
     }
+    const stored = findLetter(this.grant.dead_letters, letter.key);
+    if (stored === undefined && !this.grant.held) {
+      throw new Error("the group's row has not taken the letter");
+    }
+    return stored;
+  }
+
+  /** Announces a batch, so that the node knows it if this worker dies. It reports whether the handler may run. */
+  async beginTrial(trial: Commit["trial"]): Promise<boolean> {
+    const mayRun = (await this.#commitNow(this.wanted, { trial })) && this.holds();
+    if (!mayRun) {
+      this.endTrial();
+    }
+    return mayRun;
+  }
+
+  /** Asks for a sync, so that a later crash does not count against the batch. */
+  endTrial(): void {
+    if (this.commit.trial !== undefined) {
+      this.commit = { ...this.commit, trial: undefined };
+      this.syncSoon();
+    }
+  }
+
+  /** Changes the commit, and reports whether a sync with that change has succeeded before the scope's end. */
+  #commitNow(scope: Scope, change: Partial<Commit>): Promise<boolean> {
+    this.commit = { ...this.commit, ...change };
+    this.#made++;
+    this.syncSoon();
+    return this.#synced.until(() => this.#confirmed === this.#made, scope);
   }
 }

@@ -1,12 +1,14 @@
 // One call of the handler, and what follows from its failure.
 import { messageOf } from "../core/errors.js";
-import { Scope } from "../core/scope.js";
+import { Scope, sleep } from "../core/scope.js";
 import { type EventLine, StoredEvent } from "../read/event.js";
-import { deadLetterGroup, type DeadLetterStream, letterKey } from "./deadletter.js";
+import type { DeadLetterStream } from "./deadletter.js";
 import type { Lease, Passage } from "./lease.js";
-import type { Settings } from "./options.js";
+import { type Facts, hopsMax, hopsOf, letterKey } from "./letters.js";
 import { cutError, findLetter, type Stall } from "./protocol.js";
+import type { Shared } from "./shared.js";
 import { Sizer } from "./sizer.js";
+import { wishOf } from "./verdict.js";
 
 /** A handler is reported at the first sync after this time, and then every minute. */
 const slowAfterMs = 20_000;
@@ -18,6 +20,11 @@ const deadLetterTimeoutMs = 20_000;
 
 const batchTimedOut = new Error("the batch has exceeded batchTimeout");
 const deadLetterTimedOut = new Error(`no result within ${deadLetterTimeoutMs} ms`);
+
+interface HandlerFailure {
+  error: unknown;
+  timedOut: boolean;
+}
 
 /** One call of the handler. */
 class Attempt {
@@ -52,41 +59,36 @@ export class Offers {
   #running: Attempt | undefined;
 
   constructor(
-    private readonly settings: Settings,
+    private readonly shared: Shared,
     private readonly lease: Lease,
-    private readonly deadLetters: DeadLetterStream | undefined,
     private readonly report: (text: string, cause?: unknown) => void,
   ) {
-    this.sizer = new Sizer(settings);
+    this.sizer = new Sizer(shared.settings, lease.grant.crash?.events);
   }
 
   /**
-   * Calls the handler once, and reports whether the part may go past the events.
+   * Calls the handler at most once, and reports whether the part may go past the events.
    *
    * @param stepped a watermark follows the events, as a dead letter needs
-   * @param onFailure is called before the failure is dealt with, which may take long
    */
-  async offer(events: EventLine[], stepped: boolean, onFailure: () => void): Promise<boolean> {
-    const attempt = new Attempt(events);
-    const failure = await this.#call(attempt);
-    if (failure === undefined) {
-      this.sizer.succeeded(events.length, attempt.ageMs);
-      this.passage = { urgent: attempt.ageMs >= commitAfterMs };
+  async offer(events: EventLine[], stepped: boolean): Promise<boolean> {
+    const crashes = this.#crashesOn(events);
+    if (this.sizer.isLethal(crashes) && (await this.#passLethalEvent(new Attempt(events), crashes, stepped))) {
       return true;
     }
-    onFailure();
-    const { error, timedOut } = failure;
-    if (this.lease.wanted.ended) {
-      // The stop or the handover may have caused the failure, so the events are not to blame.
-      this.report(`${attempt.name} has failed, and will come again`, error);
+    const needsTrial = crashes > 0 || this.lease.grant.crash !== undefined || this.sizer.afterCrash;
+    if (needsTrial && !(await this.#beginTrial(events, crashes > 0))) {
       return false;
     }
-    const verdict = this.sizer.failed(events.length, attempt.first.id + attempt.first.stream, timedOut);
-    if (verdict === "bad event") {
-      return await this.#passBadEvent(attempt, error, stepped);
+    const attempt = new Attempt(events);
+    const failure = await this.#call(attempt);
+    this.lease.endTrial();
+    if (failure !== undefined) {
+      return await this.#passFailure(attempt, failure, stepped);
     }
-    const next = { retry: "will come again", halve: `will come again in batches of ${this.sizer.size}`, split: "will be split to find the bad event" };
-    return this.#stall(attempt, "failing", next[verdict], error);
+    this.sizer.succeeded(events.length, attempt.ageMs);
+    this.passage = { recovered: this.#heldAmong(events), urgent: attempt.ageMs >= commitAfterMs };
+    return true;
   }
 
   reportIfSlow(): void {
@@ -101,9 +103,35 @@ export class Offers {
     this.report(`the handler has been running for ${Math.round(attempt.ageMs / 1000)} s on ${attempt.name}`);
   }
 
-  async #call(attempt: Attempt): Promise<{ error: unknown; timedOut: boolean } | undefined> {
-    const { handler, batchTimeoutMs } = this.settings;
-    const { part, token } = this.lease.commit;
+  #keyOf(event: EventLine): string {
+    return letterKey(this.shared.settings.group, event);
+  }
+
+  /** Returns the key of the event whose dead letter the budget has refused, if a batch has that event. */
+  #heldAmong(events: EventLine[]): string | undefined {
+    const { held } = this.lease.grant;
+    return held && events.some((event) => this.#keyOf(event) === held) ? held : undefined;
+  }
+
+  /** Returns how many owners of the part in a row have died with this batch, if it is one event. */
+  #crashesOn(events: EventLine[]): number {
+    const { key, count = 0 } = this.lease.grant.crash ?? {};
+    return count > 0 && events.length === 1 && key === this.#keyOf(events[0]!) ? count : 0;
+  }
+
+  /** A suspect runs alone, so that it is not blamed for a crash by another part's event. */
+  async #beginTrial(events: EventLine[], isSuspect: boolean): Promise<boolean> {
+    const { lease } = this;
+    if (isSuspect && !(await this.shared.turns.takeAll(lease, lease.wanted))) {
+      return false;
+    }
+    const first = events[0]!;
+    return await lease.beginTrial({ key: this.#keyOf(first), stream: first.stream, id: first.id, events: events.length });
+  }
+
+  async #call(attempt: Attempt): Promise<HandlerFailure | undefined> {
+    const { handler, batchTimeoutMs } = this.shared.settings;
+    const { part, token, stall } = this.lease.commit;
     const scope = new Scope(this.lease.owned);
     if (batchTimeoutMs !== undefined) {
       scope.endAfter(batchTimeoutMs, batchTimedOut);
@@ -113,11 +141,9 @@ export class Offers {
     this.#running = attempt;
     try {
       // Each attempt gets new objects, so that retries and dead letters do not see what a handler has changed.
-      const events = attempt.events.map((line) => new StoredEvent(line));
-      await handler(events, { part, token: BigInt(token), signal: controller.signal });
-      if (this.lease.owned.ended) {
-        return { error: this.lease.owned.reason, timedOut: false }; // the handler may have left its loop at the signal
-      }
+      const events = attempt.events.map((line) => new StoredEvent(line, this.shared.cluster.config));
+      await handler(events, { part, token: BigInt(token), attempt: 1 + (stall?.attempts ?? 0), signal: controller.signal });
+      controller.signal.throwIfAborted(); // the handler may have left its loop at the signal
       return undefined;
     } catch (error) {
       return { error: error ?? new Error("the handler has failed without a reason"), timedOut: scope.reason === batchTimedOut };
@@ -135,47 +161,86 @@ export class Offers {
     return false;
   }
 
-  /** Dead-letters an event that has used up its attempts, and reports whether the part may go past it. */
-  async #passBadEvent(attempt: Attempt, error: unknown, stepped: boolean): Promise<boolean> {
-    const stream = this.deadLetters;
+  /** Decides what follows a failed attempt, and reports whether the part may go past its event. */
+  async #passFailure(attempt: Attempt, { error, timedOut }: HandlerFailure, stepped: boolean): Promise<boolean> {
+    this.shared.turns.release(this.lease); // a bad event must not hold up the other parts
+    if (this.lease.wanted.ended) {
+      // The stop or the handover may have caused the failure, so the events are not to blame.
+      this.report(`${attempt.name} has failed, and will come again`, error);
+      return false;
+    }
+    const wish = wishOf(error);
+    const verdict = this.sizer.failed(attempt.events.length, attempt.first.id + attempt.first.stream, timedOut, wish);
+    if (verdict === "bad event") {
+      return await this.#passBadEvent(attempt, error, this.sizer.failures, stepped);
+    }
+    const next = { retry: "will come again", halve: `will come again in batches of ${this.sizer.size}`, split: "will be split to find the bad event" };
+    return this.#stall(attempt, wish === "later" ? "retry_later" : "failing", next[verdict], error);
+  }
+
+  /**
+   * Dead-letters an event without calling the handler, and reports whether it has.
+   *
+   * An event that cannot be set aside must be tried again, since the handler may have been repaired. That may kill
+   * this worker too, so the worker's other parts first get some time.
+   */
+  async #passLethalEvent(attempt: Attempt, crashes: number, stepped: boolean): Promise<boolean> {
+    this.shared.turns.release(this.lease);
+    const error = new Error(`${crashes} workers in a row have died while handling this event`);
+    if (await this.#passBadEvent(attempt, error, crashes, stepped)) {
+      return true;
+    }
+    await sleep(this.lease.wanted, this.shared.cluster.config.handlerPauseMaxMs);
+    return false;
+  }
+
+  /** Dead-letters an event that has used up its attempts, and reports whether it has. */
+  async #passBadEvent(attempt: Attempt, error: unknown, attempts: number, stepped: boolean): Promise<boolean> {
+    const { deadLetters: stream, settings } = this.shared;
     if (stream === undefined) {
       return this.#stall(attempt, "bad_event", "its part stays there until the handler takes it, or a dead-letter stream is given", error);
     }
-    if (deadLetterGroup(attempt.first) !== undefined) {
-      // Two groups that cover each other's dead-letter streams would copy the copies for ever.
-      this.sizer.endSearch();
-      this.report(`${attempt.name} has failed, and is passed without a copy, since it is a dead letter already`, error);
-      return true;
-    }
-    const inARow = this.lease.commit.dead_letters?.in_a_row ?? 0;
-    if (inARow >= this.settings.deadLetterLimit) {
-      const next = `will come again, since the part's last ${inARow} events were all dead-lettered: repair the handler, or raise deadLetterLimit`;
-      return this.#stall(attempt, "dead_letter_limit", next, error);
-    }
-    const key = letterKey(this.settings.group, attempt.first);
+    const facts = { part: this.lease.commit.part, attempts, error: cutError(messageOf(error)), hops: hopsOf(attempt.first) };
     try {
       if (!stepped) {
         throw new Error("dead letters need all nodes at release 0.5: finish the upgrade");
       }
-      await this.#deadLetter(stream, key, attempt.first, error);
+      if (!(await this.#deadLetter(stream, attempt.first, facts))) {
+        const advice = `repair the handler, or run "dunlin group resume ${settings.group}"`;
+        return this.#stall(attempt, "dead_letter_limit", `will come again, since the part has spent its budget of dead letters (${advice})`, error);
+      }
     } catch (refusal) {
       const text = `cannot append its dead letter to ${JSON.stringify(stream.name)}: ${messageOf(refusal)}; the handler's error: ${messageOf(error)}`;
       return this.#stall(attempt, "dead_letter_refused", "will come again", new Error(text, { cause: error }));
     }
     this.sizer.endSearch();
-    this.passage = { letter: key, urgent: true };
+    this.passage = { letter: this.#keyOf(attempt.first), urgent: true };
     this.report(`${attempt.name} has failed, and was appended to ${JSON.stringify(stream.name)} as a dead letter`, error);
     return true;
   }
 
-  async #deadLetter(stream: DeadLetterStream, key: string, event: EventLine, error: unknown): Promise<void> {
+  /** Takes steps 1 and 2 in deadletter.ts. It reports false if the part has spent its budget. */
+  async #deadLetter(stream: DeadLetterStream, event: EventLine, facts: Facts): Promise<boolean> {
+    if (facts.hops > hopsMax) {
+      throw new Error(`the event is a dead letter with ${hopsMax} hops: check that no groups read each other's dead letters`);
+    }
+    const letters = this.lease.commit.dead_letters;
+    if (!this.shared.tracked && (letters?.in_a_row ?? 0) >= this.shared.settings.deadLetterLimit) {
+      return false; // nodes of release 0.5 keep no budget
+    }
+    const key = this.#keyOf(event);
     const scope = new Scope(this.lease.owned).endAfter(deadLetterTimeoutMs, deadLetterTimedOut);
     try {
-      const letter = await stream.choose(scope, key, findLetter(this.lease.commit.dead_letters, key));
-      if (letter !== undefined) {
-        await this.lease.commitLetter(scope, letter);
-        await stream.append(scope, letter, event, { part: this.lease.commit.part, attempts: this.sizer.failures, error: cutError(messageOf(error)) });
+      const chosen = await stream.choose(scope, key, findLetter(letters, key));
+      if (chosen === undefined) {
+        return true;
       }
+      const admitted = await this.lease.commitLetter(scope, chosen);
+      if (admitted === undefined) {
+        return false;
+      }
+      await stream.append(scope, admitted, event, facts);
+      return true;
     } finally {
       scope.end();
     }

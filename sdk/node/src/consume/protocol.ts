@@ -1,5 +1,12 @@
 // The messages of POST /v1/groups/{group}/sync, by which a worker commits cursors, renews its lease and
 // learns its parts. The file does no I/O.
+import { checkGroup } from "../core/input.js";
+import type { Request } from "../net/cluster.js";
+
+export function groupRequest(method: string, group: string, route: string, body?: object): Request {
+  const content = body && { headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) };
+  return { method, path: `/v1/groups/${checkGroup(group)}${route}`, ...content };
+}
 
 /** From this protocol on, commits may have stalls and dead letters, and tails may have the parameter batch. */
 export const protocolWithReports = 2;
@@ -13,12 +20,20 @@ export interface Commit {
   release?: boolean;
   stall?: Stall | undefined;
   dead_letters?: DeadLetters | undefined;
+  /** Repeats the grant's `held` once the handler has succeeded on that event, which renews the part's budget. */
+  recovered?: string | undefined;
+  /** The announced batch, for as long as the handler has it. The key, the stream and the id are those of its first event. */
+  trial?: { key: string; stream: string; id: string; events: number } | undefined;
 }
 
 /** A part that the worker owns, with what its last owner has committed. */
-export interface Grant extends Omit<Commit, "release"> {
+export interface Grant extends Omit<Commit, "release" | "recovered" | "trial"> {
   /** Asks the worker to finish its batch, and to release the part. */
   give_up?: boolean;
+  /** The key of the event whose dead letter the budget has refused. */
+  held?: string;
+  /** An earlier owner has vanished, perhaps in a trial. `count` owners in a row have died with the event of `key` alone. */
+  crash?: { key?: string; events?: number; count?: number };
 }
 
 export interface SyncResponse {
@@ -31,12 +46,14 @@ export interface SyncResponse {
   sync_seconds: number;
   parts: Grant[] | null;
   protocol?: number;
+  /** All nodes keep budgets and crashes. Older nodes refuse `budget`, `recovered` and `trial`. */
+  tracks_failures?: boolean;
   warnings?: string[];
 }
 
 /** Says why a part's cursor does not move. `stream` and `id` are those of the batch's first event. */
 export interface Stall {
-  reason: "running" | "failing" | "bad_event" | "dead_letter_limit" | "dead_letter_refused";
+  reason: "running" | "failing" | "bad_event" | "dead_letter_limit" | "dead_letter_refused" | "retry_later" | "crashed";
   since: string;
   attempts: number;
   error?: string;
@@ -81,7 +98,7 @@ export function withAppended(letters: DeadLetters | undefined, key: string): Dea
 
 /** Notes that the handler has succeeded. */
 export function withHandled(letters: DeadLetters | undefined): DeadLetters | undefined {
-  return letters && { ...letters, in_a_row: 0 };
+  return letters?.in_a_row ? { ...letters, in_a_row: 0 } : letters;
 }
 
 /** Returns as much of an error's text as a group or a dead letter keeps, without lone surrogates. */

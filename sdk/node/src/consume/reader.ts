@@ -1,61 +1,21 @@
 import { setImmediate } from "node:timers/promises";
 import { messageOf } from "../core/errors.js";
-import { Condition, Scope, sleep } from "../core/scope.js";
-import type { Cluster } from "../net/cluster.js";
+import { Scope, sleep } from "../core/scope.js";
 import { backoffMs, pauseMs, retryAfterMs } from "../net/retry.js";
 import type { EventLine } from "../read/event.js";
 import { tailOnce } from "../read/tail.js";
-import { deadLetterGroup, type DeadLetterStream } from "./deadletter.js";
 import { Gatherer } from "./gatherer.js";
 import { type Lease, leaseEnded, revoked, stopTimedOut } from "./lease.js";
+import { isSkipped } from "./letters.js";
 import { Offers } from "./offer.js";
-import type { Settings } from "./options.js";
 import type { SyncResponse } from "./protocol.js";
+import type { Shared } from "./shared.js";
 
-const retryPauseMaxMs = 30_000;
 /**
  * How long a batch is retried from memory. An event that was deleted meanwhile must not hold up its part
  * for ever, nor come back as a dead letter.
  */
 const rereadAfterMs = 30_000;
-
-/** The permits of the option `parallel`, which readers get in the order in which they have asked. */
-export class Turns {
-  readonly #queue: object[] = [];
-  readonly #moved = new Condition();
-
-  constructor(private readonly permits: number) {}
-
-  /** Reports false if the scope ends first. A holder may call it again. */
-  async take(holder: object, scope: Scope): Promise<boolean> {
-    if (!this.#queue.includes(holder)) {
-      this.#queue.push(holder);
-    }
-    return await this.#moved.until(() => this.#queue.indexOf(holder) < this.permits, scope);
-  }
-
-  /** Gives up the permit, or the place in the queue. */
-  release(holder: object): void {
-    const place = this.#queue.indexOf(holder);
-    if (place >= 0) {
-      this.#queue.splice(place, 1);
-      this.#moved.changed();
-    }
-  }
-}
-
-/** What the readers of a worker share. */
-export interface Shared {
-  cluster: Cluster;
-  settings: Settings;
-  deadLetters: DeadLetterStream | undefined;
-  turns: Turns;
-  /** The nodes speak protocolWithReports. */
-  reports: boolean;
-  /** The stop timeout has ended a reader between a batch and its watermark. */
-  interrupted: boolean;
-  report(error: Error): void;
-}
 
 /** Tails one part under one token, and passes its events to the handler. */
 export class PartReader {
@@ -70,7 +30,7 @@ export class PartReader {
     { prefix, type, r, of }: SyncResponse,
   ) {
     this.#query = { prefix, type, r, part: `${lease.commit.part}/${of}` };
-    this.offers = new Offers(shared.settings, lease, shared.deadLetters, (text, cause) => this.#report(text, cause));
+    this.offers = new Offers(shared, lease, (text, cause) => this.#report(text, cause));
   }
 
   /** Retries every failure of a tail, and never rejects. If the user has lost access, the next sync ends the worker. */
@@ -114,8 +74,8 @@ export class PartReader {
    */
   async #tail(step: number | undefined): Promise<unknown> {
     const { cluster, settings, turns } = this.shared;
-    const isOwnDeadLetter = (event: EventLine) => event.stream === settings.deadLetter && deadLetterGroup(event) === settings.group;
-    const gatherer = new Gatherer(step ?? settings.batchSize, step !== undefined, isOwnDeadLetter);
+    const skips = (event: EventLine) => isSkipped(event, settings.group, settings.deadLetter);
+    const gatherer = new Gatherer(step ?? settings.batchSize, step !== undefined, skips);
     const connection = new Scope(this.lease.owned);
     const query = { ...this.#query, after: this.lease.commit.after, batch: step?.toString() };
     const reading = gatherer.read(connection, tailOnce(cluster, connection, query));
@@ -123,7 +83,7 @@ export class PartReader {
     try {
       return await this.#follow(gatherer, step);
     } finally {
-      turns.release(this);
+      turns.release(this.lease);
       this.shared.interrupted ||= this.#midway && this.lease.owned.reason === stopTimedOut;
       connection.end();
       await reading;
@@ -146,7 +106,7 @@ export class PartReader {
         offers.passage = undefined;
         this.#midway = false;
         // The turn is kept up to the watermark, so that a stop need not wait for the batches of other parts.
-        this.shared.turns.release(this);
+        this.shared.turns.release(lease);
       }
       await setImmediate(); // a handler that never waits must not starve the syncs
     }
@@ -161,7 +121,7 @@ export class PartReader {
    */
   async #deliver(events: EventLine[], stepped: boolean): Promise<boolean> {
     const { lease, offers, shared } = this;
-    if (!(await shared.turns.take(this, lease.wanted)) || (!this.#midway && lease.wanted.ended)) {
+    if (!(await shared.turns.take(lease, lease.wanted)) || (!this.#midway && lease.wanted.ended)) {
       return false;
     }
     this.#midway = true;
@@ -171,16 +131,16 @@ export class PartReader {
       if (stepped && size < events.length) {
         return false;
       }
-      // A bad event must not hold up the other parts, so a failure releases the turn.
-      if (await offers.offer(events.slice(0, size), stepped, () => shared.turns.release(this))) {
+      if (await offers.offer(events.slice(0, size), stepped)) {
         events = events.slice(size);
         continue;
       }
-      await sleep(lease.wanted, backoffMs(shared.cluster.config.handlerPauseMs, retryPauseMaxMs, Math.max(offers.sizer.failures - 1, 0)));
+      const { handlerPauseMs, handlerPauseMaxMs } = shared.cluster.config;
+      await sleep(lease.wanted, backoffMs(handlerPauseMs, handlerPauseMaxMs, offers.sizer.retries));
       // Without steps, a new tail would repeat all events since the last watermark. That is done only once
       // the cluster has been upgraded, since a dead letter needs steps.
       const reread = shared.reports && (!stepped || performance.now() - readMs >= rereadAfterMs);
-      if (lease.wanted.ended || reread || !(await shared.turns.take(this, lease.wanted))) {
+      if (lease.wanted.ended || reread || !(await shared.turns.take(lease, lease.wanted))) {
         return false;
       }
     }

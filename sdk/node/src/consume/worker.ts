@@ -8,8 +8,10 @@ import { isRejection } from "../net/retry.js";
 import { type Connection, DeadLetterStream } from "./deadletter.js";
 import { Lease, revoked, stopTimedOut } from "./lease.js";
 import type { Settings } from "./options.js";
-import { type Commit, protocolWithReports, type SyncResponse } from "./protocol.js";
-import { PartReader, type Shared, Turns } from "./reader.js";
+import { type Commit, groupRequest, protocolWithReports, type SyncResponse } from "./protocol.js";
+import { PartReader } from "./reader.js";
+import type { Shared } from "./shared.js";
+import { Turns } from "./turns.js";
 
 const leaveTimeoutMs = 10_000;
 /** How long the worker waits for handlers whose signals it has aborted. */
@@ -50,6 +52,7 @@ export class Worker {
       deadLetters: settings.deadLetter === undefined ? undefined : new DeadLetterStream(connection, settings.group, settings.deadLetter),
       turns: new Turns(settings.parallel),
       reports: false,
+      tracked: false,
       interrupted: false,
       report: (error) => notify(settings.onError, error),
     };
@@ -116,20 +119,26 @@ export class Worker {
   }
 
   #commits(): Commit[] {
-    const commits = [...this.#readers.values()].map(({ lease }) => lease.commit);
+    const commits = [...this.#readers.values()].map(({ lease }) => lease.nextCommit());
     return this.#shared.reports ? commits : commits.map((commit) => ({ ...commit, stall: undefined, dead_letters: undefined }));
   }
 
   /** Also returns when the successful attempt was sent, from which time the lease counts. */
   async #sync(scope: Scope, fields: { parts: Commit[]; stopping: boolean; leave?: boolean }): Promise<{ response: SyncResponse; sentMs: number }> {
-    const { cluster, settings, reports } = this.#shared;
+    const { cluster, settings, reports, tracked } = this.#shared;
     this.#seq++;
+    const hasBudget = tracked && settings.deadLetter !== undefined;
+    const body = {
+      worker: this.#id,
+      seq: this.#seq,
+      ...fields,
+      valid_seconds: reports ? this.#last?.valid_seconds : undefined,
+      budget: hasBudget ? { letters: settings.deadLetterLimit, period_seconds: settings.deadLetterPeriodSeconds } : undefined,
+    };
     let sentMs = 0;
     const request: Request = {
-      method: "POST",
-      path: `/v1/groups/${settings.group}/sync`,
-      headers: { "Content-Type": "application/json" },
-      body: JSON.stringify({ worker: this.#id, seq: this.#seq, ...fields, valid_seconds: reports ? this.#last?.valid_seconds : undefined }),
+      ...groupRequest("POST", settings.group, "/sync", body),
+      outlastsGateway: this.#last !== undefined, // at the start, the address is more likely wrong
       unpooled: true,
       timeoutMs: () => {
         sentMs = performance.now();
@@ -143,6 +152,8 @@ export class Worker {
   #apply(sent: Commit[], response: SyncResponse, validUntilMs: number): void {
     // The protocol never goes back, although one node may learn of the feature level after another.
     this.#shared.reports ||= (response.protocol ?? 0) >= protocolWithReports;
+    const tracked = response.tracks_failures === true;
+    this.#shared.tracked ||= tracked;
     for (const warning of response.warnings ?? []) {
       if (!this.#last?.warnings?.includes(warning)) {
         this.#shared.report(new Error(warning));
@@ -162,6 +173,7 @@ export class Worker {
         lease.owned.end(revoked);
       } else {
         lease.renew(grant, validUntilMs);
+        lease.confirm(commit, tracked);
       }
     }
     for (const grant of grants) {

@@ -1,4 +1,5 @@
-import { inspect } from "node:util";
+import { inspect, types } from "node:util";
+import { shareClasses } from "./copies.js";
 
 /** The base class of all errors of this package. */
 export class DunlinError extends Error {
@@ -57,11 +58,14 @@ export class ResponseError extends DunlinError {
   override name = "ResponseError";
   readonly status: number;
   readonly problem: Problem;
+  /** @internal The response is not Dunlin's, and so says nothing about the cluster. */
+  foreign: boolean;
 
   constructor(problem: Problem, mayBeApplied = false) {
     super(`${problem.detail || problem.title || "the request has failed"} (${problem.status})`, { mayBeApplied });
     this.status = problem.status;
     this.problem = problem;
+    this.foreign = !hasOwnType(problem);
   }
 }
 
@@ -96,8 +100,8 @@ export class ConditionFailedError extends ResponseError {
 export interface Failure {
   /** The event's position among all events of the call or the producer, from 0. */
   index: number;
-  /** Pass it to `appendMany` to try again. It is missing if the event could not be encoded. */
-  event?: { stream: string; id: string; type: string | undefined; data: unknown };
+  /** Pass it to `appendMany` to try again, also after JSON.stringify and JSON.parse. It is missing if the event could not be encoded. */
+  event?: { stream: string; id: string; type: string | undefined; data: unknown; json?: string };
   error: DunlinError;
 }
 
@@ -110,13 +114,40 @@ export class IncompleteError extends DunlinError {
     readonly stored: number,
     /** The number of the other events. */
     readonly failed: number,
-    /** The first 100 failures. */
+    /**
+     * All failures of an array, and those of at least 16 MiB of events from an iterator or a producer. If `onError`
+     * has received the failures, only the first 100 are here. Compare the length with `failed`.
+     */
     readonly failures: readonly Failure[],
     mayBeApplied: boolean,
   ) {
     const first = failures[0];
-    super(`${failed} of ${stored + failed} events were not acknowledged; event ${first?.index}: ${first?.error.message}`, { cause: first?.error, mayBeApplied });
+    const omission = failures.length < failed ? ` (failures has ${failures.length} of them, and only onError gets all)` : "";
+    const summary = `${failed} of ${stored + failed} events were not acknowledged${omission}`;
+    super(`${summary}; event ${first?.index}: ${first?.error.message}`, { cause: first?.error, mayBeApplied });
   }
+}
+
+/** Some dead letters of a replay have failed, and wait for the next replay. `cause` is the last failure. */
+export class ReplayError extends DunlinError {
+  override name = "ReplayError";
+
+  constructor(
+    readonly replayed: number,
+    readonly failed: number,
+    /** The letters that were left after `RetryLater`, or after a failure of the cluster. */
+    readonly untried: number,
+    cause: unknown,
+  ) {
+    super(`the replay is incomplete (${replayed} replayed, ${failed} failed, ${untried} not tried): ${messageOf(cause)}`, { cause, mayBeApplied: true });
+  }
+}
+
+shareClasses({ DunlinError, InputError, ConnectionError, AbortError, BufferFullError, IncompleteError, ReplayError });
+shareClasses({ ResponseError, BadRequestError, LoginError, PermissionError, UnavailableError, ConditionFailedError });
+
+function hasOwnType({ type }: Problem): boolean {
+  return typeof type === "string" && type.startsWith("urn:dunlin:problem:");
 }
 
 const classByStatus: Record<number, typeof ResponseError> = {
@@ -134,7 +165,7 @@ const classByStatus: Record<number, typeof ResponseError> = {
 export function problemError(problem: Problem, isWrite: boolean): ResponseError {
   const isClientError = problem.status >= 400 && problem.status < 500;
   const ErrorClass = classByStatus[problem.status] ?? (isClientError ? BadRequestError : ResponseError);
-  const unexplained = problem.status === 500 || (problem.status > 500 && !problem.type);
+  const unexplained = problem.status === 500 || (problem.status > 500 && !hasOwnType(problem));
   return new ErrorClass(problem, isWrite && (problem.may_have_applied === true || unexplained));
 }
 
@@ -159,12 +190,22 @@ export function refusesContent(error: unknown): boolean {
   return hasStatus(error, 400) || hasStatus(error, 413);
 }
 
+/** Under Jest, the errors of Node's own modules are no instances of the global Error. */
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || types.isNativeError(value);
+}
+
+/** Returns the members of an AggregateError, and nothing for another error. */
+export function aggregated(error: Error): unknown[] {
+  return "errors" in error && Array.isArray(error.errors) ? error.errors : [];
+}
+
 /** Describes any thrown value. */
 export function messageOf(thrown: unknown): string {
-  if (thrown instanceof AggregateError && !thrown.message) {
-    return thrown.errors.map(messageOf).join("; "); // one for each address of a host name
+  if (isError(thrown) && !thrown.message && aggregated(thrown).length > 0) {
+    return aggregated(thrown).map(messageOf).join("; "); // one for each address of a host name
   }
-  if (thrown instanceof Error) {
+  if (isError(thrown)) {
     return String(thrown.message || thrown.name);
   }
   return typeof thrown === "string" ? thrown : show(thrown);

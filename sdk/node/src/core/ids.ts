@@ -42,10 +42,18 @@ export class Ids {
   }
 }
 
-/** The id that every client derives from a time, a key and a sequence number of 0 or 1. */
-export function keyedId(time: Ticks, key: string, seq: 0 | 1): string {
+/** The id that nodes and all clients derive from a time, a key, and perhaps a sequence number of 32 bits. */
+export function keyedId(time: Ticks, key: string, seq?: number): string {
   const hash = createHash("sha256").update(key).digest().readBigUInt64BE();
-  return makeId(time, (BigInt(seq) << 56n) | (hash >> 8n));
+  if (seq === undefined) {
+    return makeId(time, BigInt.asUintN(62, hash) ^ counterFlip); // this layout has no counter, so the flips cancel
+  }
+  // Five bits hold the number's length, and the number follows without its leading 1. The hash fills the rest.
+  const length = seq.toString(2).length - 1;
+  const width = Math.max(length, 1);
+  const order = (BigInt(length) << BigInt(width)) | BigInt.asUintN(width, BigInt(seq));
+  const hashBits = BigInt(62 - 5 - width);
+  return makeId(time, (order << hashBits) | (hash >> (64n - hashBits)));
 }
 
 /** Returns the id that differs from another only by a later time. */

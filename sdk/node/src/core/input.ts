@@ -31,7 +31,10 @@ export function checkOptions<T extends object>(options: T, known: readonly (keyo
   }
 }
 
-/** Refuses lone surrogates, because UTF-8 would turn different strings into the same one. */
+/**
+ * The rule for every name: it is a string, and is sent as its UTF-8. Nothing else is converted, because a URL and
+ * JSON would convert it differently. Lone surrogates are refused, because UTF-8 would turn different strings into one.
+ */
 export function checkText(what: string, value: unknown): string {
   if (typeof value !== "string") {
     throw invalid(what, value, "give a string");
@@ -51,6 +54,23 @@ export function checkName(what: string, value: unknown): string {
     throw invalid(what, value, "give a name of 1 to 1,024 bytes");
   }
   return checkText(what, value);
+}
+
+/** A group's name goes into a path, where a proxy would resolve "..". */
+export function checkGroup(group: unknown): string {
+  const name = checkText("group", group);
+  if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(name)) {
+    throw invalid("group", group, 'give up to 64 letters, digits, "_", "." and "-", beginning with a letter or a digit');
+  }
+  return name;
+}
+
+/** A text such as "false" would count as true. */
+export function checkFlag(what: string, value: unknown): boolean {
+  if (value !== undefined && typeof value !== "boolean") {
+    throw invalid(what, value, "give true or false");
+  }
+  return value === true;
 }
 
 export function checkInteger(what: string, value: unknown, min: number, max = Infinity): number {

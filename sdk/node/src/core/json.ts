@@ -3,6 +3,7 @@
 // that begins with a random marker.
 import { randomUUID } from "node:crypto";
 import { types } from "node:util";
+import { shareClasses } from "./copies.js";
 import { DunlinError, InputError, messageOf } from "./errors.js";
 import { invalid } from "./input.js";
 
@@ -25,7 +26,14 @@ export class RawJson {
     // In valid JSON, line breaks are between tokens, and surrogates are within strings.
     this.text = text.trim().replace(/[\r\n]/g, " ").replace(/\p{Surrogate}/gu, (lone) => JSON.stringify(lone).slice(1, -1));
   }
+
+  /** Gives JSON.stringify the value, with its numbers as doubles. Only this package's `stringify` keeps the text. */
+  toJSON(): unknown {
+    return JSON.parse(this.text);
+  }
 }
+
+shareClasses({ RawJson });
 
 /** Returns advice for a value that JSON.stringify would silently turn into null, {} or a list of bytes. */
 function lossAdvice(value: unknown): string | undefined {
@@ -53,6 +61,9 @@ function lossAdvice(value: unknown): string | undefined {
  * `InputError` for values that JSON cannot hold: NaN, infinities, bytes, Map, Set, Error and cycles.
  */
 export function stringify(data: unknown): string {
+  if (data instanceof RawJson) {
+    return data.text;
+  }
   const verbatim: string[] = [];
   function replace(this: Record<string, unknown>, key: string, value: unknown): unknown {
     const original = this[key]; // before toJSON, which some programs add to BigInt
@@ -60,7 +71,7 @@ export function stringify(data: unknown): string {
     if (advice !== undefined) {
       throw invalid(key === "" ? "data" : `the field ${JSON.stringify(key)} of data`, original, `JSON cannot hold that; ${advice}`);
     }
-    const exact = typeof original === "bigint" ? original : value;
+    const exact = typeof original === "bigint" || original instanceof RawJson ? original : value;
     if (typeof exact === "bigint") {
       return marker + (verbatim.push(String(exact)) - 1);
     }
@@ -99,6 +110,16 @@ export function parse(text: string): unknown {
   return JSON.parse(rewritten + text.slice(copied), (_, value: unknown) =>
     typeof value === "string" && value.startsWith(marker) ? BigInt(value.slice(marker.length)) : value,
   );
+}
+
+/** Returns the fields of a JSON object, and no fields for any other text. */
+export function fieldsOf(text: string): Record<string, unknown> {
+  try {
+    const value: unknown = JSON.parse(text);
+    return typeof value === "object" && !Array.isArray(value) ? { ...value } : {};
+  } catch {
+    return {};
+  }
 }
 
 /** Returns the position after the string that begins at a quote. */

@@ -10,3 +10,14 @@ export function reasonOf(problem: Problem): string | undefined {
   const isLogQuery = typeof problem.detail === "string" && problem.detail.startsWith("query is a log query");
   return isLogQuery ? "log_query" : undefined;
 }
+
+const listenerTexts = {
+  admin: "This is the admin port of a Dunlin node",
+  gossip: "this port is for gossip",
+  cql: "the lowest supported version is 3 and the greatest is 5",
+};
+
+/** Reports whether a response to a probe comes from a certain listener of a node. */
+export function isFrom(listener: keyof typeof listenerTexts, response: string): boolean {
+  return response.includes(listenerTexts[listener]);
+}

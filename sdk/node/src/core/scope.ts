@@ -61,8 +61,11 @@ export class Scope {
     return () => this.listeners.delete(listener);
   }
 
-  endAfter(ms: number, reason: unknown): this {
+  endAfter(ms: number, reason: unknown, { background = false } = {}): this {
     const timer = startTimer(ms, () => this.end(reason));
+    if (background) {
+      timer.unref();
+    }
     this.onEnd(() => clearTimeout(timer));
     return this;
   }
@@ -104,9 +107,9 @@ class SignalScope extends Scope {
   }
 }
 
-/** Waits for a time, or until the scope ends. */
-export function sleep(scope: Scope, ms: number): Promise<void> {
-  return new Promise((resolve) => new Scope(scope).endAfter(ms, undefined).onEnd(resolve));
+/** Waits for a time, or until the scope ends. A wait in the background does not keep the program running. */
+export function sleep(scope: Scope, ms: number, options: { background?: boolean } = {}): Promise<void> {
+  return new Promise((resolve) => new Scope(scope).endAfter(ms, undefined, options).onEnd(resolve));
 }
 
 /** Lets any number of tasks wait for a change of state. */

@@ -1,4 +1,5 @@
-import { invalid } from "./input.js";
+import { types } from "node:util";
+import { checkText, invalid } from "./input.js";
 
 /** Milliseconds, or a text such as `"500ms"`, `"90s"`, `"1h30m"` or `"7d"`. */
 export type Duration = number | string;
@@ -56,7 +57,7 @@ function parseText(text: string): Ticks | undefined {
 
 /** Refuses numbers, since seconds and milliseconds are easily confused. */
 export function parseTime(what: string, value: unknown, advice = 'give a Date, or a text such as "2026-01-02T03:04:05.678Z"'): Ticks {
-  if (value instanceof Date && !Number.isNaN(value.getTime())) {
+  if (types.isDate(value) && !Number.isNaN(value.getTime())) {
     return BigInt(value.getTime()) * ticksPerMs;
   }
   checkZone(what, value);
@@ -76,6 +77,13 @@ export function parseBound(what: string, value: unknown, now: Ticks): Ticks {
     return 0n;
   }
   return ticks < endOfTime ? ticks : endOfTime - 1n;
+}
+
+/** Reads a position in the order of writes: a cursor, `"start"`, `"now"`, an ingest time or an age. The node checks the texts. */
+export function positionText(what: string, value: unknown, now: Ticks): string {
+  checkZone(what, value);
+  const isForNode = typeof value === "string" && value !== "" && !isDurationText(value);
+  return isForNode ? checkText(what, value) : formatTime(parseBound(what, value, now));
 }
 
 /** Writes the shortest RFC 3339 form, as nodes do. */

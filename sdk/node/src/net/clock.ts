@@ -24,7 +24,7 @@ export class ClusterClock {
   /** The largest Dunlin-Clock of any response, which each request carries; 0 if there is none. */
   seen = 0n;
   #lastStamp = 0n;
-  readonly #reports = new Map<object, Report>();
+  #reports = new WeakMap<object, Report>();
 
   observe(micros: bigint): void {
     if (micros > this.seen) {
@@ -58,7 +58,7 @@ export class ClusterClock {
   forget(): void {
     this.seen = 0n;
     this.#lastStamp = 0n;
-    this.#reports.clear();
+    this.#reports = new WeakMap();
   }
 }
 

@@ -1,20 +1,18 @@
 // Requests to a cluster: the choice of a node, failover, and the clock that requests carry.
-import http from "node:http";
-import https from "node:https";
-import { createSecureContext } from "node:tls";
+import { randomInt } from "node:crypto";
+import type http from "node:http";
 import { amend, asDunlinError, ConnectionError, DunlinError, messageOf, problemError, ResponseError } from "../core/errors.js";
 import { type Scope, sleep } from "../core/scope.js";
+import type { Ticks } from "../core/time.js";
 import { ClusterClock, type Instant, parseClock } from "./clock.js";
 import { addressOf, type Config } from "./config.js";
-import { Exchange, type Peer, refusal, type Response } from "./exchange.js";
+import { Exchange, refusal, type Response } from "./exchange.js";
+import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
-import { Attempts, isRetryable } from "./retry.js";
+import { Attempts, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
 import { Rotation } from "./rotation.js";
+import { Trust } from "./trust.js";
 
-/** Promise.all over thousands of calls must not open thousands of connections. */
-const pooledSocketsMax = 128;
-/** Nodes close an idle connection after two minutes, and a request could cross that close. */
-const idleMs = 60_000;
 /** A tail sends a watermark at least every 10 s. */
 const tailSilenceMs = 30_000;
 
@@ -24,7 +22,17 @@ const clockQuickMs = 250;
 
 export const ndjson = "application/x-ndjson";
 
-export interface Request {
+/** How a request waits out failures. The request for the time before a write does the same. */
+export interface Patience {
+  /** Replaces the limit on attempts: they go on while it returns true, and until each node has had one. */
+  persist?: ((error: DunlinError) => boolean) | undefined;
+  /** Also retries after a gateway's own error response. */
+  outlastsGateway?: boolean | undefined;
+  /** The pauses of an outage do not keep the program running. */
+  background?: boolean | undefined;
+}
+
+export interface Request extends Patience {
   method: string;
   path: string;
   /** Names go here, because proxies normalize paths. */
@@ -42,13 +50,6 @@ export interface Request {
   timeoutMs?: () => number;
   /** Hears of each failed attempt, and can forbid another. */
   mayRetry?: (error: DunlinError) => boolean;
-  /** Replaces the limit on attempts: they go on while it returns true, and until each node has had one. */
-  persist?: ((error: DunlinError) => boolean) | undefined;
-}
-
-interface Node extends Peer {
-  pooled: http.Agent;
-  unpooled: http.Agent;
 }
 
 function now(): Instant {
@@ -57,24 +58,17 @@ function now(): Instant {
 
 export class Cluster {
   readonly clock = new ClusterClock();
-  readonly #nodes: Node[];
-  readonly #rotation: Rotation<Node>;
+  readonly #hosts: Host[];
+  readonly #rotation = new Rotation<Node>([], 0);
 
   constructor(readonly config: Config) {
-    const secureContext = config.ca === undefined ? undefined : createSecureContext({ ca: config.ca });
-    this.#nodes = config.nodes.map((url) => {
-      const Agent = url.protocol === "https:" ? https.Agent : http.Agent;
-      const options = { keepAlive: true, timeout: idleMs, secureContext }; // an agent's idle sockets keep no program alive
-      return { url, hasResponded: false, pooled: new Agent({ ...options, maxSockets: pooledSocketsMax }), unpooled: new Agent(options) };
-    });
-    this.#rotation = new Rotation(this.#nodes, Math.floor(Math.random() * this.#nodes.length));
+    const trust = config.ca && new Trust(config.ca);
+    this.#hosts = config.nodes.map((url) => new Host(url, trust, () => this.#listNodes()));
+    this.#listNodes();
   }
 
   close(): void {
-    for (const node of this.#nodes) {
-      node.pooled.destroy();
-      node.unpooled.destroy();
-    }
+    this.#hosts.forEach((host) => host.close());
   }
 
   /**
@@ -97,7 +91,7 @@ export class Cluster {
 
   /** Yields the decoded lines of an endless response from one node. The caller may take its time between them. */
   async *follow<T>(scope: Scope, request: Request, decode: (line: string) => T): AsyncGenerator<T> {
-    const node = this.#rotation.pick(performance.now());
+    const node = await this.#pick(scope);
     const exchange = this.#begin(scope, node, request);
     try {
       exchange.expectWithin(this.config.timeoutMs);
@@ -118,12 +112,20 @@ export class Cluster {
       }
     } catch (cause) {
       if (!scope.ended) {
+        node.host.failed();
         this.#noteFailure(node, exchange, cause); // a deadline is the normal end of a tail, and no fault of the node
       }
       throw cause instanceof DunlinError ? cause : malformed(node, request, cause);
     } finally {
       exchange.close();
     }
+  }
+
+  /** Asks one node for the cluster's time. */
+  async time(scope: Scope): Promise<Ticks> {
+    const question = { ...this.#clockRequest({}), mayRetry: () => false };
+    const { micros } = await this.#failOver(scope, question, undefined, (node) => this.#askTime(scope, node, question));
+    return micros * 10n;
   }
 
   /**
@@ -140,14 +142,29 @@ export class Cluster {
     return field === "Dunlin-Timestamp" || field === "Dunlin-Clock";
   }
 
+  #listNodes(): void {
+    const nodes = this.#hosts.flatMap((host) => host.nodes);
+    this.#rotation.replace(nodes, randomInt(nodes.length));
+  }
+
+  async #pick(scope: Scope, tried?: ReadonlySet<Node>): Promise<Node> {
+    for (;;) {
+      scope.throwIfEnded();
+      const node = this.#rotation.pick(performance.now(), tried);
+      if (await node.host.prepare(scope, node)) {
+        return node;
+      }
+    }
+  }
+
   async #failOver<T>(scope: Scope, request: Request, first: Node | undefined, attempt: (node: Node) => Promise<T>): Promise<T> {
     const attempts = new Attempts(this.config, request.persist ? Infinity : undefined);
     const round = new Set<Node>();
-    const pick = () => this.#rotation.pick(performance.now(), round);
+    const pick = () => this.#pick(scope, round);
     let triedAll = false;
     let mayBeApplied = false;
     try {
-      for (let node = first ?? pick(); ; node = pick()) {
+      for (let node = first ?? (await pick()); ; node = await pick()) {
         scope.throwIfEnded();
         if (request.stamped && request.timestamp === undefined) {
           node = await this.#stamp(scope, node, request);
@@ -157,13 +174,16 @@ export class Cluster {
         } catch (thrown) {
           const error = asDunlinError(thrown);
           mayBeApplied ||= error.mayBeApplied;
+          if (isRetryable(error) || isForeign(error)) {
+            node.host.failed();
+          }
           round.add(node);
-          if (round.size === this.#nodes.length) {
+          if (round.size >= this.#rotation.nodes.length) {
             triedAll = true;
             round.clear();
           }
           const allowed = request.mayRetry?.(error) !== false && (request.persist?.(error) !== false || !triedAll);
-          const curable = this.forgetRefusedClock(error) || isRetryable(error);
+          const curable = this.forgetRefusedClock(error) || isRetryable(error) || (request.outlastsGateway && isGatewayFault(error));
           const pauseMs = allowed && curable ? attempts.failed(error) : undefined;
           if (pauseMs === undefined) {
             throw error;
@@ -172,7 +192,7 @@ export class Cluster {
             request.timestamp = undefined;
           }
           if (pauseMs > 0) {
-            await sleep(scope, pauseMs);
+            await sleep(scope, pauseMs, { background: request.background && !isRateLimit(error) });
           }
         }
       }
@@ -186,18 +206,22 @@ export class Cluster {
    * through a node whose clock is behind, it could hide what others write next.
    */
   async #stamp(scope: Scope, preferred: Node, write: Request): Promise<Node> {
-    const timeoutMs = () => Math.min(this.config.timeoutMs, this.config.clockTimeoutMs);
-    const question: Request = { method: "HEAD", path: clockPath, timeoutMs, persist: write.persist };
+    const question = this.#clockRequest(write);
     for (let node = preferred; ; ) {
       write.timestamp = this.clock.stamp(node, now());
       if (write.timestamp !== undefined) {
         return node;
       }
-      node = await this.#failOver(scope, question, node, (asked) => this.#askTime(scope, asked, question));
+      ({ node } = await this.#failOver(scope, question, node, (asked) => this.#askTime(scope, asked, question)));
     }
   }
 
-  async #askTime(scope: Scope, node: Node, question: Request): Promise<Node> {
+  #clockRequest({ persist, outlastsGateway, background }: Patience): Request {
+    const timeoutMs = () => Math.min(this.config.timeoutMs, this.config.clockTimeoutMs);
+    return { method: "HEAD", path: clockPath, timeoutMs, persist, outlastsGateway, background };
+  }
+
+  async #askTime(scope: Scope, node: Node, question: Request): Promise<{ node: Node; micros: bigint }> {
     for (let tries = 1; ; tries++) {
       const sentMs = performance.now();
       const response = await this.#fetch(scope, node, question);
@@ -210,7 +234,7 @@ export class Cluster {
       }
       if (performance.now() - sentMs < clockQuickMs || tries === 3) {
         this.clock.hear(node, micros, now());
-        return node;
+        return { node, micros };
       }
     }
   }
@@ -259,6 +283,9 @@ export class Cluster {
   async #awaitHead(node: Node, exchange: Exchange): Promise<http.IncomingMessage> {
     const head = await exchange.head;
     node.hasResponded = true;
+    if ("dunlin-clock" in head.headers) {
+      node.host.confirmPort();
+    }
     this.#rotation.responded(node);
     this.clock.observe(parseClock(head.headers["dunlin-clock"]));
     return head;
@@ -266,7 +293,7 @@ export class Cluster {
 
   /** A node that has outlasted an AbortSignal.timeout is avoided too, or short calls would keep going there. */
   #noteFailure(node: Node, exchange: Exchange, error: unknown): void {
-    const deadline = error instanceof DunlinError && error.cause instanceof Error && error.cause.name === "TimeoutError";
+    const deadline = error instanceof DunlinError && (error.cause as Error | undefined)?.name === "TimeoutError";
     if (deadline || error instanceof ConnectionError) {
       this.#rotation.failed(node, performance.now(), exchange.waitedMs);
     }

@@ -2,9 +2,12 @@
 import http from "node:http";
 import https from "node:https";
 import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
 import { ConnectionError, DunlinError, messageOf, type Problem, problemError } from "../core/errors.js";
+import { fieldsOf } from "../core/json.js";
 import { Scope, startTimer } from "../core/scope.js";
 import { addressOf, defaultPort } from "./config.js";
+import type { Trust } from "./trust.js";
 
 const connectTimeoutMs = 2000;
 /** A page ends at 4 MiB, and a value at what the cluster's settings allow. */
@@ -13,6 +16,7 @@ const excerptBytes = 500;
 
 export interface Peer {
   url: URL;
+  trust: Trust | undefined;
   /** The address has sent an HTTP response to this client. Until then, its port may be the wrong one. */
   hasResponded: boolean;
 }
@@ -58,13 +62,19 @@ export class Exchange {
   ) {
     const { url } = peer;
     const { method, target: path, headers } = message;
-    this.#request = (url.protocol === "https:" ? https : http).request(url, { agent, method, path, headers, maxHeaderSize: 1 << 20 });
+    const options = { agent, method, path, headers, maxHeaderSize: 1 << 20, secureContext: peer.trust?.context };
+    this.#request = (url.protocol === "https:" ? https : http).request(url, options);
     this.#scope = new Scope(scope);
     this.head = new Promise((resolve, reject) => {
       this.#rejectHead = reject;
       this.#request.once("response", resolve);
     });
-    this.#request.on("error", (cause) => this.#fail(this.#connectionError(cause)));
+    this.#request.on("error", (cause) => {
+      if ((this.#request.socket as TLSSocket | null)?.authorizationError) {
+        peer.trust?.reload();
+      }
+      this.#fail(this.#connectionError(cause));
+    });
     this.#request.on("information", () => onProgress?.());
     this.#request.once("socket", (socket) => this.#awaitConnection(socket));
     this.#request.end(message.body);
@@ -108,7 +118,8 @@ export class Exchange {
 
   /** A node's other ports give errors that do not point at the port, such as a parse error or an expired certificate. */
   get #portAdvice(): string {
-    return this.peer.hasResponded || this.peer.url.port === defaultPort ? "" : `; the HTTP API's default port is ${defaultPort}`;
+    const advice = `; if that is not a node's HTTP port, give that port: the default port is ${defaultPort}`;
+    return this.peer.hasResponded || this.peer.url.port === defaultPort ? "" : advice;
   }
 
   #fail(error: DunlinError): void {
@@ -166,7 +177,24 @@ export function refusal(response: Response, isWrite: boolean): DunlinError {
   if (Number.isInteger(seconds) && seconds > 0) {
     problem.retry_after = seconds;
   }
-  return problemError(problem, isWrite);
+  const error = problemError(problem, isWrite);
+  error.foreign &&= !isSummary(body);
+  return error;
+}
+
+/** A node's response to a batch has the status of its failed events, but is no problem. */
+function isSummary(body: Buffer): boolean {
+  const { accepted, failed } = fieldsOf(body.toString());
+  return typeof accepted === "number" && typeof failed === "number";
+}
+
+/** Returns the fields of a response that must have a certain one. A gateway's page may have the status 200 too. */
+export function bodyWith<T>(field: keyof T & string, response: Response): T {
+  const fields = fieldsOf(response.body.toString());
+  if (!(field in fields)) {
+    throw new SyntaxError(`it lacks the field "${field}"`);
+  }
+  return fields as T;
 }
 
 function decodeProblem(contentType: string | undefined, body: Buffer): Partial<Problem> {

@@ -1,5 +1,5 @@
 // Which failures are retried, and after what pause. The file does no I/O.
-import { ConnectionError, ResponseError, UnavailableError } from "../core/errors.js";
+import { ConnectionError, hasStatus, ResponseError, UnavailableError } from "../core/errors.js";
 import type { Config } from "./config.js";
 
 const retryAfterMaxMs = 30_000;
@@ -9,9 +9,24 @@ export function isRetryable(error: unknown): boolean {
   return error instanceof ConnectionError || error instanceof UnavailableError;
 }
 
-/** Reports whether all nodes would refuse the request. A 500 may be the fault of one. */
-export function isRejection(error: unknown): boolean {
+/** Reports whether an error response comes from something other than Dunlin, such as a gateway without a route. */
+export function isForeign(error: unknown): boolean {
+  return error instanceof ResponseError && error.foreign;
+}
+
+/** Reports whether a response's status blames the request. A 500 may be the fault of one node. */
+export function blamesRequest(error: unknown): boolean {
   return error instanceof ResponseError && error.status < 500 && error.status !== 429;
+}
+
+/** Reports whether all nodes would refuse the request. */
+export function isRejection(error: unknown): boolean {
+  return blamesRequest(error) && !isForeign(error);
+}
+
+/** Reports whether a foreign response may pass with time. A gateway's limit on the size of a request stays. */
+export function isGatewayFault(error: unknown): boolean {
+  return isForeign(error) && !hasStatus(error, 413);
 }
 
 export function isRateLimit(error: unknown): boolean {

@@ -12,16 +12,26 @@ export class Rotation<Node> {
   readonly #avoidUntilMs = new Map<Node, number>();
 
   constructor(
-    private readonly nodes: readonly Node[],
+    public nodes: readonly Node[],
     private turn: number,
   ) {}
 
   /** Returns the next node that a request has not tried in its round. Nodes that have failed lately come last. */
   pick(nowMs: number, tried?: ReadonlySet<Node>): Node {
     const inTurn = [...this.nodes.slice(this.turn), ...this.nodes.slice(0, this.turn)].filter((node) => !tried?.has(node));
-    const picked = inTurn.find((node) => (this.#avoidUntilMs.get(node) ?? 0) <= nowMs) ?? inTurn[0]!;
+    const picked = inTurn.find((node) => (this.#avoidUntilMs.get(node) ?? 0) <= nowMs) ?? inTurn[0] ?? this.pick(nowMs); // the untried nodes may be gone
     this.turn = this.nodes.indexOf(picked) + 1;
     return picked;
+  }
+
+  /** Takes the nodes after a name has been resolved. The same nodes keep their order, which resolvers shuffle. */
+  replace(nodes: readonly Node[], turn: number): void {
+    const gone = this.nodes.filter((node) => !nodes.includes(node));
+    gone.forEach((node) => this.#avoidUntilMs.delete(node));
+    if (gone.length > 0 || nodes.length !== this.nodes.length) {
+      this.nodes = nodes;
+      this.turn = turn;
+    }
   }
 
   failed(node: Node, nowMs: number, waitedMs: number): void {

@@ -1,4 +1,5 @@
-import { members, parse } from "../core/json.js";
+import { members } from "../core/json.js";
+import type { Config } from "../net/config.js";
 import { decodePushed, type Pushed } from "./pushed.js";
 
 /** An event's line of NDJSON, with its data still as text. */
@@ -21,17 +22,17 @@ export class StoredEvent<T = unknown> {
   /** In RFC 3339, with a precision of 100 ns. `new Date(time)` cuts it to milliseconds. */
   readonly time: string;
   readonly type: string | undefined;
-  /** An integer beyond Number.MAX_SAFE_INTEGER is a bigint. */
+  /** An integer beyond Number.MAX_SAFE_INTEGER is a bigint, unless the client's `largeIntegers` says otherwise. */
   readonly data: T;
   readonly #source: EventLine;
 
   /** @internal */
-  constructor(source: EventLine) {
+  constructor(source: EventLine, config: Config) {
     this.stream = source.stream;
     this.id = source.id;
     this.time = source.time;
     this.type = source.type;
-    this.data = parse(source.json) as T;
+    this.data = config.parseData(source.json) as T;
     this.#source = source;
   }
 

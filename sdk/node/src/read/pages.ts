@@ -3,6 +3,7 @@ import { type CallOptions, checkInteger, checkName, checkOptions, type Level, le
 import type { Scope } from "../core/scope.js";
 import { formatTime, parseBound, type Ticks, type Time } from "../core/time.js";
 import { type Cluster, ndjson } from "../net/cluster.js";
+import type { Config } from "../net/config.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
 import { decodeEventLine, StoredEvent } from "./event.js";
@@ -35,7 +36,7 @@ export function isNdjson(response: Response): boolean {
   return response.headers["content-type"]?.startsWith(ndjson) === true;
 }
 
-export function decodePage<T>(response: Response, stream?: string): Page<T> {
+export function decodePage<T>(config: Config, response: Response, stream?: string): Page<T> {
   if (!isNdjson(response)) {
     throw new SyntaxError("it is not NDJSON");
   }
@@ -44,7 +45,7 @@ export function decodePage<T>(response: Response, stream?: string): Page<T> {
     if (line === undefined) {
       throw new SyntaxError("it has a line that is no event");
     }
-    return new StoredEvent<T>(line);
+    return new StoredEvent<T>(line, config);
   });
   return { events, next: (response.headers["dunlin-next"] as string | undefined) || undefined };
 }
@@ -89,7 +90,7 @@ export function read<T>(cluster: Cluster, scope: Scope, now: Ticks, stream: stri
   let found = false;
   return paged(scope, 1000, options.limit, async (cursor, limit) => {
     const request = { method: "GET", path: "/v1/stream/events", query: { ...query, cursor, limit }, headers: { Accept: ndjson } };
-    const page = await cluster.send(scope, request, (response) => decodePage<T>(response, stream));
+    const page = await cluster.send(scope, request, (response) => decodePage<T>(cluster.config, response, stream));
     found ||= page.events.length > 0;
     if (!found && page.next === undefined && stream.endsWith("*")) {
       warn(starWarning(stream));

@@ -86,7 +86,7 @@ export function query<T>(cluster: Cluster, scope: Scope, now: Ticks, logql: stri
       if (response.headers["content-type"]?.startsWith("application/json")) {
         throw new InputError("the result has no events: for a metric query, call queryMetric");
       }
-      const page = decodePage<T>(response);
+      const page = decodePage<T>(cluster.config, response);
       pageWarnings(response).forEach(warn);
       return page;
     }),

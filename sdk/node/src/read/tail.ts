@@ -1,12 +1,14 @@
 import { asDunlinError, type DunlinError, InputError, notify } from "../core/errors.js";
 import { type CallOptions, checkCallback, checkName, checkOptions, type Level, levelText, optionalText } from "../core/input.js";
 import { type Scope, sleep } from "../core/scope.js";
-import { checkZone, isDurationText, type Ticks, type Time } from "../core/time.js";
+import { formatTime, positionText, type Ticks, ticksPerMs, type Time } from "../core/time.js";
 import type { Cluster, Request } from "../net/cluster.js";
-import { isRetryable, pauseMs, retryAfterMs } from "../net/retry.js";
+import { isForeign, isRetryable, pauseMs, retryAfterMs } from "../net/retry.js";
 import { decodeEventLine, type EventLine, StoredEvent } from "./event.js";
-import { boundText } from "./pages.js";
 import { tenantHeader } from "./query.js";
+
+/** Covers the difference between the clocks of nodes. */
+const startMarginMs = 1000;
 
 /** Give one of `stream`, `prefix` and `query`. */
 export interface TailOptions extends CallOptions {
@@ -19,7 +21,10 @@ export interface TailOptions extends CallOptions {
   tenant?: string | undefined;
   /** Follows only events of this type. */
   type?: string | undefined;
-  /** A watermark's `after`, `"start"`, an ingest time or an age. The default is `"now"`, which is when a node first serves the tail. */
+  /**
+   * A watermark's `after`, `"start"`, an ingest time or an age. The default is `"now"`, which is when the iteration
+   * begins. If the first connection fails, the tail may also have events of the second before.
+   */
   after?: Time | undefined;
   r?: Level | undefined;
   /** Gets the failures after which the tail reconnects. */
@@ -63,37 +68,46 @@ function tailQuery(options: TailOptions, now: Ticks) {
   if ([stream, prefix, query].filter((choice) => choice !== undefined).length !== 1 || query === "") {
     throw new InputError('a tail needs one of stream, prefix and query; the prefix "" covers all streams');
   }
-  checkZone("after", after);
   return {
     stream: stream === undefined ? undefined : checkName("stream", stream),
     prefix: optionalText("prefix", prefix),
     query: optionalText("query", query),
     type: optionalText("type", options.type),
-    after: typeof after === "string" && after !== "" && !isDurationText(after) ? optionalText("after", after) : boundText("after", after, now),
+    after: after === undefined ? undefined : positionText("after", after, now),
     r: levelText("r", options.r),
   };
+}
+
+/** Returns the cluster's time at a past reading of the monotonic clock. The local wall clock may be wrong. */
+async function clusterTimeAt(cluster: Cluster, scope: Scope, monotonicMs: number): Promise<string> {
+  const now = await cluster.time(scope);
+  return formatTime(now - BigInt(Math.ceil(performance.now() - monotonicMs)) * ticksPerMs);
 }
 
 export async function* tail<T>(cluster: Cluster, scope: Scope, now: Ticks, options: TailOptions): AsyncGenerator<StoredEvent<T> | Watermark> {
   const query = tailQuery(options, now);
   const headers = tenantHeader(options.tenant);
   const { config } = cluster;
+  const beganMs = performance.now();
   let served = false;
   let rounds = 0;
   for (let failures = 1; ; failures++) {
     let error: DunlinError | undefined;
     try {
+      if (failures > 1 && (query.after ?? "now") === "now") {
+        query.after = await clusterTimeAt(cluster, scope, beganMs - startMarginMs);
+      }
       for await (const line of tailOnce(cluster, scope, query, headers)) {
         served = true;
         rounds = 0;
         if ("kind" in line) {
           query.after = line.after;
         }
-        yield "kind" in line ? line : new StoredEvent<T>(line);
+        yield "kind" in line ? line : new StoredEvent<T>(line, config);
       }
     } catch (thrown) {
       error = asDunlinError(thrown);
-      const curable = cluster.forgetRefusedClock(error) || isRetryable(error);
+      const curable = cluster.forgetRefusedClock(error) || isRetryable(error) || (served && isForeign(error));
       if (!curable || (!served && failures >= config.attempts)) {
         throw thrown;
       }

@@ -3,6 +3,9 @@ import { type CallOptions, checkName, checkOptions, optionalText } from "../core
 import { RawJson } from "../core/json.js";
 import { Producer, type ProducerHost, type ProducerOptions } from "./producer.js";
 
+/** How long an outage delays the end of a program. pino waits ten seconds for a transport. */
+export const lingerMs = 5000;
+
 export interface LogOptions extends Omit<ProducerOptions, "onError"> {
   /** The type of all events. */
   type?: string | undefined;
@@ -15,7 +18,8 @@ export interface LogOptions extends Omit<ProducerOptions, "onError"> {
  * and other text as a string.
  *
  * Writing never blocks and never throws. A line goes to the fallback if the buffer is full, if the line is refused
- * or given up on, or if the program exits before the acknowledgement.
+ * or given up on, or if the program exits before the acknowledgement. A program that has nothing else to do waits
+ * five seconds for an outage to end, unless `retryFor` is given.
  */
 export class LogDestination {
   /** By this field, pino tells a destination from its options. */
@@ -37,7 +41,10 @@ export class LogDestination {
     this.#producer = new Producer(
       { ...host, open: new Set() }, // the client closes this destination instead, which does not throw
       { ...rest, onError: ({ event, error }) => this.#divert((event?.data as RawJson).text, error.name, error.message) },
-      (events) => events.forEach(({ json }) => this.#divert(json, "exit", "the program exits before their acknowledgement")),
+      {
+        lingerMs: options.retryFor === undefined ? lingerMs : undefined,
+        report: (events) => events.forEach(({ json }) => this.#divert(json, "exit", "the program exits before their acknowledgement")),
+      },
     );
     this.#open = host.open.add(this);
   }

@@ -1,31 +1,44 @@
-import { asDunlinError, type Failure, InputError, refusesContent } from "../core/errors.js";
-import { checkOptions, invalid, levelText, type WriteOptions } from "../core/input.js";
+import { asDunlinError, type Failure, InputError, notify, refusesContent } from "../core/errors.js";
+import { checkCallback, checkOptions, invalid, levelText, type WriteOptions } from "../core/input.js";
 import type { Scope } from "../core/scope.js";
 import { bulkLimits } from "./batcher.js";
-import type { Encoded, Encoder, NewEvent } from "./encode.js";
-import { Outbox, Tally } from "./outbox.js";
+import { type Encoded, type Encoder, eventOptionNames, type NewEvent } from "./encode.js";
+import { Outbox } from "./outbox.js";
 import { concernsAllEvents, type Sender } from "./sender.js";
+import { failureBytesMax, Tally } from "./tally.js";
+
+export interface AppendManyOptions extends WriteOptions {
+  /** Gets each failed event at once, also at an abort. A source without an end needs it, since `failures` has a limit. */
+  onError?: ((failure: Failure) => unknown) | undefined;
+}
 
 /** How far the source is read ahead of the acknowledgements. */
 const windowBytes = 4 << 20;
+/** About the size of the error of an event that could not be encoded. */
+const errorBytes = 1024;
 
 export async function appendMany(
   sender: Sender,
   encoder: Encoder,
   scope: Scope,
   source: Iterable<NewEvent> | AsyncIterable<NewEvent>,
-  options: WriteOptions,
+  options: AppendManyOptions,
 ): Promise<number> {
-  checkOptions(options, ["w", "signal"]);
+  checkOptions(options, ["w", "onError", "signal"]);
+  checkCallback("onError", options.onError);
   const w = levelText("w", options.w);
   if (typeof source !== "object" || source === null || !(Symbol.iterator in source || Symbol.asyncIterator in source)) {
     throw invalid("events", source, "give an array or another iterable of {stream, data}");
   }
-  const tally = new Tally();
+  const roomBytes = Array.isArray(source) ? Infinity : failureBytesMax;
+  const tally = new Tally({ bytes: options.onError ? 0 : roomBytes });
   let stopped = false;
-  const record = (failure: Failure | undefined) => {
-    tally.add(failure);
-    stopped ||= failure !== undefined && !isFaultOfEvent(failure);
+  const record = (failure: Failure | undefined, bytes: number) => {
+    tally.add(failure, bytes);
+    if (failure !== undefined) {
+      stopped ||= !isFaultOfEvent(failure);
+      notify(options.onError, failure);
+    }
   };
   const outbox = new Outbox(bulkLimits, (events) => sender.send(scope, events, { w }));
 
@@ -38,7 +51,7 @@ export async function appendMany(
       try {
         outbox.add(index, encode(encoder, event), record);
       } catch (error) {
-        record({ index, error: asDunlinError(error) });
+        record({ index, error: asDunlinError(error) }, errorBytes);
       }
       index++;
       if (outbox.bytes >= windowBytes) {
@@ -71,6 +84,6 @@ function encode(encoder: Encoder, event: NewEvent): Encoded {
   if (typeof event !== "object" || event === null) {
     throw invalid("the event", event, "give an object such as {stream, data}");
   }
-  checkOptions<NewEvent & { kind?: unknown }>(event, ["stream", "data", "type", "id", "time", "kind"]); // a stored event has a kind
+  checkOptions<NewEvent & { kind?: unknown }>(event, ["stream", "data", ...eventOptionNames, "kind"]); // a stored event has a kind
   return encoder.encode(event.stream, event.data, event);
 }

@@ -1,12 +1,14 @@
-import { BufferFullError, type DunlinError, type Failure, InputError, notify } from "../core/errors.js";
+import { BufferFullError, ConnectionError, type DunlinError, type Failure, InputError, notify } from "../core/errors.js";
 import { type CallOptions, checkCallback, checkInteger, checkOptions, levelText, type WriteOptions } from "../core/input.js";
 import { Scope } from "../core/scope.js";
 import { type Duration, durationMs } from "../core/time.js";
 import { isRateLimit } from "../net/retry.js";
 import { orderedLimits } from "./batcher.js";
-import type { Encoded, Encoder, EventOptions } from "./encode.js";
-import { Outbox, Tally } from "./outbox.js";
+import { type Encoded, type Encoder, eventOptionNames, type EventOptions } from "./encode.js";
+import { type Holder, holders, isExiting, watchExit } from "./exit.js";
+import { Outbox } from "./outbox.js";
 import type { Sender } from "./sender.js";
+import { failureBytesMax, Tally } from "./tally.js";
 
 export interface ProducerOptions {
   w?: WriteOptions["w"];
@@ -27,16 +29,14 @@ export interface ProducerHost {
   open: Set<{ close(): Promise<void> }>;
 }
 
-const warnEveryMs = 10_000;
-
-/** The reports of the producers that hold events. One listener serves all, since Node warns of more than ten. */
-const exitReports = new Set<() => void>();
-let exiting = false;
-
-function reportAtExit(): void {
-  exiting = true;
-  exitReports.forEach((report) => report());
+/** What a producer does with the events that it holds at the program's end. */
+interface Ending {
+  /** How long an outage may delay the end. Without it, `retryFor` applies. */
+  lingerMs?: number | undefined;
+  report: (events: Encoded[]) => void;
 }
+
+const warnEveryMs = 10_000;
 
 /**
  * Appends events in the background, in order, one batch at a time.
@@ -50,9 +50,10 @@ export class Producer {
   readonly #outbox: Outbox;
   readonly #bufferBytes: number;
   readonly #onError: (failure: Failure) => unknown;
-  readonly #exitReport: () => void;
+  readonly #holder: Holder;
+  readonly #failureRoom: { bytes: number };
   /** Takes the results of the events that were sent since the last call of flush. */
-  #current = new Tally();
+  #current: Tally;
   /** Those of earlier events, until a flush has reported them. */
   readonly #unreported = new Set<Tally>();
   #sent = 0;
@@ -60,14 +61,17 @@ export class Producer {
   /** When the cluster last showed that it works, or the buffer last was empty. */
   #progressMs = 0;
   #warnedMs = -Infinity;
+  #lastError: DunlinError | undefined;
+  #lingering: NodeJS.Timeout | undefined;
 
   /** @internal */
-  constructor(host: ProducerHost, options: ProducerOptions, atExit = reportLoss) {
+  constructor(host: ProducerHost, options: ProducerOptions, { lingerMs, report }: Ending = { report: reportLoss }) {
     checkOptions(options, ["w", "bufferBytes", "retryFor", "onError"]);
     checkCallback("onError", options.onError);
     const w = levelText("w", options.w);
     const retryForMs = durationMs("retryFor", options.retryFor ?? "1m");
     const persist = (error: DunlinError) => {
+      this.#lastError = error;
       if (isRateLimit(error)) {
         this.#progressMs = performance.now();
       }
@@ -76,12 +80,16 @@ export class Producer {
     this.#host = host;
     this.#bufferBytes = checkInteger("bufferBytes", options.bufferBytes ?? 16 << 20, 1);
     this.#onError = options.onError ?? ((failure) => this.#warn(failure));
-    this.#outbox = new Outbox(orderedLimits, (events) => host.sender.send(host.lifetime, events, { w, persist }));
-    this.#exitReport = () => atExit([...this.#outbox.unsettled.values()].map(({ event }) => event));
+    this.#failureRoom = { bytes: options.onError ? 0 : Math.max(this.#bufferBytes, failureBytesMax) };
+    this.#current = new Tally(this.#failureRoom);
+    const patience = { persist, outlastsGateway: true, background: lingerMs !== undefined };
+    this.#outbox = new Outbox(orderedLimits, (events) => host.sender.send(host.lifetime, events, { w, patience }));
+    this.#holder = {
+      onIdle: () => lingerMs !== undefined && this.#linger(lingerMs),
+      onExit: () => report([...this.#outbox.unsettled.values()].map(({ event }) => event)),
+    };
     host.open.add(this);
-    if (!process.listeners("exit").includes(reportAtExit)) {
-      process.on("exit", reportAtExit);
-    }
+    watchExit();
   }
 
   /** The size of the events that have no result yet. */
@@ -94,10 +102,10 @@ export class Producer {
    * It throws `BufferFullError` if there is no room: to slow down instead, await `ready` before each call.
    */
   send(stream: string, data: unknown, options: EventOptions = {}): string {
-    if (this.#closed || exiting) {
-      throw new InputError(exiting ? "the program exits, and can send no more events" : "the producer is closed");
+    if (this.#closed || isExiting()) {
+      throw new InputError(isExiting() ? "the program exits, and can send no more events" : "the producer is closed");
     }
-    checkOptions(options, ["type", "id", "time"]);
+    checkOptions(options, eventOptionNames);
     const event = this.#host.encoder.encode(stream, data, options);
     if (this.bufferedBytes + event.bytes > this.#bufferBytes) {
       throw new BufferFullError(
@@ -106,10 +114,10 @@ export class Producer {
     }
     if (this.#outbox.unsettled.size === 0) {
       this.#progressMs = performance.now();
-      exitReports.add(this.#exitReport);
+      holders.add(this.#holder);
     }
     const tally = this.#current;
-    this.#outbox.add(this.#sent, event, (failure) => this.#record(tally, failure));
+    this.#outbox.add(this.#sent, event, (failure, bytes) => this.#record(tally, failure, bytes));
     this.#sent++;
     return event.id;
   }
@@ -129,11 +137,14 @@ export class Producer {
   async flush(options: CallOptions = {}): Promise<void> {
     const scope = Scope.of(options.signal);
     const covered = [...this.#unreported.add(this.#current)];
-    this.#current = new Tally();
+    this.#current = new Tally(this.#failureRoom);
     if (!(await this.#outbox.settledBelow(this.#sent, scope))) {
       throw scope!.abortError(true);
     }
-    covered.forEach((tally) => this.#unreported.delete(tally));
+    for (const tally of covered) {
+      this.#unreported.delete(tally);
+      tally.release();
+    }
     Tally.sum(covered).throwIfFailed();
   }
 
@@ -142,7 +153,7 @@ export class Producer {
     const scope = new Scope(Scope.of(options.signal));
     this.#closed = true;
     const flushed = this.flush();
-    scope.onEnd(() => this.#outbox.unsettled.forEach((pending) => pending.settle(scope.abortError())));
+    scope.onEnd(() => this.#abandon(scope.abortError()));
     try {
       await flushed;
     } finally {
@@ -151,10 +162,30 @@ export class Producer {
     }
   }
 
-  #record(tally: Tally, failure: Failure | undefined): void {
-    tally.add(failure);
+  /** Keeps a finished program running for a last while. After any progress, the next outage begins a new wait. */
+  #linger(ms: number): void {
+    const progressMs = this.#progressMs;
+    this.#lingering = setTimeout(() => {
+      if (this.#progressMs === progressMs) {
+        this.#abandon(new ConnectionError("the program ends during an outage"));
+      }
+    }, ms);
+  }
+
+  /** Gives up on the remaining events. Their error also says why they were waiting. */
+  #abandon(error: DunlinError): void {
+    if (this.#lastError !== undefined) {
+      error.message += `; the last failure: ${this.#lastError.message}`;
+    }
+    this.#outbox.unsettled.forEach((pending) => pending.settle(error));
+  }
+
+  #record(tally: Tally, failure: Failure | undefined, bytes: number): void {
+    tally.add(failure, bytes);
     if (this.#outbox.unsettled.size === 0) {
-      exitReports.delete(this.#exitReport);
+      holders.delete(this.#holder);
+      clearTimeout(this.#lingering);
+      this.#lastError = undefined;
     }
     if (failure === undefined) {
       this.#progressMs = performance.now();

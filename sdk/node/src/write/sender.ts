@@ -1,10 +1,10 @@
 // Stores batches of events, for append, appendMany and producers alike.
 import { AbortError, amend, asDunlinError, type DunlinError, hasStatus } from "../core/errors.js";
 import { Scope } from "../core/scope.js";
-import { type Cluster, ndjson, type Request } from "../net/cluster.js";
+import { type Cluster, ndjson, type Patience, type Request } from "../net/cluster.js";
 import type { Response } from "../net/exchange.js";
 import { linesOf } from "../net/lines.js";
-import { isRateLimit, isRejection, isRetryable } from "../net/retry.js";
+import { blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "../net/retry.js";
 import { eventJson } from "./encode.js";
 import type { Pending } from "./pending.js";
 import { readResults } from "./results.js";
@@ -14,7 +14,7 @@ const aloneMax = 16;
 
 export interface SendOptions {
   w: string | undefined;
-  persist?: Request["persist"];
+  patience?: Patience;
 }
 
 /** What the requests for one batch share. */
@@ -100,7 +100,8 @@ export class Sender {
         }
       });
     } catch (error) {
-      if (!isRejection(error) || concernsAllEvents(error)) {
+      const isOutage = request.outlastsGateway && isGatewayFault(error);
+      if (isOutage || !blamesRequest(error) || concernsAllEvents(error)) {
         open.forEach((pending) => pending.settle(asDunlinError(error)));
       }
     }
@@ -122,7 +123,7 @@ export class Sender {
       pending.attemptFailed(error);
       if (isRetryable(error)) {
         retries.set(pending, error);
-      } else if (!isRejection(error)) {
+      } else if (!blamesRequest(error)) {
         pending.settle(error);
       }
     }
@@ -151,7 +152,7 @@ export class Sender {
     const read = (response: Response) => checkAcknowledged(response, event.id);
     try {
       await this.cluster.send(delivery.scope, request, read).catch(async (error: unknown) => {
-        if (!hasStatus(error, 403) || !request.stamped || this.cluster.config.authorization === undefined) {
+        if (!hasStatus(error, 403) || isForeign(error) || !request.stamped || this.cluster.config.authorization === undefined) {
           throw error;
         }
         await this.cluster.send(delivery.scope, { ...request, stamped: false, timestamp: undefined }, read);
@@ -163,9 +164,9 @@ export class Sender {
     }
   }
 
-  #request({ timestamp, persist }: Delivery) {
+  #request({ timestamp, patience }: Delivery) {
     const stamped = !this.#appendOnly;
-    return { method: "POST", isWrite: true, stamped, timestamp: stamped ? timestamp : undefined, persist };
+    return { method: "POST", isWrite: true, stamped, timestamp: stamped ? timestamp : undefined, ...patience };
   }
 }
 
