@@ -166,3 +166,18 @@ def test_an_event_after_the_last_flush_is_stored(node):
     program = "producer = db.producer()\nproducer.send('s', 1)"
     finish(start(node, program, first="import atexit; atexit.register(lambda: producer.send('s', 2))"))
     assert stored(node) == [1, 2]
+
+
+def test_an_exit_and_a_fork_under_gevent(node):
+    program = """
+producer = db.producer()
+producer.send("s", "parent")
+child = os.fork()
+if child == 0:
+    producer.send("s", "child")
+else:
+    os.waitpid(child, 0)
+    producer.send("s", "last")
+"""
+    finish(start(node, program, first="import gevent.monkey; gevent.monkey.patch_all()"))
+    assert sorted(stored(node)) == ["child", "last", "parent"]

@@ -88,10 +88,13 @@ def _outboxes() -> list[Outbox]:
 
 def _can_send(outbox: Outbox) -> bool:
     """Returns whether the outbox's event loop runs while this thread waits."""
+    background = _background.current()
+    if background.runs(outbox.loop):  # under gevent, this is the running loop of every thread
+        return not background.is_current_thread()
     with contextlib.suppress(RuntimeError):
         if asyncio.get_running_loop() is outbox.loop:
             return False
-    return outbox.loop.is_running() or _background.current().runs(outbox.loop)
+    return outbox.loop.is_running()
 
 
 def _wait(seconds: float) -> None:
