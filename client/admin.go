@@ -33,10 +33,11 @@ func NewAdmin(base string, login Login, key string) (*Admin, error) {
 	if err := nodehttp.Login(login).Check(u); err != nil && key == "" {
 		return nil, fmt.Errorf("client: %w", err)
 	}
-	t, err := login.Transport()
+	trust, err := nodehttp.Login(login).Trust()
 	if err != nil {
 		return nil, err
 	}
+	t := trust.Pool("")
 	return &Admin{base: strings.TrimSuffix(base, "/"), login: login, key: key, http: &http.Client{Transport: t, Timeout: 20 * time.Second}}, nil
 }
 

@@ -37,7 +37,8 @@ type Config struct {
 	// PauseMin and PauseMax bound the pauses between rounds of attempts, which
 	// double; a node's Retry-After may ask for longer ones.
 	PauseMin, PauseMax time.Duration
-	// HTTP sends the requests; nil is a client of Login.Transport.
+	// HTTP sends the requests; nil is a client that also fails over between the addresses of a name,
+	// and follows Login.CASource.
 	HTTP *http.Client
 	// Rand seeds ids and spreads retries. It is used by New alone; nil is a random seed.
 	Rand *rand.Rand
@@ -146,7 +147,7 @@ func New(cfg Config) (*Client, error) {
 		return nil, err
 	}
 	if cfg.HTTP == nil {
-		t, err := cfg.Login.Transport()
+		t, err := nodehttp.Login(cfg.Login).Transport()
 		if err != nil {
 			return nil, err
 		}

@@ -118,6 +118,17 @@ func (c *clock) forget(nodes []*node) {
 	}
 }
 
+// at returns what a node's clock showed at a moment of this process; false: the node has not told.
+func (c *clock) at(n *node, moment time.Time) (time.Time, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return time.UnixMicro(n.told.value).Add(moment.Sub(n.told.heard)), n.told.value != 0
+}
+
+func clockRequest(first *node) *request {
+	return &request{method: http.MethodHead, path: "/v1/openapi.yaml", clock: true, first: first}
+}
+
 // ask asks a node for the time. It counts from when the answer is there, however long the
 // node took: a clock that is ahead hides what others write later. One that came late may
 // have waited for this process, and be old.
@@ -142,7 +153,7 @@ func (c *Client) timestamp(ctx context.Context, preferred *node) (string, *node,
 	if preferred == nil {
 		preferred = c.pick()
 	}
-	question := &request{method: http.MethodHead, path: "/v1/openapi.yaml", clock: true, first: preferred}
+	question := clockRequest(preferred)
 	for {
 		n := question.first
 		if ts, ok := c.clock.stamp(n, time.Now()); ok {

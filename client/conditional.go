@@ -186,7 +186,7 @@ func lacksConditions(err error) bool {
 // mayHaveApplied reports whether an attempt that has failed may have written all the same.
 func mayHaveApplied(err error) bool {
 	if p, ok := errors.AsType[*Problem](err); ok {
-		unexplained := p.Type == "" || p.Status == http.StatusInternalServerError // a proxy's, or a bug
+		unexplained := !strings.HasPrefix(p.Type, problemPrefix) || p.Status == http.StatusInternalServerError // a proxy's, or a bug
 		return p.MayHaveApplied || unexplained && p.Status >= http.StatusInternalServerError
 	}
 	op, ok := errors.AsType[*net.OpError](err)

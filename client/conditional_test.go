@@ -16,18 +16,24 @@ import (
 
 // attemptOutcomes are what may become of a write's attempt. sdk/vectors/errors.json uses these names.
 var attemptOutcomes = map[string]func() (*http.Response, error){
-	"ok":          func() (*http.Response, error) { return reply(200, "{}", `ETag: "v2"`), nil },
-	"refused":     func() (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: errors.New("refused")} },
-	"lost":        func() (*http.Response, error) { return nil, io.ErrUnexpectedEOF },
-	"proxy":       func() (*http.Response, error) { return reply(502, "bad gateway"), nil },
-	"unavailable": func() (*http.Response, error) { return reply(503, `{"type":"unavailable"}`, problemJSON), nil },
-	"invalid":     func() (*http.Response, error) { return reply(400, `{"type":"bad-input"}`, problemJSON), nil },
-	"condition":   func() (*http.Response, error) { return reply(412, `{"type":"condition-failed"}`, problemJSON), nil },
+	"ok":      func() (*http.Response, error) { return reply(200, `{"id":"1"}`, `ETag: "v2"`), nil },
+	"refused": func() (*http.Response, error) { return nil, &net.OpError{Op: "dial", Err: errors.New("refused")} },
+	"lost":    func() (*http.Response, error) { return nil, io.ErrUnexpectedEOF },
+	"proxy":   func() (*http.Response, error) { return reply(502, "bad gateway"), nil },
+	"unavailable": func() (*http.Response, error) {
+		return reply(503, `{"type":"urn:dunlin:problem:unavailable"}`, problemJSON), nil
+	},
+	"invalid": func() (*http.Response, error) {
+		return reply(400, `{"type":"urn:dunlin:problem:bad-input"}`, problemJSON), nil
+	},
+	"condition": func() (*http.Response, error) {
+		return reply(412, `{"type":"urn:dunlin:problem:condition-failed"}`, problemJSON), nil
+	},
 	"timestamp": func() (*http.Response, error) {
-		return reply(400, `{"type":"bad-input","field":"Dunlin-Timestamp"}`, problemJSON), nil
+		return reply(400, `{"type":"urn:dunlin:problem:bad-input","field":"Dunlin-Timestamp"}`, problemJSON), nil
 	},
 	"timeout": func() (*http.Response, error) {
-		return reply(504, `{"type":"timeout","may_have_applied":true}`, problemJSON), nil
+		return reply(504, `{"type":"urn:dunlin:problem:timeout","may_have_applied":true}`, problemJSON), nil
 	},
 }
 
@@ -126,7 +132,7 @@ func TestSpellingsOfAVersion(t *testing.T) {
 }
 
 func TestAConditionAtAnOldNodeAsksForTheUpgrade(t *testing.T) {
-	const refusal = `{"type":"bad-input","field":"conditional","detail":"conditional is no parameter of this request; known are w"}`
+	const refusal = `{"type":"urn:dunlin:problem:bad-input","field":"conditional","detail":"conditional is no parameter of this request; known are w"}`
 	c := virtual(t, func(*http.Request) (*http.Response, error) { return reply(400, refusal, problemJSON), nil })
 	err := c.DeleteIf(t.Context(), "b", "k", Condition{Match: "*"})
 	if !errors.As(err, new(*Problem)) || !strings.Contains(err.Error(), "upgraded") {

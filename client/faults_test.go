@@ -482,7 +482,7 @@ func TestNamesChangeNoPath(t *testing.T) {
 	var sent []string
 	c := virtual(t, telling(func(r *http.Request) (*http.Response, error) {
 		sent = append(sent, r.URL.EscapedPath()+"?"+r.URL.RawQuery)
-		return reply(200, "{}"), nil
+		return reply(200, `{"accepted":1}`), nil
 	}))
 	const evil = "../../streams/victim&y"
 	_, _ = c.Get(t.Context(), "..", evil, "")

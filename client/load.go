@@ -62,7 +62,7 @@ const (
 // the lines and ends with io.EOF; it is called from one goroutine, and a call may
 // still be in progress when Load returns with an error. When a connection breaks or a node is
 // silent for too long, what was not decided is sent again, to the next node, and
-// so is what a node refused for now.
+// so is what a node refused for now, or a gateway with any status.
 func (c *Client) Load(ctx context.Context, next func() ([]byte, error), o LoadOptions) (LoadResult, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -90,7 +90,7 @@ func (l *loader) run(ctx context.Context) error {
 			return l.sourceError()
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case final(err) && !c.forgetClock(err):
+		case final(err) && !foreign(err) && !c.forgetClock(err):
 			return err
 		}
 		if c.waitsOut(err) {

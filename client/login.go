@@ -2,11 +2,7 @@ package client
 
 import (
 	"cmp"
-	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -14,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/dunlindb/dunlin/internal/input/charset"
 	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
@@ -25,6 +20,9 @@ type Login struct {
 	CA []byte
 	// Insecure lets the password cross the network without TLS.
 	Insecure bool
+	// CASource is the file that CA was read from, if any. After a certificate error, a client reads
+	// that file again, and so follows a rotation. Clear CASource to trust nothing but CA.
+	CASource string
 }
 
 // The variables that LoginFromEnvironment reads, beside DUNLIN_INSECURE. The last one names a file.
@@ -48,21 +46,21 @@ func LoginFromEnvironment() (l Login, err error) {
 		if l.CA, err = os.ReadFile(file); err != nil {
 			return l, fmt.Errorf("client: %s: %w", CAVariable, err)
 		}
+		l.CASource = file
+		if absolute, err := filepath.Abs(file); err == nil { // the program may change its directory
+			l.CASource = absolute
+		}
 	}
 	return l, nil
 }
 
-// Transport makes connections that trust CA, and keeps them.
+// Transport makes connections that trust CA, and keeps them. It does not read CASource.
 func (l *Login) Transport() (*http.Transport, error) {
-	dialer := &net.Dialer{Timeout: dialTimeout}
-	t := &http.Transport{DialContext: dialer.DialContext, MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second}
-	if l.CA != nil {
-		t.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
-		if !t.TLSClientConfig.RootCAs.AppendCertsFromPEM(charset.Decode(l.CA)) {
-			return nil, errors.New(`client: the CA file contains no PEM certificate: use the output of "dunlin ca"`)
-		}
+	trust, err := nodehttp.Login(*l).Trust()
+	if err != nil {
+		return nil, err
 	}
-	return t, nil
+	return trust.FixedPool(), nil
 }
 
 // NeedsTLS reports whether there is a secret that must not go to a host in the clear.

@@ -19,7 +19,6 @@ import (
 )
 
 const (
-	dialTimeout = 2 * time.Second
 	// avoidFor is how long a node that could not be reached is passed over, while
 	// others can be.
 	avoidFor = time.Second
@@ -281,6 +280,9 @@ func (c *Client) once(ctx context.Context, r *request) (*answer, error) {
 	if !succeeded(resp) {
 		return nil, newProblem(resp.StatusCode, resp.Header, body)
 	}
+	if r.foreignSuccess(resp, body) {
+		return nil, errForeignSuccess
+	}
 	n.served.Add(1)
 	return &answer{header: resp.Header, body: body}, nil
 }
@@ -307,10 +309,13 @@ func (c *Client) open(ctx context.Context, n *node, r *request, body io.Reader) 
 	if err != nil {
 		return nil, silence(ctx, err)
 	}
-	if succeeded(resp) {
+	if succeeded(resp) && !isWebPage(resp.Header) {
 		return resp, nil
 	}
 	defer resp.Body.Close()
+	if succeeded(resp) {
+		return nil, errForeignSuccess
+	}
 	refusal, err := io.ReadAll(io.LimitReader(resp.Body, answerLineMax))
 	if err != nil {
 		return nil, fmt.Errorf("client: read the response from %s: %w", n.url, err)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -20,6 +21,7 @@ type TailOptions struct {
 	Type   string // of events; empty: any
 	Part   string // such as 2/8, for one of eight readers that share the work
 	// After is where to begin: Mark.After, any RFC 3339 time, "start", or "now" (and empty).
+	// "now" is when the iteration begins, by the cluster's clock, even if the first node fails.
 	// "settled" begins with a mark, after which a read or a query finds every event that the tail leaves out.
 	After string
 	Level string
@@ -77,7 +79,7 @@ type Standing struct {
 // again. A caller that stores Mark.After once it has handled the events before it misses none.
 //
 // Nodes that cannot be reached at the beginning end it too, after Config.Attempts. Later it tries
-// until one can.
+// until one can, whatever a gateway responds meanwhile.
 func (c *Client) Tail(ctx context.Context, o TailOptions) iter.Seq2[Tailed, error] {
 	return func(yield func(Tailed, error) bool) {
 		t := tail{c: c, o: o, yield: yield}
@@ -92,11 +94,19 @@ type tail struct {
 	c     *Client
 	o     TailOptions
 	yield func(Tailed, error) bool
-	known bool // a node has answered once
+	known bool // a node has accepted the tail once
 	news  bool // something came since the last pause
+
+	began time.Time // of the first attempt; only its monotonic reading is used
 }
 
-var errEnough = errors.New("client: the caller wants no more events")
+var (
+	errEnough      = errors.New("client: the caller wants no more events")
+	errNoWatermark = errors.New("client: the response ended before its first watermark: check the address")
+)
+
+// nowMargin allows for the skew between nodes' clocks, as a node's own "now" does.
+const nowMargin = time.Second
 
 func (t *tail) run(ctx context.Context) error {
 	rounds := 0
@@ -107,8 +117,11 @@ func (t *tail) run(ctx context.Context) error {
 			return nil
 		case ctx.Err() != nil:
 			return ctx.Err()
-		case final(err) && !t.c.forgetClock(err), failures == t.c.cfg.Attempts && !t.known:
+		case t.known && foreign(err): // a gateway has lost its route for now
+		case final(err) && !t.c.forgetClock(err):
 			return err
+		case failures == t.c.cfg.Attempts && !t.known:
+			return cmp.Or(err, errNoWatermark)
 		}
 		if t.news {
 			rounds, t.news = 0, false
@@ -126,11 +139,14 @@ func (t *tail) run(ctx context.Context) error {
 
 // once follows events at one node. Without an error that has ended the answer, since it stops.
 func (t *tail) once(ctx context.Context) error {
+	n := t.c.pick()
+	if err := t.pinNow(ctx, n); err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	silent := time.AfterFunc(t.c.cfg.Timeout, func() { cancel(errSilent) })
 	defer silent.Stop()
-	n := t.c.pick()
 	defer func() {
 		if errors.Is(context.Cause(ctx), errSilent) {
 			n.shun()
@@ -141,7 +157,7 @@ func (t *tail) once(ctx context.Context) error {
 		return err
 	}
 	defer resp.Body.Close()
-	t.known = true
+	t.known = t.known || readClock(resp.Header) != 0
 	lines := bufio.NewReaderSize(resp.Body, 64<<10)
 	for {
 		silent.Reset(t.c.cfg.Stall) // marks come every few seconds
@@ -157,6 +173,24 @@ func (t *tail) once(ctx context.Context) error {
 			return err
 		}
 	}
+}
+
+// pinNow replaces "now" in a retry by the cluster's time of the first attempt. A second "now" would
+// skip the events in between.
+func (t *tail) pinNow(ctx context.Context, n *node) error {
+	if t.began.IsZero() {
+		t.began = time.Now()
+		return nil
+	}
+	for t.o.After == "" || t.o.After == "now" {
+		if _, err := t.c.once(ctx, clockRequest(n)); err != nil {
+			return err
+		}
+		if began, ok := t.c.clock.at(n, t.began); ok { // another call may have reset the clock
+			t.o.After = FormatTime(began.Add(-nowMargin).Truncate(time.Microsecond))
+		}
+	}
+	return nil
 }
 
 func (t *tail) request() *request {
@@ -188,6 +222,10 @@ func (t *tail) line(text []byte) error {
 	if err := json.Unmarshal(text, &x); err != nil {
 		return fmt.Errorf("client: read an event: %w", err)
 	}
+	if x.Event.ID == "" && x.Mark.After == "" { // as a watermark, it would reset the cursor to "now"
+		return errForeignSuccess
+	}
+	t.known = true
 	t.news = true
 	out := Tailed{Event: x.Event, Line: x.Line, Error: x.Match.Error}
 	if x.Event.ID == "" {

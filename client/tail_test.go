@@ -48,7 +48,7 @@ func TestTailGoesOnElsewhere(t *testing.T) {
 			case 5:
 				return hanging(r, event(2)+`{"after":"C"}`+"\n"), nil
 			}
-			return reply(400, `{"title":"bad","detail":"that is all"}`, problemJSON), nil
+			return reply(400, `{"type":"urn:dunlin:problem:bad-input","detail":"that is all"}`, problemJSON), nil
 		})
 		var came []string
 		var last error
@@ -98,4 +98,30 @@ func TestTailEnds(t *testing.T) {
 			t.Errorf("%d attempts, %v", attempts, last)
 		}
 	})
+}
+
+func TestTailFromNowKeepsItsStartThroughAFailover(t *testing.T) {
+	for _, after := range []string{"", "now"} {
+		synctest.Test(t, func(t *testing.T) {
+			clusterTime := func() time.Time { return time.Now().Add(-time.Hour) }
+			start := FormatTime(clusterTime().Add(-time.Second))
+			var asked []string
+			c := virtual(t, func(r *http.Request) (*http.Response, error) {
+				if r.Method == http.MethodHead {
+					time.Sleep(time.Until(time.Now().Truncate(time.Millisecond).Add(time.Millisecond))) // the header has no nanoseconds
+					return reply(200, "", fmt.Sprint("Dunlin-Clock: ", clusterTime().UnixMicro())), nil
+				}
+				if asked = append(asked, r.URL.Query().Get("after")); len(asked) < 3 {
+					return hanging(r, ""), nil
+				}
+				return reply(200, `{"after":"A"}`+"\n"), nil
+			})
+			for range c.Tail(t.Context(), TailOptions{After: after}) {
+				break
+			}
+			if want := []string{after, start, start}; !slices.Equal(asked, want) {
+				t.Errorf("asked after %q, want %q", asked, want)
+			}
+		})
+	}
 }

@@ -45,7 +45,7 @@ func TestTimeFlagsOfAppendActOrSayThatTheyDoNot(t *testing.T) {
 }
 
 func TestTimeFlagsWithoutATimeSaySo(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) }))
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { refuseAsNode(w) }))
 	defer node.Close()
 	for line, warns := range map[string]bool{
 		"event read s --tz Europe/Berlin":                    true,

@@ -46,12 +46,20 @@ func TestWhereToGoOn(t *testing.T) {
 	}
 }
 
+// refuseAsNode sends a node's own refusal. Tails and loads retry a bare status, as a gateway's.
+func refuseAsNode(w http.ResponseWriter) {
+	w.Header().Set("Content-Type", "application/problem+json")
+	w.Header().Set("Dunlin-Clock", "1773471910000000")
+	w.WriteHeader(http.StatusBadRequest)
+	fmt.Fprint(w, `{"type":"urn:dunlin:problem:bad-input"}`)
+}
+
 // tailOnce runs a tail against a node that sends some lines, and then refuses to go on.
 func tailOnce(t *testing.T, lines string, args ...string) (out, after string) {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if after != "" {
-			w.WriteHeader(http.StatusBadRequest)
+			refuseAsNode(w)
 			return
 		}
 		after = r.FormValue("after")

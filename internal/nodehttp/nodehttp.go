@@ -1,5 +1,6 @@
-// Package nodehttp has the rules for one HTTP request to one node: how it logs in, how large its
-// response may be, and how a refusal is read. Package client and the backup commands use it.
+// Package nodehttp has the rules for one HTTP request to one node: which address and CAs it uses, how
+// it logs in, how large its response may be, and how a refusal is read. Package client and the
+// commands use it.
 //
 // The caller chooses the node and decides on retries. The package starts no goroutine.
 package nodehttp
@@ -21,6 +22,7 @@ type Login struct {
 	User, Password string
 	CA             []byte
 	Insecure       bool
+	CASource       string
 }
 
 // NeedsTLS reports whether there is a password that must not go to a host in the clear.

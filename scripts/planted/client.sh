@@ -24,3 +24,11 @@ plant 'client: a node that hangs is not avoided after a batch' \
 plant 'client: a refused retry says that the write was not applied' \
   --test ./client TestARefusedRetryKeepsTheDoubt \
   --edit client/request.go 's/ok \&\& r.inDoubt {/ok \&\& false {/'
+
+plant 'client: a retry returns to the hung address of a name' \
+  --test ./client TestTheNextAttemptGoesToAnotherAddress \
+  --edit internal/nodehttp/transport.go '/n.addresses.fail(address)/d'
+
+plant 'client: a CA file that verifies nothing replaces the old CAs' \
+  --test ./client TestClientsFollowTheirCAFile \
+  --edit internal/nodehttp/trust.go 's/if err == nil {/if true {/'

@@ -2,7 +2,6 @@ package shell
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net"
@@ -13,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cql/driver"
 	"github.com/dunlindb/dunlin/cql/wire"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 const (
@@ -52,13 +52,14 @@ func (n *Nodes) Dial(ctx context.Context) (conn *driver.Conn, failures error) {
 func (n *Nodes) dial(ctx context.Context, host, port string) (*driver.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
-	trust, err := n.Login.Transport()
+	trust, err := nodehttp.Login(n.Login).Trust()
 	if err != nil {
 		return nil, err
 	}
-	dial := trust.DialContext
+	pool := trust.Pool(host)
+	dial := pool.DialContext
 	if n.TLS || n.Login.CA != nil || n.Login.NeedsTLS(host) {
-		dial = (&tls.Dialer{Config: trust.TLSClientConfig}).DialContext
+		dial = pool.DialTLSContext
 	}
 	conn, err := dial(ctx, "tcp", net.JoinHostPort(host, port))
 	if err != nil {

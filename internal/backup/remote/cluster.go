@@ -67,11 +67,11 @@ type Cluster struct {
 // Connect checks that one of the nodes accepts this client. Close must follow if it succeeds.
 func Connect(ctx context.Context, cfg Config) (*Cluster, error) {
 	if cfg.Transport == nil {
-		transport, err := cfg.Login.Transport()
+		trust, err := nodehttp.Login(cfg.Login).Trust()
 		if err != nil {
 			return nil, err
 		}
-		cfg.Transport = transport
+		cfg.Transport = trust.Pool("")
 	}
 	c := &Cluster{cfg: cfg, http: &http.Client{Transport: cfg.Transport, Timeout: requestTimeout}}
 	var failures []error
