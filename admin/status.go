@@ -43,6 +43,8 @@ type Status struct {
 	Tables     []Table    `json:"tables"`
 	// LastBackup is the last backup of the whole cluster, if one was recorded.
 	LastBackup *client.LastBackup `json:"last_backup,omitempty"`
+	// NextCA is when a new CA takes over, if a rotation is pending.
+	NextCA *time.Time `json:"next_ca,omitempty"`
 }
 
 // Keyspace says where the replicas of a keyspace are now. Replicas that are still being copied do not count.

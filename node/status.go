@@ -35,6 +35,9 @@ func (n *Node) Status() (admin.Status, error) {
 	addHistory(&s, doc)
 	s.ReplicationChanges = doc.ReplicationChanges(n.alive)
 	s.CatalogVersion, s.Protected = v.Version.Number, doc.Protected()
+	if all := doc.Authorities.At(n.wall.Now()); len(all) > 1 {
+		s.NextCA = new(all[1].From)
+	}
 	s.FeatureLevel = int(v.Features)
 	s.SupportedFeatureLevel = int(schema.NewestFeatureLevel())
 	for _, few := range doc.Shortages(false) {

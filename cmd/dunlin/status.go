@@ -89,6 +89,9 @@ func printStatus(out io.Writer, s admin.Status) error {
 	if b := s.LastBackup; b != nil {
 		fmt.Fprintf(out, "last backup: %s, to %s\n", text.Time(&b.Finished), text.Plain(b.Destination))
 	}
+	if s.NextCA != nil {
+		fmt.Fprintf(out, "CA rotation pending: the new CA takes over at %s. Give clients the output of \"dunlin ca\" before then\n", text.Time(s.NextCA))
+	}
 	if s.FeatureLevel < s.SupportedFeatureLevel {
 		fmt.Fprintf(out, "upgrade in progress: feature level %d of %d. It rises when all members run the new release and are up\n",
 			s.FeatureLevel, s.SupportedFeatureLevel)
