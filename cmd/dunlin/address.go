@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net"
@@ -10,12 +11,14 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/portprobe"
 	"github.com/dunlindb/dunlin/internal/input/literal"
 )
 
@@ -35,7 +38,22 @@ func (n *nodeFlag) given(flag string) bool { return n.flags != nil && n.flags.Ch
 
 // addresses returns the nodes with the port of one service, named by its default. It returns nil
 // if neither the flag nor the variable is set.
-func (n *nodeFlag) addresses(service int, login client.Login) (all []address, err error) {
+func (n *nodeFlag) addresses(service int, login client.Login) ([]address, error) {
+	all, err := n.parse(service, login)
+	var probes sync.WaitGroup
+	for i, a := range all {
+		probes.Go(func() {
+			if a.move != nil && portprobe.Probe(context.Background(), a.hostPort, a.move.If) == portprobe.Confirmed {
+				all[i] = address{hostPort: a.move.To, tls: a.tls}
+			}
+		})
+	}
+	probes.Wait()
+	return all, err
+}
+
+// parse is addresses without the probes.
+func (n *nodeFlag) parse(service int, login client.Login) (all []address, err error) {
 	source, list := "--node", n.value
 	if !n.given("node") {
 		source, list = client.NodeVariable, os.Getenv(client.NodeVariable)
@@ -62,11 +80,7 @@ func (n *nodeFlag) addresses(service int, login client.Login) (all []address, er
 func (n *nodeFlag) urls(service int, login client.Login) (urls []string, err error) {
 	all, err := n.addresses(service, login)
 	for _, a := range all {
-		scheme := "http://"
-		if a.tls {
-			scheme = "https://"
-		}
-		urls = append(urls, scheme+a.hostPort)
+		urls = append(urls, a.url())
 	}
 	return urls, err
 }
@@ -75,6 +89,14 @@ func (n *nodeFlag) urls(service int, login client.Login) (urls []string, err err
 type address struct {
 	hostPort string
 	tls      bool
+	move     *portprobe.Move // nil: the port needs no probe
+}
+
+func (a address) url() string {
+	if a.tls {
+		return "https://" + a.hostPort
+	}
+	return "http://" + a.hostPort
 }
 
 func parseAddress(text string, service int, login client.Login) (address, error) {
@@ -99,22 +121,34 @@ func parseAddress(text string, service int, login client.Login) (address, error)
 		if err != nil || given == 0 {
 			return address{}, fmt.Errorf("%q has an invalid port", text)
 		}
-		port = portFor(service, int(given))
+		port = int(given)
 	}
-	return address{
-		hostPort: net.JoinHostPort(u.Hostname(), strconv.Itoa(port)),
-		tls:      u.Scheme == "https" || u.Scheme == "" && (len(login.CA) > 0 || login.NeedsTLS(u.Hostname())),
-	}, nil
+	a := addressFor(service, u.Hostname(), port)
+	a.tls = u.Scheme == "https" || u.Scheme == "" && (len(login.CA) > 0 || login.NeedsTLS(u.Hostname()))
+	return a, nil
 }
 
-// portFor finds a service's port from any default port of the same node. Where the nodes of
+// probedPorts are the default ports that lead to a node's other ports only after a probe. Users
+// also pick these numbers to forward a second cluster, when the first has 7480.
+var probedPorts = map[int]portprobe.Listener{
+	defaultInternodePort: portprobe.Internode,
+	defaultGossipPort:    portprobe.Gossip,
+	defaultAdminPort:     portprobe.Admin,
+	defaultCQLPort:       portprobe.CQL,
+}
+
+// addressFor finds a service's port from any default port of the same node. Where the nodes of
 // "dunlin dev" share an address, all ports of a node have the same offset. Any other port is used
 // as it is: a guess could reach another cluster on that host.
-func portFor(service, given int) int {
-	for _, base := range []int{defaultHTTPPort, defaultInternodePort, defaultGossipPort, defaultAdminPort, defaultCQLPort} {
-		if offset := given - base; dev.IsPortOffset(offset) {
-			return service + offset
+func addressFor(service int, host string, given int) address {
+	at := func(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+	if offset := given - defaultHTTPPort; dev.IsPortOffset(offset) {
+		return address{hostPort: at(service + offset)}
+	}
+	for base, listener := range probedPorts {
+		if offset := given - base; base != service && dev.IsPortOffset(offset) {
+			return address{hostPort: at(given), move: &portprobe.Move{If: listener, To: at(service + offset)}}
 		}
 	}
-	return given
+	return address{hostPort: at(given)}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,6 +19,8 @@ import (
 	"golang.org/x/term"
 
 	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/portprobe"
+	"github.com/dunlindb/dunlin/internal/nodehttp"
 )
 
 // httpFlag is --node and --http: which nodes a command talks to.
@@ -31,8 +34,11 @@ func (h *httpFlag) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&h.nodes, "http", "", "exact `URLS` of the HTTP API, with commas; overrides --node")
 }
 
+// exact reports whether --http overrides --node.
+func (h *httpFlag) exact() bool { return h.nodes != "" || h.node.given("http") }
+
 func (h *httpFlag) urls(login client.Login) ([]string, error) {
-	if h.nodes != "" || h.node.given("http") {
+	if h.exact() {
 		return strings.Split(h.nodes, ","), nil
 	}
 	urls, err := h.node.urls(defaultHTTPPort, login)
@@ -42,13 +48,40 @@ func (h *httpFlag) urls(login client.Login) ([]string, error) {
 	return urls, err
 }
 
+// unprobed is urls for a client that probes each port when it first uses it.
+func (h *httpFlag) unprobed(login client.Login) (urls []string, moves map[string]portprobe.Move, err error) {
+	if h.exact() {
+		return strings.Split(h.nodes, ","), nil, nil
+	}
+	all, err := h.node.parse(defaultHTTPPort, login)
+	if all == nil {
+		return client.DefaultConfig().Nodes, nil, err
+	}
+	moves = map[string]portprobe.Move{}
+	for _, a := range all {
+		urls = append(urls, a.url())
+		if a.move != nil {
+			moves[a.hostPort] = *a.move
+		}
+	}
+	return urls, moves, nil
+}
+
 func (h *httpFlag) client() (c *client.Client, err error) {
 	var cfg client.Config
 	if cfg.Login, err = loginFromEnvironment(); err != nil {
 		return nil, err
 	}
-	if cfg.Nodes, err = h.urls(cfg.Login); err != nil {
+	ports := &portprobe.Transport{}
+	if cfg.Nodes, ports.Moves, err = h.unprobed(cfg.Login); err != nil {
 		return nil, err
+	}
+	if len(ports.Moves) > 0 {
+		if ports.Next, err = nodehttp.Login(cfg.Login).Transport(); err != nil {
+			return nil, err
+		}
+		cfg.HTTP = &http.Client{Transport: ports}
+		cfg.Batching = client.BatchingOn
 	}
 	cfg.OnRateLimit = sync.OnceFunc(func() {
 		warnOfRetry(`waiting for this user's write rate limit, which an administrator sets with "dunlin user limit"`)

@@ -116,8 +116,9 @@ reads and writes tuned per request, and last write wins, over a Pebble LSM store
 Commands that talk to a node find it by --node or DUNLIN_NODE: a host, HOST:PORT or
 a URL, or several with commas. Each command picks the port that it needs: HTTP 7480,
 admin 7483 or CQL 9042. You may give any of these, also with the offset of a node of
-"dunlin dev" (7490, 7500, …). Any other port is used as it is: for a node with custom
-ports, use --http, --admin and --host.
+"dunlin dev" (7490, 7500, …). The admin or CQL port leads to the others only if it
+responds as that port. Any other port is used as it is: for a node with custom or
+forwarded ports, use --http, --admin and --host.
 
 With authentication on, set DUNLIN_USER, DUNLIN_PASSWORD, and DUNLIN_CA to a file
 with the output of "dunlin ca". An address without a scheme then uses TLS.
