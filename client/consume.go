@@ -231,6 +231,9 @@ func (w *worker) sync(ctx context.Context, body groupsync.Request) (response gro
 		return context.WithTimeout(ctx, w.syncTimeout)
 	}
 	response, err = parsed[groupsync.Response](w.c.doGroup(ctx, r, w.group, body))
+	if err == nil && response.ValidSeconds <= 0 {
+		err = errForeignSuccess
+	}
 	return response, sent, err
 }
 

@@ -155,7 +155,7 @@ func (c *Client) DropGroup(ctx context.Context, name string) (Group, error) {
 		return Group{}, readErr
 	}
 	last, err := parsed[Group](c.doGroup(ctx, &request{method: http.MethodDelete}, name, nil))
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotFound && readErr == nil {
+	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusNotFound && !foreign(err) && readErr == nil {
 		return before, nil
 	}
 	return last, err

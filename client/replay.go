@@ -165,8 +165,9 @@ func (r *Replay) parkAgain(ctx context.Context, picked *DeadLetter, letter whole
 	letter.Attempts++
 	letter.Error = cutError(failure)
 	next := groupsync.Letter{Key: picked.key(r.group), Time: r.c.cfg.Now().UTC().Truncate(time.Microsecond)}
-	if letterID(next, 0) == picked.ID { // the clock stands still
-		next.Time = next.Time.Add(time.Microsecond)
+	old, err := event.ParseID(picked.ID)
+	if err == nil && !next.Time.After(old.Time()) { // this clock is behind the worker's
+		next.Time = old.Time().Add(time.Microsecond)
 	}
 	if err := r.c.appendDeadLetter(ctx, r.options.DeadLetter, next, letter.deadLetter, letter.Event); err != nil {
 		return err
