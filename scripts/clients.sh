@@ -83,7 +83,7 @@ usage() {
 }
 
 (($# > 0)) || usage
-.ci/need python npm git
+.ci/need python npm git openssl
 if [[ $1 == install ]]; then
   (($# == 3)) || usage
   install "$2" "$3"

@@ -7,7 +7,7 @@ plant 'python: each attempt gives an event a new id' \
 
 plant 'python: a cursor is committed before the handler has run' \
   --clients group \
-  --edit sdk/python/src/dunlindb/_consume/part.py 's/^        if piece.events and not await self._deliver(/        self._after = piece.after or self._after\n&/'
+  --edit sdk/python/src/dunlindb/_consume/part.py 's/^        if piece.events and not await self._deliver(/        self.progress.after = piece.after or self.progress.after\n&/'
 
 plant 'python: a refused retry says that the append was not applied' \
   --clients quorum \
