@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";
+import { setTimeout } from "node:timers/promises";
 import { letterId, letterKey } from "../dist/consume/letters.js";
 import { Lease } from "../dist/consume/lease.js";
 import { Scope } from "../dist/core/scope.js";
@@ -116,6 +117,12 @@ test("a handler that returns early at its batch timeout skips no event", async (
   const group = await start(t, handler, { batchTimeout: 5 });
   await group.finish();
   assert.deepEqual(handled, range(8));
+});
+
+test("a handler that never takes its signal may succeed after its batch timeout", async (t) => {
+  const group = await start(t, () => setTimeout(20), { count: 1, batchTimeout: 1, attempts: 1, deadLetter: "dead" });
+  await group.finish();
+  assert.deepEqual(group.letters, []);
 });
 
 test("after a seek, the new reader waits for the aborted handler", async (t) => {

@@ -10,6 +10,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 import tls from "node:tls";
+import { Scope } from "../dist/core/scope.js";
+import { Exchange } from "../dist/net/exchange.js";
+import { Host } from "../dist/net/host.js";
 import { readCa, Trust } from "../dist/net/trust.js";
 import { client, cluster, failure, range } from "./mock.js";
 
@@ -55,6 +58,14 @@ test("each address of a name is a node, and requests keep the name", async (t) =
   await failure(client(t, { nodes: "db.test", ca: identity.cert, attempts: 3 }).get("b", "k"));
   assert.deepEqual(nodes.map(({ calls }) => calls.length), [1, 1, 1]);
   assert.deepEqual(names, hosts.map(() => ["db.test:7480", "db.test"]));
+});
+
+test("a trusted certificate for another name is refused", async (t) => {
+  const host = newHost();
+  const identity = certificate(t, "/CN=other.test");
+  await cluster(t, acknowledge, { host, port: 7480, tls: identity });
+  resolveTo(t, [host]);
+  await assert.rejects(client(t, { nodes: "db.test", ca: identity.cert, attempts: 1 }).append("s", 1), /does not match/);
 });
 
 test("an address that refuses connections costs no attempt", async (t) => {
@@ -113,6 +124,15 @@ test("a refusal, silence, a foreign certificate and a misplaced listener prove n
   await clients[2].append("s", 1);
 });
 
+test("a call survives the admin port's refusal after a probe without a result", async (t) => {
+  const host = newHost();
+  await cluster(t, acknowledge, { host, port: 7480 });
+  const page = "HTTP/1.0 404 Not Found\r\n\r\nThis is the admin port of a Dunlin node";
+  const firstResponses = [""];
+  await listen(t, responder(() => firstResponses.pop() ?? page), host, 7483);
+  await client(t, { nodes: `${host}:7483` }).get("b", "k");
+});
+
 test("a certificate error has the CA's file read again", async (t) => {
   const [old, rotated] = range(2).map(() => certificate(t));
   const host = newHost();
@@ -122,6 +142,19 @@ test("a certificate error has the CA's file read again", async (t) => {
   await assert.rejects(db.append("s", 1), /certificate/);
   writeFileSync(old.file, rotated.cert);
   await db.append("s", 1);
+});
+
+test("a request that waits for a pooled connection gets the new CA too", async (t) => {
+  const [old, rotated] = range(2).map(() => certificate(t));
+  const host = newHost();
+  await cluster(t, (call) => call.json({}), { host, port: 7480, tls: rotated });
+  resolveTo(t, [host]);
+  const [node] = new Host(new URL("https://db.test:7480"), new Trust(readCa(old.file)), () => {}).nodes;
+  t.after(() => node.host.close());
+  node.pooled.maxSockets = 1;
+  writeFileSync(old.file, rotated.cert);
+  const [first, queued] = range(2).map(() => new Exchange(node, node.pooled, { method: "GET", target: "/" }, new Scope()).readAll());
+  await Promise.all([assert.rejects(first, /certificate/), queued]);
 });
 
 test("an empty or half-written file keeps the old CA", (t) => {

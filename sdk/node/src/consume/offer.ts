@@ -138,12 +138,25 @@ export class Offers {
     }
     const controller = new AbortController();
     const stopListening = scope.onEnd(() => controller.abort(scope.reason));
+    let hasSignal = false;
+    const batch = {
+      part,
+      token: BigInt(token),
+      attempt: 1 + (stall?.attempts ?? 0),
+      get signal() {
+        hasSignal = true;
+        return controller.signal;
+      },
+    };
     this.#running = attempt;
     try {
       // Each attempt gets new objects, so that retries and dead letters do not see what a handler has changed.
       const events = attempt.events.map((line) => new StoredEvent(line, this.shared.cluster.config));
-      await handler(events, { part, token: BigInt(token), attempt: 1 + (stall?.attempts ?? 0), signal: controller.signal });
-      controller.signal.throwIfAborted(); // the handler may have left its loop at the signal
+      await handler(events, batch);
+      // A handler that has the signal may have left its loop. Any other has done all its work, however late.
+      if (hasSignal || this.lease.owned.ended) {
+        controller.signal.throwIfAborted();
+      }
       return undefined;
     } catch (error) {
       return { error: error ?? new Error("the handler has failed without a reason"), timedOut: scope.reason === batchTimedOut };

@@ -16,7 +16,7 @@ export interface BatchInfo {
 
 /**
  * Handles events of one part, in the tail's order. If it throws or rejects, the events come again.
- * They also come again if it returns after its signal was aborted. `RetryLater` and `Park` say what a failure means.
+ * They also come again if it takes its signal, and returns after an abort. `RetryLater` and `Park` say what a failure means.
  */
 export type Handler<T = unknown> = (events: StoredEvent<T>[], batch: BatchInfo) => unknown;
 
@@ -27,7 +27,8 @@ export interface ConsumeOptions {
   batchSize?: number | undefined;
   /**
    * Aborts the signal of a handler that takes longer. The batch has then failed, even if the handler returns, and the
-   * part's batches are halved until they are quick again. The part waits for a handler that ignores its signal.
+   * part's batches are halved until they are quick again. The part waits for the handler, and a handler that never
+   * takes `signal` from its second argument can still succeed.
    */
   batchTimeout?: Duration | undefined;
   /**

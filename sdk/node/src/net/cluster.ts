@@ -9,7 +9,7 @@ import { addressOf, type Config } from "./config.js";
 import { Exchange, refusal, type Response } from "./exchange.js";
 import { Host, type Node } from "./host.js";
 import { LineSplitter } from "./lines.js";
-import { Attempts, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
+import { Attempts, blamesRequest, isForeign, isGatewayFault, isRateLimit, isRetryable } from "./retry.js";
 import { Rotation } from "./rotation.js";
 import { Trust } from "./trust.js";
 
@@ -169,6 +169,7 @@ export class Cluster {
         if (request.stamped && request.timestamp === undefined) {
           node = await this.#stamp(scope, node, request);
         }
+        const { isPortDoubtful } = node.host;
         try {
           return await attempt(node);
         } catch (thrown) {
@@ -183,7 +184,8 @@ export class Cluster {
             round.clear();
           }
           const allowed = request.mayRetry?.(error) !== false && (request.persist?.(error) !== false || !triedAll);
-          const curable = this.forgetRefusedClock(error) || isRetryable(error) || (request.outlastsGateway && isGatewayFault(error));
+          const retriesForeign = request.outlastsGateway || (isPortDoubtful && blamesRequest(error));
+          const curable = this.forgetRefusedClock(error) || isRetryable(error) || (retriesForeign && isGatewayFault(error));
           const pauseMs = allowed && curable ? attempts.failed(error) : undefined;
           if (pauseMs === undefined) {
             throw error;

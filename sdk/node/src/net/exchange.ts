@@ -62,7 +62,7 @@ export class Exchange {
   ) {
     const { url } = peer;
     const { method, target: path, headers } = message;
-    const options = { agent, method, path, headers, maxHeaderSize: 1 << 20, secureContext: peer.trust?.context };
+    const options = { agent, method, path, headers, maxHeaderSize: 1 << 20 };
     this.#request = (url.protocol === "https:" ? https : http).request(url, options);
     this.#scope = new Scope(scope);
     this.head = new Promise((resolve, reject) => {

@@ -1,12 +1,11 @@
 // One entry of the option `nodes`, and the nodes that the entry stands for: one for each address of its name.
 import dns, { type LookupAddress } from "node:dns";
 import http from "node:http";
-import https from "node:https";
 import { isIP, type LookupFunction } from "node:net";
 import { Condition, Scope } from "../core/scope.js";
 import type { Peer } from "./exchange.js";
 import { basePort, findHttpPort } from "./ports.js";
-import type { Trust } from "./trust.js";
+import { TlsAgent, type Trust } from "./trust.js";
 
 /** Promise.all over thousands of calls must not open thousands of connections. */
 const pooledSocketsMax = 128;
@@ -34,10 +33,13 @@ export class Node implements Peer {
     this.url = host.url;
     this.trust = host.trust;
     this.route = address === undefined ? {} : { lookup: this.#lookup, autoSelectFamily: true };
-    const Agent = this.url.protocol === "https:" ? https.Agent : http.Agent;
     const options = { keepAlive: true, timeout: idleMs, ...this.route }; // an agent's idle sockets keep no program alive
-    this.pooled = new Agent({ ...options, maxSockets: pooledSocketsMax });
-    this.unpooled = new Agent(options);
+    this.pooled = this.#newAgent({ ...options, maxSockets: pooledSocketsMax });
+    this.unpooled = this.#newAgent(options);
+  }
+
+  #newAgent(options: http.AgentOptions): http.Agent {
+    return this.url.protocol === "https:" ? new TlsAgent(options, this.trust) : new http.Agent(options);
   }
 
   /**
@@ -93,6 +95,11 @@ export class Host {
       await this.#news.until(() => !this.#probing.has(node), scope);
     }
     return true;
+  }
+
+  /** No probe has had a result yet, so a request may reach the admin listener. */
+  get isPortDoubtful(): boolean {
+    return this.#doubtfulBase !== undefined;
   }
 
   /** Has the name resolved again before the next attempt. */

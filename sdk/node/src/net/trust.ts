@@ -1,6 +1,7 @@
 // The CA that a client trusts.
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
+import https from "node:https";
 import { resolve } from "node:path";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { InputError, messageOf } from "../core/errors.js";
@@ -49,5 +50,20 @@ export class Trust {
     } catch {
       // The file is empty while "dunlin ca rotate > FILE" runs. The old CA stays until the next certificate error.
     }
+  }
+}
+
+/** Sets the CA as each connection is made. For a request in its queue, an agent reuses the options of an earlier connection. */
+export class TlsAgent extends https.Agent {
+  constructor(
+    options: https.AgentOptions,
+    private readonly trust: Trust | undefined,
+  ) {
+    super(options);
+  }
+
+  override createConnection(...[options, done]: Parameters<https.Agent["createConnection"]>) {
+    const current = { ...options, secureContext: this.trust?.context };
+    return super.createConnection(current, done);
   }
 }
