@@ -15,6 +15,7 @@ import dunlindb
 PRELUDE = """
 import asyncio, dunlindb, logging, multiprocessing, os, signal, socket, sys, threading, time
 dunlindb._exits.EXIT_SECONDS = dunlindb._exits.SIGTERM_SECONDS = 600
+dunlindb._sigterm._POSTPONE_MAX_SECONDS = 600
 dunlindb._producer._LINGER_SECONDS = 0.2
 db = dunlindb.connect(timeout=600)
 """

@@ -119,6 +119,49 @@ while True:
     assert stored(node) == [1]
 
 
+def test_sigterm_in_the_middle_of_a_fork_flushes(node):
+    program = """
+dunlindb._exits.SIGTERM_SECONDS = 10  # a paused thread resumes by itself after 20 s
+def terminate():
+    os.kill(os.getpid(), signal.SIGTERM)
+    time.sleep(0.05)
+db.producer().send("s", 1)
+if os.fork() == 0:
+    os._exit(0)
+while True:
+    time.sleep(0.01)
+"""
+    process = start(node, program, first="import os; os.register_at_fork(before=lambda: terminate())")
+    assert outcome(process) == (-signal.SIGTERM, "")
+    assert stored(node) == [1]
+
+
+@pytest.mark.parametrize("lock", ["logging._lock", "logging.root.handlers[0].lock"])
+def test_sigterm_in_the_middle_of_logging_flushes(node, lock):
+    program = f"""
+logging.basicConfig(level="DEBUG", filename=os.devnull)  # httpcore logs each request
+with {lock}:
+    db.producer().send("s", 1)
+    signal.raise_signal(signal.SIGTERM)
+while True:
+    time.sleep(0.01)
+"""
+    assert outcome(start(node, program)) == (-signal.SIGTERM, "")
+    assert stored(node) == [1]
+
+
+def test_sigterm_ends_a_process_whose_log_is_blocked(node):
+    program = """
+dunlindb._sigterm._POSTPONE_MAX_SECONDS = 0.05
+db.producer()
+with logging.lastResort.lock:
+    signal.raise_signal(signal.SIGTERM)
+    while True:
+        time.sleep(0.01)
+"""
+    assert outcome(start(node, program)) == (-signal.SIGTERM, "")
+
+
 @pytest.mark.parametrize("end", ["", "signal.raise_signal(signal.SIGTERM)"])
 @pytest.mark.parametrize("send", ["db.producer().send('s', 1)", "asyncio.new_event_loop().run_until_complete(send())"])
 def test_what_an_exit_leaves_is_reported_without_logging(node, send, end):

@@ -6,6 +6,7 @@ import asyncio
 import atexit
 import concurrent.futures
 import contextlib
+import logging
 import multiprocessing
 import multiprocessing.util
 import os
@@ -113,6 +114,19 @@ def _report(outboxes: list[Outbox]) -> None:
             say(f"the process is ending, and {left} buffered events were not acknowledged: {why}")
 
 
+def is_owned(lock: object) -> bool:
+    """Returns whether this thread holds an RLock."""
+    ask = getattr(lock, "_is_owned", None)
+    return bool(ask and ask())
+
+
+def _can_flush() -> bool:
+    """Returns false if this thread holds a lock that sending needs. httpcore logs while it sends."""
+    locks = [getattr(reference(), "lock", None) for reference in getattr(logging, "_handlerList", ())]
+    locks.append(getattr(logging, "_lock", None))
+    return not any(map(is_owned, locks)) and not any(outbox.is_interrupted() for outbox in _outboxes())
+
+
 def _at_sigterm() -> None:
     try:
         _wait(SIGTERM_SECONDS)
@@ -165,7 +179,7 @@ def _after_fork() -> None:
     _process = _Process()
 
 
-sigterm = _sigterm.Guard(_at_sigterm, can_flush=lambda: not any(outbox.is_interrupted() for outbox in _outboxes()))
+sigterm = _sigterm.Guard(_at_sigterm, _can_flush)
 atexit.register(_at_exit)
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(after_in_child=_after_fork)

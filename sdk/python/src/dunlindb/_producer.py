@@ -71,7 +71,7 @@ class Outbox:
 
     def is_interrupted(self) -> bool:
         """Tells a signal handler that its own thread holds the lock, without which no event is sent."""
-        return bool(self._lock._is_owned())  # type: ignore[attr-defined]
+        return _exits.is_owned(self._lock)
 
     def offer(self, line: Line, *, force: bool = False) -> bool:
         """Accepts an event if the buffer has room. An empty buffer has room for an event of any size."""

@@ -17,6 +17,7 @@ from types import FrameType
 from typing import Any
 
 _POSTPONE_SECONDS = 0.001
+_POSTPONE_MAX_SECONDS = 0.5  # a log handler that writes to a full pipe never releases its lock
 _WATCH_SECONDS = 0.1
 _MAIN_THREAD_SECONDS = 1.0  # how long the watcher leaves the signal to the main thread
 
@@ -28,6 +29,7 @@ class Guard:
         self._flush = flush
         self._can_flush = can_flush
         self._terminating = False
+        self._signalled_at: float | None = None
         self._server: Any = None
         self._wakeup: tuple[socket.socket, socket.socket] | None = None
         self._forking: set[int] = set()  # the threads for which `_before_fork` has blocked the signal
@@ -53,7 +55,7 @@ class Guard:
         # An application's handler may call its predecessor, and the end of the process is then not ours to decide.
         if self._terminating or not self.is_installed():
             return
-        if not self._can_flush():
+        if self._should_postpone():
             threading.Timer(_POSTPONE_SECONDS, os.kill, (os.getpid(), signal.SIGTERM)).start()
             return
         self._terminating = True
@@ -62,6 +64,12 @@ class Guard:
         finally:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
             os.kill(os.getpid(), signal.SIGTERM)
+
+    def _should_postpone(self) -> bool:
+        """Lets the interrupted code go on while it blocks the background thread, as a fork does."""
+        self._signalled_at = self._signalled_at or time.monotonic()
+        blocks = threading.get_ident() in self._forking or not self._can_flush()
+        return blocks and time.monotonic() - self._signalled_at < _POSTPONE_MAX_SECONDS
 
     def _follow_uvicorn(self, server: Any) -> None:
         """Flushes after uvicorn's shutdown.
@@ -126,6 +134,7 @@ class Guard:
     def _in_child(self) -> None:
         """A child has no buffer yet, and its signals must not reach the parent's watcher."""
         self._terminating = False
+        self._signalled_at = None
         if self.is_installed():
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
         if self._wakeup:
