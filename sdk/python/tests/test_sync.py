@@ -300,3 +300,24 @@ def test_basic_config_changes_only_a_message_whose_format_was_chosen(cluster, cl
         logging.getLogger("shop").error("failed", exc_info=ValueError("no stock"))
     client.close()
     assert cluster.data("log") == [{"message": message, "logger": "shop", "exception": "ValueError: no stock"}]
+
+
+@pytest.mark.parametrize("by", ["formatter", "filter"])
+def test_no_field_shows_what_the_application_has_redacted(cluster, client, by):
+    class Redacting(logging.Formatter):
+        def format(self, record):
+            return super().format(record).replace("secret", "***")
+
+    record = logging.makeLogRecord({"name": "shop", "exc_info": (ValueError, ValueError("secret"), None)})
+    handler = dunlindb.LogHandler("log", client)
+    if by == "formatter":
+        handler.setFormatter(Redacting())
+        record.stack_info = "secret"
+    else:
+        handler.setFormatter(logging.Formatter())
+        record.exc_text = "ValueError: ***"
+    handler.handle(record)
+    client.close()
+    (data,) = cluster.data("log")
+    assert "ValueError: ***" in data["message"]
+    assert "secret" not in str(data)

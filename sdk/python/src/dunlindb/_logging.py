@@ -13,7 +13,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any
 
-from . import _background, _codec
+from . import _background, _codec, _exits
 from ._client import Client, connect, outbox_of
 from ._codec import Line
 from ._errors import BufferFull, DunlinError
@@ -37,7 +37,8 @@ class LogHandler(logging.Handler):
 
     An event's type is the level, such as "error". Its data has "message", "logger", "exception" and "stack" if there
     are any, and the fields of `extra`. With a formatter, "message" is the formatter's whole text. The default
-    format of `basicConfig` is ignored.
+    format of `basicConfig` is ignored. With a formatter of another class than `logging.Formatter`, which may redact
+    secrets, there is no "exception" or "stack".
 
     If the buffer is full, a call waits up to `max_wait`, but never on the thread of an event loop. Then records are
     dropped without waiting, until there is room again. The loss is reported on stderr, and by an event in the stream.
@@ -98,9 +99,12 @@ class LogHandler(logging.Handler):
             "message": self.format(record) if _is_chosen(self.formatter) else record.getMessage(),
             "logger": record.name,
         }
-        if record.exc_info:
-            data["exception"] = logging.Formatter().formatException(record.exc_info)
-        if record.stack_info:
+        # A subclass of Formatter may redact secrets, and so may a filter that sets `exc_text` for the formatter.
+        is_standard = self.formatter is None or type(self.formatter) is logging.Formatter
+        if record.exc_info and is_standard:
+            prepared = record.exc_text if self.formatter else None
+            data["exception"] = prepared or logging.Formatter().formatException(record.exc_info)
+        if record.stack_info and is_standard:
             data["stack"] = record.stack_info
         for name, value in vars(record).items():
             if name not in _STANDARD_ATTRIBUTES:
@@ -158,8 +162,7 @@ def _is_chosen(formatter: logging.Formatter | None) -> bool:
 
 def _is_reconfiguring() -> bool:
     """Recognises a call by `dictConfig`, which holds the lock that httpx needs to look up its loggers."""
-    is_owned = getattr(getattr(logging, "_lock", None), "_is_owned", None)
-    return bool(is_owned and is_owned())
+    return _exits.is_owned(getattr(logging, "_lock", None))
 
 
 def _to_stderr(message: str) -> None:
