@@ -89,6 +89,13 @@ async def test_a_refused_letter_stalls_the_part_until_its_event_succeeds(cluster
     assert [(c["recovered"], c["after"]) for c in commits(group) if "recovered" in c] == [(key(cluster, 0), "1")]
 
 
+@pytest.mark.parametrize(("limit", "sent"), [(1e3, "1000"), (10**30, "2147483647"), (float("inf"), "2147483647")])
+async def test_any_limit_becomes_a_budget_that_a_node_can_read(db, group, limit, sent):
+    async with working(db, Recorder().handle, dead_letter="dead", dead_letter_limit=limit):
+        await asyncio.sleep(20)
+    assert str(group.syncs[-1]["budget"]["letters"]) == sent
+
+
 async def test_a_letter_has_the_time_that_the_node_remembers(cluster, db, group):
     def remember(part):
         for letter in part.get("dead_letters", {}).get("begun", ()):

@@ -15,6 +15,7 @@ from .._names import Name, check_group, check_name, optional_name
 BATCH_SIZE_MAX = 1000
 _ATTEMPTS_WITH_DEAD_LETTER = 5
 _PERIOD_MAX = 30 * 86400
+_LETTERS_MAX = 2**31 - 1  # a node reads an integer, and a program may give math.inf for no limit
 
 
 class Batch(list[Event]):
@@ -91,7 +92,7 @@ def options(
         batch_size=batch_size,
         attempts=attempts or (_ATTEMPTS_WITH_DEAD_LETTER if dead_letter else 0),
         dead_letter=None if dead_letter is None else check_dead_letter(dead_letter),
-        dead_letter_limit=dead_letter_limit,
+        dead_letter_limit=math.ceil(min(dead_letter_limit, _LETTERS_MAX)),
         dead_letter_period=math.ceil(period),
         parallel=parallel,
         batch_timeout=None if batch_timeout is None else _times.seconds(batch_timeout, "batch_timeout"),
