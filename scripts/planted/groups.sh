@@ -15,7 +15,7 @@ plant 'groups: nobody gets the remainder' \
 
 plant 'groups: a seek keeps the token' \
   --test ./internal/consumers/group TestStories \
-  --edit internal/consumers/group/state.go '/p.Token = at.Token/d'
+  --edit internal/consumers/group/state.go '/p.regrant(at.Token)/d'
 
 plant 'groups: an undone restore brings old tokens back' \
   --test ./internal/consumers/group TestStories \
