@@ -98,6 +98,9 @@ func (r *partReader) offer(events []Event, stepped bool) bool {
 		return false
 	}
 	a := newAttempt(events)
+	if crashes > 0 {
+		r.report(fmt.Errorf("%s is tried alone, because a worker has died while handling it", a))
+	}
 	timedOut, err := r.call(a)
 	r.endTrial()
 	if err != nil {

@@ -24,7 +24,7 @@ type ReplayResult struct {
 }
 
 // ErrReplayFailed is the error of a replay that has tried all its letters, of which some have failed.
-var ErrReplayFailed = errors.New("client: some dead letters have failed, and wait for the next replay, which should not pick by time or error")
+var ErrReplayFailed = errors.New("client: some dead letters have failed, and wait for the next replay")
 
 // letterFailure is an error after which a replay goes on with the next letter.
 type letterFailure struct{ error }
@@ -45,7 +45,7 @@ func (r *Replay) Handle(ctx context.Context, handle func(context.Context, Batch)
 		if err := r.parkAgain(ctx, picked, letter, failure); err != nil {
 			return fmt.Errorf("cannot replace the letter: %w; the handler's error: %w", err, failure)
 		}
-		return letterFailure{fmt.Errorf("the event has failed again, and has a new dead letter: %w", failure)}
+		return letterFailure{fmt.Errorf("the event has failed again, and has a new dead letter, with the present time and this error: %w", failure)}
 	})
 }
 

@@ -47,7 +47,7 @@ func newCACommand() *cobra.Command {
 		Long: `Create a new certificate authority (CA). Give clients the output before the new CA
 takes over. Every node's disk has the CA's key, so if a disk is stolen, remove its
 node and then rotate. A CA that is pending from an earlier rotation is discarded.`,
-		Example: "  dunlin ca rotate > ca.pem\n  dunlin ca rotate --after 0s > ca.pem",
+		Example: "  dunlin ca rotate > ca.new && mv ca.new ca.pem\n  dunlin ca rotate --after 0s > ca.new && mv ca.new ca.pem",
 		Args:    cobra.NoArgs,
 	}
 	show := func(out io.Writer, a client.Authority) error {

@@ -41,7 +41,7 @@ func (w *workerCase) throughAReplay() {
 	replay(1, "Failed: 3.", "--exec", "echo still down >&2; exit 1")
 	replay(1, "Replayed: 1. Failed: 0. Not tried: 2.", "--exec", "cat >>"+handled+"; kill $PPID; sleep 2")
 	replay(0, "Replayed: 2.", "--error", "still down", "--exec", "cat >>"+handled)
-	replay(0, "Already replayed: 6", "--exec", "cat >>"+handled)
+	replay(0, "Left out: 6", "--exec", "cat >>"+handled)
 	exported := outputOf(w.t, "", "event", "export", "replay/0", "--http", w.url)
 	if got := contents(handled); got != exported || !strings.Contains(got, data[1]) {
 		w.t.Errorf("the command has got %.400s, want %.400s", got, exported)

@@ -12,7 +12,7 @@ import (
 // Resumed prints the result of "group resume".
 func Resumed(out io.Writer, r client.GroupResumed) error {
 	if len(r.Parts) == 0 {
-		_, err := fmt.Fprintln(out, "No such part waits at its limit of dead letters, so nothing was changed.")
+		_, err := fmt.Fprintln(out, "Nothing was changed: only a part that waits at its limit of dead letters gets a new budget.")
 		return err
 	}
 	for _, part := range r.Parts {
@@ -28,8 +28,7 @@ func ReplayPlan(out io.Writer, plan *client.Replay, group, stream string) {
 	line := fmt.Sprintf("Found %s of group %s to replay in %s.", text.Count(len(plan.Letters), "dead letter", "dead letters"), group, stream)
 	switch {
 	case plan.Done > 0:
-		line += fmt.Sprintf(" Already replayed: %d, which --again would include.", plan.Done)
-		line += " If one of those has failed again, its new letter has another time and error."
+		line += fmt.Sprintf(" Left out: %d that earlier replays have finished, or have replaced by new letters. --again includes their events.", plan.Done)
 	case len(plan.Letters) == 0:
 		line += " Check the stream's name, and any --since, --until or --error."
 	}

@@ -81,6 +81,9 @@ export class Offers {
       return false;
     }
     const attempt = new Attempt(events);
+    if (crashes > 0) {
+      this.report(`${attempt.name} is tried alone, because a worker has died while handling it`);
+    }
     const failure = await this.#call(attempt);
     this.lease.endTrial();
     if (failure !== undefined) {

@@ -210,6 +210,8 @@ class PartReader:
             if not await self._announce(events):
                 return False
             attempt = Attempt(events)
+            if crashes:
+                self._report(f"{attempt} is tried alone, because a worker has died while handling it")
             error, timed_out = await self._call(attempt)
         finally:
             self.progress.end_trial()

@@ -104,7 +104,7 @@ class Replay:
                 break
         if last is not None:
             left = f"{len(picked) - replayed} of {len(picked)} dead letters wait for the next replay"
-            left += ", which should not pick by time or error"  # a new letter has its own time and error
+            left += ". An event that has failed again has a new letter, with another time and error"
             error = ReplayFailed(f"{left}; the last failure: {letters.describe(last)}", may_be_applied=True)
             error.replayed = replayed
             error.failed = failed
