@@ -21,9 +21,6 @@ func (e *Engine) newWorker(backlog func() float64) *elastic.Worker {
 // writingWorker is for seals, merges, flushes and compactions, which must keep up with writes.
 func (e *Engine) writingWorker() *elastic.Worker { return e.newWorker(e.pressure.backlog) }
 
-// urgentWorker is for work that writes must never catch up with.
-func (e *Engine) urgentWorker() *elastic.Worker { return e.newWorker(func() float64 { return 1 }) }
-
 // readingWorker is for long reads. A caller waits for such a read, and each piece of it has to open
 // all runs again. So it counts as half behind, and gets three fifths of a busy node's time.
 func (e *Engine) readingWorker() *elastic.Worker {

@@ -82,7 +82,7 @@ func (e *Engine) openRuns(options *pebble.Options) (err error) {
 		Worker:   e.writingWorker,
 
 		Logs: e.logs, Charge: e.allowance.reserve, Damaged: e.noteDamagedRow, Flushed: e.noteFlushedLog,
-		NoRoomToFree: e.disk.checkReclaiming, UrgentWorker: e.urgentWorker,
+		NoRoomToFree: e.disk.checkReclaiming, EvictionWorker: e.newWorker,
 	})
 	if err != nil {
 		return corrupted("storage: find sealed runs", err)

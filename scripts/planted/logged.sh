@@ -115,7 +115,7 @@ plant 'logged: a promise: a baseline covers later rows of an evicted generation'
 
 plant 'logged: a promise: a log is read under a mutex' \
   --test ./storage TestHungReadOfALogHoldsUpNoOtherWork \
-  --edit storage/internal/runs/evict.go 's/e.places = s.locator.Locate(g.buffer, s.firstLog(g.source))/s.mu.Lock(); e.places = s.locator.Locate(g.buffer, g.source.logged.firstLog); s.mu.Unlock()/'
+  --edit storage/internal/runs/evict.go 's/e.places = s.locator.Locate(g.buffer, s.firstLog(g.source), e.worker)/s.mu.Lock(); e.places = s.locator.Locate(g.buffer, g.source.logged.firstLog, nil); s.mu.Unlock()/'
 
 plant 'logged: a promise: a key passes for a commit' \
   --test ./storage/internal/runs/rowlog TestOnlyLogDataIsACommit \

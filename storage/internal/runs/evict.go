@@ -112,11 +112,10 @@ func (s *Store) evict(ctx context.Context, g buffered) error {
 			return err
 		}
 	}
-	// Writes become dearer as soon as an eviction is late, so it counts as far behind.
-	e := eviction{store: s, buffered: g, worker: s.newUrgentWorker()}
+	e := eviction{store: s, buffered: g, worker: s.newEvictionWorker(g.source)}
 	// An earlier process may have ended with a failed sync. The kernel then has pages that the disk lacks.
 	if !s.cfg.Uncached && !g.source.inherited {
-		e.places = s.locator.Locate(g.buffer, s.firstLog(g.source))
+		e.places = s.locator.Locate(g.buffer, s.firstLog(g.source), e.worker)
 	}
 	err = e.attempt(ctx, s.Exclusively)
 	if errors.Is(err, errEdited) { // this time removals wait, so that the eviction cannot starve
@@ -130,6 +129,25 @@ func (s *Store) evict(ctx context.Context, g buffered) error {
 		return err
 	}
 	return s.env.Flushed(g.source.logged.lastLog)
+}
+
+// urgentShare is the part of the next buffer, as a divisor, from which an eviction no longer gives way to
+// requests. Writes become dearer if that buffer is full before the eviction has ended.
+const urgentShare = 4
+
+func (s *Store) newEvictionWorker(evicted *source) *elastic.Worker {
+	if s.env.EvictionWorker == nil {
+		return nil
+	}
+	return s.env.EvictionWorker(func() (backlog float64) {
+		for _, g := range s.moment.Load().buffers {
+			if g.source != evicted {
+				rows, index := g.buffer.Size()
+				backlog += float64(urgentShare*max(rows, indexShare*index)) / float64(s.cfg.Buffer)
+			}
+		}
+		return backlog
+	})
 }
 
 func (s *Store) firstLog(g *source) uint64 {

@@ -51,8 +51,8 @@ type Env struct {
 	Wrote func(bytes int)
 	// Worker returns the Worker with which a job gives way to requests; nil: jobs do not.
 	Worker func() *elastic.Worker
-	// UrgentWorker is the same for work that is always behind.
-	UrgentWorker func() *elastic.Worker
+	// EvictionWorker is the same for an eviction, which has a backlog of its own.
+	EvictionWorker func(backlog func() float64) *elastic.Worker
 }
 
 // Store is the sources in a database. It is safe for concurrent use.

@@ -54,7 +54,7 @@ func TestPointersLeadToTheirRows(t *testing.T) {
 				must(t, db.Flush())
 			}
 		}
-		places := (&Locator{Keeper: k}).Locate(b, first)
+		places := (&Locator{Keeper: k}).Locate(b, first, nil)
 		keys := slices.Sorted(maps.Keys(want))
 		_, err = Evict(b.View(), &places, func(key, encoded []byte) error {
 			var block Block

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/dunlindb/dunlin/internal/conc/elastic"
 	"github.com/dunlindb/dunlin/storage/internal/logfile"
 )
 
@@ -35,7 +36,7 @@ type Places struct {
 
 // Locate finds the commits of a buffer that takes no more, from a log on. It leaves out those in a log
 // that is open, has few commits or cannot be read: the buffer has the rows all the same.
-func (l *Locator) Locate(b *Buffer, firstLog uint64) (found Places) {
+func (l *Locator) Locate(b *Buffer, firstLog uint64, worker *elastic.Worker) (found Places) {
 	maps.DeleteFunc(l.scanned, func(number uint64, _ []place) bool { return number < firstLog })
 	numbers, _ := l.Keeper.Numbers(firstLog)
 	newest := l.Keeper.Newest()
@@ -47,7 +48,7 @@ func (l *Locator) Locate(b *Buffer, firstLog uint64) (found Places) {
 		if err != nil {
 			continue
 		}
-		all := l.scan(log)
+		all := l.scan(log, worker)
 		from, _ := slices.BinarySearchFunc(all, commitID{b.generation, 0}, place.compare)
 		to, _ := slices.BinarySearchFunc(all, commitID{b.generation, math.MaxUint32}, place.compare)
 		if from == to {
@@ -61,13 +62,14 @@ func (l *Locator) Locate(b *Buffer, firstLog uint64) (found Places) {
 	return found
 }
 
-func (l *Locator) scan(log *logfile.Held) []place {
+func (l *Locator) scan(log *logfile.Held, worker *elastic.Worker) []place {
 	places, known := l.scanned[log.Number]
 	if known {
 		return places
 	}
 	var size int64
 	_ = logfile.Scan(log, log.Number, func(r logfile.Record) { // what precedes an error is intact
+		worker.DidBlock()
 		id, encoded, index := commitIn(r.Data)
 		if encoded == nil || r.Offset(index+len(encoded)) > math.MaxUint32 {
 			return
