@@ -22,6 +22,11 @@ const (
 	recentMax = 100
 )
 
+// Spent is what a part has used of its budget. Part has a pointer, because released code may compare parts.
+type Spent struct {
+	Slots []Spending `json:"slots"` // oldest first
+}
+
 // Spending is dead letters that count against a part's budget until the same time.
 type Spending struct {
 	Until   int64 `json:"until"` // Unix seconds
@@ -57,7 +62,18 @@ func (p *Part) refill(recovered string, now time.Time) {
 	default:
 		return
 	}
-	p.Spent = slices.DeleteFunc(p.Spent, func(s Spending) bool { return s.Until <= now.Unix() })
+	left := slices.DeleteFunc(p.Spent.slots(), func(s Spending) bool { return s.Until <= now.Unix() })
+	p.Spent = nil
+	if len(left) > 0 {
+		p.Spent = &Spent{Slots: left}
+	}
+}
+
+func (s *Spent) slots() []Spending {
+	if s == nil {
+		return nil
+	}
+	return s.Slots
 }
 
 // hasPassed reports whether the cursor is after all events that a worker can have had at a time.
@@ -93,7 +109,7 @@ func (l Letter) sameKey(other Letter) bool { return l.Key == other.Key }
 // spent also counts the letters in a row, because a handler that hangs until its timeout fails too slowly
 // to spend a budget within the period.
 func (p *Part) spent() (letters int) {
-	for _, s := range p.Spent {
+	for _, s := range p.Spent.slots() {
 		letters += s.Letters
 	}
 	if p.Hold != nil {
@@ -106,12 +122,13 @@ func (p *Part) spend(budget groupsync.Budget, now time.Time) {
 	period := int64(budget.PeriodSeconds)
 	slot := (period + spendingSlots - 1) / spendingSlots
 	until := (now.Unix()/slot+1)*slot + period
-	count := len(p.Spent)
-	if count == 0 || (p.Spent[count-1].Until < until && count <= spendingSlots) {
-		p.Spent = append(p.Spent, Spending{Until: until, Letters: 1})
+	slots := p.Spent.slots()
+	count := len(slots)
+	if count == 0 || (slots[count-1].Until < until && count <= spendingSlots) {
+		p.Spent = &Spent{Slots: append(slots, Spending{Until: until, Letters: 1})}
 		return
 	}
-	last := &p.Spent[count-1]
+	last := &slots[count-1]
 	last.Until = max(last.Until, until)
 	last.Letters++
 }

@@ -25,7 +25,7 @@ const storedAtLevel7 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,
 // storedAtLevel8 has the fields of budgets and crashes.
 const storedAtLevel8 = `{"format":1,"table":"t","config":{"prefix":"","parts":1,"r":"all","lease_seconds":15},` +
 	`"parts":[{"after":"2026-01-02T03:04:05Z","moved":"2026-01-02T03:04:06Z","reset":"2026-01-01T00:00:00Z","owner":"w",` +
-	`"spent":[{"until":1767326850,"letters":2}],"hold":{"key":"k","at":"2026-01-02T03:04:07Z","letters":2},` +
+	`"spent":{"slots":[{"until":1767326850,"letters":2}]},"hold":{"key":"k","at":"2026-01-02T03:04:07Z","letters":2},` +
 	`"trial":{"key":"k","stream":"s","id":"i","events":1},` +
 	`"crash":{"key":"k","events":1,"count":2,"at":"2026-01-02T03:04:07Z","first_token":3,"last_token":5}}],` +
 	`"workers":{"w":{"seq":3,"renewed":"2026-01-02T03:04:06Z"}},"recent":[{"key":"j","time":"2026-01-02T03:04:00Z"}]}`

@@ -333,7 +333,7 @@ func fillFailures(state *State, at Stamp) {
 		p := &state.Parts[i]
 		for period := range 4 * spendingSlots {
 			p.spend(groupsync.Budget{PeriodSeconds: 1 << period}, at.Now)
-			p.Spent[len(p.Spent)-1].Letters = countMax
+			p.Spent.Slots[len(p.Spent.Slots)-1].Letters = countMax
 			state.remember(Letter{Key: key, Time: at.Now})
 		}
 		p.Hold = &Hold{Key: key, At: at.Now, Letters: countMax}

@@ -46,10 +46,10 @@ type Part struct {
 	Stall       *Stall       `json:"stall,omitempty"`
 	DeadLetters *DeadLetters `json:"dead_letters,omitempty"`
 	// The fields below need Stamp.Failures.
-	Spent []Spending `json:"spent,omitempty"`
-	Hold  *Hold      `json:"hold,omitempty"`
-	Trial *Trial     `json:"trial,omitempty"`
-	Crash *Crash     `json:"crash,omitempty"`
+	Spent *Spent `json:"spent,omitempty"`
+	Hold  *Hold  `json:"hold,omitempty"`
+	Trial *Trial `json:"trial,omitempty"`
+	Crash *Crash `json:"crash,omitempty"`
 }
 
 // Worker is a member of a group.
