@@ -67,6 +67,9 @@ const (
 	FeatureCompression FeatureLevel = 8
 	// FeatureLagReports lets a replica tell a peer that it is behind, beside its sums. It is the same level.
 	FeatureLagReports = FeatureCompression
+	// FeatureQueryRules3 allows the third version of the query language, in which replicas count pushed lines
+	// by their nanoseconds, and find more of their labels. It is the same level.
+	FeatureQueryRules3 = FeatureCompression
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
