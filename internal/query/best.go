@@ -13,6 +13,7 @@ type best struct {
 	limit    int
 	maxBytes int
 	backward bool
+	covers   func(round.Event) bool
 	after    *round.Event // the end of the previous page; nil: there is none
 
 	events []round.Event // in the page's order
@@ -23,7 +24,7 @@ type best struct {
 }
 
 func newBest(q *LogsRequest) *best {
-	b := &best{limit: min(max(q.Limit, 1), MaxPageEvents), maxBytes: q.maxBytes(), backward: q.Backward}
+	b := &best{limit: min(max(q.Limit, 1), MaxPageEvents), maxBytes: q.maxBytes(), backward: q.Backward, covers: q.covers}
 	if q.After != nil {
 		b.after = &round.Event{ID: q.After.ID, Stream: []byte(q.After.Stream)}
 	}
@@ -40,6 +41,9 @@ func (b *best) compare(x, y round.Event) int {
 func (b *best) add(r *round.Result) error {
 	var fresh []round.Event
 	for _, ev := range r.Events {
+		if !b.covers(ev) {
+			continue
+		}
 		if b.after != nil && b.compare(ev, *b.after) <= 0 || b.excluded != nil && b.compare(ev, *b.excluded) >= 0 {
 			continue
 		}

@@ -66,7 +66,7 @@ func (e *Engine) Logs(ctx context.Context, q *LogsRequest) (*Page, error) {
 	}
 	s.request.Backward = q.Backward
 	if q.Backward && q.After == nil {
-		err = s.runNewestFirst(ctx, round.Between(q.From, q.To), best)
+		err = s.runNewestFirst(ctx, q.span(), best)
 	} else {
 		err = s.runEach(ctx, q.spans())
 	}
@@ -99,7 +99,7 @@ func (s *scan) runEach(ctx context.Context, spans []round.Span) error {
 // spans returns the times to scan, in order. A page probably covers about as much time as the
 // previous page, and then the second span is never read.
 func (q *LogsRequest) spans() []round.Span {
-	all := round.Between(q.From, q.To)
+	all := q.span()
 	if q.After == nil || q.After.Width <= 0 {
 		return []round.Span{all}
 	}

@@ -22,7 +22,7 @@ func (e *Engine) Metric(ctx context.Context, q *logql.Query, grid logql.Grid, o 
 			return nil, err
 		}
 		s.request.Grid = grid
-		if err := s.run(ctx, round.Between(program.Span(grid)), 1/float64(len(programs))); err != nil {
+		if err := s.run(ctx, metricSpan(program, grid, o.NotBefore), 1/float64(len(programs))); err != nil {
 			return nil, err
 		}
 		s.Progress.textLines.Store(max(s.Progress.TextLines(), cells[i].TextLines()))

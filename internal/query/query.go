@@ -21,10 +21,13 @@ var ErrTooMany = errors.New("the query has examined too many events")
 
 // RulesAt returns the version of the query language that all members support. A view may be nil.
 func RulesAt(view *schema.View) logql.Rules {
-	if view == nil || view.Features < schema.FeatureQueryRules2 {
+	switch {
+	case view == nil, view.Features < schema.FeatureQueryRules2:
 		return logql.Rules1
+	case view.Features < schema.FeatureQueryRules3:
+		return logql.Rules2
 	}
-	return logql.Rules2
+	return logql.Rules3
 }
 
 // Coordinator is the part of *coordinator.Coordinator that queries use.
@@ -64,6 +67,8 @@ type Options struct {
 	Progress *Progress
 	// MaxExamined, unless it is 0, ends the query with ErrTooMany once Progress.Examined exceeds it.
 	MaxExamined int64
+	// NotBefore makes a metric leave out earlier events. It is in Unix nanoseconds, which no range can spell.
+	NotBefore int64
 }
 
 // Progress says how far a query has come. Any goroutine may read it.

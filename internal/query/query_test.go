@@ -297,7 +297,7 @@ func TestQueryEndsWithItsContext(t *testing.T) {
 
 func TestQueriesWaitForTheFeatureLevel(t *testing.T) {
 	inCluster(t, 3, 10, func(t *testing.T, c *cluster) {
-		for rules, needed := range map[logql.Rules]schema.FeatureLevel{logql.Rules1: schema.FeatureQueries, logql.Rules2: schema.FeatureQueryRules2} {
+		for rules, needed := range map[logql.Rules]schema.FeatureLevel{logql.Rules1: schema.FeatureQueries, logql.Rules2: schema.FeatureQueryRules2, logql.Rules3: schema.FeatureQueryRules3} {
 			q := c.logs(everything, 1)
 			q.Program = must(rules.Parse(everything)).Programs()[0]
 			for level, want := range map[schema.FeatureLevel]error{needed - 1: ErrNotUpgraded, needed: nil} {

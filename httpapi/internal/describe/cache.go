@@ -12,8 +12,9 @@ import (
 // A response is expensive, and worth its staleness, if it took about a quarter of a second of CPU.
 // The measure is work and not time, so a busy machine never makes a small list stale.
 const (
-	expensivePages  = 3 // beyond the first: more than 6,000 streams were checked
-	expensiveEvents = 500_000
+	expensivePages     = 3 // beyond the first: more than 6,000 streams were checked
+	expensiveEvents    = 500_000
+	expensiveOverflows = 200
 )
 
 const (
@@ -23,7 +24,7 @@ const (
 )
 
 func (c *Call) wasExpensive() bool {
-	return c.furtherPages >= expensivePages || c.Options.Progress.Examined() >= expensiveEvents
+	return c.furtherPages >= expensivePages || c.overflows >= expensiveOverflows || c.Options.Progress.Examined() >= expensiveEvents
 }
 
 // cacheKey is all that a response depends on.

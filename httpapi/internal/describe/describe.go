@@ -48,6 +48,7 @@ type Call struct {
 
 	warnings     []string
 	furtherPages int // of listings, beyond the first page of each
+	overflows    int // streams whose moved labels were needed
 }
 
 // Response is a JSON object, apart from its warnings.

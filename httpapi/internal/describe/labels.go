@@ -74,7 +74,11 @@ func (c *Call) eachLabelSet(ctx context.Context, pick namefilter.Pick, into *set
 		filter := namefilter.Filter{Program: programs[i], Pick: pick, Label: c.Name}
 		err = c.list(ctx, listing{Filter: filter, inTimes: true}, func(name []byte) (bool, error) {
 			labels, _ = labelset.AppendLabels(labels[:0], name)
-			err := visit(labels)
+			sent, err := c.sentLabels(ctx, filter, name, labels)
+			if err != nil || sent == nil {
+				return true, err
+			}
+			err = visit(sent)
 			return !into.cut, err
 		})
 	}

@@ -39,6 +39,9 @@ func (c *Call) list(ctx context.Context, l listing, visit visitor) error {
 	}
 	if l.inTimes {
 		span := round.Between(c.Page.From, c.Page.To)
+		if l.Program.OnLabels() || l.Pick >= namefilter.LabelSets {
+			span = round.LinesBetween(c.Page.From, c.Page.To)
+		}
 		suffixes, err := span.Suffixes(&c.Options.Table.Shape)
 		if err != nil || span.Empty() {
 			return err

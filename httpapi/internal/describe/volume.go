@@ -39,6 +39,9 @@ func (c *Call) metric(ctx context.Context, text string, grid logql.Grid, o query
 	if err != nil {
 		return nil, err
 	}
+	if c.Route != loki.VolumeRange {
+		o.NotBefore = c.Page.From // rangeOf rounds up to milliseconds
+	}
 	return c.Engine.Metric(ctx, q, grid, o)
 }
 
@@ -121,7 +124,10 @@ type statistics struct {
 func (c *Call) stats(ctx context.Context) (any, error) {
 	var s statistics
 	all := listing{Filter: namefilter.Filter{Program: c.Programs[0]}, inTimes: true}
-	err := c.list(ctx, all, func([]byte) (bool, error) {
+	err := c.list(ctx, all, func(name []byte) (bool, error) {
+		if selected, err := c.isSelected(ctx, all.Filter, name); !selected || err != nil {
+			return true, err
+		}
 		s.Streams++
 		return s.Streams < statsStreams, nil
 	})

@@ -43,6 +43,9 @@ type Label struct{ Name, Value string }
 // RawLabel is a label that aliases the name of its stream, unless the value has an escape.
 type RawLabel struct{ Name, Value []byte }
 
+// UsualLabels is the room for a stream's labels that spares most calls of AppendLabels an allocation.
+const UsualLabels = 24
+
 // Set is the meaning of a stream's name.
 type Set struct {
 	Tenant string
@@ -89,7 +92,7 @@ func GroupPrefix(tenant, value string) string {
 // The error says that a label's name is invalid or repeated, or that no label is left.
 func Name(tenant string, labels []Label) (string, error) {
 	labels = slices.DeleteFunc(slices.Clone(labels), func(l Label) bool { return l.Value == "" })
-	slices.SortFunc(labels, func(a, b Label) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(labels, compareNames)
 	if len(labels) == 0 {
 		return "", errors.New("a stream needs a label with a value")
 	}
@@ -102,14 +105,7 @@ func Name(tenant string, labels []Label) (string, error) {
 		}
 		labels[i].Value = strings.ToValidUTF8(l.Value, "\uFFFD")
 	}
-	group := ""
-	for _, candidate := range groupLabels {
-		if i := slices.IndexFunc(labels, func(l Label) bool { return l.Name == candidate }); i >= 0 {
-			group = labels[i].Value
-			break
-		}
-	}
-	name := []byte(GroupPrefix(tenant, group))
+	name := []byte(GroupPrefix(tenant, groupLabelOf(labels).Value))
 	separator := byte('{')
 	for _, l := range labels {
 		name = append(append(name, separator), l.Name...)
@@ -117,6 +113,16 @@ func Name(tenant string, labels []Label) (string, error) {
 		separator = ','
 	}
 	return string(append(name, '}')), nil
+}
+
+// groupLabelOf returns the label that decides the group, or the zero label.
+func groupLabelOf(labels []Label) Label {
+	for _, candidate := range groupLabels {
+		if i := slices.IndexFunc(labels, func(l Label) bool { return l.Name == candidate }); i >= 0 {
+			return labels[i]
+		}
+	}
+	return Label{}
 }
 
 // Parse is the inverse of Name. It returns false for an ordinary stream.
@@ -164,6 +170,13 @@ func AppendLabels(dst []RawLabel, name []byte) ([]RawLabel, bool) {
 		return dst, false
 	}
 	return all, true
+}
+
+// IsSet reports whether a stream is a label set.
+func IsSet(name []byte) bool {
+	var room [UsualLabels]RawLabel
+	_, isSet := AppendLabels(room[:0], name)
+	return isSet
 }
 
 // cutLabel reads name="value" from the start of text.

@@ -52,7 +52,7 @@ func (b *builder) template(t syntax.Token) (*template.Template, error) {
 
 // expand returns the text of a template for the current event, or sets the error label.
 func (r *Runner) expand(t *template.Template) (text []byte, ok bool) {
-	text, err := r.machine.Run(t, template.Event{Labels: r.values, Line: r.line, Time: r.eventTime()})
+	text, err := r.machine.Run(t, template.Event{Labels: r.values, Line: r.line, Time: r.Time()})
 	if err != nil {
 		r.fail(templateError)
 	}
@@ -142,17 +142,26 @@ func (decolorizeStage) run(r *Runner) bool {
 		return true
 	}
 	from := len(r.scratch)
-	for rest := r.line; len(rest) > 0; {
-		text, after, found := bytes.Cut(rest, []byte{escapeCharacter})
-		r.scratch = append(r.scratch, text...)
-		length := sequenceLength(after)
-		if found && length == 0 {
-			r.scratch = append(r.scratch, escapeCharacter)
-		}
-		rest = after[length:]
-	}
+	r.scratch = AppendDecolorized(r.scratch, r.line, "")
 	r.replaceLineFrom(from)
 	return true
+}
+
+// AppendDecolorized appends a line, with a filler in place of each ANSI sequence.
+func AppendDecolorized(dst, line []byte, filler string) []byte {
+	for len(line) > 0 {
+		text, after, found := bytes.Cut(line, []byte{escapeCharacter})
+		dst = append(dst, text...)
+		length := sequenceLength(after)
+		switch {
+		case length > 0:
+			dst = append(dst, filler...)
+		case found:
+			dst = append(dst, escapeCharacter)
+		}
+		line = after[length:]
+	}
+	return dst
 }
 
 // sequenceLength returns the length of the ANSI sequence that follows an escape character, or 0.

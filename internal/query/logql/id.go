@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
 )
 
@@ -15,8 +16,19 @@ const idLabel = "id"
 // Identify gives the runner the id of the next event, for a filter such as | id="…" and for __timestamp__.
 func (r *Runner) Identify(id [16]byte) { r.id = id }
 
-// eventTime returns the time in the event's id. A UUID of version 1 counts 100 ns since 1582.
-func (r *Runner) eventTime() time.Time {
+// ExactTimes reports whether the program sees the nanoseconds of pushed lines, and not only the times in their ids.
+func (p *Program) ExactTimes() bool { return p.onLabels && p.rules >= Rules3 }
+
+// Time returns the time of the identified event, as the program sees it.
+func (r *Runner) Time() time.Time {
+	if r.program.ExactTimes() {
+		return r.idTime().Add(time.Duration(labelset.Nanoseconds(r.id)))
+	}
+	return r.idTime()
+}
+
+// idTime returns the time in the event's id. A UUID of version 1 counts 100 ns since 1582.
+func (r *Runner) idTime() time.Time {
 	const ticksPerSecond, secondsBefore1970 = 10_000_000, 12_219_292_800
 	high, middle, low := binary.BigEndian.Uint16(r.id[6:])&0x0fff, binary.BigEndian.Uint16(r.id[4:]), binary.BigEndian.Uint32(r.id[:])
 	ticks := int64(high)<<48 | int64(middle)<<32 | int64(low)

@@ -25,42 +25,64 @@ func (p *Program) appendLevel(dst, typ, data []byte) []byte {
 	case p.onLabels:
 		return append(dst, unknownLevel...)
 	}
-	return appendRecordLevel(dst, data)
+	return p.rules.appendRecordLevel(dst, data)
 }
 
 // appendNamedLevel appends the level that a name such as ERROR stands for, if any.
 func (r Rules) appendNamedLevel(dst, name []byte) []byte {
-	if len(name) > len("informational") {
-		return dst
+	level, _ := r.levelsOf(name)
+	return append(dst, level...)
+}
+
+// PushedLevel returns the one of Loki's seven levels that a name such as WARNING stands for, or "".
+func PushedLevel(name []byte) string {
+	_, level := NewestRules.levelsOf(name)
+	return level
+}
+
+// levelsOf is the table of levels for all routes. It returns the level of an event whose type is a
+// name, and the level of a pushed line that states this name.
+//
+// An event keeps a usual spelling, because alerts select on "warning" as well as on "warn".
+func (r Rules) levelsOf(name []byte) (ofEvent, ofLine string) {
+	var room [len("informational")]byte
+	if len(name) > len(room) {
+		return "", ""
 	}
-	from := len(dst)
-	for _, b := range name {
+	lower := room[:len(name)]
+	for i, b := range name {
 		if 'A' <= b && b <= 'Z' {
 			b += 'a' - 'A'
 		}
-		dst = append(dst, b)
+		lower[i] = b
 	}
-	lower := dst[from:]
-	switch string(lower) {
-	// Each of these names is a level of its own, because alerts select on "warning" as well as on "warn".
-	case "trace", "debug", "info", "notice", "warn", "warning", "err", "error",
-		"crit", "critical", "alert", "emerg", "emergency", "fatal", "panic":
-		return dst
+	for i := range usualLevels {
+		if l := &usualLevels[i]; len(lower) == len(l.name) && lower[0] == l.name[0] && string(lower) == l.name {
+			return l.name, l.ofLine
+		}
 	}
-	if r < Rules2 {
-		return dst[:from]
+	switch {
+	case r < Rules2, r < Rules3 && string(lower) == "trc":
+		return "", ""
+	case string(name) == "CONFIG": // Java's. In lower case, the word is a usual type of other events
+		return "debug", "debug"
 	}
-	// Java writes this level in capitals. In lower case, the word is a usual type of other events.
-	if string(name) == "CONFIG" {
-		return append(dst[:from], "debug"...)
-	}
-	return append(dst[:from], levelOfSynonym(lower)...)
+	level := levelOfSynonym(lower)
+	return level, level
+}
+
+// usualLevels has the most frequent levels first.
+var usualLevels = [...]struct{ name, ofLine string }{
+	{"info", "info"}, {"debug", "debug"}, {"warn", "warn"}, {"error", "error"}, {"trace", "trace"},
+	{"notice", "info"}, {"warning", "warn"}, {"err", "error"},
+	{"crit", "critical"}, {"critical", "critical"}, {"alert", "critical"},
+	{"emerg", "fatal"}, {"emergency", "fatal"}, {"fatal", "fatal"}, {"panic", "fatal"},
 }
 
 // levelOfSynonym knows the further names of java.util.logging, .NET, Serilog, syslog and OpenTelemetry.
 func levelOfSynonym(lower []byte) string {
 	switch string(lower) {
-	case "finest", "verbose", "vrb", "trce", "trace2", "trace3", "trace4":
+	case "finest", "verbose", "vrb", "trc", "trce", "trace2", "trace3", "trace4":
 		return "trace"
 	case "finer", "fine", "dbg", "dbug", "debug2", "debug3", "debug4":
 		return "debug"
@@ -82,12 +104,20 @@ const recordStart = `{"body":`
 // severityRanges are the levels of OTLP's severity numbers: 1 to 4, 5 to 8, and so on.
 var severityRanges = [...]string{"trace", "debug", "info", "warn", "error", "fatal"}
 
+// SeverityLevel returns the level of OTLP's severity number, or "".
+func SeverityLevel(number []byte) string {
+	if n, ok := parseNumber(number); ok && 1 <= n && n <= 24 {
+		return severityRanges[(int(n)-1)/4]
+	}
+	return ""
+}
+
 // appendRecordLevel appends the level of an OTLP record, if data is such a record and has a level.
 //
 // The severity number decides. Without a valid number, the severity text counts if an event name
 // has taken its place as the type. Package otlp writes these members directly after the body, so
 // the walk ends before the attributes and the resource.
-func appendRecordLevel(dst, data []byte) []byte {
+func (r Rules) appendRecordLevel(dst, data []byte) []byte {
 	if !bytes.HasPrefix(data, []byte(recordStart)) {
 		return dst
 	}
@@ -103,11 +133,11 @@ func appendRecordLevel(dst, data []byte) []byte {
 			named = true
 		}
 	}
-	if n, ok := parseNumber(number); ok && 1 <= n && n <= 24 {
-		return append(dst, severityRanges[(int(n)-1)/4]...)
+	if level := SeverityLevel(number); level != "" {
+		return append(dst, level...)
 	}
 	if named {
-		return Rules2.appendNamedLevel(dst, text)
+		return r.appendNamedLevel(dst, text)
 	}
 	return dst
 }

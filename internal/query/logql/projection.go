@@ -62,7 +62,7 @@ func (p *Projection) Reduce(stream, typ, data []byte) (_, _ []byte) {
 
 // keepsData reports whether an event has no substitute for its data.
 func (p *Projection) keepsData(stream, typ, form []byte) bool {
-	if p.needs.data {
+	if p.needs.data || p.program.SelectsByLine(stream) {
 		return true
 	}
 	switch string(form) {
@@ -150,10 +150,8 @@ func (p *Projection) object() []byte {
 // Open turns to a batch, and reads the columns that the program needs of every event.
 func (p *Projection) Open(b columns.Batch) (err error) {
 	p.batch, p.data = b, nil
-	if p.stream {
-		if p.streams, err = b.Streams(); err != nil {
-			return err
-		}
+	if err := p.openStreams(b); err != nil {
+		return err
 	}
 	if p.typ {
 		if p.types, err = b.Types(); err != nil {

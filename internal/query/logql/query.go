@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/dunlindb/dunlin/internal/query/logql/syntax"
 )
@@ -65,11 +64,11 @@ func (r Rules) ParseFor(tenant, text string) (*Query, error) {
 		return nil, err
 	}
 	q, err := plan(text, tree, r, tenant)
-	if err != nil || r >= Rules2 {
-		return q, err
+	if err != nil {
+		return nil, err
 	}
-	if t, found := syntax.FirstCapitalized(text); found {
-		return nil, syntax.Errorf(t.Pos, "%s must be in lower case until all nodes are upgraded: write %s", t.Value, strings.ToLower(t.Value))
+	if err := r.checkKeywords(text); err != nil {
+		return nil, err
 	}
 	return q, nil
 }

@@ -123,7 +123,7 @@ func (r *Runner) recordLevelMatches(data []byte) bool {
 	if p.rules < Rules2 || p.onLabels || len(p.levelMatchers) == 0 {
 		return false
 	}
-	r.scratch = appendRecordLevel(r.scratch[:0], data)
+	r.scratch = p.rules.appendRecordLevel(r.scratch[:0], data)
 	return len(r.scratch) > 0 && matchAll(p.levelMatchers, r.scratch)
 }
 
@@ -186,7 +186,7 @@ func (r *Runner) run(stream, typ, data []byte, forEntry bool) bool {
 		}
 	}
 	r.scratch = r.scratch[:0]
-	if !r.streamMatches {
+	if !r.streamMatches || (r.pushed.byLine && !r.movedLabelsMatch(data)) {
 		return false
 	}
 	withLevel := forEntry || p.usesLevel

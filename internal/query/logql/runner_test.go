@@ -88,7 +88,7 @@ func TestJSONEqualsAPlainFlattening(t *testing.T) {
 // As with json, a named field takes the fast path, and the others the full walk.
 func TestLogfmtEqualsAPlainReading(t *testing.T) {
 	labels := map[string]string{"a": "a", "ab": "ab", "a.b": "a_b", "a_b": "a_b", "é": "_", "1": "_1", "type": "type_extracted"}
-	values := map[string]string{"": "", "=": "", `=""`: "", "=x": "x", "=y": "y", `="a=1 \"b\""`: `a=1 "b"`, "=x=y": ""}
+	values := map[string]string{"": "", "=": "", `=""`: "", "=x": "x", "=y": "y", `="a=1 \"b\""`: `a=1 "b"`, "=x=y": "x=y", `=x"y`: ""}
 	rapid.Check(t, func(t *rapid.T) {
 		line, want := "", map[string]string{}
 		for range rapid.IntRange(0, 6).Draw(t, "pairs") {

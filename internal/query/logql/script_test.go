@@ -23,7 +23,7 @@ type testEvent struct {
 //	fields                     prints the JSON fields of each event
 //	detect                     prints all fields of each event that one selector matches
 //
-// query and plan take tenant=, and old for Rules1.
+// query and plan take tenant=, old for Rules1, and rules2.
 func TestScripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/scripts", func(t *testing.T, path string) {
 		var events []testEvent
@@ -74,6 +74,9 @@ func runCommand(t *testing.T, d *datadriven.TestData, text string, events []test
 	rules := NewestRules
 	if d.HasArg("old") {
 		rules = Rules1
+	}
+	if d.HasArg("rules2") {
+		rules = Rules2
 	}
 	q, err := rules.ParseFor(tenant, text)
 	switch {

@@ -21,9 +21,6 @@ type labelMatcher struct {
 	matcher
 }
 
-// usualLabels is the room for a stream's labels that needs no allocation.
-const usualLabels = 24
-
 func (b *builder) selector(s *syntax.Selector) error {
 	if len(s.Matchers) == 0 {
 		return syntax.Errorf(s.Pos, `the selector is empty: for all streams, write {stream=~".+"}`)
@@ -115,13 +112,16 @@ func (p *Program) labelsPrefix() string {
 			continue
 		}
 		if values := m.pattern.Exact(); len(values) == 1 && values[0] != "" {
+			if len(values[0]) > labelset.MaxFixedGroup && p.rules >= Rules3 {
+				break // such a namespace may be in an overflow, without a group
+			}
 			return labelset.GroupPrefix(p.tenant, values[0])
 		}
 	}
 	return p.tenantPrefix
 }
 
-// MatchesStream reports whether the selector admits a stream.
+// MatchesStream reports whether the selector admits a stream. See SelectsByLine for an exception.
 func (p *Program) MatchesStream(name []byte) bool {
 	if !p.onLabels {
 		isForeign := p.tenantPrefix != "" && labelset.IsForeign(p.tenantPrefix, name)
@@ -130,13 +130,14 @@ func (p *Program) MatchesStream(name []byte) bool {
 	if !hasPrefix(name, p.tenantPrefix) {
 		return false
 	}
-	var room [usualLabels]labelset.RawLabel
+	var room [labelset.UsualLabels]labelset.RawLabel
 	labels, ok := labelset.AppendLabels(room[:0], name)
 	if !ok {
 		return false
 	}
 	for i := range p.labelMatchers {
-		if m := &p.labelMatchers[i]; !m.matches(labelset.Value(labels, m.name)) {
+		m := &p.labelMatchers[i]
+		if !m.matches(p.rules.streamLabel(labels, m.name)) && !m.needsLine(labels, p.rules.OverflowOf(labels...)) {
 			return false
 		}
 	}

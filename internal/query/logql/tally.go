@@ -2,6 +2,8 @@ package logql
 
 import (
 	"slices"
+
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 )
 
 // Tally adds batches of events to the cells of a metric, as Runner.Add would add each event.
@@ -17,7 +19,7 @@ type Tally struct {
 	known    map[string]outcome // of all batches, by setKey
 	bytes    int                // of known
 	key      []byte
-	ids      [][16]byte // of the open batch, if the program needs them
+	ids      [][16]byte // of the open batch, once they are needed
 	cost     int        // of the open batch, in nanoseconds
 }
 
@@ -68,6 +70,7 @@ func (t *Tally) Bytes() int { return t.bytes }
 // Add adds the projection's open batch, and returns an estimate of the nanoseconds that this has taken.
 func (t *Tally) Add() (cost int, err error) {
 	batch := t.projection.batch
+	t.ids = nil
 	if t.projection.id {
 		if t.ids, err = batch.IDs(); err != nil {
 			return 0, err
@@ -79,9 +82,14 @@ func (t *Tally) Add() (cost int, err error) {
 	rows := batch.Rows()
 	t.cost = rowCost * len(rows)
 
+	// A pushed line may lie this much later than the batch says.
+	var slack int64
+	if t.cells.program.ExactTimes() {
+		slack = labelset.MaxNanoseconds
+	}
 	// If all events lie in one bucket, any of its times serves for them, and the pack may stay unread.
 	least, greatest := batch.Bounds()
-	if b, width := t.cells.buckets.following(least); uint64(greatest-least) < width {
+	if b, width := t.cells.buckets.following(least); uint64(greatest+slack-least) < width {
 		err = t.addRows(rows, numbers, b, least)
 		return t.cost, err
 	}
@@ -89,7 +97,12 @@ func (t *Tally) Add() (cost int, err error) {
 	for err == nil && len(rows) > 0 {
 		at, n := times[rows[0]], 1
 		b, width := t.cells.buckets.following(at)
-		for n < len(rows) && uint64(times[rows[n]]-at) < width {
+		if slack > 0 && width <= uint64(slack) {
+			err = t.addAtBorder(rows[:1], numbers, at)
+			rows = rows[1:]
+			continue
+		}
+		for n < len(rows) && uint64(times[rows[n]]+slack-at) < width {
 			n++
 		}
 		if width > 0 {
@@ -99,6 +112,22 @@ func (t *Tally) Add() (cost int, err error) {
 		t.cost += bucketCost
 	}
 	return t.cost, err
+}
+
+// addAtBorder adds one pushed line whose bucket depends on the nanoseconds in its id.
+func (t *Tally) addAtBorder(row, numbers []uint16, idTime int64) (err error) {
+	if t.ids == nil {
+		if t.ids, err = t.projection.batch.IDs(); err != nil {
+			return err
+		}
+	}
+	t.cost += bucketCost
+	at := idTime + labelset.Nanoseconds(t.ids[row[0]])
+	b, covered := t.cells.buckets.at(at)
+	if !covered {
+		return nil
+	}
+	return t.addRows(row, numbers, b, at)
 }
 
 // addRows adds the rows of one bucket, which has the time at.

@@ -151,7 +151,7 @@ func TestMatchesAreCandidatesAndHaveTheWords(t *testing.T) {
 		h := hostile{Rand: rand.New(rand.NewPCG(seed, 58))}
 		first := h.IntN(len(hostileTexts))
 		h.texts = []string{hostileTexts[first], hostileTexts[(first+1+h.IntN(2))%len(hostileTexts)], h.of(hostileTexts...)}
-		query, rules := h.query(), []Rules{Rules1, Rules2, Rules2, Rules2}[h.IntN(4)]
+		query, rules := h.query(), []Rules{Rules1, Rules2, Rules3, Rules3}[h.IntN(4)]
 		q, err := rules.Parse(query)
 		if err != nil {
 			continue // Rules1 lacks many stages

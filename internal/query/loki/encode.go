@@ -2,7 +2,9 @@ package loki
 
 import (
 	"bufio"
+	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,7 +33,7 @@ func (q *Request) WriteLines(w *bufio.Writer, events []query.Event) {
 	var text []byte
 	for i := range events {
 		e := &events[i]
-		text = event.AppendLine(text[:0], e.Stream, e.ID, e.Type, e.Data)
+		text = withExactTime(event.AppendLine(text[:0], e.Stream, e.ID, e.Type, e.Data), e)
 		text = text[:len(text)-len("}\n")]
 		if withLine {
 			text = appendString(append(text, `,"line":`...), e.Entry.Line)
@@ -45,6 +47,19 @@ func (q *Request) WriteLines(w *bufio.Writer, events []query.Event) {
 		text = append(text, "}\n"...)
 		w.Write(text)
 	}
+}
+
+// withExactTime gives a pushed line its nanoseconds, in the result of event.AppendLine.
+func withExactTime(text []byte, e *query.Event) []byte {
+	exact := query.TimeOf(e.Stream, e.ID)
+	if exact.Equal(e.ID.Time()) {
+		return text
+	}
+	const key = `,"time":"` // only the stream and the id precede it, and their quotes have escapes
+	from := bytes.Index(text, []byte(key)) + len(key)
+	to := from + bytes.IndexByte(text[from:], '"')
+	var room [len(time.RFC3339Nano)]byte
+	return slices.Replace(text, from, to, event.AppendTime(room[:0], exact)...)
 }
 
 // WriteStreams writes events with entries, grouped by their labels. In a categorized response,
@@ -93,7 +108,7 @@ func (q *Request) appendMetadata(dst []byte, e *query.Event) []byte {
 }
 
 func (q *Request) appendEntry(dst []byte, e *query.Event) []byte {
-	dst = strconv.AppendInt(append(dst, `["`...), e.ID.Time().UnixNano(), 10)
+	dst = strconv.AppendInt(append(dst, `["`...), query.TimeOf(e.Stream, e.ID).UnixNano(), 10)
 	dst = appendString(append(dst, `",`...), e.Entry.Line)
 	if q.Categorized {
 		dst = q.appendMetadata(append(dst, `,{"structuredMetadata":`...), e)

@@ -184,5 +184,6 @@ func (q *Request) ownLabel(e *query.Event, name string) string {
 		return q.labelsOf(e).Get(name)
 	}
 	labels, _ := labelset.AppendLabels(nil, e.Stream)
+	q.Rules.RenameListed(labels)
 	return string(labelset.Value(labels, name))
 }

@@ -84,6 +84,11 @@ func (p *Page) Wants(name []byte) bool {
 	case LabelSets:
 		return isSet
 	}
+	if p.filter.Program.SelectsByLine(name) {
+		p.labels = p.labels[:0] // the stream may not match, so it stands in for no other
+		return true
+	}
+	p.filter.Program.Rules().RenameListed(p.labels)
 	for _, l := range p.labels {
 		if key, counts := p.keyOf(l); counts && !p.listed[string(key)] {
 			return true
@@ -104,11 +109,15 @@ func (p *Page) Listed() {
 
 // keyOf returns what a label adds to the result, if it adds anything.
 func (p *Page) keyOf(l labelset.RawLabel) (key []byte, counts bool) {
+	moved := p.filter.Program.Rules().OverflowOf(l) // the coordinator reads these labels from a line
 	switch p.filter.Pick {
 	case Labels:
+		if moved != nil {
+			return moved, true
+		}
 		return l.Name, true
 	case Values:
-		return l.Value, string(l.Name) == p.filter.Label
+		return l.Value, string(l.Name) == p.filter.Label || moved.Has(p.filter.Label)
 	case Pairs:
 		p.key = append(append(append(p.key[:0], l.Name...), '='), l.Value...)
 		return p.key, true

@@ -23,7 +23,7 @@ func TestBatchesEqualRows(t *testing.T) {
 	batches, withoutData, withoutTimes := 0, 0, 0
 	for seed := range seeds {
 		r := newRandom(seed)
-		text, rules := r.metric(), logql.Rules2
+		text, rules := r.metric(), []logql.Rules{logql.Rules2, logql.Rules3, logql.Rules3}[seed%3]
 		if seed%4 == 0 {
 			text = querygen.Query(r.Rand)
 		}

@@ -127,7 +127,7 @@ func (c *Collector) Row(key, fragment []byte, shadow int64) error {
 	}
 	c.runner.Identify(ev.ID)
 	if c.cells != nil {
-		c.runner.Add(c.cells, ev.Stream, ev.Type, ev.Data, ev.ID.Time().UnixNano())
+		c.runner.Add(c.cells, ev.Stream, ev.Type, ev.Data, c.runner.Time().UnixNano())
 	} else if c.runner.Matches(ev.Stream, ev.Type, ev.Data) {
 		c.reply.Result = appendListed(c.reply.Result, key, ev)
 		c.matches++

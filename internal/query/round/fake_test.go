@@ -233,16 +233,19 @@ func pushed(pairs ...string) string {
 
 // The parts of random events. Their numbers are multiples of a half, so sums are exact in any order.
 var (
-	someStreams = []string{"a", "b", "1", pushed("app", "a"), pushed("app", "b", "n", "1"), pushed("app", "a", "status", "a", "level", "x")}
-	someTypes   = []string{"", "a", "ERROR", "error", "info", "1"}
-	someData    = []string{
+	someStreams = []string{
+		"a", "b", "1", pushed("app", "a"), pushed("app", "b", "n", "1"), pushed("app", "a", "status", "a", "level", "x"),
+		pushed(labelset.OverflowLabel, "0123456789abcdef app", "detected_level", "error"),
+	}
+	someTypes = []string{"", "a", "ERROR", "error", "info", "1"}
+	someData  = []string{
 		``, `{}`, `7`, `[1]`, `"ERROR"`, `"n=2 status=a"`, `"{\"n\":2.5}"`, ` {"n":1}`,
 		`{"n":1,"status":500}`, `{"status":500,"n":1,"other":2}`, `{"n":2.5,"status":"a"}`, `{"n":"a","a":{"b":1}}`,
 		`{"n":"","n":null,"n":3,"n":4}`, `{"n":[1],"a_b":"a","a":{"b":2}}`, `{"status":"\"n\"\\","level":"\u00e9\n"}`,
 		`{"type":"a","type_extracted":"b","app":"c"}`, `{"type_extracted":"b","type":"a"}`, `{"\u006e":500}`,
 		`{"body":"a","severity_number":17,"n":1}`, `{"body":"a","severity_number":9,"n":1}`,
 		`{"n":1,"body":"a","severity":"ERROR","event_name":"a"}`,
-		`["a",{"n":"2","level":"y"}]`, `[{"n":3},{"status":"500"}]`, `["a",{"n":"3"}]`,
+		`["a",{"n":"2","level":"y"}]`, `[{"n":3},{"status":"500"}]`, `["a",{"n":"3"}]`, `["a",{"app":"a","n":"1"}]`, `[{"n":3},{"app":"b"}]`,
 	}
 )
 

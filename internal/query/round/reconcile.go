@@ -107,7 +107,7 @@ func compareKeys(a, b []byte, backward bool) int {
 func (r *Reconciler) take(ev *Event) bool {
 	r.runner.Identify(ev.ID)
 	if r.cells != nil {
-		return r.runner.Add(r.cells, ev.Stream, ev.Type, ev.Data, ev.ID.Time().UnixNano())
+		return r.runner.Add(r.cells, ev.Stream, ev.Type, ev.Data, r.runner.Time().UnixNano())
 	}
 	if !r.runner.Matches(ev.Stream, ev.Type, ev.Data) {
 		return false

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -25,6 +26,22 @@ const tick = 100 * time.Nanosecond
 // Between returns the ids of the times [from, to), in Unix nanoseconds.
 func Between(from, to int64) Span {
 	return Span{First: firstFrom(time.Unix(0, from)), Last: lastBefore(time.Unix(0, to))}
+}
+
+// LinesBetween is Between for pushed lines, whose ids have every nanosecond: see labelset.Nanoseconds.
+func LinesBetween(from, to int64) Span {
+	const afterNanoseconds = 25 // bits of an id's counter
+	first, last := clamp(time.Unix(0, from)), clamp(time.Unix(0, to)).Add(-1)
+	rest := func(t time.Time) uint32 { return uint32(t.Nanosecond() % int(tick)) }
+	span := Span{First: event.FirstID(first), Last: event.LastID(last)}
+	// The nanoseconds end within byte 9. The later bytes stay the least or the greatest.
+	lowest := event.LineID(first, rest(first)<<afterNanoseconds, 0)
+	copy(span.First[8:10], lowest[8:10])
+	if rest(last) < labelset.MaxNanoseconds {
+		highest := event.LineID(last, (rest(last)+1)<<afterNanoseconds-1, 0)
+		copy(span.Last[8:10], highest[8:10])
+	}
+	return span
 }
 
 func firstFrom(t time.Time) event.ID  { return event.FirstID(clamp(t).Add(tick - 1)) }

@@ -50,7 +50,7 @@ func (r *review) checkPushedSelector(s *scan) {
 	for _, m := range s.matchers {
 		switch {
 		case m.Name.Value == "detected_level" && m.Operator.Value == "=":
-			r.warn(unknownLevel(valueOf(m.String)))
+			r.warn(unknownLevel(valueOf(m.String), r.rules))
 		case m.Name.Value != "detected_level" && requires(m):
 			required = append(required, m)
 		}
@@ -88,11 +88,15 @@ func nothingPushed(tenant string, required []*syntax.Comparison) string {
 
 var pushedLevels = []string{"trace", "debug", "info", "warn", "error", "critical", "fatal", "unknown"}
 
-func unknownLevel(level string) string {
+func unknownLevel(level string, rules logql.Rules) string {
 	if level == "" || slices.Contains(pushedLevels, level) {
 		return ""
 	}
-	return fmt.Sprintf("The detected_level of a pushed line is one of %s.", strings.Join(pushedLevels, ", "))
+	warning := fmt.Sprintf("The detected_level of a pushed line is one of %s.", strings.Join(pushedLevels, ", "))
+	if rules >= logql.Rules3 && logql.PushedLevel([]byte(level)) == "" {
+		warning += fmt.Sprintf(" For a sender's own value, write | detected_level_extracted=%q after the selector.", clip(level))
+	}
+	return warning
 }
 
 // containerOutput is for the label stream of Kubernetes shippers, in a selector on names.
@@ -125,9 +129,13 @@ func (r *review) checkPushedType(s *scan, m *syntax.Comparison) {
 // pushedFields are the labels that a pipeline can give a pushed event. Parser is "" for those that need none.
 func pushedFields(program *logql.Program, e Event) []logql.Field {
 	fields := []logql.Field{{Name: "detected_level"}}
-	set, _ := labelset.Parse(string(e.Stream))
-	for _, l := range set.Labels {
-		fields = append(fields, logql.Field{Name: l.Name, Value: l.Value})
+	labels, _ := labelset.AppendLabels(nil, e.Stream)
+	for _, l := range labels {
+		name := string(l.Name)
+		if program.Rules() >= logql.Rules3 && (name == "detected_level" || name == logql.ErrorLabel) {
+			name += extractedSuffix
+		}
+		fields = append(fields, logql.Field{Name: name, Value: string(l.Value)})
 	}
 	return append(fields, program.Fields(e.Stream, e.Data)...)
 }

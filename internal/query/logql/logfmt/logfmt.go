@@ -15,9 +15,11 @@ import (
 type Scanner struct {
 	// Key is the key of the current pair. It aliases the line.
 	Key []byte
-	// Malformed says that Next has skipped text that is no pair: =value, a=b=c, a"b=c, or a value
+	// Malformed says that Next has skipped text that is no pair: =value, a"b=c, or a value
 	// without its closing quote.
 	Malformed bool
+	// RefusesEquals makes a=b=c malformed, as in release 0.5. Without it, the value is b=c.
+	RefusesEquals bool
 
 	line   []byte
 	at     int
@@ -28,7 +30,7 @@ type Scanner struct {
 // NewScanner returns a scanner that stands before the first pair.
 func NewScanner(line []byte) Scanner { return Scanner{line: line} }
 
-// endsWord has the bytes that neither a key nor a value without quotes can contain.
+// endsWord has the bytes that a key cannot contain. Of these, a value without quotes can contain only =.
 var endsWord = func() (table [256]bool) {
 	for b := range table {
 		table[b] = b <= ' ' || b == '=' || b == '"'
@@ -81,6 +83,9 @@ func (s *Scanner) readPair(from int) (end int, ok bool) {
 			return s.readQuoted(from + 1)
 		}
 		end = skipWord(line, from)
+		for end < len(line) && line[end] == '=' && !s.RefusesEquals {
+			end = skipWord(line, end+1)
+		}
 		s.value = line[from:end]
 	}
 	return end, end == len(line) || line[end] <= ' '

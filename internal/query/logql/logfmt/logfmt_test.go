@@ -29,7 +29,8 @@ var examples = []struct {
 	{`dir="C:\data\users"`, `dir:C:\data\users`, false},
 	{`a="x"b=2`, `a:x|b:2`, false},
 	{`=value a=1`, `a:1`, true},
-	{`foo=bar=buzz a=1`, `a:1`, true},
+	{`path=/s?q=a&b=c token=YQ== a==`, `path:/s?q=a&b=c|token:YQ==|a:=`, false},
+	{`a=b="c" d=1`, `d:1`, true},
 	{`fo"o=bar a=1`, `a:1`, true},
 	{`a=x"y b=1`, `b:1`, true},
 	{`a=1 b="open c=2`, `a:1`, true},
@@ -49,7 +50,7 @@ func TestExamples(t *testing.T) {
 // FuzzScanner compares the scanner with a grammar of regular expressions, and reads back a quoted value.
 func FuzzScanner(f *testing.F) {
 	const word = `[^\x00- ="]`
-	token := regexp.MustCompile(`(?s)(` + word + `+)(?:="((?:\\.|[^"\\])*)"|(?:=(` + word + `*))?(?:[\x00- ]|$))|` +
+	token := regexp.MustCompile(`(?s)(` + word + `+)(?:="((?:\\.|[^"\\])*)"|(?:=([^\x00- "]*))?(?:[\x00- ]|$))|` +
 		word + `+=".*|[^\x00- ]+`)
 	for _, c := range examples {
 		f.Add(c.line)

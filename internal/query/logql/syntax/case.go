@@ -26,16 +26,14 @@ func isKeyword(tokens []Token, i int) bool {
 	word := strings.ToLower(tokens[i].Value)
 	previous, next := valueAt(tokens, i-1), strings.ToLower(valueAt(tokens, i+1))
 	switch {
-	case !isName(word):
+	case !isName(word), startsFilter(tokens, i):
 		return false
 	case next == "(", (next == "by" || next == "without") && valueAt(tokens, i+2) == "(" && previous != "|":
 		return true
 	case word == "bool" && previous != "=" && slices.Contains(comparisons, previous):
 		return true
-	case previous == "|" && slices.Contains(bareStages, word):
-		return true
 	case previous == "|":
-		return !slices.Contains(comparisons, next) && (slices.Contains(keywords, word) || refusedStages[word] != "")
+		return slices.Contains(keywords, word) || refusedStages[word] != ""
 	}
 	if slices.Contains(comparisons, next) {
 		return false // a further condition, as in | a=1 By=2

@@ -71,11 +71,12 @@ func expectsLabel(tokens []Token, from, end int) bool {
 func fieldAdvice(before []Token, field, label string) string {
 	switch {
 	case unclosed(before) == "{":
-		return fmt.Sprintf("a selector knows only stream, type and detected_level. For a field of the data, write | json | %.40s=… after the selector", label)
+		return fmt.Sprintf("a pushed label of this name is called %.100s. For a field of the data, write | json | %.100[1]s=… after the selector", label)
 	case strings.Contains(field, "."): // in a path, a dot always means a nested object
-		return fmt.Sprintf("after a plain | json, this field is the label %.40s", label)
+		return fmt.Sprintf("as a pushed label or metadata, or after a plain | json, it is the label %.100s", label)
 	}
-	return fmt.Sprintf("after a plain | json, this field is the label %.40s. Or choose a name, as in | json %s=%s", label, initial(field), Show(field))
+	return fmt.Sprintf("as a pushed label or metadata, or after a plain | json, it is the label %.100s. For a field, you may choose a name, as in | json %s=%s",
+		label, initial(field), Show(field))
 }
 
 // initial returns a short name of a label for a field.

@@ -106,9 +106,9 @@ type Literal struct {
 	String Token `parser:"@String"`
 }
 
-// Stage follows a pipe.
+// Stage follows a pipe. Its lookaheads leave | pattern="a" to Filter, by the rule of startsFilter.
 type Stage struct {
-	JSON        bool          `parser:"  @'json'"`
+	JSON        bool          `parser:"(?! Name ('=' | '=~' | '==' | '>' | '>=' | '<' | '<=')) (?! Name '!=' ~String) (?! ~('json' | 'logfmt' | 'decolorize') ('!=' | '!~')) ( @'json'"`
 	Paths       []*Extraction `parser:"  (@@ (',' @@)*)?"`
 	Logfmt      *Logfmt       `parser:"| @@"`
 	Pattern     *Token        `parser:"| 'pattern' @String"`
@@ -120,7 +120,7 @@ type Stage struct {
 	Decolorize  bool          `parser:"| @'decolorize'"`
 	// In unwrap a, Unwrap is the label. In unwrap bytes(a), Unwrap is the function and Converted the label.
 	Unwrap    *Token  `parser:"| 'unwrap' @Name"`
-	Converted *Token  `parser:"  ('(' @Name ')')?"`
+	Converted *Token  `parser:"  ('(' @Name ')')? )"`
 	Filter    *Filter `parser:"| @@"`
 }
 

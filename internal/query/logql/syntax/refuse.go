@@ -31,7 +31,7 @@ var (
 		`"`:  "the string has no closing quote on its line",
 		"`":  "the string has no closing backquote",
 	}
-	// keywords are the words that Grafana's editor does not accept as labels, in any case.
+	// keywords are the words that Grafana's editor does not accept as labels, in any case. See keywords.go.
 	keywords = strings.Fields(`json logfmt unpack pattern regexp unwrap label_format line_format label_replace
 		vector offset bool on ignoring group_left group_right decolorize drop keep`)
 	// bareStages need no parameter, so a line filter may follow their name, as in | json != "text".
@@ -59,18 +59,16 @@ func screen(tokens []Token) error {
 			depth--
 		case refusedSymbols[word] != "":
 			return Errorf(t.Pos, "%s", refusedSymbols[word])
-		case previous == "|" && refusedStages[word] != "":
+		case previous == "|" && refusedStages[word] != "" && !startsFilter(tokens, i):
 			return Errorf(t.Pos, "the stage %s is not supported: %s", word, refusedStages[word])
 		case word == "-" && next == "-" && (previous == "logfmt" || strings.HasPrefix(previous, "--")):
 			return Errorf(t.Pos, "this flag of logfmt is not supported: the flags are --strict and --keep-empty")
 		case called && refusedFunctions[word] != "":
 			return Errorf(t.Pos, "%s() is not supported: %s", word, refusedFunctions[word])
-		case word == "offset" && previous != "]" && endsOperand(previous):
+		case word == "offset" && previous != "]" && endsOperand(previous) && !slices.Contains(comparisons, next):
 			return Errorf(t.Pos, "offset must directly follow a range, as in count_over_time({…}[5m] offset 1h)")
 		case (word == "group_left" || word == "group_right") && slices.Contains(beforeOperand, previous) && !isLabel(previous, word, next):
 			return Errorf(t.Pos, "%s must follow on(…) or ignoring(…), as in a / on (app) %[1]s b", word)
-		case slices.Contains(keywords, strings.ToLower(word)) && isLabel(previous, word, next):
-			return Errorf(t.Pos, `%s is a keyword, and cannot be a label: rename the field with | json %[1]s_="%[1]s"`, word)
 		case word == ":" && valueAt(tokens, i-2) == "[":
 			return Errorf(t.Pos, "subqueries are not supported: write a plain range, such as [5m]")
 		}
