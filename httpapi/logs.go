@@ -49,6 +49,10 @@ func (a *API) postLogs(w *answer, r *http.Request) error {
 	isJSON := media == typeJSON
 	transcode := isJSON && declaredCharset(r.Header) != nil
 	want := whole{what: "request", limit: otlpMax, huge: true, likely: a.likelySize(r)}
+	if asLoki {
+		q.times.Exact = true
+		want.unpacked = func(_ []byte, size int) int { return push.PositionBytes(size) }
+	}
 	body, err := a.readWhole(w, r, want, unfolding{free: otlpMax, sniff: true, text: transcode})
 	if errors.As(err, new(*rows.TooLargeError)) {
 		return otlp.TooLarge(otlpMax)

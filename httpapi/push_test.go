@@ -198,7 +198,7 @@ func TestPushRefusals(t *testing.T) {
 	})
 	future := fmt.Sprint(time.Now().Add(48 * time.Hour).UnixNano())
 	body := `{"streams":[` +
-		`{"stream":{"query":"` + strings.Repeat("x", 1100) + `"},"values":[` + strings.Repeat(`["`+pushAt+`","long labels"],`, 4) + `["` + pushAt + `","long labels"]]},` +
+		`{"stream":{"query":"` + strings.Repeat("x", 70_000) + `"},"values":[` + strings.Repeat(`["`+pushAt+`","long labels"],`, 4) + `["` + pushAt + `","long labels"]]},` +
 		`{"stream":` + cartJSON + `,"values":[["1767323045","seconds"],["` + future + `","future"],["` + pushAt + `","` + strings.Repeat("y", 10_000) + `"],"no entry",["` + pushAt + `","sound"]]}]}`
 	v := f.want(f.do(pushRoute, body, jsonType), 200)
 	if v["accepted"] != 1.0 || v["refused"] != 9.0 || v["cut"] != 1.0 || f.pushed(cartName) != `"sound"` {

@@ -77,7 +77,10 @@ func (e *encodingFlag) Set(name string) (err error) {
 }
 
 // timeFlags are --tz and --time-format.
-type timeFlags struct{ zone, format string }
+type timeFlags struct {
+	zone, format string
+	exact        bool // see timeparse.Parser.Exact
+}
 
 func (t *timeFlags) add(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&t.zone, "tz", "", "`ZONE` for times without one, such as Europe/Berlin or +01:00 (default UTC)")
@@ -106,7 +109,7 @@ func (t *timeFlags) parser() (timeparse.Parser, error) {
 	if bad, ok := errors.AsType[*timeparse.OptionError](err); ok {
 		return p, &usageError{fmt.Errorf("--%s %s", strings.ReplaceAll(bad.Option, "_", "-"), bad.Reason)}
 	}
-	p.Flags = true
+	p.Flags, p.Exact = true, t.exact
 	return p, err
 }
 

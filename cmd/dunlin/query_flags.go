@@ -36,6 +36,7 @@ type queryFlags struct {
 func (f *queryFlags) add(cmd *cobra.Command) {
 	levelFlag(cmd, "r", &f.level)
 	f.times.add(cmd)
+	f.times.exact = true
 	flags := cmd.Flags()
 	flags.StringVar(&f.since, "since", "", "start `TIME`: 24h for a day ago, a date, RFC 3339, Unix time or a common log format (default an hour before --until)")
 	flags.StringVar(&f.until, "until", "", "end `TIME` (default now)")

@@ -39,13 +39,15 @@ type converter struct {
 	positions positions
 	levels    levelFinder
 	event     event.Event
+	merged    []labelset.Label // the buffer of withMoved
 }
 
 // stream is the label set of the current entries.
 type stream struct {
 	name  []byte // if err is set, only something for the refusals to show
 	hash  uint64
-	level string // from the labels
+	level string           // from the labels
+	moved []labelset.Label // that the name has no room for
 	err   error
 }
 
@@ -68,15 +70,22 @@ var (
 func (c *converter) setLabels(labels []labelset.Label) {
 	labels = withServiceName(normalize(labels))
 	name, err := labelset.Name(c.Tenant, labels)
-	switch {
-	case err != nil:
+	if err != nil {
 		c.refuseLabels(showLabels(labels), problem.BadInput("labels", "are invalid: "+err.Error()))
-	case len(name) > c.NameBytes:
-		c.refuseLabels([]byte(name), problem.BadInput("labels", fmt.Sprintf(
-			"make a stream name of %d bytes, but the limit is %d: send long values as structured metadata, or raise limits.key_bytes", len(name), c.NameBytes)))
-	default:
-		c.stream = stream{name: append(c.stream.name[:0], name...), hash: maphash.String(nameSeed, name), level: levelOfPairs(labels)}
+		return
 	}
+	var moved []labelset.Label
+	if len(name) > c.NameBytes {
+		short, overflow, ok := labelset.Shorten(c.Tenant, labels)
+		if !ok || len(short) > c.NameBytes {
+			c.refuseLabels([]byte(name), problem.BadInput("labels", fmt.Sprintf(
+				"make a stream name of %d bytes, which cannot be shortened to limits.key_bytes, %d: send fewer labels, and long values as structured metadata",
+				len(name), c.NameBytes)))
+			return
+		}
+		name, moved = short, overflow
+	}
+	c.stream = stream{name: append(c.stream.name[:0], name...), hash: maphash.String(nameSeed, name), level: levelOfLabels(labels), moved: moved}
 }
 
 // refuseLabels begins entries that are refused for their labels.
@@ -106,21 +115,44 @@ func normalize(pairs []labelset.Label) []labelset.Label {
 			pairs[i].Name = cmp.Or(jsontext.Name(l.Name), "_")
 		}
 	}
-	slices.SortStableFunc(pairs, func(a, b labelset.Label) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(pairs, compareNames)
 	return slices.Compact(pairs)
 }
 
-// numberRepeats renames the second pair of a name to NAME_2, and so on, because a query sees only one
-// value of a name. The pairs are sorted.
+func compareNames(a, b labelset.Label) int { return strings.Compare(a.Name, b.Name) }
+
+// numberRepeats renames the second pair of a name to NAME_2, and so on, because a JSON object has only
+// one value of a name. It passes over the names that the sender uses. The pairs are sorted.
 func numberRepeats(pairs []labelset.Label) {
-	first := 0
+	first, number := 0, 1
 	for i := 1; i < len(pairs); i++ {
 		if pairs[i].Name != pairs[first].Name {
-			first = i
+			first, number = i, 1
 			continue
 		}
-		pairs[i].Name += "_" + strconv.Itoa(i-first+1)
+		for taken := true; taken; {
+			number++
+			pairs[i].Name = pairs[first].Name + "_" + strconv.Itoa(number)
+			_, taken = slices.BinarySearchFunc(pairs[i+1:], pairs[i], compareNames)
+		}
 	}
+}
+
+// withMoved adds the labels of the stream's overflow to a line's metadata. Metadata with the name of
+// such a label gets the suffix that a query would give it.
+func (c *converter) withMoved(metadata []labelset.Label) []labelset.Label {
+	if len(c.stream.moved) == 0 {
+		return metadata
+	}
+	c.merged = append(c.merged[:0], c.stream.moved...)
+	for _, l := range metadata {
+		if valueOf(c.stream.moved, l.Name) != "" {
+			l.Name += "_extracted"
+		}
+		c.merged = append(c.merged, l)
+	}
+	slices.SortStableFunc(c.merged, compareNames)
+	return c.merged
 }
 
 const serviceName = "service_name"
@@ -163,6 +195,7 @@ func (c *converter) convert(e *entry) ingest.Record {
 	if level == "" {
 		level = c.levels.ofLine(e.line)
 	}
+	metadata = c.withMoved(metadata)
 	numberRepeats(metadata)
 	ev := &c.event
 	*ev = event.Event{
@@ -178,18 +211,19 @@ func (c *converter) convert(e *entry) ingest.Record {
 	if err == nil && ev.HasTime {
 		ev.ID = lineID(e.time, c.positions.next(c.stream.hash, e.time), ev.Data)
 		ev.HasID = true
-		ev.HasTime = false // the id has the time, cut to 100 ns
+		ev.HasTime = false // the id has the time
 	}
 	return ingest.Record{Text: ev.Data, Event: ev, Err: cmp.Or(c.stream.err, err)}
 }
 
-// earliest is 1973. A present time in seconds, milliseconds or microseconds is earlier than that when
-// it is read as nanoseconds, and nobody would look for the line there.
-var earliest = time.Unix(0, 1e17)
+// earliest is 1990. A present time that has lost a digit is earlier than that, as is a time in a larger
+// unit, and nobody would look for the line there. For example, a sender that joins the second 1767323045
+// and the nanosecond 012345678 without its leading zero writes a time in 1975.
+var earliest = time.Date(1990, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func checkTime(t time.Time) error {
 	if t.Before(earliest) || !t.Before(event.MaxTime) {
-		return problem.BadInput("time", "is not between 1973 and 2200: send nanoseconds since 1970")
+		return problem.BadInput("time", fmt.Sprintf("is not between 1990 and 2200, but in %d: send nanoseconds since 1970, which have 19 digits", t.UTC().Year()))
 	}
 	return nil
 }

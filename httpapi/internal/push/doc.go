@@ -7,9 +7,8 @@
 //     cannot be decoded stores nothing.
 //   - Every entry becomes one record: an event, or a refusal that shows what was sent.
 //   - An event's stream and id depend only on its tenant, labels, time, line and metadata, and on
-//     the entries that precede it in the request: those of its stream and time, or in a request with
-//     over 16,384 instants, all of them. The stream and the id must never change, or a request that
-//     is repeated across an upgrade is stored twice.
+//     how many entries of its stream and time precede it in the request. The stream and the id must
+//     never change, or a request that is repeated across an upgrade is stored twice.
 //
 // The package starts no goroutine.
 package push

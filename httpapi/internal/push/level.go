@@ -2,16 +2,20 @@ package push
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/logql/logfmt"
 )
 
 // This file detects a line's level, which becomes the event's type. The first of these decides: the
-// metadata detected_level, a label, other metadata, OTLP's severity number, a field of the line in
-// JSON or logfmt, a word near the start of the line.
+// metadata detected_level, the label of that name, another label, other metadata, OTLP's severity
+// number, a field of the line in JSON or logfmt, a word near the start of the line. Package logql has
+// the names of the levels.
 
 // levelFields are the names that Loki looks for, with log.level as a label spells it.
 var levelFields = []string{
@@ -28,33 +32,22 @@ func isLevelField[Text string | []byte](name Text) bool {
 	return slices.ContainsFunc(levelFields, func(field string) bool { return field == string(name) })
 }
 
-// levelOf returns the one of Loki's seven levels that a value such as WARNING stands for, or "".
-func levelOf[Text string | []byte](value Text) string {
-	var buffer [len("informational")]byte
-	if len(value) > len(buffer) {
-		return ""
+const (
+	detectedLevel   = "detected_level"
+	escapeCharacter = 0x1b
+)
+
+// levelOf returns the level that a value stands for, or "". Some loggers colour the value itself.
+func levelOf(value []byte) string {
+	level := logql.PushedLevel(value)
+	if level != "" || bytes.IndexByte(value, escapeCharacter) < 0 {
+		return level
 	}
-	lower := buffer[:len(value)]
-	for i := range lower {
-		lower[i] = value[i] | 0x20
-	}
-	switch string(lower) {
-	case "trace", "trc":
-		return "trace"
-	case "debug", "dbg":
-		return "debug"
-	case "info", "inf", "information", "informational", "notice":
-		return "info"
-	case "warn", "wrn", "warning":
-		return "warn"
-	case "error", "err", "severe":
-		return "error"
-	case "critical", "crit":
-		return "critical"
-	case "fatal", "ftl", "panic", "emerg", "emergency":
-		return "fatal"
-	}
-	return ""
+	return logql.PushedLevel(logql.AppendDecolorized(nil, value, ""))
+}
+
+func levelOfLabels(labels []labelset.Label) string {
+	return cmp.Or(levelOf([]byte(valueOf(labels, detectedLevel))), levelOfPairs(labels))
 }
 
 func levelOfPairs(pairs []labelset.Label) string {
@@ -64,31 +57,55 @@ func levelOfPairs(pairs []labelset.Label) string {
 			continue
 		}
 		rank := slices.Index(levelFields, l.Name)
-		if named := levelOf(l.Value); named != "" && rank < best {
+		if named := levelOf([]byte(l.Value)); named != "" && rank < best {
 			level, best = named, rank
 		}
 	}
 	return level
 }
 
-// takeDetectedLevel removes the level that a sender has detected from the metadata, since queries
-// return the event's type under that name. A value that names no level stays.
+// omittedValues are those with which the metadata detected_level is not stored. The list is part of
+// the stored format, and must not follow the table of levels: an id has a hash of the metadata.
+var omittedValues = strings.Fields(`info debug warn error trace critical fatal
+	trc dbg inf information informational notice wrn warning err severe crit ftl panic emerg emergency`)
+
+// takeDetectedLevel returns the level that a sender has detected. It removes a usual value from the
+// metadata, since queries return the event's type under that name.
 func takeDetectedLevel(metadata []labelset.Label) (level string, rest []labelset.Label) {
 	for i, l := range metadata {
-		if l.Name == "detected_level" && levelOf(l.Value) != "" {
-			return levelOf(l.Value), slices.Delete(metadata, i, i+1)
+		if l.Name != detectedLevel {
+			continue
 		}
+		stated := levelOf([]byte(l.Value))
+		if stated != "" && slices.Contains(omittedValues, strings.ToLower(l.Value)) {
+			return stated, slices.Delete(metadata, i, i+1)
+		}
+		level = cmp.Or(level, stated)
 	}
-	return "", metadata
+	return level, metadata
 }
 
 // levelFinder holds the buffers for finding the level in a line.
 type levelFinder struct {
 	walker  jsontext.Walker
 	scratch []byte
+	plain   []byte // the line without its colours
 }
 
 func (f *levelFinder) ofLine(line []byte) string {
+	if bytes.IndexByte(line, escapeCharacter) < 0 {
+		return f.ofPlainLine(line)
+	}
+	f.plain = logql.AppendDecolorized(f.plain[:0], line, "")
+	if level := f.ofPlainLine(f.plain); level != "" {
+		return level
+	}
+	// A colour code may be all that separates the level from the next word.
+	f.plain = logql.AppendDecolorized(f.plain[:0], line, " ")
+	return f.ofPlainLine(f.plain)
+}
+
+func (f *levelFinder) ofPlainLine(line []byte) string {
 	if text := jsontext.Trim(line); bytes.HasPrefix(text, []byte("{")) {
 		return f.ofJSON(text)
 	}
@@ -101,7 +118,8 @@ func (f *levelFinder) ofLine(line []byte) string {
 func (f *levelFinder) ofJSON(line []byte) (level string) {
 	f.walker.Flatten(line, levelNames, func(name, value []byte) bool {
 		if isLevelField(name) {
-			level = levelOf(bytes.Trim(value, `"`))
+			f.scratch = f.scratch[:0]
+			level = levelOf(jsontext.Text(value, &f.scratch))
 		}
 		return level == ""
 	})
@@ -132,8 +150,10 @@ func levelOfWords(line []byte) string {
 		for to < len(line) && isWordByte(line[to]) {
 			to++
 		}
-		if level := levelOf(line[from:to]); level != "" && isMarked(line, from, to) {
-			return level
+		if to-from >= len("err") && line[from] > '9' && isMarked(line, from, to) {
+			if level := logql.PushedLevel(line[from:to]); level != "" {
+				return level
+			}
 		}
 		from = to
 	}
@@ -141,7 +161,7 @@ func levelOfWords(line []byte) string {
 }
 
 func isMarked(line []byte, from, to int) bool {
-	capitals := line[to-1] <= 'Z'
+	capitals := line[to-1] <= 'Z' && line[to-2] <= 'Z' // the last byte may be a digit, as in info2
 	if capitals || to == len(line) {
 		return capitals
 	}

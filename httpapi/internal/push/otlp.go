@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/format/jsontext"
 	"github.com/dunlindb/dunlin/internal/input/loosejson"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/query/logql"
 )
 
 // resourceLabels are the attributes of a resource that Loki makes labels of. The others are metadata.
@@ -21,9 +22,6 @@ var resourceLabels = []string{
 	"k8s.job.name", "k8s.namespace.name", "k8s.pod.name", "k8s.replicaset.name", "k8s.statefulset.name",
 	"service.instance.id", "service.name", "service.namespace",
 }
-
-// severityLevels are the levels of the severity numbers 1 to 4, 5 to 8, and so on.
-var severityLevels = [...]string{"trace", "debug", "info", "warn", "error", "fatal"}
 
 // OTLP maps the records of package otlp as Loki does: the body is the line, some attributes of the
 // resource are labels, and all else is metadata. Refusals pass through.
@@ -89,7 +87,7 @@ func (m *otlpMapper) readData(data []byte) {
 		case "severity":
 			e.metadata = m.appendFlat(e.metadata, "severity_text", value)
 		case "severity_number":
-			e.severity = levelOfSeverity(value)
+			e.severity = logql.SeverityLevel(value)
 			e.metadata = m.appendFlat(e.metadata, "severity_number", value)
 		case "observed_time":
 			observed, _ := time.Parse(time.RFC3339Nano, string(m.text(value))) // package otlp has written it
@@ -102,14 +100,6 @@ func (m *otlpMapper) readData(data []byte) {
 		m.readResource(resource)
 	}
 	e.metadata = append(e.metadata, m.resourceMetadata...)
-}
-
-func levelOfSeverity(number []byte) string {
-	n, _ := strconv.Atoi(string(number)) // out of range, if it fails
-	if n < 1 || n > 4*len(severityLevels) {
-		return ""
-	}
-	return severityLevels[(n-1)/4]
 }
 
 func (m *otlpMapper) readScope(scope []byte) {

@@ -155,7 +155,7 @@ func TestRandomRequests(t *testing.T) {
 			t.Fatalf("seed %d: a retry with more lines stores the first %d again", seed, cut)
 		}
 		for i, e := range entries {
-			if got := restore(events[i], e.nanos); got != e || events[i].id.Time().UnixNano() != e.nanos/100*100 {
+			if got := restore(events[i], e.nanos); got != e || events[i].id.Time().UnixNano()+labelset.Nanoseconds(events[i].id) != e.nanos {
 				t.Fatalf("seed %d: %+v is stored as %v at %v", seed, e, events[i], events[i].id.Time())
 			}
 			for j, earlier := range entries[:i] {
@@ -208,32 +208,18 @@ func TestLargePositionsKeepTheirOrder(t *testing.T) {
 	}
 }
 
-func TestPositionsOutlastAGeneration(t *testing.T) {
+// TestPositionsAreExact compares with a plain count, far beyond the instants that the map has.
+func TestPositionsAreExact(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	streams := []uint64{random.Uint64(), random.Uint64()}
 	var p positions
-	for i := range int64(3 * instantsKept) {
-		p.next(1, time.Unix(1, i))
-		if got := p.next(2, time.Unix(1, 0)); int64(got) != i {
-			t.Fatalf("line %d has the position %d", i, got)
+	want := map[[2]uint64]uint32{}
+	for i := range 8 * mappedInstants {
+		at := [2]uint64{streams[random.IntN(2)], random.Uint64N(2 * mappedInstants)}
+		if got := p.next(at[0], time.Unix(0, atNanos+int64(at[1]))); got != want[at] {
+			t.Fatalf("line %d has the position %d, want %d", i, got, want[at])
 		}
-	}
-	if kept := len(p.current) + len(p.previous); kept > 2*instantsKept {
-		t.Errorf("%d instants are kept", kept)
-	}
-}
-
-func TestForgottenInstantRepeatsNoPosition(t *testing.T) {
-	var p positions
-	p.next(2, time.Unix(1, 0))
-	last := p.next(2, time.Unix(1, 0))
-	for gap := int64(instantsKept - 2); gap < 4*instantsKept; gap += instantsKept / 2 {
-		for i := range gap {
-			p.next(1, time.Unix(gap, i))
-		}
-		next := p.next(2, time.Unix(1, 0))
-		if next <= last {
-			t.Fatalf("after %d other instants, position %d follows %d", gap, next, last)
-		}
-		last = next
+		want[at]++
 	}
 }
 
@@ -258,7 +244,8 @@ func TestLabels(t *testing.T) {
 		`"{app=\"x}"`:                         `refused: labels cannot be read`,
 		`["app"]`:                             `refused: labels cannot be read`,
 
-		`{"a":"` + strings.Repeat("x", 1000) + `"}`:            `refused: labels make a stream name of 1052 bytes`,
+		`{"a":"` + strings.Repeat("x", 1000) + `"}`:            `-/{__overflow__="`,
+		`{"a":"` + strings.Repeat("x", 70_000) + `"}`:          `refused: labels make a stream name of 70052 bytes`,
 		`{` + strings.Repeat(`"a":"b",`, maxPairs) + `"a":""}`: `refused: labels are more than 1024`,
 	} {
 		if got := decodeStream(t, `{"stream":`+labels+`,"values":[[`+at+`,"x"]]}`); !strings.HasPrefix(got, "["+want) {
@@ -269,26 +256,31 @@ func TestLabels(t *testing.T) {
 
 func TestEntries(t *testing.T) {
 	for entry, want := range map[string]string{
-		`[AT,"a",{"z":"1","a.b":2,"e":"","z":"3"}]`:             ` ["a",{"a_b":"2","z":"1","z_2":"3"}]`,
-		`[AT,"a",{"detected_level":"WARNING","level":"info"}]`:  `warn ["a",{"level":"info"}]`,
-		`[AT,"level=warn",{"severity":"info","level":"error"}]`: `error ["level=warn",{"level":"error","severity":"info"}]`,
-		`[AT,"a",{}]`:                   ` "a"`,
-		`[AT,"a",[]]`:                   ` "a"`,
-		`[AT,"",null]`:                  ` ""`,
-		`[AT,{"m":1}]`:                  ` {"m":1}`,
-		`[AT,"C:\Users\x \u12 \ud800"]`: " \"C:\\\\Users\\\\x \\\\u12 \uFFFD\"",
-		`[1767323045000000000,"a"]`:     ` "a"`,
-		`{"ts":"2026-01-02T04:04:05.5+01:00","line":"a"}`:          ` "a"`,
-		`{"timestamp":AT,"line":"a","structuredMetadata":{"t":1}}`: ` ["a",{"t":"1"}]`,
-		`["1767323045000","a"]`:                                    `refused: time is not between`,
-		`["9223372036854775807","a"]`:                              `refused: time is not between`,
-		`["0001-01-01T00:00:00Z","a"]`:                             `refused: time is "0001`,
-		`{"line":"a"}`:                                             `refused: time is ""`,
-		`[AT]`:                                                     `refused: entry must be`,
-		`[AT,"a","b"]`:                                             `refused: entry must be`,
-		`[AT,"a",{},"b"]`:                                          `refused: entry must be`,
-		`{"ts":AT,"line":"a","line":"b"}`:                          `refused: entry must be`,
-		`{"ts":AT,"line":"a","user":"b"}`:                          `refused: entry must be`,
+		`[AT,"a",{"z":"1","a.b":2,"e":"","z":"3"}]`:                  ` ["a",{"a_b":"2","z":"1","z_2":"3"}]`,
+		`[AT,"a",{"detected_level":"WARNING","level":"info"}]`:       `warn ["a",{"level":"info"}]`,
+		`[AT,"level=warn",{"severity":"info","level":"error"}]`:      `error ["level=warn",{"level":"error","severity":"info"}]`,
+		`[AT,"a",{"u.i":"1","u_i":"2","u_i_2":"3"}]`:                 ` ["a",{"u_i":"1","u_i_3":"2","u_i_2":"3"}]`,
+		`[AT,"INFO",{"detected_level":"alert"}]`:                     `critical ["INFO",{"detected_level":"alert"}]`,
+		`[AT,"INFO",{"detected_level":"audit"}]`:                     `info ["INFO",{"detected_level":"audit"}]`,
+		`["176732304512345678","a"]`:                                 `refused: time is not between 1990 and 2200, but in 1975`,
+		`["804571201000000000","of 1995"]`:                           ` "of 1995"`,
+		`[AT,"a",{}]`:                                                ` "a"`,
+		`[AT,"a",[]]`:                                                ` "a"`,
+		`[AT,"",null]`:                                               ` ""`,
+		`[AT,{"m":1}]`:                                               ` {"m":1}`,
+		`[AT,"C:\Users\x \u12 \ud800"]`:                              " \"C:\\\\Users\\\\x \\\\u12 \uFFFD\"",
+		`[1767323045000000000,"a"]`:                                  ` "a"`,
+		`{"ts":"2026-01-02T04:04:05.5+01:00","line":"a"}`:            ` "a"`,
+		`{"timestamp":AT,"line":"a","structuredMetadata":{"t":1}}`:   ` ["a",{"t":"1"}]`,
+		`["1767323045000","a"]`:                                      `refused: time is not between`,
+		`["9223372036854775807","a"]`:                                `refused: time is not between`,
+		`["0001-01-01T00:00:00Z","a"]`:                               `refused: time is "0001`,
+		`{"line":"a"}`:                                               `refused: time is ""`,
+		`[AT]`:                                                       `refused: entry must be`,
+		`[AT,"a","b"]`:                                               `refused: entry must be`,
+		`[AT,"a",{},"b"]`:                                            `refused: entry must be`,
+		`{"ts":AT,"line":"a","line":"b"}`:                            `refused: entry must be`,
+		`{"ts":AT,"line":"a","user":"b"}`:                            `refused: entry must be`,
 		`[AT,"a",{` + strings.Repeat(`"a":1,`, maxPairs) + `"a":1}]`: `refused: metadata have more`,
 	} {
 		got := decodeStream(t, `{"stream":{"app":"x"},"values":[`+strings.ReplaceAll(entry, "AT", at)+`]}`)
@@ -341,6 +333,15 @@ func TestLevels(t *testing.T) {
 		`sea_level=error`:                              "",
 		`2026-01-02 03:04:05 WARNING an ERROR`:         "warn",
 		`2026/01/02 03:04:05 [error] 7#7: refused`:     "error",
+		`fail: Shop.Cart[0]`:                           "error",
+		`{"level":"alert"}`:                            "critical",
+		`{"level":"`:                                   "",
+		`debug2 sshd: all is fine`:                     "",
+		"06:00 \x1b[31mERROR\x1b[0;39m paid":           "error",
+		"06:00\x1b[33mWARN\x1b[0mpaid":                 "warn",
+		"[\x1b[31merror\x1b[0m] INFO":                  "error",
+		"\x1b[36mlevel\x1b[0m=debug":                   "debug",
+		`{"level":"\u001b[31merror\u001b[39m"}`:        "error",
 		`panic: nil map`:                               "fatal",
 		`retrying after an error`:                      "",
 		`GET /info 200 ERRORS=0`:                       "",
@@ -353,6 +354,10 @@ func TestLevels(t *testing.T) {
 	got := decodeStream(t, `{"stream":{"app":"x","level":"WARN"},"values":[[`+at+`,"level=info",{"level":"debug"}]]}`)
 	if !strings.Contains(got, "} warn [") {
 		t.Errorf("the label does not decide: %s", got)
+	}
+	got = decodeStream(t, `{"stream":{"detected_level":"error","level":"info"},"values":[[`+at+`,"a"]]}`)
+	if !strings.Contains(got, "} error ") {
+		t.Errorf("the label detected_level does not decide: %s", got)
 	}
 }
 

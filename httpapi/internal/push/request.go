@@ -69,7 +69,7 @@ func Decode(b Body, o Options) (iter.Seq[ingest.Record], error) {
 	case size > MaxBytes:
 		return nil, otlp.TooLarge(MaxBytes)
 	}
-	if err := b.Hold(len(b.Bytes) + size); err != nil {
+	if err := b.Hold(len(b.Bytes) + size + PositionBytes(size)); err != nil {
 		return nil, fmt.Errorf("decompress the request: %w", err)
 	}
 	plain, err := s2.Decode(make([]byte, size), b.Bytes)
@@ -87,9 +87,9 @@ func Decode(b Body, o Options) (iter.Seq[ingest.Record], error) {
 func UnpackedSize(head []byte, size int) int {
 	unpacked, err := s2.DecodedLen(head)
 	if err != nil || unpacked > min(maxSnappyRatio*size, MaxBytes) {
-		return 0
+		return PositionBytes(size)
 	}
-	return unpacked
+	return unpacked + PositionBytes(max(size, unpacked))
 }
 
 func startsWithBrace(body []byte) bool {

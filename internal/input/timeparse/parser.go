@@ -21,6 +21,8 @@ const (
 type Parser struct {
 	// Flags makes errors name the options as a command line has them.
 	Flags bool
+	// Exact keeps every nanosecond, for the times of pushed lines and the bounds of queries.
+	Exact bool
 	// Now is the clock for times without a year; nil means time.Now.
 	Now func() time.Time
 
@@ -74,12 +76,15 @@ func New(format, zone string) (Parser, error) {
 	return p, nil
 }
 
-// Parse reads a time. The result is in UTC, cut to 100 ns, and from 1970 to 2200.
+// Parse reads a time. The result is in UTC, cut to 100 ns unless Exact is set, and from 1970 to 2200.
 // The error continues the name of a field ("at is no time: …") and shows the value.
 func (p *Parser) Parse(s string) (time.Time, error) {
 	t, err := p.instant(s)
 	if err != nil {
 		return time.Time{}, err
+	}
+	if p.Exact && inRange(t) {
+		return t.UTC(), nil
 	}
 	return checkRange(t, s)
 }
