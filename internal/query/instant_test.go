@@ -9,6 +9,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 )
 
@@ -59,8 +60,9 @@ func TestAnyWidthDividesTheSpan(t *testing.T) {
 		edges := []uint64{0, 1, 1<<62 - 1, 1<<64 - 1, r.Uint64() >> r.IntN(64)}
 		return withRank(event.FirstID(at.Add(time.Duration(r.IntN(3))*100)), edges[r.IntN(len(edges))])
 	}
+	program := must(logql.ParseSelector(everything))
 	for range 20_000 {
-		q := LogsRequest{To: event.MaxTime.UnixNano(), Backward: r.IntN(2) == 0}
+		q := LogsRequest{Program: program, To: event.MaxTime.UnixNano(), Backward: r.IntN(2) == 0}
 		q.After = &Position{ID: someID(), Width: time.Duration(r.IntN(rankWidthMax + 1))}
 		id := someID()
 		outside := func(s round.Span) bool { return s.From(id).Through(id).Empty() }

@@ -12,3 +12,19 @@ plant 'labels: a selector on names reaches another tenant' \
 plant 'labels: a stream may claim a namespace outside its group' \
   --test ./internal/query/labelset TestOrdinaryNamesAreNoLabelSets \
   --edit internal/query/labelset/name.go 's/ || !bytes.Equal(group, / || group == nil \&\& !bytes.Equal(group, /'
+
+plant 'labels: an overflow may claim a namespace outside its group' \
+  --test ./internal/query/logql TestScripts \
+  --edit internal/query/labelset/overflow.go 's/if bytes.Equal(named, actual) ||/if true ||/'
+
+plant 'labels: a batch ignores the selector on an overflow' \
+  --test ./internal/query/round TestBatchesEqualRows \
+  --edit internal/query/logql/overflow.go 's/mayOverflow := p.program.onLabels/mayOverflow := false/'
+
+plant 'labels: a batch counts a line without its nanoseconds' \
+  --test ./internal/query/round TestBatchesEqualRows \
+  --edit internal/query/logql/tally.go 's/slack = labelset.MaxNanoseconds/slack = 0/'
+
+plant 'labels: a replica reads logfmt by newer rules than its peers' \
+  --test ./internal/query/logql TestScripts \
+  --edit internal/query/logql/parsers.go 's/RefusesEquals = r < Rules3/RefusesEquals = false/'

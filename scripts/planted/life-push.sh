@@ -7,7 +7,7 @@ plant 'life and push: a retry is stored twice' \
 
 plant 'life and push: lines of one instant lose their order' \
   --life 2 'out of order' \
-  --edit httpapi/internal/push/id.go 's/^\treturn position$/\treturn 0/'
+  --edit httpapi/internal/push/positions.go 's/^\treturn position$/\treturn 0/'
 
 plant 'life and push: a tail of a prefix shows other tenants' \
   --test ./internal/test/sim/life TestPushedLines \

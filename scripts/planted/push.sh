@@ -12,3 +12,11 @@ plant 'push: an id ignores its line' \
 plant 'push: lines that are lost are acknowledged' \
   --test ./httpapi/internal/push TestLostLinesAreNotAcknowledged \
   --edit httpapi/internal/push/response.go 's/case result.NotKept > 0:/case result.NotKept < 0:/'
+
+plant 'push: a large request repeats positions' \
+  --test ./httpapi/internal/push TestPositionsAreExact \
+  --edit httpapi/internal/push/positions.go 's/return c.lines - 1/return 0/'
+
+plant 'push: a time that has lost a digit is stored' \
+  --test ./httpapi/internal/push TestEntries \
+  --edit httpapi/internal/push/convert.go 's/time.Date(1990,/time.Date(1973,/'

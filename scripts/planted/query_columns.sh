@@ -43,7 +43,7 @@ plant 'query columns: numbers of combinations overflow' \
 
 plant 'query columns: a bucket is too long' \
   --test ./internal/query/round TestBatchInOneBucketNeedsNoTimes \
-  --edit internal/query/logql/tally.go 's/uint64(greatest-least) < width/uint64(greatest-least) <= width+1e6/'
+  --edit internal/query/logql/tally.go 's/uint64(greatest+slack-least) < width/uint64(greatest+slack-least) <= width+1e6/'
 
 plant 'query columns: a bucket outlasts the start of the next window' \
   --test ./internal/query/round TestBatchesEqualRows \

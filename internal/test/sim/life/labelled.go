@@ -193,15 +193,25 @@ func (w *world) searchLines() {
 		lines = append(lines, w.judgePage(s, query, got)...)
 		s.query.Set("cursor", got.header.Get("Dunlin-Next"))
 	}
-	required := between(from, before)
+	required := w.linesBetween(from, before)
 	if s.query.Get("cursor") != "" && len(lines) > 0 {
 		byTime := func(a, b *pushedLine) int { return a.time.Compare(b.time) }
-		required = between(from, slices.MaxFunc(lines, byTime).time)
+		required = w.linesBetween(from, slices.MaxFunc(lines, byTime).time)
 		if s.query.Get("direction") == "backward" {
-			required = between(slices.MinFunc(lines, byTime).time.Add(1), before)
+			required = w.linesBetween(slices.MinFunc(lines, byTime).time.Add(1), before)
 		}
 	}
-	w.judgeLines(s, lines, between(from, before), required)
+	w.judgeLines(s, lines, w.linesBetween(from, before), required)
+}
+
+// linesBetween is between by the nanoseconds of pushed lines. Their rows have only the times of their ids.
+func (w *world) linesBetween(from, before time.Time) func(string, *row) coverage {
+	return func(key string, r *row) coverage {
+		if l := w.lines[key]; l != nil {
+			r = &row{at: instant(l.time)}
+		}
+		return between(from, before)(key, r)
+	}
 }
 
 // judgeLines is judgeMatches for lines, which need not show their ids.

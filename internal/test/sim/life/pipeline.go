@@ -75,7 +75,7 @@ func (w *world) drawLabelSelector() selector {
 		matcher(`{namespace="p"}`, labels{"namespace": "p"}, func(l labels) bool { return l["namespace"] == "p" }),
 		matcher(`{namespace="d v", app=~"c|w"}`, labels{"namespace": "d v"}, func(l labels) bool { return l["namespace"] == "d v" }),
 		matcher(`{service_name=~"c|j", namespace!="p"}`, nil, func(l labels) bool { return l["service_name"] != "w" && l["namespace"] != "p" }),
-		matcher(`{app=~".+", stream!~"o.*"}`, nil, func(l labels) bool { return l["app"] != "" && l["stream"] == "" }),
+		matcher(`{app=~".+", stream!~"o.*"}`, nil, func(l labels) bool { return l["app"] != "" && !strings.HasPrefix(l["stream"], "o") }),
 		matcher(`{job="j", type="\"é\","}`, labels{"job": "j", "type": `"é",`}, func(l labels) bool { return l["job"] == "j" }))
 }
 
@@ -171,6 +171,9 @@ func (w *world) drawParsedFilter() stage {
 	took, size := fmt.Sprint(50*n, "ms"), fmt.Sprint(n, "KB")
 	// A search may skip the lines that lack the value of a field, but these labels have other sources too.
 	equality := oneOf(w.extra, labelIs("level", "info"), labelIs("level", "error"), labelIs("app", "c"), labelIs("trace_id", "t1"), labelIs("who", "Müller"))
+	if w.settings.Release == 0 && w.extra.IntN(4) == 0 {
+		equality = labelIs("offset", "YQ==")
+	}
 	return oneOf(w.draw, chain(), chain(), equality, labelIs("app_extracted", "inner"),
 		stage{fmt.Sprint(" | n > ", n), func(e *entry) bool { return number(e.labels["n"]) > float64(n) }},
 		stage{" | took >= " + took, func(e *entry) bool { return seconds(e.labels["took"]) >= seconds(took) }},

@@ -2,6 +2,7 @@ package life
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"net/http"
@@ -107,7 +108,23 @@ func streamOf(tenant string, sent labels) (string, labels) {
 	all := maps.Clone(sent)
 	all["service_name"] = cmp.Or(sent["service_name"], sent["app"], sent["job"])
 	group := cmp.Or(sent["namespace"], sent["k8s_namespace_name"], sent["job"], "-")
-	return tenantPrefix(tenant) + url.PathEscape(group) + "/" + all.String(), all
+	inName := maps.Clone(all)
+	if moved := sent.overflow(); len(moved) > 0 {
+		delete(inName, "stream")
+		inName["__overflow__"] = fmt.Sprintf("%.8x stream", sha256.Sum256([]byte(mustJSON([]any{"", moved}))))
+	}
+	return tenantPrefix(tenant) + url.PathEscape(group) + "/" + inName.String(), all
+}
+
+// longLabel is a length of the label stream for which no name has room.
+const longLabel = 1100
+
+// overflow returns the labels that are stored among the metadata of each line.
+func (l labels) overflow() labels {
+	if len(l["stream"]) < longLabel {
+		return labels{}
+	}
+	return l.only("stream")
 }
 
 // newLine draws a line in JSON, in logfmt or as an access log. Each form has the fields m, n, took and size.
@@ -125,6 +142,9 @@ func (w *world) newLine(tenant string, sent labels, at time.Time) *pushedLine {
 		l.text = fmt.Sprintf(`{"m": "%s","n":%d,"level":%q,"took":"%s","size":%q,"app":"inner","who":"M\u00fcller"}`, m, n, l.level, took, size)
 	case 1:
 		l.text = fmt.Sprintf(`level=%s m=%s n=%d took=%s size=%s app=inner who="Müller \"M\""`, l.level, m, n, took, size)
+		if w.settings.Release == 0 { // older releases read neither this name nor this value
+			l.text += " offset=YQ=="
+		}
 	default:
 		l.text = fmt.Sprintf("\x1b[32mGET /pay\x1b[0m %s %d %s %s", m, n, took, size)
 		l.level = oneOf(w.draw, "", l.level)
@@ -142,8 +162,13 @@ type batch struct {
 
 // extend adds the lines of some streams. Runs of lines share an instant, as those of a stack trace do.
 func (w *world) extend(b *batch, drawTime func() time.Time) {
+	// Older releases count in steps of 100 ns, and their selectors miss the labels of an overflow.
+	isNewest := w.settings.Release == 0
 	for range 1 + w.draw.IntN(3) {
 		sent := w.drawLabels()
+		if isNewest && w.extra.IntN(6) == 0 {
+			sent = labels{"app": "w", "stream": strings.Repeat(oneOf(w.extra, "o", "e"), longLabel)}
+		}
 		if b.otlp {
 			sent = labels{"k8s_namespace_name": "p", "service_name": oneOf(w.draw, "c", "w")}
 		}
@@ -151,6 +176,9 @@ func (w *world) extend(b *batch, drawTime func() time.Time) {
 		for range oneOf(w.draw, 1, 2, 3, 8) {
 			if w.chance(2) {
 				at = drawTime()
+			}
+			if isNewest { // the time in the id stays a whole millisecond
+				at = at.Add(oneOf[time.Duration](w.extra, 0, 0, 1, 12))
 			}
 			l := w.newLine(b.tenant, sent, at)
 			for _, other := range b.lines {
@@ -201,18 +229,24 @@ func (w *world) sendBatch(b *batch, leaves bool) bool {
 	var drafts []*draft
 	for _, l := range b.lines {
 		drafts = append(drafts, &draft{
-			stream: l.stream, key: l.key, marker: l.marker, kind: l.level, time: l.time, line: l,
-			data: l.text, exact: l.text[0] == '{' && len(l.metadata) == 0, invalid: len(l.stream) > w.settings.KeyBytes,
+			stream: l.stream, key: l.key, marker: l.marker, kind: l.level, time: l.time.Truncate(time.Millisecond), line: l,
+			data: l.text, exact: l.text[0] == '{' && len(l.storedMetadata()) == 0, invalid: len(l.stream) > w.settings.KeyBytes,
 		})
 	}
 	w.shipped(drafts, w.refusedLines(got, b), p, got)
 	return got.status/100 == 2
 }
 
+func (l *pushedLine) storedMetadata() labels {
+	stored := l.sent.overflow()
+	maps.Copy(stored, l.metadata)
+	return stored
+}
+
 // checkPushed compares a stored event with the line that was pushed.
 func (w *world) checkPushed(t *table, l *pushedLine, e client.Event) {
 	text, metadata := splitStored(e.Data)
-	if text != l.text || !maps.Equal(metadata, l.metadata) {
+	if text != l.text || !maps.Equal(metadata, l.storedMetadata()) {
 		w.violate(WrongData, "line %s of %s is stored as %.300s, and was pushed as %q with %s", l.key, l.stream, e.Data, l.text, l.metadata)
 	}
 	for _, key := range l.earlier {
