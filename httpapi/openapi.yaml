@@ -661,12 +661,13 @@ paths:
 
         A label or metadata with an empty value is left out. In a name, `_` replaces each character that a query cannot spell, and U+FFFD replaces invalid
         UTF-8 anywhere. A repeated name of metadata becomes `NAME_2`. A missing `service_name` is derived from the other labels.
+        If the name would exceed `limits.key_bytes`, the longest labels move into each line's metadata, and the label `__overflow__` lists them. Selectors still find them.
 
         A line is identified by its stream, time, text, metadata and position among the request's lines of that stream and nanosecond. So a retry stores
-        nothing twice, even with more lines appended. Entries may come in any order.
+        nothing twice, even if it has grown, or has been split between two nanoseconds of a stream. Entries may come in any order.
 
-        These are refused, and go to `dunlin/refused`: a malformed entry, a line over `limits.event_bytes`, a time before 1973 or the retention cutoff or beyond
-        `events.max_future`, a label with two values, labels whose stream's name exceeds `limits.key_bytes`, and more than 1,024 names of metadata.
+        These are refused, and go to `dunlin/refused`: a malformed entry, a line over `limits.event_bytes`, a time before 1990 or the retention cutoff or beyond
+        `events.max_future`, a label with two values, labels whose stream's name cannot be shortened to `limits.key_bytes`, and more than 1,024 names of metadata.
       parameters:
         - {$ref: "#/components/parameters/pushTenant"}
         - {$ref: "#/components/parameters/sender"}
