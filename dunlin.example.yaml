@@ -261,6 +261,12 @@ tables:
   undo_window: 1d
 
 events:
+  # Width of the time windows of dunlin.events: whole hours from 1h to 7d. Used only at bootstrap, where 0s means 7d.
+  # Retention drops whole windows, and its period can span 1 to 4,095 of them: 170 days with 1h, or 11 years with 1d.
+  # A member uses its cluster's width, and warns if this setting names another.
+  # --events-window, DUNLIN_EVENTS_WINDOW
+  window: 0s
+
   # How far in the future an event's time may be.
   # --events-max-future, DUNLIN_EVENTS_MAX_FUTURE
   max_future: 1h

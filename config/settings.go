@@ -174,6 +174,8 @@ func limitSettings() []setting {
 			field: func(c *Config) any { return &c.Node.Clock.MaxSkew }},
 		{key: "tables.undo_window", kind: kindDuration, help: "How long a DROP or TRUNCATE through this node can be undone with dunlin table undrop. The rows stay on\ndisk meanwhile, unless a disk is full. 0 turns undo off.",
 			field: func(c *Config) any { return &c.Node.UndoWindow }},
+		{key: "events.window", kind: kindDuration, help: "Width of the time windows of dunlin.events: whole hours from 1h to 7d. Used only at bootstrap, where 0s means 7d.\nRetention drops whole windows, and its period can span 1 to 4,095 of them: 170 days with 1h, or 11 years with 1d.\nA member uses its cluster's width, and warns if this setting names another.",
+			field: func(c *Config) any { return &c.Node.EventsWindow }},
 		{key: "events.max_future", kind: kindDuration, help: "How far in the future an event's time may be.",
 			field: func(c *Config) any { return &c.Node.Limits.EventsMaxFuture }},
 		{key: "limits.event_bytes", kind: kindBytes, help: "Maximum size of an event.",

@@ -53,6 +53,10 @@ type Config struct {
 	// QueryCPUPercent is the share of the cores that this node's replica gives to queries; 0 is the default.
 	QueryCPUPercent int
 
+	// EventsWindow is the width of the time windows of dunlin.events in a cluster that this node
+	// bootstraps; 0: schema.EventsWindow. A member uses its cluster's width.
+	EventsWindow time.Duration
+
 	// UndoWindow is how long a table that is dropped or truncated through this node can be undropped; 0: it cannot.
 	UndoWindow time.Duration
 
@@ -281,6 +285,9 @@ func (c Config) validateListen(bad func(string, string, ...any)) {
 func (c Config) validateTables(bad func(string, string, ...any)) {
 	if d := c.UndoWindow; d < 0 || d > 365*24*time.Hour {
 		bad("tables.undo_window", "is %s: give at most 365d, or 0 to turn undo off", units.FormatDuration(d))
+	}
+	if err := checkEventsWindow(c.EventsWindow); err != nil {
+		bad("events.window", "%v", err)
 	}
 }
 

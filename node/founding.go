@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/input/textfile"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
 )
 
@@ -72,6 +73,9 @@ func (n *Node) found(ctx context.Context, seeds []string, read bool) (client.Inv
 	var p protection
 	i.Founded, err = n.catalog.Found(ctx, seeds, func(d document.Document) (_ document.Document, err error) {
 		d.Invitations = invited
+		if width := n.cfg.EventsWindow; width != 0 {
+			d.Schema.Table(schema.EventsTable).Window = schema.Seconds(width) // no view shares this schema yet
+		}
 		if !exposed {
 			return d, nil
 		}

@@ -40,7 +40,8 @@ const (
 	KVValue    uint16 = 3 // with its Content-Type
 )
 
-// EventsWindow is the width of the windows of dunlin.events.
+// EventsWindow is the default and the largest width of the windows of dunlin.events. A cluster
+// chooses its width at bootstrap, so read the width from the table.
 const EventsWindow = 7 * 24 * time.Hour
 
 // Builtin is the schema of a new cluster: the keyspace dunlin with its events

@@ -64,7 +64,7 @@ func (w *world) drawTime() time.Time {
 	case 3:
 		t = t.Add(w.upTo(w.settings.MaxFuture))
 	case 4: // the first or last millisecond of a window
-		width := int64(week / time.Second)
+		width := int64(w.settings.EventsWindow / time.Second)
 		t = time.Unix(t.Unix()/width*width, 0).Add(-time.Duration(w.draw.IntN(2)) * time.Millisecond)
 	}
 	return t.Truncate(time.Millisecond).UTC()

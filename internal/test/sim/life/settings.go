@@ -34,6 +34,8 @@ type settings struct {
 	LateCompactions bool
 	// Release is the feature level at which the cluster is founded; 0: the newest.
 	Release schema.FeatureLevel
+	// EventsWindow is the width of the windows of dunlin.events. It divides a week.
+	EventsWindow time.Duration
 	// Birth is shortly before the end of a window of dunlin.events, and so also of an hour.
 	Birth time.Time
 }
@@ -61,12 +63,14 @@ func drawSettings(seed uint64, draw *rand.Rand) settings {
 		KeyBytes:        oneOf(draw, 64, 1<<10),
 		Committers:      1 + draw.IntN(3),
 		DataConnections: oneOf(draw, 1, 1, 3),
+		EventsWindow:    week,
 		Birth:           windowEnd.Add(-time.Duration(3+draw.IntN(10)) * time.Minute),
 	}
 }
 
 func (s *settings) apply(cfg *node.Config) {
 	cfg.ReplicationFactor = s.Replicas
+	cfg.EventsWindow = s.EventsWindow
 	cfg.Hints.Enabled = s.Hints
 	cfg.Hints.MaxAge = s.HintsMaxAge
 	cfg.UndoWindow = s.UndoWindow
