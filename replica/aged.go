@@ -55,7 +55,7 @@ func (r *Replica) WithRowsBefore(ctx context.Context, t *schema.TableView, parti
 		tok := token.Of(partition)
 		leaves := &r.leaves[tok.Range()]
 		q := storage.SliceRequest{
-			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true,
+			Shape: &t.Shape, Token: tok, Partition: partition, End: end, Floor: t.Floor, Counts: true, Index: windowIndex{r},
 			MaxRows: 1, MaxBytes: r.cfg.MaxBytes, MaxLooked: r.cfg.MaxLooked, Windows: &leaves.windows, Heads: &leaves.heads,
 		}
 		err := r.beside(&q.Gaps, func() error { return reader.Read(ctx, &q, &slice) })

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -28,6 +29,8 @@ type ChangesRequest struct {
 	MaxLooked         int // the walk ends after so many rows, wanted or not, or as much work on packs that it skips
 	Now               int64
 	Floor             uint32
+	// Index lets a walk of one Partition skip windows without its rows. It may be nil.
+	Index WindowIndex
 	// HasHeads reports whether a range may have heads of partitions.
 	HasHeads func(token.RangeID) bool
 	// Take gets a row that is visible, and its last place in the slice. Both are valid until
@@ -66,6 +69,8 @@ func (e *Engine) Changes(ctx context.Context, q *ChangesRequest) (out ChangesAns
 		return out, corrupted("storage: changes", err)
 	}
 	defer func() { err = errors.Join(err, c.heads.close(), corrupted("storage: changes", c.iter.Close())) }()
+	// Windows are known before they have rows, so none that the iterator can see is left out.
+	c.windows = windowWalk{left: e.windows.between(q.Shape.Table, 0, math.MaxUint32, q.Floor), index: q.Index, table: q.Shape.Table, partition: q.Partition}
 	prefix := record.AppendSpacePrefix(nil, q.Shape.Table, record.SpaceHeads)
 	if c.heads, err = headsBehind(&Cursor{engine: e, iter: c.iter}, q.Shape.Table, prefix, record.After(bytes.Clone(prefix)), nil); err == nil {
 		err = c.walk(ctx, &out)
@@ -79,6 +84,7 @@ type changes struct {
 	iter      *runs.Iter
 	heads     headFinder
 	headed    token.Set
+	windows   windowWalk // in which the request's Partition may still come
 	state     visibility
 	partition []byte // whose head state has; as in keys
 	bytes     int
@@ -103,7 +109,7 @@ func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 			return errors.Join(ErrCorrupt, err)
 		}
 		if beyond := c.q.leap(c.iter.Key(), &key); beyond != nil {
-			ok = c.iter.SeekGE(beyond)
+			ok = c.seekWanted(beyond, key.Window)
 			continue
 		}
 		if c.full(out) {
@@ -121,6 +127,23 @@ func (c *changes) walk(ctx context.Context, out *ChangesAnswer) error {
 		ok = c.iter.NextPrefix() // as in Cursor.Next
 	}
 	return corruptedAt("storage: changes", out.Last, c.iter.Error())
+}
+
+// seekWanted moves on from an unwanted key of a window, at least as far as another key. A walk of one
+// partition goes straight to the next window that may have the partition.
+func (c *changes) seekWanted(from []byte, window uint32) bool {
+	if len(c.q.Partition) == 0 || c.q.Shape.Window == 0 {
+		return c.iter.SeekGE(from)
+	}
+	c.windows.skipTo(window)
+	c.windows.missed()
+	for _, w := range c.windows.left { // only the first window can lie before from
+		c.scratch = c.q.Shape.AppendPartitionPrefix(c.scratch[:0], w, token.Of(c.q.Partition), c.q.Partition)
+		if bytes.Compare(c.scratch, from) >= 0 {
+			return c.iter.SeekGE(c.scratch)
+		}
+	}
+	return false
 }
 
 // pass leaps over a partition that is not wanted. Readers are told where a walk ended, and may

@@ -29,6 +29,8 @@ type SliceRequest struct {
 	Floor      uint32
 	Windows    *Windows // those that may hold rows of the partition's range; nil: all of the table
 	Heads      *Windows // instead of windows, the parts of the range that may have heads; nil: all
+	// Index lets the slice skip windows without rows of the partition. It may be nil.
+	Index WindowIndex
 	// Digest takes head, rows and end of the slice in the place of Slice.Rows; nil: nobody does.
 	Digest *record.Digester
 	Counts bool // only the numbers of Slice are wanted
@@ -111,19 +113,35 @@ func (s *Slices) Close() error {
 	return s.slicer.done()
 }
 
-// windowsOf lists the windows that a span of a slice crosses, in walk order; a table without
-// windows has one, whose number does not matter.
-func (e *Engine) windowsOf(q *SliceRequest, span record.Span) []uint32 {
+// onlyWindow stands for the rows of a table without windows. Its number does not matter.
+var onlyWindow = []uint32{0}
+
+// walkOf begins a walk through the windows that a span of a slice crosses.
+func (e *Engine) walkOf(q *SliceRequest, span record.Span) windowWalk {
 	if q.Shape.Window == 0 {
-		return []uint32{0}
+		return windowWalk{left: onlyWindow}
 	}
 	first, last := q.Shape.WindowBounds(span.Start, span.End)
-	all := cmp.Or(q.Windows, e.windows).between(q.Shape.Table, first, last, q.Floor)
-	if q.Shape.Clustering[0].Desc != q.Reverse {
-		all = slices.Clone(all)
-		slices.Reverse(all)
+	walk := windowWalk{
+		left:       cmp.Or(q.Windows, e.windows).between(q.Shape.Table, first, last, q.Floor),
+		descending: q.Shape.Clustering[0].Desc != q.Reverse,
+		table:      q.Shape.Table,
+		partition:  q.Partition,
 	}
-	return all
+	if len(q.Gaps) == 0 { // an index that was rebuilt knows nothing of the rows that a gap has lost
+		walk.index = q.Index
+	}
+	return walk
+}
+
+// windowsOf lists all windows of walkOf, in walk order.
+func (e *Engine) windowsOf(q *SliceRequest, span record.Span) []uint32 {
+	walk := e.walkOf(q, span)
+	if walk.descending {
+		walk.left = slices.Clone(walk.left)
+		slices.Reverse(walk.left)
+	}
+	return walk.left
 }
 
 // slicer is one slice in progress. Its iterator is made once, so that head and
@@ -283,7 +301,8 @@ func (s *slicer) span(e *Engine, span record.Span) error {
 	if span.Empty() {
 		return nil
 	}
-	for _, w := range e.windowsOf(s.q, span) {
+	windows := e.walkOf(s.q, span)
+	for w, ok := windows.next(); ok; w, ok = windows.next() {
 		s.lower = s.q.Shape.AppendPartitionPrefix(s.lower[:0], w, s.q.Token, s.q.Partition)
 		prefix := len(s.lower)
 		s.upper = append(s.upper[:0], s.lower...)
@@ -296,8 +315,12 @@ func (s *slicer) span(e *Engine, span record.Span) error {
 		default:
 			s.upper = append(s.upper, span.End...)
 		}
+		before := s.out.Looked
 		if err := s.beside(e, prefix); err != nil {
 			return err
+		}
+		if s.out.Looked == before+1 { // only the window itself was counted
+			windows.missed()
 		}
 	}
 	return nil

@@ -1,5 +1,5 @@
 // Package names is a replica's local index (directory) of partition names, in name order. Streams
-// are listed from it.
+// are listed from it, and reads skip by it the windows in which a partition has no rows.
 //
 // An entry says that a partition may have rows in a window. Entries lie below all tables, in
 // the store of the rows, and are written in the batches of the rows that they tell of: so

@@ -14,7 +14,8 @@ import (
 const (
 	// MaxGroups is the most groups that the layers of a segment have together. A segment with rows
 	// in more windows is always read: each backup would store a tenth of its size as sums.
-	MaxGroups = 1024
+	// A window has up to three groups in a layer, so a year of daily windows fits.
+	MaxGroups = 1536
 
 	// staticWindow stands for the static rows, which are always read. No table has such a window.
 	staticWindow = 1

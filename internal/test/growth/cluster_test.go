@@ -57,12 +57,12 @@ type cluster struct {
 
 func address(number int) netip.Addr { return netip.AddrFrom4([4]byte{10, 0, 0, byte(number)}) }
 
-func newCluster(b *testing.B, nodes int) *cluster {
+func newCluster(b *testing.B, nodes int, changes ...func(*node.Config)) *cluster {
 	c := &cluster{b: b, nodes: nodes, net: network.New(1, network.Profile{})}
 	c.host = c.net.Boot(address(100))
-	c.first = c.start(1)
+	c.first = c.start(1, changes...)
 	for number := 2; number <= nodes; number++ {
-		c.start(number)
+		c.start(number, changes...)
 	}
 	c.awaitReady(c.first)
 	c.http = &http.Client{Transport: &http.Transport{
@@ -75,7 +75,7 @@ func newCluster(b *testing.B, nodes int) *cluster {
 	return c
 }
 
-func (c *cluster) start(number int) *node.Node {
+func (c *cluster) start(number int, changes ...func(*node.Config)) *node.Node {
 	cfg := node.DefaultConfig()
 	cfg.DataDir = c.b.TempDir()
 	cfg.Listen.Host = address(number).String()
@@ -89,6 +89,9 @@ func (c *cluster) start(number int) *node.Node {
 	cfg.Timeouts.CQL = time.Minute // a slow read is to be measured
 	cfg.Storage.Durability = "periodic"
 	cfg.AntiEntropy.Enabled = c.nodes > 1 // a join needs it; elsewhere its work would count as the job's
+	for _, change := range changes {
+		change(&cfg)
+	}
 	env, err := node.SystemEnv(slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError})))
 	c.check(err)
 	env.Network, env.Handshake = c.net.Boot(address(number)), network.Vouch

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
+	"time"
 )
 
 // Run measures a job at the sizes n and 10n, as the sub-benchmarks name/1x and name/10x.
@@ -35,4 +36,14 @@ func Run(b *testing.B, name string, n int, prepare func(b *testing.B, n int) (jo
 			}
 		})
 	}
+}
+
+// Cost returns the CPU time of the process for one of so many runs of a job.
+func Cost(runs int, job func()) time.Duration {
+	runtime.GC()
+	before := cpuTime()
+	for range runs {
+		job()
+	}
+	return time.Duration(cpuTime()-before) / time.Duration(runs)
 }

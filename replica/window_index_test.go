@@ -1,0 +1,111 @@
+package replica
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/test/kit"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/replica/names"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+	"github.com/dunlindb/dunlin/wire"
+)
+
+var sparseDays = []int{3, 100, 101, 363}
+
+// startYear stores a row of the partition "sparse" on sparseDays, and a row of a partition in the
+// same token range on each of 365 days.
+func startYear(t *testing.T) *fixture {
+	f := start(t, 1, nil)
+	daily := partitionIn(func(id token.RangeID) bool { return id == token.Of([]byte("sparse")).Range() })
+	var entries [][]byte
+	for day := 1; day <= 365; day++ {
+		entries = append(entries, dayEntry(daily, day))
+	}
+	f.mustApply(t, group(entries...))
+	live := record.Live(10, 0, 0)
+	tailed := record.Row{Liveness: live, Cells: []record.Cell{record.PlaceCell(nil, 10, live)}}
+	for _, day := range sparseDays {
+		f.mustApply(t, group(record.AppendEntry(nil, kit.Days.Key("sparse", day), tailed.Append(nil))))
+	}
+	return f
+}
+
+func TestReadsSkipEmptyWindows(t *testing.T) {
+	f := startYear(t)
+	shape := kit.Days.Shape()
+	for _, c := range []struct {
+		from, before int
+		reverse      bool
+		want         []int
+	}{
+		{1, 366, false, sparseDays}, // the index is asked just before the first row
+		{1, 366, true, []int{363, 101, 100, 3}},
+		{3, 363, true, []int{101, 100, 3}},
+		{4, 364, false, []int{100, 101, 363}},
+		{102, 363, false, nil},
+	} {
+		var out storage.Slice
+		err := f.engine.Slice(t.Context(), &storage.SliceRequest{
+			Shape: &shape, Token: token.Of([]byte("sparse")), Partition: []byte("sparse"), Index: windowIndex{f.Replica},
+			Start: kit.Days.Suffix(c.from), End: kit.Days.Suffix(c.before), Reverse: c.reverse, MaxRows: 100, MaxBytes: 1 << 20,
+		}, &out)
+		var days []int
+		for rest := out.Rows; len(rest) > 0; {
+			var suffix []byte
+			suffix, _, rest, _ = record.NextEntry(rest)
+			window, _ := shape.WindowOf(suffix)
+			days = append(days, int(shape.WindowStart(window).Sub(kit.Day(0))/(24*time.Hour)))
+		}
+		if err != nil || !slices.Equal(days, c.want) || out.Looked > 12 {
+			t.Errorf("%+v: got the days %v with %d looks: %v", c, days, out.Looked, err)
+		}
+	}
+}
+
+func TestTailsSkipEmptyWindows(t *testing.T) {
+	f := startYear(t)
+	shape := kit.Days.Shape()
+	for _, page := range []int{1, 100} {
+		q := storage.ChangesRequest{
+			Shape: &shape, Partition: []byte("sparse"), Index: windowIndex{f.Replica}, To: 20, MaxRows: page, MaxBytes: 1 << 20, MaxLooked: 1000,
+			HasHeads: func(token.RangeID) bool { return false },
+			Take:     func([]byte, []byte, int64) {},
+		}
+		rows := 0
+		for more := true; more; {
+			a, err := f.engine.Changes(t.Context(), &q)
+			if err != nil || a.Looked > 12 {
+				t.Fatalf("pages of %d: %d looks: %v", page, a.Looked, err)
+			}
+			rows += a.Rows
+			q.From, more = a.Last, a.More
+		}
+		if rows != len(sparseDays) {
+			t.Errorf("pages of %d: %d rows, want %d", page, rows, len(sparseDays))
+		}
+	}
+}
+
+func TestReadsDistrustAnIncompleteIndex(t *testing.T) {
+	f := startYear(t)
+	if err := f.stage(t.Context(), 0, func(b *storage.Batch, _ *marks) { b.DeleteRange(names.AllBounds()) }); err != nil {
+		t.Fatal(err)
+	}
+	check := func(when string) {
+		t.Helper()
+		a := f.Read(t.Context(), peer, &wire.ReadRequest{Version: 1, Table: kit.Days.ID, Partition: []byte("sparse")})
+		if a.Live != len(sparseDays) {
+			t.Errorf("%s: %d rows, want %d: %v", when, a.Live, len(sparseDays), a.Verdict.Err())
+		}
+	}
+	f.directory.complete.Store(false)
+	check("during a rebuild")
+	f.directory.lose()
+	f.directory.complete.Store(true)
+	check("after a rebuild during which a batch failed")
+	f.tidy(t)
+	check("after the next rebuild")
+}
