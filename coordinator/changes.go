@@ -158,6 +158,9 @@ func (s *slice) run(ctx context.Context) error {
 		if len(k.Partition) > 0 && (!bytes.HasPrefix(k.Partition, s.q.Prefix) || len(s.q.Partition) > 0 && !bytes.Equal(k.Partition, s.q.Partition)) {
 			return &CursorError{Reason: "it belongs to a different request"}
 		}
+		if s.mayHaveOtherWidth(&k) {
+			s.from = nil
+		}
 	}
 	shares := s.shares()
 	if len(shares) == 0 {
@@ -176,6 +179,18 @@ func (s *slice) run(ctx context.Context) error {
 	}
 	running.Wait()
 	return s.join(shares)
+}
+
+// mayHaveOtherWidth reports whether the request's position may come from a table with wider or narrower
+// time windows, whose backup was restored here. The rows then have another order, and the slice must begin
+// again. For example, today's number as a daily window lies centuries ahead as a weekly window, so
+// resuming there would skip the rest of the slice.
+func (s *slice) mayHaveOtherWidth(position *record.Key) bool {
+	if table, _ := record.KeyTable(s.q.From.Key); table == s.table.ID || !s.table.Windowed() {
+		return false
+	}
+	window, err := s.table.Shape.WindowOf(position.Suffix) // a position between partitions has no time to check
+	return err != nil || window != position.Window
 }
 
 // join ends the page where the first share has ended, and at the earliest mark. It merges the shares'

@@ -113,6 +113,8 @@ type TablePlan struct {
 	Replaces bool `json:"replaces,omitempty"`
 	// Earlier is the id of that table, if it was restored from the same backup and not altered.
 	Earlier uint32 `json:"earlier,omitempty"`
+	// Window is the width of the restored table's time windows, if the backup has another width.
+	Window schema.Seconds `json:"window_seconds,omitempty"`
 }
 
 // RestoreResult is what Finish has left in the cluster.

@@ -104,7 +104,7 @@ func (r *Restore) addResult(report *Report, result *protocol.RestoreResult) {
 			continue
 		}
 		t.UndoUntil = now.UndoUntil
-		if note := t.retentionNote(r.sources[i].Definition.Retention, now); note != "" {
+		if note := t.retentionNote(r.definition(i).Retention, now); note != "" {
 			report.Notes = append(report.Notes, note)
 		}
 	}

@@ -12,14 +12,17 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
 )
 
 // job restores one table.
 type job struct {
 	*Restore
 	source *backup.Table
-	id     uint32 // of the table in the cluster
-	base   int64  // what has expired by then is left out, in Unix seconds
+	shape  record.Shape // with the time windows of the table in the cluster
+	id     uint32       // of the table in the cluster
+	base   int64        // what has expired by then is left out, in Unix seconds
 
 	// Set by fill.
 	expected protocol.Checksum
@@ -32,7 +35,16 @@ type job struct {
 }
 
 func (r *Restore) newJob(table int, id uint32) *job {
-	return &job{Restore: r, source: r.sources[table], id: id, base: r.now()}
+	return &job{Restore: r, source: r.sources[table], shape: r.definition(table).Shape(), id: id, base: r.now()}
+}
+
+// definition is that of a backup's table, with the time windows that the cluster gives the table.
+func (r *Restore) definition(table int) *schema.Table {
+	saved := r.sources[table].Definition
+	if width := r.plan.Tables[table].Window; width > 0 {
+		return new(protocol.WithWindow(*saved, width))
+	}
+	return saved
 }
 
 // run fills the table and verifies it. If it differs from the backup, all of it is sent once more:
@@ -64,7 +76,7 @@ func (j *job) fill(ctx context.Context, mode sendMode) error {
 	j.expired = 0
 	j.trimmed = 0
 	j.skipped.Store(0)
-	j.windows = windowCounts{shape: j.source.Definition.Shape(), rows: map[uint32]int64{}}
+	j.windows = windowCounts{shape: j.shape, rows: map[uint32]int64{}}
 	j.progress.step(j.source.Name())
 
 	hasher := protocol.NewHasher(j.source.Definition, j.base)

@@ -24,6 +24,7 @@ const mergeWindow = time.Hour
 type step struct {
 	protocol.TablePlan
 	table  *protocol.RestoreTable
+	saved  *schema.Table // see situation
 	label  string
 	holder uint32 // the id of the table that has the name and has been looked at; 0: none has it
 }
@@ -63,7 +64,7 @@ func createTables(s schema.Schema, keyspaces []schema.Keyspace, steps []step, no
 		t.Floor = 0 // the retention raises it again, if it stays
 		t.RefusedBelow = 0
 		t.Restored = schema.Restored{}
-		if s, err = schema.CreateOffline(t, st.label, now)(s); err != nil {
+		if s, err = st.createTable(s, t, now); err != nil {
 			return s, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 // situation is all that decides what a restore does with one table. Its methods are pure.
 type situation struct {
 	wanted  *protocol.RestoreTable
+	saved   *schema.Table // the backup's definition, if wanted has another width of windows
 	label   string        // of wanted: see labelOf
 	replace bool          // the request allows the loss of rows
 	filling *schema.Table // the offline table with the label, or nil
@@ -97,7 +98,10 @@ func (s *situation) needsRows() bool { return s.holder != nil && !s.pending() }
 
 // step describes an action for the command, and for the changes of the schema.
 func (s *situation) step(a action) step {
-	st := step{table: s.wanted, label: s.label}
+	st := step{table: s.wanted, saved: s.saved, label: s.label}
+	if s.saved != nil {
+		st.Window = s.wanted.Definition.Window
+	}
 	if s.holder != nil {
 		st.holder = s.holder.ID
 	}

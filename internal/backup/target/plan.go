@@ -146,6 +146,7 @@ func (s *Service) surveyTable(ctx context.Context, current *schema.Schema, req *
 		filling: current.Restoring(label),
 		holder:  current.TableNamed(t.Definition.Keyspace, t.Definition.Name),
 	}
+	found.adoptWidth()
 	if !found.needsRows() {
 		return found, nil
 	}
@@ -219,6 +220,7 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 		}
 	}
 	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
+		notes = append(notes, st.widthNotes()...)
 		switch period := holder.RetentionPeriod(); {
 		case st.keepsRetentionOf(holder):
 			notes = append(notes, fmt.Sprintf("%s does not take the backup's retention of %s, which would delete more than its present setting",

@@ -97,6 +97,9 @@ func (b *Backlog) Loses(ctx context.Context, e *Expiry) (bool, error) {
 	var found bool
 	var unfinished error
 	for _, s := range all {
+		if table, _ := record.KeyTable(s.from); table != b.Events.ID {
+			s.from = nil // a restore may have changed the width of the windows
+		}
 		if isPast(s.from) {
 			continue
 		}
