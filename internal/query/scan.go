@@ -221,7 +221,7 @@ func (s *scan) step(ctx context.Context, t task) ([]task, error) {
 	if err == nil && s.MaxExamined > 0 && s.Progress.Examined() > s.MaxExamined {
 		err = ErrTooMany
 	}
-	return t.rest(result, request.Backward), err
+	return t.rest(result, request.Backward, s.Table.Shape.Window), err
 }
 
 // round waits out a brief overload, which would otherwise cost a long query all its work.

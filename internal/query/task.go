@@ -2,10 +2,10 @@ package query
 
 import (
 	"bytes"
+	"time"
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/query/round"
-	"github.com/dunlindb/dunlin/schema"
 )
 
 // task is a part of a scan that no complete round has covered.
@@ -17,8 +17,9 @@ type task struct {
 	reached float64 // round.Result.Reached of the round that has left this task
 }
 
-// rest returns the tasks that a round has left of t, in the order in which to run them.
-func (t task) rest(r *round.Result, backward bool) (rest []task) {
+// rest returns the tasks that a round has left of t, in the order in which to run them. window is the
+// width of the table's time windows.
+func (t task) rest(r *round.Result, backward bool, window time.Duration) (rest []task) {
 	// The round has covered one replica set. Other ranges go on from where the task began.
 	others := t
 	others.Ranges = t.Ranges.Without(r.Ranges)
@@ -42,7 +43,7 @@ func (t task) rest(r *round.Result, backward bool) (rest []task) {
 	switch {
 	case r.End == nil:
 	case backward:
-		rest = append(rest, later.newerHalfFirst(r.Events)...)
+		rest = append(rest, later.newerHalfFirst(r.Events, window)...)
 	default:
 		rest = append(rest, later)
 	}
@@ -57,7 +58,7 @@ func (t task) rest(r *round.Result, backward bool) (rest []task) {
 // Replicas read a stream from its oldest event on. In a search for the newest events, each match
 // would then displace an earlier match from the page, up to the end of the stream. Bisection finds
 // that end in a few rounds, and the full page then rules out the older halves.
-func (t task) newerHalfFirst(matches []round.Event) []task {
+func (t task) newerHalfFirst(matches []round.Event, window time.Duration) []task {
 	if !round.Fills(matches) {
 		return []task{t}
 	}
@@ -67,7 +68,7 @@ func (t task) newerHalfFirst(matches []round.Event) []task {
 	}
 	older, newer := t, t
 	var worthwhile bool
-	older.Span, newer.Span, worthwhile = halve(t.Span, first.ID, last.ID)
+	older.Span, newer.Span, worthwhile = halve(t.Span, first.ID, last.ID, window)
 	if !worthwhile {
 		return []task{t}
 	}
@@ -78,14 +79,14 @@ func (t task) newerHalfFirst(matches []round.Event) []task {
 
 // halve cuts a span halfway between a round's last match and the span's end. That is not worthwhile
 // if one more such round would cover the half.
-func halve(span round.Span, first, last event.ID) (older, newer round.Span, worthwhile bool) {
+func halve(span round.Span, first, last event.ID, window time.Duration) (older, newer round.Span, worthwhile bool) {
 	if sameInstant(first, span.Last) && sameInstant(last, span.Last) {
 		half := rankDistance(last, span.Last) / 2
 		older, newer = cutAfter(span, withRank(last, rank(last)+half))
 		return older, newer, half > rankDistance(first, last)
 	}
 	at := last.Time()
-	half := min(span.Last.Time().Sub(at), schema.EventsWindow) / 2
+	half := min(span.Last.Time().Sub(at), window) / 2
 	older, newer = span.Cut(at.Add(half))
 	return older, newer, half > at.Sub(first.Time()).Abs()
 }
