@@ -24,7 +24,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Labels:   diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
-		Settings: n.cfg.sharedSettings(),
+		Settings: n.cfg.sharedSettings(), EventsWindow: n.cfg.EventsWindow,
 	}
 	if n.hints != nil {
 		env.Hints = n.hints.Status

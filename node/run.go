@@ -77,6 +77,7 @@ func (n *Node) start(ctx context.Context, g *group) error {
 	if err := n.enter(ctx); err != nil {
 		return err
 	}
+	n.logEventsWindow()
 	if lost := n.insecurity(); lost != "" {
 		n.log.Warn(lost)
 	}

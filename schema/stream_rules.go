@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // The limits of retention rules.
@@ -146,13 +148,12 @@ func SetStreamRule(prefix string, days int) Change {
 	return changeStreamRules(func(t *Table) error {
 		at, found := t.StreamRules.search(prefix)
 		rule := StreamRule{Prefix: prefix, Days: days}
-		tableDays := int(t.Retention.Duration() / day)
 		switch {
 		case found && t.StreamRules[at].Days == days && !t.StreamRules[at].Suspended:
 			return ErrUnchanged
 		case rule.OverriddenBy(t):
-			return fmt.Errorf(`%[1]s keeps all events for only %[2]dd, which a rule cannot lengthen: first run "dunlin table set %[1]s --retention %[3]dd"`,
-				t.FullName(), tableDays, days)
+			return fmt.Errorf(`%[1]s keeps all events for only %[2]s, which a rule cannot lengthen: first run "dunlin table set %[1]s --retention %[3]dd"`,
+				t.FullName(), units.FormatDuration(t.Retention.Duration()), days)
 		case found:
 			t.StreamRules[at] = rule
 		default:

@@ -50,8 +50,9 @@ func (t *Table) checkRetention(d time.Duration) error {
 		return fmt.Errorf("a retention of %s is shorter than the table's window of %s: give at least that, or 0 for unlimited",
 			units.FormatDuration(d), units.FormatDuration(t.Window.Duration()))
 	case d > 0 && d/t.Window.Duration() >= WindowsMax:
-		return fmt.Errorf("a retention of %s spans more than %d windows of %s: shorten it, or give 0 for unlimited",
-			units.FormatDuration(d), WindowsMax, units.FormatDuration(t.Window.Duration()))
+		return fmt.Errorf("a retention of %s spans more than %d windows of %s: give at most %s, or 0 for unlimited",
+			units.FormatDuration(d), WindowsMax, units.FormatDuration(t.Window.Duration()),
+			units.FormatDuration(((WindowsMax - 1) * t.Window.Duration()).Truncate(24*time.Hour)))
 	}
 	return nil
 }

@@ -2,10 +2,13 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/dunlindb/dunlin/cmd/dunlin/dev"
+	"github.com/dunlindb/dunlin/node"
 )
 
 func newDevCommand() *cobra.Command {
@@ -38,8 +41,8 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 			if sample {
 				opts.Sample = writeSample
 			}
-			err := opts.Validate()
-			if started := !opts.Again || opts.Wipe || sample; err == nil && (add && remove != "" || (add || remove != "") && started) {
+			err := errors.Join(opts.Validate(), checkEventsWindow(opts.EventsWindow))
+			if started := !opts.Again || opts.Wipe || sample || opts.EventsWindow != 0; err == nil && (add && remove != "" || (add || remove != "") && started) {
 				err = errors.New("--add and --remove can be combined only with --base and --dir")
 			}
 			ctx, out := cmd.Context(), cmd.OutOrStdout()
@@ -59,8 +62,19 @@ decommissions a node and renames its directory. "dunlin layout abort" cancels ei
 	f.StringVar(&opts.Dir, "dir", dev.DefaultDir, "directory for the nodes' data and logs (n1, n2, …)")
 	f.StringVar(&opts.Base, "base", dev.DefaultBase, "address of the first node; the others follow it")
 	f.BoolVar(&opts.Wipe, "wipe", false, "delete existing data of the development cluster first")
+	f.DurationVar(&opts.EventsWindow, "events-window", 0, "width of the events' time windows in a new cluster: whole hours from 1h to 7d (default 7d)")
 	f.BoolVar(&sample, "sample", false, "write a few sample events once the cluster is ready, and read them back")
 	f.BoolVar(&add, "add", false, "add a node to the running cluster")
 	f.StringVar(&remove, "remove", "", "decommission a `NODE` of the running cluster, by number or id")
 	return cmd
+}
+
+// checkEventsWindow refuses a width that the first node would refuse, before --wipe has deleted anything.
+func checkEventsWindow(width time.Duration) error {
+	cfg := node.DefaultConfig()
+	cfg.EventsWindow = width
+	if bad, ok := errors.AsType[*node.FieldError](cfg.Validate()); ok {
+		return fmt.Errorf("--events-window %s", bad.Reason)
+	}
+	return nil
 }

@@ -3,7 +3,7 @@ image: {tag: "1", pullPolicy: Always, pullSecrets: [registry]}
 replicas: 1
 autoInit: false
 joinToken: {existingSecret: token}
-config: {replication_factor: 1, zone: a, http: {hosts: "events.example,db.example"}}
+config: {replication_factor: 1, zone: a, events: {window: 1d}, http: {hosts: "events.example,db.example"}}
 zoneLabel: ""
 persistence: {storageClass: ssd}
 service: {type: LoadBalancer, annotations: {example.com/internal: "true"}}

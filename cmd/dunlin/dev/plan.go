@@ -12,10 +12,12 @@ import (
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"time"
 
 	"github.com/dunlindb/dunlin/catalog/invite"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/input/literal"
+	"github.com/dunlindb/dunlin/internal/input/units"
 )
 
 // Ports are those of a node.
@@ -31,6 +33,8 @@ type Options struct {
 	Wipe   bool
 	Ports  Ports
 	Sample func(ctx context.Context, out io.Writer, urls []string) error // once all are ready; nil: nothing
+	// EventsWindow is the setting events.window of a new cluster; 0: the default.
+	EventsWindow time.Duration
 }
 
 // Defaults of the flags.
@@ -80,6 +84,8 @@ type node struct {
 	dir    string
 	seed   string // whom to ask for membership; empty: nobody
 	founds int    // it founds a cluster of so many nodes; 0: it does not
+
+	eventsWindow time.Duration // of the cluster that it founds; 0: the default
 }
 
 // node lays out a node by its number: on Linux every node has a loopback address of
@@ -139,7 +145,11 @@ func (n node) firstArgs() []string {
 	if n.founds == 0 {
 		return n.args()
 	}
-	return append(n.args(), "--bootstrap", "--replication-factor", strconv.Itoa(min(n.founds, 3)))
+	args := append(n.args(), "--bootstrap", "--replication-factor", strconv.Itoa(min(n.founds, 3)))
+	if n.eventsWindow != 0 {
+		args = append(args, "--events-window", units.FormatDuration(n.eventsWindow))
+	}
+	return args
 }
 
 // tokenFile has the join token that all nodes of a development cluster are given.
@@ -190,6 +200,7 @@ func (o Options) plan(goos string) ([]node, error) {
 	}
 	if len(plan) > 0 && plan[0].seed == "" && (o.Wipe || !plan[0].hasData()) {
 		plan[0].founds = len(plan)
+		plan[0].eventsWindow = o.EventsWindow
 	}
 	return plan, nil
 }

@@ -51,6 +51,7 @@ func Run(ctx context.Context, out io.Writer, o Options) error {
 			err, o.Dir, os.Args[0], o.where())
 	}
 	fmt.Fprintf(out, "\n%s ready.\n", text.Count(ready, "node is", "nodes are"))
+	o.warnOfOtherWindow(ctx, out, plan[0])
 	if o.Sample != nil {
 		var urls []string
 		for _, n := range plan {

@@ -27,6 +27,10 @@ joinToken:
 # Dunlin's settings, as in dunlin.yaml: see docs/reference/configuration.md. A change restarts the pods
 # one at a time. The chart sets the addresses and directories, and adds its Services to http.hosts.
 config:
+  # The width of the events' time windows, from 1h to 7d (the default). Choose it before the install,
+  # because a cluster keeps its width: see docs/sizing.md.
+  # events:
+  #   window: 1d
   memory:
     # Of resources.limits.memory. The rest is headroom and page cache.
     budget: 25%

@@ -69,6 +69,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkLabels()
 	e.checkVersions()
 	e.checkSettings()
+	e.checkEventsWindow()
 	e.checkInsecure()
 
 	order := []string{client.SeverityCritical, client.SeverityWarning, client.SeverityNote}

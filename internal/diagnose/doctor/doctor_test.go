@@ -286,6 +286,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE
 		r.Panics = &Panics{Age: f.duration(2), Count: int64(f.number(3)), Cause: f.rest(4), Place: "rows/event.go:12"}
+	case "events-window":
+		r.EventsWindow = f.duration(2)
 	case "setting": // KEY VALUE
 		if r.Settings == nil {
 			r.Settings = map[string]string{}

@@ -28,7 +28,7 @@ func (e *exam) checkLabels() {
 	f := client.Finding{
 		Check: "label-values", Severity: client.SeverityNote,
 		Summary: fmt.Sprintf("Label %.64q of tenant %.64q has at least %s", l.Name, l.Tenant, units.Count(l.Values, "value", "values")),
-		Detail: "No label has more among this node's streams of this week. Each value makes a stream, and many streams slow queries and lists of labels. " +
+		Detail: "No label has more among this node's recent streams. Each value makes a stream, and many streams slow queries and lists of labels. " +
 			"No line is dropped for that. If the values are ids of requests or users, have the shipper send them as structured metadata.",
 	}
 	if l.Values >= LabelValuesMax {

@@ -59,7 +59,7 @@ func (e *exam) shortenRetention() []client.Fix {
 	}
 	shorter := 30 * day
 	if present := events.Retention.Duration(); present > 0 && present <= shorter {
-		shorter = max((present / 2).Truncate(day), events.Window.Duration())
+		shorter = max((present / 2).Truncate(min(day, events.Window.Duration())), events.Window.Duration())
 	}
 	description := "Or see what a shorter retention of events would free"
 	if e.alone() {

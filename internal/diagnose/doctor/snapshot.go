@@ -42,6 +42,9 @@ type Report struct {
 	// DiskSpeed is always current, while Disk may be as old as the oldest operation. Release 0.5 does not send it.
 	DiskSpeed diskwatch.State `json:"disk_speed,omitzero"`
 
+	// EventsWindow is the setting events.window; 0: it is not set.
+	EventsWindow time.Duration `json:"events_window,omitempty"`
+
 	// Settings are those that should be equal on all members, by key. Release 0.5 does not send them.
 	Settings map[string]string `json:"settings,omitempty"`
 }

@@ -8,9 +8,9 @@ import (
 
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/query/labelset"
-	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/replica/names"
 	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
 )
 
 // The limits of a count of labels, which keep it within about 0.3 s and 10 MB.
@@ -28,27 +28,37 @@ func (r *Reporter) labels() doctor.Label {
 // countLabels reads only this node's index of names, and no rows. So it also counts erased streams
 // until the index is tidied. The result is a lower bound, which an error only makes lower.
 func (r *Reporter) countLabels() doctor.Label {
-	lower, upper := names.Bounds(schema.EventsTable, []byte(labelset.Root), nil)
+	view := r.env.View()
+	if view == nil || view.Builtin(schema.EventsTable) == nil {
+		return doctor.Label{}
+	}
+	events := view.Builtin(schema.EventsTable)
+	lower, upper := names.Bounds(events.ID, []byte(labelset.Root), nil)
 	cursor, err := r.env.Cursor(lower, upper)
 	if err != nil {
 		return doctor.Label{}
 	}
 	defer func() { _ = cursor.Close() }() // a listing reports damage of the index
 	// The window of a day ago counts too, so that a finding does not end whenever a window does.
-	shape := record.Shape{Window: schema.EventsWindow}
-	recent, _ := shape.WindowAt(r.env.Physical().Add(-24 * time.Hour)) // with an absurd clock, all windows count
+	recent, _ := events.Shape.WindowAt(r.env.Physical().Add(-24 * time.Hour)) // with an absurd clock, all windows count
 	var entry names.Entry
 	census := labelCensus{seed: maphash.MakeSeed()}
 	found := cursor.Seek(lower)
 	for n := 0; found && n < labelEntriesMax && entry.Parse(cursor.Key()) == nil; n++ {
 		if entry.Window < recent || census.add(entry.Name) {
-			found = cursor.Next()
+			found = nextName(cursor, &entry) // a name's first entry has its newest window
 			continue
 		}
-		_, nextTenant := names.Bounds(schema.EventsTable, census.prefix, nil)
+		_, nextTenant := names.Bounds(events.ID, census.prefix, nil)
 		found = cursor.Seek(nextTenant)
 	}
 	return census.most
+}
+
+// nextName moves past the other windows of an entry's name.
+func nextName(cursor *storage.Cursor, entry *names.Entry) bool {
+	beyond := names.AppendBeyond(nil, entry.Table, entry.Name)
+	return cursor.Next() && (bytes.Compare(cursor.Key(), beyond) >= 0 || cursor.Seek(beyond))
 }
 
 // labelCensus counts the values of labels, one tenant after the other.

@@ -31,6 +31,7 @@ func (r *Reporter) Local() *doctor.Report {
 		Repair:       r.repairReport(),
 		Certificate:  r.env.Certificate(),
 		MoveIdle:     r.history.moveIdle(v),
+		EventsWindow: r.env.EventsWindow,
 		Crash:        r.crashReport(),
 		Panics:       r.panicsReport(),
 		Settings:     r.env.Settings,

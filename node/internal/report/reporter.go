@@ -53,6 +53,7 @@ type Env struct {
 	Version, DataDir string
 	Started          time.Time
 	MaxSkew          time.Duration
+	EventsWindow     time.Duration    // the setting events.window
 	Physical         func() time.Time // the system time
 	Now              func() time.Time // the time that the node trusts
 	View             func() *schema.View
