@@ -79,7 +79,7 @@ function Rules({ listing }: { listing: Listing }) {
             </td>
             <td>{listing.table_retention_suspended && <Suspended />}</td>
             <td data-label="Period">{tableSeconds ? period(tableSeconds) : "Unlimited"}</td>
-            <td data-label="Cutoff">{tableSeconds ? "By whole weeks" : <Missing />}</td>
+            <td data-label="Cutoff">{tableSeconds ? "By whole windows" : <Missing />}</td>
           </tr>
         </tbody>
       </table>
