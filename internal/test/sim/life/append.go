@@ -58,7 +58,7 @@ func (w *world) drawTime() time.Time {
 	t := w.now().Add(-w.upTo(time.Minute))
 	switch w.draw.IntN(12) {
 	case 0, 1:
-		t = t.Add(-w.upTo(6 * week))
+		t = t.Add(-w.upTo(6 * w.settings.EventsWindow))
 	case 2:
 		t = w.drawOldTime()
 	case 3:

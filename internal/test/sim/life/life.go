@@ -120,6 +120,7 @@ const calmEvery = 4
 // Run lives one life. It must be called in a synctest bubble.
 func Run(o Options) Report {
 	w := newWorld(o)
+	w.settings.EventsWindow = eventsWindowOf(o.Seed)
 	return w.live(func() {
 		for era := 0; era < o.Eras && !w.failed(); era++ {
 			if era%calmEvery == calmEvery-1 {
@@ -138,13 +139,14 @@ func newWorld(o Options) *world {
 	w.settings = drawSettings(o.Seed, rand.New(rand.NewPCG(o.Seed, 0x11fe)))
 	w.reseed(forFounding)
 	w.offset.Store(int64(time.Until(w.settings.Birth)))
-	w.report = Report{Settings: fmt.Sprintf("%+v", w.settings), Excuses: map[string]int{}, Happened: map[string]int{}}
+	w.report = Report{Excuses: map[string]int{}, Happened: map[string]int{}}
 	w.repo = backup.Open(objstore.Dir(o.Backups))
 	return w
 }
 
 // live founds the cluster, runs a story, and stops the cluster.
 func (w *world) live(story func()) Report {
+	w.report.Settings = fmt.Sprintf("%+v", w.settings)
 	w.note("seed %d: %s", w.Seed, w.report.Settings)
 	w.buildMachines()
 	w.host = w.cluster.ClientHost(0)

@@ -57,8 +57,8 @@ func (w *world) changeRuleOfTenant() { w.setRule(w.drawTenantPrefix(), w.drawDay
 
 func (w *world) drawDays() int {
 	days := oneOf(w.draw, dropRule, dropRule, 0, 1, 7, 20)
-	if limit := int(w.tables[eventsTable].retention / day); limit > 0 {
-		days = min(days, limit)
+	if period := w.tables[eventsTable].retention; period > 0 {
+		days = min(days, int(period/day)) // a period below a day leaves only exceptions
 	}
 	return days
 }

@@ -68,6 +68,17 @@ func drawSettings(seed uint64, draw *rand.Rand) settings {
 	}
 }
 
+// eventsWindowOf gives about a third of the random lives narrow windows. A scripted life chooses its own width.
+func eventsWindowOf(seed uint64) time.Duration {
+	switch seed % 13 {
+	case 0, 5:
+		return day
+	case 6, 7:
+		return time.Hour
+	}
+	return week
+}
+
 func (s *settings) apply(cfg *node.Config) {
 	cfg.ReplicationFactor = s.Replicas
 	cfg.EventsWindow = s.EventsWindow
