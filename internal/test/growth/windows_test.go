@@ -93,9 +93,16 @@ func (y *year) load() {
 			y.brief = brief
 		}
 	}
-	const pause = 12 * time.Second // a store seals its last rows after ten idle seconds
+	awaitIdle()
+}
+
+// awaitIdle polls the process's CPU time, since a node has no signal for the end of its merges.
+func awaitIdle() {
+	const period = 12 * time.Second // a store seals its last rows after ten idle seconds
+	poll := time.NewTicker(period)
+	defer poll.Stop()
 	for busy := true; busy; {
-		busy = growth.Cost(1, func() { time.Sleep(pause) }) > pause/20
+		busy = growth.Cost(1, func() { <-poll.C }) > period/20
 	}
 }
 
