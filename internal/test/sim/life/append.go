@@ -58,13 +58,13 @@ func (w *world) drawTime() time.Time {
 	t := w.now().Add(-w.upTo(time.Minute))
 	switch w.draw.IntN(12) {
 	case 0, 1:
-		t = t.Add(-w.upTo(6 * week))
+		t = t.Add(-w.upTo(6 * w.settings.EventsWindow))
 	case 2:
 		t = w.drawOldTime()
 	case 3:
 		t = t.Add(w.upTo(w.settings.MaxFuture))
 	case 4: // the first or last millisecond of a window
-		width := int64(week / time.Second)
+		width := int64(w.settings.EventsWindow / time.Second)
 		t = time.Unix(t.Unix()/width*width, 0).Add(-time.Duration(w.draw.IntN(2)) * time.Millisecond)
 	}
 	return t.Truncate(time.Millisecond).UTC()
