@@ -70,6 +70,9 @@ const (
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
+	// FeatureEventErasure allows the requests with which members search and check an erasure by a query. It is
+	// the same level.
+	FeatureEventErasure = FeatureCompression
 	// FeatureLoggedRows allows directory format 7, in which unsealed rows stay in the write-ahead log. It is
 	// the same level.
 	FeatureLoggedRows = FeatureCompression
