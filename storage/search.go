@@ -28,6 +28,9 @@ type SearchRequest struct {
 	Words [][]byte
 	// WordSet, if not nil, replaces Words. It allows the search to leave out each row whose data does not satisfy it.
 	WordSet *words.Set
+	// OnFragment, if set, sees the fragments that may have the words, of each row that is Cursor.Scattered.
+	// So it sees overwritten and deleted versions, even if the visitor does not get the merged row.
+	OnFragment func(key, fragment, merged []byte) error
 }
 
 // wordSet returns WordSet, or else Words as a set. It returns nil if the request has neither.
@@ -277,6 +280,9 @@ func (s *search) visit(key, suffix []byte) error {
 		return err
 	}
 	s.examine(fragment)
+	if err := s.showFragments(key, fragment); err != nil {
+		return err
+	}
 	if s.words != nil && !s.words.MayOccurIn(fragment) {
 		return nil
 	}

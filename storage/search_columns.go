@@ -42,7 +42,9 @@ func (s *search) newColumnScan() *runs.ColumnScan {
 	if plan.OnlyRows && s.words == nil && s.q.Partitions != nil {
 		return nil // a walk seeks exactly these rows
 	}
-	return s.rows.iter.NewColumnScan(runs.ScanOptions{Plan: plan, Span: s.q.Span, Words: s.words, Visitor: scanVisitor{s.visitor, visitor}})
+	return s.rows.iter.NewColumnScan(runs.ScanOptions{
+		Plan: plan, Span: s.q.Span, Words: s.words, Visitor: scanVisitor{s.visitor, visitor}, EveryFragment: s.q.OnFragment != nil,
+	})
 }
 
 // cover visits the rows within the bounds, by columns wherever it can.

@@ -25,6 +25,10 @@ type ScanOptions struct {
 	Span    record.Span // of each partition
 	Words   *words.Set  // that the data must satisfy; nil: any data will do
 	Visitor ScanVisitor
+
+	// EveryFragment lists the key of each row that several unsealed sources have. Their merge may lack
+	// words that one of them has. A run's fragment with the words lists its key anyway.
+	EveryFragment bool
 }
 
 // ScanCounts says what has become of the rows of a ColumnScan.

@@ -78,6 +78,8 @@ func (s *ColumnScan) takeUnsealed() error {
 		s.census.noteUnsealed(suffix)
 	}
 	switch {
+	case s.EveryFragment && u.iter.Scattered():
+		s.listed.add(key, nil)
 	case s.Words != nil && !s.Words.MayOccurIn(fragment):
 		s.Rejected++
 	case maybeSealed:
