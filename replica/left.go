@@ -84,13 +84,20 @@ func (r *Replica) leftIn(ctx context.Context, s storage.Span, until int64) (left
 	return left, errors.Join(err, cursor.Err(), cursor.Close())
 }
 
-// gather replaces the fragments of some rows of one partition by their merged values.
+// errRetiring says that a row cannot be rewritten: nobody may write to a window while it is dropped.
+var errRetiring = errors.New("retention is dropping a window")
+
+// gather replaces the fragments of some rows of one leaf by their merged values.
 func (r *Replica) gather(ctx context.Context, keys [][]byte) error {
 	leaf, ok := record.LeafOf(keys[0])
 	if !ok {
 		return storage.ErrCorrupt
 	}
-	return r.engine.Rewrite(ctx, r.engine.CommitterOf(leaf.Range), func(b *storage.Batch) error {
+	c := r.engine.CommitterOf(leaf.Range)
+	return r.engine.Rewrite(ctx, c, func(b *storage.Batch) error {
+		if v := r.committers[c].view; v != nil && retired(v, keys[0]) {
+			return errRetiring
+		}
 		for _, key := range keys {
 			value, err := r.engine.Get(key)
 			if err != nil {

@@ -116,10 +116,16 @@ func (m *Maker) DeleteEvent(w *coordinator.Write, stream []byte, id event.ID) er
 	if err != nil {
 		return err
 	}
+	return m.DeleteVersion(w, t, stream, id, int64(w.Timestamp()))
+}
+
+// DeleteVersion is DeleteEvent for what was written up to a timestamp, in dunlin.events or in a copy of it.
+func (m *Maker) DeleteVersion(w *coordinator.Write, t *schema.TableView, stream []byte, id event.ID, timestamp int64) error {
 	if err := m.rowKey(t, stream, id); err != nil {
 		return err
 	}
 	row := record.Row{Deletion: Deletion(w)}
-	_, err = w.Add(t, m.token, m.key, row.Append(m.value[:0]))
+	row.Deletion.Timestamp = timestamp
+	_, err := w.Add(t, m.token, m.key, row.Append(m.value[:0]))
 	return err
 }

@@ -12,6 +12,7 @@
 // The only member of a cluster does not wait for its horizon: see Alone.
 //
 // For a prefix, each member finds the partitions itself, checks each, and then wipes the whole table.
+// For a query, each member searches its own events, drops their old versions, and wipes likewise.
 //
 // Who asks has to ask again until all are done: nodes wipe files only while somebody wants to know.
 //

@@ -28,7 +28,8 @@ type Deleted struct {
 type Waiting struct {
 	Node ring.NodeID `json:"node"`
 	Why  string      `json:"why"`
-	// Missed is a partition that the erasure of a prefix has not deleted. Waiting does not help.
+	// Missed is a partition that the erasure of a prefix has not deleted, or the id of such an event
+	// in an erasure by a query. Waiting does not help.
 	Missed string `json:"missed,omitempty"`
 }
 

@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/dunlindb/dunlin/hlc"
-	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/storage"
 	"github.com/dunlindb/dunlin/token"
 )
@@ -19,93 +17,33 @@ type DeletedPrefix struct {
 	At     hlc.Timestamp `json:"at"`
 }
 
-// sweep checks all partitions of a prefix. That may take longer than a call, so Step does it.
+// prefixSweep checks all partitions of a prefix.
 //
 // A sweep is not told which partitions were deleted. It finds them again, so it also notices a
 // partition that the erasure has missed.
-type sweep struct {
+type prefixSweep struct {
 	DeletedPrefix
 	// passed is, by table, the name up to which nothing is left. Once the horizon has passed the
 	// deletion, nothing older can arrive but from a copy, and those are checked first (tablesOf). So
 	// no name is checked twice. Only Step uses passed.
 	passed map[uint32][]byte
-
-	// Surveyor.mu guards the rest.
-	asked   time.Time // last
-	due     bool      // asked about since Step last ran
-	waiting []Waiting // never empty
 }
 
-const (
-	sweepsMax      = 100
-	sweepPageNames = 5000
-)
+const sweepPageNames = 5000
 
 // PrefixErased is Erased for all that was written up to a time to any partition with a prefix.
 func (k *Surveyor) PrefixErased(ctx context.Context, d DeletedPrefix) ([]Waiting, error) {
 	return k.askWaiting(ctx, question{DeletedPrefix: &d})
 }
 
-// lookAtPrefix says what this node waited for when Step last ran, and has Step run again.
 func (k *Surveyor) lookAtPrefix(d DeletedPrefix) []Waiting {
-	key := k.keyOf("prefix", d.Table, d.At, d.Prefix)
-	if w, known := k.known(key); known {
-		return k.awaitWipe(w)
-	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	s := k.sweeps[key]
-	if s == nil {
-		if len(k.sweeps) >= sweepsMax {
-			return k.here(whyQueued)
-		}
-		s = &sweep{DeletedPrefix: d, passed: map[uint32][]byte{}, waiting: k.here("is checking its streams")}
-		k.sweeps[key] = s
-	}
-	s.asked, s.due = time.Now(), true
-	conc.Signal(k.wake)
-	return s.waiting
-}
-
-// advanceSweeps continues the sweeps that somebody has asked about. A finished one becomes a wipe.
-func (k *Surveyor) advanceSweeps(ctx context.Context) {
-	for key, s := range k.dueSweeps() {
-		waiting, spans, err := k.advance(ctx, s)
-		switch {
-		case err != nil:
-			waiting = k.here(whyUnknown + err.Error())
-		case len(waiting) == 0 && !k.add(key, spans):
-			waiting = k.here(whyQueued)
-		}
-		k.mu.Lock()
-		if len(waiting) == 0 {
-			delete(k.sweeps, key)
-		} else {
-			s.waiting = waiting
-		}
-		k.mu.Unlock()
-	}
-}
-
-// dueSweeps also forgets the sweeps that nobody has asked about for long.
-func (k *Surveyor) dueSweeps() map[string]*sweep {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	due := map[string]*sweep{}
-	for key, s := range k.sweeps {
-		switch {
-		case time.Since(s.asked) > wipesFor:
-			delete(k.sweeps, key)
-		case s.due:
-			s.due = false
-			due[key] = s
-		}
-	}
-	return due
+	s := &prefixSweep{DeletedPrefix: d, passed: map[uint32][]byte{}}
+	advance := func(ctx context.Context) ([]Waiting, []storage.Span, error) { return k.advance(ctx, s) }
+	return k.lookAtSweep(k.keyOf("prefix", d.Table, d.At, d.Prefix), advance)
 }
 
 // advance returns what a sweep waits for, or else the spans to wipe.
-func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, spans []storage.Span, err error) {
+func (k *Surveyor) advance(ctx context.Context, s *prefixSweep) (waiting []Waiting, spans []storage.Span, err error) {
 	covered, uncovered, err := k.tablesOf(s.Table)
 	if err != nil {
 		return nil, nil, err
@@ -145,7 +83,7 @@ func (k *Surveyor) advance(ctx context.Context, s *sweep) (waiting []Waiting, sp
 }
 
 // sweepTable returns nothing if nothing is left in a table that the deletions have reached.
-func (k *Surveyor) sweepTable(ctx context.Context, s *sweep, table uint32) ([]Waiting, error) {
+func (k *Surveyor) sweepTable(ctx context.Context, s *prefixSweep, table uint32) ([]Waiting, error) {
 	name, passed, err := k.firstLeft(ctx, table, s.DeletedPrefix, s.passed[table])
 	s.passed[table] = passed
 	if name == nil || err != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/survey/internal/eventscan"
 	"github.com/dunlindb/dunlin/token"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -41,6 +42,8 @@ type Env struct {
 	Store Store
 	// Names serves the erasure of prefixes. Nil: this node takes no part, and so none succeeds.
 	Names NameStore
+	// Events serves erasures by a query. Nil: this node takes no part, and so none succeeds.
+	Events EventStore
 	// Wipe returns when no file has what was deleted from some spans: storage.Engine's.
 	Wipe func(ctx context.Context, spans []storage.Span) error
 	// WindowSizes estimates the windows of a table below one: storage.Engine's. Nil: this node
@@ -70,6 +73,8 @@ type Surveyor struct {
 	env  Env
 	wake chan struct{} // one slot
 
+	positions eventscan.Cipher
+
 	mu     sync.Mutex // guards the fields below
 	wipes  map[string]*wipe
 	sweeps map[string]*sweep
@@ -81,7 +86,11 @@ func New(env Env) (*Surveyor, error) {
 	if env.Self == (ring.NodeID{}) || env.View == nil || env.Store == nil || env.Wipe == nil || env.Horizon == nil || env.Blocked == nil || env.Ask == nil {
 		return nil, errors.New("survey: every field of Env is required")
 	}
-	return &Surveyor{env: env, wake: make(chan struct{}, 1), wipes: map[string]*wipe{}, sweeps: map[string]*sweep{}}, nil
+	positions, err := eventscan.NewCipher()
+	if err != nil {
+		return nil, fmt.Errorf("survey: %w", err)
+	}
+	return &Surveyor{env: env, wake: make(chan struct{}, 1), positions: positions, wipes: map[string]*wipe{}, sweeps: map[string]*sweep{}}, nil
 }
 
 // question is what members are asked: one of its fields.
@@ -96,6 +105,10 @@ type question struct {
 	DeletedPrefix *DeletedPrefix `json:"deleted_prefix,omitempty"`
 
 	Synopses *synopsesRequest `json:"synopses,omitempty"` // from feature level 7
+
+	// These need schema.FeatureEventErasure.
+	Matches        *matchQuestion  `json:"matches,omitempty"`
+	DeletedMatches *DeletedMatches `json:"deleted_matches,omitempty"`
 }
 
 // ask puts a question to all members, this one too.
@@ -128,6 +141,14 @@ func (k *Surveyor) Answer(ctx context.Context, body []byte) ([]byte, error) {
 		return json.Marshal(k.look(ctx, *q.Deleted))
 	case q.DeletedPrefix != nil && k.env.Names != nil:
 		return json.Marshal(k.lookAtPrefix(*q.DeletedPrefix))
+	case q.DeletedMatches != nil && k.env.Events != nil:
+		return json.Marshal(k.lookAtMatches(*q.DeletedMatches))
+	case q.Matches != nil && k.env.Events != nil:
+		page, err := k.localMatches(ctx, q.Matches)
+		if err != nil {
+			return nil, err
+		}
+		return json.Marshal(page)
 	case q.Names != nil && k.env.Names != nil:
 		page, err := k.localNames(ctx, *q.Names)
 		if err != nil {

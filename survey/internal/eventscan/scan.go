@@ -1,0 +1,97 @@
+// Package eventscan finds the events of an erasure by a query in one node's store (ADR 91).
+//
+// A query asks what the cluster shows. A scan asks what this node stores, so it also finds events that
+// other replicas lack or have deleted, events that have expired, and versions that no read returns.
+//
+// The query is a secret. No error of this package quotes it.
+package eventscan
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// Searcher is this node's rows: *replica.Replica.
+type Searcher interface {
+	SearchStored(context.Context, *storage.SearchRequest, storage.SearchVisitor) (end []byte, pause time.Duration, err error)
+}
+
+// Match is a stored event that no tombstone of this node hides.
+type Match struct {
+	Stream string
+	ID     event.ID
+	Range  token.RangeID
+	Window uint32
+
+	// Written is the write's timestamp. Latest is that or its last ingest time, whichever is later.
+	Written, Latest int64
+
+	Failure string // the label __error__
+	Line    string // the beginning, and only of a scanner's first matches
+}
+
+// Part is the result of a scan of some keys.
+type Part struct {
+	Matches []Match
+	// Obsolete are the sorted keys of rows with an overwritten or deleted version that may match.
+	Obsolete [][]byte
+	End      []byte        // where the next part begins; nil: the table is done
+	Pause    time.Duration // before the next part, to stay within the queries' share of the CPU
+}
+
+// Scanner scans for one goroutine.
+type Scanner struct {
+	// Examples is how many further matches get a Line.
+	Examples int
+	// FindObsolete has Part.Obsolete filled.
+	FindObsolete bool
+
+	store   Searcher
+	program *logql.Program
+	runner  *logql.Runner
+	span    round.Span
+}
+
+var errProgram = errors.New("the query is no valid log query")
+
+// New returns a scanner for an encoded program and the times [from, to). It is of no use once ctx has ended.
+func New(ctx context.Context, store Searcher, encoded string, from, to time.Time) (*Scanner, error) {
+	program, err := logql.Compile(encoded)
+	if err != nil || program.IsMetric() {
+		return nil, errProgram
+	}
+	program.InterruptOn(ctx.Done())
+	return &Scanner{store: store, program: program, runner: program.NewRunner(), span: round.Between(from.UnixNano(), to.UnixNano())}, nil
+}
+
+// Scan reads a table of events from a key on, for some milliseconds. It ignores the retention cutoff.
+// ctx must be that of New.
+func (s *Scanner) Scan(ctx context.Context, t *schema.TableView, from []byte) (Part, error) {
+	span, err := s.span.Suffixes(&t.Shape)
+	if err != nil || s.span.Empty() {
+		return Part{}, err
+	}
+	streams := round.Select(s.program, nil)
+	v := &visitor{Scanner: s, shape: &t.Shape}
+	q := storage.SearchRequest{Shape: &t.Shape, Ranges: streams.Ranges(), Span: span, From: from, WordSet: s.program.WordSet()}
+	q.Partitions, _ = s.program.Streams()
+	if s.FindObsolete {
+		q.OnFragment = v.fragment
+	}
+	if v.part.End, v.part.Pause, err = s.store.SearchStored(ctx, &q, v); err != nil {
+		return Part{}, err
+	}
+	slices.SortFunc(v.part.Obsolete, bytes.Compare)
+	v.part.Obsolete = slices.CompactFunc(v.part.Obsolete, bytes.Equal)
+	return v.part, ctx.Err() // an interrupted program has no valid result
+}

@@ -1,0 +1,152 @@
+package survey
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
+	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+	"github.com/dunlindb/dunlin/survey/internal/eventscan"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// DeletedMatches is an erasure by a query, after its deletes.
+type DeletedMatches struct {
+	Selection
+	// At is not before Began, or before any delete was accepted. Once the GC horizon has passed At, each
+	// replica has all tombstones, and all writes from before Began.
+	At hlc.Timestamp `json:"at"`
+}
+
+// matchSweepTime is how long one sweep may keep Step from other erasures. It exceeds the interval at which
+// the command asks, so the sweep is due again at once.
+const matchSweepTime = 10 * time.Second
+
+const whySearching = "is searching its events for remaining copies"
+
+// MatchesErased is Erased for all versions of events that match a query, and were written before the
+// erasure began. Waiting.Missed is the id of such an event that has no tombstone.
+func (k *Surveyor) MatchesErased(ctx context.Context, d DeletedMatches) ([]Waiting, error) {
+	return k.askWaiting(ctx, question{DeletedMatches: &d})
+}
+
+func (k *Surveyor) lookAtMatches(d DeletedMatches) []Waiting {
+	name := sha256.Sum256(fmt.Appendf(nil, "%d %d %d %s", d.From.UnixNano(), d.To.UnixNano(), d.Began, d.Program))
+	s := &matchSweep{DeletedMatches: d, k: k, from: map[uint32][]byte{}, clean: map[uint32]bool{}}
+	return k.lookAtSweep(k.keyOf("matches", d.Table, d.At, name[:]), s.advanceGuarded)
+}
+
+// matchSweep runs the query again, on this node alone. It is not told which events were deleted, so it
+// notices a match that the search has missed, and cleans up after an interrupted erasure.
+type matchSweep struct {
+	DeletedMatches
+	k *Surveyor
+
+	// Both are by table. No key needs a second check, for the reason in prefixSweep.passed.
+	from  map[uint32][]byte
+	clean map[uint32]bool
+}
+
+// advanceGuarded keeps a panic in a user's query from ending the node, as it would in a job.
+func (s *matchSweep) advanceGuarded(ctx context.Context) (waiting []Waiting, spans []storage.Span, err error) {
+	err = s.k.env.Panics.Do(panics.Replica, func() (err error) {
+		waiting, spans, err = s.advance(ctx)
+		return err
+	})
+	return waiting, spans, err
+}
+
+// advance returns what the sweep waits for, or else the spans to wipe.
+func (s *matchSweep) advance(ctx context.Context) (waiting []Waiting, spans []storage.Span, err error) {
+	k := s.k
+	covered, uncovered, err := k.tablesOf(s.Table)
+	if err != nil {
+		return nil, nil, err
+	}
+	if i := slices.IndexFunc(uncovered, (*schema.TableView).Restoring); i >= 0 {
+		return k.here(whyUncovered(uncovered[i], "")), nil, nil
+	}
+	all := token.AllRanges()
+	if waiting, err := k.awaitWrites(s.At, slices.Collect(all.All())...); len(waiting) > 0 || err != nil {
+		return waiting, nil, err
+	}
+	if k.mayReceivePacks(s.Table) {
+		return k.here(whyReceiving), nil, nil
+	}
+	scanner, err := eventscan.New(ctx, k.env.Events, s.Program, s.From, s.To)
+	if err != nil {
+		return nil, nil, err
+	}
+	scanner.FindObsolete = true
+	deadline := time.Now().Add(matchSweepTime)
+	for _, t := range slices.Concat(uncovered, covered) {
+		left, err := s.cleanTable(ctx, scanner, t, deadline)
+		switch {
+		case err != nil:
+			return nil, nil, err
+		case left != nil:
+			return s.whyLeft(t, slices.Contains(covered, t), left), nil, nil
+		case !s.clean[t.ID]:
+			return k.here(whySearching), nil, nil
+		}
+		// Nothing records where a purge, a merge or retention has left dead bytes, so the wipe takes the whole table.
+		spans = append(spans, tablesSpan(t.ID, t.ID))
+	}
+	return nil, append(spans, droppedSpans(k.env.View())...), nil
+}
+
+// cleanTable drops old versions until the table is clean or the deadline has passed. It stops at a match
+// that should be gone, and returns that match. The sweep passes only keys at which a scan has found nothing.
+func (s *matchSweep) cleanTable(ctx context.Context, scanner *eventscan.Scanner, t *schema.TableView, deadline time.Time) (*eventscan.Match, error) {
+	var dropped []byte // the first key of the last drop
+	for !s.clean[t.ID] && time.Now().Before(deadline) {
+		part, err := scanner.Scan(ctx, t, s.from[t.ID])
+		if err != nil {
+			return nil, err
+		}
+		if i := slices.IndexFunc(part.Matches, s.covers); i >= 0 {
+			return &part.Matches[i], nil
+		}
+		switch {
+		case len(part.Obsolete) == 0:
+			s.from[t.ID] = part.End
+			s.clean[t.ID] = part.End == nil
+		case bytes.Equal(part.Obsolete[0], dropped):
+			return nil, nil // the row was overwritten again, and the next step retries
+		default:
+			dropped = part.Obsolete[0]
+			if err := s.k.env.Events.DropVersions(ctx, part.Obsolete); err != nil {
+				return nil, err
+			}
+		}
+		if err := conc.Sleep(ctx, part.Pause); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
+func (s *matchSweep) covers(m eventscan.Match) bool { return m.Written <= int64(s.Began) }
+
+// whyLeft explains a match that should be gone. It does not name the stream, whose name may be the secret.
+func (s *matchSweep) whyLeft(t *schema.TableView, covered bool, m *eventscan.Match) []Waiting {
+	k := s.k
+	layout := k.env.View().Ring
+	me, member := layout.Index(k.env.Self)
+	switch {
+	case m.Window < t.Cutoff(), !member, !layout.Holds(t.Placement, m.Range, me): // no tombstone can come here
+		return k.here(whyRows)
+	case covered:
+		return []Waiting{{Node: k.env.Self, Why: "has a matching event that the erasure has not deleted", Missed: m.ID.String()}}
+	case t.Undoable():
+		return k.here(whyUncovered(t, "the query"))
+	}
+	return k.here(fmt.Sprintf("has matches in %s, a copy of dunlin.events: DELETE them there too, or drop and forget that table", t.ClientName()))
+}
