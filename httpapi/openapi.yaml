@@ -323,7 +323,7 @@ paths:
                       properties:
                         node: {type: string}
                         why: {type: string, description: a human-readable reason}
-                        missed: {type: string, description: "for a prefix, a stream that was not deleted: waiting does not help"}
+                        missed: {type: string, description: "for a prefix, a stream that was not deleted; for a query, the id of such an event: waiting does not help"}
         default: {$ref: "#/components/responses/Problem"}
   /v1/stream/erased:
     parameters: [{$ref: "#/components/parameters/streamQuery"}]
@@ -370,6 +370,115 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/erasePrefix"}
         - {name: at, in: query, required: true, description: "the `Dunlin-Timestamp` of the deletes", schema: {type: integer}}
+      responses: *waiting
+  /v1/erasure/search:
+    post:
+      operationId: searchErasure
+      tags: [events]
+      summary: List the events that an erasure by a query has to delete.
+      description: |
+        Each member searches its own store, in `dunlin.events` and in its copies that are kept for undo. The status is 503 unless all members respond.
+        An event comes at least once for each member that has it: keep the match with the greatest `timestamp`. A page can be empty: continue until `next` is null.
+        Then send the matches to `/v1/erasure/delete`, and poll `/v1/erasure/check`.
+
+        It needs `write` and `read` on every stream that the selector may match. No node logs, lists or stores the query, and no error quotes it.
+      parameters: [{$ref: "#/components/parameters/tenant"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [query, began]
+              properties:
+                query: {type: string, description: a LogQL log query}
+                from: {type: string, description: "RFC 3339, inclusive; all times count without it"}
+                to: {type: string, description: "RFC 3339, exclusive"}
+                began: {type: integer, description: "the `Dunlin-Clock` of a response from before the first page"}
+                cursor: {type: string, description: "`next` from the previous page"}
+      responses:
+        "200":
+          description: A page of matches, in no order.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [matches, unsearched, next]
+                properties:
+                  matches:
+                    type: array
+                    items: &storedMatch
+                      type: object
+                      required: [table, stream, id, timestamp]
+                      properties:
+                        table: {type: integer}
+                        undo: {type: boolean, description: the table is a copy that is kept for undo}
+                        stream: {type: string}
+                        id: {type: string}
+                        timestamp: {type: integer, description: of the tombstone that deletes this version of the event}
+                        error: {type: string, description: "the label `__error__`: the event may match only because a filter could not be applied"}
+                        line: {type: string, description: "the first 300 characters, for a few matches of each page"}
+                  unsearched:
+                    type: array
+                    description: where members may have further matches, such as in hints
+                    items:
+                      type: object
+                      required: [node, why]
+                      properties:
+                        node: {type: string}
+                        why: {type: string}
+                  next: {type: [string, "null"]}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/erasure/delete:
+    post:
+      operationId: deleteErasure
+      tags: [events]
+      summary: Delete up to 1,000 matches of a search, at a quorum.
+      description: A later version of an event stays. It needs `write` on each stream, and can be repeated.
+      parameters: [{$ref: "#/components/parameters/tenant"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [matches]
+              properties:
+                matches: {type: array, items: *storedMatch}
+      responses:
+        "200":
+          description: The matches are deleted.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [at]
+                properties:
+                  at: {type: integer, description: "for `/v1/erasure/check`"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/erasure/check:
+    post:
+      operationId: checkErasure
+      tags: [events]
+      summary: Check whether all matches that were written up to a time are gone from all disks.
+      description: |
+        Poll it like `/v1/stream/erased`, with the query, the times and `began` of the search, and with the same rights.
+        Each member runs the query itself, so a match that was not deleted is reported in `missed`.
+        Each member also drops overwritten and deleted versions, and then rewrites the files that may hold deleted events of any stream.
+      parameters: [{$ref: "#/components/parameters/tenant"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [query, began, at]
+              properties:
+                query: {type: string}
+                from: {type: string}
+                to: {type: string}
+                began: {type: integer}
+                at: {type: integer, description: "the greatest of `began` and of each `at` that a delete has returned"}
       responses: *waiting
   /v1/streams:
     get:
