@@ -23,7 +23,8 @@ type Waiting struct {
 	Node string `json:"node"`
 	Why  string `json:"why"`
 	// Missed is a stream that the erasure of a prefix has not deleted, for example because its
-	// first event was still in a hint. Waiting does not help: erase again.
+	// first event was still in a hint. Waiting does not help: erase again. For EventsErased it is
+	// the id of such an event.
 	Missed string `json:"missed,omitempty"`
 }
 

@@ -27,7 +27,7 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes, Queries, Running, Groups, Unready and Panics is needed.
+// Env is what the front door uses of the node around it. Every field but Prefixes, Matches, Queries, Running, Groups, Unready and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -36,6 +36,8 @@ type Env struct {
 	Logins      *login.Logins
 	// Prefixes serves /v1/prefix. Nil: those routes respond with 501.
 	Prefixes PrefixErasure
+	// Matches serves /v1/erasure. Nil: those routes respond with 501.
+	Matches QueryErasure
 	// Queries serves /loki. Nil: those routes respond with 501.
 	Queries queryEngine
 	// Running lists the queries in progress for administrators. Nil: nobody sees them.

@@ -19,6 +19,7 @@ func TestEveryDocumentedSuccessIsSeen(t *testing.T) {
 	f.tourShippers()
 	f.tourGroups()
 	f.tourQueries()
+	f.tourErasure()
 	f.tourEvents("/v1/streams/one%s?")
 	f.tourEvents("/v1/stream%s?stream=two&")
 	f.tourValues("/v1/kv/b/k?")

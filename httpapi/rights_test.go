@@ -77,6 +77,10 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 			checkGroupRoute(f, rt.pattern, logins)
 			continue
 		}
+		if strings.Contains(rt.pattern, "/erasure/") {
+			checkErasureRoute(f, rt.pattern, logins)
+			continue
+		}
 		want, ok := listed[rt.pattern]
 		if !ok {
 			t.Fatalf("which right does %s need?", rt.pattern)

@@ -39,6 +39,9 @@ func (a *API) routes() []route {
 		{"GET /v1/streams", need{access.Read, prefix}, a.getStreams},
 		{"GET /v1/prefix/streams", need{access.Write, prefix}, a.getStoredStreams},
 		{"GET /v1/prefix/erased", need{access.Write, prefix}, a.getPrefixErased},
+		{"POST /v1/erasure/search", need{access.Read, selected}, a.searchErasure},
+		{"POST /v1/erasure/delete", need{access.Write, selected}, a.deleteErasure},
+		{"POST /v1/erasure/check", need{access.Read, selected}, a.checkErasure},
 		{"GET /v1/keys", need{access.Read, values}, a.getKeys},
 		{"GET /v1/openapi.yaml", anybody, getOpenAPI},
 	}

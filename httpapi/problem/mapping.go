@@ -181,7 +181,7 @@ func clusterProblem(err error) (client.Problem, bool) {
 		}
 		p.Need, p.Alive, p.Datacenter = &unavailable.Need, &unavailable.Alive, unavailable.Datacenter
 		return p, true
-	case errors.As(err, new(*survey.UnaskedError)), errors.As(err, new(*UnavailableError)):
+	case errors.As(err, new(*survey.UnaskedError)), errors.As(err, new(*survey.UnsearchedError)), errors.As(err, new(*UnavailableError)):
 		return New("unavailable", http.StatusServiceUnavailable, err.Error()), true
 	case errors.As(err, &timeout):
 		p := New("timeout", http.StatusGatewayTimeout, err.Error())

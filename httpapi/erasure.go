@@ -1,0 +1,229 @@
+package httpapi
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	engine "github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/survey"
+)
+
+// This file and erasure_delete.go have the routes of an erasure by a query (ADR 91).
+//
+// The query is a secret, and so may be the names of its streams. Errors reach the node's log, the audit
+// log and the client's logs. So no error here quotes the body, or passes on the message of a parser.
+
+// QueryErasure finds and checks the matches of a query on all members: *survey.Surveyor.
+type QueryErasure interface {
+	Matches(ctx context.Context, s survey.Selection, cursor []byte) (survey.MatchPage, error)
+	MatchesErased(ctx context.Context, d survey.DeletedMatches) ([]survey.Waiting, error)
+}
+
+const (
+	erasureBodyBytes = 1 << 20
+	// earliestBegin is a timestamp of 1973. A smaller one is in a larger unit, and no write is that old,
+	// so a check would certify events that are all still there.
+	earliestBegin = 1e14
+)
+
+// erasureQuery is what a search and a check have in common.
+type erasureQuery struct {
+	client.EventSelection
+	Began hlc.Timestamp `json:"began"`
+}
+
+// erasurePage is the response to a search.
+type erasurePage struct {
+	Matches    []client.StoredMatch `json:"matches"`
+	Unsearched []client.Waiting     `json:"unsearched"`
+	Next       []byte               `json:"next"`
+}
+
+// searchErasure lists matches that an erasure has to delete.
+func (a *API) searchErasure(w *answer, r *http.Request) error {
+	var body struct {
+		erasureQuery
+		Cursor []byte `json:"cursor"`
+	}
+	if err := a.readErasure(w, r, &body); err != nil {
+		return err
+	}
+	selection, err := a.selectErasure(w, r, body.erasureQuery)
+	if err != nil {
+		return err
+	}
+	if err := a.searches.admit(r.Context(), w.holder); err != nil {
+		return err
+	}
+	if err := a.searches.acquire(r.Context(), w.holder); err != nil {
+		return err
+	}
+	found, err := a.env.Matches.Matches(r.Context(), selection, body.Cursor)
+	a.searches.running.Give(w.holder, 1)
+	if errors.Is(err, survey.ErrCursor) {
+		return problem.BadInput("cursor", "must be next from the previous page")
+	}
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(newErasurePage(found, selection.Table))
+	if err != nil {
+		return err
+	}
+	if err := w.hold(r.Context(), len(text)); err != nil {
+		return err
+	}
+	return w.text(http.StatusOK, append(text, '\n'))
+}
+
+func newErasurePage(found survey.MatchPage, liveTable uint32) erasurePage {
+	page := erasurePage{Matches: []client.StoredMatch{}, Unsearched: []client.Waiting{}, Next: found.Next}
+	for _, m := range found.Matches {
+		page.Matches = append(page.Matches, client.StoredMatch{
+			Table: m.Table, Undo: m.Table != liveTable, Stream: m.Stream, ID: m.ID, Timestamp: m.Timestamp, Error: m.Failure, Line: m.Line,
+		})
+	}
+	for _, place := range found.Unsearched {
+		page.Unsearched = append(page.Unsearched, client.Waiting{Node: place.Node.String(), Why: place.Why})
+	}
+	return page
+}
+
+// checkErasure is getErased for the matches of a query.
+func (a *API) checkErasure(w *answer, r *http.Request) error {
+	var body struct {
+		erasureQuery
+		At hlc.Timestamp `json:"at"`
+	}
+	if err := a.readErasure(w, r, &body); err != nil {
+		return err
+	}
+	selection, err := a.selectErasure(w, r, body.erasureQuery)
+	if err != nil {
+		return err
+	}
+	if body.At < body.Began {
+		return problem.BadInput("at", "must be the greatest of began and of the values that the deletes have returned")
+	}
+	waiting, err := a.env.Matches.MatchesErased(r.Context(), survey.DeletedMatches{Selection: selection, At: body.At})
+	if err != nil {
+		return err
+	}
+	return w.erasure(waiting)
+}
+
+// readErasure checks what all three routes need, and decodes the body. It refuses unknown fields: a
+// misspelled "from" would widen the erasure to all times.
+func (a *API) readErasure(w *answer, r *http.Request, into any) error {
+	if v := a.env.View(); a.env.Matches == nil || (v != nil && v.Features < schema.FeatureEventErasure) {
+		return &problem.NotImplementedError{Detail: "the cluster cannot erase by a query until all nodes run a release after 0.5"}
+	}
+	if r.URL.RawQuery != "" {
+		return problem.BadInput("URL", "has parameters, which proxies log: this route takes only a JSON body")
+	}
+	if err := labelset.CheckTenant(r.Header.Get(labelset.Header)); err != nil {
+		return problem.BadInput(labelset.Header, err.Error())
+	}
+	if media, _ := mediaType(r.Header); media != typeJSON {
+		return &problem.MediaTypeError{Header: "Content-Type", Value: r.Header.Get("Content-Type"), Want: typeJSON}
+	}
+	text, err := a.readWhole(w, r, whole{what: "body", limit: erasureBodyBytes}, unfolding{free: unfoldFree})
+	if err != nil {
+		return err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if decoder.Decode(into) != nil || decoder.More() {
+		return problem.BadInput("body", "is not JSON, or has an unknown or malformed field: /v1/openapi.yaml lists the fields")
+	}
+	return nil
+}
+
+// selectErasure checks the query, its times and the caller's rights.
+func (a *API) selectErasure(w *answer, r *http.Request, q erasureQuery) (survey.Selection, error) {
+	view := a.env.View()
+	t, err := rows.Table(view, schema.EventsTable)
+	if err != nil {
+		return survey.Selection{}, err
+	}
+	program, err := parseSecretQuery(engine.RulesAt(view), r.Header.Get(labelset.Header), q.Query)
+	if err != nil {
+		return survey.Selection{}, err
+	}
+	s := survey.Selection{Table: t.ID, Program: program.Encode(), From: eventTime(q.From, event.MinTime), To: eventTime(q.To, event.MaxTime), Began: q.Began}
+	switch {
+	case !s.From.Before(s.To):
+		return s, problem.BadInput("from", "is not before to")
+	case s.Began < earliestBegin:
+		return s, problem.BadInput("began", "must be the Dunlin-Clock of a response from before the search")
+	}
+	names, prefix := program.Streams()
+	streams := engine.Streams{Names: names}
+	if names == nil {
+		streams.Prefixes = []string{prefix}
+	}
+	return s, w.allowedToErase(scopesOf(&streams), access.Read, access.Write)
+}
+
+func parseSecretQuery(rules logql.Rules, tenant, text string) (*logql.Program, error) {
+	query, err := rules.ParseFor(tenant, text)
+	if err != nil {
+		invalid := problem.BadInput("query", "is invalid. The reason could quote a secret: to see it, run an ordinary query with another text")
+		if syntax, ok := errors.AsType[*logql.Error](err); ok {
+			invalid.Line, invalid.Column = syntax.Line, syntax.Column
+		}
+		return nil, invalid
+	}
+	if query.IsMetric() {
+		return nil, problem.BadInput("query", "is a metric query: give a selector with filters")
+	}
+	return query.Programs()[0], nil
+}
+
+// eventTime limits a time to those that events can have.
+func eventTime(t, ifZero time.Time) time.Time {
+	switch {
+	case t.IsZero():
+		return ifZero
+	case t.Before(event.MinTime):
+		return event.MinTime
+	case t.After(event.MaxTime):
+		return event.MaxTime
+	}
+	return t
+}
+
+// allowedToErase needs the rights on every scope. A query leaves forbidden streams out, but an erasure
+// would then report success while the text is still there.
+func (w *answer) allowedToErase(scopes []access.Scope, rights ...access.Right) error {
+	role := w.caller.Role()
+	for _, right := range rights {
+		all := access.Grant{Right: right, On: access.Streams("")}
+		if role == nil { // the cluster is open, or the login has ended
+			return w.caller.Check(&all)
+		}
+		for _, scope := range scopes {
+			if role.May(&access.Grant{Right: right, On: scope}) {
+				continue
+			}
+			// Check would write the scope to the audit log.
+			denied := fmt.Errorf("an erasure needs write and read on every stream that it may select: %w", &access.DeniedError{User: w.caller.Name, Lacks: all})
+			return w.caller.Refuse(right.String(), "the streams of an erasure", denied)
+		}
+	}
+	return nil
+}

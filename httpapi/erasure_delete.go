@@ -1,0 +1,121 @@
+package httpapi
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/coordinator"
+	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/internal/input/units"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
+	"github.com/dunlindb/dunlin/rows"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// erasureDeletesMax limits the matches of one request.
+const erasureDeletesMax = 1000
+
+// deleteErasure writes a tombstone for each of some matches.
+func (a *API) deleteErasure(w *answer, r *http.Request) error {
+	var body struct {
+		Matches []client.StoredMatch `json:"matches"`
+	}
+	if err := a.readErasure(w, r, &body); err != nil {
+		return err
+	}
+	scopes, err := a.scopesOfMatches(body.Matches, r.Header.Get(labelset.Header))
+	if err != nil {
+		return err
+	}
+	if err := w.allowedToErase(scopes, access.Write); err != nil {
+		return err
+	}
+	opts, err := a.erasureOptions(body.Matches)
+	if err != nil {
+		return err
+	}
+	write, err := a.env.Coordinator.NewWrite(r.Context(), opts)
+	if err != nil {
+		return err
+	}
+	defer write.Release()
+	if err := addTombstones(write, body.Matches); err != nil {
+		return err
+	}
+	at := write.Born()
+	w.usage.Charge(write.Rows(), write.Bytes())
+	result, err := rows.Commit(r.Context(), a.env.Coordinator, write, 0, a.metrics.pauses.Inc)
+	for row := 0; row < write.Rows() && err == nil; row++ {
+		err = result.Row(row).Err
+	}
+	w.caller.Audit("erase events", units.Count(len(body.Matches), "match", "matches"), err)
+	if err != nil {
+		return err
+	}
+	return w.json(http.StatusOK, map[string]hlc.Timestamp{"at": at})
+}
+
+func (a *API) scopesOfMatches(matches []client.StoredMatch, tenant string) (scopes []access.Scope, err error) {
+	if len(matches) == 0 || len(matches) > erasureDeletesMax {
+		return nil, problem.BadInput("matches", fmt.Sprintf("must have 1 to %d items", erasureDeletesMax))
+	}
+	for _, m := range matches {
+		if err := a.limits.CheckName("stream", []byte(m.Stream)); err != nil {
+			return nil, err
+		}
+		if tenant != "" && labelset.IsForeign(labelset.Prefix(tenant), m.Stream) {
+			return nil, problem.BadInput("stream", "does not belong to the tenant in "+labelset.Header)
+		}
+		scopes = append(scopes, access.Stream(m.Stream))
+	}
+	return scopes, nil
+}
+
+// erasureOptions has the coordinator check a timestamp that lies ahead, as it checks Dunlin-Timestamp.
+// A tombstone in the far future would hide all later writes of its event.
+func (a *API) erasureOptions(matches []client.StoredMatch) (coordinator.WriteOptions, error) {
+	var newest hlc.Timestamp
+	for _, m := range matches {
+		if m.Timestamp < 1 {
+			return coordinator.WriteOptions{}, problem.BadInput("timestamp", "must be that of the match")
+		}
+		newest = max(newest, hlc.Timestamp(m.Timestamp))
+	}
+	opts := coordinator.WriteOptions{Level: quorum.Quorum}
+	if newest > a.env.Coordinator.Clock() {
+		opts.Timestamp = newest
+	}
+	return opts, nil
+}
+
+func addTombstones(write *coordinator.Write, matches []client.StoredMatch) error {
+	live, err := rows.Table(write.View(), schema.EventsTable)
+	if err != nil {
+		return err
+	}
+	tables := append(write.View().Copies(live), live)
+	var maker rows.Maker
+	for _, m := range matches {
+		t := write.View().Table(m.Table)
+		if !slices.Contains(tables, t) {
+			return &problem.ConflictError{Field: "table", Reason: "is not, or no longer, dunlin.events or a copy that is kept for undo: search again"}
+		}
+		id, err := event.ParseID(m.ID)
+		if err != nil {
+			return problem.BadInput("id", "is no id of an event")
+		}
+		err = maker.DeleteVersion(write, t, []byte(m.Stream), id, m.Timestamp)
+		retired := errors.As(err, new(*coordinator.RetiredError)) // retention has deleted the event since the search
+		if err != nil && !retired {
+			return err
+		}
+	}
+	return nil
+}
