@@ -20,10 +20,10 @@ import (
 
 func newEventCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "event", Short: "Append, load, read, tail and export events",
+		Use: "event", Short: "Append, load, read, tail, export and erase events",
 		Example: "  dunlin event append sessions < events.ndjson\n  dunlin event load -f events.ndjson --key line\n  dunlin event read sessions --limit 10\n  dunlin event tail 'harbour/*'",
 	}
-	cmd.AddCommand(newEventAppend(), newEventLoad(), newEventRead(), newEventTail(), newEventExport())
+	cmd.AddCommand(newEventAppend(), newEventLoad(), newEventRead(), newEventTail(), newEventExport(), newEventErase())
 	return cmd
 }
 

@@ -255,9 +255,18 @@ func (e *eraser) otherStream(ctx context.Context, prefix, name string) (string, 
 	return "", nil
 }
 
-// await asks until no node has anything any more, and says what it waits for.
-// That no node answers is something to wait for too.
+// await is awaitErasure for a wait that --at can resume.
 func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)) error {
+	err := awaitErasure(ctx, e.cmd.ErrOrStderr(), ask)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("interrupted (%w): the erasure is not confirmed. Resume with the --at value above", ctx.Err())
+	}
+	return err
+}
+
+// awaitErasure asks until no node has anything any more, and says what it waits for.
+// That no node answers is something to wait for too.
+func awaitErasure(ctx context.Context, loud io.Writer, ask func() ([]client.Waiting, error)) error {
 	progress := waitReport{seen: map[string]bool{}}
 	for {
 		waiting, err := ask()
@@ -271,7 +280,7 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 		var refused *client.Problem
 		switch {
 		case ctx.Err() != nil:
-			return fmt.Errorf("interrupted (%w): the erasure is not confirmed. Resume with the --at value above", ctx.Err())
+			return ctx.Err()
 		case errors.As(err, &refused) && refused.Status < http.StatusInternalServerError:
 			return err
 		case err != nil:
@@ -279,7 +288,7 @@ func (e *eraser) await(ctx context.Context, ask func() ([]client.Waiting, error)
 		case len(waiting) == 0:
 			return nil
 		}
-		fmt.Fprint(e.cmd.ErrOrStderr(), progress.update(lines, time.Now()))
+		fmt.Fprint(loud, progress.update(lines, time.Now()))
 		if err := conc.Sleep(ctx, eraseEvery); err != nil {
 			return err
 		}

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/eventerase"
+	"github.com/dunlindb/dunlin/internal/query/labelset"
+)
+
+const eventEraseHelp = `Delete the events that a LogQL log query finds, such as lines with a leaked password.
+Without --since and --until, all times count. You need write and read on every stream
+that the selector may match.
+
+Each member searches its own disk, so all must be up. The command shows the count and
+some examples, and asks before it deletes; a script needs --yes. It deletes nothing if
+more than --max-matches events match. An interrupted command can be repeated.
+
+No node logs, lists or stores the query. To keep it out of the shell's history and the
+list of processes too, leave it out or give -, and type or pipe it in. Examples have
+their streams and lines only on a terminal, or with --show-text.
+
+A delete hides the events at once, but files may keep them indefinitely. With --wait,
+the command returns when no member's files hold a match that was written before the
+search: not in hints, copies for undo, or overwritten and deleted versions. It wipes
+those files even if nothing matches any more. That takes 15 to 30 minutes with the
+default settings, and 5 on a single node, plus the time for two further searches.
+
+Backups keep their copies. So do dead letters and dunlin/refused, unless the selector
+matches their streams. The names of streams, with their labels, are not erased.
+"dunlin stream erase --help" lists what else no erasure covers.`
+
+// eventEraseFlags are the flags of dunlin event erase.
+type eventEraseFlags struct {
+	eventerase.Options
+	nodes        httpFlag
+	output       outputFlag
+	times        timeFlags
+	since, until string
+	yes          bool
+}
+
+func newEventErase() *cobra.Command {
+	var f eventEraseFlags
+	cmd := &cobra.Command{
+		Use:   "erase [LOGQL|-]",
+		Short: "Delete what a query finds, and confirm when it is gone from all disks",
+		Long:  eventEraseHelp,
+		Example: `  dunlin event erase '{namespace="shop"} |= "hunter2"' --dry-run
+  dunlin event erase '{namespace="shop"} |= "hunter2"' --since 30d --wait
+  dunlin event erase --yes --wait < query.txt`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: f.run,
+	}
+	f.nodes.add(cmd)
+	f.output.add(cmd, "text", "json")
+	f.times.add(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.since, "since", "", "start `TIME`: 30d for 30 days ago, a date, RFC 3339, Unix time or a common log format (default all times)")
+	flags.StringVar(&f.until, "until", "", "end `TIME`, exclusive")
+	addAlias(cmd, &f.since, "since", "from", "start `TIME`")
+	addAlias(cmd, &f.until, "until", "to", "end `TIME`")
+	flags.StringVar(&f.Tenant, "tenant", "", "the `TENANT` whose pushed lines the query sees: their X-Scope-OrgID")
+	flags.IntVar(&f.MaxMatches, "max-matches", eventerase.DefaultMaxMatches, fmt.Sprintf("refuse a query that matches more events; at most %d", eventerase.HighestMaxMatches))
+	flags.BoolVar(&f.DryRun, "dry-run", false, "show the count and the examples, and delete nothing")
+	flags.BoolVar(&f.ShowText, "show-text", false, "print the examples' streams and lines, and the reason for a syntax error, also to a pipe or a file")
+	flags.BoolVar(&f.yes, "yes", false, "do not ask")
+	flags.BoolVar(&f.Wait, "wait", false, "wait until the events are gone from all disks")
+	return cmd
+}
+
+func (f *eventEraseFlags) run(cmd *cobra.Command, args []string) (err error) {
+	if err := cmp.Or(f.check(cmd), f.readTimes(cmd)); err != nil {
+		return &usageError{err}
+	}
+	if !cmd.Flags().Changed("show-text") {
+		f.ShowText = outIsTerminal() && term.IsTerminal(int(os.Stderr.Fd()))
+	}
+	if len(args) == 1 && args[0] != "-" {
+		f.Query = args[0]
+	} else if f.Query, err = eventerase.ReadQuery(cmd.Context(), cmd.InOrStdin(), onTerminal(cmd), cmd.ErrOrStderr()); err != nil {
+		return err
+	}
+	if err := f.CheckQuery(); err != nil {
+		return &usageError{explainSyntax(f.Query, err)}
+	}
+	return f.nodes.with(cmd, func(c *client.Client) error {
+		erasure := eventerase.Erasure{
+			Options: f.Options, Cluster: c, Messages: cmd.ErrOrStderr(),
+			Confirm: func(question string) error { return f.confirm(cmd, question) },
+			Await: func(ctx context.Context, ask func() ([]client.Waiting, error)) error {
+				return awaitErasure(ctx, cmd.ErrOrStderr(), ask)
+			},
+		}
+		result, err := erasure.Run(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return f.output.print(cmd, result, result.Print)
+	})
+}
+
+func (f *eventEraseFlags) check(cmd *cobra.Command) error {
+	// An unset variable of a script must not widen the erasure.
+	for _, name := range []string{"since", "from", "until", "to", "tenant"} {
+		if flag := cmd.Flags().Lookup(name); flag.Changed && flag.Value.String() == "" {
+			return fmt.Errorf("--%s is empty: give a value, or leave the flag out", name)
+		}
+	}
+	if f.MaxMatches < 1 || f.MaxMatches > eventerase.HighestMaxMatches {
+		return fmt.Errorf("--max-matches is %d: give 1 to %d", f.MaxMatches, eventerase.HighestMaxMatches)
+	}
+	if err := labelset.CheckTenant(f.Tenant); err != nil {
+		return fmt.Errorf("--tenant %w", err)
+	}
+	return nil
+}
+
+func (f *eventEraseFlags) readTimes(cmd *cobra.Command) (err error) {
+	since, twoStarts := typedName(cmd.Flags().Changed, "since", "from")
+	until, twoEnds := typedName(cmd.Flags().Changed, "until", "to")
+	if err := cmp.Or(twoStarts, twoEnds, f.times.checkUnit(since, f.since), f.times.checkUnit(until, f.until)); err != nil {
+		return err
+	}
+	if f.From, err = f.times.at(since, f.since, time.Time{}); err != nil {
+		return err
+	}
+	if f.To, err = f.times.at(until, f.until, time.Time{}); err != nil {
+		return err
+	}
+	if !f.To.IsZero() && !f.From.Before(f.To) {
+		return fmt.Errorf("%s is %s, which is not before %s, %s", since, client.FormatTime(f.From), until, client.FormatTime(f.To))
+	}
+	return nil
+}
+
+func (f *eventEraseFlags) confirm(cmd *cobra.Command, question string) error {
+	switch {
+	case f.yes:
+		return nil
+	case !onTerminal(cmd):
+		return &usageError{errors.New("nothing was deleted: standard input is no terminal, so the command needs --yes")}
+	}
+	return confirm(cmd, question)
+}

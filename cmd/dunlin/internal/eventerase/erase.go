@@ -1,0 +1,189 @@
+// Package eventerase has the steps of "dunlin event erase": search, confirm, delete and wait (ADR 91).
+//
+// A script's output goes to logs. So nothing here prints the query, a stream's name or a line, unless
+// Options.ShowText allows it.
+package eventerase
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// The command holds all matches in memory, and each becomes a tombstone.
+const (
+	DefaultMaxMatches = 10_000
+	HighestMaxMatches = 1_000_000
+)
+
+// passesMax limits the waits of one run, since a sender may repeat a line for ever.
+const passesMax = 3
+
+// Options are the user's choices.
+type Options struct {
+	client.EventSelection
+	MaxMatches             int
+	DryRun, Wait, ShowText bool
+}
+
+// Cluster is *client.Client.
+type Cluster interface {
+	PlanEventErasure(ctx context.Context, s client.EventSelection, limit int) (client.EventErasure, error)
+	EraseEvents(ctx context.Context, e client.EventErasure) (at int64, err error)
+	EventsErased(ctx context.Context, e client.EventErasure, at int64) ([]client.Waiting, error)
+}
+
+// Erasure is one run of the command.
+type Erasure struct {
+	Options
+	Cluster  Cluster
+	Messages io.Writer
+	// Confirm returns nil if the user agrees.
+	Confirm func(question string) error
+	// Await repeats ask until nothing waits, also while nodes fail.
+	Await func(ctx context.Context, ask func() ([]client.Waiting, error)) error
+
+	deleted map[eventKey]bool
+}
+
+type eventKey struct{ stream, id string }
+
+// Run carries out the erasure.
+func (e *Erasure) Run(ctx context.Context) (*Result, error) {
+	fmt.Fprintln(e.Messages, "Searching the events of all members.")
+	plan, err := e.Cluster.PlanEventErasure(ctx, e.EventSelection, e.MaxMatches)
+	if err == nil {
+		err = checkFailures(plan.Matches)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("nothing was deleted: %w", e.explain(err))
+	}
+	result := newResult(plan, &e.Options)
+	if e.DryRun {
+		return result, nil
+	}
+	fmt.Fprint(e.Messages, result.preview())
+	if err := e.Confirm(e.question(result.Matches)); err != nil {
+		return nil, err
+	}
+	e.deleted = map[eventKey]bool{}
+	if e.Wait {
+		err = e.deleteAndWait(ctx, plan, result)
+	} else {
+		_, err = e.delete(ctx, plan)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the erasure is incomplete, so repeat the command: %w", e.explain(err))
+	}
+	result.Deleted = len(e.deleted)
+	return result, nil
+}
+
+func (e *Erasure) question(matches int) string {
+	if e.Wait {
+		return fmt.Sprintf("Erase %s, and further matches if the nodes' check finds any? This cannot be undone.", events(matches))
+	}
+	return fmt.Sprintf("Delete %s? This cannot be undone.", events(matches))
+}
+
+func (e *Erasure) delete(ctx context.Context, plan client.EventErasure) (at int64, err error) {
+	for _, m := range plan.Matches {
+		e.deleted[eventKey{m.Stream, m.ID}] = true
+	}
+	if len(e.deleted) > e.MaxMatches {
+		return 0, client.ErrTooManyMatches
+	}
+	return e.Cluster.EraseEvents(ctx, plan)
+}
+
+// deleteAndWait searches again after each wait. A further pass is needed if a node has found an old match,
+// such as one that was only in a hint, or if a sender has repeated a deleted event. New events alone need
+// none: a program that still logs the text would keep the command from ending.
+func (e *Erasure) deleteAndWait(ctx context.Context, plan client.EventErasure, result *Result) error {
+	began := time.Now()
+	for range passesMax {
+		at, err := e.delete(ctx, plan)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(e.Messages, "Deleted %s. Waiting until no disk has a match; after an interruption, repeat the command.\n", events(countEvents(plan.Matches)))
+		missed, err := e.awaitProof(ctx, plan, at)
+		if err != nil {
+			return err
+		}
+		if plan, err = e.searchAgain(ctx); err != nil {
+			return err
+		}
+		returned := slices.ContainsFunc(plan.Matches, func(m client.StoredMatch) bool { return e.deleted[eventKey{m.Stream, m.ID}] })
+		if !missed && !returned {
+			result.Erased = true
+			result.Later = countEvents(plan.Matches)
+			result.WaitedSeconds = time.Since(began).Round(time.Second).Seconds()
+			return nil
+		}
+		if err := checkFailures(plan.Matches); err != nil {
+			return err
+		}
+		fmt.Fprintln(e.Messages, "Matches have arrived since the search, from a hint or from a sender that has repeated them.")
+	}
+	return fmt.Errorf("matches have arrived again after each of %d deletes: first stop the program that sends them", passesMax)
+}
+
+// awaitProof returns once all nodes are clean, or one has a match that was not deleted.
+func (e *Erasure) awaitProof(ctx context.Context, plan client.EventErasure, at int64) (missed bool, err error) {
+	err = e.Await(ctx, func() ([]client.Waiting, error) {
+		waiting, err := e.Cluster.EventsErased(ctx, plan, at)
+		missed = slices.ContainsFunc(waiting, func(w client.Waiting) bool { return w.Missed != "" })
+		if missed {
+			return nil, nil
+		}
+		return waiting, err
+	})
+	return missed, err
+}
+
+// searchAgain waits for a node that is down, so that its restart does not cost the whole wait.
+func (e *Erasure) searchAgain(ctx context.Context) (plan client.EventErasure, err error) {
+	var searchErr error
+	err = e.Await(ctx, func() ([]client.Waiting, error) {
+		plan, searchErr = e.Cluster.PlanEventErasure(ctx, e.EventSelection, e.MaxMatches)
+		if errors.Is(searchErr, client.ErrTooManyMatches) {
+			return nil, nil
+		}
+		return nil, searchErr
+	})
+	if err != nil {
+		return plan, err
+	}
+	return plan, searchErr
+}
+
+// checkFailures refuses matches with an error. In LogQL, | json | status >= 500 also keeps each line whose
+// status is no number. That is harmless in a search, and nobody means it in a delete.
+func checkFailures(matches []client.StoredMatch) error {
+	i := slices.IndexFunc(matches, func(m client.StoredMatch) bool { return m.Error != "" })
+	if i < 0 {
+		return nil
+	}
+	return fmt.Errorf(`the query also matches events that one of its stages cannot process (%s). End it with | __error__="" to keep those, or with | drop __error__ to erase them too`, matches[i].Error)
+}
+
+func (e *Erasure) explain(err error) error {
+	refused, isProblem := errors.AsType[*client.Problem](err)
+	switch {
+	case errors.Is(err, client.ErrTooManyMatches):
+		return fmt.Errorf(`the query matches more than %s. Narrow the query or its times, or raise --max-matches, up to %d. For whole streams, use "dunlin stream erase"`,
+			events(e.MaxMatches), HighestMaxMatches)
+	case errors.Is(err, context.Canceled):
+		return errors.New("interrupted")
+	case isProblem && refused.Status == http.StatusNotFound:
+		return errors.New("the command needs a release after 0.5 on all members")
+	}
+	return err
+}

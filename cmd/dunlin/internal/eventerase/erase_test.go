@@ -1,0 +1,115 @@
+package eventerase
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/dunlindb/dunlin/client"
+)
+
+// script is a cluster whose searches find given events. An event is a letter, and ! is one with an error.
+type script struct {
+	searches []string
+	misses   int // checks that report a missed event
+	calls    []string
+}
+
+func (s *script) PlanEventErasure(_ context.Context, _ client.EventSelection, limit int) (plan client.EventErasure, err error) {
+	for _, letter := range s.searches[0] {
+		m := client.StoredMatch{Stream: "hunter2/" + string(letter), ID: "5bb8c44c-e712-11f1-8080-80809253c8f0", Line: "hunter2\x1b[2J"}
+		if letter == '!' {
+			m.Error = "JSONParserErr"
+		}
+		plan.Matches = append(plan.Matches, m)
+	}
+	s.searches = s.searches[1:]
+	if len(plan.Matches) > limit {
+		return client.EventErasure{}, client.ErrTooManyMatches
+	}
+	return plan, nil
+}
+
+func (s *script) EraseEvents(_ context.Context, plan client.EventErasure) (int64, error) {
+	s.calls = append(s.calls, fmt.Sprint("delete", len(plan.Matches)))
+	return 1, nil
+}
+
+func (s *script) EventsErased(context.Context, client.EventErasure, int64) ([]client.Waiting, error) {
+	s.calls = append(s.calls, "check")
+	s.misses--
+	if s.misses >= 0 {
+		return []client.Waiting{{Missed: "id"}}, nil
+	}
+	return nil, nil
+}
+
+func askOnce(_ context.Context, ask func() ([]client.Waiting, error)) error {
+	_, err := ask()
+	return err
+}
+
+func TestRun(t *testing.T) {
+	wait := Options{Wait: true}
+	for name, c := range map[string]struct {
+		Options
+		searches    string
+		misses      int
+		answer      error
+		calls, says string
+	}{
+		"a dry run":      {Options: Options{DryRun: true, Wait: true}, searches: "ab", says: "Found 2 events in 2 streams"},
+		"with the text":  {Options: Options{DryRun: true, ShowText: true}, searches: "a", says: "hunter2/a  hunter2"},
+		"refused":        {searches: "a", answer: errors.New("not confirmed"), says: "not confirmed"},
+		"too wide":       {searches: "abcd", says: "nothing was deleted: the query matches more than 3 events"},
+		"a failed stage": {searches: "a!", says: "nothing was deleted: the query also matches"},
+		"no wait":        {searches: "abc", calls: "delete3", says: "Backups keep their copies. So do dead letters and dunlin/refused"},
+		"a wait":         {Options: wait, searches: "ab,", calls: "delete2 check", says: "Erased 2 events"},
+		"a repeated run": {Options: wait, searches: ",", calls: "delete0 check", says: "No hidden copies remain"},
+		"a hint":         {Options: wait, searches: "a,b,", misses: 1, calls: "delete1 check delete1 check", says: "Erased 2 events"},
+		"too many hints": {Options: wait, searches: "ab,cd", misses: 1, calls: "delete2 check", says: "incomplete"},
+		"a retry":        {Options: wait, searches: "ab,a,", calls: "delete2 check delete1 check", says: "Erased 2 events"},
+		"endless":        {Options: wait, searches: "a,a,a,a", calls: "delete1 check delete1 check delete1 check", says: "incomplete"},
+		"a new event":    {Options: wait, searches: "a,b", calls: "delete1 check", says: "WARNING: the query also matches 1 event"},
+	} {
+		var out strings.Builder
+		cluster := &script{searches: strings.Split(c.searches, ","), misses: c.misses}
+		c.Query, c.MaxMatches = `{token="hunter2"}`, 3
+		e := Erasure{Options: c.Options, Cluster: cluster, Messages: &out, Confirm: func(string) error { return c.answer }, Await: askOnce}
+		result, err := e.Run(t.Context())
+		if err == nil {
+			err = errors.Join(result.Print(&out), json.NewEncoder(&out).Encode(result))
+		}
+		printed := fmt.Sprint(&out, err)
+		if calls := strings.Join(cluster.calls, " "); calls != c.calls || !strings.Contains(printed, c.says) {
+			t.Errorf("%s: the calls are %q, want %q and %q:\n%s", name, calls, c.calls, c.says, printed)
+		}
+		if strings.Contains(printed, "hunter2") != c.ShowText || strings.Contains(printed, "\x1b") {
+			t.Errorf("%s: the output is %q", name, printed)
+		}
+	}
+}
+
+func TestCheckQuery(t *testing.T) {
+	for query, says := range map[string]string{
+		`{a="b"} |= "hunter2"` + "\n":            "<nil>",
+		`{a="b"} | json | __error__=""`:          "<nil>",
+		" \n":                                    "is empty",
+		"hunter2":                                "invalid at line 1",
+		`{a="b"} |~ "(hunter2"`:                  "invalid at line 1",
+		"{a=\"b\"} |= \"hunter2\xe4\"":           "UTF-8",
+		`rate({a="b"} |= "hunter2" [1m])`:        "metric",
+		`{a="b"} |= ""`:                          "every line",
+		"{a=\"b\"} |~``":                         "every line",
+		`{a="b"} |= "hunter2" or ""`:             "every line",
+		`{a="b"}` + strings.Repeat(" ", 100<<10): "longer",
+	} {
+		o := Options{EventSelection: client.EventSelection{Query: query}}
+		if got := fmt.Sprint(o.CheckQuery()); !strings.Contains(got, says) || strings.Contains(got, "hunter2") {
+			t.Errorf("%.50q: %s, want %q", query, got, says)
+		}
+	}
+}

@@ -1,0 +1,153 @@
+package eventerase
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/event"
+)
+
+const examplesMax = 5
+
+const notCovered = "Backups keep their copies. So do dead letters and dunlin/refused, unless the selector matches their streams. " +
+	"The names of streams, with their labels, are not erased."
+
+// Result is what the command prints.
+type Result struct {
+	// These fields describe the first search.
+	Matches    int              `json:"matches"`
+	Streams    int              `json:"streams"`
+	InUndo     int              `json:"in_undo_copies"`
+	Examples   []Example        `json:"examples"`
+	Unsearched []client.Waiting `json:"unsearched,omitempty"`
+	Remarks    []string         `json:"remarks,omitempty"`
+
+	DryRun  bool `json:"dry_run"`
+	Deleted int  `json:"deleted"`
+	// Erased says that no disk has a match from before the search. Later counts the matches written since.
+	Erased        bool    `json:"erased"`
+	Later         int     `json:"later_matches"`
+	WaitedSeconds float64 `json:"waited_seconds,omitempty"`
+	NotCovered    string  `json:"not_covered"`
+}
+
+// Example is a match. It has a stream and a line only with Options.ShowText.
+type Example struct {
+	Time   string `json:"time"`
+	ID     string `json:"id"`
+	Stream string `json:"stream,omitempty"`
+	Line   string `json:"line,omitempty"`
+}
+
+func newResult(plan client.EventErasure, o *Options) *Result {
+	r := &Result{
+		Matches: countEvents(plan.Matches), Examples: examplesOf(plan.Matches, o.ShowText), Unsearched: plan.Unsearched,
+		Remarks: o.remarks(), DryRun: o.DryRun, NotCovered: notCovered,
+	}
+	streams := map[string]bool{}
+	var inUndo []client.StoredMatch
+	for _, m := range plan.Matches {
+		streams[m.Stream] = true
+		if m.Undo {
+			inUndo = append(inUndo, m)
+		}
+	}
+	r.Streams = len(streams)
+	r.InUndo = countEvents(inUndo)
+	return r
+}
+
+// countEvents counts an event once, even if several tables have it. The matches are sorted.
+func countEvents(matches []client.StoredMatch) (count int) {
+	for i, m := range matches {
+		if i == 0 || m.Stream != matches[i-1].Stream || m.ID != matches[i-1].ID {
+			count++
+		}
+	}
+	return count
+}
+
+// examplesOf takes the matches that have come with their lines.
+func examplesOf(matches []client.StoredMatch, showText bool) []Example {
+	examples := []Example{}
+	for _, m := range matches {
+		id, err := event.ParseID(m.ID)
+		if m.Line == "" || err != nil {
+			continue
+		}
+		example := Example{Time: client.FormatTime(id.Time()), ID: m.ID}
+		if showText {
+			example.Stream, example.Line = m.Stream, m.Line
+		}
+		examples = append(examples, example)
+		if len(examples) == examplesMax {
+			break
+		}
+	}
+	slices.SortFunc(examples, func(a, b Example) int { return strings.Compare(a.Time, b.Time) })
+	return examples
+}
+
+func events(n int) string { return text.Count(n, "event", "events") }
+
+// preview describes the first search.
+func (r *Result) preview() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "Found %s in %s", events(r.Matches), text.Count(r.Streams, "stream", "streams"))
+	if r.InUndo > 0 {
+		fmt.Fprintf(&b, ", %d of them in copies that are kept for undo", r.InUndo)
+	}
+	switch {
+	case len(r.Examples) == 0:
+		b.WriteString(".\n")
+	case r.Examples[0].Stream == "":
+		b.WriteString(". Examples (--show-text adds their streams and lines):\n")
+	default:
+		b.WriteString(". Examples:\n")
+	}
+	for _, example := range r.Examples {
+		detail := example.ID
+		if example.Stream != "" {
+			detail = text.Plain(example.Stream) + "  " + text.Plain(example.Line)
+		}
+		fmt.Fprintf(&b, "  %s  %s\n", example.Time, detail)
+	}
+	for _, place := range r.Unsearched {
+		fmt.Fprintf(&b, "Not searched: node %s %s.\n", text.Short(place.Node), place.Why)
+	}
+	for _, remark := range r.Remarks {
+		fmt.Fprintln(&b, remark)
+	}
+	return b.String()
+}
+
+func (r *Result) outcome() string {
+	switch {
+	case r.DryRun:
+		return r.preview() + "Nothing was deleted."
+	case !r.Erased && len(r.Unsearched) > 0:
+		return fmt.Sprintf("Deleted %s, but some places could not be searched. Repeat the command with --wait, which covers those and wipes the files.", events(r.Deleted))
+	case !r.Erased:
+		return fmt.Sprintf("Deleted %s. Files may keep the text until you repeat the command with --wait.", events(r.Deleted))
+	}
+	waited := time.Duration(r.WaitedSeconds) * time.Second
+	line := fmt.Sprintf("Erased %s: the matches from before the search are gone from all disks, after %s.", events(r.Deleted), waited)
+	if r.Deleted == 0 {
+		line = fmt.Sprintf("No event matched. No hidden copies remain on any disk, after %s.", waited)
+	}
+	if r.Later > 0 {
+		line += fmt.Sprintf("\nWARNING: the query also matches %s written since the search, and not erased. Stop the sender, and repeat the command.", events(r.Later))
+	}
+	return line
+}
+
+// Print writes the result as text.
+func (r *Result) Print(out io.Writer) error {
+	_, err := fmt.Fprintf(out, "%s\n%s\n", r.outcome(), r.NotCovered)
+	return err
+}
