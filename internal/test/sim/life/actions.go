@@ -72,6 +72,7 @@ func journalActions() []action {
 		{"count the events of journals", 16, (*world).countJournals},
 		{"tend synopses", 2, (*world).tendSynopses},
 		{"erase a journal", 1, (*world).eraseJournal},
+		{"erase what a query finds", 2, (*world).eraseMatches},
 	}
 }
 

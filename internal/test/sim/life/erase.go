@@ -12,12 +12,15 @@ import (
 	"github.com/dunlindb/dunlin/internal/test/sim/disk"
 )
 
-// erasure is a deleted stream, or a prefix, whose bytes the operator waits to be gone.
+// erasure is a deleted stream, a prefix or the matches of a query, whose bytes the operator waits to be gone.
 type erasure struct {
 	stream  string
 	prefix  bool
 	at      int64
 	markers []string
+
+	query, tenant string
+	began         int64 // of the query's search
 }
 
 func (w *world) erase() { w.eraseStream(w.drawStream()) }
@@ -103,19 +106,27 @@ func (w *world) awaitErasure(e *erasure) {
 	w.later("erasing a stream", 0, func() bool { return !slices.Contains(w.erasures, e) || w.isErased(e) })
 }
 
-// isErased asks whether an erasure is over. If it is complete, isErased searches all files for the stream's events.
-func (w *world) isErased(e *erasure) bool {
+func (w *world) checkRequest(e *erasure) *request {
+	if e.query != "" {
+		return e.request("check", map[string]any{"query": e.query, "began": e.began, "at": e.at})
+	}
 	r := w.streamRequest(http.MethodGet, e.stream, "/erased")
 	if e.prefix {
 		r = newRequest(http.MethodGet, "/v1/prefix/erased")
 		r.query.Set("prefix", e.stream)
 	}
-	r.needsAllMembers = true
-	r.polls = true
 	r.query.Set("at", strconv.FormatInt(e.at, 10))
 	if w.chance(2) {
 		r.query.Set("timeout", "5s")
 	}
+	return r
+}
+
+// isErased asks whether an erasure is over. If it is complete, isErased searches all files for the stream's events.
+func (w *world) isErased(e *erasure) bool {
+	r := w.checkRequest(e)
+	r.needsAllMembers = true
+	r.polls = true
 	var progress struct {
 		Erased  bool
 		Waiting []client.Waiting

@@ -230,6 +230,7 @@ func (w *world) tour(done func() bool) {
 		case round%20 == 0:
 			w.erasures = nil
 			w.erasePrefix()
+			w.aside(w.tourErasureByQuery)
 			w.empty(eventsTable) // keeps reads short
 			w.erase()
 		}
