@@ -44,3 +44,31 @@ plant 'erasure: the search of files overlooks split records' \
 plant 'erasure: undelivered writes are not awaited' \
   --test ./survey TestErasureWaitsForUndeliveredWrites \
   --edit survey/settled.go 's/k.env.Undelivered == nil/true/'
+
+plant 'erasure by a query: overwritten versions are overlooked' \
+  --test ./survey/internal/eventscan TestScanTellsMatchesFromOldVersions \
+  --edit survey/internal/eventscan/visitor.go 's/exceeds(contentOf(&v.merged))/exceeds(contentOf(\&v.row))/'
+
+plant 'erasure by a query: old versions stay on disk' \
+  --test ./internal/test/sim TestEraseMatches \
+  --edit survey/matches_erased.go 's/FindObsolete = true/FindObsolete = false/'
+
+plant 'erasure by a query: a column scan hides unsealed versions' \
+  --test ./storage TestSearchShowsOverwrittenFragments \
+  --edit storage/search_columns.go 's/EveryFragment: s.q.OnFragment != nil/EveryFragment: false/'
+
+plant 'erasure by a query: the check trusts the search' \
+  --test ./internal/test/sim TestEraseMatchesInAHint \
+  --edit survey/matches_erased.go 's/return m.Written <= int64(s.Began)/return false/'
+
+plant 'erasure by a query: a stale replica deletes a later version' \
+  --test ./httpapi TestErasureSparesALaterVersion \
+  --edit rows/maker.go '/row.Deletion.Timestamp = timestamp/d'
+
+plant 'erasure by a query: the audit log names the streams' \
+  --test ./httpapi TestErasureKeepsItsSecret \
+  --edit httpapi/erasure.go 's/"the streams of an erasure"/scope.String()/'
+
+plant 'erasure by a query: a retried line stays' \
+  --test ./cmd/dunlin/internal/eventerase TestRun \
+  --edit cmd/dunlin/internal/eventerase/erase.go 's/!missed && !returned/!missed || returned/'
