@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/internal/backup/target"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/panics"
@@ -226,7 +227,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request) {
 	}
 	holder := bounds.NewHolder(r, nil)
 	defer holder.Close()
-	r = r.WithContext(r.Context()) // a copy: net/http looks at its own body
+	r = r.WithContext(conc.WithTask(r.Context(), "admin")) // a copy: net/http looks at its own body
 	r.Body = holder.Body(r.Body)
 	s.mux.ServeHTTP(w, r)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/wire"
 )
@@ -16,6 +17,7 @@ import (
 // Without a live quorum it falls back to level ONE. Otherwise the hints that queue behind these
 // would not reach a replica that has come back alone.
 func (c *Coordinator) AppendAgain(ctx context.Context, groups []wire.Group) error {
+	ctx = conc.WithTask(ctx, "hints")
 	for _, level := range []quorum.Level{quorum.Quorum, quorum.One} {
 		if unavailable, err := c.appendAgain(ctx, groups, level); !unavailable || err != nil {
 			return err

@@ -200,7 +200,7 @@ func (a *attempt) commit(ctx context.Context, p *cas.Proposal) (GroupResult, err
 // append gets its ingest time now: it has not been visible before.
 func (c *Coordinator) commitEntries(ctx context.Context, of *ReadRequest, level quorum.Level, born hlc.Timestamp, entries []byte) (GroupResult, error) {
 	deadline, _ := ctx.Deadline()
-	w, err := c.NewWrite(ctx, WriteOptions{Level: level, Whole: true, Timeout: max(time.Until(deadline), 1)})
+	w, err := c.newWrite(ctx, WriteOptions{Level: level, Whole: true, Timeout: max(time.Until(deadline), 1)})
 	if err != nil {
 		return GroupResult{}, err
 	}

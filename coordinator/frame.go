@@ -35,7 +35,7 @@ func (c *Coordinator) serveRead(ctx context.Context, o op, table *schema.TableVi
 	rows := 0
 	defer func() {
 		if err != watchdog.ErrTakenOver { // the standby's read was recorded in its place
-			c.observeRead(o, options.Level, table.ID, e.start, rows, err)
+			c.observeRead(ctx, o, options.Level, table.ID, e.start, rows, err)
 		}
 	}()
 	if err := c.env.Clock.CheckClient(options.Session); err != nil {

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/measure/metric"
 	"github.com/dunlindb/dunlin/internal/measure/tablemetrics"
 )
@@ -18,14 +20,17 @@ type outcomeCounters struct {
 	requests *prometheus.CounterVec
 	ok       [ops]prometheus.Counter
 	failures *prometheus.CounterVec
+	tasks    *prometheus.CounterVec
 }
 
 func newOutcomeCounters(set *metric.Set) *outcomeCounters {
 	o := &outcomeCounters{
-		requests: set.Counters("requests_total", "Requests that this node coordinated, by operation and outcome: ok, failed, "+
+		requests: set.Counters("requests_total", "Clients' requests that this node coordinated, by operation and outcome: ok, failed, "+
 			"invalid (the client's mistake), canceled (by the client) or throttled (by this node, which may retry it).", "op", "outcome"),
 		failures: set.Counters("failed_requests_total",
 			"Coordinated requests whose outcome was not ok, by operation, consistency level and kind of error.", "op", "level", "kind"),
+		tasks: set.Counters("task_requests_total", "Requests of this node's own tasks, by task and outcome. The task admin has backups, restores and merges. "+
+			"The coordinator's and the tables' metrics of requests, latency and rows leave these out.", "task", "outcome"),
 	}
 	// rate() misses the increments with which a series first appears. So the series that alerts
 	// use, and the most likely failures, start at zero.
@@ -54,6 +59,16 @@ func (o *outcomeCounters) count(op op, level quorum.Level, err error) {
 	o.failures.WithLabelValues(opNames[op], level.String(), kindOf(err)).Inc()
 }
 
+// countTask records a request of the node's own task (conc.WithTask), in place of all other counts.
+// Among clients' requests, it would raise alerts on a quiet cluster and dilute failures on a busy one.
+func (o *outcomeCounters) countTask(task string, err error) {
+	outcome := "ok"
+	if err != nil {
+		outcome = outcomeOf(err)
+	}
+	o.tasks.WithLabelValues(task, outcome).Inc()
+}
+
 // outcomeOf separates the errors that mean that the cluster is failing from those that do not.
 func outcomeOf(err error) string {
 	switch kindOf(err) {
@@ -71,7 +86,11 @@ func outcomeOf(err error) string {
 }
 
 // observeRead records a finished request of any operation but a write, and the rows that it returned.
-func (c *Coordinator) observeRead(o op, level quorum.Level, table uint32, start time.Time, rows int, err error) {
+func (c *Coordinator) observeRead(ctx context.Context, o op, level quorum.Level, table uint32, start time.Time, rows int, err error) {
+	if task := conc.Task(ctx); task != "" {
+		c.metrics.outcomes.countTask(task, err)
+		return
+	}
 	elapsed := time.Since(start)
 	c.metrics.observe(o, level, elapsed)
 	c.metrics.outcomes.count(o, level, err)
@@ -87,7 +106,11 @@ func (c *Coordinator) observeRead(o op, level quorum.Level, table uint32, start 
 
 // observeUpdate records a conditional write as one request, however many attempts and commits it took.
 // One whose condition does not hold is ok.
-func (c *Coordinator) observeUpdate(req *UpdateRequest, start time.Time, rows int, err error) {
+func (c *Coordinator) observeUpdate(ctx context.Context, req *UpdateRequest, start time.Time, rows int, err error) {
+	if task := conc.Task(ctx); task != "" {
+		c.metrics.outcomes.countTask(task, err)
+		return
+	}
 	elapsed := time.Since(start)
 	c.metrics.observe(opWrite, req.Write.Level, elapsed)
 	c.metrics.outcomes.count(opWrite, req.Write.Level, err)
@@ -98,11 +121,25 @@ func (c *Coordinator) observeUpdate(req *UpdateRequest, start time.Time, rows in
 	c.env.TableMetrics.Table(req.Read.Table.ID).Record(opWrite, elapsed, rows, isFailure(err))
 }
 
+// observeUnstamped records a write that has failed before it had rows.
+func (c *Coordinator) observeUnstamped(ctx context.Context, level quorum.Level, err error) {
+	if task := conc.Task(ctx); task != "" {
+		c.metrics.outcomes.countTask(task, err)
+		return
+	}
+	c.metrics.countError(opWrite, err)
+	c.metrics.outcomes.count(opWrite, level, err)
+}
+
 func isFailure(err error) bool { return err != nil && outcomeOf(err) == "failed" }
 
 // observe records a write that was sent, and the errors of its mutation batches.
 func (w *Write) observe() {
 	m := w.c.metrics
+	if w.task != "" {
+		m.outcomes.countTask(w.task, w.result.Err())
+		return
+	}
 	elapsed := time.Since(w.start)
 	m.observe(opWrite, w.terms.level, elapsed)
 	m.outcomes.count(opWrite, w.terms.level, w.result.Err())
@@ -118,6 +155,12 @@ func (w *Write) observe() {
 // refuse records a write that was not sent, and returns err.
 func (w *Write) refuse(err error) error {
 	if w.internal {
+		return err
+	}
+	if w.task != "" {
+		if w.tries == 0 {
+			w.c.metrics.outcomes.countTask(w.task, err)
+		}
 		return err
 	}
 	w.c.metrics.countError(opWrite, err)

@@ -95,9 +95,10 @@ func TestCountingAllocatesNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	statement := t.Context()
 	allocations := testing.AllocsPerRun(1000, func() {
 		write.observe()
-		n.coordinator.observeRead(opRead, quorum.One, kit.Rows.ID, time.Now(), 1, nil)
+		n.coordinator.observeRead(statement, opRead, quorum.One, kit.Rows.ID, time.Now(), 1, nil)
 	})
 	if allocations != 0 {
 		t.Errorf("counting a write and a read allocates %v times", allocations)

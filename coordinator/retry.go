@@ -85,6 +85,7 @@ func (w *Write) retry(ctx context.Context, stale *staleGroups) {
 	again.terms = w.terms
 	again.terms.view, again.terms.retried = view, true
 	again.receipt = w.receipt
+	again.task = w.task
 	again.timestamp, again.born = w.timestamp, w.born
 	again.start, again.deadline = w.start, w.deadline
 	again.tries = w.tries + 1

@@ -98,7 +98,7 @@ func (c *Coordinator) Update(ctx context.Context, req *UpdateRequest) (*UpdateRe
 	if out.err != nil {
 		return nil, out.err // like a plain write that its caller abandons, this is no request
 	}
-	c.observeUpdate(req, start, out.rows, err)
+	c.observeUpdate(ctx, req, start, out.rows, err)
 	if err != nil {
 		return nil, err
 	}

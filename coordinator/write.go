@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/bits"
 	"sync/atomic"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/dunlindb/dunlin/coordinator/quorum"
 	"github.com/dunlindb/dunlin/hlc"
+	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/replication/bulk"
 	"github.com/dunlindb/dunlin/record"
 	"github.com/dunlindb/dunlin/ring"
@@ -65,6 +67,7 @@ type Write struct {
 	tries           int           // that have failed before, for whatever reason
 	queued          bool          // it waited for admission
 	internal        bool          // it is part of another write, which counts in the metrics
+	task            string        // see conc.Task
 	start, deadline time.Time
 
 	rows   []row
@@ -134,6 +137,15 @@ func (h home) withData() home { return h &^ 1 }
 
 // NewWrite stamps a write. Errors: ErrNoCatalog, ErrStopping, *SkewedError, hlc.ErrCeiling.
 func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, error) {
+	w, err := c.newWrite(ctx, opts)
+	if err != nil && !errors.Is(err, ErrNoCatalog) {
+		c.observeUnstamped(ctx, opts.Level, err)
+	}
+	return w, err
+}
+
+// newWrite is NewWrite without a count of its failure, for a part of another request.
+func (c *Coordinator) newWrite(ctx context.Context, opts WriteOptions) (*Write, error) {
 	start := time.Now()
 	timeout := c.cfg.WriteTimeout
 	if opts.Timeout > 0 {
@@ -145,13 +157,12 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 	}
 	timestamp, place, err := c.stamp(ctx, opts, start.Add(timeout))
 	if err != nil {
-		c.metrics.countError(opWrite, err)
-		c.metrics.outcomes.count(opWrite, opts.Level, err)
 		return nil, err
 	}
 	w := c.takeWrite()
 	w.terms = terms{view: view, level: opts.Level, timeout: timeout, sloppy: opts.Sloppy, whole: opts.Whole}
 	w.receipt = opts.Receipt
+	w.task = conc.Task(ctx)
 	w.timestamp, w.place = timestamp, place
 	w.born = min(place, c.env.Clock.Begun())
 	w.start, w.deadline = start, start.Add(timeout)
@@ -163,51 +174,6 @@ func (c *Coordinator) NewWrite(ctx context.Context, opts WriteOptions) (*Write, 
 // for before Commit.
 func (w *Write) Strict() { w.terms.strict = true }
 
-// stamp returns the timestamp of a write, and its ingest time, which a client cannot choose.
-func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline time.Time) (timestamp, place hlc.Timestamp, err error) {
-	if err := c.stalled(); err != nil {
-		return 0, 0, err
-	}
-	if c.env.Unfit != nil {
-		if err := c.env.Unfit(); err != nil {
-			return 0, 0, &SkewedError{Err: err}
-		}
-	}
-	if err := c.env.Clock.CheckClient(opts.Timestamp); err != nil {
-		return 0, 0, &SkewedError{Client: true, Field: "timestamp", Err: err}
-	}
-	if err := c.env.Clock.CheckClient(opts.Session); err != nil {
-		return 0, 0, &SkewedError{Client: true, Field: "session", Err: err}
-	}
-	now, err := c.now(ctx, deadline)
-	switch {
-	case err != nil:
-		return 0, 0, fmt.Errorf("coordinator: stamp the write: %w", err)
-	case opts.Timestamp != 0:
-		return opts.Timestamp, now, nil
-	}
-	timestamp = max(now, opts.Session+1)
-	return timestamp, timestamp, nil
-}
-
-// stalledCheck is how often a write that waits for the clock's ceiling asks whether the disk hangs.
-const stalledCheck = 100 * time.Millisecond
-
-// now issues a timestamp. At the clock's ceiling it waits for a higher one, until the deadline or
-// until the disk turns out to hang.
-func (c *Coordinator) now(ctx context.Context, deadline time.Time) (hlc.Timestamp, error) {
-	now, err := c.env.Clock.Now()
-	for err != nil && ctx.Err() == nil && time.Now().Before(deadline) {
-		if stalled := c.stalled(); stalled != nil {
-			return 0, stalled
-		}
-		wait, cancel := context.WithTimeout(ctx, min(stalledCheck, time.Until(deadline)))
-		now, err = c.env.Clock.Stamp(wait)
-		cancel()
-	}
-	return now, err
-}
-
 // takeWrite returns an empty write from the pool.
 func (c *Coordinator) takeWrite() *Write {
 	w, ok := c.writes.Get().(*Write)
@@ -216,6 +182,7 @@ func (c *Coordinator) takeWrite() *Write {
 	}
 	w.users.Store(1)
 	w.queued, w.internal = false, false
+	w.task = ""
 	return w
 }
 

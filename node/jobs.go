@@ -62,7 +62,7 @@ func runJob(ctx context.Context, j job, m *metrics, log *slog.Logger) error {
 }
 
 func runStep(ctx context.Context, j job) (idle bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, stepDeadline)
+	ctx, cancel := context.WithTimeout(conc.WithTask(ctx, j.name), stepDeadline)
 	defer cancel()
 	return j.step(ctx)
 }

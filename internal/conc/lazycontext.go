@@ -39,7 +39,12 @@ func (c *LazyContext) Deadline() (time.Time, bool) { return c.deadline, true }
 func (c *LazyContext) Done() <-chan struct{} { return c.force().Done() }
 
 // Value implements context.Context. Derived contexts find their parent through it.
-func (c *LazyContext) Value(key any) any { return c.force().Value(key) }
+func (c *LazyContext) Value(key any) any {
+	if key == (taskKey{}) { // every request asks for this key, which is not worth a timer
+		return c.parent.Value(key)
+	}
+	return c.force().Value(key)
+}
 
 // Err implements context.Context. Every error comes from the real context, so it never changes.
 func (c *LazyContext) Err() error {

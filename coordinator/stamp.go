@@ -1,0 +1,54 @@
+package coordinator
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/dunlindb/dunlin/hlc"
+)
+
+// stamp returns the timestamp of a write, and its ingest time, which a client cannot choose.
+func (c *Coordinator) stamp(ctx context.Context, opts WriteOptions, deadline time.Time) (timestamp, place hlc.Timestamp, err error) {
+	if err := c.stalled(); err != nil {
+		return 0, 0, err
+	}
+	if c.env.Unfit != nil {
+		if err := c.env.Unfit(); err != nil {
+			return 0, 0, &SkewedError{Err: err}
+		}
+	}
+	if err := c.env.Clock.CheckClient(opts.Timestamp); err != nil {
+		return 0, 0, &SkewedError{Client: true, Field: "timestamp", Err: err}
+	}
+	if err := c.env.Clock.CheckClient(opts.Session); err != nil {
+		return 0, 0, &SkewedError{Client: true, Field: "session", Err: err}
+	}
+	now, err := c.now(ctx, deadline)
+	switch {
+	case err != nil:
+		return 0, 0, fmt.Errorf("coordinator: stamp the write: %w", err)
+	case opts.Timestamp != 0:
+		return opts.Timestamp, now, nil
+	}
+	timestamp = max(now, opts.Session+1)
+	return timestamp, timestamp, nil
+}
+
+// stalledCheck is how often a write that waits for the clock's ceiling asks whether the disk hangs.
+const stalledCheck = 100 * time.Millisecond
+
+// now issues a timestamp. At the clock's ceiling it waits for a higher one, until the deadline or
+// until the disk turns out to hang.
+func (c *Coordinator) now(ctx context.Context, deadline time.Time) (hlc.Timestamp, error) {
+	now, err := c.env.Clock.Now()
+	for err != nil && ctx.Err() == nil && time.Now().Before(deadline) {
+		if stalled := c.stalled(); stalled != nil {
+			return 0, stalled
+		}
+		wait, cancel := context.WithTimeout(ctx, min(stalledCheck, time.Until(deadline)))
+		now, err = c.env.Clock.Stamp(wait)
+		cancel()
+	}
+	return now, err
+}
