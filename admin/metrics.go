@@ -3,10 +3,12 @@ package admin
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	dto "github.com/prometheus/client_model/go"
+	"github.com/prometheus/common/expfmt"
 )
 
 // metricsHandler serves the metrics, without the histograms that have no observation yet.
@@ -25,7 +27,39 @@ func metricsHandler(from prometheus.Gatherer) http.Handler {
 		}
 		return slices.DeleteFunc(families, func(f *dto.MetricFamily) bool { return len(f.Metric) == 0 }), err
 	})
-	return promhttp.HandlerFor(used, promhttp.HandlerOpts{EnableOpenMetrics: true})
+	plain := promhttp.HandlerFor(used, promhttp.HandlerOpts{})
+	open := promhttp.HandlerFor(withDistinctFamilies(used), promhttp.HandlerOpts{EnableOpenMetrics: true})
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if expfmt.NegotiateIncludingOpenMetrics(r.Header).FormatType() == expfmt.TypeOpenMetrics {
+			open.ServeHTTP(w, r)
+			return
+		}
+		plain.ServeHTTP(w, r)
+	})
+}
+
+// withDistinctFamilies is for OpenMetrics, which names a counter's family without _total. The counter
+// go_memstats_alloc_bytes_total would then repeat the gauge go_memstats_alloc_bytes, and a strict
+// parser would refuse the whole scrape. Without a type, such a counter keeps its name and its series.
+func withDistinctFamilies(from prometheus.Gatherer) prometheus.Gatherer {
+	return prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) {
+		families, err := from.Gather()
+		names := map[string]bool{}
+		for _, family := range families {
+			names[family.GetName()] = true
+		}
+		for _, family := range families {
+			short, isTotal := strings.CutSuffix(family.GetName(), "_total")
+			if !isTotal || !names[short] || family.GetType() != dto.MetricType_COUNTER {
+				continue
+			}
+			family.Type = dto.MetricType_UNTYPED.Enum()
+			for _, m := range family.Metric {
+				m.Untyped, m.Counter = &dto.Untyped{Value: m.Counter.Value}, nil
+			}
+		}
+		return families, err
+	})
 }
 
 func isEmptyHistogram(m *dto.Metric) bool {

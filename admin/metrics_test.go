@@ -51,3 +51,24 @@ func TestAScraperOfNativeHistogramsGetsClassicOnes(t *testing.T) {
 		t.Errorf("got %v", h)
 	}
 }
+
+func TestOpenMetricsDeclaresEachFamilyOnce(t *testing.T) {
+	s := newServer(t, &fakeNode{}, nil)
+	page := do(s, "GET /metrics", "", "Accept: application/openmetrics-text;version=1.0.0").Body.String()
+	declared := map[string]bool{}
+	for _, declaration := range strings.Split(page, "# TYPE ")[1:] {
+		name, _, _ := strings.Cut(declaration, " ")
+		if declared[name] {
+			t.Errorf("%s is declared twice", name)
+		}
+		declared[name] = true
+	}
+	for _, want := range []string{"\ngo_memstats_alloc_bytes ", "\ngo_memstats_alloc_bytes_total ", "\n# EOF\n"} {
+		if !strings.Contains(page, want) {
+			t.Errorf("the page lacks %q", want)
+		}
+	}
+	if plain := do(s, "GET /metrics", "").Body.String(); !strings.Contains(plain, "# TYPE go_memstats_alloc_bytes_total counter") {
+		t.Error("the counter has lost its type in the text format too")
+	}
+}
