@@ -84,7 +84,7 @@ func queries() panels {
 	byNode := func(expr string) query { return query{sumBy("instance", expr), "{{instance}}"} }
 	inTotal := func(counter string) string { return "sum(" + onNodes(rate(counter)) + ")" }
 	return panels{
-		graph("Queries by outcome", units.RequestsPerSecond, "Searches and counts of events. Overloaded means that a node already runs as many as it allows.",
+		graph("Queries by outcome", units.RequestsPerSecond, "Searches and counts of events. The outcome refused means that a node already runs as many as it allows.",
 			query{nonzero(sumBy("outcome", rate("dunlin_query_requests_total"))), "{{outcome}}"}),
 		graph("Query duration: p99", units.Seconds, "Of a metric query, a page of events, or a list of labels.",
 			query{quantile(0.99, "kind", "dunlin_query_duration_seconds"), "{{kind}}"}),
