@@ -64,6 +64,14 @@ refused "share of the whole machine" render --set resources.limits=null
 refused "share of the whole machine" render --set resources=null
 refused "config.memory.budgett is not a setting" render --set config.memory.budgett=1Gi
 refused "config.replicationFactor is not a setting" render --set config.replicationFactor=3
+refused "config.memory.budget is given twice" render --set 'config.memory\.budget=1GiB'
+refused "config.http.hosts is given twice" render --set 'config.http\.hosts=logs'
+refused "given twice" render --set config.Log.level=debug
+refused "the chart manages it" render --set 'config.listen\.http_port=80'
+refused "give a duration" render --set config.shutdown.delay=10
+refused "give debug, info" render --set config.log.level=verbose
+refused "give one value" render --set 'config.datacenter={a,b}'
+render --set 'config.hints\.max_age=1 hour,config.limits.event_bytes=2097152,config.http.hosts={a,b}' >/dev/null
 refused "/config/memory" render --set config.memory=512Mi
 refused "put the tag into image.tag" render --set $image:0.3.0
 refused "backup.existingSecret is not set" render --set backup.destination=s3://b/p

@@ -65,14 +65,46 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
 {{- end -}}
 
-{{/* A node does not start with an unknown setting, so the chart refuses one before any pod restarts. */}}
-{{- define "dunlin.checkSettings" -}}
+{{/*
+Adds the settings and groups of .group to the dict .flat, under keys such as memory.budget. A node ignores
+the case of a key, and takes a dot for a level. So two keys that differ for Helm may be one setting.
+*/}}
+{{- define "dunlin.flatten" -}}
 {{- range $name, $value := .group -}}
   {{- $key := printf "%s%s" $.prefix $name -}}
+  {{- if hasKey $.flat (lower $key) -}}
+    {{- fail (printf "config.%s is given twice, counting the chart's own settings: write it in lower case and nested, as in memory: {budget: 1GiB}" $key) -}}
+  {{- end -}}
+  {{- $_ := set $.flat (lower $key) (dict "key" $key "value" $value) -}}
   {{- if kindIs "map" $value -}}
-    {{- include "dunlin.checkSettings" (dict "group" $value "prefix" (printf "%s." $key) "known" $.known) -}}
-  {{- else if not (or (kindIs "invalid" $value) (has (lower $key) $.known)) -}}
-    {{- fail (printf "config.%s is not a setting of Dunlin: correct or remove it (docs/reference/configuration.md)" $key) -}}
+    {{- include "dunlin.flatten" (dict "group" $value "prefix" (printf "%s." $key) "flat" $.flat) -}}
+  {{- end -}}
+{{- end -}}
+{{- end -}}
+
+{{/* A node does not start with an unknown setting or a malformed value, so the chart refuses those before any pod restarts. */}}
+{{- define "dunlin.checkSettings" -}}
+{{- $known := .files.Get "files/settings.txt" | fromYaml -}}
+{{- $forms := .files.Get "files/forms.yaml" | fromYaml -}}
+{{- $groups := list -}}
+{{- range keys $known -}}
+  {{- $groups = append $groups (splitList "." . | first) -}}
+{{- end -}}
+{{- range $key, $given := .flat -}}
+  {{- $value := $given.value -}}
+  {{- $isNull := kindIs "invalid" $value -}}
+  {{- if not (hasKey $known $key) -}}
+    {{- if not (or (kindIs "map" $value) (and $isNull (has $key $groups))) -}}
+      {{- fail (printf "config.%s is not a setting of Dunlin: correct or remove it (docs/reference/configuration.md)" $given.key) -}}
+    {{- end -}}
+  {{- else if not $isNull -}}
+    {{- $kind := get $known $key -}}
+    {{- $form := get $forms $key | default (get $forms $kind) -}}
+    {{- $text := ternary $value (toJson $value) (kindIs "string" $value) -}}
+    {{- $matches := regexMatch (printf "(?i)^(%s)$" $form.pattern) (regexReplaceAll `[\s\pZ]` $text "") -}}
+    {{- if or (not $matches) (kindIs "map" $value) (and (kindIs "slice" $value) (ne $kind "list")) -}}
+      {{- fail (printf "config.%s is %s: give %s" $given.key (toJson $value) $form.give) -}}
+    {{- end -}}
   {{- end -}}
 {{- end -}}
 {{- end -}}
@@ -80,19 +112,21 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{/* dunlin.yaml: the user's settings and the chart's. */}}
 {{- define "dunlin.config" -}}
 {{- $config := deepCopy .Values.config -}}
-{{- include "dunlin.checkSettings" (dict "group" $config "prefix" "" "known" (.Files.Lines "files/settings.txt")) -}}
-{{- range list "bootstrap" "data_dir" "join" "join_token" "join_token_file" "listen" -}}
-  {{- if hasKey $config . -}}
-    {{- fail (printf "config.%s cannot be set: the chart manages it. Remove it from your values" .) -}}
+{{- $flat := dict -}}
+{{- include "dunlin.flatten" (dict "group" $config "prefix" "" "flat" $flat) -}}
+{{- range $key, $given := $flat -}}
+  {{- if has (splitList "." $key | first) (list "bootstrap" "data_dir" "join" "join_token" "join_token_file" "listen") -}}
+    {{- fail (printf "config.%s cannot be set: the chart manages it. Remove it from your values" $given.key) -}}
   {{- end -}}
 {{- end -}}
-{{- if dig "advertise" "host" "" $config -}}
+{{- include "dunlin.checkSettings" (dict "flat" $flat "files" .Files) -}}
+{{- if dig "advertise.host" "value" "" $flat -}}
   {{- fail "config.advertise.host cannot be set: each pod advertises its own name. Remove it from your values" -}}
 {{- end -}}
-{{- if and (hasKey $config "zone") .Values.zoneLabel -}}
+{{- if and (hasKey $flat "zone") .Values.zoneLabel -}}
   {{- fail "config.zone and zoneLabel are both set: set zoneLabel to \"\", or remove config.zone" -}}
 {{- end -}}
-{{- if and (dig "memory" "budget" "" $config | toString | hasSuffix "%") (not (dig "limits" "memory" "" (default dict .Values.resources))) -}}
+{{- if and (dig "memory.budget" "value" "" $flat | toString | hasSuffix "%") (not (dig "limits" "memory" "" (default dict .Values.resources))) -}}
   {{- fail "config.memory.budget is a percentage, but resources.limits.memory is not set, so it would be a share of the whole machine: set the limit, or give the budget as a size" -}}
 {{- end -}}
 
@@ -107,5 +141,7 @@ tolerations: {{- toYaml . | nindent 2 }}
 {{- end -}}
 
 {{- $own := dict "listen" (dict "host" "0.0.0.0") "http" (dict "hosts" $hosts) "join_token_file" "/etc/dunlin/join/token" -}}
-{{- mergeOverwrite (dict "cluster_name" $name) $config $own | toYaml -}}
+{{- $all := mergeOverwrite (dict "cluster_name" $name) $config $own -}}
+{{- include "dunlin.flatten" (dict "group" $all "prefix" "" "flat" dict) -}}
+{{- toYaml $all -}}
 {{- end -}}
