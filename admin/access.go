@@ -20,6 +20,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/protocol"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -54,6 +55,10 @@ func (s *Server) serve(rt route) http.HandlerFunc {
 		if status, err := s.guard(r, rt.who); err != nil {
 			stranger := s.env.Logins.Anonymous(r.RemoteAddr)
 			fail(w, status, stranger.Refuse("admin", rt.pattern, err).Error(), "")
+			return
+		}
+		if err := tenancy.Refuse(r.Header); err != nil && rt.who != anybody { // reports and backups cover all tenants
+			fail(w, http.StatusForbidden, err.Error(), "")
 			return
 		}
 		caller, err := s.admit(r, rt)

@@ -117,6 +117,16 @@ func TestHealthAndReadiness(t *testing.T) {
 	}
 }
 
+func TestRoutesRefuseATenant(t *testing.T) {
+	s := newServer(t, &fakeNode{}, nil)
+	for _, rt := range s.routes() {
+		w := do(s, strings.TrimSuffix(rt.pattern, "{$}"), "", "X-Scope-OrgID: shop")
+		if refused := w.Code == http.StatusForbidden; refused != (rt.who != anybody) {
+			t.Fatalf("%s: %d %s", rt.pattern, w.Code, w.Body)
+		}
+	}
+}
+
 func TestStatusAndLayout(t *testing.T) {
 	n := &fakeNode{}
 	s := newServer(t, n, nil)

@@ -16,6 +16,7 @@ import (
 	"github.com/dunlindb/dunlin/hlc"
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -33,8 +34,12 @@ type answer struct {
 
 	warnings []string // of a write
 
+	pattern string // of the route that has taken the request; empty: none has
+	failure string // why the whole request has failed
+
 	caller login.Caller
 	grant  access.Grant // that the request needs
+	tenant tenancy.Scope
 	usage  usage.Write
 
 	holder  *bounds.Holder // the request
@@ -302,6 +307,7 @@ func (a *API) fail(out *answer, r *http.Request, err error) {
 		login.Challenge(out.Header(), r)
 	}
 	p = forSender(r, p, err)
+	out.failure = p.Detail
 	// A client of HTTP/2 can leave hundreds of bodies unread on each connection, but no header.
 	headerOnly := r.ProtoMajor == 2 && out.place(r) != nil
 	asEvent := retriesAsEvent(r, p)

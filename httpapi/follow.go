@@ -14,7 +14,6 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/httpapi/tail/cursor"
 	"github.com/dunlindb/dunlin/internal/input/timeparse"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
 )
 
 // followStream follows the events of one stream.
@@ -33,7 +32,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 		return err
 	}
 	f := &tail.Request{Stream: q.stream, Prefix: q.query["prefix"], Type: q.query["type"], SSE: accepts(r.Header, tail.TypeEvents), Holder: w.holder}
-	f.Tenant = r.Header.Get(labelset.Header)
+	f.Tenant = w.tenant.Name()
 	if f.Level, err = quorum.ParseLevel(q.query["r"]); err != nil {
 		return err
 	}
@@ -71,7 +70,7 @@ func (a *API) follow(w *answer, r *http.Request, known ...string) error {
 		w.WriteHeader(http.StatusOK)
 		return nil
 	}
-	f.Warning = a.tailWarning(r.Context(), f.Prefix)
+	f.Warning = a.tailWarning(r.Context(), w, f.Prefix)
 	w.unread = followerUnread
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

@@ -9,13 +9,12 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	engine "github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/loki"
 )
 
 // followedQuery reads the log query of a tail, and the streams that the caller may read.
 func (a *API) followedQuery(w *answer, r *http.Request, form url.Values) (*tail.Query, error) {
-	parsed, err := loki.Parse(loki.Range, form, r.Header.Get(labelset.Header), a.env.Physical(), engine.RulesAt(a.env.View()))
+	parsed, err := loki.Parse(loki.Range, form, w.tenant.Name(), a.env.Physical(), engine.RulesAt(a.env.View()))
 	if err != nil {
 		return nil, asInputError(err)
 	}

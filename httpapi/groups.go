@@ -87,6 +87,9 @@ func (c *groupCall) create() (any, error) {
 
 // checkExisting refuses to create a group that exists, unless the caller may use it and has given its settings.
 func (c *groupCall) checkExisting(row *groupstore.Row, config client.GroupConfig) error {
+	if err := c.w.confineGroup(row); err != nil {
+		return err
+	}
 	switch {
 	case row.Unreadable != nil:
 		return unreadableGroup(row)
@@ -108,6 +111,9 @@ func (c *groupCall) checkConfig(given client.GroupConfig) (client.GroupConfig, e
 		return given, problem.BadInput("prefix", "ends with a star, which is no wildcard here: leave it out")
 	case c.user != nil && !c.user.May(&read):
 		return given, c.user.Deny(read)
+	}
+	if err := c.w.tenant.CheckPrefix(given.Prefix, groupStreams); err != nil {
+		return given, err
 	}
 	return group.Normalize(given)
 }

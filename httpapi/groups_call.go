@@ -67,7 +67,7 @@ func (a *API) checkGroupReader(w *answer, r *http.Request, change string) error 
 	user := w.caller.Role()
 	if user != nil && !user.MaySome(access.Read) && a.env.Groups != nil && group.CheckName(name) == nil {
 		row, err := a.env.Groups.Get(r.Context(), name, 0)
-		if err == nil && row.State != nil && row.State.HasMember(user) {
+		if err == nil && row.State != nil && row.State.HasMember(user) && w.confineGroup(row) == nil {
 			return w.caller.Refuse(cmp.Or(change, "use group"), name, row.State.Admit(user))
 		}
 	}
@@ -114,6 +114,9 @@ func (c *groupCall) administers() bool {
 
 // admit returns why the caller may not see or drop a group.
 func (c *groupCall) admit(row *groupstore.Row) error {
+	if err := c.w.confineGroup(row); err != nil {
+		return err
+	}
 	switch {
 	case c.administers():
 		return nil
@@ -122,6 +125,18 @@ func (c *groupCall) admit(row *groupstore.Row) error {
 	}
 	return row.State.Admit(c.user)
 }
+
+// confineGroup refuses a group that may have streams which the request's tenant hides. Its cursors and
+// stalls name streams, and a worker whose tail hid events would commit past them.
+func (w *answer) confineGroup(row *groupstore.Row) error {
+	prefix := "" // an unreadable group may have any stream
+	if row.Unreadable == nil {
+		prefix = row.State.Config.Prefix
+	}
+	return w.tenant.CheckPrefix(prefix, groupStreams)
+}
+
+const groupStreams = "the streams of this consumer group"
 
 // open is admit for a request that needs the group's state.
 func (c *groupCall) open(row *groupstore.Row) error {

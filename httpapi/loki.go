@@ -30,24 +30,27 @@ const (
 	formBytes = 128 << 10
 )
 
+// searchRoutes are the paths under lokiPath that serveSearch serves.
+var searchRoutes = []struct {
+	path  string
+	route loki.Route
+}{
+	{"query", loki.Instant},
+	{"query_range", loki.Range},
+	{"labels", loki.Labels},
+	{"label", loki.Labels},
+	{"label/{name}/values", loki.LabelValues},
+	{"series", loki.Series},
+	{"detected_fields", loki.Fields},
+	{"detected_field/{name}/values", loki.FieldValues},
+	{"detected_labels", loki.DetectedLabels},
+	{"index/stats", loki.Stats},
+	{"index/volume", loki.Volume},
+	{"index/volume_range", loki.VolumeRange},
+}
+
 func (a *API) lokiRoutes() (routes []route) {
-	for _, at := range []struct {
-		path  string
-		route loki.Route
-	}{
-		{"query", loki.Instant},
-		{"query_range", loki.Range},
-		{"labels", loki.Labels},
-		{"label", loki.Labels},
-		{"label/{name}/values", loki.LabelValues},
-		{"series", loki.Series},
-		{"detected_fields", loki.Fields},
-		{"detected_field/{name}/values", loki.FieldValues},
-		{"detected_labels", loki.DetectedLabels},
-		{"index/stats", loki.Stats},
-		{"index/volume", loki.Volume},
-		{"index/volume_range", loki.VolumeRange},
-	} {
+	for _, at := range searchRoutes {
 		handle := func(w *answer, r *http.Request) error { return a.serveSearch(w, r, at.route) }
 		for _, method := range []string{"GET ", "POST "} {
 			routes = append(routes, route{method + lokiPath + at.path, need{access.Read, selected}, handle})

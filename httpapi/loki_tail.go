@@ -57,7 +57,7 @@ func (a *API) tailHistory(of *answer, tailRequest *http.Request, form url.Values
 	r.URL.RawQuery, r.ContentLength = form.Encode(), 0
 	w := a.newAnswer(of.ResponseWriter, r)
 	defer w.holder.Close()
-	w.caller, w.level = of.caller, of.level
+	w.caller, w.tenant, w.level = of.caller, of.tenant, of.level
 	if w.caller.Name != "" {
 		w.holder.For(w.caller.Name)
 	}

@@ -27,7 +27,7 @@ func starWarning(prefix string) string {
 
 // tailWarning is starWarning for a tail, which would advance without events and look healthy.
 // The warning is optional, so a listing that fails gives none.
-func (a *API) tailWarning(ctx context.Context, prefix string) string {
+func (a *API) tailWarning(ctx context.Context, w *answer, prefix string) string {
 	warning := starWarning(prefix)
 	if warning == "" {
 		return ""
@@ -36,7 +36,7 @@ func (a *API) tailWarning(ctx context.Context, prefix string) string {
 	if err != nil {
 		return ""
 	}
-	found, err := a.env.Coordinator.List(ctx, &coordinator.ListRequest{Table: table, Prefix: []byte(prefix), MaxRows: 1, Level: new(quorum.One)})
+	found, err := w.listVisible(ctx, coordinator.ListRequest{Table: table, Prefix: []byte(prefix), MaxRows: 1, Level: new(quorum.One)})
 	if err != nil || len(found.Partitions) > 0 {
 		return ""
 	}

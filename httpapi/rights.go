@@ -84,6 +84,9 @@ func (a *API) admit(w *answer, r *http.Request, n need) error {
 			return err
 		}
 	}
+	if err := w.confine(r, n); err != nil {
+		return err
+	}
 	if n.writes(r) {
 		if err := w.admitWrite(r); err != nil {
 			return err
@@ -108,6 +111,9 @@ func (w *answer) allowed() error { return w.caller.Check(&w.grant) }
 
 // allowedOn checks a line of a body. Without a stream it is no event.
 func (w *answer) allowedOn(stream []byte) error {
+	if err := w.tenant.CheckStream(stream); err != nil {
+		return err
+	}
 	switch {
 	case !w.api.env.Logins.Protected():
 		return nil

@@ -19,7 +19,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/conc"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	engine "github.com/dunlindb/dunlin/internal/query"
-	"github.com/dunlindb/dunlin/internal/query/labelset"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/logql/causes"
 	"github.com/dunlindb/dunlin/internal/query/loki"
@@ -116,7 +115,7 @@ func (s *search) prepare() error {
 	if err := s.api.searches.admit(s.r.Context(), s.w.holder); err != nil {
 		return err
 	}
-	tenant := s.r.Header.Get(labelset.Header)
+	tenant := s.w.tenant.Name()
 	if s.Request, err = loki.Parse(s.route, form, tenant, s.api.env.Physical(), engine.RulesAt(s.api.env.View())); err != nil {
 		return err
 	}

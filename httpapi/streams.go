@@ -53,7 +53,7 @@ func (a *API) getStreams(w *answer, r *http.Request) error {
 	if err := w.holdPage(r.Context(), limit, &a.nameSize); err != nil {
 		return err
 	}
-	result, err := a.env.Coordinator.List(r.Context(), &coordinator.ListRequest{
+	result, err := w.listVisible(r.Context(), coordinator.ListRequest{
 		Table: t, Prefix: []byte(q.query["prefix"]), After: []byte(after), Details: details, MaxRows: limit, Timeout: q.timeout, Level: &level,
 	})
 	if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/consumers/group"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 	"github.com/dunlindb/dunlin/survey"
@@ -128,7 +129,7 @@ func callerProblem(err error) (client.Problem, bool) {
 		return New("no-login", http.StatusUnauthorized, err.Error()), true
 	case errors.Is(err, login.ErrPlain):
 		return New("no-tls", http.StatusForbidden, err.Error()), true
-	case errors.As(err, new(*access.DeniedError)):
+	case errors.As(err, new(*access.DeniedError)), errors.As(err, new(*tenancy.Error)):
 		return New("no-right", http.StatusForbidden, err.Error()), true
 	}
 	return client.Problem{}, false

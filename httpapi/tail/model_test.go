@@ -57,9 +57,19 @@ func isReadable(stream string) bool {
 	return stream == "harbour/2" || strings.HasPrefix(stream, "harbour/1") || strings.HasPrefix(stream, "sea/")
 }
 
+// foreignPrefix begins the streams that the consumers with a tenant must not know of.
+const foreignPrefix = "loki/bank/"
+
+func (c *consumer) isForeign(stream string) bool {
+	return c.q.Tenant != "" && strings.HasPrefix(stream, foreignPrefix)
+}
+
 func (c *consumer) wants(e *written) bool {
 	q := &c.q
 	if q.Query != nil && (!isReadable(e.stream) || e.kind == "a" || e.stream == "sea/3") {
+		return false
+	}
+	if c.isForeign(e.stream) {
 		return false
 	}
 	return (q.Stream == nil || string(q.Stream) == e.stream) && strings.HasPrefix(e.stream, q.Prefix) &&
@@ -78,7 +88,11 @@ func (c *consumer) spans(text string) int {
 		c.w.t.Errorf("%s got the cursor %s, which %v", c, text, err)
 	}
 	for _, s := range at.Spans {
-		if c.q.Query != nil && s.Half != nil && !isReadable(strings.Fields(string(s.Half.Key))[2]) {
+		if s.Half == nil {
+			continue
+		}
+		stream := strings.Fields(string(s.Half.Key))[2]
+		if c.isForeign(stream) || (c.q.Query != nil && !isReadable(stream)) {
 			c.w.t.Errorf("%s got a cursor with the key %q", c, s.Half.Key)
 		}
 	}
@@ -167,6 +181,7 @@ func (w *world) requests() []Request {
 		{}, {Batch: 2}, {Stream: []byte(w.names[3]), Batch: 1}, {Prefix: "harbour/"}, {Prefix: "sea/", Batch: 1, SSE: true},
 		{Type: "b", Batch: 1000}, {Part: part(1)}, {Part: part(2), Batch: 3}, {Part: part(3), SSE: true},
 		{Wait: 2 * time.Second}, {Stream: []byte(w.names[4]), Wait: time.Millisecond}, {Prefix: "sea/", Wait: 10 * time.Second, Batch: 4},
+		{Tenant: "shop"}, {Tenant: "shop", Wait: 2 * time.Second, Batch: 3},
 		{Query: matching}, {Query: matching, Batch: 2, SSE: true}, {Query: matching, Part: part(2), Wait: 2 * time.Second, Batch: 3},
 	}
 }
@@ -273,6 +288,10 @@ func TestWatermarksKeepTheirPromise(t *testing.T) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				w := &world{t: t, s: newSource(t), names: streams(30), trouble: seed%4 != 0, spansMax: 32}
+				for i := range 8 {
+					w.names = append(w.names, fmt.Sprint(foreignPrefix, i))
+				}
+				w.names = append(w.names, "loki/shop/1")
 				if seed%4 == 3 { // in a rolling upgrade
 					w.s.view, w.spansMax = viewAt(t, schema.FeatureGroupReports-1), 4
 				}

@@ -128,7 +128,7 @@ type reader struct {
 	tenantPrefix string
 
 	matcher   *matcher // nil: the request has no query
-	lastMatch []byte   // its key
+	lastMatch []byte   // the key of the last event sent
 	hidden    hiddenKeys
 
 	closed   hlc.Timestamp // the latest mark of any page
@@ -274,6 +274,7 @@ func (d *reader) deliver(ctx context.Context, b *batch, ranges token.Set) error 
 		// The key is that of an event sent, and not the page's last: a cursor must not name a stream
 		// that the client may not read.
 		d.cursor = d.cursor.Within(ranges, end, s.key)
+		d.lastMatch = s.key
 		d.t.metrics.events.Add(float64(s.events))
 		if i == len(steps)-1 {
 			d.out.addLastStep(s)

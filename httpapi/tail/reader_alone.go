@@ -100,7 +100,8 @@ func (d *reader) readPage(ctx context.Context, i int, to hlc.Timestamp) error {
 		return err
 	}
 	d.cursor = atPageEnd
-	if d.matcher != nil && next != nil {
+	hidesStreams := d.matcher != nil || d.q.Tenant != ""
+	if hidesStreams && next != nil {
 		d.hidden = d.hidden.with(&d.cursor, pageEnd{page.Mark, string(next)}, d.lastMatch)
 	}
 	return d.endPage(ctx, true)

@@ -69,7 +69,7 @@ func (d *reader) addMatches(b *batch, ranges token.Set, done turn) error {
 	return d.out.addMatches(done.matches, d.matcher.Search)
 }
 
-// hiddenKeys keeps the ends of pages out of the cursors that a client with a query gets.
+// hiddenKeys keeps the ends of pages out of the cursors that a client with a query or a tenant gets.
 //
 // Such a reader asks the replicas for one prefix, which may include streams that the client must
 // not know of: another tenant's, or those between two of its grants. A key has its stream's name.

@@ -12,6 +12,7 @@ import (
 	"github.com/dunlindb/dunlin/cql/wire"
 	"github.com/dunlindb/dunlin/internal/console/loginstatus"
 	"github.com/dunlindb/dunlin/internal/measure/usage"
+	"github.com/dunlindb/dunlin/internal/query/tenancy"
 	"github.com/dunlindb/dunlin/login"
 )
 
@@ -85,7 +86,7 @@ func (c *Console) Handler(r *http.Request) http.Handler {
 	}
 	for _, rt := range c.routes() {
 		if rt.path == path {
-			return only(rt.method, rt.handle)
+			return only(rt.method, withoutTenant(rt.handle))
 		}
 	}
 	return nil
@@ -105,6 +106,17 @@ func only(method string, next http.HandlerFunc) http.HandlerFunc {
 		if r.Method != method {
 			w.Header().Set("Allow", method)
 			fail(w, http.StatusMethodNotAllowed, "use "+method+" here")
+			return
+		}
+		next(w, r)
+	}
+}
+
+// withoutTenant refuses the tenant header, because a CQL statement can read the events of all tenants.
+func withoutTenant(next http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if err := tenancy.Refuse(r.Header); err != nil {
+			fail(w, http.StatusForbidden, err.Error())
 			return
 		}
 		next(w, r)

@@ -171,6 +171,7 @@ func TestCQLChecksOriginAndLogin(t *testing.T) {
 		{remote, []string{ali}, 403}, // without TLS
 		{local, []string{ali, "Sec-Fetch-Site: cross-site"}, 403},
 		{local, []string{ali, "Origin: http://other.example"}, 403},
+		{local, []string{ali, "X-Scope-OrgID: shop"}, 403},
 		{local, []string{ali, "Host: other.example"}, 503},
 		{local, []string{ali, "Content-Type: text/plain"}, 415},
 	} {
