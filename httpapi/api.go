@@ -18,6 +18,7 @@ import (
 	"github.com/dunlindb/dunlin/httpapi/problem"
 	"github.com/dunlindb/dunlin/httpapi/tail"
 	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/panics"
 	"github.com/dunlindb/dunlin/internal/query/running"
 	"github.com/dunlindb/dunlin/login"
@@ -27,7 +28,8 @@ import (
 	"github.com/dunlindb/dunlin/survey"
 )
 
-// Env is what the front door uses of the node around it. Every field but Prefixes, Queries, Running, Groups, Unready and Panics is needed.
+// Env is what the front door uses of the node around it. Every field but Prefixes, Queries, Running, Groups, Rejects,
+// Rejections, Unready and Panics is needed.
 type Env struct {
 	Coordinator rows.Coordinator
 	Changes     tail.Source
@@ -42,6 +44,10 @@ type Env struct {
 	Running *running.Registry
 	// Groups serves /v1/groups. Nil: those routes respond with 501.
 	Groups *groupstore.Store
+	// Rejects records what shippers will not send again. Nil: only their responses tell.
+	Rejects *rejects.Recorder
+	// Rejections has those records of all members. Nil: empty results do not mention them.
+	Rejections rejectionSource
 	// Unready lists why the node should not be sent requests, for /ready. Nil: there is no reason.
 	Unready func() []string
 	// View is the catalog's present view; nil before this node joined a cluster.
@@ -153,6 +159,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	out := a.newAnswer(w, r)
 	defer out.holder.Close()
 	defer out.usage.Close()
+	defer a.observe(out, r, time.Now())
 	if err := a.env.Panics.Run(panics.HTTP, func() { a.dispatch(out, r) }); err != nil {
 		a.fail(out, r, err)
 	}

@@ -2,6 +2,9 @@ package httpapi
 
 import (
 	"cmp"
+	"net/http"
+	"net/url"
+	"path"
 	"strings"
 	"time"
 
@@ -37,6 +40,35 @@ func (m *routeMetrics) observe(status int, d time.Duration) {
 	}
 	m.requests[class].Inc()
 	m.duration.Observe(d.Seconds())
+}
+
+// observe counts a finished request, wherever it has ended.
+func (a *API) observe(w *answer, r *http.Request, began time.Time) {
+	pattern := w.pattern
+	if pattern == "" {
+		pattern = a.intendedPattern(r)
+	}
+	a.metrics.routes[pattern].observe(w.status, time.Since(began))
+	a.recordDroppedRequest(w, r)
+}
+
+// intendedPattern finds the route of a request that has reached none, for example because of its
+// host name or a doubled slash. The result is empty if no route fits.
+func (a *API) intendedPattern(r *http.Request) string {
+	clean := path.Clean("/" + r.URL.EscapedPath())
+	if level := levelInPath(clean); level != "" {
+		clean = strings.TrimPrefix(clean, "/r/"+level)
+	}
+	// The path stays escaped, so that a name with %2F remains one segment.
+	intended := &http.Request{Method: r.Method, URL: &url.URL{Path: clean}}
+	if ships(r) { // a shipper with a wrong method gets 503, which its route's alert must see
+		intended.Method = http.MethodPost
+	}
+	_, pattern := a.mux.Handler(intended)
+	if a.metrics.routes[pattern] == nil {
+		return ""
+	}
+	return pattern
 }
 
 func newMetrics(r prometheus.Registerer, a *API, routes []route) (*metrics, error) {

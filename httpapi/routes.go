@@ -5,12 +5,10 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/dunlindb/dunlin/access"
 	"github.com/dunlindb/dunlin/httpapi/internal/describe"
 	"github.com/dunlindb/dunlin/httpapi/problem"
-	"github.com/dunlindb/dunlin/internal/panics"
 )
 
 // route is one method of one path. Its handler returns an error instead of
@@ -95,18 +93,15 @@ func (a *API) register(routes []route) {
 	a.mux.Handle("/", a.serve(route{need: anybody, handle: a.noSuchPath}))
 }
 
-// serve makes a route's handler: it admits, counts, times, and turns errors to problems.
+// serve makes a route's handler: it admits the request, and turns errors to problems.
 func (a *API) serve(rt route) http.Handler {
-	m := a.metrics.routes[rt.pattern] // of the empty pattern: all that has no route
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := w.(*answer) // of ServeHTTP
-		start := time.Now()
-		defer func() { m.observe(out.status, time.Since(start)) }()
+		out.pattern = rt.pattern
 		err := a.admit(out, r, rt.need)
 		if err == nil {
 			out.warnOfUnusedKey(r)
-			// ServeHTTP would recover too, but only after the route's metrics have missed the 500.
-			err = a.env.Panics.Do(panics.HTTP, func() error { return rt.handle(out, r) })
+			err = rt.handle(out, r)
 		}
 		if err != nil {
 			a.fail(out, r, err)

@@ -23,6 +23,9 @@ func (s *search) warnings(ctx context.Context, events []engine.Event, series []l
 	if s.Page.After != nil { // the first page had them, and a later page may be empty without a cause
 		return nil
 	}
+	if len(events) == 0 && len(series) == 0 {
+		warnings = s.rejectionWarnings(ctx)
+	}
 	sample := func(selector string) []causes.Event { return firstEvents(s.sample(ctx, selector)) }
 	hasPushed := func(label string) bool { return s.hasPushed(ctx, label) }
 	result := causes.Result{Events: firstEvents(events), Series: series, Sample: sample, Tenant: s.Tenant, HasPushed: hasPushed}

@@ -2,12 +2,14 @@ package httpapi
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/httpapi/ingest"
 	"github.com/dunlindb/dunlin/httpapi/problem"
+	"github.com/dunlindb/dunlin/login"
 	"github.com/dunlindb/dunlin/rows"
 )
 
@@ -43,10 +45,14 @@ func (a *API) shipperRequest(r *http.Request, known ...string) (request, error) 
 // forSender gives the problem of an error the status that its sender should act on, and a
 // size that it can read.
 func forSender(r *http.Request, p client.Problem, err error) client.Problem {
-	if ships(r) {
-		p = problem.Shortened(p)
-		p.Status = problem.ForShipper(err)
+	if !ships(r) {
+		return p
 	}
+	if errors.Is(err, login.ErrMissing) {
+		p.Detail += ". The password must come with the first request: this route sends no 401 challenge, because shippers drop their data at a 401"
+	}
+	p = problem.Shortened(p)
+	p.Status = problem.ForShipper(err)
 	return p
 }
 
@@ -104,7 +110,7 @@ func checkFields(f *rows.Fields) error {
 
 // shipped begins the bulk request of a program that ships events.
 func (q *request) shipped(w *answer, r *http.Request) ingest.Request {
-	return ingest.Request{Refuse: true, Sender: q.sender(r), User: w.caller.Name}
+	return ingest.Request{Refuse: true, Sender: q.sender(r), User: w.caller.Name, Watch: shipperWatch{w, r}}
 }
 
 // sender is who sent a request, by its own words or its address.

@@ -103,7 +103,7 @@ func (n *Node) openHTTP(cfg httpapi.Config) (*httpapi.API, error) {
 			Coordinator: n.coordinator, View: n.catalog.View, Panics: n.panics,
 			Permits: n.replica.QueryPermits(), MemoryBudget: n.cfg.Storage.MemoryBudget,
 		},
-		Running: &n.reporter.Running, Unready: n.Unready,
+		Running: &n.reporter.Running, Unready: n.Unready, Rejects: n.rejects, Rejections: n.reporter,
 	})
 }
 

@@ -25,6 +25,7 @@ import (
 	"github.com/dunlindb/dunlin/internal/diagnose/copyguard"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/nospace"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
@@ -83,6 +84,7 @@ type Node struct {
 	undo        *undo.Policy
 	consumers   *groupstore.Monitor
 	reporter    *report.Reporter
+	rejects     *rejects.Recorder
 	staleness   *staleness.Recorder
 	backups     *backupSource
 	rebalance   *rebalance.Driver // nil: anti-entropy is switched off
@@ -172,6 +174,9 @@ func (n *Node) build() error {
 	}
 	if err := n.openCoordinator(); err != nil {
 		return err
+	}
+	if n.rejects, err = rejects.NewRecorder(n.log, n.env.Registry); err != nil {
+		return fmt.Errorf("node: register metrics: %w", err)
 	}
 	n.backups = n.newBackupSource()
 	n.reopener = n.newReopener()
@@ -319,7 +324,7 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
 	case kind == reopen.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
-	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries:
+	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries, kind == report.CallRejections:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
 	case kind == fitness.CallSyncTime:
 		return s.forMember(from, s.node.outlier.Respond)

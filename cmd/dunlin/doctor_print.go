@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/dunlindb/dunlin/client"
@@ -32,10 +33,18 @@ func printDiagnosis(out io.Writer, d client.Diagnosis) {
 		}
 		fmt.Fprintln(out)
 	}
-	if d.Healthy {
-		fmt.Fprintf(out, "No problems found on %s.\n", text.Count(d.Members, "node", "nodes"))
+	nodes := text.Count(d.Members, "node", "nodes")
+	switch {
+	case !d.Healthy:
+	case slices.ContainsFunc(d.Findings, concernsClient):
+		fmt.Fprintf(out, "The cluster of %s is healthy, but a client needs attention: see the notes above.\n", nodes)
+	default:
+		fmt.Fprintf(out, "No problems found on %s.\n", nodes)
 	}
 }
+
+// concernsClient reports whether a finding is a problem even as a note, though not the cluster's.
+func concernsClient(f client.Finding) bool { return f.Check == "group" || f.Check == "shipper" }
 
 func countFindings(d client.Diagnosis) string {
 	counts := map[string]int{}

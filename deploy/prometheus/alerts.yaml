@@ -635,6 +635,23 @@ groups:
           description: "Cluster {{ $labels.cluster_name }} refuses {{ $value | printf `%.2f` }} requests a second from log shippers."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperrefused
 
+      # One rejection is enough, because the shipper does not send that data again.
+      - alert: DunlinShipperDataRejected
+        expr: |
+          sum by (cluster_name, cluster_id, kind) (
+            (
+              label_replace(increase(dunlin_httpapi_shipper_rejected_records_total[1h]), "kind", "records", "", "")
+              or label_replace(increase(dunlin_httpapi_shipper_rejected_requests_total[1h]), "kind", "requests", "", "")
+            )
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          ) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: A log shipper will not resend data that was refused.
+          description: "Cluster {{ $labels.cluster_name }} has refused {{ $labels.kind }} of log shippers in the last hour. Run dunlin doctor."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperdatarejected
+
       - alert: DunlinRecordsRejected
         expr: |
           sum by (cluster_name, cluster_id) (

@@ -971,6 +971,31 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperrefused
       - {alertname: DunlinShipperRefused, eval_time: 30m}
 
+  - name: DunlinShipperDataRejected
+    interval: 1m
+    input_series:
+      - *a-n1
+      - *b-n1
+      - {series: 'dunlin_httpapi_shipper_rejected_records_total{namespace="a",instance="n1"}', values: 0x4 500x70}
+      - {series: 'dunlin_httpapi_shipper_rejected_requests_total{namespace="a",instance="n1"}', values: 0x4 1x70}
+      - {series: 'dunlin_httpapi_shipper_rejected_requests_total{namespace="b",instance="n1"}', values: 7x75}
+    alert_rule_test:
+      - {alertname: DunlinShipperDataRejected, eval_time: 4m}
+      - alertname: DunlinShipperDataRejected
+        eval_time: 60m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, kind: records}
+            exp_annotations:
+              summary: A log shipper will not resend data that was refused.
+              description: "Cluster dunlin has refused records of log shippers in the last hour. Run dunlin doctor."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperdatarejected
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, kind: requests}
+            exp_annotations:
+              summary: A log shipper will not resend data that was refused.
+              description: "Cluster dunlin has refused requests of log shippers in the last hour. Run dunlin doctor."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinshipperdatarejected
+      - {alertname: DunlinShipperDataRejected, eval_time: 70m}
+
   - name: DunlinRecordsRejected
     interval: 1m
     input_series:

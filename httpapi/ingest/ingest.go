@@ -123,10 +123,20 @@ type Request struct {
 	// is refused. They get 200, or the status that problem.ForShipper gives.
 	Refuse       bool
 	Sender, User string // for what is refused
+	// Watch, if set, hears what is refused.
+	Watch watcher
 	// Tell makes the answer when all is decided; nil: the summary.
 	Tell func(*Result) (status int, media string, body []byte)
 	// TellError makes the response when not all is decided; nil: the summary.
 	TellError func(client.Problem) (media string, body []byte)
+}
+
+// watcher hears what a request with Refuse has lost.
+type watcher interface {
+	// Refused is called for each batch with invalid records, with the reason of the last one.
+	Refused(records int, reason string)
+	// Failed is called before a summary that has an error of the whole request.
+	Failed(reason string)
 }
 
 // Record is what should become one event.

@@ -99,12 +99,13 @@ func (r *report) begin() {
 
 // take answers the lines of a batch.
 func (r *report) take(x *batch) (stored, refused, failed int) {
-	kept := 0 // of those refused
+	kept := 0    // of those refused
+	reason := "" // of the last of them
 	for i := range x.lines {
 		l := &x.lines[i]
 		result, err := x.fate(l)
 		if err == nil && l.why != nil {
-			r.lineFailed(l, l.why)
+			reason = r.lineFailed(l, l.why).Detail
 			r.summary.countRefused(l)
 			kept++
 			continue
@@ -127,6 +128,9 @@ func (r *report) take(x *batch) (stored, refused, failed int) {
 		} else {
 			refused++
 		}
+	}
+	if kept > 0 && r.request.Watch != nil {
+		r.request.Watch.Refused(kept, reason)
 	}
 	r.through = x.lines[len(x.lines)-1].number
 	r.summary.Accepted += stored
@@ -340,6 +344,9 @@ func (r *report) finishSummary(err error) error {
 	if err != nil {
 		p := problem.OfWrite(err)
 		r.summary.Error, status = &p, p.Status
+		if r.request.Watch != nil {
+			r.request.Watch.Failed(p.Detail)
+		}
 		if r.http1 {
 			r.w.Header().Set("Connection", "close") // the rest of the body is in the way
 		}

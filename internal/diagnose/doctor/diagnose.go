@@ -66,6 +66,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkStreamRules()
 	e.checkBackup()
 	e.checkGroups()
+	e.checkShippers()
 	e.checkLabels()
 	e.checkVersions()
 	e.checkSettings()

@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/internal/test/kit"
 	"github.com/dunlindb/dunlin/ring"
@@ -150,6 +151,8 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 			Name: f.words[1], Workers: f.number(2), GroupConfig: client.GroupConfig{Parts: 8},
 			GroupProgress: client.GroupProgress{LagSeconds: f.duration(3).Seconds(), ProgressAgeSeconds: f.duration(4).Seconds()},
 		})
+	case "group-stalled": // PARTS, of that group
+		s.Groups[len(s.Groups)-1].StalledParts = f.number(1)
 	case "group-waiting": // EVENTS ACCURACY, of that group
 		s.Groups[len(s.Groups)-1].Waiting = &client.GroupWaiting{Events: int64(f.number(1)), Accuracy: f.words[2]}
 	case "group-overtaken": // "confirmed" or "possibly", and MESSAGE, of that group
@@ -286,6 +289,11 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE
 		r.Panics = &Panics{Age: f.duration(2), Count: int64(f.number(3)), Cause: f.rest(4), Place: "rows/event.go:12"}
+	case "rejected": // KIND TENANT COUNT AGE REASON
+		last := rejects.Rejection{
+			Kind: rejects.Kind(f.words[2]), Tenant: f.words[3], Count: int64(f.number(4)), Status: 400, Path: "/loki/api/v1/push", Sender: "10.1.0.7", Reason: f.rest(6),
+		}
+		r.Rejections = append(r.Rejections, rejects.Tally{Rejection: last, Age: f.duration(5), FirstAge: f.duration(5)})
 	case "setting": // KEY VALUE
 		if r.Settings == nil {
 			r.Settings = map[string]string{}

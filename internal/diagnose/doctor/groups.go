@@ -39,6 +39,9 @@ func (e *exam) checkGroups() {
 		case stalled > groupStalledMax:
 			f.Summary = fmt.Sprintf("A part of consumer group %q has not moved for %s", g.Name, about(stalled))
 			f.Detail = "Its worker's handler fails or hangs, or its tail lacks replicas. The command below, or the worker's log, tells which."
+		case g.StalledParts > 0:
+			f.Summary = fmt.Sprintf("Consumer group %q has %s", g.Name, units.Count(g.StalledParts, "stalled part", "stalled parts"))
+			f.Detail = "A handler fails, hangs or crashes, and the part's later events wait. The command below has the event and the reason."
 		case lag > groupLagMax:
 			f.Summary = fmt.Sprintf("Consumer group %q is %s behind", g.Name, about(lag))
 			f.Detail = fmt.Sprintf("It is making progress, with %s for %s.", units.Count(g.Workers, "worker", "workers"), units.Count(g.Parts, "part", "parts"))

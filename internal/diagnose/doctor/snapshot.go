@@ -8,6 +8,7 @@ import (
 	"github.com/dunlindb/dunlin/catalog/document"
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/ring"
 	"github.com/dunlindb/dunlin/schema"
 )
@@ -35,6 +36,9 @@ type Report struct {
 	// These are nil if there was none. Release 0.3 neither sends nor reads them.
 	Crash  *Crash  `json:"crash,omitempty"`
 	Panics *Panics `json:"panics,omitempty"`
+
+	// Rejections are what it has refused of shippers. Release 0.5 does not send them.
+	Rejections []rejects.Tally `json:"rejections,omitempty"`
 
 	// Stalled says that it refuses writes, because its disk cannot store the clock's ceiling. If it
 	// refuses reads too, Unready has the same text. Release 0.4 does not send it.

@@ -33,6 +33,7 @@ func (r *Reporter) Local() *doctor.Report {
 		MoveIdle:     r.history.moveIdle(v),
 		Crash:        r.crashReport(),
 		Panics:       r.panicsReport(),
+		Rejections:   r.env.Rejects.Tallies(),
 		Settings:     r.env.Settings,
 	}
 	out.DiskSpeed = r.env.DiskSpeed()

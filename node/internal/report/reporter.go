@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/hinted"
 	"github.com/dunlindb/dunlin/internal/diagnose/diskwatch"
 	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/internal/diagnose/rejects"
 	"github.com/dunlindb/dunlin/internal/diagnose/staleness"
 	"github.com/dunlindb/dunlin/internal/measure/traffic"
 	"github.com/dunlindb/dunlin/internal/panics"
@@ -33,6 +34,8 @@ const (
 	CallStaleness = "staleness.report"
 	CallTraffic   = "traffic.counters"
 	CallQueries   = "queries.running"
+
+	CallRejections = "shippers.rejections" // releases up to 0.5 refuse it
 )
 
 // reportTimeout limits the wait for a member that is connected, but hangs.
@@ -81,6 +84,7 @@ type Env struct {
 	Abstains    func(token.RangeID) (time.Time, bool)
 	Samples     *staleness.Recorder
 	Traffic     *traffic.Meter
+	Rejects     *rejects.Recorder
 	Settings    map[string]string // that should be equal on all members
 
 	// Labels keeps the count of labels, which reads the disk through Cursor.
@@ -99,6 +103,8 @@ type Env struct {
 type Reporter struct {
 	env     Env
 	history history
+
+	rejections peerRejections
 
 	// Running has the queries that this node coordinates.
 	Running running.Registry
@@ -119,6 +125,8 @@ func (r *Reporter) Respond(kind string, body []byte) (_ []byte, err error) {
 		response, err = r.localTraffic(body)
 	case CallQueries:
 		response, err = r.localQueries(body)
+	case CallRejections:
+		response = r.env.Rejects.Tallies()
 	}
 	if err != nil {
 		return nil, err
