@@ -58,6 +58,8 @@ func sideActions() []action {
 		{"measure the volume", 4, (*world).measureVolume},
 		{"tail a query", 3, (*world).tailLines},
 		{"tail a tenant's prefix", 2, (*world).tailTenant},
+		{"browse as a tenant", 2, (*world).browseAsTenant},
+		{"push a damaged body", 1, (*world).pushDamagedBody},
 		{"watch a live tail", 4, (*world).watchLines},
 		{"probe as Loki's clients do", 2, (*world).probeAsLoki},
 	}

@@ -94,7 +94,7 @@ func (w *world) storedStreams(prefix string) (names []string, ok bool) {
 	written := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return strings.HasPrefix(name, prefix) && w.tables[eventsTable].partitions[name] == nil
 	})
-	w.checkStreamList(written, prefix, w.reader(w.settings.Replicas, began))
+	w.checkStreamList(written, "", prefix, w.reader(w.settings.Replicas, began))
 	return names, true
 }
 

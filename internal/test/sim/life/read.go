@@ -242,12 +242,15 @@ func (w *world) drawPrefix() string {
 	return oneOf(w.draw, "", "web/", "web/*", "web/1", "orders", "*", "none")
 }
 
-func (w *world) listStreams() {
+func (w *world) listStreams() { w.listStreamsAs("", w.drawPrefix) }
+
+func (w *world) listStreamsAs(tenant string, drawPrefix func() string) {
 	r := newRequest(http.MethodGet, "/v1/streams")
+	withTenant(r, tenant)
 	asked := w.withReadLevel(r, false)
 	w.withTimeout(r)
 	w.withPageSize(r, 30)
-	prefix := w.drawPrefix()
+	prefix := drawPrefix()
 	r.query.Set("prefix", prefix)
 	r.query.Set("details", oneOf(w.draw, "0", "1"))
 	cursor := oneOf(w.draw, "after", "cursor")
@@ -272,22 +275,25 @@ func (w *world) listStreams() {
 		if page.Next == "" {
 			break
 		}
+		if isForeign(page.Next, tenant) {
+			w.violate(WrongData, "a list of streams for the tenant %q has the cursor %q", tenant, page.Next)
+		}
 		r.query.Set(cursor, page.Next)
 	}
-	w.checkStreamList(names, prefix, w.reader(asked, began))
+	w.checkStreamList(names, tenant, prefix, w.reader(asked, began))
 }
 
 // checkStreamList allows names of streams that were deleted: the list may lag behind deletes.
-func (w *world) checkStreamList(names []string, prefix string, by reader) {
+func (w *world) checkStreamList(names []string, tenant, prefix string, by reader) {
 	t := w.table(eventsTable)
 	for i, name := range names {
-		known := t.partitions[name] != nil || !isModelled(name)
+		known := (t.partitions[name] != nil || !isModelled(name)) && !isForeign(name, tenant)
 		if !known || !strings.HasPrefix(name, prefix) || i > 0 && names[i-1] >= name {
 			w.violate(WrongData, "the list of streams with the prefix %q has %.40q out of place", prefix, name)
 		}
 	}
 	for _, name := range t.names() {
-		if strings.HasPrefix(name, prefix) && !slices.Contains(names, name) && !t.mayBeEmpty(name, by) {
+		if strings.HasPrefix(name, prefix) && !isForeign(name, tenant) && !slices.Contains(names, name) && !t.mayBeEmpty(name, by) {
 			w.violate(WrongData, "the list of streams at %d replicas lacks %.40q, which has the %s", by.asked, name, t.certainRow(name, by))
 		}
 	}
