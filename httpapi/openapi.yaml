@@ -35,6 +35,9 @@ info:
     **Queries** under `/loki` follow Grafana Loki's HTTP API, and ignore unknown parameters. A prefix such as `/r/one` before `/loki` sets `r`.
     With either method they need `read` on some stream, and cover only the streams that the user may read.
 
+    **Tenants.** On every route, `X-Scope-OrgID` hides the streams of other tenants, and `dunlin/refused`. Queries, lists and tails of many
+    streams leave them out. Other requests get 403 if their stream, prefix or consumer group could reach a hidden stream.
+
     **Ordering.** Responses carry a `Dunlin-Clock` header, unless the node's clock is skewed. Send the last value back with your next request,
     to any node, and that request gets a timestamp later than everything you have seen. This does not affect other clients' writes.
 

@@ -12,6 +12,7 @@ import (
 var libraryOf = map[string][]string{
 	"github.com/alecthomas/participle/v2":     {"internal/query/logql/syntax"},
 	"github.com/prometheus/common/model":      {"internal/query/logql"},
+	"github.com/prometheus/common/expfmt":     {"admin"},
 	"github.com/buraksezer/consistent":        {"ring"},
 	"github.com/cockroachdb/pebble/v2":        {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/logfile"},
 	"github.com/cockroachdb/pebble/v2/vfs":    {"storage", "storage/internal/runs", "storage/internal/rebuild", "storage/internal/logfile", "storage/internal/stopmark", "internal/diagnose/diskwatch"},

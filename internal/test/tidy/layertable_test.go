@@ -67,6 +67,8 @@ var layers = [][]string{
 		"paxos: for the catalog",
 		"access: users and permissions",
 		"certs",
+		"internal/diagnose/rejects: what shippers will not send again",
+		"internal/query/tenancy: what the tenant header hides",
 		"internal/measure/usage: usage and rate limits by user",
 		"internal/replication/tally: sums of applied writes",
 		"storage/internal/logfile: reads and keeps write-ahead logs",
