@@ -14,6 +14,9 @@ import (
 var filteringRoutes = append([]string{
 	"GET /v1/streams",
 	"GET /v1/events",
+	"POST /v1/erasure/search",
+	"POST /v1/erasure/delete",
+	"POST /v1/erasure/check",
 	"GET " + lokiPath + "tail",
 }, searchPatterns()...)
 
