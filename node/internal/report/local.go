@@ -34,6 +34,7 @@ func (r *Reporter) Local() *doctor.Report {
 		EventsWindow: r.env.EventsWindow,
 		Crash:        r.crashReport(),
 		Panics:       r.panicsReport(),
+		Rejections:   r.env.Rejects.Tallies(),
 		Settings:     r.env.Settings,
 	}
 	out.DiskSpeed = r.env.DiskSpeed()
