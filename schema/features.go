@@ -67,6 +67,8 @@ const (
 	FeatureCompression FeatureLevel = 8
 	// FeatureLagReports lets a replica tell a peer that it is behind, beside its sums. It is the same level.
 	FeatureLagReports = FeatureCompression
+	// FeatureSizeLimits allows retention by size. It is the same level.
+	FeatureSizeLimits = FeatureCompression
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
