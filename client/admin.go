@@ -157,6 +157,9 @@ type TableSettings struct {
 	Retention  string `json:"retention,omitempty"` // "30d", "26w", "36h", or "unlimited"
 	Sloppy     *bool  `json:"sloppy,omitempty"`
 	ReadRepair string `json:"read_repair,omitempty"` // "blocking", "async" or "off"
+	// MaxDisk is the size limit: "80%", or "off". A new limit needs MinRetention, the period that it never deletes.
+	MaxDisk      string `json:"max_disk,omitempty"`
+	MinRetention string `json:"min_retention,omitempty"`
 }
 
 // SetTable changes settings of a table ("keyspace.table").

@@ -98,6 +98,8 @@ type Merged struct {
 	DroppedColumns []string `json:"dropped_columns,omitempty"`
 	// RulesSuspended: the retention rules of stream prefixes delete nothing until they are set again.
 	RulesSuspended bool `json:"rules_suspended,omitempty"`
+	// SizeLimitSuspended: the table's size limit drops nothing until it is set again.
+	SizeLimitSuspended bool `json:"size_limit_suspended,omitempty"`
 	// Others are the ids of other offline tables of the name that can be merged.
 	Others []uint32 `json:"others,omitempty"`
 	// Next is empty when the merge is complete.

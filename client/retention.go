@@ -10,6 +10,8 @@ type TablePlan struct {
 	Table string `json:"table"`
 	// Deletes is nil unless the change shortens the retention, or sets one where there was none.
 	Deletes *RetentionLoss `json:"deletes,omitempty"`
+	// SizeLimit is nil unless the change sets a period or a size limit, and leaves a size limit in force.
+	SizeLimit *SizeLimitPlan `json:"size_limit,omitempty"`
 }
 
 // RetentionLoss is what a shorter retention deletes. Sizes are estimates, of all replicas together.

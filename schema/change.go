@@ -88,7 +88,7 @@ func (t *Table) same(o *Table) bool {
 		t.Window == o.Window && t.Retention == o.Retention && t.SuspendedRetention == o.SuspendedRetention &&
 		t.Floor == o.Floor && t.RefusedBelow == o.RefusedBelow &&
 		t.AppendOnly == o.AppendOnly && t.Sloppy == o.Sloppy && t.ReadRepair == o.ReadRepair &&
-		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) &&
+		t.FirstID == o.FirstID && t.DefaultTTL == o.DefaultTTL && maps.Equal(t.Options, o.Options) && t.SizeLimit == o.SizeLimit &&
 		t.Offline.equal(o.Offline) && t.FirstKeyspace == o.FirstKeyspace && t.ContentTypes == o.ContentTypes && t.Restored == o.Restored &&
 		t.MergingUntil == o.MergingUntil && slices.EqualFunc(t.Indexes, o.Indexes, Index.Equal) && slices.Equal(t.StreamRules, o.StreamRules) &&
 		len(t.Columns) == len(o.Columns) && (len(t.Columns) == 0 || &t.Columns[0] == &o.Columns[0] || slices.EqualFunc(t.Columns, o.Columns, Column.equal))

@@ -42,7 +42,8 @@ func (s *Schema) Held() (ids []uint32) {
 // Held is Schema.Held.
 func (v *View) Held() []uint32 { return v.schema.Held() }
 
-// Hold records that a merge of the source has begun.
+// Hold records that a merge of the source has begun. It suspends the target's size limit, which would
+// drop the merged rows first.
 func (l Lineage) Hold() Change {
 	return func(s Schema) (Schema, error) {
 		source := s.Table(l.Source().ID)
@@ -50,6 +51,7 @@ func (l Lineage) Hold() Change {
 			return s, notOffline(l.Source().ID)
 		}
 		next := s.Clone()
+		next.suspendSizeLimit(l.Target().ID)
 		if !source.Merging() {
 			next.editOffline(source).Until = source.Offline.Until.Add(holdShift)
 		}

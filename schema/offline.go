@@ -108,6 +108,7 @@ func CreateOffline(t Table, label string, now time.Time) Change {
 		made.ChangedAt = 0
 		made.MergingUntil = 0
 		made.StreamRules = nil
+		made.SizeLimit = SizeLimit{}
 		made.Columns = slices.Clone(t.Columns)
 		made.Options = maps.Clone(t.Options)
 		made.Offline = &Offline{Reason: ReasonRestore, Label: label, Since: wholeSeconds(now)}

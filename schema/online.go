@@ -50,6 +50,7 @@ func BringOnline(id uint32, to Naming) Change {
 		t.ContentTypes = was.HasContentTypes()
 		t.Offline = nil
 		next.identify(t, was, holder)
+		t.inheritSizeLimit(holder)
 		if holder != nil {
 			t.StreamRules = holder.StreamRules.suspended() // no preview has counted this table's events
 			to.Undo.retire(&next, holder, ReasonReplace)

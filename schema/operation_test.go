@@ -110,7 +110,7 @@ func TestSameSeesEveryField(t *testing.T) {
 		case reflect.Map:
 			b.Options = map[string]string{"comment": ""}
 		case reflect.Struct:
-			b.Restored.Pending = true
+			f.Field(2).SetBool(true) // Restored.Pending, or SizeLimit.Suspended
 		case reflect.Pointer:
 			b.Offline = &Offline{Reason: ReasonDrop}
 		case reflect.Int64:

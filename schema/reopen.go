@@ -13,19 +13,30 @@ import (
 // Cutoff is the first window that clients can write to; 0 if they can write to all.
 func (t *Table) Cutoff() uint32 { return max(t.Floor, t.RefusedBelow) }
 
-// Reopening reports whether the cutoff is later than the retention period asks for at a time, and
+// Reopening reports whether the cutoff is later than the table's settings ask for at a time, and
 // so is due to move back. The cutoff stands still while the table is offline, or its period is suspended.
 func (t *Table) Reopening(now time.Time) bool {
-	return t.Offline == nil && !t.RetentionSuspended() && t.Cutoff() > 0 && t.Cutoff() > t.firstRetained(now)
+	return t.Offline == nil && !t.RetentionSuspended() && t.Cutoff() > 0 && t.Cutoff() > t.dueCutoff(now)
+}
+
+// dueCutoff is the window to which the cutoff may move back at a time.
+func (t *Table) dueCutoff(now time.Time) uint32 {
+	if t.SizeLimit.Pinned {
+		return max(t.firstRetained(now), t.SizeLimit.Floor)
+	}
+	return t.firstRetained(now)
 }
 
 // firstRetained is the first window whose end and the retention period together have not passed.
-func (t *Table) firstRetained(now time.Time) uint32 {
-	if t.Retention <= 0 {
+func (t *Table) firstRetained(now time.Time) uint32 { return t.firstWithin(t.Retention, now) }
+
+// firstWithin is the first window whose end and a period together have not passed. A period of 0 is unlimited.
+func (t *Table) firstWithin(period Seconds, now time.Time) uint32 {
+	if period <= 0 {
 		return 0
 	}
 	shape := record.Shape{Window: t.Window.Duration()}
-	window, err := shape.WindowAt(now.Add(-t.Retention.Duration()))
+	window, err := shape.WindowAt(now.Add(-period.Duration()))
 	if err != nil {
 		return 0 // before 1970: nothing is that old
 	}
@@ -46,7 +57,7 @@ func (s Schema) Reopen(id uint32, now time.Time) (Schema, bool) {
 	} else {
 		next.noteFloor(t)
 		t.RefusedBelow = t.Floor
-		t.Floor = t.firstRetained(now)
+		t.Floor = t.dueCutoff(now)
 	}
 	return next, true
 }

@@ -15,8 +15,8 @@ func (t *Table) RetentionSuspended() bool { return t.Retention == 0 && t.Suspend
 // RetentionPeriod is the period to show to users, whether it is in force or suspended; 0: unlimited.
 func (t *Table) RetentionPeriod() Seconds { return cmp.Or(t.Retention, t.SuspendedRetention) }
 
-// WithRetentionSuspended returns the schema in which no period and no rule deletes. It is for a schema
-// that may be out of date: a later one may have had a longer period, or an exception.
+// WithRetentionSuspended returns the schema in which no period, rule or size limit deletes. It is for a
+// schema that may be out of date: a later one may have had a longer period, or an exception.
 //
 // Offline tables are included, because an undrop would put their periods back in force.
 func (s Schema) WithRetentionSuspended() Schema {
@@ -26,6 +26,7 @@ func (s Schema) WithRetentionSuspended() Schema {
 			t = next.edit(t)
 			t.SuspendedRetention, t.Retention = t.Retention, 0
 		}
+		next.suspendSizeLimit(t.ID)
 	}
 	return next
 }

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"fmt"
 	"maps"
 	"time"
 )
@@ -16,6 +17,9 @@ type Settings struct {
 	ReadRepair *Repair
 	DefaultTTL *uint32
 	Options    map[string]string // each takes the place of the one with its name
+
+	MaxDiskPercent *int           // of the size limit; 0 turns the limit off
+	MinRetention   *time.Duration // of the size limit
 }
 
 // SetTable changes settings of a table. What a retention has retired stays so.
@@ -43,6 +47,9 @@ func (s Schema) WithSettings(keyspace, table string, change Settings) (next Sche
 		}
 	}
 	t := next.edit(next.Table(before.ID))
+	if err := t.setSizeLimit(change, before); err != nil {
+		return s, false, fmt.Errorf("schema: table %s: %w", t.FullName(), err)
+	}
 	if change.Sloppy != nil {
 		t.Sloppy = *change.Sloppy
 	}

@@ -27,6 +27,7 @@ const (
 	movedBytes     = 40 // more, of a table that was in another keyspace or is a copy of dunlin.kv
 	indexBytes     = 80
 	ruleBytes      = 70
+	sizeLimitBytes = 130
 	typeBytes      = 64 // of one that has parts
 )
 
@@ -85,6 +86,9 @@ func (s *Schema) bytes() (n size) {
 		}
 		if t.SuspendedRetention != 0 {
 			n += suspendedBytes
+		}
+		if t.SizeLimit.IsSet() {
+			n += sizeLimitBytes
 		}
 		if t.Restored.Label != "" {
 			n.add(restoredBytes, t.Restored.Label)

@@ -75,6 +75,9 @@ type Table struct {
 	// no other table has any.
 	StreamRules StreamRules `json:"stream_rules,omitempty"`
 
+	// SizeLimit drops the oldest windows early when disks fill.
+	SizeLimit SizeLimit `json:"size_limit,omitzero"`
+
 	// MergingUntil is the Unix second before which a merge may write older rows. The table keeps its
 	// tombstones until the GC horizon has reached it.
 	MergingUntil int64 `json:"merging_until,omitempty"`
@@ -204,7 +207,7 @@ func (t *Table) validate() error {
 	default:
 		return fmt.Errorf("schema: table %s: read_repair is %q: give blocking, async or off", t.FullName(), t.ReadRepair)
 	}
-	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateOffline, t.validateIndexes, t.validateCounters, t.StreamRules.validate} {
+	for _, check := range []func() error{t.validateColumns, t.validateKey, t.validateWindows, t.validateSizeLimit, t.validateOffline, t.validateIndexes, t.validateCounters, t.StreamRules.validate} {
 		if err := check(); err != nil {
 			return fmt.Errorf("schema: table %s: %w", t.FullName(), err)
 		}

@@ -46,6 +46,9 @@ func (d Document) Define(change schema.Change) (_ Document, err error) {
 	if d.FeatureLevel() < schema.FeatureIndexes && d.Schema.HasIndexes() {
 		return d, Conflictf(`secondary indexes need all members to run this release of Dunlin: finish the upgrade first ("dunlin status" shows the feature level)`)
 	}
+	if err := d.CheckSizeLimits(&d.Schema); err != nil {
+		return d, err
+	}
 	d.followGrants(&before)
 	if !d.queues() {
 		return d.beginDefined(&before)
