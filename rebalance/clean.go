@@ -17,6 +17,9 @@ type cleaning struct {
 	removed int
 }
 
+// CleanedUp reports whether this node has removed all ranges that it does not hold in a view.
+func (d *Driver) CleanedUp(v *schema.View) bool { return d.cleaned.Load() == v.Ring }
+
 // cleanUp removes one range that this node does not hold any more.
 func (d *Driver) cleanUp(ctx context.Context, v *schema.View) (idle bool, err error) {
 	c := &d.clean
@@ -24,6 +27,7 @@ func (d *Driver) cleanUp(ctx context.Context, v *schema.View) (idle bool, err er
 		*c = cleaning{ring: v.Ring}
 	}
 	if c.next >= token.Ranges {
+		d.cleaned.Store(v.Ring)
 		return true, nil
 	}
 	next, removed, err := d.env.Replica.CleanUp(ctx, c.next)

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -87,6 +88,8 @@ type Driver struct {
 	confirmed time.Time
 	clean     cleaning
 	arrivals  arrivals
+
+	cleaned atomic.Pointer[ring.Ring] // the last ring by which cleanUp has finished
 
 	mu    sync.Mutex // guards the fields below
 	plans plans

@@ -1,0 +1,84 @@
+package storage
+
+import (
+	"context"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/dunlindb/dunlin/record"
+)
+
+// TransientBytes estimates how much of the stores' disk space holds no present row: hints, logs,
+// running compactions, files that only a reader keeps, the excised parts of files, and what range
+// deletions cover. So the bytes of a dropped window count at once, whenever its files go.
+//
+// A range deletion counts only a moment after it has reached a file. flush has that done first.
+func (e *Engine) TransientBytes(ctx context.Context, flush bool) (uint64, error) {
+	if !e.gate.enter() {
+		return 0, ErrClosed
+	}
+	defer e.gate.leave()
+	if flush {
+		if err := e.flushForEstimate(ctx); err != nil {
+			return 0, corrupted("storage: flush for an estimate", err)
+		}
+	}
+	logged, err := e.loggedBytes()
+	if err != nil {
+		return 0, corrupted("storage: size of unsealed rows", err)
+	}
+	rows := e.rows.Metrics()
+	stored := e.storedBytes(rows)
+	return stored - min(stored, readableBytes(rows)+logged), nil
+}
+
+// readableBytes estimates the readable part of a store's table files.
+func readableBytes(m *pebble.Metrics) (live uint64) {
+	for i := range m.Levels {
+		live += uint64(m.Levels[i].TablesSize) // of a file that was cut, only the part that is left
+	}
+	return live - min(live, m.Table.Garbage.RangeDeletionsBytesEstimate)
+}
+
+// loggedBytes estimates the rows in logs that table files point to.
+func (e *Engine) loggedBytes() (total uint64, err error) {
+	for _, part := range e.parts(Span{}) {
+		if part.Weight <= 1 {
+			continue
+		}
+		pointers, err := e.rows.EstimateDiskUsage(part.Lower, part.Upper)
+		if err != nil {
+			return 0, err
+		}
+		total += uint64(float64(pointers) * (part.Weight - 1))
+	}
+	return total, nil
+}
+
+// WindowBytes estimates the bytes of each window of a table that are not among the TransientBytes.
+func (e *Engine) WindowBytes(table uint32) (map[uint32]uint64, error) {
+	if !e.gate.enter() {
+		return nil, ErrClosed
+	}
+	defer e.gate.leave()
+	sizes := map[uint32]uint64{}
+	for _, w := range e.windows.of(table) {
+		size, err := e.diskUsage(Span{Lower: record.AppendWindowPrefix(nil, table, w), Upper: afterWindow(table, w)})
+		if err != nil {
+			return nil, corrupted("storage: size of windows", err)
+		}
+		sizes[w] = size
+	}
+	return sizes, nil
+}
+
+// BytesBelow estimates what files still have of a table's windows below a cutoff. An excise that
+// meets the memtable takes effect only with the next flush, and damage turns it into a range deletion.
+func (e *Engine) BytesBelow(table, cutoff uint32) (uint64, error) {
+	if !e.gate.enter() {
+		return 0, ErrClosed
+	}
+	defer e.gate.leave()
+	size, err := e.diskUsage(Span{Lower: record.AppendSpacePrefix(nil, table, record.SpaceWindows), Upper: record.AppendWindowPrefix(nil, table, cutoff)})
+	return size, corrupted("storage: size of dropped windows", err)
+}
