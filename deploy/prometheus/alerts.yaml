@@ -381,6 +381,32 @@ groups:
           description: "The retention rules of cluster {{ $labels.cluster_name }} have been overdue for {{ $value | humanizeDuration }}."
           runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionoverdue
 
+      - alert: DunlinRetentionShortened
+        expr: |
+          min by (cluster_name, cluster_id, keyspace, table) (
+            (dunlin_retention_kept_seconds < (dunlin_retention_period_seconds < Inf or 2 * dunlin_retention_minimum_seconds))
+            * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+          )
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A size limit has dropped data early.
+          description: "{{ $labels.keyspace }}.{{ $labels.table }} of cluster {{ $labels.cluster_name }} keeps only the last {{ $value | humanizeDuration }}."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionshortened
+
+      - alert: DunlinDiskOverLimit
+        expr: |
+          (dunlin_retention_disk_over_limit == 1)
+          * on (namespace, job, instance) group_left (cluster_name, cluster_id) dunlin_cluster_info
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: A disk stays over a table's size limit.
+          description: "{{ $labels.instance }} is over the size limit of {{ $labels.keyspace }}.{{ $labels.table }}, and no window can be dropped for it."
+          runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskoverlimit
+
       - alert: DunlinTombstoneGCBlocked
         expr: |
           max by (cluster_name, cluster_id) (

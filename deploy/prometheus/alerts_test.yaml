@@ -592,6 +592,50 @@ tests:
               runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionoverdue
       - {alertname: DunlinRetentionOverdue, eval_time: 16m}
 
+  - name: DunlinRetentionShortened
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_retention_kept_seconds{namespace="a",instance="n1",keyspace="ks",table="month"}', values: 2592000x4 864000x9 2592000x9}
+      - {series: 'dunlin_retention_period_seconds{namespace="a",instance="n1",keyspace="ks",table="month"}', values: 2592000x25}
+      - {series: 'dunlin_retention_minimum_seconds{namespace="a",instance="n1",keyspace="ks",table="month"}', values: 259200x25}
+      - {series: 'dunlin_retention_kept_seconds{namespace="a",instance="n1",keyspace="ks",table="unlimited"}', values: 864000x4 432000x9 864000x9}
+      - {series: 'dunlin_retention_period_seconds{namespace="a",instance="n1",keyspace="ks",table="unlimited"}', values: Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf}
+      - {series: 'dunlin_retention_minimum_seconds{namespace="a",instance="n1",keyspace="ks",table="unlimited"}', values: 259200x25}
+    alert_rule_test:
+      - {alertname: DunlinRetentionShortened, eval_time: 9m}
+      - alertname: DunlinRetentionShortened
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, keyspace: ks, table: month}
+            exp_annotations:
+              summary: A size limit has dropped data early.
+              description: "ks.month of cluster dunlin keeps only the last 10d 0h 0m 0s."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionshortened
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, keyspace: ks, table: unlimited}
+            exp_annotations:
+              summary: A size limit has dropped data early.
+              description: "ks.unlimited of cluster dunlin keeps only the last 5d 0h 0m 0s."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlinretentionshortened
+      - {alertname: DunlinRetentionShortened, eval_time: 16m}
+
+  - name: DunlinDiskOverLimit
+    interval: 1m
+    input_series:
+      - *a-n1
+      - {series: 'dunlin_retention_disk_over_limit{namespace="a",instance="n1",keyspace="ks",table="month"}', values: 0x4 1x14 0x9}
+    alert_rule_test:
+      - {alertname: DunlinDiskOverLimit, eval_time: 14m}
+      - alertname: DunlinDiskOverLimit
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, cluster_name: dunlin, cluster_id: a, namespace: a, instance: n1, keyspace: ks, table: month}
+            exp_annotations:
+              summary: A disk stays over a table's size limit.
+              description: "n1 is over the size limit of ks.month, and no window can be dropped for it."
+              runbook_url: https://github.com/dunlindb/dunlin/blob/main/docs/troubleshooting.md#dunlindiskoverlimit
+      - {alertname: DunlinDiskOverLimit, eval_time: 21m}
+
   - name: DunlinTombstoneGCBlocked
     interval: 1m
     input_series:

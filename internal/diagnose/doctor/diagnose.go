@@ -63,6 +63,7 @@ func Diagnose(s *Snapshot, o Options) client.Diagnosis {
 	e.checkMerges()
 	e.checkRetention()
 	e.checkSuspendedPeriods()
+	e.checkSizeLimits()
 	e.checkStreamRules()
 	e.checkBackup()
 	e.checkGroups()

@@ -163,6 +163,8 @@ func (f fact) applyToCluster(s *Snapshot) bool {
 		events.Table = new(*events.Table) // the catalog is shared
 		events.StreamRules = schema.StreamRules{{Prefix: "audit/", Days: f.number(1), Suspended: f.words[2] == "suspended"}}
 		events.Retention = schema.Seconds(f.duration(3))
+	case "size-limit": // STATE KEPT
+		limitEvents(s, f.words[1] == "suspended", f.duration(2))
 	case "suspended-period":
 		events := s.View.Builtin(schema.EventsTable)
 		events.Table = new(*events.Table) // the catalog is shared
@@ -282,6 +284,8 @@ func (f fact) applyToNode(s *Snapshot) bool {
 		r.MoveIdle = f.duration(2)
 	case "retention": // OVERDUE ERROR
 		r.Retention = Retention{Overdue: f.duration(2), LastError: f.rest(3)}
+	case "over-limit": // OBSTACLE
+		r.Retention.OverLimit = map[uint32]string{schema.EventsTable: f.rest(2)}
 	case "crashed": // AGE CAUSE
 		r.Crash = &Crash{Age: f.duration(2), Cause: f.rest(3), File: r.DataDir + "/crash.log"}
 	case "panicked": // AGE COUNT CAUSE

@@ -22,7 +22,7 @@ func (e *exam) checkGroups() {
 	events := e.View.Builtin(schema.EventsTable)
 	for _, g := range e.Groups {
 		e.checkGroupLoss(&g)
-		retention := shortestRetention(time.Duration(events.Retention), events.StreamRules, g.Prefix)
+		retention := shortestRetention(e.keptPeriod(events.Table), events.StreamRules, g.Prefix)
 		lag := time.Duration(g.LagSeconds) * time.Second
 		stalled := time.Duration(g.ProgressAgeSeconds) * time.Second
 		idle := g.Waiting != nil && g.Waiting.Accuracy == client.WaitingCounted && g.Waiting.Events == 0

@@ -53,11 +53,14 @@ func (e *exam) checkSuspendedPeriods() {
 	})
 }
 
-// RetentionCommands returns the commands that set a schema's suspended periods and rules again.
+// RetentionCommands returns the commands that set a schema's suspended periods, size limits and rules again.
 func RetentionCommands(s *schema.Schema) (commands []string) {
 	for _, t := range s.Tables {
 		if t.Offline == nil && t.RetentionSuspended() {
 			commands = append(commands, periodCommand(t))
+		}
+		if t.Offline == nil && t.SizeLimit.Suspended {
+			commands = append(commands, SizeLimitCommand(t))
 		}
 	}
 	for _, r := range s.StreamRules() {

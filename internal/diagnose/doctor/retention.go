@@ -11,12 +11,14 @@ import (
 // retentionOverdueMax is the limit of the alert DunlinRetentionOverdue.
 const retentionOverdueMax = 2 * time.Hour
 
-// Retention is how far a member is with the retention rules of stream prefixes.
+// Retention is how far a member is with the retention rules of stream prefixes, and with size limits.
 type Retention struct {
 	// Applied are the rules whose cutoffs it has applied to the ranges of which it is the first replica.
 	Applied   schema.StreamRules `json:"applied,omitempty"`
 	Overdue   time.Duration      `json:"overdue,omitempty"` // how long it has had work left
 	LastError string             `json:"last_error,omitempty"`
+	// OverLimit has the ids of the tables whose size limits its disk exceeds, and why it still does.
+	OverLimit map[uint32]string `json:"over_limit,omitempty"`
 }
 
 func (e *exam) checkRetention() {
