@@ -143,6 +143,8 @@ type Table struct {
 	ReopeningWaitsFor string `json:"reopening_waits_for,omitempty"`
 	// RetentionSuspended says that the period deletes nothing until it is set again, since a recovery or a node restore.
 	RetentionSuspended bool `json:"retention_suspended,omitempty"`
+	// SizeLimit is nil if the table has none.
+	SizeLimit *client.SizeLimit `json:"size_limit,omitempty"`
 }
 
 // RowCounts are the rows of a table that a node has written and read as coordinator, since it started.

@@ -15,16 +15,18 @@ import (
 
 // tableChange is the body of PUT /v1/tables/{table}, and of its plan.
 type tableChange struct {
-	Retention  *string        `json:"retention,omitempty"`
-	Sloppy     *bool          `json:"sloppy,omitempty"`
-	ReadRepair *schema.Repair `json:"read_repair,omitempty"`
+	Retention    *string        `json:"retention,omitempty"`
+	Sloppy       *bool          `json:"sloppy,omitempty"`
+	ReadRepair   *schema.Repair `json:"read_repair,omitempty"`
+	MaxDisk      *string        `json:"max_disk,omitempty"`
+	MinRetention *string        `json:"min_retention,omitempty"`
 }
 
 // settings reads a change; the error names the field.
 func (c *tableChange) settings() (change schema.Settings, field string, err error) {
 	change.Sloppy, change.ReadRepair = c.Sloppy, c.ReadRepair
-	if c.Retention == nil && c.Sloppy == nil && c.ReadRepair == nil {
-		return change, "retention", errors.New(`give {"retention": "30d"} or "unlimited", {"sloppy": true}, or {"read_repair": "blocking"}, "async" or "off"`)
+	if *c == (tableChange{}) {
+		return change, "retention", errors.New(`give {"retention": "30d"} or "unlimited", {"max_disk": "80%", "min_retention": "3d"}, {"sloppy": true}, or {"read_repair": "blocking"}, "async" or "off"`)
 	}
 	if r := c.ReadRepair; r != nil && *r != schema.RepairBlocking && *r != schema.RepairAsync && *r != schema.RepairOff {
 		return change, "read_repair", fmt.Errorf("read_repair is %q: give blocking, async or off", *r)
@@ -36,7 +38,8 @@ func (c *tableChange) settings() (change schema.Settings, field string, err erro
 		}
 		change.Retention = &retention
 	}
-	return change, "", nil
+	field, err = c.readSizeLimit(&change)
+	return change, field, err
 }
 
 // readTableChange reads a request's change, or responds with what is wrong with it.
@@ -106,8 +109,9 @@ func (s *Server) setTable(w http.ResponseWriter, r *http.Request) {
 	answer(w, struct {
 		Table string `json:"table"`
 		tableChange
-		Deletes *client.RetentionLoss `json:"deletes,omitempty"`
-	}{table, change, plan.Deletes})
+		Deletes   *client.RetentionLoss `json:"deletes,omitempty"`
+		SizeLimit *client.SizeLimitPlan `json:"size_limit,omitempty"`
+	}{table, change, plan.Deletes, plan.SizeLimit})
 }
 
 func refuseTableChange(w http.ResponseWriter, err error) {

@@ -34,6 +34,7 @@ import (
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/sizelimit"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/rebalance"
 	"github.com/dunlindb/dunlin/replica"
@@ -79,6 +80,7 @@ type Node struct {
 	scrub       *scrub.Scrub
 	survey      *survey.Surveyor
 	reopener    *reopen.Reopener
+	sizeLimiter *sizelimit.Limiter
 	expirer     *expiry.Expirer
 	undo        *undo.Policy
 	consumers   *groupstore.Monitor
@@ -177,6 +179,7 @@ func (n *Node) build() error {
 	n.reopener = n.newReopener()
 	n.consumers = n.newConsumerGroups()
 	n.expirer = n.newExpirer()
+	n.sizeLimiter = n.newSizeLimiter()
 	n.undo = n.newUndo()
 	n.reporter = n.newReporter()
 	n.watch()
@@ -319,6 +322,8 @@ func (s *server) Control(ctx context.Context, from wire.Hello, kind string, body
 		return s.forMember(from, func() ([]byte, error) { return s.node.survey.Answer(ctx, body) })
 	case kind == reopen.Call:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reopener.Respond(ctx, body) })
+	case kind == sizelimit.Call:
+		return s.forMember(from, func() ([]byte, error) { return s.node.sizeLimiter.Respond(ctx, body) })
 	case kind == report.CallDoctor, kind == report.CallStaleness, kind == report.CallTraffic, kind == report.CallQueries:
 		return s.forMember(from, func() ([]byte, error) { return s.node.reporter.Respond(kind, body) })
 	case kind == fitness.CallSyncTime:

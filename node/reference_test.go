@@ -54,7 +54,7 @@ var referenceSections = []struct {
 	{"Batchlog", []string{"batchlog"}},
 	{"Anti-entropy and scrubbing", []string{"antientropy", "scrub"}},
 	{"Tombstone GC", []string{"purge"}},
-	{"Retention by prefix", []string{"retention"}},
+	{"Retention", []string{"retention"}},
 	{"Rebalancing", []string{"rebalance"}},
 	{"Catalog", []string{"catalog"}},
 	{"Gossip", []string{"membership"}},

@@ -21,7 +21,7 @@ func (n *Node) newReporter() *report.Reporter {
 		Reachable: liveness{n}.Reachable, Alive: n.alive, Progress: n.Progress,
 		Unready: n.Unready, Stalled: n.ceiling.Stalled, Insecurity: n.insecurity, ClockFault: n.fitness.Fault, Certificate: n.certificateReport, LastCrash: n.reportedCrash,
 		Disk: reportedDisk{n.engine, n.figures.volume}, DiskSpeed: n.diskWatch.State,
-		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.expirer.Report,
+		Stored: n.rowBytes, Quarantined: n.quarantined, Abstains: n.replica.Abstains, Retention: n.retentionReport,
 		Samples: n.staleness, Traffic: n.metrics.traffic, Groups: n.consumers.Groups, Moved: n.catalog.Moved, Cursor: n.engine.Cursor,
 		Labels:   diskwatch.NewFigure[doctor.Label](n.diskWatch, n.panics),
 		Settings: n.cfg.sharedSettings(),

@@ -17,6 +17,7 @@ import (
 	"github.com/dunlindb/dunlin/node/internal/fitness"
 	"github.com/dunlindb/dunlin/node/internal/reopen"
 	"github.com/dunlindb/dunlin/node/internal/report"
+	"github.com/dunlindb/dunlin/node/internal/sizelimit"
 	"github.com/dunlindb/dunlin/node/internal/undo"
 	"github.com/dunlindb/dunlin/ring"
 )
@@ -151,6 +152,7 @@ func (n *Node) startCoordinator(g *group) {
 	g.start("coordinator", n.coordinator.Run)
 	g.start("batches", n.job(job{name: "batches", every: batchlog.Grace, step: n.batches.Step}))
 	g.start("stream retention", n.job(job{name: "stream retention", every: expiry.Every, throttle: n.expirer.Pause, step: n.expirer.Step}))
+	g.start("size limits", n.job(job{name: "size limits", every: sizelimit.Every, step: n.sizeLimiter.Step}))
 	g.start("proposals", n.job(job{name: "proposals", every: proposalsEvery, step: n.tendProposals}))
 }
 

@@ -110,7 +110,7 @@
 - title: Tables and retention
   routes:
     - pattern: PUT /v1/tables/{table}
-      does: Changes a table's settings. `{table}` is `keyspace.table`. `retention` is a period such as `30d`, or `unlimited`; a shorter period deletes data. `read_repair` is `blocking`, `async` or `off`.
+      does: Changes a table's settings. `{table}` is `keyspace.table`. `retention` is a period such as `30d`, or `unlimited`; a shorter period deletes data. `max_disk` is a size limit such as `80%`, or `off`, and a new limit needs the period `min_retention`. `read_repair` is `blocking`, `async` or `off`.
       request: admin.tableChange
       response: admin.setTable
     - pattern: POST /v1/tables/{table}/plan

@@ -160,6 +160,7 @@ func printTables(out io.Writer, tables []admin.Table) error {
 		return err
 	}
 	for _, t := range tables {
+		printSizeLimit(out, t)
 		if t.Reopening {
 			fmt.Fprintln(out, reopeningText(t))
 		}

@@ -45,48 +45,64 @@ func (s *tableSet) command() *cobra.Command {
 		Long: `Change a table's settings. Settings that you do not give stay as they are.
 
 --retention drops a whole time window, without tombstones, once its end is that old.
-The period must be at least one window, which is 7 days for dunlin.events.
+The period must be at least one window, which by default is 7 days for dunlin.events.
 When you shorten the retention, or set one for the first time, the command lists the
 windows that will be deleted. On a terminal it asks first, unless --yes is given.
 
 A longer retention does not bring dropped data back, but lets you load it again once
 the retention cutoff has moved back. The command waits up to 90 seconds for that.
 
+--max-disk drops the oldest windows early, on all replicas, while the disks of at least
+two nodes are fuller than that. It needs --min-retention, the period that always stays.
+The command shows what the limit deletes now, and asks on a terminal.
+
 --sloppy lets other nodes hold writes for replicas that are down, and count toward W.
 More writes succeed, but reads can miss them until they are handed off, even with
 R + W > N. --read-repair sets what a read does when it finds a stale replica.`,
 		Example: "  dunlin table set dunlin.events --retention 30d --dry-run\n  dunlin table set dunlin.events --retention 30d\n" +
+			"  dunlin table set dunlin.events --retention 30d --max-disk 80% --min-retention 3d\n" +
 			"  dunlin table set dunlin.events --retention unlimited --sloppy=false\n  dunlin table set dunlin.kv --read-repair async",
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error { return s.run(cmd, args[0]) },
 	}
 	cmd.Flags().StringVar(&s.change.Retention, "retention", "", "how long windows are kept after their end: 30d, 26w, 36h, or unlimited")
+	cmd.Flags().StringVar(&s.change.MaxDisk, "max-disk", "", "size limit: how full disks may get before old windows go early: 80%, or off")
+	cmd.Flags().StringVar(&s.change.MinRetention, "min-retention", "", "the period that --max-disk never deletes: 3d, 12h")
 	cmd.Flags().BoolVar(&s.sloppy, "sloppy", false, "sloppy quorum: other nodes accept writes for replicas that are down")
 	cmd.Flags().StringVar(&s.change.ReadRepair, "read-repair", "", "blocking, async or off")
 	cmd.Flags().BoolVar(&s.dryRun, "dry-run", false, "show what would be deleted, and change nothing")
-	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask before a shorter retention deletes data")
+	cmd.Flags().BoolVar(&s.yes, "yes", false, "do not ask before a shorter retention or a size limit deletes data")
 	s.output.add(cmd, "table", "json")
 	s.port.add(cmd)
 	return cmd
 }
 
-func (s *tableSet) run(cmd *cobra.Command, table string) error {
+// readFlags checks the change, and reports whether it can delete data.
+func (s *tableSet) readFlags(cmd *cobra.Command) (limited bool, err error) {
 	if cmd.Flags().Changed("sloppy") {
 		s.change.Sloppy = &s.sloppy
 	}
 	if s.change == (client.TableSettings{}) {
-		return &usageError{errors.New("give --retention, --sloppy or --read-repair")}
+		return false, &usageError{errors.New("give --retention, --max-disk, --sloppy or --read-repair")}
 	}
-	limited := false
-	if s.change.Retention != "" {
-		if err := checkRetention(s.change.Retention, shortestWindow); err != nil {
-			return err
-		}
-		retention, err := admin.ParseRetention(s.change.Retention)
-		if err != nil {
-			return &usageError{err}
-		}
-		limited = retention > 0
+	limited, err = s.checkSizeLimit(cmd)
+	if err != nil || s.change.Retention == "" {
+		return limited, err
+	}
+	if err := checkRetention(s.change.Retention, shortestWindow); err != nil {
+		return false, err
+	}
+	retention, err := admin.ParseRetention(s.change.Retention)
+	if err != nil {
+		return false, &usageError{err}
+	}
+	return limited || retention > 0, nil
+}
+
+func (s *tableSet) run(cmd *cobra.Command, table string) error {
+	limited, err := s.readFlags(cmd)
+	if err != nil {
+		return err
 	}
 	c, err := s.port.client()
 	if err != nil {
@@ -113,17 +129,17 @@ func (s *tableSet) run(cmd *cobra.Command, table string) error {
 	}
 	raw, err := c.SetTable(cmd.Context(), table, s.change)
 	if err != nil {
-		return wrap("table set", err)
+		return wrap("table set", explainUnknownLimit(err))
 	}
 	err = show(cmd.OutOrStdout(), s.output, raw, func(out io.Writer, done client.TablePlan) error {
-		if !ask && done.Deletes != nil {
+		if !ask && mayDelete(done) {
 			printLoss(cmd.ErrOrStderr(), done)
 			printDelay(cmd.Context(), cmd.ErrOrStderr(), c)
 		}
 		_, err := fmt.Fprintf(out, "%s: changed\n", table)
 		return err
 	})
-	if err == nil && s.change.Retention != "" {
+	if err == nil && (limited || s.change.Retention != "" || s.change.MaxDisk != "") {
 		awaitCutoff(cmd.Context(), cmd.ErrOrStderr(), c, table)
 	}
 	return err
@@ -145,7 +161,7 @@ func (s *tableSet) plan(cmd *cobra.Command, c *client.Admin, table string) (clie
 	if lacksRoute(err) {
 		err = errCannotPlan
 	}
-	return plan, err
+	return plan, explainUnknownLimit(err)
 }
 
 // preview is the dry run.
@@ -161,7 +177,7 @@ func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) er
 	if s.output.json() {
 		return printJSON(out, plan)
 	}
-	if plan.Deletes == nil {
+	if !mayDelete(plan) {
 		fmt.Fprintf(out, "%s: this change deletes nothing.\n", table)
 	} else {
 		printLoss(out, plan)
@@ -175,11 +191,11 @@ func (s *tableSet) preview(cmd *cobra.Command, c *client.Admin, table string) er
 func (s *tableSet) askFirst(cmd *cobra.Command, c *client.Admin, table string) error {
 	loud := cmd.ErrOrStderr()
 	switch plan, err := s.plan(cmd, c, table); {
-	case errors.Is(err, errCannotPlan):
+	case errors.Is(err, errCannotPlan) && s.change.Retention != "":
 		fmt.Fprintf(loud, "%s: every window that ended more than %s ago is deleted permanently; %v.\n", table, s.change.Retention, err)
 	case err != nil:
 		return err
-	case plan.Deletes == nil:
+	case !mayDelete(plan):
 		return nil
 	default:
 		printLoss(loud, plan)
@@ -203,8 +219,20 @@ func printDelay(ctx context.Context, out io.Writer, c *client.Admin) {
 // windowsShown is how many windows are listed at each end of a long list.
 const windowsShown = 8
 
-// printLoss says what a shorter retention deletes.
+func mayDelete(plan client.TablePlan) bool { return plan.Deletes != nil || plan.SizeLimit != nil }
+
+// printLoss says what a change deletes.
 func printLoss(out io.Writer, plan client.TablePlan) {
+	if plan.Deletes != nil {
+		printPeriodLoss(out, plan)
+	}
+	if plan.SizeLimit != nil {
+		printSizeLimitPlan(out, plan.Table, plan.SizeLimit)
+	}
+}
+
+// printPeriodLoss says what a shorter retention deletes.
+func printPeriodLoss(out io.Writer, plan client.TablePlan) {
 	loss := plan.Deletes
 	period := daysText(loss.RetentionSeconds)
 	if loss.PreviousSeconds > 0 { // 0 stands for a suspended period too, so it is not called unlimited
@@ -214,20 +242,24 @@ func printLoss(out io.Writer, plan client.TablePlan) {
 	if len(loss.Windows) == 0 {
 		fmt.Fprintln(out, "No window that old was found.")
 	} else {
-		fmt.Fprintf(out, "That is %s, about %s on all replicas together:\n\n", text.Count(len(loss.Windows), "window", "windows"), text.Bytes(loss.Bytes))
-		var rows [][]string
-		for i, w := range loss.Windows {
-			if i < windowsShown || i >= len(loss.Windows)-windowsShown {
-				rows = append(rows, []string{text.Time(&w.Start), text.Time(&w.End), text.Bytes(w.Bytes)})
-			} else if i == windowsShown {
-				rows = append(rows, []string{fmt.Sprintf("(%d more)", len(loss.Windows)-2*windowsShown), "", ""})
-			}
-		}
-		_ = text.Table(out, []string{"FROM", "UNTIL", "SIZE"}, rows) // the next write fails as well
-		fmt.Fprintln(out)
+		printWindows(out, loss.Windows, loss.Bytes)
 	}
 	if loss.MembersMissing > 0 {
 		fmt.Fprintf(out, "It may be more: %s not counted (down, or running an older release).\n", text.Count(loss.MembersMissing, "member is", "members are"))
 	}
 	printGroupsAtRisk(out, loss.GroupsAtRisk)
+}
+
+func printWindows(out io.Writer, windows []client.LostWindow, bytes uint64) {
+	fmt.Fprintf(out, "That is %s, about %s on all replicas together:\n\n", text.Count(len(windows), "window", "windows"), text.Bytes(bytes))
+	var rows [][]string
+	for i, w := range windows {
+		if i < windowsShown || i >= len(windows)-windowsShown {
+			rows = append(rows, []string{text.Time(&w.Start), text.Time(&w.End), text.Bytes(w.Bytes)})
+		} else if i == windowsShown {
+			rows = append(rows, []string{fmt.Sprintf("(%d more)", len(windows)-2*windowsShown), "", ""})
+		}
+	}
+	_ = text.Table(out, []string{"FROM", "UNTIL", "SIZE"}, rows) // the next write fails as well
+	fmt.Fprintln(out)
 }

@@ -65,6 +65,9 @@ func mergedText(done client.Merged) string {
 	if len(done.DroppedColumns) > 0 {
 		fmt.Fprintf(&b, "Left out the columns that were dropped since: %s.\n", text.Plain(strings.Join(done.DroppedColumns, ", ")))
 	}
+	if done.SizeLimitSuspended {
+		fmt.Fprintln(&b, `The size limit is suspended until you set it again: "dunlin doctor" shows the command.`)
+	}
 	if done.RulesSuspended {
 		fmt.Fprintln(&b, `The retention rules are suspended until you set them again: see "dunlin stream retention list".`)
 		fmt.Fprintln(&b, "Their deletes since the TRUNCATE also hide merged events. To read those, undrop the offline copy with --as.")

@@ -44,6 +44,12 @@ func (r *retained) PlanTable(_ context.Context, table string, change schema.Sett
 		}
 		plan.Deletes.GroupsUnread = true
 	}
+	if percent := change.MaxDiskPercent; percent != nil && *percent > 0 {
+		plan.SizeLimit = &client.SizeLimitPlan{
+			SizeLimit: client.SizeLimit{MaxDiskPercent: *percent, MinRetentionSeconds: int64(change.MinRetention.Seconds())},
+			Disks:     []client.LimitedDisk{{Node: "0f125b0b", TotalBytes: 2 << 30, UsedBytes: 1 << 30, ReserveBytes: 256 << 20}},
+		}
+	}
 	return plan, nil
 }
 
@@ -55,6 +61,15 @@ FROM                  UNTIL                 SIZE
 
 It may be more: 1 member is not counted (down, or running an older release).
 The consumer groups could not be read, and may lose events: see "dunlin group list".
+`
+
+const shownLimit = `k.t: when disks are over 80% full, the oldest windows are permanently deleted, but never rows of the last 3d.
+
+MEMBER    DISK     USED
+0f125b0b  2.0 GiB  50.0%
+
+WARNING: a node may refuse writes before it reaches this limit. Its disk reserve and its logs leave room for about 75%.
+The limit deletes nothing now.
 `
 
 func TestShorterRetention(t *testing.T) {
@@ -84,6 +99,14 @@ func TestShorterRetention(t *testing.T) {
 		{flags: "--retention 100d --dry-run", out: "k.t: this change deletes nothing.\n" + dry},
 		{flags: "--retention 100d", out: changed, changes: 1},
 		{flags: "--retention unlimited", out: changed, changes: 1},
+		{flags: "--max-disk 80% --min-retention 3d", typed: "\n", loud: shownLimit + question, fails: true},
+		{flags: "--max-disk 80% --min-retention 3d --yes", out: changed, loud: shownLimit, changes: 1},
+		{flags: "--retention 30d --max-disk 80% --min-retention 3d --dry-run", out: shownLoss + shownLimit + dry},
+		{flags: "--max-disk off", out: changed, changes: 1},
+		{flags: "--max-disk 0.8% --min-retention 3d", fails: true},
+		{flags: "--max-disk 80 --min-retention 3d", fails: true},
+		{flags: "--max-disk 80% --min-retention 120m", fails: true},
+		{flags: "--max-disk 80% --min-retention=", fails: true},
 		{flags: "--retention 30d --dry-run", old: true, fails: true},
 		{flags: "--retention 30d", old: true, typed: "yes\n", out: changed, loud: blind + question, changes: 1},
 	} {

@@ -218,6 +218,9 @@ func (st *step) notes(s *schema.Schema) (notes []string) {
 				t.ClientName(), backup))
 		}
 	}
+	if st.unnamed() {
+		notes = append(notes, sizeLimitNotes(s.Table(st.holder), wanted)...)
+	}
 	if holder := s.Table(st.holder); holder != nil && st.unnamed() {
 		switch period := holder.RetentionPeriod(); {
 		case st.keepsRetentionOf(holder):

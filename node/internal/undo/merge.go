@@ -247,6 +247,7 @@ func describeMerge(done *client.Merged, v *schema.View, l schema.Lineage) {
 	done.Since = source.Offline.Since
 	done.Until = source.Offline.Until
 	done.RulesSuspended = slices.ContainsFunc(target.StreamRules, func(r schema.StreamRule) bool { return r.Suspended })
+	done.SizeLimitSuspended = target.SizeLimit.Suspended
 	if window := l.Cutoff(); window > 0 {
 		done.Cutoff = target.Shape.WindowStart(window).UTC()
 	}

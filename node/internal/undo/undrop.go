@@ -13,6 +13,7 @@ import (
 	"github.com/dunlindb/dunlin/client"
 	"github.com/dunlindb/dunlin/coordinator"
 	"github.com/dunlindb/dunlin/coordinator/quorum"
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
 	"github.com/dunlindb/dunlin/internal/input/units"
 	"github.com/dunlindb/dunlin/schema"
 	"github.com/dunlindb/dunlin/token"
@@ -71,6 +72,9 @@ func (p *Policy) Undrop(ctx context.Context, name string, options client.UndropO
 		}
 		if warning := p.retentionWarning(u); warning != "" {
 			done.Warnings = append(done.Warnings, warning)
+		}
+		if online := p.env.Catalog.View().Table(u.table.ID); online != nil && online.SizeLimit.Suspended {
+			done.Warnings = append(done.Warnings, "the size limit is suspended until you set it again: "+doctor.SizeLimitCommand(online.Table))
 		}
 		done.Tables = append(done.Tables, client.UndroppedTable{
 			ID: u.table.ID, Table: u.to.Keyspace + "." + u.to.Name, Reason: string(u.table.Offline.Reason), Since: u.table.Offline.Since,

@@ -1,0 +1,114 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/admin"
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/internal/input/units"
+)
+
+// checkSizeLimit checks the flags of a size limit, and reports whether they can delete data. An empty
+// value is refused: a script's unset variable must not leave an older minimum in force.
+func (s *tableSet) checkSizeLimit(cmd *cobra.Command) (deletes bool, err error) {
+	if cmd.Flags().Changed("max-disk") {
+		percent, err := units.ParseDiskLimit(s.change.MaxDisk)
+		if err != nil {
+			return false, &usageError{fmt.Errorf("--max-disk is %q: %w", s.change.MaxDisk, err)}
+		}
+		deletes = percent > 0
+	}
+	if cmd.Flags().Changed("min-retention") {
+		if _, err := units.ParseMinimumPeriod(s.change.MinRetention); err != nil {
+			return false, &usageError{fmt.Errorf("--min-retention is %q: %w", s.change.MinRetention, err)}
+		}
+		deletes = true
+	}
+	return deletes, nil
+}
+
+// explainUnknownLimit rewords a node's refusal of a field that checkSizeLimit has found valid.
+func explainUnknownLimit(err error) error {
+	p, ok := errors.AsType[*client.Problem](err)
+	if ok && (p.Field == "max_disk" || p.Field == "min_retention") {
+		return errors.New("nothing was changed: this node runs an older release, which has no size limits: upgrade all members first")
+	}
+	return err
+}
+
+// printSizeLimitPlan says what a size limit deletes now, and what it may delete later.
+func printSizeLimitPlan(out io.Writer, table string, plan *client.SizeLimitPlan) {
+	fmt.Fprintf(out, "%s: when disks are over %d%% full, the oldest windows are permanently deleted, but never rows of the last %s.\n\n",
+		table, plan.MaxDiskPercent, daysText(plan.MinRetentionSeconds))
+	printLimitedDisks(out, plan)
+	if len(plan.Windows) == 0 {
+		fmt.Fprintln(out, "The limit deletes nothing now.")
+	} else {
+		fmt.Fprintf(out, "The limit now deletes all rows from before %s.\n", text.Time(&plan.Before))
+		printWindows(out, plan.Windows, plan.Bytes)
+	}
+	if plan.KeptSeconds > 0 {
+		fmt.Fprintf(out, "That leaves the last %s.\n", keptText(plan.KeptSeconds))
+	}
+	if plan.Pause != "" {
+		fmt.Fprintf(out, "The deletion waits: %s.\n", text.Plain(plan.Pause))
+	}
+	if plan.Obstacle != "" {
+		fmt.Fprintf(out, "A disk stays over the limit: %s.\n", text.Plain(plan.Obstacle))
+	}
+	if len(plan.OtherTables) > 0 {
+		fmt.Fprintf(out, "These tables lose windows to their own size limits: %s.\n", text.Plain(strings.Join(plan.OtherTables, ", ")))
+	}
+	if plan.MembersMissing > 0 {
+		fmt.Fprintf(out, "It may delete more: %s not responded.\n", text.Count(plan.MembersMissing, "member has", "members have"))
+	}
+	printGroupsAtRisk(out, plan.GroupsAtRisk)
+}
+
+// workingSpaceMin is what the logs, seals and compactions of a small node can take beyond the bytes that
+// a size limit counts. That space grows like the default reserve, but a lower reserve does not shrink it.
+const workingSpaceMin = 256 << 20
+
+func printLimitedDisks(out io.Writer, plan *client.SizeLimitPlan) {
+	var rows [][]string
+	highest := uint64(100) // the highest limit that leaves every disk enough room
+	for _, d := range plan.Disks {
+		total := max(1, d.TotalBytes)
+		rows = append(rows, []string{text.Short(d.Node), text.Bytes(total), fmt.Sprintf("%.1f%%", 100*float64(d.UsedBytes)/float64(total))})
+		needed := d.ReserveBytes + max(d.ReserveBytes, workingSpaceMin)
+		highest = min(highest, 100*(total-min(total, needed))/total)
+	}
+	_ = text.Table(out, []string{"MEMBER", "DISK", "USED"}, rows) // the next write fails as well
+	fmt.Fprintln(out)
+	if uint64(plan.MaxDiskPercent) > highest {
+		fmt.Fprintf(out, "WARNING: a node may refuse writes before it reaches this limit. Its disk reserve and its logs leave room for about %d%%.\n", highest)
+	}
+}
+
+// printSizeLimit describes a table's size limit in the status.
+func printSizeLimit(out io.Writer, t admin.Table) {
+	limit := t.SizeLimit
+	if limit == nil {
+		return
+	}
+	fmt.Fprintf(out, "%s: size limit %d%% of a disk, minimum period %s", t.Name, limit.MaxDiskPercent, daysText(limit.MinRetentionSeconds))
+	if limit.Suspended {
+		fmt.Fprint(out, ", suspended until it is set again")
+	}
+	if limit.KeptSeconds > 0 {
+		fmt.Fprintf(out, ". The limit has left only the last %s", keptText(limit.KeptSeconds))
+	}
+	if limit.Obstacle != "" {
+		fmt.Fprintf(out, ". This disk is over the limit, but %s", text.Plain(limit.Obstacle))
+	}
+	fmt.Fprintln(out, ".")
+}
+
+func keptText(seconds int64) string { return units.FormatKept(time.Duration(seconds) * time.Second) }

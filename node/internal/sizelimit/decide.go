@@ -1,0 +1,194 @@
+package sizelimit
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// disk is one member's measurement, in bytes.
+type disk struct {
+	Version schema.Version `json:"catalog"` // whose dropped windows the member had removed before
+	Total   uint64         `json:"total"`
+	Used    uint64         `json:"used"` // without the space that the member reuses or frees by itself
+	Reserve uint64         `json:"reserve"`
+	// Windows has the tables with limits, and the size of each of their windows.
+	Windows map[uint32]map[uint32]uint64 `json:"windows,omitempty"`
+}
+
+func (d *disk) allowed(percent int) uint64 { return d.Total / 100 * uint64(percent) }
+
+func (d *disk) over(percent int) bool { return d.Total > 0 && d.Used > d.allowed(percent) }
+
+// situation is all that a decision depends on.
+type situation struct {
+	tables  []*schema.Table // the online ones with limits
+	disks   []disk          // of the members that have responded
+	members int             // of the cluster, also the silent ones
+	passed  time.Time
+}
+
+// window is a time window of a table.
+type window struct {
+	table  *schema.Table
+	number uint32
+}
+
+func (w window) end() time.Time {
+	shape := record.Shape{Window: w.table.Window.Duration()}
+	return shape.WindowEnd(w.number)
+}
+
+// plan is a decision: the windows to drop, and the disks as they will be afterwards.
+type plan struct {
+	drops     []window // in the order in which they are to go
+	loads     []*load  // in the order of the situation's disks
+	witnesses int      // how many members must need a drop
+}
+
+// load is a disk without the windows that a plan has dropped so far.
+type load struct {
+	disk
+	stored    map[uint32]uint64 // bytes by table
+	droppable map[uint32]uint64 // those of them that are older than the minimum period
+}
+
+// decide chooses the windows to drop. It is a pure function.
+//
+// The limits are applied from the lowest to the highest. Each takes windows from all tables whose
+// limits are no higher, the oldest window first. For example, debug has a limit of 70% and audit has
+// 80%. Then audit loses nothing as long as the windows of debug can keep the disks at 70%.
+func decide(s situation) *plan {
+	p := &plan{witnesses: min(2, s.members)}
+	for _, d := range s.disks {
+		p.loads = append(p.loads, s.loadOf(d))
+	}
+	limits := map[int]bool{}
+	for _, t := range s.tables {
+		if t.SizeLimit.InForce() {
+			limits[t.SizeLimit.Percent] = true
+		}
+	}
+	left := s.candidates()
+	for _, percent := range slices.Sorted(maps.Keys(limits)) {
+		left = p.relieve(percent, p.liable(s.tables, percent), left)
+	}
+	return p
+}
+
+func (s *situation) loadOf(d disk) *load {
+	l := &load{disk: d, stored: map[uint32]uint64{}, droppable: map[uint32]uint64{}}
+	for _, t := range s.tables {
+		retained, protected := t.RetiredAt(s.passed), t.ProtectedFrom(s.passed)
+		for number, bytes := range d.Windows[t.ID] {
+			if number < retained { // the retention period drops it anyway
+				l.Used -= min(l.Used, bytes)
+				continue
+			}
+			l.stored[t.ID] += bytes
+			if number < protected {
+				l.droppable[t.ID] += bytes
+			}
+		}
+	}
+	return l
+}
+
+// candidates lists the stored windows between the retention period and the minimum period, the oldest first.
+func (s *situation) candidates() []window {
+	found := map[window]bool{}
+	for _, t := range s.tables {
+		retained, protected := t.RetiredAt(s.passed), t.ProtectedFrom(s.passed)
+		for _, d := range s.disks {
+			for number := range d.Windows[t.ID] {
+				if retained <= number && number < protected {
+					found[window{t, number}] = true
+				}
+			}
+		}
+	}
+	return slices.SortedFunc(maps.Keys(found), func(a, b window) int {
+		return cmp.Or(a.end().Compare(b.end()), cmp.Compare(a.table.ID, b.table.ID))
+	})
+}
+
+// liable lists the tables from which a limit may take windows. A table that only one of the full
+// members stores can lose none, and so must not count toward that member's cure.
+func (p *plan) liable(tables []*schema.Table, percent int) (ids []uint32) {
+	for _, t := range tables {
+		pressed := func(l *load) bool { return l.over(percent) && l.stored[t.ID] > 0 }
+		if t.SizeLimit.InForce() && t.SizeLimit.Percent <= percent && p.witnessed(pressed) {
+			ids = append(ids, t.ID)
+		}
+	}
+	return ids
+}
+
+// relieve applies one limit to some tables, and returns the candidates that stay.
+//
+// It stops when one member is left over the limit. Going on would let that member's word alone
+// decide how much is deleted.
+func (p *plan) relieve(percent int, tables []uint32, candidates []window) (left []window) {
+	for _, w := range candidates {
+		gains := func(l *load) bool { return l.droppable[w.table.ID] > 0 && l.needsDrop(percent, tables) }
+		if slices.Contains(tables, w.table.ID) && p.witnessed(gains) {
+			p.drop(w)
+		} else {
+			left = append(left, w)
+		}
+	}
+	return left
+}
+
+// witnessed reports whether something holds for enough members.
+func (p *plan) witnessed(holds func(*load) bool) bool {
+	count := 0
+	for _, l := range p.loads {
+		if holds(l) {
+			count++
+		}
+	}
+	return count >= p.witnesses
+}
+
+// needsDrop reports whether the disk is over a limit, and some tables are to pay for that.
+//
+// They are if dropping their old windows brings the disk under the limit. They also are while they
+// exceed the limit by themselves: a table whose minimum period takes 82% must not grow to 100%.
+// Otherwise something else has taken the space, and the windows would be lost in vain.
+func (l *load) needsDrop(percent int, tables []uint32) bool {
+	var stored, droppable uint64
+	for _, id := range tables {
+		stored += l.stored[id]
+		droppable += l.droppable[id]
+	}
+	curable := l.Used <= l.allowed(percent)+droppable
+	return l.over(percent) && (curable || stored > l.allowed(percent))
+}
+
+func (p *plan) drop(w window) {
+	p.drops = append(p.drops, w)
+	for _, l := range p.loads {
+		bytes := l.Windows[w.table.ID][w.number]
+		l.Used -= min(l.Used, bytes)
+		l.stored[w.table.ID] -= bytes
+		l.droppable[w.table.ID] -= bytes
+	}
+}
+
+// nextStep is the first half of the drops. The disks are measured again before the rest goes,
+// because a window may free more than its estimate, such as its entries in secondary indexes.
+func (p *plan) nextStep() []window { return p.drops[:(len(p.drops)+1)/2] }
+
+// cutoffs returns the first window of each table that stays after some drops.
+func cutoffs(drops []window) map[uint32]uint32 {
+	floors := map[uint32]uint32{}
+	for _, w := range drops {
+		floors[w.table.ID] = max(floors[w.table.ID], w.number+1)
+	}
+	return floors
+}

@@ -1,0 +1,210 @@
+package sizelimit
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/dunlindb/dunlin/catalog"
+	"github.com/dunlindb/dunlin/catalog/document"
+	"github.com/dunlindb/dunlin/internal/consumers/groupstore"
+	"github.com/dunlindb/dunlin/internal/panics"
+	"github.com/dunlindb/dunlin/internal/replication/members"
+	"github.com/dunlindb/dunlin/ring"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/storage"
+)
+
+// Call is the kind of the control calls.
+const Call = "size limit"
+
+const (
+	// Every is how often Step is to be called.
+	Every = 5 * time.Second
+	// reportAgeMax is how long a measurement counts. A node whose disk hangs makes no new one.
+	reportAgeMax = 4 * Every
+	callTimeout  = 4 * time.Second
+)
+
+// Env is what a Limiter uses of the node around it. Every field is needed.
+type Env struct {
+	Self    ring.NodeID
+	Catalog *catalog.Catalog
+	Store   *storage.Engine
+	Groups  *groupstore.Store
+	// CleanedUp reports whether this node has removed the ranges that it does not hold in a view.
+	CleanedUp func(*schema.View) bool
+	Now       func() time.Time
+	// Passed is the latest time by which data may be deleted; zero: none is known.
+	Passed func() time.Time
+	// Call calls a member's Respond.
+	Call       func(ctx context.Context, to ring.NodeID, kind string, body []byte) ([]byte, error)
+	Panics     *panics.Guard
+	Logger     *slog.Logger
+	Registerer prometheus.Registerer
+}
+
+// Limiter is a node's part in retention by size. Step belongs to one goroutine; the other methods
+// are safe for concurrent use.
+type Limiter struct {
+	env Env
+
+	report atomic.Pointer[report]
+	// obstacles has the tables whose limits this node's disk exceeds, and why it still does.
+	obstacles atomic.Pointer[map[uint32]string]
+
+	samples samples
+	flushed schema.Version // at which the store was last flushed for a measurement
+}
+
+// report is a measurement with the used bytes that its predecessors confirm.
+type report struct {
+	disk
+	at time.Time
+}
+
+// New makes a Limiter.
+func New(env Env) *Limiter {
+	l := &Limiter{env: env}
+	l.report.Store(&report{})
+	l.obstacles.Store(&map[uint32]string{})
+	env.Registerer.MustRegister(collector{l})
+	return l
+}
+
+// Step measures this node's disk. If that is over a limit, Step has the windows dropped that the members' disks justify.
+func (l *Limiter) Step(ctx context.Context) (idle bool, err error) {
+	doc, v := l.env.Catalog.Document(), l.env.Catalog.View()
+	if doc == nil || doc.Version != v.Version {
+		return true, nil
+	}
+	obstacles := map[uint32]string{}
+	defer l.obstacles.Store(&obstacles)
+	tables := limited(&doc.Schema)
+	if len(tables) == 0 {
+		return true, nil
+	}
+	cleanedUp := l.env.CleanedUp(v)
+	own, err := l.sample(ctx, v, tables)
+	if err != nil {
+		return true, fmt.Errorf("measure the disk for a size limit: %w", err)
+	}
+	confirmed := own
+	if !cleanedUp { // adding a node is the cure for full disks, and must not cost windows
+		confirmed.Used = 0
+	}
+	confirmed.Used = l.samples.confirm(confirmed)
+	l.report.Store(&report{confirmed, time.Now()})
+
+	passed := l.env.Passed()
+	paused := pause(doc, passed)
+	var exceeded []*schema.Table
+	for _, t := range tables {
+		if !own.over(t.SizeLimit.Percent) || len(own.Windows[t.ID]) == 0 {
+			continue
+		}
+		obstacles[t.ID] = cmp.Or(paused, "the disks are being measured again")
+		if confirmed.over(t.SizeLimit.Percent) {
+			exceeded = append(exceeded, t)
+		}
+	}
+	if len(exceeded) == 0 || paused != "" {
+		return true, nil
+	}
+	p := decide(situation{tables: tables, disks: l.reports(ctx, v), members: v.Ring.Members(), passed: passed})
+	err = l.drop(ctx, doc, p.nextStep(), passed)
+	for _, t := range exceeded {
+		if err != nil {
+			obstacles[t.ID] = err.Error()
+		} else if len(p.drops) == 0 {
+			obstacles[t.ID] = cmp.Or(p.obstacle(t), obstacles[t.ID])
+		}
+	}
+	return true, err
+}
+
+// reports returns the members' confirmed measurements. A member that is behind the view may still
+// count windows that are dropped, and is left out.
+func (l *Limiter) reports(ctx context.Context, v *schema.View) (disks []disk) {
+	for _, reply := range l.ask(ctx, v, request{}) {
+		if d, err := reply.Get(); err == nil && d.Version == v.Version {
+			disks = append(disks, d)
+		}
+	}
+	return disks
+}
+
+// drop raises cutoffs, unless the catalog has changed since the measurements. The consumer groups
+// that lose events are told.
+func (l *Limiter) drop(ctx context.Context, seen *document.Document, drops []window, passed time.Time) error {
+	if len(drops) == 0 {
+		return nil
+	}
+	change := raiseCutoffs(drops, passed)
+	next, err := change(seen.Schema)
+	if err != nil {
+		return err
+	}
+	err = l.env.Groups.Watch(ctx, next, func() error { return l.env.Catalog.DefineAfter(ctx, seen, passed, change) })
+	if err != nil {
+		return fmt.Errorf("the cutoff cannot be raised: %w", err)
+	}
+	for id, floor := range cutoffs(drops) {
+		if t := l.env.Catalog.View().Table(id); t != nil && t.SizeLimit.Floor == floor {
+			l.env.Logger.Warn("retention: disks are over the size limit, so the oldest windows are dropped early",
+				"table", t.FullName(), "before", t.Shape.WindowStart(floor), "max_disk_percent", t.SizeLimit.Percent)
+		}
+	}
+	return nil
+}
+
+func raiseCutoffs(drops []window, passed time.Time) schema.Change {
+	return func(s schema.Schema) (_ schema.Schema, err error) {
+		for id, floor := range cutoffs(drops) {
+			if s, err = schema.DropForSize(id, floor, passed)(s); err != nil {
+				return s, err
+			}
+		}
+		return s, nil
+	}
+}
+
+// request asks a member for its last confirmed measurement, which needs no I/O.
+type request struct {
+	// Preview asks instead for a new measurement, with the windows of these tables.
+	Preview []uint32 `json:"preview,omitempty"`
+}
+
+func (l *Limiter) ask(ctx context.Context, v *schema.View, q request) members.Replies[disk] {
+	body, _ := json.Marshal(q) // it has only numbers
+	poll := members.Poll{Timeout: callTimeout, Panics: l.env.Panics}
+	return members.Ask(ctx, poll, members.Of(v.Ring), func(ctx context.Context, id ring.NodeID) (disk, error) {
+		if id == l.env.Self {
+			return members.Decode[disk](l.Respond(ctx, body))
+		}
+		return members.Decode[disk](l.env.Call(ctx, id, Call, body))
+	})
+}
+
+// Respond handles a member's request. This node must be a member too.
+func (l *Limiter) Respond(ctx context.Context, body []byte) ([]byte, error) {
+	var q request
+	if err := json.Unmarshal(body, &q); err != nil {
+		return nil, fmt.Errorf("sizelimit: decode the request: %w", err)
+	}
+	if len(q.Preview) > 0 {
+		return l.respondToPreview(ctx, q.Preview)
+	}
+	last := l.report.Load()
+	if time.Since(last.at) > reportAgeMax {
+		return nil, errors.New("sizelimit: this node has no recent measurement of its disk")
+	}
+	return json.Marshal(last.disk)
+}

@@ -1,0 +1,23 @@
+package node
+
+import (
+	"github.com/dunlindb/dunlin/internal/diagnose/doctor"
+	"github.com/dunlindb/dunlin/node/internal/sizelimit"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// newSizeLimiter builds what drops old windows early when disks fill.
+func (n *Node) newSizeLimiter() *sizelimit.Limiter {
+	return sizelimit.New(sizelimit.Env{
+		Self: n.Self(), Catalog: n.catalog, Store: n.engine, Groups: n.consumers.Store,
+		CleanedUp: func(v *schema.View) bool { return n.rebalance == nil || n.rebalance.CleanedUp(v) },
+		Now:       n.wall.Now, Passed: n.fitness.Passed, Call: n.transport.ControlTo,
+		Panics: n.panics, Logger: n.log, Registerer: n.env.Registry,
+	})
+}
+
+func (n *Node) retentionReport() doctor.Retention {
+	report := n.expirer.Report()
+	report.OverLimit = n.sizeLimiter.Obstacles()
+	return report
+}
