@@ -48,6 +48,7 @@ type Disk struct {
 	injector Injector
 	room     uint64 // bytes that are free, whatever is written; 0: capacity decides
 	capacity uint64 // 0: plenty
+	foreign  uint64 // bytes of the capacity that another program has taken
 	least    uint64 // the fewest free bytes that were reported since TakeLeastFree
 	failing  bool
 	boot     int

@@ -33,6 +33,13 @@ func (d *Disk) Limit(capacity uint64) {
 	d.capacity = capacity
 }
 
+// Occupy has another program take so many bytes of the capacity.
+func (d *Disk) Occupy(bytes uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.foreign = bytes
+}
+
 // Used is the sum of the sizes of all files.
 func (d *Disk) Used() (bytes uint64) {
 	visitFiles(d.current(), "/", func(_ string, size int64) { bytes += uint64(size) })
@@ -44,7 +51,7 @@ func (d *Disk) Free() uint64 { return d.usage().AvailBytes }
 
 func (d *Disk) usage() vfs.DiskUsage {
 	d.mu.Lock()
-	room, capacity := d.room, d.capacity
+	room, capacity, foreign := d.room, d.capacity, d.foreign
 	d.mu.Unlock()
 	total, free := uint64(plenty), uint64(plenty)
 	switch {
@@ -52,7 +59,7 @@ func (d *Disk) usage() vfs.DiskUsage {
 		free = room
 	case capacity > 0:
 		total = capacity
-		free = capacity - min(capacity, d.Used())
+		free = capacity - min(capacity, d.Used()+foreign)
 	}
 	return vfs.DiskUsage{AvailBytes: free, TotalBytes: total, UsedBytes: total - free}
 }
