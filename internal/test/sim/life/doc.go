@@ -39,6 +39,7 @@
 //   - a node that was stopped cleanly starts without the end of a log (logs.go);
 //   - an offline table is gone before its merge has copied all rows;
 //   - an event outlasts its retention rule's pass;
+//   - a size limit drops a window of its minimum period, or drops any for one disk (size_limit.go);
 //   - a full node keeps a deleted stream, or an erased stream is still in a file;
 //   - the cluster does not heal within the time and the work that heal.go states.
 //

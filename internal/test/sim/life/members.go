@@ -186,6 +186,7 @@ func (w *world) refound() {
 	w.chores, w.erasures = nil, nil
 	w.forgetGroup()
 	w.filling = false
+	w.vacateDisks()
 	w.machines[0].damaged = false
 	w.machines[0].doubted = nil
 	w.found()

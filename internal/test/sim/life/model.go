@@ -135,6 +135,9 @@ type table struct {
 	partitions map[string]map[string]*row
 	adopted    time.Time // when it has got its name
 
+	// minRetention is the period down to which a size limit may drop windows now; 0: it may drop none.
+	minRetention time.Duration
+
 	// A merge of older rows needs these.
 	highestCutoff     time.Time // that may ever have been in force
 	highestRuleCutoff time.Time // likewise, of any stream
@@ -255,7 +258,7 @@ func (t *table) dueCutoff(now time.Time) time.Time {
 // age allows retention to have dropped the rows that are due.
 func (t *table) age(now time.Time) {
 	t.ageByRules(now)
-	due := t.dueCutoff(now.Add(time.Second)) // clocks differ a little
+	due := t.highestAllowed(now.Add(time.Second)) // clocks differ a little
 	if due.IsZero() {
 		return
 	}

@@ -103,18 +103,22 @@ func (w *world) adopt(t *table) {
 	}
 	if previous := w.tables[t.name]; previous != nil {
 		t.rules = previous.rules // they stay with the name
+		t.minRetention = previous.minRetention
 	}
 	t.adopted = w.now()
 	w.tables[t.name] = t
+	var limit *client.SizeLimit
 	w.insist("reading the settings of "+t.name, func(to *machine) bool {
 		listed := findTable(w.status(to), t.name)
 		if listed != nil {
 			t.window = time.Duration(listed.WindowSeconds) * time.Second
 			t.retention = time.Duration(listed.RetentionSeconds) * time.Second
 			t.sloppy = listed.Sloppy
+			limit = listed.SizeLimit
 		}
 		return listed != nil
 	})
+	w.adoptSizeLimit(t, limit)
 }
 
 func findTable(status *admin.Status, name string) *admin.Table {
