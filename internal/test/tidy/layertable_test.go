@@ -143,6 +143,7 @@ var layers = [][]string{
 		"httpapi",
 		"cql",
 		"admin",
+		"node/internal/sizelimit: retention by size",
 		"internal/console",
 		"internal/backup/export",
 		"internal/backup/datadir: reads stopped nodes",
