@@ -77,7 +77,7 @@ func TestSizeLimitOutlastsAWriter(t *testing.T) {
 		for _, m := range s.c.machines {
 			m.disk.Limit(sizeReserve + room)
 		}
-		s.mustCall(http.MethodPut, "/v1/tables/ks.w", api.TableSettings{MaxDisk: "19%", MinRetention: "2d"}, nil)
+		s.mustCall(http.MethodPut, "/v1/tables/ks.w", api.TableSettings{MaxDisk: "21%", MinRetention: "2d"}, nil)
 		for age := days - 1; age >= 0; age-- {
 			s.writeDay(age, rowsPerDay)
 		}
@@ -114,6 +114,7 @@ func (s sizeStory) squeeze(excess uint64, machines ...int) {
 func (s sizeStory) settlesAt(days, rows int, obstacle string) {
 	s.t.Helper()
 	time.Sleep(sizeSettled)
+	s.t.Logf("the first node stores %d KiB", s.c.machines[0].disk.Used()>>10)
 	status := (&reopenStory{cqlStory: s.cqlStory}).status().SizeLimit
 	over := s.metric(0, "dunlin_retention_disk_over_limit") == 1
 	if kept := s.daysKept(rows); kept != days || !strings.Contains(status.Obstacle, obstacle) || over != (obstacle != "") {
