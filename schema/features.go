@@ -70,6 +70,8 @@ const (
 	// FeatureQueryRules3 allows the third version of the query language, in which replicas count pushed lines
 	// by their nanoseconds, and find more of their labels. It is the same level.
 	FeatureQueryRules3 = FeatureCompression
+	// FeatureCompleteness has the catalog record since when dunlin.events is complete. It is the same level.
+	FeatureCompleteness = FeatureCompression
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
