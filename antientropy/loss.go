@@ -159,6 +159,9 @@ func (r *rebuild) reportLoss(g storage.Gap) {
 	r.a.metrics.lost.Add(float64(len(g.Ranges)))
 }
 
+// Losses is the sum of Status.LostRanges and Status.PossiblyLostRanges, at no cost.
+func (a *AntiEntropy) Losses() int64 { return a.lost.Load() + a.atRisk.Load() }
+
 // Lost reports whether no replica can fill a gap, so that it waits for AcceptLoss.
 func (a *AntiEntropy) Lost(g storage.Gap) bool { return (*a.rebuild.lost.Load())[g.ID] }
 

@@ -63,6 +63,8 @@ type Env struct {
 	// Passed reports whether a time has passed by this node's clock, but for what clocks
 	// may be apart.
 	Passed func(hlc.Timestamp) bool
+	// Now is this node's clock, which dates a loss of events. It may be nil: the system's.
+	Now func() time.Time
 	// OnAdopt makes the rest of the node serve by a new document, which is durable
 	// by then and becomes visible in View when OnAdopt returns. Calls come one at
 	// a time, in rising order. It is not called for the document found on disk by

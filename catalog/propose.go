@@ -262,6 +262,7 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 		return nil, err
 	}
 	cur.doc.Precede(&next, cur.hash)
+	cur.doc.TrackCompleteness(&next, c.now())
 	if err := c.renewKey(cur.doc, &next); err != nil {
 		return nil, err
 	}
@@ -269,6 +270,13 @@ func (c *Catalog) follow(cur *decided, from *document.Document, p *proposal) (*d
 		return nil, &aloneError{err}
 	}
 	return &next, nil
+}
+
+func (c *Catalog) now() time.Time {
+	if c.env.Now == nil {
+		return time.Now()
+	}
+	return c.env.Now()
 }
 
 // renewKey gives a document another gossip key if somebody who is gone knows the present one.

@@ -142,6 +142,7 @@ func (c *Catalog) recovered(cur *decided, r document.Recovery, alive func(ring.N
 	}
 	cur.doc.Precede(&d, cur.hash)
 	d.Generation = cur.doc.Generation + 1
+	cur.doc.TrackCompleteness(&d, r.At)
 	if err := c.renewKey(cur.doc, &d); err != nil {
 		return nil, err
 	}

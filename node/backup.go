@@ -38,11 +38,15 @@ func (b *backupSource) Catalog(ctx context.Context, q protocol.CatalogRequest) (
 	if err := n.catalog.Refresh(ctx); err != nil && !q.AllowStale {
 		return nil, fmt.Errorf("cannot confirm that this node has the newest schema: %w", err)
 	}
+	if _, err := n.recordLostRows(ctx); err != nil && !q.AllowStale {
+		return nil, err
+	}
 	view := n.View()
 	c := &protocol.Catalog{
 		Cluster: view.Cluster, Version: view.Version.Number, Time: now,
 		Users: n.catalog.Document().Users, Skips: view.Features >= schema.FeatureSkippingBackups,
 	}
+	c.Events = n.catalog.Document().Completeness() // read after the view, so it knows every loss that the view shows
 	for _, k := range view.Keyspaces() {
 		c.AddKeyspace(k)
 		c.Types = append(c.Types, view.TypesOf(k.Name)...)

@@ -101,6 +101,7 @@ type Node struct {
 	gone      chan error            // one slot: why this node is no member any more
 	adopted   chan struct{}         // one slot: the catalog has changed
 	republish chan struct{}         // the same, for the file of what clients trust
+	lostRows  atomic.Int64          // how many of anti-entropy's losses the catalog has recorded
 	early     atomic.Bool           // that retention waits for voters' clocks was said
 	outcast   atomic.Pointer[error] // why most peers refuse this node; nil: they do not
 	serving   atomic.Bool           // clients are served; /readyz adds what else must hold
@@ -240,7 +241,7 @@ func (n *Node) openCatalog(caller catalog.Caller, ceiling hlc.Timestamp) error {
 	n.catalog, err = catalog.Open(n.cfg.catalog(), catalog.Env{
 		Meta: n.engine.Meta(), Caller: caller, Store: id.Store, Boot: id.Boot, Ceiling: ceiling,
 		Key:     ring.Key(n.key.Public().(ed25519.PublicKey)),
-		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin,
+		Entropy: n.env.Entropy, Rand: n.env.random(1), OnAdopt: n.adopt, OnGone: n.onGone, OnJoin: n.auditJoin, Now: n.wall.Now,
 		Passed: func(t hlc.Timestamp) bool { return !t.Time().After(n.wall.Now().Add(n.cfg.Clock.MaxSkew)) },
 		Token:  n.token, Alive: liveness{n}.Reachable, Space: n.space.Check, Stalled: n.ceiling.Stalled, StalledAdoption: n.stalledReplica,
 		Logger: n.log, Registerer: n.env.Registry, Panics: n.panics, MaxFeatureLevel: n.env.MaxFeatureLevel,

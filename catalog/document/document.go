@@ -69,6 +69,8 @@ type Document struct {
 	Authorities certs.Authorities `json:"authorities,omitempty"`
 	// Revoked are the grants that come back if a DROP is undone. It is only ever replaced whole.
 	Revoked []Revoked `json:"revoked,omitempty"`
+	// Events is kept by TrackCompleteness.
+	Events schema.Completeness `json:"events_complete,omitzero"`
 	// LastBackup is nil until a backup is reported. It is only ever replaced whole.
 	LastBackup *Backup `json:"last_backup,omitempty"`
 	// RecoveryLoss is nil unless a recovery has lost ranges. It is only ever replaced whole. It is not

@@ -23,6 +23,7 @@ func (s *Source) Catalog(context.Context) (*protocol.Catalog, error) {
 		Version:  s.newest.catalog.Number,
 		Types:    s.schema.Types,
 		Users:    s.newest.catalog.Users,
+		Events:   s.newest.catalog.Completeness(),
 		Sizes:    map[uint32]int64{},
 		Warnings: s.Warnings(),
 	}

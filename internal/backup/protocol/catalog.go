@@ -37,6 +37,8 @@ type Catalog struct {
 	Types     []*types.Type     `json:"types,omitempty"`
 	Tables    []*schema.Table   `json:"tables"`
 	Users     []access.User     `json:"users,omitempty"` // with the hashes of their secrets
+	// Events is nil below schema.FeatureCompleteness.
+	Events *schema.Completeness `json:"events_complete,omitempty"`
 	// Sizes estimates the compressed bytes of one copy of each table, by id.
 	Sizes map[uint32]int64 `json:"sizes,omitempty"`
 	// Warnings go into the manifest. A source of data directories has them; a node does not.
