@@ -15,12 +15,13 @@ import (
 	"github.com/dunlindb/dunlin/schema"
 )
 
-const eventsTable = "dunlin.events"
+const eventsTable = backup.EventsTable
 
 func newBackupExportCommand() *cobra.Command {
 	var location locationFlag
 	var id string
 	var o export.Options
+	var times exportTimes
 	cmd := &cobra.Command{
 		Use:   "export LOCATION --table KEYSPACE.TABLE",
 		Short: "Write a table of a backup as NDJSON, without a cluster",
@@ -35,12 +36,16 @@ What has expired is left out. Write timestamps and TTLs are not exported: "dunli
 keeps those. If a file is damaged, the output is incomplete and the exit code is 1.
 "dunlin event export" reads events from a live cluster.
 
+With --since or --until, the events of those times come from all backups that supply them,
+as in "dunlin query --archive". A gap is then an error.
+
 ` + locationHelp,
 		Example: `  dunlin backup export /mnt/backups --table shop.orders > orders.ndjson
-  dunlin backup export s3://backups/prod --prefix harbour/ | dunlin event load -f -`,
+  dunlin backup export s3://backups/prod --prefix harbour/ | dunlin event load -f -
+  dunlin backup export s3://backups/prod --since 200d --until 193d | dunlin event load -f -`,
 		Args: oneLocation,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if o.Table == "" && cmd.Flags().Changed("prefix") {
+			if o.Table == "" && (cmd.Flags().Changed("prefix") || times.given()) {
 				o.Table = eventsTable
 			}
 			if o.Table == "" {
@@ -49,17 +54,24 @@ keeps those. If a file is damaged, the output is incomplete and the exit code is
 			if err := checkTableName("--table", o.Table); err != nil {
 				return &usageError{err}
 			}
+			if err := times.resolve(o.Table); err != nil {
+				return err
+			}
 			repo, err := location.open(args[0])
 			if err != nil {
 				return err
+			}
+			if times.given() {
+				return wrap("backup export", times.export(cmd, repo, id, o.Prefix))
 			}
 			return wrap("backup export", exportBackup(cmd, repo, id, o))
 		},
 	}
 	location.add(cmd)
+	times.add(cmd)
 	f := cmd.Flags()
 	f.StringVar(&id, "backup", "", "`ID` of the backup, or its beginning (default: the newest)")
-	f.StringVar(&o.Table, "table", "", "`KEYSPACE.TABLE` to export (default with --prefix: "+eventsTable+")")
+	f.StringVar(&o.Table, "table", "", "`KEYSPACE.TABLE` to export (default with --prefix, --since or --until: "+eventsTable+")")
 	f.StringVar(&o.Prefix, "prefix", "", "export only the streams whose names start with `PREFIX`; a trailing star is optional, and costs a second pass")
 	return cmd
 }

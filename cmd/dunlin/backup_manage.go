@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
 	"github.com/dunlindb/dunlin/cmd/dunlin/text"
 	"github.com/dunlindb/dunlin/internal/backup"
 	"github.com/dunlindb/dunlin/internal/input/units"
@@ -27,7 +28,9 @@ func newBackupListCommand() *cobra.Command {
 		Use:   "list LOCATION",
 		Short: "List the backups in a location",
 		Long: `List the backups in a location, the oldest first. SIZE is all that a backup needs, and
-ADDED is the part that earlier backups did not have. No cluster is needed.
+ADDED is the part that earlier backups did not have. An archived backup has only the events
+that "prune --keep-events" has kept. The last lines give the times whose events the location
+covers, and any gaps. No cluster is needed.
 
 ` + locationHelp,
 		Example: `  dunlin backup list /mnt/backups/prod
@@ -45,18 +48,27 @@ ADDED is the part that earlier backups did not have. No cluster is needed.
 		if err != nil {
 			return err
 		}
-		all, err := repo.List(cmd.Context())
+		all, err := repo.ListSettled(cmd.Context())
 		if err != nil {
 			return err
 		}
 		if len(all) == 0 {
 			return repo.NoBackupsError()
 		}
-		err = form.print(cmd, map[string]any{"backups": all}, func(out io.Writer) error { return printBackups(out, all) })
+		period, periodErr := repo.Period(cmd.Context(), all)
+		covered := archivecmd.CoveredBy(all, period)
+		err = form.print(cmd, map[string]any{"backups": all, "events": covered}, func(out io.Writer) error {
+			defer covered.Print(out)
+			return printBackups(out, all)
+		})
 		if err != nil {
 			return err
 		}
-		return checkBackups(all, maxAge, time.Now())
+		problems := checkBackups(all, maxAge, time.Now())
+		if periodErr != nil {
+			return reportedError{errors.Join(periodErr, problems)}
+		}
+		return problems
 	}
 	return cmd
 }
@@ -69,7 +81,7 @@ func printBackups(out io.Writer, all []backup.Summary) error {
 			tables = strings.Join(b.Only, ",")
 		}
 		row := []string{b.ID, string(b.State), text.Time(&b.Started), tables, "-", "-", "-"}
-		if b.State == backup.Finished {
+		if b.State.Readable() {
 			copy(row[4:], []string{strconv.FormatInt(b.Rows, 10), text.Bytes(uint64(b.Bytes)), text.Bytes(uint64(b.StoredBytes))})
 		}
 		rows = append(rows, row)
@@ -182,74 +194,4 @@ func checkVerified(results []backup.Verified) error {
 	}
 	return reportedError{fmt.Errorf(`%s damaged: run "dunlin backup create --full", so that later backups do not build on damaged files`,
 		text.Count(damaged, "backup is", "backups are"))}
-}
-
-func newBackupPruneCommand() *cobra.Command {
-	var location locationFlag
-	var form outputFlag
-	var options backup.PruneOptions
-	cmd := &cobra.Command{
-		Use:   "prune LOCATION --keep DURATION",
-		Short: "Delete old backups",
-		Long: `Delete the backups that started more than --keep before the newest one, and the files that
-no other backup needs. The newest backup always stays. An unfinished one stays for a week,
-with what it builds on. It is safe to prune while a backup runs; on NFS, only on the machine
-that makes the backup. Pause it during a restore or an export, whose backup it may delete.
-In a versioned bucket it frees nothing by itself. No cluster is needed.
-
-` + locationHelp,
-		Example: `  dunlin backup prune s3://backups/prod --keep 30d --dry-run`,
-		Args:    oneLocation,
-	}
-	location.add(cmd)
-	form.add(cmd, "text", "json")
-	cmd.Flags().DurationVar(&options.Keep, "keep", 0, "how far back to keep backups, such as 30d; 0 keeps only the newest")
-	cmd.Flags().BoolVar(&options.DryRun, "dry-run", false, "show what would be deleted")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if !cmd.Flags().Changed("keep") || options.Keep < 0 {
-			return &usageError{errors.New("say how far back to keep backups, such as --keep 30d")}
-		}
-		repo, err := location.open(args[0])
-		if err != nil {
-			return err
-		}
-		progress := showProgress(cmd)
-		options.Report = progress.report
-		options.Now = time.Now()
-		result, err := repo.Prune(cmd.Context(), options)
-		progress.stop()
-		if err != nil {
-			return err
-		}
-		if form.json() {
-			return printJSON(cmd.OutOrStdout(), result)
-		}
-		printPruned(cmd.OutOrStdout(), result)
-		return nil
-	}
-	return cmd
-}
-
-func printPruned(out io.Writer, result backup.Pruned) {
-	removed, summary := "removed", "Removed %s, kept %d, and freed %s.\n"
-	if result.DryRun {
-		removed, summary = "would be removed", "Would remove %s, keep %d, and free %s.\n"
-	}
-	for _, id := range result.Removed {
-		fmt.Fprintf(out, "%s  %s\n", id, removed)
-	}
-	for _, kept := range result.Kept {
-		if kept.Reason != backup.KeptRecent {
-			fmt.Fprintf(out, "%s  kept: %s\n", kept.ID, kept.Reason)
-		}
-	}
-	freed := text.Bytes(uint64(result.FreedBytes))
-	if result.VersionedBytes > 0 {
-		freed = "nothing"
-	}
-	fmt.Fprintf(out, summary, text.Count(len(result.Removed), "backup", "backups"), len(result.Kept), freed)
-	if result.VersionedBytes > 0 {
-		fmt.Fprintf(out, "The bucket is versioned: the deleted files (%s) stay as old versions, with any erased data, "+
-			"until a lifecycle rule with NoncurrentVersionExpiration removes them.\n", text.Bytes(uint64(result.VersionedBytes)))
-	}
 }

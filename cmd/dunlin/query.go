@@ -3,8 +3,10 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"net/http"
 	"os"
 	"time"
@@ -39,6 +41,9 @@ gives a series of points, which ends at --until. The step defaults to the query'
 A terminal gets a table, with a chart for metrics. A pipe or a file gets NDJSON: one
 event a line as "dunlin event export" writes it, or one point a line.
 
+With --archive, the query searches a location's backups, and needs no cluster. A time that
+no backup covers is an error. --timeout then limits the whole search, and has no default.
+
 A query scans all events of its streams and times, so narrow both where you can. If it
 fails or is interrupted, the exit code is 1. A syntax error gives 2, and no match 0.`
 
@@ -46,18 +51,23 @@ func newQueryCommand() *cobra.Command {
 	var nodes httpFlag
 	var output outputFlag
 	var f queryFlags
+	var backups archiveFlags
 	cmd := &cobra.Command{
 		Use: "query LOGQL", Short: "Search and count events", Long: queryHelp,
 		Example: `  dunlin query '{stream=~"shop/.*"} |= "35b68519"' --since 24h
   dunlin query '{stream=~"shop/.*", type="ERROR"} | json | status >= 500' --r one
   dunlin query '{namespace="prod", app="cart"} |= "timeout"' --tenant shop --follow
   dunlin query 'sum by (type) (count_over_time({stream=~".+"}[1m]))' --since 1h --step 1m
-  dunlin query '{stream="orders"}' --since 2026-03-14 --limit 0 --order asc > orders.ndjson`,
+  dunlin query '{stream="orders"}' --since 2026-03-14 --limit 0 --order asc > orders.ndjson
+  dunlin query --archive s3://backups/prod '{app="cart"} |= "order 1742"' --since 200d --until 190d`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			query, err := logql.NewestRules.ParseFor(f.tenant, args[0])
 			if err != nil {
 				return &usageError{explainSyntax(args[0], err)}
+			}
+			if err := backups.check(cmd.Flags().Changed); err != nil {
+				return err
 			}
 			o, err := f.options(query, cmd.Flags().Changed, time.Now())
 			if err != nil {
@@ -66,12 +76,19 @@ func newQueryCommand() *cobra.Command {
 			r := queryRun{cmd: cmd, logql: args[0], options: o, failures: causes.Failures{}, onLabels: query.OnLabels(), follow: f.follow}
 			r.earlyStart = f.earlyStart(query, o)
 			r.table = output.value == "table" || output.value == "auto" && outIsTerminal()
-			return nodes.with(cmd, func(c *client.Client) error { return r.run(c, query.IsMetric()) })
+			if cmd.Flags().Changed("archive") {
+				return backups.search(&r, query.IsMetric())
+			}
+			return nodes.with(cmd, func(c *client.Client) error {
+				r.cluster = c
+				return r.run(cmd.Context(), c, query.IsMetric())
+			})
 		},
 	}
 	nodes.add(cmd)
 	output.add(cmd, "auto", "ndjson", "table")
 	f.add(cmd)
+	backups.add(cmd)
 	return cmd
 }
 
@@ -84,6 +101,12 @@ func explainSyntax(query string, err error) error {
 	return fmt.Errorf("query: %w\n%s", err, queryprint.Caret(query, syntax.Line, syntax.Column))
 }
 
+// searcher is a cluster's client, or an archive.
+type searcher interface {
+	Query(ctx context.Context, logql string, o client.QueryOptions) iter.Seq2[client.Match, error]
+	QueryMetric(ctx context.Context, logql string, o client.QueryOptions) ([]client.Series, error)
+}
+
 // queryRun is one run of dunlin query.
 type queryRun struct {
 	cmd     *cobra.Command
@@ -93,13 +116,14 @@ type queryRun struct {
 
 	onLabels bool
 	follow   bool
+	cluster  *client.Client // to follow; nil with --archive
 
 	earlyStart string          // the remark on a first point that reaches before --since
 	warnings   []string        // of the node
 	failures   causes.Failures // of all pages
 }
 
-func (r *queryRun) run(c *client.Client, metric bool) error {
+func (r *queryRun) run(ctx context.Context, c searcher, metric bool) error {
 	progress := newQueryProgress(r.cmd)
 	r.options.Progress = progress.report
 	r.options.Warning = func(warning string) { r.warnings = append(r.warnings, warning) }
@@ -110,11 +134,11 @@ func (r *queryRun) run(c *client.Client, metric bool) error {
 	var err error
 	switch {
 	case metric:
-		remark, err = r.printMetric(c, out)
+		remark, err = r.printMetric(ctx, c, out)
 	case r.follow:
-		err = r.printFollowed(c, out, progress)
+		err = r.printFollowed(r.cluster, out, progress)
 	default:
-		remark, err = r.printLogs(c, out)
+		remark, err = r.printLogs(ctx, c, out)
 	}
 	err = cmp.Or(err, out.Flush())
 	progress.clear()
@@ -126,11 +150,11 @@ func (r *queryRun) run(c *client.Client, metric bool) error {
 }
 
 // printLogs also prints the events that came before an error. The remark is for standard error.
-func (r *queryRun) printLogs(c *client.Client, out *bufio.Writer) (remark string, err error) {
+func (r *queryRun) printLogs(ctx context.Context, c searcher, out *bufio.Writer) (remark string, err error) {
 	printer := r.newPrinter(out)
 	defer func() { err = cmp.Or(err, printer.flush()) }()
 	found := 0
-	for m, err := range c.Query(r.cmd.Context(), r.logql, r.options) {
+	for m, err := range c.Query(ctx, r.logql, r.options) {
 		if err != nil {
 			return "", err
 		}
@@ -148,9 +172,9 @@ func (r *queryRun) printLogs(c *client.Client, out *bufio.Writer) (remark string
 	return "", nil
 }
 
-func (r *queryRun) printMetric(c *client.Client, out *bufio.Writer) (remark string, err error) {
+func (r *queryRun) printMetric(ctx context.Context, c searcher, out *bufio.Writer) (remark string, err error) {
 	o := r.options
-	series, err := c.QueryMetric(r.cmd.Context(), r.logql, o)
+	series, err := c.QueryMetric(ctx, r.logql, o)
 	switch {
 	case err != nil:
 		return "", err

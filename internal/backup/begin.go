@@ -108,7 +108,7 @@ func baseOf(all []Summary, o Options) string {
 
 func newHeader(all []Summary, o Options) Header {
 	h := Header{Format: Format, Sequence: 1, Cluster: o.Cluster, Started: o.Started.UTC(), Only: o.Only, Full: o.Full}
-	h.ID = h.Started.Format(idTimeLayout) + "-" + uuid.NewString()[:8]
+	h.ID = newID(h.Started)
 	for _, b := range all {
 		h.Sequence = max(h.Sequence, b.Sequence+1)
 	}
@@ -119,7 +119,7 @@ func newHeader(all []Summary, o Options) Header {
 		if last != nil && b.ID == last.ID || len(h.BuildsOn) == resumedMax {
 			break
 		}
-		resumable := b.State == Unfinished && slices.Equal(b.Only, o.Only) && (b.Full || !o.Full)
+		resumable := b.State == Unfinished && b.Extract == nil && slices.Equal(b.Only, o.Only) && (b.Full || !o.Full)
 		if resumable && h.Started.Sub(b.Started) < runLimit {
 			h.BuildsOn = append(h.BuildsOn, b.ID)
 		}

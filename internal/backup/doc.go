@@ -14,6 +14,7 @@
 //	objstore -> backup -> restore --------+-> target -> coordinator     dunlin restore
 //	              |                       |
 //	              +-----> export -> NDJSON                              dunlin backup export
+//	              +-----> archive -> matches and series                 dunlin query --archive
 //
 // Rows travel, and are stored, as the chunks of package rowchunk. Package segment decides which rows
 // the previous backup lacks, and which need no read. Package objstore reads and writes a directory or
@@ -35,6 +36,9 @@
 //
 // An index file is written after the packs that it names. An interrupted backup is therefore a
 // valid beginning of one, and the next backup builds on it as it does on a finished one.
+//
+// A location with a period (period.go) is an archive. Package coverage says which backups supply the
+// events of which times, and Prune copies those events into an Extract before it deletes a backup.
 //
 // Nothing is locked. Prune explains why it can run beside any number of writers.
 //

@@ -17,9 +17,14 @@ import (
 	"github.com/dunlindb/dunlin/types"
 )
 
-// Format is the newest format that this release reads, and the one that it writes. Fields that
-// a reader may ignore need no new format. Anything without which a restore would be wrong does.
-const Format = 1
+// Fields that a reader may ignore need no new format. Anything without which a restore or a prune
+// would be wrong does.
+const (
+	// Format is that of a backup.
+	Format = 1
+	// archiveFormat is that of extracts and of an archive's period, and the newest that this release reads.
+	archiveFormat = 2
+)
 
 // Names within a backup's folder.
 const (
@@ -33,6 +38,10 @@ const idTimeLayout = "20060102T150405Z"
 
 // idPattern tells the folders of backups from whatever else is in the same place.
 var idPattern = regexp.MustCompile(`^\d{8}T\d{6}Z-[0-9a-f]{8}$`)
+
+func newID(started time.Time) string {
+	return started.Format(idTimeLayout) + "-" + uuid.NewString()[:8]
+}
 
 // Header is what is known of a backup when it starts.
 type Header struct {
@@ -49,6 +58,8 @@ type Header struct {
 	Full bool `json:"full,omitempty"`
 	// BuildsOn lists the backups whose chunks it may name, the newest first.
 	BuildsOn []string `json:"builds_on,omitempty"`
+	// Extract is nil in a backup that was read from a cluster or its directories.
+	Extract *Extract `json:"extract,omitempty"`
 }
 
 // Manifest describes a finished backup.
@@ -86,6 +97,10 @@ type Table struct {
 	// Lineage names the table's segments in the index. Segments of the same lineage may be
 	// reused from backup to backup, so it changes when that is no longer safe, as after TRUNCATE.
 	Lineage string `json:"lineage"`
+
+	// Only EventsTable has these two, and not in the backups of releases up to 0.5.
+	Complete *schema.Completeness `json:"complete,omitempty"`
+	Oldest   time.Time            `json:"oldest,omitzero"` // no event is earlier
 
 	// Commit fills in the rest.
 	Rows  int64 `json:"rows"`  // records, static rows included
@@ -129,6 +144,7 @@ type Segment struct {
 	Key string `json:"key"`
 	// State is what the source needs to tell later whether the rows have changed.
 	State  json.RawMessage `json:"state,omitempty"`
+	Bounds *Bounds         `json:"bounds,omitempty"` // in an extract, in place of State
 	Chunks []Chunk         `json:"chunks"`
 }
 
@@ -171,7 +187,7 @@ type NewerFormatError struct {
 }
 
 func (e *NewerFormatError) Error() string {
-	return fmt.Sprintf("%s has backup format %d, and this release reads formats up to %d: use a newer release of dunlin", e.File, e.Format, Format)
+	return fmt.Sprintf("%s has backup format %d, and this release reads formats up to %d: use a newer release of dunlin", e.File, e.Format, archiveFormat)
 }
 
 // The two JSON files carry their own checksum, in an envelope that no format will change. That
@@ -201,7 +217,7 @@ func unseal(name string, data []byte, into any) error {
 		return &DamageError{name, "its checksum does not match"}
 	}
 	var version struct{ Format int }
-	if json.Unmarshal(content, &version) == nil && version.Format > Format {
+	if json.Unmarshal(content, &version) == nil && version.Format > archiveFormat {
 		return &NewerFormatError{name, version.Format}
 	}
 	if err := json.Unmarshal(content, into); err != nil {

@@ -96,11 +96,27 @@ func (r *Repository) indexFiles(ctx context.Context, b *Summary) ([]File, error)
 // error unless they have as many rows as the manifest says.
 func (r *Repository) Chunks(ctx context.Context, m *Manifest, t *Table) iter.Seq2[Chunk, error] {
 	return func(yield func(Chunk, error) bool) {
+		for s, err := range r.segments(ctx, m, t) {
+			if err != nil {
+				yield(Chunk{}, err)
+				return
+			}
+			for _, c := range s.Chunks {
+				if !yield(c, nil) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (r *Repository) segments(ctx context.Context, m *Manifest, t *Table) iter.Seq2[Segment, error] {
+	return func(yield func(Segment, error) bool) {
 		var rows int64
 		for _, i := range t.Index {
 			segments, err := r.readIndex(ctx, m.Index[i])
 			if err != nil {
-				yield(Chunk{}, err)
+				yield(Segment{}, err)
 				return
 			}
 			for _, s := range segments {
@@ -109,14 +125,14 @@ func (r *Repository) Chunks(ctx context.Context, m *Manifest, t *Table) iter.Seq
 				}
 				for _, c := range s.Chunks {
 					rows += c.Rows
-					if !yield(c, nil) {
-						return
-					}
+				}
+				if !yield(s, nil) {
+					return
 				}
 			}
 		}
 		if rows != t.Rows {
-			yield(Chunk{}, &DamageError{m.ID + "/" + indexFolder, fmt.Sprintf("it lists %d rows of %s, and the manifest %d", rows, t.Name(), t.Rows)})
+			yield(Segment{}, &DamageError{m.ID + "/" + indexFolder, fmt.Sprintf("it lists %d rows of %s, and the manifest %d", rows, t.Name(), t.Rows)})
 		}
 	}
 }

@@ -26,7 +26,7 @@ func (r *Repository) ResolveTables(ctx context.Context, id string, typed []strin
 	}
 	var known []string
 	for _, b := range slices.Backward(all) {
-		if b.State != Finished { // Find reports these
+		if !b.State.Readable() { // Find reports these
 			continue
 		}
 		m, err := r.Manifest(ctx, b.ID)

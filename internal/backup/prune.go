@@ -12,7 +12,12 @@ import (
 
 // PruneOptions say what Prune may delete.
 type PruneOptions struct {
-	Keep   time.Duration
+	Keep time.Duration
+	// KeepEvents becomes the period of the location's archive, and 0 ends the archive. With nil, the period stays.
+	KeepEvents *time.Duration
+	// Shorten allows a KeepEvents below the present period. Without it, the error is a *ShorteningError.
+	Shorten bool
+
 	Now    time.Time
 	DryRun bool
 	Report func(Progress) // may be nil
@@ -26,6 +31,8 @@ type Pruned struct {
 	FreedBytes int64    `json:"freed_bytes"`
 	// VersionedBytes were deleted but not freed, because the bucket keeps them as old versions.
 	VersionedBytes int64 `json:"versioned_bytes,omitempty"`
+	// Events is nil unless the location is an archive.
+	Events *PrunedEvents `json:"events,omitempty"`
 }
 
 // Kept is a backup that Prune has kept.
@@ -34,7 +41,8 @@ type Kept struct {
 	Reason Reason `json:"reason"`
 }
 
-// Prune deletes old backups, and the packs that no other backup names.
+// Prune deletes old backups, and the packs that no other backup names. In an archive, it first copies
+// the events that only those backups have (archiver), with goroutines that end before it returns.
 //
 // It needs no lock, where listings are consistent, because it looks twice:
 //
@@ -58,7 +66,15 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 	if len(first) == 0 {
 		return Pruned{}, r.NoBackupsError()
 	}
-	files, err := r.listFiles(ctx, first, retain(first, o.Keep, o.Now))
+	archive, err := r.newArchiver(ctx, first, &o)
+	if err != nil {
+		return Pruned{}, err
+	}
+	first, err = archive.extractExpired(ctx, first)
+	if err != nil {
+		return Pruned{}, err
+	}
+	files, err := r.listFiles(ctx, first, archive.retain(first))
 	if err != nil {
 		return Pruned{}, err
 	}
@@ -66,9 +82,12 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 	if err != nil {
 		return Pruned{}, err
 	}
-	kept := retain(all, o.Keep, o.Now)
+	kept := archive.retain(all)
 	keepLatecomers(kept, first, all)
 	needed, err := r.neededPacks(ctx, all, kept)
+	if err == nil {
+		err = archive.checkSuppliers(ctx, all, kept)
+	}
 	if isDamage(err) {
 		return Pruned{}, fmt.Errorf(`nothing was deleted, because %w. Run "dunlin backup create --full". If that is not enough, give the damaged backup up: delete its %s and %s`, err, manifestFile, startedFile)
 	}
@@ -81,8 +100,9 @@ func (r *Repository) Prune(ctx context.Context, o PruneOptions) (Pruned, error) 
 		return Pruned{}, fmt.Errorf("nothing was deleted, because %w", r.disagreement(name))
 	}
 	result.DryRun = o.DryRun
+	result.Events = archive.report(all, kept)
 	if !o.DryRun {
-		if err := r.deleteFiles(ctx, doomed, o.Report); err != nil {
+		if err := archive.deleteFiles(ctx, doomed, all, kept); err != nil {
 			return Pruned{}, err
 		}
 	}
@@ -175,14 +195,14 @@ func (r *Repository) lookAgain(ctx context.Context, first []Summary) ([]Summary,
 	all := slices.Clone(first)
 	for _, e := range entries {
 		i := slices.IndexFunc(all, func(s Summary) bool { return s.ID == e.Name })
-		if !e.Folder || !idPattern.MatchString(e.Name) || i >= 0 && all[i].State != leftover {
+		if !isBackupFolder(e) || (i >= 0 && all[i].State != leftover) {
 			continue
 		}
 		s, err := r.summarize(ctx, e.Name)
 		if err != nil {
 			return nil, err
 		}
-		if s.State == Finished {
+		if s.State.Readable() {
 			s.State = Unfinished
 		}
 		if i >= 0 {
@@ -213,7 +233,7 @@ func (r *Repository) neededPacks(ctx context.Context, all []Summary, kept map[st
 	needed := map[string]bool{}
 	sizes := r.newPackSizes()
 	for _, b := range all {
-		if kept[b.ID] == "" {
+		if kept[b.ID] == "" || b.Extract != nil { // an extract names only its own packs
 			continue
 		}
 		files, err := r.indexFiles(ctx, &b)

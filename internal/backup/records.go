@@ -84,13 +84,17 @@ func (r *Repository) ReadRecords(ctx context.Context, chunks iter.Seq2[Chunk, er
 func (f *fetch) decode(decoder *rowchunk.Decoder, visit Visitor) error {
 	_ = decoder.Reset(f.data) // Err has the same error
 	f.data = nil
+	return f.chunk.Visit(decoder, visit)
+}
+
+// Visit passes on the records of a decoder that was reset to the chunk, and checks their number.
+func (c Chunk) Visit(decoder *rowchunk.Decoder, visit Visitor) error {
 	var rows int64
 	for ; decoder.Next(); rows++ {
 		if err := visit.Record(decoder.Record()); err != nil {
 			return err
 		}
 	}
-	c := f.chunk
 	switch err := decoder.Err(); {
 	case err != nil:
 		return &DamageError{c.Pack, fmt.Sprintf("at offset %d: %v", c.Offset, err)}

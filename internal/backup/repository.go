@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/backup/objstore"
 )
 
@@ -30,10 +31,14 @@ type State string
 // The states of a backup.
 const (
 	Finished   State = "finished"
+	Archived   State = "archived"   // it is a finished extract
 	Unfinished State = "unfinished" // it is running, or was interrupted
 	Damaged    State = "damaged"    // its manifest cannot be read
 	leftover   State = "leftover"   // only packs remain, which later backups may name
 )
+
+// Readable reports whether the backup has an intact manifest.
+func (s State) Readable() bool { return s == Finished || s == Archived }
 
 // Summary is what List tells about a backup.
 type Summary struct {
@@ -46,19 +51,29 @@ type Summary struct {
 	Bytes       int64     `json:"bytes"`        // of all its chunks
 	StoredBytes int64     `json:"stored_bytes"` // what it added to the repository
 	Warnings    []string  `json:"warnings,omitempty"`
+
+	events *coverage.Backup // nil: it has none
 }
 
 // Summary sums a manifest up.
 func (m *Manifest) Summary() Summary {
 	s := Summary{Header: m.Header, State: Finished, Finished: m.Finished, Tables: len(m.Tables), StoredBytes: m.StoredBytes, Warnings: m.Warnings}
 	s.Rows, s.Bytes = m.Totals()
+	s.events = m.describeEvents()
+	if m.Extract != nil {
+		s.State = Archived
+	}
 	return s
 }
 
 // List returns all backups, the oldest first.
 func (r *Repository) List(ctx context.Context) ([]Summary, error) {
 	all, err := r.scan(ctx)
-	return slices.DeleteFunc(all, func(s Summary) bool { return s.State == leftover }), err
+	return withoutLeftovers(all), err
+}
+
+func withoutLeftovers(all []Summary) []Summary {
+	return slices.DeleteFunc(all, func(s Summary) bool { return s.State == leftover })
 }
 
 // scan is List with the folders of which only packs remain.
@@ -72,7 +87,7 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 		if !e.Folder && (e.Name == manifestFile || e.Name == startedFile) && idPattern.MatchString(path.Base(r.String())) {
 			return nil, fmt.Errorf("%s is the folder of one backup, which may need files of others: give the location above it, and choose the backup with --backup", r)
 		}
-		if !e.Folder || !idPattern.MatchString(e.Name) {
+		if !isBackupFolder(e) {
 			continue
 		}
 		s, err := r.summarize(ctx, e.Name)
@@ -87,9 +102,11 @@ func (r *Repository) scan(ctx context.Context) ([]Summary, error) {
 }
 
 // sortByAge puts the oldest first. Backups that started side by side share a sequence number.
+// An extract follows the backup that it was made from.
 func sortByAge(backups []Summary) {
 	slices.SortFunc(backups, func(a, b Summary) int {
-		return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), a.Started.Compare(b.Started), strings.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(a.Sequence, b.Sequence), a.Started.Compare(b.Started),
+			strings.Compare(a.origin(), b.origin()), cmp.Compare(a.generation(), b.generation()), strings.Compare(a.ID, b.ID))
 	})
 }
 
@@ -194,7 +211,7 @@ func (r *Repository) Find(ctx context.Context, id string, tables []string) (*Man
 	}
 	var partial *Manifest // the newest, in case that there is no better one
 	for _, b := range slices.Backward(all) {
-		if b.State == Unfinished {
+		if b.State == Unfinished || b.Extract != nil {
 			continue
 		}
 		if damaged := damagedAfter(all, &b); damaged != nil {

@@ -18,6 +18,10 @@ const (
 	KeptRunning Reason = "may still finish"
 	KeptDamaged Reason = "damaged, but recent"
 	KeptBase    Reason = "an unfinished backup builds on it"
+
+	KeptEvents   Reason = "archived events"
+	KeptUncopied Reason = "its events, or those of a later backup, could not be archived"
+	KeptOrphan   Reason = "archived events whose manifest is missing"
 )
 
 // retain decides which backups stay. They are sorted by age, and as Prune has first seen them.
@@ -36,7 +40,11 @@ func retain(all []Summary, keep time.Duration, now time.Time) map[string]Reason 
 			age = min(now.Sub(started[i]), newest.Started.Sub(started[i]))
 		}
 		switch {
-		case b.State == leftover:
+		case b.State == leftover, b.State == Archived:
+		case b.Extract != nil: // another prune may be writing it
+			if now.Sub(b.Extract.Made) <= abandonedAfter {
+				kept[b.ID] = KeptRunning
+			}
 		case b.State != Finished && age <= abandonedAfter:
 			kept[b.ID] = KeptRunning
 			if b.State == Damaged {

@@ -87,6 +87,8 @@ backup:
   destination: ""
   schedule: "0 3 * * *"
   keep: 30d
+  # How long to keep events for "dunlin query --archive", such as 365d. The destination remembers it.
+  keepEvents: ""
   # A Secret with DUNLIN_USER and DUNLIN_PASSWORD of an administrator, ca.pem, and any AWS_* variables.
   existingSecret: ""
   # A PersistentVolumeClaim to mount at /backup.

@@ -76,6 +76,7 @@ type job struct {
 
 	// indexed is up to which key the index has each table, by id. An empty key is its end.
 	indexed map[uint32]segment.Key
+	oldest  oldestWindows
 
 	began          time.Time
 	nextCheckpoint time.Time
@@ -102,7 +103,7 @@ func Create(ctx context.Context, source Source, repo *backup.Repository, opts Op
 	j := &job{
 		source: source, writer: writer, opts: opts, catalog: catalog, segmentSize: segmentSize(opts),
 		progress: progress{report: opts.Progress},
-		indexed:  map[uint32]segment.Key{}, began: time.Now(),
+		indexed:  map[uint32]segment.Key{}, oldest: oldestWindows{}, began: time.Now(),
 	}
 	j.nextCheckpoint = j.began.Add(minCheckpointInterval)
 	if err := j.copyTables(ctx, names); err != nil {
@@ -261,7 +262,7 @@ func (j *job) salvage(ctx context.Context, cause error) {
 func (j *job) commit(ctx context.Context, names []string) (*Result, error) {
 	contents := j.contents()
 	for _, t := range j.tables(names) {
-		contents.Tables = append(contents.Tables, backup.Table{Definition: t, Lineage: lineageOf(t)})
+		contents.Tables = append(contents.Tables, j.describe(t))
 	}
 	for _, name := range names {
 		if len(contents.Tables) == len(names) || j.catalog.Table(name) != nil {

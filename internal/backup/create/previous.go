@@ -10,13 +10,6 @@ import (
 	"github.com/dunlindb/dunlin/internal/backup/segment"
 )
 
-// state is what the index keeps of a segment besides its chunks. The segment's key in the index is
-// the beginning of its span, in hexadecimal.
-type state struct {
-	Until  segment.Key     `json:"until,omitempty"`
-	Layers []segment.Layer `json:"layers"` // one for each chunk
-}
-
 func indexKey(after segment.Key) string { return hex.EncodeToString(after) }
 
 // planner divides a table into spans: those of the segments that earlier backups have, and the
@@ -62,7 +55,7 @@ func (p *planner) lookUp(ctx context.Context) (*task, error) {
 // taskOf returns the task that checks a stored segment, or nil if its state is not this package's.
 func taskOf(stored *backup.Segment) *task {
 	after, err := hex.DecodeString(stored.Key)
-	var s state
+	var s segment.State
 	if err != nil || indexKey(after) != stored.Key || json.Unmarshal(stored.State, &s) != nil {
 		return nil
 	}

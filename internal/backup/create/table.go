@@ -176,6 +176,7 @@ func (c *tableCopy) receive(ctx context.Context, o outcome) error {
 	}
 	t.finished = true
 	t.result = c.segmentOf(t.span, o.response.Layers, chunks)
+	c.oldest.add(c.table.ID, o.response.Layers)
 	c.progress.add(t.span, o.response.Layers, chunks)
 	return c.index(ctx)
 }
@@ -229,7 +230,7 @@ func (c *tableCopy) segmentOf(span segment.Span, layers []protocol.Stored, chunk
 	if len(layers) == 0 {
 		return nil
 	}
-	s := state{Until: span.Until}
+	s := segment.State{Until: span.Until}
 	for _, l := range layers {
 		s.Layers = append(s.Layers, l.Layer)
 	}

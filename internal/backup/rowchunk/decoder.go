@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -15,7 +16,7 @@ import (
 var ErrCorrupt = errors.New("malformed chunk")
 
 var decompressor = sync.OnceValue(func() *zstd.Decoder {
-	decoder, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(MaxBytes), zstd.WithDecoderConcurrency(2))
+	decoder, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(MaxBytes), zstd.WithDecoderConcurrency(max(runtime.GOMAXPROCS(0), 2)))
 	if err != nil {
 		panic("rowchunk: invalid zstd options: " + err.Error())
 	}
@@ -56,6 +57,9 @@ func (d *Decoder) ResetRaw(raw []byte) {
 	d.timestamp = 0
 	d.err = nil
 }
+
+// Raw returns the chunk that a successful Reset has decompressed. Each value is a part of it.
+func (d *Decoder) Raw() []byte { return d.raw }
 
 // Record is what Next has read. Its slices are reused by Next, and its bytes by Reset.
 func (d *Decoder) Record() *Record { return &d.record }

@@ -63,7 +63,7 @@ spec:
               {{- include "dunlin.backupContainer" $ | nindent 14 }}
           containers:
             - name: prune
-              args: [backup, prune, {{ quote .destination }}, --keep, {{ quote .keep }}]
+              args: [backup, prune, {{ quote .destination }}, --keep, {{ quote .keep }}{{ with .keepEvents }}, --keep-events, {{ quote . }}{{ end }}]
               {{- include "dunlin.backupContainer" $ | nindent 14 }}
           volumes:
             - name: ca

@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/cmd/dunlin/internal/archivecmd"
+	"github.com/dunlindb/dunlin/cmd/dunlin/text"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/archive"
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/export"
+)
+
+// exportTimes are the flags with which "backup export" writes the events of some times.
+type exportTimes struct {
+	times        timeFlags
+	since, until string
+	allowGaps    bool
+
+	span coverage.Span // set by resolve
+}
+
+func (f *exportTimes) add(cmd *cobra.Command) {
+	f.times.add(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&f.since, "since", "", "start `TIME` of the events: 200d for that long ago, a date, RFC 3339 or Unix time")
+	flags.StringVar(&f.until, "until", "", "end `TIME`, exclusive")
+	flags.BoolVar(&f.allowGaps, "allow-gaps", false, "with --since or --until: only warn of times that no backup covers")
+}
+
+func (f *exportTimes) given() bool { return f.since != "" || f.until != "" }
+
+func (f *exportTimes) resolve(table string) error {
+	since, badSince := f.times.at("--since", f.since, event.MinTime)
+	until, badUntil := f.times.at("--until", f.until, event.MaxTime)
+	switch err := cmp.Or(badSince, badUntil, f.times.checkUnit("--since", f.since), f.times.checkUnit("--until", f.until)); {
+	case err != nil:
+		return err
+	case f.allowGaps && !f.given():
+		return &usageError{errors.New("--allow-gaps needs --since or --until")}
+	case f.given() && !strings.EqualFold(table, eventsTable):
+		return &usageError{fmt.Errorf("--since and --until are only for %s: for an earlier state of %s, choose a backup with --backup", eventsTable, table)}
+	case !since.Before(until):
+		return &usageError{fmt.Errorf("--since is %s, which is not before --until, %s", client.FormatTime(since), client.FormatTime(until))}
+	}
+	f.span = coverage.Span{From: coverage.At(since), To: coverage.At(until)}
+	return nil
+}
+
+func (f *exportTimes) export(cmd *cobra.Command, repo *backup.Repository, id, prefix string) error {
+	ctx, loud := cmd.Context(), cmd.ErrOrStderr()
+	backups, err := openArchive(ctx, repo, id)
+	if err != nil {
+		return err
+	}
+	if start := backups.Coverage.Start(); f.since == "" && start < f.span.To {
+		f.span.From = start
+	}
+	o := archiveOptions(cmd, f.allowGaps)
+	var display *progressDisplay // starts after the plan is printed
+	if !outIsTerminal() {        // a bar would garble the lines
+		o.Progress = func(p backup.Progress) {
+			if display == nil {
+				display = showProgress(cmd)
+			}
+			display.report(p)
+		}
+	}
+	lines, err := export.Times(ctx, backups, f.span, prefix, cmd.OutOrStdout(), o)
+	shorter, starred := strings.CutSuffix(prefix, "*")
+	literalStar := starred && lines > 0
+	if err == nil && starred && !literalStar {
+		lines, err = export.Times(ctx, backups, f.span, shorter, cmd.OutOrStdout(), o)
+	}
+	if display != nil {
+		display.stop()
+	}
+	if err != nil {
+		return archivecmd.ExplainGap(err)
+	}
+	fmt.Fprintf(loud, "Exported %s.\n", text.Count(lines, "event", "events"))
+	if literalStar {
+		noteLiteralStar(prefix, loud)
+	}
+	return nil
+}
+
+// openArchive returns all backups of a location, or only the one with an id.
+func openArchive(ctx context.Context, repo *backup.Repository, id string) (*archive.Archive, error) {
+	if id == "" {
+		return archive.Open(ctx, repo)
+	}
+	m, err := repo.Find(ctx, id, nil)
+	if err != nil {
+		return nil, err
+	}
+	if m.Table(eventsTable) == nil {
+		return nil, fmt.Errorf("the backup %s has no table %s", m.ID, eventsTable)
+	}
+	return archive.Of(repo, []backup.Summary{m.Summary()})
+}

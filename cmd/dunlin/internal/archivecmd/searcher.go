@@ -1,0 +1,193 @@
+// Package archivecmd connects the commands to an archive of backups: it answers queries as a client of
+// a cluster does, and words what list, prune, query and export say about the covered times.
+package archivecmd
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"iter"
+	"time"
+
+	"github.com/dunlindb/dunlin/client"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/archive"
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/query"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/logql/causes"
+	"github.com/dunlindb/dunlin/internal/query/loki"
+	"github.com/dunlindb/dunlin/internal/query/round"
+)
+
+// Searcher has the query methods of client.Client. It needs the options Progress and Warning.
+type Searcher struct {
+	Archive *archive.Archive
+	Options archive.Options
+}
+
+const (
+	progressInterval = 200 * time.Millisecond
+	// pageBytes is how many bytes of matches are converted at a time.
+	pageBytes = 64 << 10
+)
+
+func (s *Searcher) options(o *client.QueryOptions) archive.Options {
+	options := s.Options
+	reported := time.Now()
+	options.Progress = func(p backup.Progress) {
+		if time.Since(reported) >= progressInterval {
+			reported = time.Now()
+			o.Progress(client.QueryProgress{Examined: p.Rows, Done: float64(p.Done) / float64(p.Total)})
+		}
+	}
+	return options
+}
+
+func parse(ctx context.Context, text string, o *client.QueryOptions) (*logql.Query, error) {
+	q, err := logql.NewestRules.ParseFor(o.Tenant, text)
+	if err != nil {
+		return nil, err
+	}
+	for _, program := range q.Programs() {
+		program.InterruptOn(ctx.Done())
+	}
+	return q, nil
+}
+
+// warn gives those of a node's warnings that need no second search.
+func warn(text string, o *client.QueryOptions, result causes.Result) {
+	result.Tenant = o.Tenant
+	for _, warning := range causes.Warnings(text, logql.NewestRules, result) {
+		o.Warning(warning)
+	}
+}
+
+// errStopped ends a search whose consumer has left its loop.
+var errStopped = errors.New("stopped")
+
+// Query is client.Client.Query.
+func (s *Searcher) Query(ctx context.Context, text string, o client.QueryOptions) iter.Seq2[client.Match, error] {
+	return func(yield func(client.Match, error) bool) {
+		if err := s.logs(ctx, text, &o, yield); err != nil && !errors.Is(err, errStopped) {
+			yield(client.Match{}, ExplainGap(err))
+		}
+	}
+}
+
+func (s *Searcher) logs(ctx context.Context, text string, o *client.QueryOptions, yield func(client.Match, error) bool) error {
+	q, err := parse(ctx, text, o)
+	if err != nil {
+		return err
+	}
+	span := coverage.Span{From: coverage.At(o.From), To: coverage.At(o.To)}
+	request := archive.LogsRequest{Program: q.Programs()[0], Span: span, Backward: o.Desc, Limit: o.Limit}
+	p := page{program: request.Program, yield: yield}
+	var sample []causes.Event
+	err = s.Archive.Logs(ctx, request, s.options(o), func(e round.Event) error {
+		if len(sample) < causes.SampleEvents {
+			sample = append(sample, causes.Event{Stream: e.Stream, Type: e.Type, Data: e.Data})
+		}
+		return p.add(ctx, e)
+	})
+	// The matches before an error are printed too.
+	if err := cmp.Or(p.flush(ctx), err); err != nil {
+		return err
+	}
+	warn(text, o, causes.Result{Events: sample})
+	return nil
+}
+
+// page takes matches through a node's encoding, so that they are printed exactly as a cluster's are.
+type page struct {
+	program *logql.Program
+	yield   func(client.Match, error) bool
+	matches []round.Event
+	bytes   int
+}
+
+func (p *page) add(ctx context.Context, e round.Event) error {
+	p.matches = append(p.matches, e)
+	p.bytes += e.Bytes()
+	if p.bytes < pageBytes {
+		return nil
+	}
+	return p.flush(ctx)
+}
+
+func (p *page) flush(ctx context.Context) error {
+	matches := p.matches
+	p.matches, p.bytes = nil, 0
+	request := query.LogsRequest{Program: p.program, Entries: p.program.HasLineFormat()}
+	for len(matches) > 0 {
+		events, err := request.Describe(ctx, matches)
+		if err != nil {
+			return err
+		}
+		if err := p.yieldAll(events); err != nil {
+			return err
+		}
+		matches = matches[len(events):]
+	}
+	return nil
+}
+
+func (p *page) yieldAll(events []query.Event) error {
+	var body bytes.Buffer
+	out := bufio.NewWriter(&body)
+	(&loki.Request{Programs: []*logql.Program{p.program}}).WriteLines(out, events)
+	_ = out.Flush() // a buffer takes everything
+	for line := range bytes.Lines(body.Bytes()) {
+		var m client.Match
+		if err := json.Unmarshal(line, &m); err != nil {
+			return err
+		}
+		if !p.yield(m, nil) {
+			return errStopped
+		}
+	}
+	return nil
+}
+
+// QueryMetric is client.Client.QueryMetric.
+func (s *Searcher) QueryMetric(ctx context.Context, text string, o client.QueryOptions) ([]client.Series, error) {
+	q, err := parse(ctx, text, &o)
+	if err != nil {
+		return nil, err
+	}
+	grid := logql.Grid{Start: o.From.UnixNano(), End: o.To.UnixNano(), Step: int64(o.Step)}
+	if o.Step == 0 {
+		grid.Start = grid.End
+	}
+	if err := grid.ValidateRequest(logql.NewestRules); err != nil {
+		return nil, err
+	}
+	series, textLines, err := s.Archive.Metric(ctx, q, grid, s.options(&o))
+	if err != nil {
+		return nil, ExplainGap(err)
+	}
+	warn(text, &o, causes.Result{Series: series})
+	if textLines > 0 {
+		o.Warning(causes.TextLines(textLines))
+	}
+	return clientSeries(series), nil
+}
+
+// clientSeries cuts times to milliseconds, as a node's response does.
+func clientSeries(series []logql.Series) []client.Series {
+	converted := make([]client.Series, len(series))
+	for i, s := range series {
+		c := &converted[i]
+		c.Labels = map[string]string{}
+		for _, l := range s.Labels {
+			c.Labels[l.Name] = l.Value
+		}
+		for _, p := range s.Points {
+			c.Points = append(c.Points, client.Point{Time: coverage.Time(p.Time).Truncate(time.Millisecond), Value: p.Value})
+		}
+	}
+	return converted
+}

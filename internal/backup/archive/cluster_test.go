@@ -1,0 +1,212 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/dunlindb/dunlin/access"
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/backup"
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/create"
+	"github.com/dunlindb/dunlin/internal/backup/protocol"
+	"github.com/dunlindb/dunlin/internal/backup/segment"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+	"github.com/dunlindb/dunlin/record"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+const (
+	day  = 24 * time.Hour
+	year = 365 * day
+)
+
+var firstDay = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+
+func days(from, to time.Duration) coverage.Span {
+	return coverage.Span{From: coverage.At(firstDay.Add(from * day)), To: coverage.At(firstDay.Add(to * day))}
+}
+
+// cluster is a create.Source in memory, with windows of a day, and the location of its backups.
+type cluster struct {
+	t      *testing.T
+	store  *memStore
+	now    time.Time
+	table  schema.Table
+	record schema.Completeness
+	legacy bool                   // it has no record, and its layers name no windows
+	rows   map[string]round.Event // by segment.Key
+	saved  []string               // the data of all events, in their order
+}
+
+func newCluster(t *testing.T) *cluster {
+	c := &cluster{t: t, store: &memStore{files: map[string][]byte{}}, now: firstDay.Add(3 * time.Hour), rows: map[string]round.Event{}}
+	c.table = *schema.Builtin(1, "dc").Tables[0]
+	c.table.Window = schema.Seconds(day)
+	return c
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (c *cluster) Concurrency() int { return 1 }
+
+func (c *cluster) Catalog(context.Context) (*protocol.Catalog, error) {
+	catalog := &protocol.Catalog{
+		Cluster: uuid.UUID{1}, Time: c.now, Tables: []*schema.Table{new(c.table), schema.Builtin(1, "dc").Tables[1]},
+		Users: []access.User{{Name: "harbourmaster"}},
+	}
+	if !c.legacy {
+		catalog.Events = new(c.record)
+	}
+	return catalog, nil
+}
+
+func (c *cluster) Segment(_ context.Context, q *protocol.Request) (*protocol.Response, error) {
+	if q.Table != c.table.ID {
+		return &protocol.Response{}, nil
+	}
+	o := segment.Options{Table: q.Table, Size: q.Size, Previous: q.Previous, Started: q.Started, Span: q.Span}
+	if !c.legacy {
+		o.Shape = new(c.table.Shape())
+	}
+	b := segment.NewBuilder(o)
+	var stopped segment.Key
+	for _, key := range slices.Sorted(maps.Keys(c.rows)) {
+		if key <= string(q.After) || !q.Includes(segment.Key(key)) {
+			continue
+		}
+		if b.Full() {
+			stopped = b.Last()
+			break
+		}
+		at := c.rows[key].ID.Time().UnixMicro()
+		row := record.Row{Cells: []record.Cell{{Column: schema.EventsData, Timestamp: at, Value: c.rows[key].Data}}}
+		b.Add(segment.Key(key), row.Append(nil), at)
+	}
+	parts, end := b.Finish(stopped)
+	return protocol.NewResponse(&c.table, parts, end)
+}
+
+// write lets a day pass, with six events in three streams.
+func (c *cluster) write() {
+	shape := c.table.Shape()
+	for i := range 6 {
+		e := round.Event{ID: event.LineID(c.now.Add(2*time.Hour), 0, 0), Stream: fmt.Append(nil, "s", i%3)}
+		e.Data = fmt.Appendf(nil, `"%s"`, e.ID.Time().Format("Jan02T15"))
+		suffix, err := shape.AppendSuffix(nil, e.ID[:])
+		must(c.t, err)
+		c.rows[string(segment.AppendRowKey(nil, token.Of(e.Stream), e.Stream, suffix))] = e
+		c.saved = append(c.saved, string(e.Data))
+		c.now = c.now.Add(4 * time.Hour)
+	}
+}
+
+// retire drops the windows that have ended two days ago.
+func (c *cluster) retire() {
+	shape := c.table.Shape()
+	c.table.Floor, _ = shape.WindowAt(c.now.Add(-2 * day))
+	c.record.Cutoff = c.table.FloorTime()
+	c.record.Since = slices.MaxFunc([]time.Time{c.record.Since, c.record.Cutoff}, time.Time.Compare)
+	maps.DeleteFunc(c.rows, func(_ string, e round.Event) bool { return e.ID.Time().Before(c.record.Cutoff) })
+}
+
+func (c *cluster) truncate() {
+	clear(c.rows)
+	c.table.ID += 2
+	c.record.Since = c.now
+	c.record.LostIn.Number++
+}
+
+func (c *cluster) repo() *backup.Repository { return backup.Open(c.store) }
+
+func (c *cluster) backUp(o create.Options) string {
+	c.t.Helper()
+	o.SegmentSize = 256
+	made, err := create.Create(c.t.Context(), c, c.repo(), o)
+	must(c.t, err)
+	return made.ID
+}
+
+// live returns the ids of some daily backups.
+func (c *cluster) live(days int) (ids []string) {
+	for range days {
+		c.write()
+		c.retire()
+		ids = append(ids, c.backUp(create.Options{}))
+	}
+	return ids
+}
+
+func (c *cluster) tryPrune(period *time.Duration) (backup.Pruned, error) {
+	return c.repo().Prune(c.t.Context(), backup.PruneOptions{KeepEvents: period, Now: c.now})
+}
+
+func (c *cluster) prune(period *time.Duration) {
+	c.t.Helper()
+	result, err := c.tryPrune(period)
+	if err != nil || len(result.Events.Failures) > 0 {
+		c.t.Fatalf("prune: %v, %+v", err, result.Events)
+	}
+}
+
+// search returns the data of a log query's matches.
+func (c *cluster) search(text string, request LogsRequest) (found []string, plan Plan, err error) {
+	q, err := logql.Parse(text)
+	must(c.t, err)
+	a, err := Open(c.t.Context(), c.repo())
+	if err != nil {
+		return nil, plan, err
+	}
+	request.Program = q.Programs()[0]
+	err = a.Logs(c.t.Context(), request, Options{Planned: func(p Plan) { plan = p }}, func(e round.Event) error {
+		found = append(found, string(e.Data))
+		return nil
+	})
+	return found, plan, err
+}
+
+const everything = `{stream=~".+"}`
+
+// expectAll requires each event once from a log query, a metric query and an export.
+func (c *cluster) expectAll() {
+	c.t.Helper()
+	ctx, span := c.t.Context(), days(0, 100)
+	found, _, err := c.search(everything, LogsRequest{Span: span})
+	if err != nil || !slices.Equal(found, c.saved) {
+		c.t.Fatalf("found %v (%v), want %v", found, err, c.saved)
+	}
+	a, err := Open(ctx, c.repo())
+	must(c.t, err)
+	q, err := logql.Parse("sum(count_over_time(" + everything + "[100d]))")
+	must(c.t, err)
+	series, _, err := a.Metric(ctx, q, logql.Grid{Start: span.To, End: span.To}, Options{})
+	must(c.t, err)
+	exported := 0
+	must(c.t, a.Events(ctx, span, "", Options{}, func(round.Event) error {
+		exported++
+		return nil
+	}))
+	if counted := int(series[0].Points[0].Value); counted != len(c.saved) || exported != len(c.saved) {
+		c.t.Fatalf("counted %d and exported %d of %d events", counted, exported, len(c.saved))
+	}
+}
+
+// fork returns the cluster with a copy of its location.
+func (c *cluster) fork() *cluster {
+	forked := *c
+	forked.store = &memStore{files: maps.Clone(c.store.files)}
+	return &forked
+}

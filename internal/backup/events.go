@@ -1,0 +1,132 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/schema"
+)
+
+// EventsTable is the table that an archive keeps.
+const EventsTable = "dunlin.events"
+
+// Coverage says which of some backups, as List returns them, supply the events of which times.
+func Coverage(all []Summary) *coverage.Map {
+	var backups []coverage.Backup
+	for _, b := range all {
+		switch {
+		case b.State == Damaged && b.MayHaveEvents():
+			damaged := b.identity()
+			damaged.Damaged = true
+			backups = append(backups, damaged)
+		case b.State.Readable() && b.events != nil:
+			backups = append(backups, *b.events)
+		}
+	}
+	return coverage.Of(backups)
+}
+
+// MayHaveEvents reports whether the backup was to include EventsTable.
+func (h *Header) MayHaveEvents() bool {
+	return len(h.Only) == 0 || slices.Contains(h.Only, EventsTable)
+}
+
+func (h *Header) identity() coverage.Backup {
+	b := coverage.Backup{ID: h.ID, Origin: h.origin(), Sequence: h.Sequence}
+	if h.Extract != nil {
+		b.Holds = coverage.Union(h.Extract.Times...)
+	}
+	return b
+}
+
+// describeEvents returns nil for a backup without the events.
+func (m *Manifest) describeEvents() *coverage.Backup {
+	t := m.Table(EventsTable)
+	if t == nil || !t.Definition.Windowed() {
+		return nil
+	}
+	b := m.identity()
+	b.Started, b.Finished = coverage.At(m.Started), coverage.At(m.Finished)
+	b.Trusted = m.Source == SourceCluster && m.readsQuorum()
+	b.Lineage = t.Lineage
+	b.Window = int64(t.Definition.Window)
+	b.Cutoff = coverage.At(t.Definition.FloorTime())
+	b.Oldest = coverage.At(t.Oldest)
+	if m.Extract == nil {
+		b.Holds = coverage.Union(coverage.Since(b.Cutoff))
+	}
+	if c := t.Complete; c != nil {
+		b.Record = &coverage.Record{
+			Since: coverage.At(c.Since), Cutoff: coverage.At(c.Cutoff), LostIn: versionName(c.LostIn), ReopenedIn: versionName(c.ReopenedIn),
+		}
+	}
+	return &b
+}
+
+func versionName(v schema.Version) string {
+	if v == (schema.Version{}) {
+		return ""
+	}
+	return v.String()
+}
+
+// readsQuorum reports whether the backup's level is a majority of the events' replicas.
+func (m *Manifest) readsQuorum() bool {
+	if slices.Contains([]string{"each_quorum", "quorum", "all"}, m.Level) {
+		return true
+	}
+	i := slices.IndexFunc(m.Keyspaces, isBuiltin)
+	if i < 0 || m.Keyspaces[i].Replication.Next != nil {
+		return false
+	}
+	replication := m.Keyspaces[i].Replication
+	if m.Level == "local_quorum" {
+		return len(replication.Factors) == 1
+	}
+	asked, err := strconv.Atoi(m.Level)
+	if err != nil {
+		asked = map[string]int{"two": 2, "three": 3}[m.Level]
+	}
+	return asked > 1 && 2*asked > replication.Factor() // a backup at one also accepts a stale catalog
+}
+
+func isBuiltin(k schema.Keyspace) bool { return k.Name == schema.BuiltinKeyspace }
+
+// ListSettled is List for a reader of the archive. While List reads the manifests, a prune may finish an
+// extract and delete its origin, and List would then show neither.
+func (r *Repository) ListSettled(ctx context.Context) ([]Summary, error) {
+	const attempts = 5
+	for range attempts {
+		all, err := r.scan(ctx)
+		if err != nil {
+			return nil, err
+		}
+		missed, err := r.missesBackup(ctx, all)
+		if err != nil || !missed {
+			return withoutLeftovers(all), err
+		}
+	}
+	return nil, fmt.Errorf(`the backups in %s keep changing: run the command again when "dunlin backup prune" has finished`, r)
+}
+
+// missesBackup reports whether a backup has become readable since a scan.
+func (r *Repository) missesBackup(ctx context.Context, scanned []Summary) (bool, error) {
+	entries, err := r.store.List(ctx, "")
+	if err != nil {
+		return false, err
+	}
+	for _, e := range entries {
+		known := slices.ContainsFunc(scanned, func(b Summary) bool { return b.ID == e.Name && b.State.Readable() })
+		if known || !isBackupFolder(e) {
+			continue
+		}
+		now, err := r.summarize(ctx, e.Name)
+		if err != nil || now.State.Readable() {
+			return true, err
+		}
+	}
+	return false, nil
+}

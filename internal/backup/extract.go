@@ -1,0 +1,209 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/backup/rowchunk"
+	"github.com/dunlindb/dunlin/schema"
+	"github.com/dunlindb/dunlin/token"
+)
+
+// Extract marks a backup that Prune has made from an expired one. An extract has only the events of
+// some times, in packs of its own, and no backup builds on it.
+//
+// The events are copied because the expired backup's packs also hold other tables, and its chunks also
+// hold later windows. With 30 days in the cluster, one needed day can lie in chunks of 30 days.
+type Extract struct {
+	Origin string `json:"origin"` // the backup that has read the events from the cluster
+	// Generation is 1, and one more in an extract of an extract.
+	Generation int          `json:"generation"`
+	Times      coverage.Set `json:"times"`
+	Made       time.Time    `json:"made"`
+}
+
+func (h *Header) origin() string {
+	if h.Extract == nil {
+		return h.ID
+	}
+	return h.Extract.Origin
+}
+
+func (h *Header) generation() int {
+	if h.Extract == nil {
+		return 0
+	}
+	return h.Extract.Generation
+}
+
+// extract copies the events of some times from a backup into a new extract.
+func (r *Repository) extract(ctx context.Context, from *Manifest, times coverage.Set, o *PruneOptions) (*Manifest, error) {
+	header := Header{
+		Format: archiveFormat, ID: newID(from.Started), Sequence: from.Sequence, Cluster: from.Cluster, Started: from.Started,
+		Only:    []string{EventsTable},
+		Extract: &Extract{Origin: from.origin(), Generation: from.generation() + 1, Times: times, Made: o.Now.UTC()},
+	}
+	w, err := r.newWriter(ctx, header, nil)
+	if err != nil {
+		return nil, err
+	}
+	x := &extractor{writer: w, table: from.Table(EventsTable), times: times, open: map[int64]*openChunk{}}
+	if err := x.copyFrom(ctx, from, o.Report); err != nil {
+		r.discard(ctx, header.ID)
+		return nil, r.ExplainPruned(ctx, from, err)
+	}
+	// A failed Commit may have stored the manifest, on which another prune may rely. So nothing is discarded.
+	return w.Commit(ctx, from.eventsOnly())
+}
+
+// eventsOnly returns the contents of an extract: no other table or keyspace, no type, and no user.
+func (m *Manifest) eventsOnly() Contents {
+	t := m.Table(EventsTable)
+	return Contents{
+		Finished: m.Finished, Release: m.Release, Source: m.Source, Level: m.Level, Warnings: m.Warnings,
+		Keyspaces: slices.DeleteFunc(slices.Clone(m.Keyspaces), func(k schema.Keyspace) bool { return !isBuiltin(k) }),
+		Tables:    []Table{{Definition: t.Definition, Lineage: t.Lineage, Complete: t.Complete, Oldest: t.Oldest}},
+	}
+}
+
+// discard deletes an extract that has no manifest, also after ctx has ended. A later prune deletes what stays.
+func (r *Repository) discard(ctx context.Context, id string) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), withdrawTimeout)
+	defer cancel()
+	files, _ := r.listFiles(ctx, []Summary{{Header: Header{ID: id}, State: Unfinished}}, nil)
+	_ = r.deleteFiles(ctx, files, nil)
+}
+
+const (
+	// openBytesMax limits the records that wait in the chunks of all windows.
+	openBytesMax = 32 << 20
+	// namesBytesMax limits the names of streams that the index lists for a chunk.
+	namesBytesMax = 4 << 10
+)
+
+// extractor sorts events into chunks of one window each, so that a search reads no other window.
+type extractor struct {
+	writer *Writer
+	table  *Table
+	times  coverage.Set
+
+	open      map[int64]*openChunk // by window
+	openBytes int
+	stored    int // chunks
+}
+
+func (x *extractor) copyFrom(ctx context.Context, from *Manifest, report func(Progress)) error {
+	repo := x.writer.repo
+	if err := repo.putSealed(ctx, x.writer.header.ID+"/"+startedFile, x.writer.header); err != nil {
+		return err
+	}
+	needed := func(yield func(Chunk, error) bool) {
+		for p, err := range repo.Pieces(ctx, from) {
+			wanted := err != nil || slices.ContainsFunc(p.Times, x.times.Overlaps)
+			if wanted && !yield(p.Chunk, err) {
+				return
+			}
+		}
+	}
+	visitor := Visitor{Record: func(r *rowchunk.Record) error { return x.add(ctx, r) }}
+	if report != nil {
+		progress := Progress{Step: "archiving the events of " + from.ID}
+		visitor.Chunk = func(c Chunk) {
+			progress.Bytes += c.Length
+			report(progress)
+		}
+	}
+	if err := repo.ReadRecords(ctx, needed, visitor); err != nil {
+		return err
+	}
+	if err := x.storeAll(ctx); err != nil {
+		return err
+	}
+	return x.writer.Flush(ctx)
+}
+
+func (x *extractor) add(ctx context.Context, r *rowchunk.Record) error {
+	stream, id, err := EventKey(r)
+	at := id.Time().UnixNano()
+	if err != nil || !x.times.Has(at) {
+		return err
+	}
+	window := at / int64(x.table.Definition.Window)
+	c := x.open[window]
+	if c == nil {
+		c = &openChunk{times: coverage.Span{From: coverage.Forever}, bounds: Bounds{First: token.Max, Last: token.Min}}
+		x.open[window] = c
+	}
+	before := c.Size()
+	c.Add(r)
+	c.widen(stream, at)
+	x.openBytes += c.Size() - before
+	switch {
+	case c.Size() >= rowchunk.TargetBytes:
+		return x.store(ctx, window)
+	case x.openBytes >= openBytesMax:
+		return x.storeAll(ctx)
+	}
+	return nil
+}
+
+func (x *extractor) storeAll(ctx context.Context) error {
+	for _, window := range slices.Sorted(maps.Keys(x.open)) {
+		if err := x.store(ctx, window); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *extractor) store(ctx context.Context, window int64) error {
+	c := x.open[window]
+	delete(x.open, window)
+	x.openBytes -= c.Size()
+	rows := c.Rows()
+	data, err := c.Finish(nil)
+	if err != nil {
+		return err
+	}
+	chunk, err := x.writer.Store(ctx, data, int64(rows))
+	if err != nil {
+		return err
+	}
+	x.stored++
+	c.bounds.Times = coverage.Set{c.times}
+	return x.writer.Add(ctx, Segment{Lineage: x.table.Lineage, Key: fmt.Sprintf("%012d", x.stored), Bounds: &c.bounds, Chunks: []Chunk{chunk}})
+}
+
+// openChunk is a chunk of an extract that still takes events.
+type openChunk struct {
+	rowchunk.Encoder
+	times      coverage.Span
+	bounds     Bounds
+	stream     []byte // of the last event
+	namesBytes int
+}
+
+// widen makes the chunk's bounds include an event.
+func (c *openChunk) widen(stream []byte, at int64) {
+	const tick = 100 // a pushed line is up to 99 ns later than its id
+	c.times = coverage.Span{From: min(c.times.From, at), To: max(c.times.To, at+tick)}
+	if c.stream != nil && bytes.Equal(stream, c.stream) {
+		return
+	}
+	c.stream = bytes.Clone(stream)
+	t := token.Of(stream)
+	c.bounds.First, c.bounds.Last = min(c.bounds.First, t), max(c.bounds.Last, t)
+	if slices.ContainsFunc(c.bounds.Streams, func(listed []byte) bool { return bytes.Equal(listed, stream) }) {
+		return
+	}
+	c.bounds.Streams = append(c.bounds.Streams, c.stream)
+	c.namesBytes += len(stream)
+	if c.namesBytes > namesBytesMax {
+		c.bounds.Streams = nil
+	}
+}

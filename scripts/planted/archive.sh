@@ -1,0 +1,34 @@
+# shellcheck shell=bash
+# The archive of events in backups.
+
+plant 'archive: a backup after a loss replaces older ones' \
+  --test ./internal/backup/coverage TestRule \
+  --edit internal/backup/coverage/rule.go 's/case e.epoch != older.epoch:/case false:/'
+
+plant 'archive: one clock ages it' \
+  --test ./internal/backup/coverage TestRule \
+  --edit internal/backup/coverage/period.go 's/m.End-m.jump()/m.End/'
+
+plant 'archive: the evidence of a cutoff is pruned' \
+  --test ./internal/backup/coverage TestRule \
+  --edit internal/backup/coverage/backup.go 's/if previous.Cutoff > e.highest {/if false {/'
+
+plant 'archive: a backup below a quorum replaces others' \
+  --test ./internal/backup/archive TestNoHistoryLosesAnEvent \
+  --edit internal/backup/events.go 's/ && m.readsQuorum()//'
+
+plant 'archive: a lost period ends it' \
+  --test ./internal/backup/archive TestUnreadablePeriodDeletesNothing \
+  --edit internal/backup/period.go 's/if len(folders) == 0 /if len(folders) < 0 /'
+
+plant 'archive: an extract without its manifest is deleted' \
+  --test ./internal/backup/archive TestOneBadFileCostsNoOther \
+  --edit internal/backup/prune_events.go 's/case a.mayBeOnlyCopy(&b, all):/case false:/'
+
+plant 'archive: a search misses a new extract' \
+  --test ./internal/backup/archive TestSearchBesidePruneIsWholeOrFails \
+  --edit internal/backup/archive/archive.go 's/repo.ListSettled(/repo.List(/'
+
+plant 'archive: a gap is a shorter answer' \
+  --test ./internal/backup/archive TestOneBadFileCostsNoOther \
+  --edit internal/backup/archive/plan.go 's/if len(plan.Gaps) > 0 /if false /'
