@@ -108,7 +108,7 @@ audit: ## known vulnerabilities, by govulncheck and npm audit; fails if it canno
 CONCURRENT := ./admin ./antientropy/... ./batchlog ./bench ./bounds ./catalog ./certs ./client ./cmd/dunlin/... ./coordinator \
   ./coordinator/pace ./cql ./cql/driver ./cql/exec ./cql/system ./hinted ./hlc ./httpapi/... ./internal/diagnose/copyguard \
   ./internal/backup ./internal/backup/source ./internal/test/conformance ./internal/console ./internal/backup/datadir ./internal/backup/create \
-  ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
+  ./internal/backup/archive ./internal/backup/objstore ./internal/backup/remote ./internal/panics ./node/internal/... ./internal/backup/restore ./storage/internal/runs/... ./internal/measure/sampling ./internal/test/sim/disk ./internal/test/sim/network \
   ./internal/diagnose/diskwatch ./internal/diagnose/stalecheck ./internal/measure/tablemetrics ./internal/measure/usage ./internal/conc/... ./login ./membership ./node ./rebalance/... ./replica/... \
   ./internal/query ./internal/replication/members ./scrub ./storage ./survey ./transport
 
@@ -245,7 +245,7 @@ recipes: ## follow docs/move-from-cassandra.md and docs/duckdb.md with Cassandra
 
 .PHONY: s3
 s3: export PATH := $(CURDIR)/bin/deploy:$(PATH)
-s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), and restore from it
+s3: ## back up to a real S3 server on loopback (SeaweedFS, from conda-forge), restore from it, and search it
 	scripts/dist/tools.sh weed
 	$(GOTEST) ./internal/test/e2e -run 'TestS3$$' -v -timeout 20m -args -seaweedfs "$$(command -v weed)"
 

@@ -25,6 +25,7 @@ var layers = [][]string{
 		"internal/query/seen: repeats in a followed query",
 		"internal/query/logql/quantile",
 		"internal/input/literal: refuses placeholders in names",
+		"internal/backup/coverage: which backups supply which times",
 		"internal/input/cqlname: table names in commands",
 		"internal/diagnose/diskfault: marks on errors and log lines",
 		"internal/diagnose/oldtext: refusals without a reason code",
@@ -131,6 +132,7 @@ var layers = [][]string{
 	},
 	7: {
 		"internal/backup/create",
+		"internal/backup/archive: searches backups",
 		"internal/consumers/groupstore: groups as rows",
 		"node/internal/expiry: retention by stream prefix",
 		"internal/backup/remote: the commands' connection to a cluster",
