@@ -226,7 +226,7 @@ func (n *node) awaitEnd(patience time.Duration) {
 }
 
 // await polls until a condition holds.
-func await(t *testing.T, patience time.Duration, what string, holds func() bool) {
+func await(t testing.TB, patience time.Duration, what string, holds func() bool) {
 	t.Helper()
 	deadline := time.After(patience)
 	ticker := time.NewTicker(25 * time.Millisecond)

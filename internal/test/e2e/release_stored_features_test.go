@@ -212,6 +212,7 @@ func (r *releaseCluster) checkReleaseBackup() {
 		requireSameLines(r.t, "restored from the release's backup: "+statement, got, r.features.backedUp[statement])
 	}
 	r.checkTTL("restored from the release's backup", n)
+	r.checkReleaseArchive(n)
 	changeAccess(r.t, n, "auth", "on")
 	n.login = client.Login{User: "tugs", Password: r.secrets["tugs"]}
 	if _, err := connect(r.t, 10, n).Page(r.t.Context(), "kept/0", client.ReadOptions{}, 1, ""); httpStatus(err) != http.StatusOK {

@@ -235,6 +235,7 @@ func (o *outage) acceptLossEverywhere() {
 			o.t.Fatal(err)
 		}
 	}
+	o.expectRecordedLoss()
 }
 
 // quiet leaves out Pebble's routine messages.

@@ -57,6 +57,7 @@ func (w *world) backUp() {
 
 func (w *world) backUpOnce() {
 	options := create.Options{Full: w.chance(5), SegmentSize: oneOf(w.draw, 0, 16<<10)}
+	archived := w.searchArchive()
 	began := w.now()
 	var made *create.Result
 	ok := w.command("backup", w.settings.quorum(), func(ctx context.Context, cluster *remote.Cluster) (err error) {
@@ -80,15 +81,16 @@ func (w *world) backUpOnce() {
 	for _, name := range allTables() {
 		w.checkExport(saved, name)
 	}
-	w.pruneAndVerify()
+	w.pruneAndVerify(w.checkArchive(saved, archived))
 }
 
-func (w *world) pruneAndVerify() {
+func (w *world) pruneAndVerify(archived map[archivedEvent]string) {
 	ctx := context.Background()
 	if w.chance(3) {
-		if _, err := w.repo.Prune(ctx, backup.PruneOptions{Keep: 5 * time.Minute, Now: w.now()}); err != nil {
+		if _, err := w.repo.Prune(ctx, backup.PruneOptions{Keep: 5 * time.Minute, KeepEvents: w.archivePeriod(), Now: w.now()}); err != nil {
 			w.violate(BrokenPromise, "prune: %v", err)
 		}
+		w.checkPrunedArchive(archived)
 	}
 	verified, err := w.repo.Verify(ctx, backup.VerifyOptions{Read: w.chance(3)})
 	if err != nil || slices.ContainsFunc(verified, func(v backup.Verified) bool { return len(v.Damage) > 0 }) {

@@ -1,0 +1,95 @@
+package life
+
+import (
+	"context"
+	"maps"
+	"time"
+
+	"github.com/dunlindb/dunlin/event"
+	"github.com/dunlindb/dunlin/internal/backup/archive"
+	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	"github.com/dunlindb/dunlin/internal/query/logql"
+	"github.com/dunlindb/dunlin/internal/query/round"
+)
+
+// archivedEvent identifies an event that a search of the backups has found.
+type archivedEvent struct {
+	stream string
+	id     event.ID
+}
+
+// archivePeriod is the --keep-events of every second seed. No event is that old.
+func (w *world) archivePeriod() *time.Duration {
+	if w.Seed%2 == 0 {
+		return nil
+	}
+	return new(100 * 365 * day)
+}
+
+// searchArchive returns the model's key of each event in the backups. No TTL runs out between two searches.
+func (w *world) searchArchive() map[archivedEvent]string {
+	if len(w.backups) == 0 {
+		return nil
+	}
+	found := map[archivedEvent]string{}
+	add := func(e round.Event) error {
+		key, label := archivedEvent{string(e.Stream), e.ID}, eventLabel.FindSubmatch(e.Data)
+		if found[key] != "" {
+			w.violate(WrongData, "the archive returns event %s of %.40q twice", e.ID, e.Stream)
+		}
+		if label != nil && isModelled(key.stream) {
+			found[key] = string(label[1])
+		}
+		return nil
+	}
+	ctx := context.Background()
+	all, _ := logql.ParseSelector(`{stream=~"(?s).+"}`)
+	backups, err := archive.Open(ctx, w.repo)
+	if err == nil {
+		err = backups.Logs(ctx, archive.LogsRequest{Program: all, Span: coverage.Since(0)}, archive.Options{AllowGaps: true}, add)
+	}
+	if err != nil {
+		w.violate(BrokenPromise, "search the archive: %v", err)
+	}
+	return found
+}
+
+// checkArchive compares searches before and after a backup, and returns the second. The backup adds the
+// table's events, and takes only those that were deleted from a window that the table still has.
+func (w *world) checkArchive(saved *savedBackup, before map[archivedEvent]string) map[archivedEvent]string {
+	after := w.searchArchive()
+	t, by := saved.tables[eventsTable], w.reader(w.settings.quorum(), w.now())
+	cutoff := saved.manifest.Table(eventsTable).Definition.FloorTime()
+	for e, key := range before {
+		r, at := t.partitions[e.stream][key], e.id.Time()
+		dropped := r == nil || at.Before(cutoff)
+		switch {
+		case after[e] != "" && dropped:
+			w.happened("event only in the archive")
+		case after[e] != "":
+		case dropped && at.After(saved.manifest.Started): // a TRUNCATE takes the windows of the future
+		case dropped || !r.mayShow("", by):
+			w.violate(WrongData, "the backup %s has taken event %s of %.40q, of %s, from the archive", saved.manifest.ID, key, e.stream, at)
+		}
+	}
+	archived := map[*row]bool{}
+	for e, key := range after {
+		archived[t.partitions[e.stream][key]] = true
+	}
+	t.eachRow(func(r *row) {
+		if !archived[r] && !r.mayShow("", by) {
+			w.violate(WrongData, "the archive lacks an event of the backup %s: %s", saved.manifest.ID, r)
+		}
+	})
+	return after
+}
+
+// checkPrunedArchive requires that a prune has changed no answer.
+func (w *world) checkPrunedArchive(before map[archivedEvent]string) {
+	if w.archivePeriod() == nil {
+		return
+	}
+	if after := w.searchArchive(); !maps.Equal(after, before) {
+		w.violate(WrongData, "the archive had %d events before a prune, and has %d after it", len(before), len(after))
+	}
+}
