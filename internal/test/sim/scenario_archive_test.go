@@ -47,7 +47,7 @@ func (m *meteredStore) GetRange(ctx context.Context, name string, offset, length
 	return m.Dir.GetRange(ctx, name, offset, length)
 }
 
-// archiveStory is one node with windows of a day, and the location of its backups.
+// archiveStory is a cluster with windows of a day, and the location of its backups.
 type archiveStory struct {
 	*outage
 	backups *backups
@@ -55,8 +55,8 @@ type archiveStory struct {
 	api     *dunlin.Client
 }
 
-func newArchiveStory(t *testing.T) *archiveStory {
-	o := newOutage(t, 1, everyday.with(func(c *node.Config) { c.ReplicationFactor, c.EventsWindow = 1, archiveDay }))
+func newArchiveStory(t *testing.T, nodes int) *archiveStory {
+	o := newOutage(t, nodes, everyday.with(func(c *node.Config) { c.ReplicationFactor, c.EventsWindow = 1, archiveDay }))
 	store := &meteredStore{Dir: objstore.Dir(t.TempDir())}
 	return &archiveStory{o, &backups{t: t, source: newAdministrator(t, o.c), repo: backup.Open(store)}, store, o.goClient(1)}
 }
@@ -98,13 +98,13 @@ func (s *archiveStory) storedBytes() (bytes float64) {
 	return bytes
 }
 
-// liveMonth backs up and prunes at 03:00 of each day. The node is off in between, which saves real time.
+// liveMonth backs up and prunes at 03:00 of each day. The nodes are off in between, which saves real time.
 func (s *archiveStory) liveMonth(first time.Time) {
 	s.retain(3 * archiveDay)
 	for number := range archiveDays {
 		due := first.Add(time.Duration(number+1) * archiveDay)
-		s.c.Stop(0)
-		time.Sleep(time.Until(due) - 2*retirePatience)
+		s.c.each(s.c.Stop)
+		time.Sleep(time.Until(due) - 7*time.Minute) // a node drops nothing in its first five minutes
 		s.begin()
 		time.Sleep(time.Until(due))
 		s.appendDay(first, number)
@@ -166,12 +166,12 @@ func TestArchiveOfAMonth(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		midnight := time.Now().Truncate(archiveDay)
 		first := midnight.Add(3 * time.Hour)
-		archived := newArchiveStory(t)
+		archived := newArchiveStory(t, 2) // retention needs two clocks
 		func() {
 			defer archived.close()
 			archived.liveMonth(first)
 		}()
-		whole := newArchiveStory(t)
+		whole := newArchiveStory(t, 1)
 		defer whole.close()
 		for number := range archiveDays {
 			whole.appendDay(first, number)
