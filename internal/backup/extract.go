@@ -80,19 +80,19 @@ func (r *Repository) discard(ctx context.Context, id string) {
 }
 
 const (
-	// openBytesMax limits the records that wait in the chunks of all windows.
+	// openBytesMax limits the records that wait in the chunks of all slots.
 	openBytesMax = 32 << 20
 	// namesBytesMax limits the names of streams that the index lists for a chunk.
 	namesBytesMax = 4 << 10
 )
 
-// extractor sorts events into chunks of one window each, so that a search reads no other window.
+// extractor sorts events into chunks by slots of time, so that a search reads few events of other times.
 type extractor struct {
 	writer *Writer
 	table  *Table
 	times  coverage.Set
 
-	open      map[int64]*openChunk // by window
+	open      map[int64]*openChunk // by slot
 	openBytes int
 	stored    int // chunks
 }
@@ -133,11 +133,11 @@ func (x *extractor) add(ctx context.Context, r *rowchunk.Record) error {
 	if err != nil || !x.times.Has(at) {
 		return err
 	}
-	window := at / int64(x.table.Definition.Window)
-	c := x.open[window]
+	slot := at / x.slotWidth()
+	c := x.open[slot]
 	if c == nil {
 		c = &openChunk{times: coverage.Span{From: coverage.Forever}, bounds: Bounds{First: token.Max, Last: token.Min}}
-		x.open[window] = c
+		x.open[slot] = c
 	}
 	before := c.Size()
 	c.Add(r)
@@ -145,25 +145,31 @@ func (x *extractor) add(ctx context.Context, r *rowchunk.Record) error {
 	x.openBytes += c.Size() - before
 	switch {
 	case c.Size() >= rowchunk.TargetBytes:
-		return x.store(ctx, window)
+		return x.store(ctx, slot)
 	case x.openBytes >= openBytesMax:
 		return x.storeAll(ctx)
 	}
 	return nil
 }
 
+// slotWidth is a quarter of a window, because a search seldom begins with a window. With narrower slots, a
+// chunk would have more streams, and a search of one stream would read more.
+func (x *extractor) slotWidth() int64 {
+	return int64(max(x.table.Definition.Window.Duration()/4, time.Hour))
+}
+
 func (x *extractor) storeAll(ctx context.Context) error {
-	for _, window := range slices.Sorted(maps.Keys(x.open)) {
-		if err := x.store(ctx, window); err != nil {
+	for _, slot := range slices.Sorted(maps.Keys(x.open)) {
+		if err := x.store(ctx, slot); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *extractor) store(ctx context.Context, window int64) error {
-	c := x.open[window]
-	delete(x.open, window)
+func (x *extractor) store(ctx context.Context, slot int64) error {
+	c := x.open[slot]
+	delete(x.open, slot)
 	x.openBytes -= c.Size()
 	rows := c.Rows()
 	data, err := c.Finish(nil)
