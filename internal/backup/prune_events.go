@@ -19,7 +19,7 @@ type PrunedEvents struct {
 	Period schema.Seconds `json:"keep_events_seconds"` // 0: the archive has ended
 	// Began says that the location was no archive before.
 	Began bool `json:"began,omitempty"`
-	// Expired are the times that the location no longer covers.
+	// Expired are the times of which events leave the location.
 	Expired coverage.Set `json:"expired,omitempty"`
 	// Extracted are the removed backups of which some events stay, and StoredBytes is the size of those events.
 	Extracted   []Extracted `json:"extracted,omitempty"`
@@ -252,15 +252,23 @@ func (a *archiver) report(all []Summary, kept map[string]Reason) *PrunedEvents {
 		return nil
 	}
 	before := Coverage(all)
-	expired := coverage.Union(slices.Concat(before.Whole, before.Partial)...)
-	for _, x := range a.result.Extracted {
-		expired = expired.Without(x.Times...)
-	}
-	for _, part := range before.Parts(coverage.Since(0)) {
-		if slices.ContainsFunc(part.Suppliers, func(id string) bool { return kept[id] != "" }) {
-			expired = expired.Without(part.Span)
+	var expired []coverage.Span
+	for _, part := range before.Parts(coverage.Span{From: before.Start(), To: before.End}) {
+		for _, id := range part.Suppliers {
+			if kept[id] == "" {
+				expired = append(expired, coverage.Set{part.Span}.Without(a.extractedFrom(id)...)...)
+			}
 		}
 	}
-	a.result.Expired = expired
+	a.result.Expired = coverage.Union(expired...)
 	return &a.result
+}
+
+func (a *archiver) extractedFrom(id string) coverage.Set {
+	for _, x := range a.result.Extracted {
+		if x.From == id {
+			return x.Times
+		}
+	}
+	return nil
 }

@@ -16,7 +16,11 @@ import (
 
 // TestNoHistoryLosesAnEvent mixes all that takes events from a table with doubtful backups and prunes.
 func TestNoHistoryLosesAnEvent(t *testing.T) {
-	for seed := range uint64(24) {
+	seeds := uint64(24)
+	if testing.Short() {
+		seeds = 6
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c, draw := newCluster(t), rand.New(rand.NewPCG(seed, 0))
 			upgrade := draw.IntN(3) * 7
@@ -110,7 +114,7 @@ func atEachOperation(c *cluster, action func(*cluster), test func(c *cluster, op
 	action(counted)
 	stride := int64(1)
 	if testing.Short() {
-		stride = 5
+		stride = 7
 	}
 	for n := int64(1); n <= counted.store.operations.Load(); n += stride {
 		test(c.fork(), n)

@@ -18,7 +18,7 @@ type Backup struct {
 	Lineage string  // changes when the table is truncated or replaced
 	Window  int64   // the width of the table's windows
 	Cutoff  int64   // the table's retention cutoff
-	Oldest  int64   // the backup has no earlier event
+	Oldest  int64   // the backup has no earlier event; 0: unknown
 	Record  *Record // nil in a backup of a release up to 0.5
 }
 
@@ -54,6 +54,7 @@ type entry struct {
 type history struct {
 	previous    map[string]*entry // by lineage
 	began       map[epoch]int64   // no later than this
+	preceded    map[epoch]int64   // the start of the last backup before the epoch
 	lastTrusted *entry
 	recorded    bool // some backup had a Record
 
@@ -64,7 +65,7 @@ type history struct {
 }
 
 func newHistory() *history {
-	return &history{previous: map[string]*entry{}, began: map[epoch]int64{}, evidence: map[string]int64{}}
+	return &history{previous: map[string]*entry{}, began: map[epoch]int64{}, preceded: map[epoch]int64{}, evidence: map[string]int64{}}
 }
 
 func (h *history) add(b Backup) *entry {
@@ -81,6 +82,9 @@ func (h *history) add(b Backup) *entry {
 	e.mayReplace = b.Trusted && (b.Record != nil || !h.recorded)
 	h.inheritCutoff(e)
 	e.since = max(e.highest, h.lastLoss(e))
+	if e.Oldest == 0 { // the successor of a truncated table must not hide the gaps before it
+		e.Oldest = h.preceded[e.epoch]
+	}
 	if b.Trusted {
 		h.lastTrusted = e
 	}
@@ -104,6 +108,9 @@ func (h *history) lastLoss(e *entry) int64 {
 	_, seen := h.began[e.epoch]
 	recorded := e.epoch.lostIn != ""
 	replaced := h.lastTrusted != nil && h.lastTrusted.Lineage != e.Lineage
+	if replaced && !seen {
+		h.preceded[e.epoch] = h.lastTrusted.Started
+	}
 	switch {
 	case recorded && !seen:
 		h.began[e.epoch] = min(e.Record.Since, e.Finished) // the clock that dated the loss may have been ahead

@@ -7,7 +7,7 @@ import (
 
 	"github.com/dunlindb/dunlin/event"
 	"github.com/dunlindb/dunlin/internal/backup/archive"
-	"github.com/dunlindb/dunlin/internal/backup/coverage"
+	times "github.com/dunlindb/dunlin/internal/backup/coverage"
 	"github.com/dunlindb/dunlin/internal/query/logql"
 	"github.com/dunlindb/dunlin/internal/query/round"
 )
@@ -46,7 +46,7 @@ func (w *world) searchArchive() map[archivedEvent]string {
 	all, _ := logql.ParseSelector(`{stream=~"(?s).+"}`)
 	backups, err := archive.Open(ctx, w.repo)
 	if err == nil {
-		err = backups.Logs(ctx, archive.LogsRequest{Program: all, Span: coverage.Since(0)}, archive.Options{AllowGaps: true}, add)
+		err = backups.Logs(ctx, archive.LogsRequest{Program: all, Span: times.Since(0)}, archive.Options{AllowGaps: true}, add)
 	}
 	if err != nil {
 		w.violate(BrokenPromise, "search the archive: %v", err)
