@@ -1,6 +1,7 @@
 package life
 
 import (
+	"context"
 	"maps"
 	"testing"
 
@@ -23,7 +24,7 @@ func TestArchiveOutlastsATruncate(t *testing.T) {
 				w.backUpOnce()
 			}
 			before := w.searchArchive()
-			pruned, err := w.repo.Prune(t.Context(), backup.PruneOptions{KeepEvents: w.archivePeriod(), Now: w.now()})
+			pruned, err := w.repo.Prune(context.Background(), backup.PruneOptions{KeepEvents: w.archivePeriod(), Now: w.now()})
 			if err != nil || len(pruned.Events.Extracted) != 1 || len(before) == 0 || !maps.Equal(w.searchArchive(), before) {
 				w.violate(WrongData, "a prune of %d events: %+v, %v", len(before), pruned.Events, err)
 			}
