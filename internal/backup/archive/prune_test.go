@@ -163,7 +163,7 @@ func TestPruneBesideABackupAndAnotherPrune(t *testing.T) {
 
 func TestSearchBesidePruneIsWholeOrFails(t *testing.T) {
 	c := withWork(t)
-	c.truncate() // so that no gap would show a missing backup
+	c.truncate() // so that some times have two suppliers
 	c.live(1)
 	request := LogsRequest{Span: days(0, 100)}
 	atEachOperation(c, func(c *cluster) { _, _, _ = c.search(everything, request) }, func(c *cluster, n int64) {
