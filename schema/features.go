@@ -72,6 +72,8 @@ const (
 	FeatureQueryRules3 = FeatureCompression
 	// FeatureSizeLimits allows retention by size. It is the same level.
 	FeatureSizeLimits = FeatureCompression
+	// FeatureCompleteness has the catalog record since when dunlin.events is complete. It is the same level.
+	FeatureCompleteness = FeatureCompression
 	// FeatureFarPeers lets a request for packs name the size of its page, and gives a distant peer more
 	// anti-entropy sessions. It is the same level.
 	FeatureFarPeers = FeatureCompression
