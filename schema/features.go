@@ -76,6 +76,9 @@ const (
 	// FeatureLoggedRows allows directory format 7, in which unsealed rows stay in the write-ahead log. It is
 	// the same level.
 	FeatureLoggedRows = FeatureCompression
+	// FeatureFastLines allows version 2 of synopses in that format, and the listings and calls with which
+	// a query finds a field of pushed lines by its words. It is the same level.
+	FeatureFastLines = FeatureLoggedRows
 	// FeatureGroupFailures lets a consumer group's row keep budgets of dead letters, and its workers' crashes.
 	// It is the same level.
 	FeatureGroupFailures = FeatureCompression
